@@ -1,12 +1,11 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { shellQuote } from '@colonnade/contracts/shell-quote';
 
 export type Janitor = AsyncDisposable & {
   /** Adds a command. The commands run in reverse order, and their errors are ignored. */
   defer(...command: readonly string[]): void;
 };
-
-const quote = (word: string) => `'${word.replaceAll("'", String.raw`'\''`)}'`;
 
 /**
  * Starts a shell that undoes changes to the machine, such as namespaces and mounts, when it is disposed of. It waits for
@@ -21,7 +20,8 @@ export function startJanitor(): Janitor {
   // A test that fails before it can dispose of the janitor must still be able to exit.
   shell.unref();
   return {
-    defer: (...command) => void shell.stdin.write(`steps=${quote(command.map(quote).join(' '))}";$steps"\n`),
+    defer: (...command) =>
+      void shell.stdin.write(`steps=${shellQuote(command.map(shellQuote).join(' '))}";$steps"\n`),
     async [Symbol.asyncDispose]() {
       shell.ref();
       shell.stdin.end();

@@ -1,6 +1,7 @@
 import { appendFile, cp, mkdir, readFile, rename, symlink, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { parseEnv } from 'node:util';
+import { shellQuote } from '@colonnade/contracts/shell-quote';
 import { createApiClient, SETTING_NAMES } from '@colonnade/embedded';
 import { findFreePort } from '@colonnade/embedded/servers';
 import { writeKubeconfig } from '@colonnade/test-support/fake-webhook';
@@ -80,10 +81,10 @@ export async function startTourInstallation(
 
   const envFile = path.join(dir, 'tour.env');
   await cp(path.join(dir, 'data/cli.env'), envFile);
-  const kubeconfig = hasCluster ? `export KUBECONFIG=${quote(cluster.kubeconfig)}\n` : '';
+  const kubeconfig = hasCluster ? `export KUBECONFIG=${shellQuote(cluster.kubeconfig)}\n` : '';
   await appendFile(envFile, kubeconfig);
   Object.assign(env, parseEnv(await readFile(envFile, 'utf8')));
-  await appendFile(envFile, `export PATH=${quote(bin)}:"$PATH"\ncd ${quote(dir)}\n`);
+  await appendFile(envFile, `export PATH=${shellQuote(bin)}:"$PATH"\ncd ${shellQuote(dir)}\n`);
   narrator.command('. ./tour.env');
 
   const token = await readFile(String(env.COLONNADE_TOKEN_FILE), 'utf8');
@@ -113,11 +114,7 @@ function buildStartCommand(hasCluster: boolean): string {
 }
 
 async function writeCommand(bin: string, name: string, argv: readonly string[]): Promise<void> {
-  await writeFile(path.join(bin, name), `#!/bin/sh\nexec ${argv.map(quote).join(' ')} "$@"\n`, {
+  await writeFile(path.join(bin, name), `#!/bin/sh\nexec ${argv.map(shellQuote).join(' ')} "$@"\n`, {
     mode: 0o755,
   });
-}
-
-function quote(text: string): string {
-  return `'${text.replaceAll("'", String.raw`'\''`)}'`;
 }

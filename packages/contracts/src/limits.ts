@@ -1,3 +1,5 @@
+import { DAY_MS } from './time.ts';
+
 /**
  * All of Colonnade's limits. They depend on each other: an encrypted value must fit in a request, and an audit record
  * with the request and response must fit in one NATS message (limits.test.ts checks the sums). docs/reference/limits.md
@@ -37,7 +39,7 @@ export const LIMITS = {
   /** All files that one minion shares. */
   sharedFilesPerMinionBytes: 100 * 1024 * 1024,
   /** The `ttl` of a shared file. */
-  sharedFileLifeMs: 30 * 86_400_000,
+  sharedFileLifeMs: 30 * DAY_MS,
   /** The age of a minion's signature on a request for a shared file. */
   sharedFileSignatureMs: 300_000,
   /** Minions per task. */
@@ -227,7 +229,7 @@ export const LIMITS = {
   /** Characters in an `Idempotency-Key`. */
   idempotencyKeyChars: 255,
   /** How long the response for an `Idempotency-Key` is kept. */
-  idempotencyKeepMs: 24 * 60 * 60 * 1000,
+  idempotencyKeepMs: DAY_MS,
   /** The body of an import. */
   importBytes: 512 * 1024 * 1024,
   /** One record of an import: a line, or a YAML document. */
@@ -255,7 +257,7 @@ export const LIMITS = {
   /** Open proposals per author. */
   proposalsPerAuthor: 100,
   /** How long a proposal stays open. */
-  proposalMs: 7 * 86_400_000,
+  proposalMs: 7 * DAY_MS,
 } as const;
 
 /** Earlier versions of nats-server can empty a copy of a stream when its leader changes. */

@@ -1,7 +1,7 @@
 // The `doctor` check for certificates that are about to expire.
 import { existsSync } from 'node:fs';
 import path from 'node:path';
-import { computeExpiryThreshold, REPLACE_CA_DOCS_LINK } from '@colonnade/contracts';
+import { computeExpiryThreshold, DAY_MS, REPLACE_CA_DOCS_LINK } from '@colonnade/contracts';
 import { OWN_CERTIFICATE_PROBLEM } from '@colonnade/health';
 import { listCertificatesInUse } from '@colonnade/service-kit/vitals';
 import { daysUntil } from './certificates.ts';
@@ -11,8 +11,6 @@ import { CONFIG_ROOT } from './parts.ts';
 
 /** `deploy` cannot renew a file that the operator supplied. */
 export type CertificateFile = { name: string; pem: string; isOperatorSupplied?: boolean };
-
-const DAY_MS = 86_400_000;
 
 /** Prints the certificates in each subfolder, with a line that names the file before each one. */
 export const LIST_CERTIFICATES_COMMAND = 'tail -v -n +1 */*.crt';

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { generateKeyPairSync, X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
-import { ColonnadeError } from '@colonnade/contracts';
+import { ColonnadeError, DAY_MS } from '@colonnade/contracts';
 import type { SecretsFolder } from './secrets.ts';
 import { getErrorMessage } from './text.ts';
 
@@ -26,7 +26,7 @@ const buildSignerArgs = (secrets: SecretsFolder, ca: CaName): string[] => [
 ];
 
 /** The number of whole days until `time`, or a negative number if it has passed. */
-export const daysUntil = (time: Date): number => Math.floor((time.getTime() - Date.now()) / 86_400_000);
+export const daysUntil = (time: Date): number => Math.floor((time.getTime() - Date.now()) / DAY_MS);
 
 /** The certificate of a CA as PEM. A new CA is valid for ten years. */
 export function ensureCaCertificate(secrets: SecretsFolder, name: CaName = 'ca'): string {

@@ -1,6 +1,7 @@
 // The files that `apply` writes next to colonnade.yaml.
 import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
+import { shellQuote } from '@colonnade/contracts/shell-quote';
 import { replaceFileSync } from '@colonnade/service-kit/replace-file';
 import { buildNatsUrl } from './config/nats.ts';
 import {
@@ -13,7 +14,7 @@ import {
 } from './installation.ts';
 import { SERVICES } from './parts.ts';
 import { writePrivateFile } from './secrets.ts';
-import { shellQuote, toYaml } from './text.ts';
+import { toYaml } from './text.ts';
 
 const HEADER = '# Written by "colonnade deploy apply".';
 

@@ -3,6 +3,7 @@ import {
   ColonnadeError,
   describeIssuerFailures,
   type HealthReport,
+  shellQuote,
   UNUSABLE_ISSUER_ADVICE,
 } from '@colonnade/contracts';
 import { listRemoteIssuers } from '@colonnade/identity';
@@ -16,7 +17,7 @@ import { writeMissingInstallationMarkers } from './hosts/prepare.ts';
 import { type ReleaseLocation, uploadRelease } from './hosts/release.ts';
 import { filterReachable, type Installation, listHostsRunningPart } from './installation.ts';
 import { callApi } from './servers/http.ts';
-import { getErrorMessage, shellQuote } from './text.ts';
+import { getErrorMessage } from './text.ts';
 
 /** Lists the issuers in colonnade.yaml that no host has yet. */
 export function listNewIssuers(site: Installation, installed: readonly InstalledInstance[]): string[] {

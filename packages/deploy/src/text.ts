@@ -12,9 +12,6 @@ export const prefixPaths = (dir: string, files: FileMap): FileMap =>
 export const isVersionAtLeast = (version: string, minVersion: string): boolean =>
   version.localeCompare(minVersion, 'en', { numeric: true }) >= 0;
 
-/** Quotes a string as a single POSIX shell word. */
-export const shellQuote = (text: string): string => `'${text.replaceAll("'", "'\\''")}'`;
-
 export const sha256 = (text: string): string => createHash('sha256').update(text).digest('hex');
 
 /** A short hash of a JSON value. */

@@ -5,6 +5,7 @@ import { once } from 'node:events';
 import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
+import { shellQuote } from '@colonnade/contracts/shell-quote';
 import { getProgramPath, PACKAGE_ROOT } from '@colonnade/service-kit/programs';
 import { skipWithoutPrograms } from '@colonnade/test-support/programs';
 import { runShellIn } from '@colonnade/test-support/protectors';
@@ -16,7 +17,7 @@ import { ESTATE_FILE } from '../src/backup/manifest.ts';
 import { openInstallation } from '../src/installation.ts';
 import { addMaster } from '../src/masters.ts';
 import { writePrivateFile } from '../src/secrets.ts';
-import { computeDigest, shellQuote } from '../src/text.ts';
+import { computeDigest } from '../src/text.ts';
 import { writeDeploymentFiles } from '../src/write-files.ts';
 
 const SMALL = { kubernetes: 'c', image: 'i:1', url: 'https://c.example', size: 'small' };

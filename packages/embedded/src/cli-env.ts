@@ -1,6 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import type { CompatibilityRelease } from '@colonnade/contracts';
+import { shellQuote } from '@colonnade/contracts/shell-quote';
 import type { Stack } from './stack.ts';
 
 type CliEnvSource = Pick<Stack, 'dir' | 'api' | 'nats' | 'exchange' | 'auditLog'> & {
@@ -29,8 +30,4 @@ export async function writeCliEnv(
   const file = path.join(dir, 'cli.env');
   await writeFile(file, lines.join(''));
   return file;
-}
-
-function shellQuote(text: string): string {
-  return `'${text.replaceAll("'", String.raw`'\''`)}'`;
 }

@@ -1,4 +1,5 @@
 import { isIP } from 'node:net';
+import { DAY_MS } from '@colonnade/contracts/time';
 
 /**
  * Parses the value of an environment variable.
@@ -25,7 +26,7 @@ export function wholeNumber({
 }
 
 /** `max` defaults to one day. */
-export function milliseconds({ min = 0, max = 86_400_000 }: Limits = {}): SettingParser<number> {
+export function milliseconds({ min = 0, max = DAY_MS }: Limits = {}): SettingParser<number> {
   return wholeNumber({ min, max, unit: 'milliseconds' });
 }
 

@@ -1,5 +1,5 @@
 // The background jobs of crypto-kms. See packages/service-kit/README.md for the fields.
-import { toColonnadeError } from '@colonnade/contracts';
+import { DAY_MS, toColonnadeError } from '@colonnade/contracts';
 import type { LiveTaskCache } from '@colonnade/identity';
 import type { DateGuard } from '@colonnade/service-kit/date-guard';
 import type { JobTable } from '@colonnade/service-kit/jobs';
@@ -36,7 +36,7 @@ export function tokenCleanupJobs(
       async run() {
         const nowMs = dateGuard.trustedNowMs();
         if (days !== undefined && nowMs !== undefined)
-          await tokenRegistry.removeExpired(nowMs - days * 86_400_000);
+          await tokenRegistry.removeExpired(nowMs - days * DAY_MS);
       },
       backoff: { firstMs: 1000, maxMs: 600_000 },
       logFailure: telemetry.tokenCleanupFailed,

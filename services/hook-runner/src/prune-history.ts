@@ -1,12 +1,11 @@
 import { readdir, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
+import { DAY_MS } from '@colonnade/contracts/time';
 import type { DateGuard } from '@colonnade/service-kit/date-guard';
 import { ignoreMissing } from '@colonnade/service-kit/ignore-missing';
 import type { HookRunnerConfig } from './config.ts';
 import { getRejectedInventoryFolder } from './inventories.ts';
 import type { RunStore } from './store/run-store.ts';
-
-const DAY_MS = 86_400_000;
 
 /** Removes runs and rejected inventories that are older than the history's retention period. */
 export async function pruneHistory(

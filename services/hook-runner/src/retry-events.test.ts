@@ -7,6 +7,7 @@ import type { Auditor } from '@colonnade/audit';
 import type { Bus } from '@colonnade/bus';
 import {
   buildServiceEvent,
+  DAY_MS,
   decode,
   encode,
   encodeText,
@@ -27,7 +28,6 @@ import { createRunner } from './runner.ts';
 import { openRunStore } from './store/run-store.ts';
 import { createTelemetry } from './telemetry.ts';
 
-const DAY_MS = 86_400_000;
 const event = buildServiceEvent(
   { service: 'shop', enrolment: 'e' },
   {

@@ -2,7 +2,7 @@
 
 import type { Auditor } from '@colonnade/audit';
 import { HEARTBEAT_MS } from '@colonnade/bus';
-import { startCall, toColonnadeError } from '@colonnade/contracts';
+import { DAY_MS, startCall, toColonnadeError } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 import type { DateGuard } from '@colonnade/service-kit/date-guard';
 import type { Job, JobTable } from '@colonnade/service-kit/jobs';
@@ -207,7 +207,7 @@ export function expiryJobs(
     async run({ signal }) {
       const nowMs = deps.dateGuard.trustedNowMs();
       if (days === undefined || nowMs === undefined) return;
-      await deleteExpired(deps, find(deps.estate, nowMs - days * 86_400_000), signal);
+      await deleteExpired(deps, find(deps.estate, nowMs - days * DAY_MS), signal);
     },
     backoff: { firstMs: 1000, maxMs: 600_000 },
     logFailure: (error) => deps.telemetry.jobFailed('deleteExpired', error),

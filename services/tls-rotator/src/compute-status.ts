@@ -1,3 +1,4 @@
+import { formatShortList } from '@colonnade/contracts/short-list';
 import type { RolloutResult } from './nodes/plan-node.ts';
 import type { SourceCheckName } from './rules/certificates.ts';
 import { type SyncResult, TARGET_OUTCOMES, type TargetOutcomeCounts } from './secrets/sync.ts';
@@ -186,9 +187,9 @@ function findWarning(
     const reason = WARNING_REASONS[warning.check] ?? 'CABundleExpired';
     return { status: 'True', reason, message: warning.reason };
   }
-  const [outdated, ...otherOutdated] = secrets?.outdatedCa ?? [];
-  if (outdated !== undefined) {
-    const namespaces = otherOutdated.length === 0 ? outdated : `${outdated} and ${otherOutdated.length} more`;
+  const outdated = secrets?.outdatedCa ?? [];
+  if (outdated.length > 0) {
+    const namespaces = formatShortList(outdated, 1);
     const message = `${namespaces}: the Secret's own ca.crt is not rotated, and does not trust the new certificate`;
     return { status: 'True', reason: 'TargetCAOutdated', message };
   }

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import path from 'node:path';
-import { ColonnadeError, type EstateFileRecord, formatQuantity } from '@colonnade/contracts';
+import { ColonnadeError, type EstateFileRecord, formatQuantity, formatShortList } from '@colonnade/contracts';
 import {
   computePullFileChanges,
   type EstateFolder,
@@ -209,9 +209,7 @@ function getSeenClock(texts: ReadonlyMap<string, string>): number | undefined {
 }
 
 function formatFileList(files: readonly string[]): string {
-  return files.length <= 3
-    ? files.join(', ')
-    : `${files.slice(0, 3).join(', ')} and ${files.length - 3} more`;
+  return formatShortList(files, 3);
 }
 
 async function printPullSummary(

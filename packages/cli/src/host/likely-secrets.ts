@@ -1,3 +1,4 @@
+import { formatShortList } from '@colonnade/contracts/short-list';
 import type { Value } from '@colonnade/value';
 import { isScalarTag, mapMarkers, markScalarsSecret, type PathStep } from '@colonnade/value/outline';
 import type { Output } from '../terminal/output.ts';
@@ -35,10 +36,9 @@ export async function promptToMarkSecrets(
   const byName = Map.groupBy(likelySecrets, ({ name }) => name);
   if (byName.size === 0) return;
   if (options.yes || options['dry-run'] || !canAsk() || byName.size > MAX_NAMES_LISTED) {
-    const names = [...byName.keys()].slice(0, MAX_NAMES_LISTED).join(', ');
-    const moreSuffix = byName.size > MAX_NAMES_LISTED ? ` and ${byName.size - MAX_NAMES_LISTED} more` : '';
+    const names = Array.from(byName.keys(), (name) => String(name ?? ''));
     return out.note(
-      `warning: these pillars may hold secrets, and would be stored unencrypted: ${names}${moreSuffix}. To encrypt them, ${advice}`,
+      `warning: these pillars may hold secrets, and would be stored unencrypted: ${formatShortList(names, MAX_NAMES_LISTED)}. To encrypt them, ${advice}`,
     );
   }
   for (const [name, pillars] of byName) {

@@ -1,4 +1,5 @@
 import { findClosestName } from '@colonnade/contracts/closest';
+import { formatShortList } from '@colonnade/contracts/short-list';
 
 /** A minion whose pillar doesn't merge. */
 export type MergeFailure = { id: string; why: string };
@@ -14,10 +15,7 @@ export function describeMergeFailures(failures: readonly MergeFailure[]): string
 }
 
 export function formatNameList(names: readonly string[]): string {
-  const listedNames = names.slice(0, MAX_NAMES_LISTED).join(', ');
-  return names.length > MAX_NAMES_LISTED
-    ? `${listedNames} and ${names.length - MAX_NAMES_LISTED} more`
-    : listedNames;
+  return formatShortList(names, MAX_NAMES_LISTED);
 }
 
 /** Ends a sentence about an unknown name, with a suggestion if a known name is close. */

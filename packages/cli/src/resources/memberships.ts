@@ -1,5 +1,11 @@
 import type { ListResponseItem, OperationResponse } from '@colonnade/api-client';
-import { ColonnadeError, formatQuantity, matchesGlob, pluralize } from '@colonnade/contracts';
+import {
+  ColonnadeError,
+  formatQuantity,
+  formatShortList,
+  matchesGlob,
+  pluralize,
+} from '@colonnade/contracts';
 import { findClosestName } from '@colonnade/contracts/closest';
 import { buildConditionalHeaders, readModifyWrite } from '../api-command.ts';
 import { defineCommand, type ParsedArguments, type ParsedOptions } from '../command.ts';
@@ -295,8 +301,8 @@ async function previewSample(session: Session, changes: readonly MembershipChang
     if (!(error instanceof ColonnadeError) || session.signal.aborted) throw error;
     reason = error.message;
   }
-  for (const [warning, [id, ...others]] of minionsByWarning)
-    session.out.note(`warning: ${id}${others.length > 0 ? ` and ${others.length} more` : ''}: ${warning}`);
+  for (const [warning, minionIds] of minionsByWarning)
+    session.out.note(`warning: ${formatShortList(minionIds, 1)}: ${warning}`);
   if (checkedCount < changes.length)
     session.out.note(`checked ${checkedCount} of ${formatQuantity(changes.length, 'minion')}: ${reason}`);
 }

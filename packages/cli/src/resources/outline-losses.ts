@@ -1,3 +1,4 @@
+import { formatShortList } from '@colonnade/contracts/short-list';
 import { stringifyCanonical, type Value } from '@colonnade/value';
 import {
   describeFieldPath,
@@ -14,8 +15,8 @@ const MAX_PATHS_LISTED = 10;
 
 /** Formats marker paths for a message, abbreviating a long list. */
 export function formatMarkerPaths(markers: readonly Pick<FoundMarker, 'path'>[]): string {
-  const paths = markers.slice(0, MAX_PATHS_LISTED).map(({ path }) => describeFieldPath(path));
-  return `${paths.join(', ')}${markers.length > MAX_PATHS_LISTED ? ` and ${markers.length - MAX_PATHS_LISTED} more` : ''}`;
+  const paths = markers.map(({ path }) => describeFieldPath(path));
+  return formatShortList(paths, MAX_PATHS_LISTED);
 }
 
 function findMarkersByTag(outline: Value, tag: FoundMarker['tag']): FoundMarker[] {

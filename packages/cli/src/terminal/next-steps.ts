@@ -1,3 +1,4 @@
+import { shellQuote } from '@colonnade/contracts/shell-quote';
 import type { ValueObject } from '@colonnade/value';
 import type { Command, CommandInput } from '../command.ts';
 import type { ProfileSelection } from '../host/profiles.ts';
@@ -13,7 +14,7 @@ function colonnade(strings: TemplateStringsArray, ...values: unknown[]): string 
 }
 
 function quote(word: string): string {
-  return /^[\w./:@,-]+$/u.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
+  return /^[\w./:@,-]+$/u.test(word) ? word : shellQuote(word);
 }
 
 const suggestExplain: NextStepSuggester = ({ master, id }) => colonnade`explain ${id} --master ${master}`;

@@ -1,3 +1,4 @@
+import { DAY_MS } from '@colonnade/contracts/time';
 import type { Value, ValueObject } from '@colonnade/value';
 import { usageError } from '../errors.ts';
 
@@ -5,7 +6,7 @@ const UNIT_MS: Readonly<Record<string, number>> = {
   s: 1000,
   m: 60_000,
   h: 3_600_000,
-  d: 86_400_000,
+  d: DAY_MS,
   w: 604_800_000,
 };
 

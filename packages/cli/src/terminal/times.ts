@@ -1,5 +1,7 @@
+import { DAY_MS } from '@colonnade/contracts/time';
+
 const TIME = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?Z$/u;
-const UNITS_MS = { y: 365 * 86_400_000, d: 86_400_000, h: 3_600_000, m: 60_000, s: 1000 };
+const UNITS_MS = { y: 365 * DAY_MS, d: DAY_MS, h: 3_600_000, m: 60_000, s: 1000 };
 
 /** Formats a duration in the largest unit of which it has at least two, such as `90s` or `3h`. */
 export function formatDuration(ms: number): string {

@@ -1,3 +1,4 @@
+import { formatShortList } from '@colonnade/contracts/short-list';
 import { describeFieldPath } from '@colonnade/value/outline';
 import type { MergeConflict } from './field-merge.ts';
 
@@ -17,9 +18,6 @@ export function describeMergeConflicts(name: string, conflicts: readonly MergeCo
 }
 
 function formatPaths(name: string, conflicts: readonly MergeConflict[]): string {
-  const shownPaths = conflicts
-    .slice(0, MAX_PATHS_SHOWN)
-    .map(({ path }) => describeFieldPath([name, ...path]));
-  const omittedCount = conflicts.length - shownPaths.length;
-  return `${shownPaths.join(', ')}${omittedCount > 0 ? ` and ${omittedCount} more` : ''}`;
+  const paths = conflicts.map(({ path }) => describeFieldPath([name, ...path]));
+  return formatShortList(paths, MAX_PATHS_SHOWN);
 }

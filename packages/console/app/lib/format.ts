@@ -1,7 +1,7 @@
 import { pluralize } from '@colonnade/contracts/plural';
+import { DAY_MS } from '@colonnade/contracts/time';
 
 export const HOUR_MS = 3_600_000;
-export const DAY_MS = 24 * HOUR_MS;
 
 type Time = string | number;
 

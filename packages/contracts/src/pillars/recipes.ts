@@ -1,10 +1,11 @@
 import { z } from 'zod';
 import { int } from '../bus/codec.ts';
+import { DAY_MS } from '../time.ts';
 
 /** The recipes that a `!generate` marker can contain. */
 
 const DURATION = /^([1-9][0-9]{0,5})([smhd])$/u;
-const UNIT_MS = { s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 } as const;
+const UNIT_MS = { s: 1000, m: 60_000, h: 3_600_000, d: DAY_MS } as const;
 
 const zDuration = z.string().regex(DURATION, 'must be a number followed by s, m, h or d, such as 90d');
 

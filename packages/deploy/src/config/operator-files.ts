@@ -2,10 +2,10 @@
 import { isUtf8 } from 'node:buffer';
 import { globSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
-import { ColonnadeError } from '@colonnade/contracts';
+import { ColonnadeError, shellQuote } from '@colonnade/contracts';
 import { getStateDir, type Installation } from '../installation.ts';
 import { getConfigDir, type Service } from '../parts.ts';
-import { type FileMap, shellQuote } from '../text.ts';
+import type { FileMap } from '../text.ts';
 
 /** The name of the hooks folder, both next to colonnade.yaml and in hook-runner's state folder. */
 export const HOOKS_DIR_NAME = 'hooks.d';

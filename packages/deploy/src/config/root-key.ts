@@ -1,4 +1,6 @@
 // How crypto-kms gets its root keys.
+
+import { shellQuote } from '@colonnade/contracts/shell-quote';
 import type { Installation } from '../installation.ts';
 import { CONFIG_ROOT, getConfigDir } from '../parts.ts';
 import {
@@ -8,7 +10,7 @@ import {
   type RootKeyName,
 } from '../root-key/keys.ts';
 import { PROTECTOR_RECIPES_DIR } from '../root-key/programs.ts';
-import { type FileMap, shellQuote } from '../text.ts';
+import type { FileMap } from '../text.ts';
 
 /**
  * Holds the keys that each host has encrypted for its TPM. The ciphertext changes every time, so it is kept apart from

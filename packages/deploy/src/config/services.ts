@@ -1,4 +1,4 @@
-import { ColonnadeError } from '@colonnade/contracts';
+import { ColonnadeError, shellQuote } from '@colonnade/contracts';
 import { getBundlePath } from '@colonnade/service-kit/programs';
 import { buildBridgeKeySettings, getBridgeKeyFiles } from '../bridge-keys.ts';
 import { ensureCaCertificate } from '../certificates.ts';
@@ -13,7 +13,7 @@ import {
 } from '../installation.ts';
 import { DEFAULT_PORTS, getConfigDir, type Service } from '../parts.ts';
 import { renderPathExport } from '../shipped/path-export.ts';
-import { type FileMap, shellQuote } from '../text.ts';
+import type { FileMap } from '../text.ts';
 import { EXTERNAL_MONGODB_CA_FILE, getExternalUsername } from './external-mongodb.ts';
 import { buildMongodbUrl, DATABASE_NAME } from './mongodb.ts';
 import { buildNatsUrl } from './nats.ts';

@@ -1,8 +1,8 @@
 // Gives a Compose host the images that it lacks.
-import { ColonnadeError } from '@colonnade/contracts';
+import { ColonnadeError, shellQuote } from '@colonnade/contracts';
 import { getImage, type Installation, listPartsOnHost } from '../installation.ts';
 import { isService } from '../parts.ts';
-import { getErrorMessage, shellQuote } from '../text.ts';
+import { getErrorMessage } from '../text.ts';
 import { runOnHost } from './shell.ts';
 
 /** Running containers come first, so that a host keeps what it runs. Docker lists the images from new to old. */

@@ -1,7 +1,7 @@
 import type { Readable } from 'node:stream';
+import { shellQuote } from '@colonnade/contracts/shell-quote';
 import type { Installation } from '../installation.ts';
 import { type RunningProgram, readOutput, saveOutput, startProgram } from '../program.ts';
-import { shellQuote } from '../text.ts';
 
 /**
  * With these options, ssh gives up on an unresponsive host after 20 seconds, or after a minute if it was already

@@ -1,5 +1,5 @@
 // Checks a replica set that the operator runs. `deploy` never creates users there, because managed services often forbid it.
-import { ColonnadeError } from '@colonnade/contracts';
+import { ColonnadeError, formatShortList, shellQuote } from '@colonnade/contracts';
 import {
   buildApiRole,
   buildMergerRole,
@@ -19,7 +19,7 @@ import { type DoctorFinding, runCheck } from '../doctor-finding.ts';
 import type { InstalledInstance } from '../hosts/installed.ts';
 import type { Installation } from '../installation.ts';
 import { parseMongoUrl } from '../mongodb-url.ts';
-import { getErrorMessage, shellQuote } from '../text.ts';
+import { getErrorMessage } from '../text.ts';
 
 const TIMEOUT_MS = 10_000;
 
@@ -123,8 +123,7 @@ async function findProblems(
   if (inspection === undefined)
     return toProblems(`MongoDB has no user ${user} with the password in ${site.secrets.path(file)}`);
   if (inspection.lacks.length === 0) return [];
-  const suffix = inspection.lacks.length > 3 ? ` and ${inspection.lacks.length - 3} more` : '';
-  return toProblems(`${user} lacks ${inspection.lacks.slice(0, 3).join(', ')}${suffix}`, inspection);
+  return toProblems(`${user} lacks ${formatShortList(inspection.lacks, 3)}`, inspection);
 }
 
 const findAllProblems = async (site: Installation, onWarning?: Warn) =>

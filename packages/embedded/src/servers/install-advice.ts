@@ -1,5 +1,6 @@
 // Builds the command that a user can run when no installer has worked.
 import path from 'node:path';
+import { shellQuote } from '@colonnade/contracts/shell-quote';
 import { getToolsCacheDir, isOnPath } from './tools.ts';
 
 export type ManualInstall = {
@@ -29,7 +30,7 @@ export function getManualInstallDir(env: NodeJS.ProcessEnv): string {
 
 export function suggestInstallCommand(installs: readonly ManualInstall[], env: NodeJS.ProcessEnv): string {
   if (isOnPath('brew', env)) return `brew install ${installs.map(({ formula }) => formula).join(' ')}`;
-  const folder = `'${getManualInstallDir(env).replaceAll("'", String.raw`'\''`)}'`;
+  const folder = shellQuote(getManualInstallDir(env));
   const fetchCommands = installs.flatMap(({ buildFetchCommand }) => buildFetchCommand?.(folder) ?? []);
   // Without a `buildFetchCommand`, the program is the server itself, and a copy on the PATH has already been rejected.
   const missing = installs.flatMap(({ programs, buildFetchCommand }) =>

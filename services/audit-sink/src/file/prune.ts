@@ -9,6 +9,7 @@ import {
   parseRotationStamp,
   type RotatedLog,
 } from '@colonnade/audit-log';
+import { DAY_MS } from '@colonnade/contracts/time';
 import { replaceFile, syncFolder } from '@colonnade/service-kit/replace-file';
 import { FILE_MODE, inheritFileMode } from './disk.ts';
 import { type JournalEnd, readJournalEnd } from './journal-end.ts';
@@ -22,7 +23,6 @@ export type RetentionOptions = {
   compress: boolean;
 };
 
-const DAY_MS = 86_400_000;
 const DRAFT_SUFFIX = '.gz.new';
 
 /** The range of sequence numbers being removed, and the chain's head at the start of the remaining log. */

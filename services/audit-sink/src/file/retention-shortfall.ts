@@ -2,12 +2,12 @@
 import { stat } from 'node:fs/promises';
 import { getLogFileNames, parseRotationStamp } from '@colonnade/audit-log';
 import type { ServiceVitals } from '@colonnade/contracts';
+import { DAY_MS } from '@colonnade/contracts/time';
 import type { AuditSinkConfig } from '../config.ts';
 
 type Limits = Pick<AuditSinkConfig, 'logMaxAgeDays' | 'logMaxBackups' | 'logMaxSizeMb'>;
 type ShortfallVitals = Pick<ServiceVitals, 'audit_shortfall'>;
 
-const DAY_MS = 86_400_000;
 const MIB = 1024 * 1024;
 /** A shorter history may be just one import or load test, so it counts only once most of the files are used. */
 const MIN_HISTORY_DAYS = 7;

@@ -1,11 +1,11 @@
 import { X509Certificate } from 'node:crypto';
-import { type CertificateAuthority, ColonnadeError } from '@colonnade/contracts';
+import { type CertificateAuthority, ColonnadeError, DAY_MS } from '@colonnade/contracts';
 import type { Keyring } from '@colonnade/keyring';
 import type { CaRoot } from '../generate/key-pairs.ts';
 import type { KeyGenerationThread } from '../generate/thread.ts';
 import type { AuthorityStore, DecryptedAuthority } from './authority-store.ts';
 
-const ROOT_VALID_MS = 3650 * 86_400_000;
+const ROOT_VALID_MS = 3650 * DAY_MS;
 
 export type CaSigner = { authority: CertificateAuthority; root: CaRoot };
 

@@ -1,9 +1,8 @@
 import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
 import { test } from 'node:test';
+import { DAY_MS } from '@colonnade/contracts/time';
 import { KEY_PAIR_GENERATORS } from './key-pairs.ts';
-
-const DAY_MS = 86_400_000;
 
 async function issue(rootDays: number, days: number, names = ['web.example']) {
   const root = await KEY_PAIR_GENERATORS.root({ name: 'internal', validMs: rootDays * DAY_MS });

@@ -2,6 +2,7 @@
 import 'reflect-metadata';
 import { generateKeyPairSync, KeyObject, randomBytes, X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
+import { DAY_MS } from '@colonnade/contracts/time';
 import * as x509 from '@peculiar/x509';
 import { getKeys } from 'micro-key-producer/ssh.js';
 
@@ -13,7 +14,7 @@ const COMMON_NAME_LENGTH = 64;
  * Certificates stop at their root's end, but may always last this long. Otherwise, they would be renewed constantly once
  * the root expires, and the CA could never finish the rotation that replaces it.
  */
-const GRACE_MS = 86_400_000;
+const GRACE_MS = DAY_MS;
 
 /** A CA's root certificate. `secret` is its key's 32-byte private scalar. */
 export type CaRoot = { cert: string; secret: Uint8Array };

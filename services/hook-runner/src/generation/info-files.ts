@@ -1,5 +1,6 @@
 import { mkdir, readFile } from 'node:fs/promises';
 import path from 'node:path';
+import { shellQuote } from '@colonnade/contracts/shell-quote';
 import { ignoreMissing } from '@colonnade/service-kit/ignore-missing';
 import { replaceFile } from '@colonnade/service-kit/replace-file';
 
@@ -26,11 +27,6 @@ async function replaceKeepingOld(file: string, text: string): Promise<void> {
   await replaceFile(file, text, options);
 }
 
-/** Quotes any string as a single bash word. */
-function quoteForBash(text: string): string {
-  return `'${text.replaceAll("'", "'\\''")}'`;
-}
-
 /** Returns a script that defines three bash arrays when sourced. Policy servers come first. */
 export function formatNodeIdsScript(
   generation: string,
@@ -38,7 +34,7 @@ export function formatNodeIdsScript(
   nodes: readonly string[],
 ): string {
   const formatArray = (name: string, ids: readonly string[]) =>
-    `${name}=(${ids.map(quoteForBash).join(' ')})\n`;
+    `${name}=(${ids.map(shellQuote).join(' ')})\n`;
   return [
     `# Minions whose policies the generation of ${generation} updated\n`,
     formatArray('RUDDER_UPDATED_POLICY_SERVER_IDS', servers),

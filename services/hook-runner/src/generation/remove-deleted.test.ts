@@ -3,12 +3,12 @@ import { mkdir, readdir, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
 import type { AffectedTarget } from '@colonnade/contracts';
+import { DAY_MS } from '@colonnade/contracts/time';
 import { tempDir } from '@colonnade/test-support/temp';
 import type { GenerationStore } from '../store/generation-store.ts';
 import { openRunStore } from '../store/run-store.ts';
 import { removeDeletedMinionPolicies } from './remove-deleted.ts';
 
-const DAY_MS = 86_400_000;
 const ALL: AffectedTarget = { kind: 'all' };
 const east = (id: string) => ({ master: 'east', id });
 

@@ -1,3 +1,4 @@
+import { DAY_MS } from '@colonnade/contracts/time';
 import type { HookRunnerConfig } from '../config.ts';
 import type { GenerationStore } from '../store/generation-store.ts';
 import { formatMinionName, type MinionName, type PendingChanges } from '../store/touched-targets.ts';
@@ -8,7 +9,7 @@ import { catchFolderProblem, getPolicyFolders, listMinionFolders, removeFolders 
  * How long to keep an orphaned folder while waiting for its deletion event. The stream keeps events for seven days, so
  * none will arrive after eight.
  */
-const ORPHAN_RETENTION_MS = 8 * 86_400_000;
+const ORPHAN_RETENTION_MS = 8 * DAY_MS;
 
 /**
  * Removes the policies of deleted minions whose hooks have finished. A minion that is merely missing keeps its folder,

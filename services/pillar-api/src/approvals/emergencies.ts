@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { ColonnadeError } from '@colonnade/contracts';
+import { ColonnadeError, DAY_MS } from '@colonnade/contracts';
 import type { EstateStore, PillarVersion, ProtectionRecord } from '@colonnade/estate-store';
 import type { EmergencyChange } from '@colonnade/health';
 import { iterateRows } from '../estate/estate.ts';
@@ -18,7 +18,7 @@ type Store = Pick<EstateStore, 'listProposals'>;
 export type ProtectionWithoutEmergencyAdditions = ProtectionRecord & { awaits?: string };
 
 /** A proposal's ID comes from the clock of another host, which may be behind by this much. */
-const CLOCK_SKEW_MS = 86_400_000;
+const CLOCK_SKEW_MS = DAY_MS;
 
 /**
  * Returns a function that finds the emergency changes that no second person has acknowledged yet. After its first call,

@@ -1,7 +1,7 @@
 // Finds what protected minions can request after a change, besides their merged pillars. A minion can request a task,
 // or one scope without its overrides, and those can be written without approval until a protected minion has them.
 import { hash } from 'node:crypto';
-import { ENC_MARKER, minionEnv, readOutline } from '@colonnade/contracts';
+import { ENC_MARKER, formatShortList, minionEnv, readOutline } from '@colonnade/contracts';
 import {
   isLiveTask,
   type Mutation,
@@ -228,6 +228,5 @@ async function buildGenerationNotes(
 }
 
 function formatNames(names: readonly string[]): string {
-  const suffix = names.length > MAX_LISTED_NAMES ? ` and ${names.length - MAX_LISTED_NAMES} more` : '';
-  return names.slice(0, MAX_LISTED_NAMES).join(', ') + suffix;
+  return formatShortList(names, MAX_LISTED_NAMES);
 }

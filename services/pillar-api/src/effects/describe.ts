@@ -1,4 +1,4 @@
-import { type Effects, formatQuantity, type SchemaViolationRow } from '@colonnade/contracts';
+import { type Effects, formatQuantity, type SchemaViolationRow, shortenList } from '@colonnade/contracts';
 import { MAX_LISTED_MINIONS } from './tally.ts';
 
 const MAX_LISTED_PATHS = 10;
@@ -45,11 +45,8 @@ export function describeSchemaViolations(
     );
     return `this breaks a schema: ${[...new Set(descriptions)].slice(0, MAX_LISTED_VIOLATIONS).join('; ')}. ${FULL_ACCESS_HINT}`;
   }
-  const overflow =
-    violations.length > MAX_LISTED_VIOLATIONS
-      ? [`and ${violations.length - MAX_LISTED_VIOLATIONS} more`]
-      : [];
-  return `this breaks a schema: ${[...violations.slice(0, MAX_LISTED_VIOLATIONS).map(describeSchemaViolation), ...overflow].join('; ')}`;
+  const listed = violations.slice(0, MAX_LISTED_VIOLATIONS).map(describeSchemaViolation);
+  return `this breaks a schema: ${shortenList(listed, MAX_LISTED_VIOLATIONS, violations.length).join('; ')}`;
 }
 
 /** Names the first ten broken paths, and the first ten minions, in one line. */

@@ -2,6 +2,7 @@
 import {
   createMergeStrategyLookup,
   formatQuantity,
+  formatShortList,
   MERGE_OPTIONS_PILLAR,
   type MergeWarning,
 } from '@colonnade/contracts';
@@ -136,8 +137,7 @@ function collectRemovals(content: Value = null): Set<string> {
 function describeHiddenKeys(layer: PillarRecord, { winners, keys, hasRemoval }: HiddenKeys): string {
   const [first] = winners;
   const others = winners.size === 1 ? '' : ` (and in ${formatQuantity(winners.size - 1, 'other scope')})`;
-  const suffix = keys.size > MAX_LISTED_KEYS ? ` and ${keys.size - MAX_LISTED_KEYS} more` : '';
-  const keyList = `${[...keys].slice(0, MAX_LISTED_KEYS).join(', ')}${suffix}`;
+  const keyList = formatShortList([...keys], MAX_LISTED_KEYS);
   const mapping = `the mapping${hasRemoval ? ' with !remove' : ''} in ${describePillarScope(first as PillarRecord)}${others}`;
   const name = describeFieldPath([], layer.name);
   return `${name} is not deep-merged, so ${mapping} ${hasRemoval ? 'also drops' : 'hides'} ${keyList} from ${describePillarScope(layer)}. To merge them, add "${name}: deep" to ${MERGE_OPTIONS_PILLAR}`;

@@ -1,5 +1,5 @@
 import type { Auditor } from '@colonnade/audit';
-import { ColonnadeError } from '@colonnade/contracts';
+import { ColonnadeError, DAY_MS } from '@colonnade/contracts';
 import type { EstateStore, RetentionPolicy } from '@colonnade/estate-store';
 import { pause } from '@colonnade/service-kit';
 import type { DateGuard } from '@colonnade/service-kit/date-guard';
@@ -40,7 +40,6 @@ export type HistoryRetention = {
 const SCHEDULED_BUDGET_MS = 10 * 60_000;
 /** The pause between batches, which lets other writes go first. */
 const PAUSE_MS = 20;
-const DAY_MS = 86_400_000;
 
 type Deps = {
   store: Pick<EstateStore, 'trimHistory'>;

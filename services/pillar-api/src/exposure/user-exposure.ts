@@ -1,5 +1,5 @@
 import type { Bus } from '@colonnade/bus';
-import { type CallContext, ColonnadeError, LIMITS, remainingMs } from '@colonnade/contracts';
+import { type CallContext, ColonnadeError, LIMITS, remainingMs, shortenList } from '@colonnade/contracts';
 import type { ApiTokenRecord, EstateStore, PillarRecord, PillarVersion } from '@colonnade/estate-store';
 import { searchAudit } from '../audit/search.ts';
 import { findPersonCredentials } from '../auth/person.ts';
@@ -273,6 +273,5 @@ async function readAudit(
 }
 
 function formatNames(names: readonly string[]): string {
-  const overflow = names.length > MAX_LISTED_NAMES ? [`and ${names.length - MAX_LISTED_NAMES} more`] : [];
-  return [...names.slice(0, MAX_LISTED_NAMES), ...overflow].join(', ');
+  return shortenList(names, MAX_LISTED_NAMES).join(', ');
 }

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { DAY_MS } from '@colonnade/contracts/time';
 import { buildGenerateMarker } from '@colonnade/value/outline';
 import { createFutureDatedValueSchedule } from './future-dated-values.ts';
 import type { GeneratedSlot } from './slots.ts';
 
-const DAY_MS = 86_400_000;
 const buildSlot = (day: number, recipe: object): GeneratedSlot =>
   ({
     valueMarker: buildGenerateMarker({}, { made_at: new Date(day * DAY_MS).toISOString() }),

@@ -1,3 +1,4 @@
+import { formatShortList } from '@colonnade/contracts/short-list';
 import type { ErrorObject } from 'ajv';
 
 const MAX_LISTED_VALUES = 20;
@@ -13,6 +14,5 @@ export function describeAjvError({ keyword, params, message = `breaks ${keyword}
     listed.push(text);
   }
   if (listed.length === 0) return message;
-  const omittedCount = allowed.length - listed.length;
-  return `must be one of ${listed.join(', ')}${omittedCount === 0 ? '' : ` and ${omittedCount} more`}`;
+  return `must be one of ${formatShortList(listed, MAX_LISTED_VALUES, allowed.length)}`;
 }

@@ -6,6 +6,7 @@ import {
   type DeadLetterReason,
   type ErrorCode,
   eventMsgId,
+  formatShortList,
   LIMITS,
   type SubmittedServiceEvent,
   serviceEventSubject,
@@ -79,8 +80,7 @@ export async function checkServiceEvent(
 
 function describeDeclaredTypes(service: OutsideServiceRecord): string {
   const types = getEventTypes(service).map(({ type }) => type);
-  const suffix = types.length > MAX_LISTED_TYPES ? ` and ${types.length - MAX_LISTED_TYPES} more` : '';
-  return `Its types: ${types.slice(0, MAX_LISTED_TYPES).join(', ') || 'none'}${suffix}`;
+  return `Its types: ${formatShortList(types, MAX_LISTED_TYPES) || 'none'}`;
 }
 
 /**

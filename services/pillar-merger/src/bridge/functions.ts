@@ -4,6 +4,7 @@ import {
   BRIDGE_FN_GUARD,
   bridgeRefreshKey,
   bridgeRequestKey,
+  DAY_MS,
   encode,
   LIMITS,
   zBridgeRefresh,
@@ -95,7 +96,7 @@ export async function repairStream(redis: Redis, master: string): Promise<Stream
 export type PillarRefreshRequest = { master: string; generation: string; minions: readonly string[] };
 
 /** An unused refresh stream expires after this long. The Salt engine would drop entries that old anyway. */
-const REFRESH_STREAM_TTL_MS = 86_400_000;
+const REFRESH_STREAM_TTL_MS = DAY_MS;
 
 /**
  * Adds an entry to a master's refresh stream. Only the latest entries are kept, whether or not they were read, because

@@ -1,13 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { encodeText, GET_PILLAR_EVENT, zBridgeRequest } from '@colonnade/contracts';
+import { DAY_MS, encodeText, GET_PILLAR_EVENT, zBridgeRequest } from '@colonnade/contracts';
 import { createByteBudget } from '../byte-budget.ts';
 import { type OutcomeReporter, withBridgeOutcomeRecording } from '../outcomes.ts';
 import { type EntryOutcome, handleEntry } from './handle-entry.ts';
 import type { StoredReply } from './replies.ts';
 
 const NOW_MS = 1_700_000_000_000;
-const DAY_MS = 86_400_000;
 
 function buildEntry(startMs: number, ttlMs: number) {
   const request = {

@@ -3,11 +3,11 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, renameSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
+import { shellQuote } from '@colonnade/contracts/shell-quote';
 import { runTool } from '@colonnade/test-support/pki';
 import { tempDir } from '@colonnade/test-support/temp';
 import { sha256Hex } from '../rules/certificates.ts';
 import { parseNodeFacts } from './parse-node-facts.ts';
-import { shellQuote } from './session.ts';
 
 const helper = readFileSync(new URL('./helper.sh', import.meta.url), 'utf8');
 

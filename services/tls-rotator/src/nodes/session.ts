@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { ColonnadeError } from '@colonnade/contracts';
+import { ColonnadeError, shellQuote } from '@colonnade/contracts';
 import { getListeningAddress, LOOPBACK } from '../rules/manifest.ts';
 import type { NodeFacts } from '../rules/node-facts.ts';
 import { getCaFilePath, type OidcSpec } from '../spec.ts';
@@ -77,11 +77,6 @@ async function runHelper(
     'unprocessable',
     `the step "${verb}" ended with exit code ${code}${lastLine === '' ? '' : `: ${lastLine}`}`,
   );
-}
-
-/** Quotes a string as a single POSIX shell word. */
-export function shellQuote(word: string): string {
-  return `'${word.replaceAll("'", `'\\''`)}'`;
 }
 
 export type NodeAddress = { name: string; address: string };

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { DAY_MS } from '@colonnade/contracts/time';
 import { createLogger, createMetrics } from '@colonnade/service-kit';
 import { computeStatus } from '../compute-status.ts';
 import type { TlsSource } from '../source.ts';
@@ -7,7 +8,6 @@ import { computeConditions } from '../status.ts';
 import { createTelemetry } from '../telemetry.ts';
 import { computeExpiryStages } from './expiry.ts';
 
-const DAY_MS = 86_400_000;
 const inDays = (days: number) => new Date(Date.now() + days * DAY_MS).toUTCString();
 
 /** Runs a pass over certificates, given as their lifetime and the time left in days, and returns what it would alert. */

@@ -1,4 +1,6 @@
 // The lasting messages of a stopped rollout. Each says what failed, which CA the node has, and where to look.
+
+import { formatShortList } from '@colonnade/contracts/short-list';
 import { getNodeCaHash, type NodeFacts, type NodeJournal, type StepFailure } from './node-facts.ts';
 
 export const NO_SYSTEMD_OR_CRON_MESSAGE =
@@ -13,10 +15,9 @@ const CONTAINER_LOGS = '/var/log/pods/*/kube-apiserver';
 /** @returns undefined if no other file defines the API server's pod */
 export function describeDuplicateManifests({ rivals = [] }: NodeFacts): string | undefined {
   if (rivals.length === 0) return undefined;
-  const overflow = rivals.length > 3 ? ` and ${rivals.length - 3} more` : '';
   const verb = rivals.length === 1 ? 'defines' : 'define';
   const pronoun = rivals.length === 1 ? 'it' : 'them';
-  return `${rivals.slice(0, 3).join(', ')}${overflow} ${verb} the same pod as the manifest, so the kubelet may run ${pronoun} instead. Move ${pronoun} out of that folder on one node at a time, and wait for the API server, because the kubelet may restart it`;
+  return `${formatShortList(rivals, 3)} ${verb} the same pod as the manifest, so the kubelet may run ${pronoun} instead. Move ${pronoun} out of that folder on one node at a time, and wait for the API server, because the kubelet may restart it`;
 }
 
 /** Adds the state that the node was left in to the description of a problem. */

@@ -1,3 +1,4 @@
+import { DAY_MS } from '@colonnade/contracts/time';
 import { computeBackoffMs } from '@colonnade/service-kit/backoff';
 import type { IngressTlsSpec } from '../spec.ts';
 
@@ -94,7 +95,7 @@ const WINDOW_MS = 10 * 60_000;
 const CONTESTED_RESTORES = 3;
 const MAX_BACK_OFF_MS = 4 * 60 * 60_000;
 /** The backoff resets after this long without an overwrite. */
-const BACK_OFF_RESET_MS = 24 * 60 * 60_000;
+const BACK_OFF_RESET_MS = DAY_MS;
 
 /** Whether we are currently leaving the target to the other writer. */
 export function isContested(contention: SecretContention, nowMs: number): boolean {

@@ -1,12 +1,13 @@
 import { describeAuditAction, withoutProposalId } from '@colonnade/api-client/audit-sentences';
 import type { OperationRequest } from '@colonnade/api-client/operations';
 import type { AuditEntry, PillarView } from '@colonnade/contracts';
+import { DAY_MS } from '@colonnade/contracts/time';
 import { isGeneratedPillarName } from '@colonnade/value/outline';
 import { callApi, isApiErrorWithStatus, type ListItem } from '../../api/client.ts';
 import { PAGE_SIZE, readPages } from '../../api/load.ts';
 import { hasGlobalPermission } from '../../api/permissions.ts';
 import { ignoreNotFound, proposalAffectsTarget } from '../../api/safeguards.ts';
-import { DAY_MS, formatCount, formatDateTime } from '../../lib/format.ts';
+import { formatCount, formatDateTime } from '../../lib/format.ts';
 import { linkTo } from '../../lib/router.ts';
 import { describeScope } from '../../lib/scopes.ts';
 import { linkToView } from '../system/views.ts';

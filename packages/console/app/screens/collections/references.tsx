@@ -2,6 +2,7 @@
 // changes.
 import type { OperationRequest } from '@colonnade/api-client/operations';
 import type { RulePreview } from '@colonnade/contracts';
+import { formatShortList } from '@colonnade/contracts/short-list';
 import { formatName } from '@colonnade/value/json';
 import { callApi, canReadEstate } from '../../api/client.ts';
 import type { Minion } from '../../api/fleet.ts';
@@ -136,8 +137,7 @@ export function BrokenReferenceCheckNotice({
         <p class="alarm" role="alert">
           <b>{formatCount(broken.length, 'minion')} would get no pillar:</b>{' '}
           {broken.map(({ minion }) => formatName(minion)).join(', ')}. Broken references:{' '}
-          {paths.slice(0, MAX_PATHS_SHOWN).map(formatName).join(', ')}
-          {paths.length > MAX_PATHS_SHOWN && ` and ${paths.length - MAX_PATHS_SHOWN} more`}.
+          {formatShortList(paths.map(formatName), MAX_PATHS_SHOWN)}.
         </p>
       )}
       {warnings.map((warning) => (

@@ -1,6 +1,7 @@
 import type { HealthReport } from '@colonnade/contracts';
 import { pluralize } from '@colonnade/contracts/plural';
-import { DAY_MS, formatNumber } from '../../lib/format.ts';
+import { DAY_MS } from '@colonnade/contracts/time';
+import { formatNumber } from '../../lib/format.ts';
 
 /** `isUrgent` marks a figure that needs attention. */
 type Stat = { label: string; value: number | string; isUrgent?: boolean };

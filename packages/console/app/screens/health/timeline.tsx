@@ -1,15 +1,9 @@
 import type { HealthReport } from '@colonnade/contracts';
+import { DAY_MS } from '@colonnade/contracts/time';
 import { callApi, type ListItem } from '../../api/client.ts';
 import { useLoad } from '../../api/load.ts';
 import { Icon } from '../../components/icon.tsx';
-import {
-  DAY_MS,
-  formatCount,
-  formatDateTime,
-  formatShortTime,
-  formatTimeOfDay,
-  HOUR_MS,
-} from '../../lib/format.ts';
+import { formatCount, formatDateTime, formatShortTime, formatTimeOfDay, HOUR_MS } from '../../lib/format.ts';
 import { linkTo } from '../../lib/router.ts';
 
 /** The position of the current time on the timeline, in percent. */

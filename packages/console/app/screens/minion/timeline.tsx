@@ -1,7 +1,8 @@
+import { DAY_MS } from '@colonnade/contracts/time';
 import { useState } from 'preact/hooks';
 import { Button } from '../../components/controls.tsx';
 import { Icon } from '../../components/icon.tsx';
-import { DAY_MS, formatDateTime, formatDay, formatTimeOfDay, HOUR_MS } from '../../lib/format.ts';
+import { formatDateTime, formatDay, formatTimeOfDay, HOUR_MS } from '../../lib/format.ts';
 import { useShortcuts } from '../../lib/keyboard.ts';
 import { route, setQuery } from '../../lib/router.ts';
 import type { MinionPillarChange } from './rows.ts';

@@ -1,9 +1,10 @@
 import { formatQuantity } from '@colonnade/contracts/plural';
+import { DAY_MS } from '@colonnade/contracts/time';
 import { useMemo, useState } from 'preact/hooks';
 import { callApi, isApiErrorWithStatus } from '../../api/client.ts';
 import { type LoadState, useLoad } from '../../api/load.ts';
 import type { UnsavedPillarChange } from '../../editor/save.ts';
-import { DAY_MS, HOUR_MS } from '../../lib/format.ts';
+import { HOUR_MS } from '../../lib/format.ts';
 import { route } from '../../lib/router.ts';
 import { toApiTarget } from '../../lib/scopes.ts';
 import { useGeneration } from './generation.tsx';

@@ -1,3 +1,4 @@
+import { formatShortList } from '@colonnade/contracts/short-list';
 import { formatName } from '@colonnade/value/json';
 import { useState } from 'preact/hooks';
 import { callApi, canReadEstate, isApiErrorWithStatus } from '../../api/client.ts';
@@ -84,8 +85,7 @@ export function MembershipPreviewList({ preview: { data, error, isStale } }: { p
       {broken.length > 0 && (
         <p class="alarm" role="alert">
           <b>The minion would get no pillar.</b> Broken references:{' '}
-          {broken.slice(0, MAX_BROKEN_SHOWN).map(formatName).join(', ')}
-          {broken.length > MAX_BROKEN_SHOWN && ` and ${broken.length - MAX_BROKEN_SHOWN} more`}.
+          {formatShortList(broken.map(formatName), MAX_BROKEN_SHOWN)}.
         </p>
       )}
       {warnings.map((warning) => (

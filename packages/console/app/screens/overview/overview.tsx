@@ -1,5 +1,6 @@
 import type { HealthReport } from '@colonnade/contracts';
 import { pluralize } from '@colonnade/contracts/plural';
+import { DAY_MS } from '@colonnade/contracts/time';
 import { useMemo } from 'preact/hooks';
 import { latestClock } from '../../api/change-stream.ts';
 import { callApi, canReadEstate, isApiErrorWithStatus } from '../../api/client.ts';
@@ -7,7 +8,7 @@ import { type LoadState, PAGE_SIZE, readPages, refreshScreen, useLoad } from '..
 import { hasGlobalPermission, listRoleCollections } from '../../api/permissions.ts';
 import { readProposalsWithUserAction } from '../../api/proposals.ts';
 import { CollectionLinks, ShowUpdatesButton, Time } from '../../components/controls.tsx';
-import { DAY_MS, formatCount, formatDate, formatDateTime } from '../../lib/format.ts';
+import { formatCount, formatDate, formatDateTime } from '../../lib/format.ts';
 import { linkTo } from '../../lib/router.ts';
 import { readActivityEntries } from '../activity/entries.ts';
 import type { ActivityEntry } from '../activity/entry.ts';

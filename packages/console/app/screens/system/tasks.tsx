@@ -1,3 +1,4 @@
+import { formatShortList } from '@colonnade/contracts/short-list';
 import { formatName } from '@colonnade/value/json';
 import { callApi, type ListItem } from '../../api/client.ts';
 import { PAGE_SIZE, useLoad } from '../../api/load.ts';
@@ -85,5 +86,5 @@ export function TaskStateBadge({ state, live, ended_at }: Task) {
 
 function describeTargets({ minions, collections }: Task): string {
   const names = [...collections, ...minions.map(({ minion_id }) => minion_id)].map(formatName);
-  return names.length > 3 ? `${names.slice(0, 2).join(', ')} and ${names.length - 2} more` : names.join(', ');
+  return formatShortList(names, names.length > 3 ? 2 : 3);
 }

@@ -1,5 +1,6 @@
 import type { Role } from '@colonnade/contracts';
 import { ROLES } from '@colonnade/contracts/roles';
+import { DAY_MS } from '@colonnade/contracts/time';
 import { formatName } from '@colonnade/value/json';
 import { useLayoutEffect, useState } from 'preact/hooks';
 import { type ApiResponse, callApi, withReasonHeader } from '../../api/client.ts';
@@ -10,7 +11,7 @@ import { Button } from '../../components/controls.tsx';
 import { CopyButton } from '../../components/copy.tsx';
 import { CheckboxGroup, TextField } from '../../components/form-fields.tsx';
 import { Modal, ReadOnlyDialogBody, RecordFieldList } from '../../components/modal.tsx';
-import { DAY_MS, formatDateTime } from '../../lib/format.ts';
+import { formatDateTime } from '../../lib/format.ts';
 import { focusOn } from '../../lib/keyboard.ts';
 import { formatRoles } from '../../lib/roles.ts';
 import {

@@ -1,3 +1,4 @@
+import { DAY_MS } from '@colonnade/contracts/time';
 import { formatName } from '@colonnade/value/json';
 import { useMemo, useState } from 'preact/hooks';
 import { callApi } from '../../api/client.ts';
@@ -6,7 +7,7 @@ import { hasGlobalPermission } from '../../api/permissions.ts';
 import { Button, FilterInput } from '../../components/controls.tsx';
 import { VirtualList } from '../../components/list.tsx';
 import { Await } from '../../components/states.tsx';
-import { DAY_MS, formatAgo, formatCount, formatShortTime } from '../../lib/format.ts';
+import { formatAgo, formatCount, formatShortTime } from '../../lib/format.ts';
 import { formatRoles } from '../../lib/roles.ts';
 import { route } from '../../lib/router.ts';
 import { CreateToken } from './create.tsx';

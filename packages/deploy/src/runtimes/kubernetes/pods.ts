@@ -1,4 +1,5 @@
 import { readdirSync } from 'node:fs';
+import { shellQuote } from '@colonnade/contracts/shell-quote';
 import { getBundlePath } from '@colonnade/service-kit/programs';
 import { LAST_BACKUP_FILE, LAST_PROVEN_BACKUP_FILE } from '../../backup/manifest.ts';
 import { DOCTOR_KEY_FILE } from '../../config/sign-in.ts';
@@ -20,7 +21,6 @@ import {
   STATE_ROOT,
   toPart,
 } from '../../parts.ts';
-import { shellQuote } from '../../text.ts';
 import { buildProbesAndStopHook } from './lifecycle.ts';
 import { getResourceRequests } from './resources.ts';
 import { getSecretName } from './root-key.ts';

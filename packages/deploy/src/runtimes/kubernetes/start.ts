@@ -1,7 +1,8 @@
 // The shell script that prepares a part's pod and then runs its `start` file.
+
+import { shellQuote } from '@colonnade/contracts/shell-quote';
 import { getStateDir, type Installation, isStateless } from '../../installation.ts';
 import { getConfigDir, isService, type Part, STATE_ROOT } from '../../parts.ts';
-import { shellQuote } from '../../text.ts';
 import { buildUpgradeWaitProgram, PROVISION_PORT, PROVISIONER_NAME } from './upgrade-order.ts';
 
 export const VOLUME_OWNER_FILE = `${STATE_ROOT}/.owner`;

@@ -1,5 +1,5 @@
 import type { Bus } from '@colonnade/bus';
-import { ColonnadeError, hooksGetGeneration, isFromFuture, startCall } from '@colonnade/contracts';
+import { ColonnadeError, DAY_MS, hooksGetGeneration, isFromFuture, startCall } from '@colonnade/contracts';
 import { type EstateStore, findUnservedGeneration, type MinionStateRow } from '@colonnade/estate-store';
 
 type LostRefreshQuery = { incarnation: string; master: string; after?: string | undefined; beforeMs: number };
@@ -39,8 +39,7 @@ export function createLostRefreshFinder({
     } catch (error) {
       if (!(error instanceof ColonnadeError)) throw error;
       // A long generation is not found while it runs, and an old one once it has been removed.
-      if (error.code === 'not_found' && Date.now() - Date.parse(id) > 86_400_000)
-        wasFullyQueued.set(id, false);
+      if (error.code === 'not_found' && Date.now() - Date.parse(id) > DAY_MS) wasFullyQueued.set(id, false);
       // Up to 0.5.0, hook-runner refuses the question and doesn't record which minions were queued.
       else if (error.code === 'bad_request') wasFullyQueued.set(id, false);
       // An absent hook-runner has its own health check, and the next call asks again.

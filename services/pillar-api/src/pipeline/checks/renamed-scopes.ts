@@ -1,4 +1,5 @@
 import type { RoleScope } from '@colonnade/contracts';
+import { formatShortList } from '@colonnade/contracts/short-list';
 import { isSignIn, isTokenLive } from '../../auth/api-token.ts';
 import { filterChangesByKind } from '../../estate/pipeline-types.ts';
 import type { ChangeCheck } from './check.ts';
@@ -30,7 +31,9 @@ export const renamedScopeCheck: ChangeCheck = {
         scopes.flatMap((scope) => (scope.collections?.includes(id) ? scope.holder : [])),
       );
       if (holders.size === 0) return [];
-      const holderList = canNameHolders ? formatHolders([...holders]) : 'a token or sign-in role';
+      const holderList = canNameHolders
+        ? formatShortList([...holders], MAX_LISTED_HOLDERS)
+        : 'a token or sign-in role';
       const result =
         after === undefined
           ? `loses its access there, and would apply to any later collection called ${id}`
@@ -42,8 +45,3 @@ export const renamedScopeCheck: ChangeCheck = {
     });
   },
 };
-
-function formatHolders(holders: readonly string[]): string {
-  const omittedCount = holders.length - MAX_LISTED_HOLDERS;
-  return `${holders.slice(0, MAX_LISTED_HOLDERS).join(', ')}${omittedCount > 0 ? ` and ${omittedCount} more` : ''}`;
-}
