@@ -7,6 +7,7 @@ import { EXIT, usageError, usageErrorWithoutHelp } from '../errors.ts';
 import { readPrivateFile } from '../host/profiles.ts';
 import { readStoreLocation } from '../host/store-location.ts';
 import { uploadImport } from '../resources/import.ts';
+import { searchPillars } from '../search-pillars.ts';
 import type { Session } from '../session.ts';
 import { confirm } from '../terminal/prompt.ts';
 import type { ExistingMemberships } from './fleet.ts';
@@ -90,13 +91,8 @@ async function readEstate(api: TypedApiClient, { collections }: SaltBoxData): Pr
   const id = collections.find(({ parentId }) => parentId === '')?.id;
   const root = id ? await api.tryCall('GET /collections/:id', { params: { id } }) : undefined;
   const secretTimes = new Map<string, number>();
-  let cursor: string | undefined;
-  do {
-    const page = await api.call('POST /pillars/search', { body: { limit: BigInt(LIMITS.pageRows), cursor } });
-    for (const pillar of page.items)
-      if (pillar.is_secret) secretTimes.set(getPillarKey(pillar), Date.parse(pillar.updated_at));
-    cursor = page.next_cursor ?? undefined;
-  } while (cursor !== undefined);
+  for await (const pillar of searchPillars(api, { limit: BigInt(LIMITS.pageRows) }))
+    if (pillar.is_secret) secretTimes.set(getPillarKey(pillar), Date.parse(pillar.updated_at));
   const hasSkipped = collections.some(({ matches }) => 'skipped' in matches);
   return { owner: root?.owner, secretTimes, fleet: hasSkipped ? await readFleet(api) : undefined };
 }

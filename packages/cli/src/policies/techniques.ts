@@ -9,6 +9,7 @@ import {
 import { stringifyOrdered, type ValueObject, valuesEqualWithKeyOrder } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
 import { EXIT, usageError } from '../errors.ts';
+import { searchPillars } from '../search-pillars.ts';
 import type { Session } from '../session.ts';
 import { omitUndefined } from '../terminal/option-values.ts';
 import { confirm, YES_OPTION } from '../terminal/prompt.ts';
@@ -98,20 +99,13 @@ function requireLibrary(repository: string, files: RepositoryFiles): TechniqueLi
  */
 export async function fetchLoadedTechniques(api: TypedApiClient): Promise<TechniqueLibraryEntry[]> {
   const entries: TechniqueLibraryEntry[] = [];
-  let cursor: string | undefined;
-  do {
-    const page = await api.call('POST /pillars/search', {
-      body: { scopes: ['base'], name_prefix: TECHNIQUE_PREFIX, cursor },
-    });
-    cursor = page.next_cursor ?? undefined;
-    for (const pillar of page.items) {
-      const name = pillar.name;
-      const value = asMapping(pillar.value);
-      const definition = parsePolicyDefinition(name, value);
-      const faults = typeof definition === 'string' ? [`${name}: ${definition}`] : [];
-      entries.push({ id: name.slice(TECHNIQUE_PREFIX.length), path: formatValue(value.path), value, faults });
-    }
-  } while (cursor !== undefined);
+  for await (const pillar of searchPillars(api, { scopes: ['base'], name_prefix: TECHNIQUE_PREFIX })) {
+    const name = pillar.name;
+    const value = asMapping(pillar.value);
+    const definition = parsePolicyDefinition(name, value);
+    const faults = typeof definition === 'string' ? [`${name}: ${definition}`] : [];
+    entries.push({ id: name.slice(TECHNIQUE_PREFIX.length), path: formatValue(value.path), value, faults });
+  }
   return entries.sort((a, b) => (a.id < b.id ? -1 : 1));
 }
 

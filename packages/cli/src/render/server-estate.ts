@@ -4,6 +4,7 @@ import { joinMemberships, type PillarRecord } from '@colonnade/estate-store';
 import { createCollectionTree, getInventoryGrains, listPillarGrainPaths } from '@colonnade/merge';
 import type { Value } from '@colonnade/value';
 import { isGeneratedPillarName } from '@colonnade/value/outline';
+import { searchPillars } from '../search-pillars.ts';
 
 /** Reads what the merge needs for one master's minions. The API masks secrets, so their values are still missing. */
 export async function readServerEstate(api: TypedApiClient, master: string) {
@@ -34,15 +35,8 @@ export async function readServerEstate(api: TypedApiClient, master: string) {
   };
 }
 
-async function readPillars(api: TypedApiClient): Promise<PillarRecord[]> {
-  const pillars: PillarRecord[] = [];
-  let cursor: string | undefined;
-  do {
-    const page = await api.call('POST /pillars/search', { body: { limit: BigInt(LIMITS.pageRows), cursor } });
-    pillars.push(...page.items.map(toPillarRecord));
-    cursor = page.next_cursor ?? undefined;
-  } while (cursor !== undefined);
-  return pillars;
+function readPillars(api: TypedApiClient): Promise<PillarRecord[]> {
+  return Array.fromAsync(searchPillars(api, { limit: BigInt(LIMITS.pageRows) }), toPillarRecord);
 }
 
 function toPillarRecord(view: ListResponseItem<'POST /pillars/search'>): PillarRecord {

@@ -14,6 +14,7 @@ import {
   isGeneratedPillarName,
   listMarkers,
 } from '@colonnade/value/outline';
+import { searchPillars } from '../search-pillars.ts';
 
 export type PillarSearchItem = OperationResponse<'POST /pillars/search'>['items'][number];
 export type MinionToCopy = Awaited<ReturnType<typeof readMinionToCopy>>;
@@ -79,10 +80,8 @@ export async function readPillarsInheritedFromCollections(
   return { pillars, secrets: [...new Set(pillars.flatMap(listSecretPaths))].sort() };
 }
 
-async function readScope(api: TypedApiClient, scope: string, cursor?: string): Promise<PillarSearchItem[]> {
-  const body = { scopes: [scope], limit: BigInt(LIMITS.pageRows), ...(cursor && { cursor }) };
-  const { items, next_cursor: next } = await api.call('POST /pillars/search', { body });
-  return next ? [...items, ...(await readScope(api, scope, next))] : items;
+function readScope(api: TypedApiClient, scope: string): Promise<PillarSearchItem[]> {
+  return Array.fromAsync(searchPillars(api, { scopes: [scope], limit: BigInt(LIMITS.pageRows) }));
 }
 
 function listSecretPaths({ name, outline, is_secret }: PillarSearchItem): string[] {
