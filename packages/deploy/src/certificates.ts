@@ -1,7 +1,7 @@
-import { execFileSync } from 'node:child_process';
 import { generateKeyPairSync, X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import { ColonnadeError, DAY_MS } from '@colonnade/contracts';
+import { runProgramOrThrowSync } from '@colonnade/service-kit/subprocess';
 import type { SecretsFolder } from './secrets.ts';
 import { getErrorMessage } from './text.ts';
 
@@ -150,13 +150,10 @@ function issueCertificate(
     extension,
   ]);
   try {
-    return execFileSync(
+    return runProgramOrThrowSync(
       'openssl',
       ['req', '-x509', '-config', '/dev/null', ...subject, ...extensionArgs, ...extraArgs],
-      {
-        encoding: 'utf8',
-        stdio: 'pipe',
-      },
+      { isQuiet: true },
     );
   } catch (error) {
     throw new ColonnadeError(

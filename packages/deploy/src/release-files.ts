@@ -1,8 +1,8 @@
 // A release consists of the files of the npm package.
-import { execFileSync } from 'node:child_process';
 import { cpSync, globSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { getBundlePath, PACKAGE_ROOT, PROGRAMS, type ProgramName } from '@colonnade/service-kit/programs';
+import { runProgramOrThrowSync } from '@colonnade/service-kit/subprocess';
 import { writeDocsForwardingPages } from './moved-pages.ts';
 
 /** npm adds these to the list in package.json. */
@@ -41,7 +41,7 @@ export function writeRelease(folder: string): void {
     writeFileSync(path.join(folder, source), `import '${bundle}';\n`);
   }
   // Each service runs under its own account, so make the files readable regardless of the local umask.
-  execFileSync('chmod', ['-R', 'a+rX,go-w', folder]);
+  runProgramOrThrowSync('chmod', ['-R', 'a+rX,go-w', folder]);
 }
 
 /**
@@ -50,5 +50,5 @@ export function writeRelease(folder: string): void {
  */
 export function packRelease(archive: string, stagingDir: string): void {
   writeRelease(path.join(stagingDir, 'colonnade'));
-  execFileSync('tar', ['-C', stagingDir, '-czf', archive, 'colonnade']);
+  runProgramOrThrowSync('tar', ['-C', stagingDir, '-czf', archive, 'colonnade']);
 }

@@ -1,6 +1,6 @@
 // Salt 3008 runs on Python 3.14, which rejects some certificates that Node.js, Redis and earlier Pythons accept.
-import { spawnSync } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
+import { runProgramSync } from '@colonnade/service-kit/subprocess';
 import { splitCertificates } from '@colonnade/service-kit/vitals';
 import { issueSampleCertificate } from './certificates.ts';
 import { getBridgeCertificateSpec } from './config/redis.ts';
@@ -36,9 +36,8 @@ export function warnIfSaltRejectsCa(site: Installation): void {
 function findChainProblems(secrets: SecretsFolder, file: string, pem: string | undefined): string[] {
   if (pem === undefined) return [];
   const trustArgs = ['-trusted', secrets.path('ca.crt'), '-untrusted', secrets.path(file)];
-  const { stderr, error } = spawnSync('openssl', ['verify', ...PYTHON_VERIFY_FLAGS, ...trustArgs], {
+  const { stderr, error } = runProgramSync('openssl', ['verify', ...PYTHON_VERIFY_FLAGS, ...trustArgs], {
     input: pem,
-    encoding: 'utf8',
   });
   // Operators who supply every certificate don't need openssl.
   if (error !== undefined) return [];

@@ -15,6 +15,7 @@ import {
 } from '@colonnade/contracts';
 import { openSqliteStore } from '@colonnade/estate-store';
 import { createFixedKeys, openValue, sealValue } from '@colonnade/keyring';
+import { startProgram } from '@colonnade/service-kit/subprocess';
 import { findTestServer, skipWithout } from '@colonnade/test-support/servers';
 import { tempDir } from '@colonnade/test-support/temp';
 import { isDamageError } from '../src/backup/damage.ts';
@@ -22,7 +23,7 @@ import { runRestoreDrill } from '../src/backup/drill.ts';
 import { ESTATE_FILE, LAST_PROVEN_BACKUP_FILE, writeManifest } from '../src/backup/manifest.ts';
 import { verifyAllSecretsDecrypt } from '../src/backup/trial-restore.ts';
 import { openInstallation } from '../src/index.ts';
-import { readOutput, startProgram } from '../src/program.ts';
+import { readOutput } from '../src/program.ts';
 import { computeDigest } from '../src/text.ts';
 
 const CREATED_AT = '2026-01-31T12:00:00.000Z';

@@ -5,7 +5,8 @@ import { classifyEstateFile, type FileProblem, SETTINGS_FILE } from '@colonnade/
 import { replaceFileSync } from '@colonnade/service-kit/replace-file';
 import { isUtf16 } from '@colonnade/value';
 import { createFileErrorHandler, usageErrorWithoutHelp } from '../errors.ts';
-import { listCommittedFiles, readCommittedFiles } from './git.ts';
+import { listCommittedFiles, readCommittedFiles } from '../git.ts';
+import { toEstateGitFolder } from './git.ts';
 
 // Reads an estate folder from disk or from a commit. The files are small, so reading them sequentially is fastest.
 
@@ -62,7 +63,8 @@ export function readWorkingTree(folder: string): FolderTexts {
 
 /** @throws ColonnadeError `misconfigured` */
 export async function readFolderAtCommit(folder: string, commit: string): Promise<FolderTexts> {
-  const entries = (await listCommittedFiles(folder, commit)).filter((entry) =>
+  const gitFolder = toEstateGitFolder(folder);
+  const entries = (await listCommittedFiles(gitFolder, commit)).filter((entry) =>
     canAffectPlan(entry.path, entry.isRegularFile),
   );
   const files = entries.filter(({ isRegularFile }) => isRegularFile);
@@ -70,7 +72,7 @@ export async function readFolderAtCommit(folder: string, commit: string): Promis
     .filter(({ isRegularFile }) => !isRegularFile)
     .map((entry) => ({ file: entry.path, reason: LINK_REASON }));
   const contents: FolderTexts = { texts: new Map(), problems };
-  for (const [i, bytes] of (await readCommittedFiles(folder, files)).entries())
+  for (const [i, bytes] of (await readCommittedFiles(gitFolder, files)).entries())
     addText(contents, files[i]?.path ?? '', bytes.length, () => bytes);
   return contents;
 }

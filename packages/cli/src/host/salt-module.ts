@@ -1,7 +1,7 @@
-import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, readdirSync, renameSync, rmSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { PACKAGE_ROOT, requireFullPackage } from '@colonnade/service-kit/programs';
+import { runProgramOrThrowSync } from '@colonnade/service-kit/subprocess';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
 import { getAllFields, showResult } from '../terminal/results.ts';
@@ -47,7 +47,7 @@ function replaceFolder(folder: string): void {
   mkdirSync(path.dirname(folder), { recursive: true });
   cpSync(BUNDLED_MODULE_DIR, draft, { recursive: true, filter: (file) => !file.endsWith('__pycache__') });
   // Salt may run as another user.
-  execFileSync('chmod', ['-R', 'a+rX', draft]);
+  runProgramOrThrowSync('chmod', ['-R', 'a+rX', draft]);
   rmSync(folder, { recursive: true, force: true });
   renameSync(draft, folder);
 }

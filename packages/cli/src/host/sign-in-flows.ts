@@ -1,11 +1,11 @@
 // The CLI's side of the three sign-in flows. pillar-api handles all communication with the issuer.
-import { spawn } from 'node:child_process';
 import { hash, randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { OperationBody, OperationResponse, TypedApiClient } from '@colonnade/api-client';
 import { ColonnadeError, formatQuantity, type ScopedRole } from '@colonnade/contracts';
+import { launchDetached } from '@colonnade/service-kit/subprocess';
 import { usageError } from '../errors.ts';
 import type { Session } from '../session.ts';
 import { getEnvVariable } from './profiles.ts';
@@ -74,9 +74,9 @@ function openBrowser({ env, out }: Session, address: string): void {
   if (!/^https?:\/\//u.test(address))
     throw new ColonnadeError('internal', "the issuer's address is not an HTTP or HTTPS URL");
   const opener = getEnvVariable(env, 'BROWSER') ?? (process.platform === 'darwin' ? 'open' : 'xdg-open');
-  spawn(opener, [address], { stdio: 'ignore', detached: true, env })
-    .on('error', () => out.note(`could not start ${opener}: open the address yourself`))
-    .unref();
+  launchDetached(opener, [address], env, () =>
+    out.note(`could not start ${opener}: open the address yourself`),
+  );
 }
 
 /**

@@ -1,7 +1,7 @@
-import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
+import { runProgramSync } from '@colonnade/service-kit/subprocess';
 import type { Session } from '../session.ts';
 
 /** A change to one technique. `folder` is its path inside the repository; `source` holds its new files. */
@@ -80,11 +80,11 @@ function runHooks(
     }
     const args = [edit.repository, path.basename(path.dirname(edit.folder))];
     // Send the hook's output to stderr, because stdout is reserved for the command's result.
-    const { status, signal, error } = spawnSync(file, args, { env: variables, stdio: ['ignore', 2, 2] });
-    if (status === 0) continue;
+    const { exitCode, signal, error } = runProgramSync(file, args, { env: variables, attachTo: 'stderr' });
+    if (exitCode === 0) continue;
     const failure = error
       ? 'cannot start: check its shebang line and line endings'
-      : `ended with ${signal ?? `exit code ${status}`}`;
+      : `ended with ${signal ?? `exit code ${exitCode}`}`;
     throw new ColonnadeError('unprocessable', `the hook ${name} ${failure}; ${failureNote}`);
   }
 }

@@ -10,7 +10,7 @@ import { ACCEPT_LOSS_OPTION, confirmLoss, describeListChange } from '../terminal
 import { confirm, YES_OPTION } from '../terminal/prompt.ts';
 import { getAllFields, showResult } from '../terminal/results.ts';
 import { editTechniqueWithHooks, installTechniqueEditHooks } from './editor-hooks.ts';
-import { listFolder, readFolder, readWorkTreeTechniques, runGit } from './repository.ts';
+import { initRepository, listFolder, readFolder, readWorkTreeTechniques } from './repository.ts';
 import { REPOSITORY_OPTION } from './techniques.ts';
 
 const HOOKS_HELP =
@@ -25,11 +25,7 @@ export const TECHNIQUE_EDITOR_COMMANDS = [
     examples: [['technique init --repository /srv/policies', 'a new repository']],
     async run(session, { options: { repository = '.' } }) {
       mkdirSync(path.join(repository, 'techniques'), { recursive: true });
-      try {
-        runGit(repository, ['rev-parse']);
-      } catch {
-        runGit(repository, ['init', '--quiet']);
-      }
+      await initRepository(repository);
       const hooks = installTechniqueEditHooks(repository).map((file) => path.basename(file));
       await showResult(session, { repository, new_hooks: hooks }, getAllFields);
     },
@@ -50,7 +46,7 @@ export const TECHNIQUE_EDITOR_COMMANDS = [
       const repository = path.resolve(options.repository ?? '.');
       const source = path.resolve(args.folder);
       const folder = `techniques/${args.technique}`;
-      const files = readValidatedFiles(repository, folder, source);
+      const files = await readValidatedFiles(repository, folder, source);
       const target = path.join(repository, folder);
       const action = existsSync(target) ? 'modify' : 'create';
       if (action === 'modify') {
@@ -77,7 +73,7 @@ export const TECHNIQUE_EDITOR_COMMANDS = [
     examples: [['technique delete motd/1.0 --repository /srv/policies', 'one version']],
     async run(session, { args: { technique }, options }) {
       const repository = path.resolve(options.repository ?? '.');
-      const [folder, duplicate] = readTechniqueLibrary(readWorkTreeTechniques(repository))
+      const [folder, duplicate] = readTechniqueLibrary(await readWorkTreeTechniques(repository))
         .filter((entry) => entry.id === technique || entry.path === `techniques/${technique}`)
         .map((entry) => entry.path);
       if (folder === undefined)
@@ -97,8 +93,8 @@ export const TECHNIQUE_EDITOR_COMMANDS = [
  * Reads the files in `source` and validates them as if they were already in `folder`.
  * @throws ColonnadeError `unprocessable`, listing the problems
  */
-function readValidatedFiles(repository: string, folder: string, source: string) {
-  const currentFiles = readWorkTreeTechniques(repository);
+async function readValidatedFiles(repository: string, folder: string, source: string) {
+  const currentFiles = await readWorkTreeTechniques(repository);
   const nested = readTechniqueLibrary(currentFiles).find(
     (entry) => entry.path.startsWith(`${folder}/`) || folder.startsWith(`${entry.path}/`),
   );

@@ -1,8 +1,9 @@
-import { spawnSync } from 'node:child_process';
 import { lstatSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 import type { RepositoryFiles } from '@colonnade/policies';
+import type { ProgramResult } from '@colonnade/service-kit/subprocess';
 import { usageError } from '../errors.ts';
+import { type GitFolder, listCommittedFiles, readCommittedFiles, runGit, splitOnNul } from '../git.ts';
 
 /** Caps git's output, because every file under techniques/ is read into memory. */
 const MAX_GIT_OUTPUT_MIB = 1024;
@@ -11,25 +12,16 @@ const MAX_GIT_OUTPUT_MIB = 1024;
  * Reads the files under techniques/ from the last commit.
  * @throws ColonnadeError `misconfigured`
  */
-export function readCommittedTechniques(repository: string): RepositoryFiles {
-  if (runGit(repository, ['rev-list', '--all', '-n1']).length === 0)
+export async function readCommittedTechniques(repository: string): Promise<RepositoryFiles> {
+  const gitFolder = toGitFolder(repository);
+  if ((await runGit(gitFolder, ['rev-list', '--all', '-n1'])).length === 0)
     throw usageError(`${repository} has no commit yet: commit your techniques first`);
   const files = new Map<string, Buffer | 'link'>();
-  const blobs: { file: string; id: string }[] = [];
-  for (const line of listGitEntries(repository, ['ls-tree', '-rz', 'HEAD', '--', 'techniques'])) {
-    const [, mode = '', id = '', file = ''] = /^(\d+) \w+ (\w+)\t(.*)$/su.exec(line) ?? [];
-    if (mode.startsWith('100')) blobs.push({ file, id });
-    else files.set(file, 'link');
-  }
-  const ids = blobs.map(({ id }) => `${id}\n`).join('');
-  const batch = runGit(repository, ['cat-file', '--batch=%(objectsize)'], ids);
-  let offset = 0;
-  for (const { file } of blobs) {
-    const start = batch.indexOf('\n', offset) + 1;
-    const end = start + Number(batch.toString('latin1', offset, start));
-    files.set(file, batch.subarray(start, end));
-    offset = end + 1;
-  }
+  const entries = await listCommittedFiles(gitFolder, 'HEAD', 'techniques');
+  for (const entry of entries) if (!entry.isRegularFile) files.set(entry.path, 'link');
+  const regularFiles = entries.filter(({ isRegularFile }) => isRegularFile);
+  for (const [i, content] of (await readCommittedFiles(gitFolder, regularFiles)).entries())
+    files.set(regularFiles[i]?.path ?? '', content);
   return files;
 }
 
@@ -37,11 +29,9 @@ export function readCommittedTechniques(repository: string): RepositoryFiles {
  * Reads the files under techniques/ from disk, skipping those that git ignores.
  * @throws ColonnadeError `misconfigured`
  */
-export function readWorkTreeTechniques(repository: string): RepositoryFiles {
-  return readFiles(
-    repository,
-    listGitEntries(repository, ['ls-files', '-zco', '--exclude-standard', '--', 'techniques']),
-  );
+export async function readWorkTreeTechniques(repository: string): Promise<RepositoryFiles> {
+  const args = ['ls-files', '-zco', '--exclude-standard', '--', 'techniques'];
+  return readFiles(repository, splitOnNul(await runGit(toGitFolder(repository), args)));
 }
 
 /**
@@ -66,11 +56,20 @@ export function listFolder(folder: string): string[] {
 }
 
 /** Lists the files under techniques/ that differ from the last commit. A bare repository has none. */
-export function listUncommitted(repository: string): string[] {
-  if (runGit(repository, ['rev-parse', '--is-inside-work-tree']).toString().trim() !== 'true') return [];
-  return listGitEntries(repository, ['status', '-z', '-uall', '--no-renames', '--', 'techniques']).map(
-    (line) => line.slice(3),
-  );
+export async function listUncommitted(repository: string): Promise<string[]> {
+  const gitFolder = toGitFolder(repository);
+  if (String(await runGit(gitFolder, ['rev-parse', '--is-inside-work-tree'])).trim() !== 'true') return [];
+  const status = await runGit(gitFolder, ['status', '-z', '-uall', '--no-renames', '--', 'techniques']);
+  return splitOnNul(status).map((line) => line.slice(3));
+}
+
+/**
+ * Creates a repository, unless the folder is already inside one.
+ * @throws ColonnadeError `misconfigured`
+ */
+export async function initRepository(repository: string): Promise<void> {
+  const gitFolder = toGitFolder(repository);
+  await runGit(gitFolder, ['rev-parse']).catch(() => runGit(gitFolder, ['init', '--quiet']));
 }
 
 function readFiles(folder: string, names: readonly string[]): RepositoryFiles {
@@ -83,20 +82,21 @@ function readFiles(folder: string, names: readonly string[]): RepositoryFiles {
   return files;
 }
 
-function listGitEntries(repository: string, args: readonly string[]): string[] {
-  return runGit(repository, args).toString().split('\0').slice(0, -1);
+function toGitFolder(repository: string): GitFolder {
+  return {
+    path: repository,
+    maxOutputBytes: MAX_GIT_OUTPUT_MIB * 2 ** 20,
+    createError: (args, failure) => usageError(describeFailure(repository, args, failure)),
+  };
 }
 
-/** Runs git in a repository, and returns its output. @throws ColonnadeError `misconfigured` with git's own message */
-export function runGit(repository: string, args: readonly string[], input = ''): Buffer {
-  const result = spawnSync('git', ['-C', repository, ...args], {
-    input,
-    maxBuffer: MAX_GIT_OUTPUT_MIB * 2 ** 20,
-  });
-  const code = (result.error as NodeJS.ErrnoException | undefined)?.code;
-  if (code === 'ENOENT') throw usageError('this command needs git: install it');
-  if (code === 'ENOBUFS')
-    throw usageError(`${repository}: the techniques are larger than ${MAX_GIT_OUTPUT_MIB} MiB`);
-  if (result.status === 0) return result.stdout;
-  throw usageError(`${repository}: git ${args[0]} failed: ${result.stderr?.toString().trim() ?? code}`);
+function describeFailure(
+  repository: string,
+  args: readonly string[],
+  { error, stderr }: ProgramResult,
+): string {
+  if (error?.code === 'ENOENT') return 'this command needs git: install it';
+  if (error?.code === 'ENOBUFS')
+    return `${repository}: the techniques are larger than ${MAX_GIT_OUTPUT_MIB} MiB`;
+  return `${repository}: git ${args[0]} failed: ${error?.code ?? stderr.trim()}`;
 }

@@ -43,7 +43,7 @@ export const TECHNIQUE_COMMANDS = [
     options: REPOSITORY_OPTION,
     examples: [['technique check --repository /srv/policies', 'before a commit']],
     async run(session, { options: { repository = '.' } }) {
-      const entries = requireLibrary(repository, readWorkTreeTechniques(repository));
+      const entries = requireLibrary(repository, await readWorkTreeTechniques(repository));
       await showRows(session, entries);
       return entries.every(isValid) ? EXIT.ok : EXIT.refused;
     },
@@ -58,8 +58,8 @@ export const TECHNIQUE_COMMANDS = [
     calls: ['POST /import'],
     async run(session, { options: { repository = '.', 'dry-run': dryRun, yes } }) {
       const api = session.api();
-      const files = readCommittedTechniques(repository);
-      for (const file of listUncommitted(repository))
+      const files = await readCommittedTechniques(repository);
+      for (const file of await listUncommitted(repository))
         session.out.note(`skipped because it is not committed: ${file}`);
       const loaded = await fetchLoadedTechniques(api);
       const entries = loaded.length > 0 ? readTechniqueLibrary(files) : requireLibrary(repository, files);

@@ -1,4 +1,4 @@
-import { execFile } from 'node:child_process';
+import { runProgram } from '@colonnade/service-kit/subprocess';
 import { usageErrorWithoutHelp } from '../errors.ts';
 
 const FINGERPRINT = /^(?:0x)?(?:[0-9a-f]{40}|[0-9a-f]{64})$/iu;
@@ -31,18 +31,13 @@ export async function createGpgEncryptor(
     isFingerprint ? recipient.replaceAll(' ', '') : recipient,
     '--encrypt',
   ];
-  const encrypt = (text: string) =>
-    new Promise<string>((resolve, reject) => {
-      const options = { env, maxBuffer: Number.POSITIVE_INFINITY };
-      const child = execFile('gpg', args, options, (error, stdout, stderr) => {
-        if (error === null) resolve(stdout);
-        else if (error.code === 'ENOENT')
-          reject(usageErrorWithoutHelp('--gpg needs gpg, which is not on the PATH. Install GnuPG.'));
-        else reject(usageErrorWithoutHelp(describeFailure(recipient, stderr)));
-      });
-      // If gpg exits without reading its input, its own message is the better one.
-      child.stdin?.on('error', () => {}).end(text);
-    });
+  const encrypt = async (text: string) => {
+    const { exitCode, error, stdout, stderr } = await runProgram('gpg', args, { env, input: text });
+    if (exitCode === 0) return String(stdout);
+    if (error?.code === 'ENOENT')
+      throw usageErrorWithoutHelp('--gpg needs gpg, which is not on the PATH. Install GnuPG.');
+    throw usageErrorWithoutHelp(describeFailure(recipient, stderr));
+  };
   await encrypt('test');
   return encrypt;
 }

@@ -1,9 +1,9 @@
-import { spawn } from 'node:child_process';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { ProposalCreated } from '@colonnade/api-client';
 import { ColonnadeError, LIMITS } from '@colonnade/contracts';
+import { runProgram } from '@colonnade/service-kit/subprocess';
 import {
   asOutlineYaml,
   outlineToYaml,
@@ -162,13 +162,11 @@ async function runEditor(file: string, env: NodeJS.ProcessEnv): Promise<void> {
   const editor = env.VISUAL || env.EDITOR || 'vi';
   // Like git, run the editor through the shell, because the variable may include options. The file is a separate
   // argument.
-  const child = spawn('sh', ['-c', `${editor} "$@"`, editor, file], { stdio: 'inherit', env });
-  const code = await new Promise<number | null>((resolve, reject) => {
-    child.once('error', reject);
-    child.once('exit', resolve);
-  });
-  if (code !== 0)
+  const args = ['-c', `${editor} "$@"`, editor, file];
+  const { exitCode, error } = await runProgram('sh', args, { env, attachTo: 'terminal' });
+  if (error !== undefined) throw error;
+  if (exitCode !== 0)
     throw usageErrorWithoutHelp(
-      `the editor "${editor}" exited with ${code ?? 'a signal'}; nothing was changed`,
+      `the editor "${editor}" exited with ${exitCode ?? 'a signal'}; nothing was changed`,
     );
 }

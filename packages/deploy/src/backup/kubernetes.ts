@@ -3,6 +3,7 @@
 import { createReadStream } from 'node:fs';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
+import { type RunningProgram, startProgram } from '@colonnade/service-kit/subprocess';
 import { createBridgeKeyOnFirstInstall } from '../bridge-keys.ts';
 import { type Installation, listHostsRunningPart, withEventsWorkload } from '../installation.ts';
 import {
@@ -13,7 +14,7 @@ import {
   THIRD_PARTY_SERVERS,
   toPart,
 } from '../parts.ts';
-import { type RunningProgram, readOutput, saveOutput, startProgram, startTar } from '../program.ts';
+import { readOutput, saveOutput, startTar } from '../program.ts';
 import { retryWithProgress } from '../retry.ts';
 import { getRootKeyId } from '../root-key/keys.ts';
 import { assertRootKeysMatchConfig, deletePlainKeys, protectRootKeys } from '../root-key/protect.ts';

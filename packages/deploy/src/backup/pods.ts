@@ -1,7 +1,8 @@
 // The pods through which a backup reaches the servers and volumes in Kubernetes.
 import { ColonnadeError } from '@colonnade/contracts';
+import { type RunningProgram, startProgram } from '@colonnade/service-kit/subprocess';
 import type { Installation } from '../installation.ts';
-import { type RunningProgram, readOutput, startProgram } from '../program.ts';
+import { readOutput } from '../program.ts';
 import { retryWithProgress } from '../retry.ts';
 import { buildPodTemplate, type PodSpec } from '../runtimes/kubernetes/pod-settings.ts';
 import { BACKUP_HEARTBEAT_FILE, buildSelector, NAME_LABEL } from '../runtimes/kubernetes/pods.ts';

@@ -1,9 +1,9 @@
-import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { createReadStream, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
 import { getBundlePath, IS_BUNDLED, PACKAGE_ROOT, requireFullPackage } from '@colonnade/service-kit/programs';
+import { runProgramOrThrowSync } from '@colonnade/service-kit/subprocess';
 import { hashAndVerify } from '../checksums.ts';
 import { filterReachable, type Installation } from '../installation.ts';
 import { STATE_ROOT } from '../parts.ts';
@@ -61,7 +61,7 @@ function hashPackage(): string {
 
 function readArchiveFile(archive: string, file: string): string | undefined {
   try {
-    return execFileSync('tar', ['-xzOf', archive, `colonnade/${file}`], { encoding: 'utf8', stdio: 'pipe' });
+    return runProgramOrThrowSync('tar', ['-xzOf', archive, `colonnade/${file}`], { isQuiet: true });
   } catch {
     return undefined;
   }

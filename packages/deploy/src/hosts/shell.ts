@@ -1,7 +1,8 @@
 import type { Readable } from 'node:stream';
 import { shellQuote } from '@colonnade/contracts/shell-quote';
+import { type RunningProgram, startProgram } from '@colonnade/service-kit/subprocess';
 import type { Installation } from '../installation.ts';
-import { type RunningProgram, readOutput, saveOutput, startProgram } from '../program.ts';
+import { readOutput, saveOutput } from '../program.ts';
 
 /**
  * With these options, ssh gives up on an unresponsive host after 20 seconds, or after a minute if it was already

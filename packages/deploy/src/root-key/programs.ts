@@ -1,11 +1,11 @@
 // Runs the local programs that handle a root key. The key is always passed through pipes, never in arguments or files.
 
-import { type SpawnSyncOptions, spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
 import { describeKeyCommandFailure, KEY_COMMAND_TIMEOUT_S } from '@colonnade/keyring';
 import { PACKAGE_ROOT } from '@colonnade/service-kit/programs';
+import { type ProgramOptions, runProgramSync } from '@colonnade/service-kit/subprocess';
 import type { Installation } from '../installation.ts';
 
 /** The folder of the recipes in a release. `wrap` and `unwrap` find it as `$RECIPES`. */
@@ -41,7 +41,7 @@ export function runWrapOrUnwrapCommand(site: Installation, verb: 'wrap' | 'unwra
     input,
     cwd: site.dir,
     env: { ...process.env, RECIPES: path.join(PACKAGE_ROOT, PROTECTOR_RECIPES_DIR) },
-    timeout: KEY_COMMAND_TIMEOUT_S * 1000,
+    timeoutMs: KEY_COMMAND_TIMEOUT_S * 1000,
   });
   if (output.length > 0) return output;
   throw new ColonnadeError(
@@ -50,13 +50,16 @@ export function runWrapOrUnwrapCommand(site: Installation, verb: 'wrap' | 'unwra
   );
 }
 
-function run(label: string, program: string, args: readonly string[], options: SpawnSyncOptions): Buffer {
-  const { error, status, signal, stdout, stderr } = spawnSync(program, args, options);
-  if (status === 0) return Buffer.from(stdout);
-  const code = (error as NodeJS.ErrnoException | undefined)?.code;
+function run(label: string, program: string, args: readonly string[], options: ProgramOptions): Buffer {
+  const { error, exitCode, signal, stdout, stderr } = runProgramSync(program, args, options);
+  if (exitCode === 0) return stdout;
+  const code = error?.code;
   const createError = (reason: string) => new ColonnadeError('misconfigured', `${label} ${reason}`);
   if (code === 'ENOENT')
     throw createError(`is not on the PATH of this machine: install the package "${program}"`);
   if (code === 'ETIMEDOUT') throw createError(`did not finish within ${KEY_COMMAND_TIMEOUT_S} s`);
-  throw createError(describeKeyCommandFailure(status ?? signal, String(stderr ?? error?.message)));
+  const exitStatus = exitCode ?? signal;
+  throw createError(
+    describeKeyCommandFailure(exitStatus, exitStatus === null ? String(error?.message) : stderr),
+  );
 }

@@ -1,4 +1,3 @@
-import { spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { accessSync, constants, existsSync, mkdirSync } from 'node:fs';
 import { mkdir, readdir, rename, rm, stat } from 'node:fs/promises';
@@ -6,6 +5,7 @@ import { homedir } from 'node:os';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
 import { acquireFileLock } from '@colonnade/service-kit/file-lock';
+import { runProgram } from '@colonnade/service-kit/subprocess';
 
 /** A partial folder older than this has been abandoned, because no install takes this long. */
 const ABANDONED_AFTER_MS = 3_600_000;
@@ -114,30 +114,19 @@ export async function runCommand(
   args: readonly string[],
   { cwd, env, limitMs = 15 * 60_000 }: CommandOptions = {},
 ): Promise<string> {
-  const { promise, resolve, reject } = Promise.withResolvers<string>();
-  const child = spawn(command, args, { cwd, env, stdio: ['ignore', 'pipe', 'pipe'], timeout: limitMs });
-  let stdout = '';
-  let combinedOutput = '';
-  child.stdout.setEncoding('utf8').on('data', (text: string) => {
-    stdout += text;
-    combinedOutput += text;
+  const combinedOutput: Buffer[] = [];
+  const { exitCode, signal, error, stdout } = await runProgram(command, args, {
+    cwd,
+    env,
+    timeoutMs: limitMs,
+    onOutput: (chunk) => combinedOutput.push(chunk),
   });
-  child.stderr.setEncoding('utf8').on('data', (text: string) => {
-    combinedOutput += text;
+  if (exitCode === 0) return String(stdout);
+  const ending = signal ? `was killed by ${signal}` : `ended with exit code ${exitCode}`;
+  const reason = error ? 'could not be run' : ending;
+  const commandLine = [path.basename(command), ...args.slice(0, 3)].join(' ');
+  const outputTail = String(Buffer.concat(combinedOutput)).trim().split('\n').slice(-5).join('\n');
+  throw new ColonnadeError('unavailable', `"${commandLine}" ${reason}${outputTail && `: ${outputTail}`}`, {
+    cause: error,
   });
-  const fail = (reason: string, cause?: unknown) => {
-    const commandLine = [path.basename(command), ...args.slice(0, 3)].join(' ');
-    const outputTail = combinedOutput.trim().split('\n').slice(-5).join('\n');
-    reject(
-      new ColonnadeError('unavailable', `"${commandLine}" ${reason}${outputTail && `: ${outputTail}`}`, {
-        cause,
-      }),
-    );
-  };
-  child.on('error', (error) => fail('could not be run', error));
-  child.on('close', (code, signal) => {
-    if (code === 0) resolve(stdout);
-    else fail(signal ? `was killed by ${signal}` : `ended with exit code ${code}`);
-  });
-  return await promise;
 }
