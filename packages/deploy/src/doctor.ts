@@ -1,5 +1,5 @@
 import { readdirSync } from 'node:fs';
-import { formatQuantity } from '@colonnade/contracts';
+import { DAY_MS, formatQuantity } from '@colonnade/contracts';
 import {
   checkBackupAge,
   checkStreamUsage,
@@ -51,7 +51,6 @@ import { checkTokenLifetimes, type ListedToken } from './token-lifetimes.ts';
 
 type Master = { id: string; token_ids: string[] };
 
-const DAY_MS = 86_400_000;
 const CERTIFICATE_WARNING_DAYS = OWN_CERTIFICATE_PROBLEM.limits.doctorMs / DAY_MS;
 const TOKEN_WARNING_DAYS = TOKEN_PROBLEM.limits.doctorMs / DAY_MS;
 const MAX_FILL_PERCENT = 100 * STREAM_PROBLEM.limits.doctorShare;

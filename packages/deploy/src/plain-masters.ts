@@ -1,3 +1,4 @@
+import { DAY_MS } from '@colonnade/contracts/time';
 import type { DoctorFinding } from './doctor-finding.ts';
 import { filterReachable, type Installation, listInstances } from './installation.ts';
 import { fetchMetrics } from './servers/http.ts';
@@ -8,7 +9,7 @@ const LAST_PLAIN_REQUEST_METRIC =
   /^colonnade_merger_last_plain_request_timestamp_seconds\{.*?master="([^"]+)".*\} (\S+)$/gmu;
 const SALT_BOX_ENABLED_METRIC = /^colonnade_merger_salt_box_enabled(?:\{.*\})? 1$/mu;
 /** Only warn about recent plain requests, so that a master drops off the list once it is sealed. */
-const RECENT_MS = 86_400_000;
+const RECENT_MS = DAY_MS;
 
 /** Warns about masters whose tokens and pillars Redis can still read. */
 export async function checkUnencryptedBridgeUse(site: Installation): Promise<DoctorFinding[]> {

@@ -1,4 +1,4 @@
-import { BOOTSTRAP_SUB } from '@colonnade/contracts';
+import { BOOTSTRAP_SUB, DAY_MS } from '@colonnade/contracts';
 import type { DoctorFinding } from './doctor-finding.ts';
 
 /** An item of `GET /tokens`. */
@@ -14,9 +14,7 @@ export function checkTokenLifetimes(
   const longLivedTokens = tokens.filter(({ sub, created_at, expires_at }) => {
     const expiresAtMs = expires_at === null ? Number.POSITIVE_INFINITY : Date.parse(expires_at);
     return (
-      sub !== BOOTSTRAP_SUB &&
-      expiresAtMs > nowMs &&
-      expiresAtMs - Date.parse(created_at) > maxDays * 86_400_000
+      sub !== BOOTSTRAP_SUB && expiresAtMs > nowMs && expiresAtMs - Date.parse(created_at) > maxDays * DAY_MS
     );
   });
   if (longLivedTokens.length === 0) return { check, ok: true, detail: 'all are within max_token_days' };

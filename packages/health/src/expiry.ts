@@ -1,7 +1,6 @@
-import { type ExpiryAlertTimes, pluralize } from '@colonnade/contracts';
+import { DAY_MS, type ExpiryAlertTimes, pluralize } from '@colonnade/contracts';
 import type { ProblemDefinition } from './check.ts';
 import type { HealthFinding } from './findings.ts';
-import { DAY_MS } from './time.ts';
 
 /** Reports a certificate or token that is about to expire. It is urgent once it has expired, or from `urgentAtMs`. */
 export function checkExpiry(

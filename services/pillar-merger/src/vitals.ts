@@ -1,4 +1,5 @@
 import type { BridgeKeyUse, ServiceVitals, TimedBridgeKeyUse, Vitals } from '@colonnade/contracts';
+import { DAY_MS } from '@colonnade/contracts/time';
 import { createVitalsReader, parseTlsServers, type TlsServer } from '@colonnade/service-kit/vitals';
 import type { MergerConfig } from './config.ts';
 
@@ -17,7 +18,7 @@ export type MergerVitalsTracker = {
 };
 
 /** A token or key that no master has used for this long is assumed to have been replaced. */
-const IN_USE_MS = 86_400_000;
+const IN_USE_MS = DAY_MS;
 
 /** @param readChannelVitals returns the state of the bridge, and of Salt.Box's channel if the merger answers on it */
 export function createMergerVitalsTracker(

@@ -1,8 +1,7 @@
 import type { LastBackup } from '@colonnade/bus';
-import { formatQuantity } from '@colonnade/contracts';
+import { DAY_MS, formatQuantity } from '@colonnade/contracts';
 import type { HealthCheck, ProblemDefinition } from '../check.ts';
 import type { HealthFinding } from '../findings.ts';
-import { DAY_MS } from '../time.ts';
 
 export const BACKUP_PROBLEM = {
   name: 'backup',

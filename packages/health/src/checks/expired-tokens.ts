@@ -1,7 +1,8 @@
+import { DAY_MS } from '@colonnade/contracts/time';
 import type { ApiTokenRecord } from '@colonnade/estate-store';
 import type { HealthCheck, ProblemDefinition } from '../check.ts';
 import type { HealthFinding } from '../findings.ts';
-import { DAY_MS, toIsoTime } from '../time.ts';
+import { toIsoTime } from '../time.ts';
 
 const EXPIRED_TOKEN_PROBLEM = {
   name: 'expired_token',

@@ -6,6 +6,7 @@ import {
   type FlowProblemKind,
   type FlowState,
   formatQuantity,
+  formatShortList,
   type PartName,
   type Vitals,
 } from '@colonnade/contracts';
@@ -170,11 +171,8 @@ function describeLastError(flows: readonly ObservedFlow[]): string {
 }
 
 function formatNames(names: readonly (string | undefined)[]): string {
-  const uniqueNames = [...new Set(names.filter(Boolean))].sort();
-  return (
-    uniqueNames.slice(0, MAX_LISTED_NAMES).join(', ') +
-    (uniqueNames.length > MAX_LISTED_NAMES ? ` and ${uniqueNames.length - MAX_LISTED_NAMES} more` : '')
-  );
+  const uniqueNames = [...new Set(names.flatMap((name) => name || []))].sort();
+  return formatShortList(uniqueNames, MAX_LISTED_NAMES);
 }
 
 /** A later release may report a flow that this one does not know, and it still counts. */

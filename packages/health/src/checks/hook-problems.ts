@@ -1,8 +1,14 @@
-import { clipText, formatQuantity, type HookFolder, pluralize, type Vitals } from '@colonnade/contracts';
+import {
+  clipText,
+  DAY_MS,
+  formatQuantity,
+  type HookFolder,
+  pluralize,
+  type Vitals,
+} from '@colonnade/contracts';
 import type { HealthCheck, ProblemDefinition } from '../check.ts';
 import type { HookEvidence, HookRun } from '../evidence.ts';
 import { demoteToWarning, type HealthFinding } from '../findings.ts';
-import { DAY_MS } from '../time.ts';
 
 /** A labeled counter does not exist until its first event, which `increase()` alone would miss. */
 const buildIncreaseExpr = (counter: string) =>

@@ -1,8 +1,9 @@
+import { DAY_MS } from '@colonnade/contracts/time';
 import { parseMasterHosts } from '@colonnade/estate-store/master-hosts';
 import type { HealthCheck, ProblemDefinition } from '../check.ts';
 import type { HealthEvidence } from '../evidence.ts';
 import type { HealthFinding } from '../findings.ts';
-import { DAY_MS, toIsoTime } from '../time.ts';
+import { toIsoTime } from '../time.ts';
 
 export const MASTER_REPORTS_PROBLEM = {
   name: 'master_reports',

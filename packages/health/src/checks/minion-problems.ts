@@ -1,5 +1,6 @@
 import {
   clipText,
+  DAY_MS,
   formatQuantity,
   MINION_FAILURE_KINDS,
   type MinionFailureKind,
@@ -32,7 +33,7 @@ const FAILED_MINIONS_PROBLEM = {
   name: 'failed_minions',
   kind: 'service',
   needs: ['store'],
-  limits: { failedMs: 86_400_000 },
+  limits: { failedMs: DAY_MS },
   when: "a [minion's last request](../pillars/minions.md#does-every-minion-have-its-current-pillar) or inventory was refused within {failedMs}. If it failed in an outage, or the data has changed since, this is only a warning to refresh the minion. The first `forbidden` for a new pillarenv counts as a typo, and is reported only if the minion asks for it again",
   alert: 'MinionsGotNoPillar',
   summary: 'Some minions got no pillar at their last request (@).',

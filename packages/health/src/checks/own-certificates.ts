@@ -1,8 +1,7 @@
-import { computeExpiryThreshold, REPLACE_CA_DOCS_LINK, type Vitals } from '@colonnade/contracts';
+import { computeExpiryThreshold, DAY_MS, REPLACE_CA_DOCS_LINK, type Vitals } from '@colonnade/contracts';
 import type { HealthCheck, ProblemDefinition } from '../check.ts';
 import { checkExpiry } from '../expiry.ts';
 import type { HealthFinding } from '../findings.ts';
-import { DAY_MS } from '../time.ts';
 
 export const OWN_CERTIFICATE_PROBLEM = {
   name: 'own_certificate',

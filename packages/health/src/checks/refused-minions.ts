@@ -1,9 +1,8 @@
-import { describeHealthProblem, LIMITS } from '@colonnade/contracts';
+import { DAY_MS, describeHealthProblem, LIMITS } from '@colonnade/contracts';
 import type { RefusedMinion } from '@colonnade/estate-store';
 import type { HealthCheck, ProblemDefinition } from '../check.ts';
 import type { HealthEvidence } from '../evidence.ts';
 import type { HealthFinding } from '../findings.ts';
-import { DAY_MS } from '../time.ts';
 import { describeMinionLimitFix } from './limits.ts';
 
 const UNREGISTERED_PROBLEM = {

@@ -1,8 +1,8 @@
-import { formatQuantity, LIMITS, minionEnv } from '@colonnade/contracts';
+import { DAY_MS, formatQuantity, LIMITS, minionEnv } from '@colonnade/contracts';
 import type { EstateStore, MinionStateRow } from '@colonnade/estate-store';
 import type { HealthCheck } from '../check.ts';
 
-const WARNING_WINDOW_MS = 14 * 86_400_000;
+const WARNING_WINDOW_MS = 14 * DAY_MS;
 const MAX_LISTED_MINIONS = 5;
 
 export const rekeyedMinionsCheck: HealthCheck = {

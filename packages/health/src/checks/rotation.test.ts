@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { DAY_MS } from '@colonnade/contracts/time';
 import { checkOwnCertificates } from './own-certificates.ts';
 import { checkSourceCertificateExpiry, checkTlsRotation } from './rotation.ts';
 
@@ -17,7 +18,6 @@ test('a Degraded IngressTLS is a problem, unless the only reason is an expiring 
   assert.deepEqual([check('False', 'AsExpected'), check('True', 'ExpiresSoon')], [undefined, undefined]);
 });
 
-const DAY_MS = 86_400_000;
 const inDays = (days: number) => Date.now() + days * DAY_MS;
 
 test("a source's expiry is judged by the stages that tls-rotator reports", () => {

@@ -1,9 +1,9 @@
 import type { IngressTlsReport, Vitals } from '@colonnade/contracts';
+import { DAY_MS } from '@colonnade/contracts/time';
 import type { HealthCheck, ProblemDefinition } from '../check.ts';
 import type { HealthEvidence } from '../evidence.ts';
 import { checkExpiry } from '../expiry.ts';
 import { buildMissingEvidenceFinding, type HealthFinding } from '../findings.ts';
-import { DAY_MS } from '../time.ts';
 
 const INGRESS_WARNING_MS = 21 * DAY_MS;
 

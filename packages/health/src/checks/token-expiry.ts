@@ -1,8 +1,8 @@
+import { DAY_MS } from '@colonnade/contracts/time';
 import type { HealthCheck, ProblemDefinition } from '../check.ts';
 import type { HealthEvidence } from '../evidence.ts';
 import { checkExpiry } from '../expiry.ts';
 import type { HealthFinding } from '../findings.ts';
-import { DAY_MS } from '../time.ts';
 
 export const TOKEN_PROBLEM = {
   name: 'token',

@@ -1,11 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { DAY_MS } from '@colonnade/contracts/time';
 import type { ApiTokenRecord } from '@colonnade/estate-store';
 import { createMetrics, type Logger } from '@colonnade/service-kit';
 import { createTelemetry } from '../telemetry.ts';
 import { updateTokenExpiryMetric } from './token-expiry.ts';
-
-const DAY_MS = 86_400_000;
 
 test('the metric lists long-lived tokens that expire soon, until they are deleted', async () => {
   const nowMs = Math.floor(Date.now() / 1000) * 1000;
