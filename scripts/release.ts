@@ -51,9 +51,10 @@ async function writeArchive(file: string, withRuntimes = false): Promise<void> {
 async function check(): Promise<void> {
   const { checkTestResults } = await import('./release/check-results.ts');
   const { checkNodePins } = await import('./release/check-node.ts');
+  const { checkPinDates } = await import('./release/check-pins.ts');
   const [warnings, { isComplete, lines }] = await Promise.all([checkNodePins(), checkTestResults(root)]);
   console.log(lines.join('\n'));
-  for (const warning of warnings) console.error(`warning: ${warning}`);
+  for (const warning of [...warnings, ...checkPinDates(Date.now())]) console.error(`warning: ${warning}`);
   if (!isComplete) process.exitCode = 1;
 }
 

@@ -1,0 +1,38 @@
+import { SERVER_PROGRAMS } from '../../packages/deploy/src/parts.ts';
+import { NATS_MODULE } from '../../packages/embedded/src/servers/find-nats.ts';
+
+type PinCheck = { date: string; source: string };
+
+const MAX_AGE_DAYS = 60;
+const DAY_MS = 86_400_000;
+const PUBLIC_USE = "other projects' tags, not the official list";
+
+/** When each pin was last compared with newer releases, and where. Node.js has no entry, because npm is asked. */
+const PIN_CHECKS: Readonly<Record<string, PinCheck>> = {
+  'mongo:8.0.38': { date: '2027-01-02', source: PUBLIC_USE },
+  'redis:7.4.12': { date: '2027-01-02', source: PUBLIC_USE },
+  'haproxy:3.2.26': { date: '2027-01-02', source: PUBLIC_USE },
+  // 2.15.4 exists, but needs Go 1.27. The image follows the version that we compile and test.
+  'nats-server 2.15.3': { date: '2027-01-02', source: "the Go module's versions" },
+  'nats:2.15.3-alpine': { date: '2027-01-02', source: "the Go module's versions" },
+};
+
+const PINS = [
+  ...new Set(Object.values(SERVER_PROGRAMS).map(({ image }) => image)),
+  `nats-server ${NATS_MODULE.version}`,
+];
+
+/** Returns a warning for each pinned server that nobody has checked lately. */
+export function checkPinDates(nowMs: number, pins: readonly string[] = PINS, checks = PIN_CHECKS): string[] {
+  const advice = 'Look for a newer patch, and record the date in scripts/release/check-pins.ts';
+  return pins.flatMap((pin) => {
+    const check = checks[pin];
+    const days = Math.floor((nowMs - Date.parse(check?.date ?? '')) / DAY_MS);
+    // A local date can be one day ahead of UTC.
+    if (check === undefined || Number.isNaN(days) || days < -1)
+      return `${pin} has no valid date for its last check. ${advice}`;
+    return days < MAX_AGE_DAYS
+      ? []
+      : `${pin} was last checked ${days} days ago, against ${check.source}. ${advice}`;
+  });
+}
