@@ -68,8 +68,10 @@ export type HostFacts = {
   redisVersion: string;
   /** The IPv4 address of each named host, as this host resolves it. */
   addresses: ReadonlyMap<string, string>;
-  /** For each image that could not be pulled, the one that the host uses instead. */
-  fallbackImages?: Readonly<Record<string, string>>;
+  /** The current image of each server that colonnade.yaml names none for. */
+  installedImages?: Partial<Record<Part, string>>;
+  /** The images that the host uses because the default is older, or could not be pulled. */
+  keptImages?: Partial<Record<Part, string>>;
   /** The programs that `deploy` supplies because the host lacks its own. */
   shipped?: readonly (PinnedProgram & { isUnpacked: boolean })[];
 };
@@ -233,6 +235,9 @@ export const getStateDir = (site: Installation, part: Part): string =>
 
 export const getImage = ({ config }: Installation, part: Part): string | undefined =>
   isService(part) ? config.image : (config.images[part] ?? SERVER_PROGRAMS[part].image);
+
+export const getImageOnHost = (site: Installation, part: Part, host: string): string | undefined =>
+  site.facts.get(host)?.keptImages?.[part] ?? getImage(site, part);
 
 /**
  * Whether a part is stopped with SIGKILL. During a graceful shutdown, nats-server 2.15 can acknowledge an audit record

@@ -8,6 +8,7 @@ export type Service = (typeof SERVICES)[number];
 /** The two kinds of nats-server: one for Colonnade's services, and one for outside services. */
 export type NatsPart = 'nats' | 'exchange';
 export type Part = (typeof PARTS)[number];
+export type ServerPart = Exclude<Part, Service>;
 
 /** The processes of pillar-api that only handle events. They share the account and files of the others. */
 export const EVENTS_WORKLOAD = 'pillar-api-events';
@@ -70,7 +71,7 @@ export { MIN_CLUSTER_NATS_VERSION } from '@colonnade/contracts';
 
 /**
  * The program that runs each part on a host, and a container image with that program and a shell. A host pulls each tag
- * only once, so it gets patches only if these versions are raised.
+ * only once, so it gets patches only if these versions are raised. Record each check in scripts/release/check-pins.ts.
  */
 export const SERVER_PROGRAMS = {
   nats: { program: 'nats-server', minVersion: '2.11', image: 'nats:2.15.3-alpine' },

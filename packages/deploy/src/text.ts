@@ -9,8 +9,10 @@ export type FileMap = Readonly<Record<string, string>>;
 export const prefixPaths = (dir: string, files: FileMap): FileMap =>
   Object.fromEntries(Object.entries(files).map(([name, text]) => [path.join(dir, name), text]));
 
+export const compareVersions = (a: string, b: string): number => a.localeCompare(b, 'en', { numeric: true });
+
 export const isVersionAtLeast = (version: string, minVersion: string): boolean =>
-  version.localeCompare(minVersion, 'en', { numeric: true }) >= 0;
+  compareVersions(version, minVersion) >= 0;
 
 export const sha256 = (text: string): string => createHash('sha256').update(text).digest('hex');
 

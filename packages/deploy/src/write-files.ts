@@ -7,6 +7,7 @@ import { getHostRuntime } from './hosts/install.ts';
 import { type Installation, listInstances } from './installation.ts';
 import { warnAboutOldCa } from './master-trust.ts';
 import { getConfigDir, SERVICES } from './parts.ts';
+import { keepNewerPreviousImages } from './previous-images.ts';
 import { listMissingReferencedFiles } from './referenced-files.ts';
 import { getRootKeyId, hasRootKey, ROOT_KEY_NAMES } from './root-key/keys.ts';
 import { assertRootKeysMatchConfig, protectRootKeys } from './root-key/protect.ts';
@@ -58,12 +59,15 @@ export function writeDeploymentFiles(
     site.print(
       `Creating a new installation, with a new root key in ${site.secrets.path('')}. If you meant to change an existing one, do not use these files: run this command next to its "secrets" folder.`,
     );
+  const upgrade = isNew ? { site, notes: [] } : keepNewerPreviousImages(site, dir);
   const files = withLostSecretGuard(site, renewed, () => {
     createBridgeKeyOnFirstInstall(site.secrets);
     // No configuration file uses this password, but `deploy provision` does.
     if (site.hosts.length > 1) site.secrets.get('mongodb-admin');
     return Object.entries(
-      kubernetes === undefined ? buildHostFiles(site) : buildKubernetesFiles(site, kubernetes),
+      kubernetes === undefined
+        ? buildHostFiles(upgrade.site)
+        : buildKubernetesFiles(upgrade.site, kubernetes),
     );
   });
   if (kubernetes !== undefined) warnAboutUnknownKey(site, path.join(dir, GITOPS_DIR));
@@ -77,6 +81,7 @@ export function writeDeploymentFiles(
     rmSync(path.join(dir, name), { recursive: true });
   for (const [name, text] of files) writePrivateFile(path.join(dir, name), text);
   site.secrets.remove(UNUSED_KEY_ID_FILE);
+  for (const note of upgrade.notes) site.print(note);
   if (kubernetes !== undefined && !isNew) warnAboutPreviousKeys(site);
   warnAboutOldCa(site);
   warnIfSaltRejectsCa(site);

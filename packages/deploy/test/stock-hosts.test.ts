@@ -100,6 +100,30 @@ test('a host that has one of our programs follows the pin, even after it gets it
   assert.deepEqual(listUploads(site), ['node x64']);
 });
 
+test('a host keeps our nats-server if it is newer than the pin', { skip }, async (t) => {
+  const site = await createSite(t, ONE_HOST);
+  const { notes } = evaluate(site, COMPLETE, { runtimes: ['nats-server-2.100.0', 'nats-server-2.99.0'] });
+  assert.deepEqual(listUploads(site), []);
+  assert.match(getStartScript(site, 'nats'), /runtime\/nats-server-2\.100\.0\/bin/u);
+  assert.match(notes.join(), /nats-server stays at 2\.100\.0/u);
+  evaluate(site, COMPLETE, { runtimes: ['nats-server-2.12.0'] });
+  assert.deepEqual(listUploads(site), ['nats-server x64']);
+});
+
+test("the kernel warning depends on MongoDB's patch version", async (t) => {
+  const site = await createSite(t, THREE_HOSTS);
+  const warn = (version: string, kernel: string) =>
+    evaluate(site, { ...STOCK, mongod: `db version v${version}` }, { kernel }).notes.join();
+  assert.match(warn('8.0.29', '7.1.2'), /a has 7\.1\.2\. Use MongoDB [\d.]+ or later/u);
+  assert.match(warn('8.0.30', '7.0.13'), /kernels 6\.19 to 7\.0\.13/u);
+  assert.deepEqual(
+    [warn('8.0.30', '7.1.2'), warn('8.0.29', '6.18.9'), warn('7.0.29', '7.1.2')],
+    ['', '', ''],
+  );
+  const compose = await createSite(t, `${THREE_HOSTS}image: c:1\nimages: {mongodb: "mongo:8.0.29-noble"}`);
+  assert.match(evaluate(compose, {}, { kernel: '7.0.14' }).notes.join(), /refuse every kernel/u);
+});
+
 test("a host keeps a Node.js that ignores the audit webhook's proxy, with a warning", async (t) => {
   const site = await createSite(t, ONE_HOST);
   const { problems, notes } = evaluate(site, { ...COMPLETE, node: 'v24.4.1' });

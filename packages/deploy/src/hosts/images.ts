@@ -1,8 +1,9 @@
 // Gives a Compose host the images that it lacks.
 import { ColonnadeError, shellQuote } from '@colonnade/contracts';
-import { getImage, type Installation, listPartsOnHost } from '../installation.ts';
+import { getImageOnHost, type Installation, listPartsOnHost } from '../installation.ts';
 import { isService } from '../parts.ts';
-import { getErrorMessage } from '../text.ts';
+import { parseImage } from '../server-versions.ts';
+import { getErrorMessage, isVersionAtLeast } from '../text.ts';
 import { runOnHost } from './shell.ts';
 
 /** Running containers come first, so that a host keeps what it runs. Docker lists the images from new to old. */
@@ -18,7 +19,7 @@ const stripPatchVersion = (image: string): string => image.replace(/(?<=:\d+\.\d
  */
 export async function pullImages(site: Installation, host: string): Promise<void> {
   for (const [image, parts] of Map.groupBy(listPartsOnHost(site, host), (part) =>
-    String(getImage(site, part)),
+    String(getImageOnHost(site, part, host)),
   )) {
     try {
       await runOnHost(
@@ -29,20 +30,41 @@ export async function pullImages(site: Installation, host: string): Promise<void
     } catch (error) {
       const problem = `the image ${image} is missing on ${getErrorMessage(error)}`;
       const fix = 'Push the image to a registry that the hosts can reach, or load it on each host';
-      const isDefault = parts.every((part) => !isService(part) && site.config.images[part] === undefined);
+      const facts = site.facts.get(host);
+      const isDefault = parts.every(
+        (part) =>
+          !isService(part) &&
+          site.config.images[part] === undefined &&
+          facts?.keptImages?.[part] === undefined,
+      );
       const localImages = isDefault ? await runOnHost(site, host, LIST_IMAGES_SCRIPT).catch(() => '') : '';
-      const fallbackImage = localImages
+      const candidates = localImages
         .split('\n')
-        .find(
+        .filter(
           (candidate) => candidate !== image && stripPatchVersion(candidate) === stripPatchVersion(image),
         );
-      const facts = site.facts.get(host);
-      if (fallbackImage === undefined || facts === undefined)
+      const fallbacks = parts.map(
+        (part) => [part, chooseFallback(candidates, facts?.installedImages?.[part])] as const,
+      );
+      const fallbackImages = new Set(fallbacks.map(([, fallback]) => fallback));
+      if (fallbackImages.has(undefined) || facts === undefined)
         throw new ColonnadeError('misconfigured', `nothing was changed: ${problem}. ${fix}`);
-      site.facts.set(host, { ...facts, fallbackImages: { ...facts.fallbackImages, [image]: fallbackImage } });
+      site.facts.set(host, {
+        ...facts,
+        keptImages: { ...facts.keptImages, ...Object.fromEntries(fallbacks) },
+      });
       site.print(
-        `warning: ${problem}. ${host} keeps ${fallbackImage}, which may lack security fixes. ${fix}, and apply again`,
+        `warning: ${problem}. ${host} keeps ${[...fallbackImages].join(' and ')}, which may lack security fixes. ${fix}, and apply again`,
       );
     }
   }
+}
+
+/** Prefers the server's own image, and never picks a lower tag. */
+function chooseFallback(candidates: readonly string[], installed: string | undefined): string | undefined {
+  if (installed === undefined || candidates.length === 0) return candidates[0];
+  if (candidates.includes(installed) || installed.startsWith('sha256:')) return installed;
+  return candidates.find((image) =>
+    isVersionAtLeast(parseImage(image).version, parseImage(installed).version),
+  );
 }

@@ -1,9 +1,18 @@
 // Compares a host with the requirements of the parts that it will run.
 import { getImage, type HostFacts, type Installation, listPartsOnHost } from '../installation.ts';
+import { describeUnboundedKernelCheck, UNBOUNDED_KERNEL_CHECK } from '../mongodb-kernels.ts';
 import { isService, MIN_CLUSTER_NATS_VERSION, SERVER_PROGRAMS } from '../parts.ts';
-import { getProgramFolder, SHIPPED_PROGRAMS, toArchitecture } from '../shipped/pins.ts';
-import { isVersionAtLeast } from '../text.ts';
+import {
+  getPinnedVersion,
+  getProgramFolder,
+  type PinnedProgram,
+  SHIPPED_PROGRAMS,
+  SHIPPED_PROGRAMS_ROOT,
+  toArchitecture,
+} from '../shipped/pins.ts';
+import { compareVersions, isVersionAtLeast } from '../text.ts';
 import { buildInstallCommands } from './install-commands.ts';
+import { inspectInstalledImages } from './installed-images.ts';
 import { adviseOnFirewall, findOccupiedPorts } from './ports.ts';
 import { extractDottedNumber, type HostSurvey, surveyHost } from './survey.ts';
 
@@ -26,7 +35,7 @@ export async function inspectHost(site: Installation, host: string): Promise<Hos
   const programs = listRequirements(site, host).map(({ program }) => program);
   if (programs.includes(SERVER_PROGRAMS.redis.program)) programs.push(VALKEY.program);
   const report = evaluateHost(site, host, await surveyHost(site, host, programs));
-  site.facts.set(host, report.facts);
+  site.facts.set(host, { ...report.facts, ...(await inspectInstalledImages(site, host)) });
   for (const note of report.notes) site.print(note);
   return report;
 }
@@ -56,6 +65,7 @@ export function evaluateHost(site: Installation, host: string, survey: HostSurve
     problems: [...problems, ...findOccupiedPorts(site, host, survey)],
     advice: adviseOnPrograms(host, survey, missing),
     notes: [
+      ...shipped.flatMap((pin) => listKeptProgramNotes(host, pin)),
       ...listKernelWarnings(site, host, survey),
       ...(shipsNode ? [] : listNodeWarnings(site, host, survey)),
       ...adviseOnFirewall(site, host, survey),
@@ -107,8 +117,25 @@ function chooseShippedPrograms(
   return SHIPPED_PROGRAMS.flatMap((name) => {
     const hasShippedCopy = runtimes.some((folder) => folder.startsWith(`${name}-`));
     if (!(hasShippedCopy ? required : unmet).some(({ program }) => program === name)) return [];
+    // Node.js stores no data, so it always follows the release.
+    const keptVersion = name === 'node' ? undefined : findNewerCopy(runtimes, { name, arch });
+    if (keptVersion !== undefined) return { name, arch, keptVersion, isUnpacked: true };
     return { name, arch, isUnpacked: runtimes.includes(getProgramFolder({ name, arch })) };
   });
+}
+
+function findNewerCopy(folders: readonly string[], pin: PinnedProgram): string | undefined {
+  return folders
+    .flatMap((folder) => new RegExp(`^${pin.name}-([\\d.]+)$`, 'u').exec(folder)?.[1] ?? [])
+    .sort(compareVersions)
+    .findLast((version) => !isVersionAtLeast(getPinnedVersion(pin), version));
+}
+
+function listKeptProgramNotes(host: string, pin: PinnedProgram): string[] {
+  if (pin.keptVersion === undefined) return [];
+  return [
+    `${host}: ${pin.name} stays at ${pin.keptVersion}, which is newer than this release's ${getPinnedVersion(pin)}. To downgrade it, delete ${SHIPPED_PROGRAMS_ROOT}/${getProgramFolder(pin)} and apply right away`,
+  ];
 }
 
 function adviseOnPrograms(
@@ -159,6 +186,8 @@ function listKernelWarnings(site: Installation, host: string, { programs, kernel
     !isKernelIncompatibleWithMongodb(String(mongodb), kernel)
   )
     return [];
+  if (UNBOUNDED_KERNEL_CHECK.test(String(mongodb)) && !isKernelIncompatibleWithMongodb('v8', kernel))
+    return [`warning: ${describeUnboundedKernelCheck(host, kernel)}`];
   const fix = site.config.image
     ? 'add "images: {mongodb: mongo:7.0}" to a new installation'
     : 'give a new installation MongoDB 7.0';
@@ -173,6 +202,6 @@ export function isKernelIncompatibleWithMongodb(mongodb: string, kernel: string)
   return (
     /[v:]8(?:\.|$)/u.test(mongodb) &&
     isVersionAtLeast(version, '6.19') &&
-    !isVersionAtLeast(version, '7.0.14')
+    (!isVersionAtLeast(version, '7.0.14') || UNBOUNDED_KERNEL_CHECK.test(mongodb))
   );
 }

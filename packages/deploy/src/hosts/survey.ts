@@ -25,6 +25,8 @@ export type HostSurvey = {
 
 const VERSION_FLAGS: Readonly<Record<string, string>> = { haproxy: '-v', 'docker compose': 'version' };
 
+export const getVersionFlag = (program: string): string => VERSION_FLAGS[program] ?? '--version';
+
 const SURVEY_COMMANDS = {
   system: `for f in /usr/lib/os-release /etc/os-release; do [ ! -r $f ] || . $f; done; echo "$(uname -m) $ID $VERSION_ID"`,
   kernel: 'uname -r',
@@ -46,7 +48,7 @@ export async function surveyHost(
   const names = site.hosts.filter((name) => !isIP(name));
   const commands = [
     ...Object.entries(SURVEY_COMMANDS),
-    ...programs.map((program) => [program, `${program} ${VERSION_FLAGS[program] ?? '--version'}`]),
+    ...programs.map((program) => [program, `${program} ${getVersionFlag(program)}`]),
     ...names.map((name) => [`address of ${name}`, `getent ahostsv4 ${name} | sort`]),
   ];
   const script = commands.map(([, command]) => `echo ":$( (${command}) 2>/dev/null | head -n 1)"`);

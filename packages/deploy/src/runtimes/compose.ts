@@ -1,7 +1,8 @@
+import { parseDocument } from 'yaml';
 import { buildHostsFile, HOSTS_FILE } from '../config/hosts-file.ts';
 import {
   getExtraInstanceEnv,
-  getImage,
+  getImageOnHost,
   getInstanceName,
   getStateDir,
   getUnixAccountOwner,
@@ -15,16 +16,23 @@ import { CONFIG_ROOT, DEFAULT_PORTS, getConfigDir, isService, type Part } from '
 import { toYaml } from '../text.ts';
 import { type HostRuntime, TRIAL_RUN_DIR } from './runtime.ts';
 
-const COMPOSE_FILE = `${CONFIG_ROOT}/compose.yaml`;
+export const COMPOSE_FILE = `${CONFIG_ROOT}/compose.yaml`;
 const COMPOSE = `docker compose -f ${COMPOSE_FILE}`;
 const TRIAL_FILE = `${TRIAL_RUN_DIR}/compose.yaml`;
 const TRIAL_COMPOSE = `docker compose -f ${TRIAL_FILE}`;
 
 /** Finds the container by its labels, because Compose refuses a service that its file no longer has. */
-function buildRemoveScript(name: string): string {
+export function buildFindContainersScript(name: string): string {
   const label = '--filter label=com.docker.compose';
-  const find = `docker ps --all --quiet ${label}.project=colonnade ${label}.service=${name}`;
-  return `{ ids=$(${find}); for id in $ids; do docker stop $id; docker rm --volumes $id; done; }`;
+  return `docker ps --all --quiet ${label}.project=colonnade ${label}.service=${name}`;
+}
+
+const buildRemoveScript = (name: string): string =>
+  `{ ids=$(${buildFindContainersScript(name)}); for id in $ids; do docker stop $id; docker rm --volumes $id; done; }`;
+
+export function findComposeImage(composeText: string, part: Part): string | undefined {
+  const image = parseDocument(composeText).getIn(['services', part, 'image']);
+  return typeof image === 'string' ? image : undefined;
 }
 
 /** One Compose file for a host, with the same folders and ports as under systemd. */
@@ -36,7 +44,7 @@ export function createComposeRuntime(site: Installation, host: string): HostRunt
     return `${id}:${id}`;
   };
   const buildService = ({ part, copy }: Omit<Instance, 'host'>, config = getConfigDir(part)) => ({
-    image: site.facts.get(host)?.fallbackImages?.[String(getImage(site, part))] ?? getImage(site, part),
+    image: getImageOnHost(site, part, host),
     entrypoint: ['/bin/sh', '-e', `${getConfigDir(part)}/start`],
     ...(copy !== undefined && { environment: getExtraInstanceEnv(site, { part, host, copy }) }),
     user: owner(part),

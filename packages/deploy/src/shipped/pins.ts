@@ -8,7 +8,12 @@ export const SHIPPED_PROGRAMS_ROOT = '/opt/colonnade/runtime';
 
 export type ShippedProgramName = (typeof SHIPPED_PROGRAMS)[number];
 export type Architecture = (typeof ARCHITECTURES)[number];
-export type PinnedProgram = { name: ShippedProgramName; arch: Architecture };
+export type PinnedProgram = {
+  name: ShippedProgramName;
+  arch: Architecture;
+  /** Overrides the pin on a host that already has a newer version. */
+  keptVersion?: string;
+};
 
 const ARCHITECTURE_BY_MACHINE: Readonly<Record<string, Architecture>> = { x86_64: 'x64', aarch64: 'arm64' };
 
@@ -22,7 +27,8 @@ export const getPinnedVersion = ({ name, arch }: PinnedProgram): string =>
   name === 'node' ? getNodePackage(arch).version : NATS_MODULE.version;
 
 /** The name of a program's folder, both in an archive and in `SHIPPED_PROGRAMS_ROOT`. */
-export const getProgramFolder = (pin: PinnedProgram): string => `${pin.name}-${getPinnedVersion(pin)}`;
+export const getProgramFolder = (pin: PinnedProgram): string =>
+  `${pin.name}-${pin.keptVersion ?? getPinnedVersion(pin)}`;
 
 export const getRuntimeArchiveName = (version: string, arch: Architecture): string =>
   `colonnade-runtime-${version}-linux-${arch}.tar.gz`;
