@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { writeFileSync } from 'node:fs';
+import { rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { tempDir } from '@colonnade/test-support/temp';
@@ -54,7 +54,13 @@ async function openFolder(t: TestContext) {
     writePrivateFile(getPath(`${part}/.keep`), '');
     return spawnSync(
       'sh',
-      ['-ec', script.replaceAll(STATE_ROOT, dir.path).replaceAll('/sys/fs/cgroup', dir.path)],
+      [
+        '-ec',
+        script
+          .replaceAll(STATE_ROOT, dir.path)
+          .replaceAll('/sys/fs/cgroup', dir.path)
+          .replaceAll('/etc/hosts', getPath('hosts')),
+      ],
       { cwd, env, encoding: 'utf8' },
     );
   };
@@ -180,6 +186,44 @@ test("MongoDB's cache follows its memory request, and its log names a kernel tha
     return start(SMALL, 'mongodb', 0).stderr.includes('MongoDB 8 does not start');
   };
   assert.deepEqual(['6.18.9', '6.19.0-1', '7.0.13', '7.0.14-1'].map(warns), [false, true, true, false]);
+});
+
+test('the log of a MongoDB that refuses all later kernels asks for a newer patch', async (t) => {
+  const { start, getPath } = await openFolder(t);
+  const warns = (mongodb: string, kernel: string) => {
+    writePrivateFile(getPath('bin/uname'), `#!/bin/sh\necho ${kernel}`, 0o700);
+    return start({ ...SMALL, images: { mongodb } }, 'mongodb', 0).stderr.includes('refuse every kernel');
+  };
+  assert.deepEqual(
+    ['6.18.9', '6.19.0', '7.1.0-1', '10.0.0'].map((kernel) => warns('mongo:8.0.29', kernel)),
+    [false, true, true, true],
+  );
+  assert.equal(warns('mongo:8.0.30', '7.1.0-1'), false);
+});
+
+test('a MongoDB member waits until its name leads to its own address, in either family', async (t) => {
+  const { start, getPath } = await openFolder(t);
+  writePrivateFile(getPath('bin/sleep'), `#!/bin/sh\necho waiting; touch '${getPath('updated')}'`, 0o700);
+  for (const [addresses, database, expected] of [
+    [['10.0.0.5'], 'ahostsv4', '10.0.0.5'],
+    [['fd00::5', '10.0.0.5'], 'ahostsv4', '10.0.0.5'],
+    [['fd00::5'], 'ahostsv6', 'fd00::5'],
+  ] as const) {
+    rmSync(getPath('updated'), { force: true });
+    writePrivateFile(getPath('hosts'), addresses.map((address) => `${address}\tmongodb-0\n`).join(''));
+    const getent = `[ $1 = ${database} ] && [ -e '${getPath('updated')}' ] && echo '${expected}  STREAM'`;
+    writePrivateFile(getPath('bin/getent'), `#!/bin/sh\n${getent}`, 0o700);
+    assert.match(start({}, 'mongodb', 0).stdout, /^waiting\n--config/u, addresses.join());
+  }
+});
+
+test("Flux leaves our scripts' variables alone, and may substitute in every other object", async (t) => {
+  for (const manifest of (await openFolder(t)).render({ ...SMALL, ...EVERYTHING }).all)
+    assert.equal(
+      manifest.metadata.annotations?.['kustomize.toolkit.fluxcd.io/substitute'],
+      /\$[{$]/u.test(JSON.stringify(manifest)) ? 'disabled' : undefined,
+      `${manifest.kind} ${manifest.metadata.name}`,
+    );
 });
 
 test("an upgrade does not shrink MongoDB's cache until colonnade.yaml names a size", async (t) => {

@@ -1,5 +1,6 @@
 // Fits MongoDB to its pod and node, which `deploy files` cannot see.
 import { getImage, type Installation } from '../../installation.ts';
+import { describeUnboundedKernelCheck, UNBOUNDED_KERNEL_CHECK } from '../../mongodb-kernels.ts';
 
 /**
  * MongoDB sizes its cache to a memory limit. Without one, it would take half of the node's memory. In cgroup v1, a
@@ -17,9 +18,21 @@ const KERNEL_WARNING_SCRIPT = `if uname -r | grep -qE '^(6[.]19|7[.]0[.]([0-9]|1
 fi
 `;
 
+/** A floating tag doesn't name the patch, so the script asks mongod. */
+function buildPatchWarningScript(image: string): string {
+  const versionTest = UNBOUNDED_KERNEL_CHECK.test(image)
+    ? ''
+    : ` && mongod --version | grep -qE '${UNBOUNDED_KERNEL_CHECK.source}'`;
+  return `if uname -r | grep -qE '^(6[.]19|[7-9][.]|[1-9][0-9])'${versionTest}; then
+  echo "${describeUnboundedKernelCheck('this node', '$(uname -r)')}." >&2
+fi
+`;
+}
+
 /** The lines of `start` that come just before mongod, whose options are in `$@`. */
 export function buildTuningScript(site: Installation): string {
-  const isVersion8 = /:8\b[^/]*$/u.test(String(getImage(site, 'mongodb')));
+  const image = String(getImage(site, 'mongodb'));
+  const isVersion8 = /:8\b[^/]*$/u.test(image);
   // An installation from before `size` existed may need its large cache, and would stall with a smaller one.
-  return `${isVersion8 ? KERNEL_WARNING_SCRIPT : ''}${site.config.size ? SIZE_CACHE_SCRIPT : ''}`;
+  return `${isVersion8 ? KERNEL_WARNING_SCRIPT + buildPatchWarningScript(image) : ''}${site.config.size ? SIZE_CACHE_SCRIPT : ''}`;
 }

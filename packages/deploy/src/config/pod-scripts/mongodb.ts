@@ -48,9 +48,14 @@ exit 1
  * happens if all restarted together. The name is looked up several times, because each name server has its own cache.
  */
 function buildDnsWaitScript(host: string): string {
-  return `address_of() { getent ahostsv4 "$1" | sed 's/ .*//; 1q'; }
+  return `address_of() { getent "$database" "$1" | sed 's/ .*//; 1q'; }
 trap 'exit 143' TERM
 own=$(grep -wF "\${POD_NAME:-none}" /etc/hosts | grep -m1 -o '^[0-9]*[.][0-9.]*') || true
+database=ahostsv4
+if [ -z "$own" ]; then
+  own=$(grep -wF "\${POD_NAME:-none}" /etc/hosts | grep -m1 -o '^[0-9a-f]*:[0-9a-f:]*') || true
+  database=ahostsv6
+fi
 matches=0
 for _ in $(seq 90); do
   [ -n "$own" ] && [ $matches -lt 8 ] || break

@@ -29,7 +29,7 @@ export function buildManifestGroups(site: Installation): [string, KubernetesMani
     'nkey-seed': site.secrets.nkey('tls-rotator').seed,
     'ca.crt': ensureCaCertificate(site.secrets),
   });
-  return [
+  const groups: [string, KubernetesManifest[]][] = [
     [
       'namespace',
       [
@@ -44,6 +44,15 @@ export function buildManifestGroups(site: Installation): [string, KubernetesMani
     ['provision', [...buildProvisionManifests(site), rotator]],
     ...buildTlsRotatorManifestGroups(site),
   ];
+  return groups.map(([group, manifests]) => [group, manifests.map(disableFluxSubstitution)]);
+}
+
+/** Flux would take the variables in our scripts and in HAProxy's configuration for its own. */
+function disableFluxSubstitution(manifest: KubernetesManifest): KubernetesManifest {
+  const { metadata, ...body } = manifest;
+  if (!JSON.stringify(body).includes('${')) return manifest;
+  const annotations = { ...metadata.annotations, 'kustomize.toolkit.fluxcd.io/substitute': 'disabled' };
+  return { ...manifest, metadata: { ...metadata, annotations } };
 }
 
 /** Builds the files of a kustomization, and a copy to commit. Only `secrets.yaml` contains secrets. */

@@ -1,4 +1,8 @@
-export type KubernetesManifest = { apiVersion: string; kind: string; metadata: { name: string } };
+export type KubernetesManifest = {
+  apiVersion: string;
+  kind: string;
+  metadata: { name: string; annotations?: object };
+};
 
 export const buildManifest = (
   apiVersion: string,
