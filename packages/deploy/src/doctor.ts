@@ -35,6 +35,7 @@ import { isNats } from './parts.ts';
 import { checkUnencryptedBridgeUse } from './plain-masters.ts';
 import { checkRootKeyProtector } from './root-key/check-protector.ts';
 import { listLeftoverPlainKeys } from './root-key/protect.ts';
+import { warnAboutUnusedKeysIfAccepted } from './root-key/unused-secrets.ts';
 import { checkExternalMongodb } from './servers/external-mongodb.ts';
 import { fetchAllPages, findApiUrl } from './servers/http.ts';
 import {
@@ -102,6 +103,14 @@ export async function runDoctor(originalSite: Installation, timeoutMs: number): 
     checkLeftoverPlainRootKeys(site),
     checkRootKeyProtector(site),
   ]);
+  // This is not a finding, because scripts read those.
+  await warnAboutUnusedKeysIfAccepted(
+    site,
+    await streams.then(
+      () => true,
+      () => false,
+    ),
+  );
   return findings.flat();
 }
 

@@ -1,6 +1,7 @@
 // Tests the folder that `deploy files` writes for Kubernetes, and runs the script that starts each pod.
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
+import dns from 'node:dns';
 import { once } from 'node:events';
 import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
@@ -14,8 +15,10 @@ import { waitFor } from '@colonnade/test-support/wait-for';
 import { parse, parseAllDocuments } from 'yaml';
 import { openKubernetesBackupSource, restoreInCluster } from '../src/backup/kubernetes.ts';
 import { ESTATE_FILE } from '../src/backup/manifest.ts';
+import { runDoctor } from '../src/doctor.ts';
 import { openInstallation } from '../src/installation.ts';
 import { addMaster } from '../src/masters.ts';
+import { warnAboutUnusedKeysIfAccepted } from '../src/root-key/unused-secrets.ts';
 import { writePrivateFile } from '../src/secrets.ts';
 import { computeDigest } from '../src/text.ts';
 import { writeDeploymentFiles } from '../src/write-files.ts';
@@ -305,5 +308,61 @@ ${containers[0].command.map(shellQuote).join(' ').replace('/site/secrets/', '')}
     await folder.sh(`mkdir -p ${state}; touch ${state}/key; chmod -R g+rwX ${state}`);
     await createPod(t, folder, 'crypto-kms').restart(folder);
     assert.equal(await folder.sh(`find ${state} -perm /077`), '');
+  });
+});
+
+describe('doctor in Kubernetes', { skip: skipWithoutPrograms('openssl') }, () => {
+  test('names a leftover Secret on standard error, once crypto-kms runs with this root key', async (t) => {
+    const folder = await createFolder(t);
+    fakeProgram(t, folder, 'kubectl', `*'get secrets'*) cat names ;;\n*'get statefulset'*) cat workload ;;`);
+    // As on an operator's machine, the cluster's names don't resolve.
+    t.mock.method(dns, 'lookup', (_name: string, _options: object, done: (error: Error) => void) =>
+      setImmediate(done, new Error('unknown name')),
+    );
+    const active = `secret/${folder.findSecret('crypto-kms').metadata.name}`;
+    const workload = folder.readManifests('crypto-kms.yaml').find(({ kind }) => kind === 'StatefulSet');
+    const messages: string[] = [];
+    const prepare = (names: string, readyReplicas = 1) => {
+      const status = { updatedReplicas: 1, readyReplicas };
+      writePrivateFile(folder.getPath('names'), names);
+      writePrivateFile(folder.getPath('workload'), JSON.stringify({ ...workload, status }));
+      return { ...folder.open(messages, false), timeoutMs: 15_000 };
+    };
+    const both = `secret/crypto-kms\n${active}`;
+    assert.doesNotMatch(JSON.stringify(await runDoctor(prepare(both), 8000)), /root key/u);
+    assert.match(String(messages.pop()), /kubectl -n c delete secret crypto-kms$/u);
+    await warnAboutUnusedKeysIfAccepted(prepare(active), false);
+    assert.equal(messages.join(), '', 'the Secret is gone');
+    await warnAboutUnusedKeysIfAccepted(prepare(both, 0), false);
+    assert.equal(messages.join(), '', 'the pods refuse these files');
+    await folder.sh(ROTATE);
+    await warnAboutUnusedKeysIfAccepted(prepare(both), false);
+    assert.equal(messages.join(), '', 'the cluster has another key');
+  });
+
+  test("sees 0.5.0's Secret from its CronJob, without kubectl or the key", async (t) => {
+    const folder = await createFolder(t);
+    fakeProgram(t, folder, 'kubectl', '*) exit 127 ;;');
+    const cronJob = folder.readManifests('operator.yaml').find(({ kind }) => kind === 'CronJob');
+    const { volumes, containers } = cronJob.spec.jobTemplate.spec.template.spec;
+    assert.deepEqual(volumes.at(-1).secret, {
+      secretName: 'crypto-kms',
+      optional: true,
+      items: [{ key: '0.nats-ca', path: 'ca.crt' }],
+    });
+    const dir = folder.getPath(containers[0].volumeMounts.at(-1).mountPath);
+    const warn = async (isSignedIn: boolean) => {
+      const messages: string[] = [];
+      await warnAboutUnusedKeysIfAccepted(
+        { ...folder.open(messages, false), timeoutMs: 15_000 },
+        isSignedIn,
+        dir,
+      );
+      return messages.join();
+    };
+    assert.equal(await warn(true), '');
+    writePrivateFile(path.join(dir, 'ca.crt'), '');
+    assert.match(await warn(true), /delete secret crypto-kms$/u);
+    assert.equal(await warn(false), '');
   });
 });

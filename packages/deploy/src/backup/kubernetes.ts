@@ -18,6 +18,7 @@ import { readOutput, saveOutput, startTar } from '../program.ts';
 import { retryWithProgress } from '../retry.ts';
 import { getRootKeyId } from '../root-key/keys.ts';
 import { assertRootKeysMatchConfig, deletePlainKeys, protectRootKeys } from '../root-key/protect.ts';
+import { warnAboutUnusedKeys } from '../root-key/unused-secrets.ts';
 import { buildManifestGroups } from '../runtimes/kubernetes/files.ts';
 import { buildServerBackupPod, buildVolumeBackupPod, IN_POD_PROGRAM } from '../runtimes/kubernetes/pods.ts';
 import { recordServerLayout } from '../runtimes/kubernetes/server-layout.ts';
@@ -188,21 +189,6 @@ export async function requireMatchingClusterRootKey(site: Installation): Promise
     'misconfigured',
     `the namespace ${site.config.kubernetes} has another root key than ${site.secrets.path('root-key')}: check "kubectl config current-context"`,
   );
-}
-
-async function warnAboutUnusedKeys(site: Installation, activeSecret: string): Promise<void> {
-  try {
-    const names = await kubectl(site, ['get', 'secrets', '--output=name']);
-    const unused =
-      names.match(/(?<=\/)crypto-kms(?:-[0-9a-f]{12})?$/gmu)?.filter((name) => name !== activeSecret) ?? [];
-    if (unused.length > 0)
-      site.print(
-        `warning: unused Secrets still hold root keys. Once crypto-kms has rolled out, delete them: kubectl -n ${site.config.kubernetes} delete secret ${unused.join(' ')}`,
-      );
-  } catch (error) {
-    // A backup does not need the right to list Secrets.
-    site.print(`warning: cannot look for unused root keys: ${getErrorMessage(error)}`);
-  }
 }
 
 function startVolumePod(site: Installation, folder: StateFolder) {

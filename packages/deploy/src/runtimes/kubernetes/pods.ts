@@ -163,12 +163,12 @@ export function buildPartPod(site: Installation, workload: KubernetesWorkloadNam
   };
 }
 
-/** A pod that runs `colonnade` with colonnade.yaml and its secrets. */
-export function buildCliCommandPod(site: Installation, args: readonly string[]) {
+/** A pod that runs `doctor`. It mounts the CA from 0.5.0's Secret to see whether that Secret still exists. */
+export function buildDoctorPod(site: Installation) {
   return buildToolPod(
     site,
-    [getBundlePath('colonnade'), ...args, '--file', POD_CONFIG_FILE],
-    [buildSiteVolume(site)],
+    [getBundlePath('colonnade'), 'doctor', '--file', POD_CONFIG_FILE],
+    [buildSiteVolume(site), { ...LEGACY_CA_VOLUME.volume, mountPath: LEGACY_CA_VOLUME.mount.mountPath }],
   );
 }
 

@@ -2,7 +2,7 @@ import { PAUSED_SERVICES } from '../../backup/manifest.ts';
 import { type Installation, withEventsWorkload } from '../../installation.ts';
 import { buildManifest, type KubernetesManifest } from './manifest.ts';
 import { buildPodTemplate, type PodSpec } from './pod-settings.ts';
-import { buildCliCommandPod, buildProvisionJobPod, buildProvisionPod, buildSelector } from './pods.ts';
+import { buildDoctorPod, buildProvisionJobPod, buildProvisionPod, buildSelector } from './pods.ts';
 import { buildOperatorSecretData } from './secrets.ts';
 import { PROVISION_PORT, PROVISIONER_NAME } from './upgrade-order.ts';
 import { getWorkloadRef } from './workloads.ts';
@@ -55,7 +55,7 @@ export function buildProvisionManifests(site: Installation): KubernetesManifest[
       spec: {
         schedule: '@daily',
         jobTemplate: {
-          spec: { backoffLimit: 0, template: buildJobTemplate(site, buildCliCommandPod(site, ['doctor'])) },
+          spec: { backoffLimit: 0, template: buildJobTemplate(site, buildDoctorPod(site)) },
         },
       },
     }),

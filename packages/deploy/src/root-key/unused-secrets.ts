@@ -1,0 +1,60 @@
+// Names the Kubernetes Secrets that still hold an earlier or unprotected root key. Only the operator deletes them.
+import { existsSync } from 'node:fs';
+import { kubectl } from '../backup/pods.ts';
+import type { Installation } from '../installation.ts';
+import { getSecretName } from '../runtimes/kubernetes/root-key.ts';
+import { LEGACY_CA_VOLUME } from '../runtimes/kubernetes/start.ts';
+import { getWorkloadRef } from '../runtimes/kubernetes/workloads.ts';
+import { getErrorMessage } from '../text.ts';
+
+export async function warnAboutUnusedKeys(site: Installation, activeSecret: string): Promise<void> {
+  try {
+    const names = await kubectl(site, ['get', 'secrets', '--output=name']);
+    const unused =
+      names.match(/(?<=\/)crypto-kms(?:-[0-9a-f]{12})?$/gmu)?.filter((name) => name !== activeSecret) ?? [];
+    if (unused.length > 0) printWarning(site, unused);
+  } catch (error) {
+    // The command does not need the right to list Secrets.
+    site.print(`warning: cannot look for unused root keys: ${getErrorMessage(error)}`);
+  }
+}
+
+/**
+ * Warns for `doctor`, but only once the cluster has accepted these secrets, because after files from a wrong folder, it
+ * is the real key that looks unused.
+ * @param legacyDir where the CronJob's pod, which has no kubectl, sees the CA from 0.5.0's Secret
+ */
+export async function warnAboutUnusedKeysIfAccepted(
+  site: Installation & { timeoutMs: number },
+  isSignedInToNats: boolean,
+  legacyDir = LEGACY_CA_VOLUME.mount.mountPath,
+): Promise<void> {
+  if (site.config.kubernetes === undefined) return;
+  if (isSignedInToNats && existsSync(`${legacyDir}/ca.crt`)) return printWarning(site, ['crypto-kms']);
+  const limitedSite = {
+    ...site,
+    signal: AbortSignal.any([site.signal, AbortSignal.timeout(site.timeoutMs)]),
+  };
+  // `doctor` works without kubectl, so its failure is not worth a message.
+  if (await isRootKeyRolledOut(limitedSite).catch(() => false))
+    await warnAboutUnusedKeys(limitedSite, getSecretName(site, 'crypto-kms'));
+}
+
+async function isRootKeyRolledOut(site: Installation): Promise<boolean> {
+  const name = getSecretName(site, 'crypto-kms');
+  const { metadata, spec, status } = JSON.parse(
+    await kubectl(site, ['get', getWorkloadRef('crypto-kms'), '--output=json']),
+  );
+  const volumes: { secret?: { secretName: string } }[] = spec.template.spec.volumes;
+  return (
+    volumes.some(({ secret }) => secret?.secretName === name) &&
+    status.observedGeneration === metadata.generation &&
+    [status.updatedReplicas, status.readyReplicas].every((count) => count > 0 && count === spec.replicas)
+  );
+}
+
+function printWarning(site: Installation, names: readonly string[]): void {
+  site.print(
+    `warning: unused Secrets still hold root keys. Once crypto-kms has rolled out, delete them: kubectl -n ${site.config.kubernetes} delete secret ${names.join(' ')}`,
+  );
+}
