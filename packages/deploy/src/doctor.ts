@@ -103,14 +103,12 @@ export async function runDoctor(originalSite: Installation, timeoutMs: number): 
     checkLeftoverPlainRootKeys(site),
     checkRootKeyProtector(site),
   ]);
-  // This is not a finding, because scripts read those.
-  await warnAboutUnusedKeysIfAccepted(
-    site,
-    await streams.then(
-      () => true,
-      () => false,
-    ),
+  const isSignedInToNats = await streams.then(
+    () => true,
+    () => false,
   );
+  // The warning goes to standard error, because a new row would change what scripts read.
+  await warnAboutUnusedKeysIfAccepted(site, isSignedInToNats);
   return findings.flat();
 }
 

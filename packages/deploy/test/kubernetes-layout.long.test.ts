@@ -335,6 +335,10 @@ describe('doctor in Kubernetes', { skip: skipWithoutPrograms('openssl') }, () =>
     assert.equal(messages.join(), '', 'the Secret is gone');
     await warnAboutUnusedKeysIfAccepted(prepare(both, 0), false);
     assert.equal(messages.join(), '', 'the pods refuse these files');
+    const restrictedSite = prepare(both);
+    await folder.sh('rm names');
+    await warnAboutUnusedKeysIfAccepted(restrictedSite, false);
+    assert.equal(messages.join(), '', 'the user cannot list Secrets');
     await folder.sh(ROTATE);
     await warnAboutUnusedKeysIfAccepted(prepare(both), false);
     assert.equal(messages.join(), '', 'the cluster has another key');

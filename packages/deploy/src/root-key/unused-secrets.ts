@@ -5,23 +5,18 @@ import type { Installation } from '../installation.ts';
 import { getSecretName } from '../runtimes/kubernetes/root-key.ts';
 import { LEGACY_CA_VOLUME } from '../runtimes/kubernetes/start.ts';
 import { getWorkloadRef } from '../runtimes/kubernetes/workloads.ts';
-import { getErrorMessage } from '../text.ts';
 
+/** @throws ColonnadeError `unavailable`, including without the right to list Secrets */
 export async function warnAboutUnusedKeys(site: Installation, activeSecret: string): Promise<void> {
-  try {
-    const names = await kubectl(site, ['get', 'secrets', '--output=name']);
-    const unused =
-      names.match(/(?<=\/)crypto-kms(?:-[0-9a-f]{12})?$/gmu)?.filter((name) => name !== activeSecret) ?? [];
-    if (unused.length > 0) printWarning(site, unused);
-  } catch (error) {
-    // The command does not need the right to list Secrets.
-    site.print(`warning: cannot look for unused root keys: ${getErrorMessage(error)}`);
-  }
+  const names = await kubectl(site, ['get', 'secrets', '--output=name']);
+  const unused =
+    names.match(/(?<=\/)crypto-kms(?:-[0-9a-f]{12})?$/gmu)?.filter((name) => name !== activeSecret) ?? [];
+  if (unused.length > 0) printWarning(site, unused);
 }
 
 /**
- * Warns for `doctor`, but only once the cluster has accepted these secrets, because after files from a wrong folder, it
- * is the real key that looks unused.
+ * Warns only once the cluster has accepted these secrets. If someone applied files from the wrong folder, the key that
+ * looks unused is the real one.
  * @param legacyDir where the CronJob's pod, which has no kubectl, sees the CA from 0.5.0's Secret
  */
 export async function warnAboutUnusedKeysIfAccepted(
@@ -35,19 +30,22 @@ export async function warnAboutUnusedKeysIfAccepted(
     ...site,
     signal: AbortSignal.any([site.signal, AbortSignal.timeout(site.timeoutMs)]),
   };
-  // `doctor` works without kubectl, so its failure is not worth a message.
-  if (await isRootKeyRolledOut(limitedSite).catch(() => false))
-    await warnAboutUnusedKeys(limitedSite, getSecretName(site, 'crypto-kms'));
+  try {
+    const activeSecret = getSecretName(site, 'crypto-kms');
+    if (await isRootKeyRolledOut(limitedSite, activeSecret))
+      await warnAboutUnusedKeys(limitedSite, activeSecret);
+  } catch {
+    // `doctor` requires neither kubectl nor the right to list Secrets.
+  }
 }
 
-async function isRootKeyRolledOut(site: Installation): Promise<boolean> {
-  const name = getSecretName(site, 'crypto-kms');
+async function isRootKeyRolledOut(site: Installation, secretName: string): Promise<boolean> {
   const { metadata, spec, status } = JSON.parse(
     await kubectl(site, ['get', getWorkloadRef('crypto-kms'), '--output=json']),
   );
   const volumes: { secret?: { secretName: string } }[] = spec.template.spec.volumes;
   return (
-    volumes.some(({ secret }) => secret?.secretName === name) &&
+    volumes.some(({ secret }) => secret?.secretName === secretName) &&
     status.observedGeneration === metadata.generation &&
     [status.updatedReplicas, status.readyReplicas].every((count) => count > 0 && count === spec.replicas)
   );
