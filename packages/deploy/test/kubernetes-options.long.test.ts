@@ -190,15 +190,20 @@ test("MongoDB's cache follows its memory request, and its log names a kernel tha
 
 test('the log of a MongoDB that refuses all later kernels asks for a newer patch', async (t) => {
   const { start, getPath } = await openFolder(t);
-  const warns = (mongodb: string, kernel: string) => {
+  const warns = (mongodb: string, kernel: string, variables = {}) => {
     writePrivateFile(getPath('bin/uname'), `#!/bin/sh\necho ${kernel}`, 0o700);
-    return start({ ...SMALL, images: { mongodb } }, 'mongodb', 0).stderr.includes('refuse every kernel');
+    return start({ ...SMALL, images: { mongodb } }, 'mongodb', 0, variables).stderr.includes(
+      'refuse every kernel',
+    );
   };
   assert.deepEqual(
     ['6.18.9', '6.19.0', '7.1.0-1', '10.0.0'].map((kernel) => warns('mongo:8.0.29', kernel)),
     [false, true, true, true],
   );
   assert.equal(warns('mongo:8.0.30', '7.1.0-1'), false);
+  // The fake mongod prints its variables, so this one stands in for its version.
+  assert.equal(warns('mongo:8.0', '7.1.0-1', { BANNER: 'db version v8.0.29' }), true);
+  assert.equal(warns('mongo:8.0', '7.1.0-1', { BANNER: 'db version v8.0.38' }), false);
 });
 
 test('a MongoDB member waits until its name leads to its own address, in either family', async (t) => {

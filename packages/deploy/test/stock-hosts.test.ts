@@ -115,6 +115,7 @@ test("the kernel warning depends on MongoDB's patch version", async (t) => {
   const warn = (version: string, kernel: string) =>
     evaluate(site, { ...STOCK, mongod: `db version v${version}` }, { kernel }).notes.join();
   assert.match(warn('8.0.29', '7.1.2'), /a has 7\.1\.2\. Use MongoDB [\d.]+ or later/u);
+  assert.match(warn('8.0.29', '7.0.0-14-generic'), /kernels 6\.19 to 7\.0\.13.*Use MongoDB [\d.]+ or later/u);
   assert.match(warn('8.0.30', '7.0.13'), /kernels 6\.19 to 7\.0\.13/u);
   assert.deepEqual(
     [warn('8.0.30', '7.1.2'), warn('8.0.29', '6.18.9'), warn('7.0.29', '7.1.2')],

@@ -180,19 +180,19 @@ function listNodeWarnings(site: Installation, host: string, { programs }: HostSu
 
 /** Distributions patch kernels without changing the version number, so this is only a warning. */
 function listKernelWarnings(site: Installation, host: string, { programs, kernel }: HostSurvey): string[] {
-  const mongodb = site.config.image ? getImage(site, 'mongodb') : programs.mongod;
-  if (
-    !listPartsOnHost(site, host).includes('mongodb') ||
-    !isKernelIncompatibleWithMongodb(String(mongodb), kernel)
-  )
-    return [];
-  if (UNBOUNDED_KERNEL_CHECK.test(String(mongodb)) && !isKernelIncompatibleWithMongodb('v8', kernel))
-    return [`warning: ${describeUnboundedKernelCheck(host, kernel)}`];
+  if (!listPartsOnHost(site, host).includes('mongodb')) return [];
+  const mongodb = String(site.config.image ? getImage(site, 'mongodb') : programs.mongod);
+  const patchWarnings =
+    UNBOUNDED_KERNEL_CHECK.test(mongodb) && isVersionAtLeast(extractDottedNumber(kernel) ?? '', '6.19')
+      ? [`warning: ${describeUnboundedKernelCheck(host, kernel)}`]
+      : [];
+  if (!isKernelIncompatibleWithMongodb(mongodb, kernel)) return patchWarnings;
   const fix = site.config.image
     ? 'add "images: {mongodb: mongo:7.0}" to a new installation'
     : 'give a new installation MongoDB 7.0';
   return [
     `warning: MongoDB 8 does not start on kernels 6.19 to 7.0.13 unless it recognizes the distribution's fix, and ${host} has ${kernel}. Use another kernel, or ${fix}`,
+    ...patchWarnings,
   ];
 }
 
@@ -202,6 +202,6 @@ export function isKernelIncompatibleWithMongodb(mongodb: string, kernel: string)
   return (
     /[v:]8(?:\.|$)/u.test(mongodb) &&
     isVersionAtLeast(version, '6.19') &&
-    (!isVersionAtLeast(version, '7.0.14') || UNBOUNDED_KERNEL_CHECK.test(mongodb))
+    !isVersionAtLeast(version, '7.0.14')
   );
 }
