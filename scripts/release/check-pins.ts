@@ -7,7 +7,7 @@ const MAX_AGE_DAYS = 60;
 const DAY_MS = 86_400_000;
 const PUBLIC_USE = "other projects' tags, not the official list";
 
-/** When each pin was last compared with newer releases, and where. Node.js has no entry, because npm is asked. */
+/** When each pin was last compared with newer releases, and where. For Node.js, the release check asks npm. */
 const PIN_CHECKS: Readonly<Record<string, PinCheck>> = {
   'mongo:8.0.38': { date: '2027-01-02', source: PUBLIC_USE },
   'redis:7.4.12': { date: '2027-01-02', source: PUBLIC_USE },

@@ -68,7 +68,7 @@ export type HostFacts = {
   redisVersion: string;
   /** The IPv4 address of each named host, as this host resolves it. */
   addresses: ReadonlyMap<string, string>;
-  /** The current image of each server that colonnade.yaml names none for. */
+  /** The current image of each server that has no entry in `images`. */
   installedImages?: Partial<Record<Part, string>>;
   /** The images that the host uses because the default is older, or could not be pulled. */
   keptImages?: Partial<Record<Part, string>>;

@@ -16,7 +16,7 @@ import { getVersionFlag } from './survey.ts';
 const EXACT_VERSION = /\d+\.\d+\.\d+/u;
 
 /**
- * Reads the images of the servers that colonnade.yaml names none for, and keeps those that are newer than the default.
+ * Reads the current image of each server that has no entry in `images`, and keeps it if it is newer than the default.
  * @throws ColonnadeError `unavailable`
  */
 export async function inspectInstalledImages(
@@ -45,7 +45,7 @@ export async function inspectInstalledImages(
   return { installedImages, keptImages };
 }
 
-/** The container counts before the Compose file, which an interrupted `apply` may already have changed. */
+/** Trusts the container over the Compose file, which an interrupted `apply` may already have changed. */
 async function readInstalledImage(
   site: Installation,
   host: string,
