@@ -44,7 +44,7 @@ async function run(command, args) {
   }
   const cache = resolveCache(root, process.env);
   const env = buildInstallEnv(cache, process.env);
-  const node = await ensureNode(cache, env);
+  const node = await ensureNode(cache, env, { needsTypeScript: true });
   await ensureDependencies(root, cache, node, env);
   return await runProgram(node, path.join(root, program), args, {
     ...process.env,

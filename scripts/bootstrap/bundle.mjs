@@ -25,10 +25,11 @@ async function prepare() {
   }
   const cache = resolveCache(root, process.env);
   const env = buildInstallEnv(cache, process.env);
-  const node = await ensureNode(cache, env);
-  const result = { node, cache, program: bundle };
   // The published package has bundles but no sources.
-  if (!existsSync(bundler)) return result;
+  const isCheckout = existsSync(bundler);
+  const node = await ensureNode(cache, env, { needsTypeScript: isCheckout });
+  const result = { node, cache, program: bundle };
+  if (!isCheckout) return result;
   if (await isProductionInstall())
     return { ...result, program: path.join(root, 'packages', 'cli', 'src', 'main.ts') };
   await ensureDependencies(root, cache, node, env);

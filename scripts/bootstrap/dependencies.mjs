@@ -7,6 +7,8 @@ import process from 'node:process';
 import { installOnce } from './cache.mjs';
 import { withLock } from './lock.mjs';
 import { npmInstall, runInstaller } from './npm.mjs';
+import { readNpmSettings } from './npm-settings.mjs';
+import { writePnpmSettings } from './pnpm-settings.mjs';
 import { runStep } from './steps.mjs';
 
 const pnpmVersion = '12.21.0';
@@ -27,10 +29,13 @@ export async function ensureDependencies(root, cache, node, env) {
   await withLock(path.join(root, '.colonnade', 'install.lock'), async () => {
     if (await isCurrent()) return;
     const pnpm = await ensurePnpm(cache, env);
+    const settings = await readNpmSettings();
+    const { args, env: pnpmEnv } = await writePnpmSettings(root, settings, env);
     await runStep('installing the workspace packages', () =>
-      runInstaller([node, pnpm, 'install', '--frozen-lockfile', '--reporter=append-only'], {
+      runInstaller([node, pnpm, 'install', '--frozen-lockfile', '--reporter=append-only', ...args], {
         cwd: root,
-        env: { ...env, PATH: `${path.dirname(node)}${path.delimiter}${env.PATH ?? ''}`, CI: 'true' },
+        settings,
+        env: { ...pnpmEnv, PATH: `${path.dirname(node)}${path.delimiter}${env.PATH ?? ''}`, CI: 'true' },
       }),
     );
     await writeFile(stamp, expectedHash);

@@ -4,11 +4,25 @@ import { existsSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
 import os from 'node:os';
 import path from 'node:path';
-import process from 'node:process';
 import { isWritable } from './cache.mjs';
+import { hideCredentials, suggestFix } from './install-failure.mjs';
+import { getNpmCommand, readNpmSettings, toVariableName } from './npm-settings.mjs';
 import { StepError } from './steps.mjs';
 
 const timeoutMs = 15 * 60_000;
+
+const INSTALL_FLAGS = [
+  '--ignore-scripts',
+  '--no-audit',
+  '--no-fund',
+  '--loglevel=error',
+  // Whatever the user prefers, we need this layout, a lockfile with checksums, and pnpm's optional binary.
+  '--install-strategy=hoisted',
+  '--save',
+  '--package-lock',
+  '--lockfile-version=3',
+  '--include=optional',
+];
 
 /**
  * Builds the environment for installers. If the home directory isn't writable, they get one in the cache, but keep the
@@ -21,8 +35,9 @@ export function buildInstallEnv(cache, env) {
   const home = os.homedir();
   const result = { ...env };
   // The npm that started us set these for its own project, so they must not reach the npm that we start.
-  for (const name of ['local_prefix', 'prefix', 'global_prefix', 'global', 'dry_run']) {
-    delete result[`npm_config_${name}`];
+  for (const name of Object.keys(env)) {
+    if (/^npm_config_(?:(?:local_|global_)?prefix|global|dry_run|allow_scripts)$/iu.test(name))
+      delete result[name];
   }
   if (path.isAbsolute(home) && existsSync(home) && isWritable(path.join(home, '.npm'))) return result;
   for (const name of [
@@ -51,12 +66,16 @@ export function buildInstallEnv(cache, env) {
  */
 export async function npmInstall(dir, { name, version, integrity }, env) {
   await writeFile(path.join(dir, 'package.json'), '{"private":true}\n');
-  const flags = ['--ignore-scripts', '--no-audit', '--no-fund', '--package-lock', '--loglevel=error'];
-  const args = ['install', ...flags, `${name}@${version}`];
-  const cli = env.npm_execpath;
-  // If npm started us, run its script with our own Node.js.
-  const command = cli?.endsWith('npm-cli.js') && existsSync(cli) ? [process.execPath, cli] : ['npm'];
-  await runInstaller([...command, ...args], { cwd: dir, env });
+  // npm runs outside the project, so it would miss the project's file and misread relative paths.
+  const settings = await readNpmSettings();
+  const npmEnv = { ...env };
+  for (const [key, value] of Object.entries(settings)) {
+    const variable = toVariableName('npm', key);
+    delete npmEnv[variable.toUpperCase()];
+    npmEnv[variable] = value;
+  }
+  const commandLine = [...getNpmCommand(), 'install', ...INSTALL_FLAGS, `${name}@${version}`];
+  await runInstaller(commandLine, { cwd: dir, env: npmEnv, settings });
   // npm has already verified the download against the checksum in its lockfile.
   const lock = JSON.parse(await readFile(path.join(dir, 'package-lock.json'), 'utf8'));
   const actualIntegrity = lock.packages?.[`node_modules/${name}`]?.integrity;
@@ -69,20 +88,21 @@ export async function npmInstall(dir, { name, version, integrity }, env) {
 
 /**
  * @param {string[]} commandLine
- * @param {{ cwd: string, env: NodeJS.ProcessEnv }} options
+ * @param {{ cwd: string, env: NodeJS.ProcessEnv, settings?: import('./npm-settings.mjs').NpmSettings }} options
+ * `settings` has the credentials to hide in an error
  * @returns {Promise<string>} the combined stdout and stderr
  */
-export async function runInstaller([command = '', ...args], { cwd, env }) {
+export async function runInstaller([command = '', ...args], { cwd, env, settings = {} }) {
   return await new Promise((resolve, reject) => {
     let output = '';
-    const commandText = [path.basename(command), ...args].join(' ');
+    const commandText = hideCredentials([path.basename(command), ...args].join(' '), settings);
     /** @param {string} reason */
     const fail = (reason) =>
       reject(
         new StepError(`"${commandText}" ${reason}`, {
           where: cwd,
-          detail: output.split('\n').slice(-25).join('\n'),
-          fix: 'If the package registry was unreachable, check your network, proxy and certificates. Then try again.',
+          detail: hideCredentials(output, settings).split('\n').slice(-25).join('\n'),
+          fix: suggestFix(output),
         }),
       );
     const child = spawn(command, args, { cwd, env, stdio: ['ignore', 'pipe', 'pipe'], timeout: timeoutMs });

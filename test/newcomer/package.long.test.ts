@@ -16,6 +16,7 @@ import { buildDocsForwardingPages } from '../../packages/deploy/src/moved-pages.
 import { listPackageFiles } from '../../packages/deploy/src/release-files.ts';
 import { getBundlePath, PROGRAMS, type ProgramName } from '../../packages/service-kit/src/programs.ts';
 import { listTrackedFiles } from '../../scripts/checks/tracked-files.ts';
+import { ensureNpm, NPM_VERSIONS } from '../bootstrap/npm-versions.ts';
 import { startAsUser } from './start-as-user.ts';
 import { followTutorial } from './tutorial.ts';
 
@@ -23,6 +24,11 @@ const checkout = path.join(import.meta.dirname, '..', '..');
 /** A bundle contains the paths of its sources, so its hash can differ between checkouts. */
 const stripHash = (file: string) => file.replace(/\.[0-9a-f]{12}\.js$/u, '.js');
 const VERSION = /^\d+\.\d+\.\d+\n$/u;
+
+function readDocumentedGitFlags(): string[] {
+  const page = readFileSync(path.join(checkout, 'docs/pillars/command-line.md'), 'utf8');
+  return /^npm install .*git\+https/mu.exec(page)?.[0].match(/--\S+/gu) ?? [];
+}
 
 describe('the npm package', { timeout: 900_000 }, () => {
   const resources = new AsyncDisposableStack();
@@ -47,11 +53,11 @@ describe('the npm package', { timeout: 900_000 }, () => {
   const run = async (cwd: string, [command = '', ...args]: readonly string[], extraEnv = {}) =>
     (await promisify(execFile)(command, args, { cwd, env: { ...buildEnv(), ...extraEnv } })).stdout;
   const createFolder = (name: string) => mkdirSync(path.join(dir, name), { recursive: true }) ?? '';
-  const install = async (name: string, source: string, env = {}) => {
+  const install = async (name: string, source: string, env = {}, flags: string[] = []) => {
     const folder = createFolder(name);
     // Without a package.json, npm looks for a project in the parent folders.
     writeFileSync(path.join(folder, 'package.json'), '{}');
-    await run(folder, ['npm', 'install', source], env);
+    await run(folder, ['npm', 'install', ...flags, source], env);
     const installed = path.join(folder, 'node_modules', 'colonnade');
     const files = readdirSync(installed, { recursive: true, withFileTypes: true }).filter((entry) =>
       entry.isFile(),
@@ -134,9 +140,11 @@ describe('the npm package', { timeout: 900_000 }, () => {
   });
 
   // npm builds the package in the same way as for git+https.
-  soakTest('installs from git+file', async () => {
-    await install('file', `git+file://${repository}`);
-  });
+  for (const npm of NPM_VERSIONS)
+    soakTest(`installs from git+file with npm ${npm}`, async () => {
+      const env = { PATH: `${await ensureNpm(npm)}${path.delimiter}${buildEnv().PATH}` };
+      await install(`file-${npm}`, `git+file://${repository}`, env, readDocumentedGitFlags());
+    });
 
   soakTest('installs from git+https', async () => {
     const authority = await createTestAuthority(dir, 'ca');
@@ -153,8 +161,7 @@ describe('the npm package', { timeout: 900_000 }, () => {
     );
     await once(server.listen(0, '127.0.0.1'), 'listening');
     const { port } = server.address() as AddressInfo;
-    await install('https', `git+https://127.0.0.1:${port}/colonnade.git`, {
-      GIT_SSL_CAINFO: authority.certFile,
-    });
+    const env = { GIT_SSL_CAINFO: authority.certFile };
+    await install('https', `git+https://127.0.0.1:${port}/colonnade.git`, env, readDocumentedGitFlags());
   });
 });
