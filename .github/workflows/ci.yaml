@@ -16,7 +16,7 @@ concurrency:
 jobs:
   # Needs no servers, so it reports within minutes.
   verify:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 15
     steps:
       - uses: actions/checkout@d23441a48e516b6c34aea4fa41551a30e30af803 # v6.1.0
@@ -27,6 +27,19 @@ jobs:
           # The oldest Node.js that the bootstrap supports. It installs the pinned one.
           node-version: 18
       - run: npm run verify
+
+  # `passed` doesn't need this job, so a new advisory blocks releases but not unrelated pull requests.
+  advisories:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 5
+    steps:
+      - uses: actions/checkout@d23441a48e516b6c34aea4fa41551a30e30af803 # v6.1.0
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@249970729cb0ef3589644e2896645e5dc5ba9c38 # v6.5.0
+        with:
+          node-version: 24
+      - run: npx --yes "$(jq -r .packageManager package.json)" audit --prod
 
   everyday:
     uses: ./.github/workflows/tests.yaml
@@ -42,7 +55,7 @@ jobs:
 
   # A newcomer's first commands. Without a terminal, Homebrew installs Redis unasked.
   macos:
-    runs-on: macos-latest
+    runs-on: macos-26
     timeout-minutes: 30
     steps:
       - uses: actions/checkout@d23441a48e516b6c34aea4fa41551a30e30af803 # v6.1.0
@@ -60,7 +73,7 @@ jobs:
   passed:
     needs: [verify, everyday, long, macos]
     if: always()
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 5
     steps:
       - run: jq --exit-status 'all(.result == "success")' <<<"$JOBS"

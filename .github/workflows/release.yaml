@@ -13,7 +13,7 @@ jobs:
 
   # This job runs third-party packages, so it has no permission to sign or publish.
   build:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 20
     steps:
       - uses: actions/checkout@d23441a48e516b6c34aea4fa41551a30e30af803 # v6.1.0
@@ -34,7 +34,6 @@ jobs:
         run: npm run release -- --check
       - name: The changelog describes this version
         run: node scripts/release-notes.ts "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME/" >"$RUNNER_TEMP/notes.md"
-      - run: npx --yes "$(jq -r .packageManager package.json)" audit --prod
       - run: npm run release -- --runtimes
       # A third party packs Node.js for npm.
       - name: Node.js matches its project's signed checksums
@@ -65,7 +64,7 @@ jobs:
 
   publish:
     needs: [ci, build]
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 10
     permissions:
       attestations: write

@@ -24,7 +24,7 @@ jobs:
   report:
     needs: soak
     if: ${{ always() && needs.soak.result != 'success' && github.event_name == 'schedule' }}
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 5
     permissions:
       issues: write

@@ -28,7 +28,7 @@ env:
 
 jobs:
   shard:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: ${{ inputs.minutes }}
     strategy:
       fail-fast: false
@@ -43,11 +43,16 @@ jobs:
       - uses: ./.github/actions/tools
         with:
           cache: ${{ env.SUITE }}
+      - name: Leave out the soak files that need Debian or cgroup v1
+        if: env.SUITE == 'soak'
+        run: |
+          files=$(node scripts/hosted-soak-files.ts)
+          echo "FILES=${files//$'\n'/ }" >>"$GITHUB_ENV"
       # A Salt master and its minions run as root.
       - run: |
           sudo env "PATH=$RUNNER_TEMP/bin:$PATH" "COLONNADE_CACHE=$PWD/.tools" CI=true COLONNADE_REQUIRE_ALL=1 \
             ${SEED:+"COLONNADE_TEST_SEED=$SEED"} \
-            bash -c "source .ci/install-tools; npm run $SCRIPT -- --record --shard $SHARD"
+            bash -c "source .ci/install-tools; npm run $SCRIPT -- --record --shard $SHARD ${FILES:-}"
         env:
           SCRIPT: ${{ inputs.script }}
           SEED: ${{ inputs.seed }}
@@ -64,7 +69,7 @@ jobs:
   results:
     needs: shard
     if: ${{ !cancelled() }}
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 5
     steps:
       - uses: actions/download-artifact@37930b1c2abaa49bbe596cd826c3c89aef350131 # v7.0.0

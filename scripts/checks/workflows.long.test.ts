@@ -28,3 +28,20 @@ test('every action from another repository is pinned to a commit', () => {
   assert.ok(actions.length > 0);
   for (const action of actions) assert.match(action, /@[0-9a-f]{40} # v\d/u);
 });
+
+test('every job names the version of its runner', () => {
+  const runners = globSync('.github/workflows/*.yaml', { cwd: root }).flatMap(
+    (file) => readFileSync(path.join(root, file), 'utf8').match(/(?<=runs-on: ).*/gu) ?? [],
+  );
+  assert.ok(runners.length > 0);
+  for (const runner of runners) assert.match(runner, /^[a-z]+-\d/u);
+});
+
+test("the soak workflow leaves out the files that GitHub's runners would skip", () => {
+  const { stdout, stderr } = spawnSync(process.execPath, ['scripts/hosted-soak-files.ts'], {
+    cwd: root,
+    encoding: 'utf8',
+  });
+  assert.match(stdout, /^test\/newcomer\/start-rotator\.kube\.soak\.test\.ts$/mu, stderr);
+  assert.doesNotMatch(stdout, /kubeadm-rotation|deploy\/containers\.soak|kubernetes\/backup/u);
+});

@@ -10,6 +10,7 @@ import {
   getProgramFolder,
   SHIPPED_PROGRAMS,
 } from '../../packages/deploy/src/shipped/pins.ts';
+import { resolveMirrorUrl } from '../newcomer/mirror-url.ts';
 import { unpackContainerTools } from './container-tools.ts';
 import { checkout } from './operator.ts';
 
@@ -86,7 +87,10 @@ async function readPackageSources() {
   const query = ['indextargets', '--no-release-info', '--format', '$(RELEASE) $(COMPONENT) $(REPO_URI)'];
   const mirror = /^(?:bookworm|trixie|stable) main (\S+)/mu.exec(await runCommand('apt-get', query))?.[1];
   if (mirror === undefined) throw new Error("apt's sources include no Debian mirror");
-  return { MIRROR: mirror, REGISTRY: (await runCommand('npm', ['config', 'get', 'registry'])).trim() };
+  return {
+    MIRROR: await resolveMirrorUrl(mirror),
+    REGISTRY: (await runCommand('npm', ['config', 'get', 'registry'])).trim(),
+  };
 }
 
 /** Builds the Dockerfile's base images and the servers' image once, and returns their folder in the tools cache. */

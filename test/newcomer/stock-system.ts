@@ -14,6 +14,7 @@ import {
   withProgress,
 } from '@colonnade/embedded/servers';
 import { tempDir } from '@colonnade/test-support/temp';
+import { resolveMirrorUrl } from './mirror-url.ts';
 
 export type StockSystem = AsyncDisposable & {
   /** The folder in which commands start, as this machine sees it. */
@@ -59,7 +60,11 @@ async function buildRoot(release: string): Promise<string> {
     assert.ok(mirror, "apt's sources include no mirror of Debian or Ubuntu");
     await using tools = await tempDir('debootstrap');
     await unpackDebianPackages('debootstrap', ['debootstrap'], tools.path, process.env);
-    const source = { MIRROR: mirror.url, COMPONENTS: mirror.components.join(), RELEASE: release };
+    const source = {
+      MIRROR: await resolveMirrorUrl(mirror.url),
+      COMPONENTS: mirror.components.join(),
+      RELEASE: release,
+    };
     const env = { ...process.env, ...source, TOOLS: tools.path, ROOT: partial };
     await runCommand('unshare', [...NAMESPACES, 'sh', '-ec', BUILD_SCRIPT], { env });
   };

@@ -1,9 +1,12 @@
 // The first start on a minimal system. A Debian machine tests Debian's releases, and an Ubuntu machine tests Ubuntu's.
 import assert from 'node:assert/strict';
+import { writeFile } from 'node:fs/promises';
 import { describe, test } from 'node:test';
 import { findAptMirror, findFreePort } from '@colonnade/embedded/servers';
 import { soakTest } from '@colonnade/test-support/soak-test';
+import { tempDir } from '@colonnade/test-support/temp';
 import { copyBuiltPackage, copyCheckout } from './copy-checkout.ts';
+import { resolveMirrorUrl } from './mirror-url.ts';
 import { openStockSystem } from './stock-system.ts';
 
 const mirror = await findAptMirror(process.env);
@@ -14,6 +17,18 @@ const RELEASES = isUbuntu
   : { old: 'bullseye', usual: 'bookworm', latest: 'trixie' };
 const START = 'npm start -- --once';
 const STARTED = /won {2,}base\n.*exit 0\n$/su;
+
+test("debootstrap gets the first URL in apt's list of mirrors", { skip }, async () => {
+  await using dir = await tempDir('mirrors');
+  const files = {
+    'mirrors.txt': '# Nearest first\nhttp://near.example/ubuntu/\tpriority:1\nhttp://far.example/ubuntu/\n',
+    'sources.list': `deb mirror+file:${dir.path}/mirrors.txt noble main\n`,
+    'apt.conf': `Dir::Etc "${dir.path}"; Dir::Cache "${dir.path}";\n`,
+  };
+  for (const [name, text] of Object.entries(files)) await writeFile(`${dir.path}/${name}`, text);
+  const source = await findAptMirror({ ...process.env, APT_CONFIG: `${dir.path}/apt.conf` });
+  assert.equal(await resolveMirrorUrl(source?.url ?? ''), 'http://near.example/ubuntu/');
+});
 
 describe('with only Node.js and npm, and without root', { skip }, () => {
   test('npm start gets NATS and Redis, and merges a pillar', async (t) => {
