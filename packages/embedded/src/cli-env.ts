@@ -1,4 +1,4 @@
-import { writeFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import type { CompatibilityRelease } from '@colonnade/contracts';
 import { shellQuote } from '@colonnade/contracts/shell-quote';
@@ -7,6 +7,19 @@ import type { Stack } from './stack.ts';
 type CliEnvSource = Pick<Stack, 'dir' | 'api' | 'nats' | 'exchange' | 'auditLog'> & {
   secrets: Pick<Stack['secrets'], 'busNkeyFiles'>;
 };
+
+/** Warns if the previous start in this folder had `COMPATIBILITY`, which doesn't carry over, and this one lacks it. */
+export async function listCompatibilityWarnings(
+  dir: string,
+  current: CompatibilityRelease,
+): Promise<string[]> {
+  const text = await readFile(path.join(dir, 'cli.env'), 'utf8').catch(() => '');
+  const previous = /^export COMPATIBILITY='?([\d.]+)/mu.exec(text)?.[1];
+  if (previous === undefined || current !== undefined) return [];
+  return [
+    `Warning: the previous start had COMPATIBILITY=${previous}, but this one does not. If your hooks or scripts still need it, set it and start again.`,
+  ];
+}
 
 /**
  * Writes the CLI's settings to a file that a shell can source with `. cli.env`. An address changes if its port was

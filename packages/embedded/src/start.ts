@@ -12,7 +12,7 @@ import {
 import { PACKAGE_ROOT } from '@colonnade/service-kit/programs';
 import { stringifyOrdered } from '@colonnade/value';
 import { connectBridge } from './bridge-client.ts';
-import { writeCliEnv } from './cli-env.ts';
+import { listCompatibilityWarnings, writeCliEnv } from './cli-env.ts';
 import { createConsoleSignInLink } from './console-link.ts';
 import { fetchDemoPillar, formatDemoPillar } from './demo.ts';
 import { getForwardedSettings, listIgnoredSettings } from './forwarded-settings.ts';
@@ -70,7 +70,7 @@ export async function start(options: StartOptions): Promise<void> {
   const signals = watchSignals();
   const redisUsersDir = path.join(dir, 'redis-users');
   await mkdir(redisUsersDir, { recursive: true, mode: 0o700 });
-  const warnings: string[] = [];
+  const warnings = await listCompatibilityWarnings(dir, compatibility);
   const recordExchangeWarning = ({ message }: Error): undefined => {
     warnings.push(`Warning: the exchange did not start, so services cannot subscribe to events: ${message}`);
   };
