@@ -12,7 +12,7 @@ import { type AptMirror, findAptMirror, formatDistributionRelease } from './mirr
 import { isOnPath, runCommand } from './tools.ts';
 
 const NAME = 'redis-server';
-const SOURCE_URL = 'https://download.redis.io/releases/redis-7.2.11.tar.gz';
+const SOURCE_URL = 'https://download.redis.io/releases/redis-7.2.16.tar.gz';
 /** Maps each release whose Redis is too old to the next one with Redis 7, which is signed with a key that it knows. */
 const LATER_RELEASES: Record<string, string> = { bullseye: 'bookworm', focal: 'noble', jammy: 'noble' };
 
