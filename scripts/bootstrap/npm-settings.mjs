@@ -80,13 +80,8 @@ function readVariables() {
 
 /** @returns {Promise<string>} an empty string if npm can't be run */
 function findGlobalFile() {
-  const [command = '', ...args] = [
-    ...getNpmCommand(),
-    'config',
-    'get',
-    'globalconfig',
-    '--no-update-notifier',
-  ];
+  const [command = '', ...npmArgs] = getNpmCommand();
+  const args = [...npmArgs, 'config', 'get', 'globalconfig', '--no-update-notifier'];
   return new Promise((resolve) => {
     execFile(command, args, { cwd: root, timeout: 60_000 }, (error, stdout) =>
       resolve(error ? '' : stdout.trim()),
