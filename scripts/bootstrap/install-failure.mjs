@@ -1,4 +1,8 @@
 // Turns the output of a failed npm or pnpm into something that is useful, and safe to paste into a bug report.
+import { existsSync } from 'node:fs';
+
+const UNTRUSTED_CERTIFICATE =
+  /SELF_SIGNED_CERT|UNABLE_TO_(?:VERIFY_LEAF|GET_ISSUER)|CERT_(?:HAS_EXPIRED|ALTNAME)|invalid peer certificate/u;
 
 /**
  * The first match wins, because a refusal by a proxy or an untrusted certificate also fails the connection.
@@ -15,7 +19,7 @@ const ADVICE = [
     'The registry refused the request. Check its token in your .npmrc, or run npm login.',
   ],
   [
-    /SELF_SIGNED_CERT|UNABLE_TO_(?:VERIFY_LEAF|GET_ISSUER)|CERT_(?:HAS_EXPIRED|ALTNAME)|invalid peer certificate/u,
+    UNTRUSTED_CERTIFICATE,
     "The registry's certificate is not trusted. If it comes from a private CA, run npm config set cafile FILE.",
   ],
   [
@@ -32,10 +36,16 @@ const ADVICE = [
   ],
 ];
 
-/** @param {string} output */
-export function suggestFix(output) {
+/**
+ * @param {string} output
+ * @param {import('./npm-settings.mjs').NpmSettings} [settings]
+ */
+export function suggestFix(output, { cafile } = {}) {
   // A warning may be about a request that succeeded later. pnpm wraps its errors inside a frame.
   const errors = output.replace(/^\W*WARN\b.*/gmu, '').replace(/[\s│]+/gu, ' ');
+  // npm and pnpm both ignore a missing file silently.
+  if (cafile && UNTRUSTED_CERTIFICATE.test(errors) && !existsSync(cafile))
+    return `npm's cafile setting names ${cafile}, which does not exist. Run npm config set cafile FILE.`;
   return ADVICE.find(([pattern]) => pattern.test(errors))?.[1] ?? 'Fix the error above, then try again.';
 }
 
@@ -49,7 +59,12 @@ export function hideCredentials(text, settings) {
     if (!/:_(?:authToken|auth|password)$/u.test(key)) continue;
     // pnpm may wrap a line in the middle of a token.
     const characters = [...secret].map((character) => `\\u{${character.codePointAt(0)?.toString(16)}}`);
-    result = result.replace(new RegExp(characters.join('[\\s│]*'), 'gu'), '***');
+    const pattern = characters.join('[\\s│]*');
+    // A dummy token such as "x" also occurs inside ordinary words.
+    result = result.replace(
+      new RegExp(secret.length < 8 ? `(?<!\\w)${pattern}(?!\\w)` : pattern, 'gu'),
+      '***',
+    );
   }
   return result;
 }

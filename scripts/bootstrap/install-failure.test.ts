@@ -16,3 +16,10 @@ it('does not blame the network for a request that was only retried', () => {
     /^Fix the error/u,
   );
 });
+
+it('hides a short token without garbling the words that contain it', () => {
+  assert.equal(
+    hideCredentials('expired: Bearer x', { '//mirror.example/:_authToken': 'x' }),
+    'expired: Bearer ***',
+  );
+});

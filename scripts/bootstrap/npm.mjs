@@ -102,7 +102,7 @@ export async function runInstaller([command = '', ...args], { cwd, env, settings
         new StepError(`"${commandText}" ${reason}`, {
           where: cwd,
           detail: hideCredentials(output, settings).split('\n').slice(-25).join('\n'),
-          fix: suggestFix(output),
+          fix: suggestFix(output, settings),
         }),
       );
     const child = spawn(command, args, { cwd, env, stdio: ['ignore', 'pipe', 'pipe'], timeout: timeoutMs });

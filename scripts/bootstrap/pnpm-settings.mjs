@@ -3,6 +3,8 @@ import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { readNpmrc, toVariableName } from './npm-settings.mjs';
 
+const DAY_MS = 86_400_000;
+
 /**
  * Writes a file that pnpm reads instead of the user's `.npmrc`, so that pnpm's own configuration still overrides it.
  * The file only refers to variables, which keeps credentials off the disk. The caller must hold the install lock.
@@ -21,7 +23,9 @@ export async function writePnpmSettings(root, settings, installEnv) {
   const args = [];
   let text = '';
   for (const [index, [key, setting]] of Object.entries(settings).entries()) {
-    const value = key === 'noproxy' ? setting.replaceAll('\n\n', ',') : setting;
+    // A credential whose variable is unset would stop pnpm, even if it belongs to another registry.
+    if (key.startsWith('//') && /\$\{.+\}/u.test(setting)) continue;
+    const value = toPnpmValue(key, setting);
     env[`NPM_SETTING_${index}`] = value;
     text += `${key}=\${NPM_SETTING_${index}}\n`;
     // pnpm would prefer the project's file to ours, and it reads retries and timeouts from neither.
@@ -35,4 +39,15 @@ export async function writePnpmSettings(root, settings, installEnv) {
   await writeFile(file, text);
   setDefault('userconfig', file);
   return { args, env };
+}
+
+/**
+ * @param {string} key
+ * @param {string} value
+ */
+function toPnpmValue(key, value) {
+  if (key === 'noproxy') return value.replaceAll('\n\n', ',');
+  // Zero turns npm's timeout off, but makes pnpm time out immediately.
+  if (key === 'fetch-timeout' && value === '0') return String(DAY_MS);
+  return value;
 }
