@@ -28,4 +28,7 @@ it('a Node.js without TypeScript support runs the package, but not a checkout', 
   await writeFile(resolvePath('scripts/bundle/main.ts'), '');
   await writeFile(resolvePath('node_modules/.modules.yaml'), 'devDependencies: false');
   assert.equal(await chooseNode(), pinned);
+
+  options.env.PATH += `${path.delimiter}${path.dirname(process.execPath)}`;
+  assert.equal(await chooseNode(), process.execPath, 'a suitable Node.js later on the PATH is preferred');
 });
