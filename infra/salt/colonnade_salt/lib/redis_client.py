@@ -3,11 +3,13 @@
 import functools
 import os
 import socket
+import sys
 
 from colonnade_salt.lib.errors import ColonnadeError, misconfigured
 from colonnade_salt.lib.options import parse_address
 
 MAX_SERVERS = 8
+PASSWORD_REFUSED = "Redis refused the username and password: check these options"
 _CONNECTION_OPTIONS = ("host", "port", "unix_socket", "username", "password", "tls", "sentinel", "master", "budget_ms")
 # Have the kernel drop an idle connection eight seconds after its host goes silent. Otherwise, each Salt worker would
 # find out only by failing a request, possibly much later, and together they would keep the breaker open.
@@ -19,6 +21,8 @@ os.register_at_fork(after_in_child=_pools.clear)
 
 def import_redis():
     """Import the ``redis`` package. Raises ``misconfigured`` if it isn't installed."""
+    if "redis" not in sys.modules:
+        _add_vendor_folder()
     try:
         import redis
         import redis.backoff
@@ -27,6 +31,14 @@ def import_redis():
     except ImportError:
         raise misconfigured("the Python package redis is not installed for Salt: run salt-pip install redis") from None
     return redis
+
+
+def _add_vendor_folder() -> None:
+    """The installer's copy of the package comes last, so that it never hides one that Salt has."""
+    for root in sys.modules["colonnade_salt"].__path__:
+        folder = os.path.join(root, "vendor")
+        if folder not in sys.path and os.path.isdir(folder):
+            sys.path.append(folder)
 
 
 def server_key(conf):
@@ -197,7 +209,7 @@ def translate(redis, error):
     text = str(error)
     first = text.removeprefix("ERR ").split(" ", 1)[0]
     if isinstance(error, kinds.AuthenticationError) or first in ("WRONGPASS", "NOAUTH"):
-        return misconfigured("Redis refused the username and password: check these options")
+        return misconfigured(PASSWORD_REFUSED)
     if isinstance(error, kinds.TimeoutError):
         return ColonnadeError("redis_unavailable", "Redis did not respond in time")
     if isinstance(error, (kinds.ConnectionError, kinds.ReadOnlyError)):

@@ -113,14 +113,24 @@ def _check_config_files(opts: Opts) -> Iterator[Finding]:
         level: Level = "problem" if shadowed.setting == "ext_pillar" else "warning"
         involves_us = any(MARKER in os.path.basename(name.rstrip("/")) for name in names)
         yield Finding("shadowed_setting", level if involves_us else "advice", shadowed.describe())
-    was_joined = _was_joined(opts)
-    for setting in ("ext_pillar", "engines"):
-        is_expected = was_joined or MARKER in list_names(opts.get(setting))
-        if is_expected and not any(MARKER in list_names(file.get(setting)) for file in config.files.values()):
-            remedy = "Run the installer again, with --no-config if Salt manages these files."
-            message = f"The master's configuration no longer lists colonnade under {setting}. {remedy}"
-            yield Finding("reverted_setting", "warning", message)
+    for setting in _list_reverted_settings(opts, config):
+        remedy = "Run the installer again, with --no-config if Salt manages these files."
+        message = f"The master's configuration no longer lists Colonnade under {setting}. {remedy}"
+        yield Finding("reverted_setting", "warning", message)
     yield from _check_restart(opts, config)
+
+
+def _list_reverted_settings(opts: Opts, config: ConfigFiles) -> Iterator[str]:
+    """List the settings that have lost an entry that the running master has, or that the installer added."""
+    folders = [name for name in list_names(opts.get("module_dirs")) if os.path.isfile(f"{name}/pillar/colonnade.py")]
+    expected = {
+        "module_dirs": folders,
+        "ext_pillar": [MARKER] if _was_joined(opts) or MARKER in list_names(opts.get("ext_pillar")) else [],
+        "engines": [MARKER] if MARKER in list_names(opts.get("engines")) else [],
+    }
+    for setting, names in expected.items():
+        if names and set(names).isdisjoint(list_names([file.get(setting) for file in config.files.values()])):
+            yield setting
 
 
 def _was_joined(opts: Opts) -> bool:

@@ -8,6 +8,8 @@ def output(data, **kwargs):
     """Format each key with its sources, the winning scope, and the scopes that it overrode, nearest first."""
     if isinstance(data, dict) and data.get("outputter") == "colonnade" and "problems" in data:
         return "\n".join(data["problems"])
+    if isinstance(data, dict) and data.get("outputter") == "colonnade" and "findings" in data:
+        return _format_check(data)
     if not isinstance(data, dict) or not isinstance(data.get("keys"), dict):
         return data if isinstance(data, str) else json.dumps(data, indent=4, default=str)
     lines = ["{minion} of {master}, clock {clock}, pillarenv {pillarenv}".format(**data)]
@@ -18,6 +20,13 @@ def output(data, **kwargs):
         lines.append(f"{branch} {head}")
         lines += [f"{trunk} {leaf} {origin}" for leaf, _, origin in _branches(origins)]
     return "\n".join(lines)
+
+
+def _format_check(report: dict) -> str:
+    lines = [f"Colonnade module {report['version']}"]
+    lines += [f"Tested: {', '.join(report['passed'])}."] if report["passed"] else []
+    lines += [f"{finding['level']}: {finding['message']}" for finding in report["findings"]]
+    return "\n".join([*lines, "The check failed." if report["retcode"] else "No problems found."])
 
 
 def _branches(items):

@@ -2093,11 +2093,13 @@ _COPIES["colonnade_salt.lib.redis_client"] = r'''
 import functools
 import os
 import socket
+import sys
 
 from colonnade_salt.lib.errors import ColonnadeError, misconfigured
 from colonnade_salt.lib.options import parse_address
 
 MAX_SERVERS = 8
+PASSWORD_REFUSED = "Redis refused the username and password: check these options"
 _CONNECTION_OPTIONS = ("host", "port", "unix_socket", "username", "password", "tls", "sentinel", "master", "budget_ms")
 # Have the kernel drop an idle connection eight seconds after its host goes silent. Otherwise, each Salt worker would
 # find out only by failing a request, possibly much later, and together they would keep the breaker open.
@@ -2109,6 +2111,8 @@ os.register_at_fork(after_in_child=_pools.clear)
 
 def import_redis():
     """Import the ``redis`` package. Raises ``misconfigured`` if it isn't installed."""
+    if "redis" not in sys.modules:
+        _add_vendor_folder()
     try:
         import redis
         import redis.backoff
@@ -2117,6 +2121,14 @@ def import_redis():
     except ImportError:
         raise misconfigured("the Python package redis is not installed for Salt: run salt-pip install redis") from None
     return redis
+
+
+def _add_vendor_folder() -> None:
+    """The installer's copy of the package comes last, so that it never hides one that Salt has."""
+    for root in sys.modules["colonnade_salt"].__path__:
+        folder = os.path.join(root, "vendor")
+        if folder not in sys.path and os.path.isdir(folder):
+            sys.path.append(folder)
 
 
 def server_key(conf):
@@ -2287,7 +2299,7 @@ def translate(redis, error):
     text = str(error)
     first = text.removeprefix("ERR ").split(" ", 1)[0]
     if isinstance(error, kinds.AuthenticationError) or first in ("WRONGPASS", "NOAUTH"):
-        return misconfigured("Redis refused the username and password: check these options")
+        return misconfigured(PASSWORD_REFUSED)
     if isinstance(error, kinds.TimeoutError):
         return ColonnadeError("redis_unavailable", "Redis did not respond in time")
     if isinstance(error, (kinds.ConnectionError, kinds.ReadOnlyError)):
@@ -2482,6 +2494,138 @@ def _is_sendable(minion: str) -> bool:
 
 def _as_line(text: str) -> str:
     return _UNSENDABLE.sub(" ", text)[:500]
+'''
+
+
+# === lib/request_checks.py ============================================================================================
+_COPIES["colonnade_salt.lib.request_checks"] = r'''
+"""
+Tests each step of a real minion's request. ``pillar.show_pillar`` doesn't, because runners send no inventory.
+
+Nothing is registered or stored, and neither marks nor the breaker are touched. The merge is audited like any other.
+"""
+
+import contextlib
+import dataclasses
+import itertools
+import time
+
+from colonnade_salt.lib.bridge import ask, seal_of
+from colonnade_salt.lib.config_files import list_names
+from colonnade_salt.lib.errors import ColonnadeError, misconfigured
+from colonnade_salt.lib.inventory import Inventory
+from colonnade_salt.lib.keys import AcceptedKeys
+from colonnade_salt.lib.options import MARKER, given_options, read_options
+from colonnade_salt.lib.pillar import environments
+from colonnade_salt.lib.redis_client import PASSWORD_REFUSED, import_redis
+from colonnade_salt.lib.setup_checks import (
+    MODULE_VERSION,
+    Finding,
+    Opts,
+    check_inventory_token,
+    check_setup,
+    read_cached_grains,
+)
+
+# A new process must connect first, which a master's workers rarely have to.
+_BUDGET_MS = 10_000
+_STAND_IN_MINION = "colonnade-check"
+# The bridge and the token work, but this minion gets no pillar. Its first inventory may change that.
+_DEPENDS_ON_INVENTORY = ("bad_request", "forbidden", "unknown_minion")
+_OF_ONE_MINION = (*_DEPENDS_ON_INVENTORY, "kms_refused", "too_large")
+_REMEDIES = {
+    "redis_unavailable": "Check Redis's address, the option tls.ca and the firewall.",
+    "unauthorized": "The master's token has expired or was revoked. Write a new installer, and run it here.",
+    "not_sealed": "Check the option bridge_key.",
+}
+
+
+@dataclasses.dataclass
+class CheckResult:
+    passed: list[str]
+    findings: list[Finding]
+
+
+def check_master(opts: Opts, minion: object) -> Opts:
+    """Implement ``colonnade.check``."""
+    result = check_request(opts, None if minion is None else str(minion))
+    findings = [*result.findings, *check_setup(opts)]
+    if MARKER not in list_names(opts.get("ext_pillar")):
+        findings.append(Finding("not_joined", "advice", "Minions get no pillars from Colonnade: ext_pillar omits it."))
+    elif MARKER not in list_names(opts.get("engines")):
+        findings.append(Finding("no_engine", "advice", "Minions are not refreshed: engines omits colonnade."))
+    return {
+        "version": MODULE_VERSION,
+        "passed": result.passed,
+        "findings": [dataclasses.asdict(finding) for finding in findings],
+        "retcode": int(any(finding.level == "problem" for finding in findings)),
+    }
+
+
+def check_request(opts: Opts, minion: str | None = None) -> CheckResult:
+    """Without ``minion``, this picks one. Raises ``misconfigured`` if its key isn't accepted."""
+    import salt.loader
+
+    result = CheckResult([], [])
+    minion = _choose_minion(opts, minion)
+    if MARKER not in salt.loader.pillars(opts, {}):
+        message = "Salt can't load the external pillar, so it would skip it. Check module_dirs and the master's log."
+        result.findings.append(Finding("module_not_loaded", "problem", message))
+    try:
+        conf = read_options(opts, (), given_options(opts))
+        refusals = check_inventory_token(conf)
+        result.findings += refusals
+        if "inventory_token_file" in conf and not refusals:
+            result.passed.append("pillar-api")
+        _check_pillar(opts, conf, minion, result)
+    except ColonnadeError as error:
+        code = "master_token" if error.code == "unauthorized" else "request_failed"
+        message = f"No minion gets a pillar: {error}: {error.detail.rstrip('.')}. {_REMEDIES.get(error.code, '')}"
+        result.findings.append(
+            Finding("redis_password" if error.detail == PASSWORD_REFUSED else code, "problem", message.strip())
+        )
+    return result
+
+
+def _choose_minion(opts: Opts, requested: str | None) -> str:
+    accepted: list[str] = []
+    with contextlib.suppress(ColonnadeError):
+        accepted = AcceptedKeys(opts).ids
+    if requested is None:
+        seen = (minion for minion in accepted if read_cached_grains(opts, minion))
+        return next(itertools.chain(seen, accepted), _STAND_IN_MINION)
+    if requested not in accepted:
+        raise misconfigured(f"{requested!r} is not an accepted minion: salt-key lists them")
+    return requested
+
+
+def _check_pillar(opts: Opts, conf: Opts, minion: str, result: CheckResult) -> None:
+    redis = import_redis()
+    bridge = ["Redis", "sealed bridge" if seal_of(conf) else "plain bridge"]
+    is_new = minion == _STAND_IN_MINION or _awaits_first_inventory(opts, conf, minion)
+    request = {**conf, "budget_ms": _BUDGET_MS, "register": False, "event": "master_compare_pillar_data"}
+    pillarenv = environments(opts.get("pillarenv"), conf["pillarenv"])
+    try:
+        ask(redis, request, minion, pillarenv, time.monotonic() + _BUDGET_MS / 1000)
+    except ColonnadeError as error:
+        if error.code not in _OF_ONE_MINION:
+            raise
+        result.passed += bridge
+        reason = f"{error}: {error.detail}"
+        if is_new and error.code in _DEPENDS_ON_INVENTORY:
+            message = f"{minion} gets no pillar yet, which may change once its grains are sent: {reason}"
+            result.findings.append(Finding("minion_untested", "warning", message))
+        else:
+            result.findings.append(Finding("minion_refused", "problem", f"{minion} gets no pillar: {reason}"))
+    else:
+        result.passed += [*bridge, "a new minion's pillar" if minion == _STAND_IN_MINION else f"{minion}'s pillar"]
+
+
+def _awaits_first_inventory(opts: Opts, conf: Opts, minion: str) -> bool:
+    if "inventory_token_file" not in conf:
+        return False
+    minion_opts = {"cachedir": opts["cachedir"], "grains": read_cached_grains(opts, minion)}
+    return Inventory(minion_opts, conf, minion, "colonnade-inventories").note.read() is None
 '''
 
 
@@ -2852,14 +2996,24 @@ def _check_config_files(opts: Opts) -> Iterator[Finding]:
         level: Level = "problem" if shadowed.setting == "ext_pillar" else "warning"
         involves_us = any(MARKER in os.path.basename(name.rstrip("/")) for name in names)
         yield Finding("shadowed_setting", level if involves_us else "advice", shadowed.describe())
-    was_joined = _was_joined(opts)
-    for setting in ("ext_pillar", "engines"):
-        is_expected = was_joined or MARKER in list_names(opts.get(setting))
-        if is_expected and not any(MARKER in list_names(file.get(setting)) for file in config.files.values()):
-            remedy = "Run the installer again, with --no-config if Salt manages these files."
-            message = f"The master's configuration no longer lists colonnade under {setting}. {remedy}"
-            yield Finding("reverted_setting", "warning", message)
+    for setting in _list_reverted_settings(opts, config):
+        remedy = "Run the installer again, with --no-config if Salt manages these files."
+        message = f"The master's configuration no longer lists Colonnade under {setting}. {remedy}"
+        yield Finding("reverted_setting", "warning", message)
     yield from _check_restart(opts, config)
+
+
+def _list_reverted_settings(opts: Opts, config: ConfigFiles) -> Iterator[str]:
+    """List the settings that have lost an entry that the running master has, or that the installer added."""
+    folders = [name for name in list_names(opts.get("module_dirs")) if os.path.isfile(f"{name}/pillar/colonnade.py")]
+    expected = {
+        "module_dirs": folders,
+        "ext_pillar": [MARKER] if _was_joined(opts) or MARKER in list_names(opts.get("ext_pillar")) else [],
+        "engines": [MARKER] if MARKER in list_names(opts.get("engines")) else [],
+    }
+    for setting, names in expected.items():
+        if names and set(names).isdisjoint(list_names([file.get(setting) for file in config.files.values()])):
+            yield setting
 
 
 def _was_joined(opts: Opts) -> bool:

@@ -16,9 +16,29 @@ from colonnade_salt.lib.files import describe_unexpected
 from colonnade_salt.lib.fleet import send_inventories
 
 # Without this list, Salt may expose imported functions as commands too.
-__load__ = ["compare", "explain", "export", "inventory"]
+__load__ = ["check", "compare", "explain", "export", "inventory"]
 
 _checked = checking_arguments(lambda problem: _finished(_stopped(problem)))
+
+
+@_checked
+def check(minion=None):
+    """
+    Test what a minion's request depends on, and look for mistakes in this master's setup. Exits with 1 on a problem.
+
+    It changes no minion's pillar, state or inventory, and shows no values. By default, it picks an accepted minion.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt-run colonnade.check
+        salt-run colonnade.check web-1 --out=json
+    """
+    # With single files, the library may be older than this runner.
+    from colonnade_salt.lib.request_checks import check_master
+
+    return _with_outputter(_report(check_master, minion))
 
 
 @_checked
@@ -170,6 +190,10 @@ def _finished(result):
 
 
 def _stopped(problem):
-    report = {"problems": [problem], "summary": "Stopped. Fix the cause, then run it again.", "retcode": 1}
+    summary = "Stopped. Fix the cause, then run it again."
+    return _with_outputter({"problems": [problem], "summary": summary, "retcode": 1})
+
+
+def _with_outputter(report: dict) -> dict:
     # A single-file installation may not include output/colonnade.py.
     return {**report, "outputter": "colonnade"} if "colonnade" in salt.loader.outputters(__opts__) else report
