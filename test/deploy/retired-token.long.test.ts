@@ -207,6 +207,8 @@ describe('a retired bootstrap token', { skip: skipWithoutPrograms('age') }, () =
 
   test('deploy uses the sign-in, which can delete the last admin token, and doctor only reads', async () => {
     await operator.run('colonnade deploy master salt-east; [ -s secrets/masters/salt-east/token ]');
+    await operator.run('colonnade deploy master salt-east --installer join-east');
+    assert.match(await operator.run('colonnade token list'), /token\/salt-east-inventories/u);
     const { id } = JSON.parse(await operator.run('colonnade token create token/last --role admin --json'));
     await operator.run(`colonnade token delete ${id} --yes; colonnade logout`);
     await operator.assertRefused('colonnade deploy master salt-west', /colonnade login/u);

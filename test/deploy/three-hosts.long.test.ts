@@ -11,6 +11,7 @@ import { soakTest } from '@colonnade/test-support/soak-test';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import { formatExampleCommand } from '../../packages/cli/src/terminal/command-line.ts';
 import { hostExamples } from '../examples/examples.ts';
+import { createMasterRoot } from '../salt/installer/master-root.ts';
 import { beginAuditSearch, findLeader, prepareTakeover, VETO_HOOKS } from './failover.ts';
 import type { SimulatedHost } from './hosts.ts';
 import { type Operator, recomputeBackupChecksums } from './operator.ts';
@@ -83,6 +84,13 @@ describe('an installation on three hosts', { skip: await skipWithoutSite(), time
     await a.sh(
       'systemd-analyze security --offline=true --threshold=20 /etc/systemd/system/colonnade-*.service',
     );
+  });
+
+  test('the installer connects a master through Sentinel', async () => {
+    await runExample('deploy master salt-east --installer join-east');
+    await using master = await createMasterRoot();
+    const output = await master.install(operator.resolvePath('join-east'), '--dry-run');
+    assert.match(output, /^Tested: .*Redis, sealed bridge, a new minion's pillar/mu);
   });
 
   test('a Salt compile produces one trace, through crypto-kms to its audit record', async () => {

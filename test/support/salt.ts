@@ -212,7 +212,7 @@ async function startMinion(dir: string, layout: SaltLayout, role: 'minion' | 'ot
   });
 }
 
-async function isListening(port: number): Promise<boolean> {
+export async function isListening(port: number): Promise<boolean> {
   const socket = connect(port, '127.0.0.1');
   try {
     await once(socket, 'connect');
@@ -228,7 +228,7 @@ async function isListening(port: number): Promise<boolean> {
  * Kills the whole process group. Salt's daemons have many processes that are slow to exit, and the tests need nothing
  * more from them.
  */
-async function killProcessGroup(child: Child): Promise<void> {
+export async function killProcessGroup(child: Child): Promise<void> {
   try {
     process.kill(-child.pid, 'SIGKILL');
   } catch {
@@ -237,7 +237,7 @@ async function killProcessGroup(child: Child): Promise<void> {
   await child.exited;
 }
 
-async function runProgram(
+export async function runProgram(
   program: string,
   args: readonly string[],
   environment: NodeJS.ProcessEnv,

@@ -53,7 +53,7 @@ export async function addMaster(site: Installation, id: string): Promise<string>
     site.print(
       `${id} uses the sealed bridge, so it needs this release's Salt module: earlier ones reject bridge_key`,
     );
-  secrets.put(`masters/${id}/colonnade.conf`, renderSaltConfig(site, id, bridgeKey));
+  secrets.put(`masters/${id}/colonnade.conf`, renderSaltConfig(site, id));
   if (site.config.kubernetes) {
     site.print(
       'Redis gets the user the next time you run "colonnade deploy files" and "kubectl apply", within about two minutes',
@@ -195,15 +195,21 @@ function getBridgeAddress(site: Installation): object {
     : { host: listHostsRunningPart(site, 'redis')[0], port: site.ports.redis };
 }
 
-function renderSaltConfig(site: Installation, master: string, bridgeKey: string | undefined): string {
-  const colonnade = {
+/** Returns the Salt module's options for a master whose files are in `dir`. */
+export function buildModuleOptions(site: Installation, master: string, dir: string): Record<string, unknown> {
+  const bridgeKey = findMasterBridgeKey(site, master);
+  return {
     master,
     ...getBridgeAddress(site),
     username: `master-${master}`,
-    password_file: `${MASTER_CONFIG_DIR}/redis-password`,
-    token_file: `${MASTER_CONFIG_DIR}/token`,
+    password_file: `${dir}/redis-password`,
+    token_file: `${dir}/token`,
     ...(bridgeKey !== undefined && { bridge_key: bridgeKey }),
-    tls: { ca: `${MASTER_CONFIG_DIR}/ca.crt`, server_name: REDIS_SENTINEL_SERVICE_NAME },
+    tls: { ca: `${dir}/ca.crt`, server_name: REDIS_SENTINEL_SERVICE_NAME },
   };
+}
+
+function renderSaltConfig(site: Installation, master: string): string {
+  const colonnade = buildModuleOptions(site, master, MASTER_CONFIG_DIR);
   return toYaml({ ext_pillar: [{ colonnade }], engines: [{ colonnade: {} }] });
 }

@@ -5,6 +5,12 @@ import { VERSION } from '@colonnade/service-kit/version';
 import { fromPlain } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
 import { EXIT } from '../errors.ts';
+import { writeDeployedInstaller } from '../master-installer/from-deploy.ts';
+import {
+  describeInstaller,
+  INSTALLER_OPTION,
+  prepareInstallerFile,
+} from '../master-installer/installer-file.ts';
 import type { Session } from '../session.ts';
 import { escapeLine } from '../terminal/escape.ts';
 import { parseOptionalSeconds } from '../terminal/option-values.ts';
@@ -19,6 +25,10 @@ const FILE_OPTION = {
 const RECOVERY_KEY_OPTION = {
   'recovery-key': { value: 'FILE', help: 'age private key, for a root key protected with "root_key"' },
 } as const;
+const MANUAL_MASTER_NOTES = [
+  'Copy the folder to /etc/salt/colonnade on the master, and its colonnade.conf to /etc/salt/master.d.',
+  'That file turns off any ext_pillar and engines in /etc/salt/master. To keep them, use --installer FILE instead.',
+];
 
 export const DEPLOY_COMMANDS = [
   defineCommand({
@@ -146,18 +156,25 @@ export const DEPLOY_COMMANDS = [
     path: 'deploy master',
     summary: 'register a Salt master, add its user to every Redis, and write its files',
     details:
-      'If the master is already registered, this creates only the missing files, and its existing credentials stay valid. A new master is sealed if secrets/bridge-key exists. A master that already has a colonnade.conf in "secrets" stays sealed or plain, as it was.',
+      'If the master is already registered, this creates only the missing files, and its existing credentials stay valid. A new master is sealed if secrets/bridge-key exists. A master that already has a colonnade.conf in "secrets" stays sealed or plain, as it was. With --installer, it also creates a token for inventories, and renews tokens that are near expiry.',
     args: { id: { help: 'logical master: A–Z a–z 0–9 . _ -' } },
-    options: FILE_OPTION,
-    examples: [['deploy master salt-east', 'writes secrets/masters/salt-east']],
-    async run(session, { args, options }) {
+    options: { ...FILE_OPTION, ...INSTALLER_OPTION },
+    examples: [
+      ['deploy master salt-east --installer join-east', 'then, on the master: sh join-east'],
+      ['deploy master salt-east', 'writes secrets/masters/salt-east'],
+    ],
+    async run(session, { args: { id }, options }) {
+      const { installer } = options;
+      if (installer !== undefined) await prepareInstallerFile(installer, id);
       const { deploy, site } = await openDeployment(session, options);
-      await printResult(session, `Wrote the files for master ${args.id}`, {
-        folder: await deploy.addMaster(site, args.id),
+      const folder = await deploy.addMaster(site, id);
+      if (installer !== undefined) await writeDeployedInstaller(session, site, id, installer);
+      await printResult(session, `Wrote the files for master ${id}`, {
+        folder,
+        ...(installer && { installer }),
       });
-      session.out.note(
-        'Copy the folder to /etc/salt/colonnade on the master, and its colonnade.conf to /etc/salt/master.d.',
-      );
+      for (const note of installer === undefined ? MANUAL_MASTER_NOTES : describeInstaller(installer))
+        session.out.note(note);
     },
   }),
   defineCommand({

@@ -6,13 +6,13 @@ import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
 import { getAllFields, showResult } from '../terminal/results.ts';
 
-const BUNDLED_MODULE_DIR = path.join(PACKAGE_ROOT, 'infra', 'salt', 'colonnade_salt');
+export const BUNDLED_MODULE_DIR = path.join(PACKAGE_ROOT, 'infra', 'salt', 'colonnade_salt');
 
 export const saltModuleCommand = defineCommand({
   path: 'master module',
   summary: 'write this version’s Salt module to a folder',
   details:
-    'Completely replaces any earlier module in that folder. Salt also needs the redis Python package: salt-pip install redis.',
+    'Completely replaces any earlier module in that folder. To upgrade a connected master, copy the folder to it and run "sh DIR/join" there. To connect one, use --installer with "master create" or "deploy master".',
   args: { dir: { help: 'a new folder, or one that holds an earlier module' } },
   examples: [['master module colonnade_salt', 'then add the folder to the master’s module_dirs']],
   async run(session, { args }) {
@@ -37,7 +37,7 @@ function canReplace(folder: string): boolean {
   if (!statSync(folder).isDirectory()) return false;
   const isColonnadeFile = (name: string) =>
     existsSync(path.join(BUNDLED_MODULE_DIR, name)) ||
-    /^lib\/|__pycache__|(?:^|\/)colonnade\w*\.(?:py|sls)$/u.test(name);
+    /^(?:lib|installer)\/|^vendor(?:\/|$)|__pycache__|(?:^|\/)colonnade\w*\.(?:py|sls)$/u.test(name);
   const names = readdirSync(folder, { recursive: true, encoding: 'utf8' });
   return names.length === 0 || (names.includes('pillar/colonnade.py') && names.every(isColonnadeFile));
 }
@@ -46,6 +46,10 @@ function replaceFolder(folder: string): void {
   const draft = `${folder}.new-${process.pid}`;
   mkdirSync(path.dirname(folder), { recursive: true });
   cpSync(BUNDLED_MODULE_DIR, draft, { recursive: true, filter: (file) => !file.endsWith('__pycache__') });
+  // The installer keeps the redis package here.
+  const vendorDir = path.join(folder, 'vendor');
+  if (existsSync(vendorDir))
+    cpSync(vendorDir, path.join(draft, 'vendor'), { recursive: true, preserveTimestamps: true });
   // Salt may run as another user.
   runProgramOrThrowSync('chmod', ['-R', 'a+rX', draft]);
   rmSync(folder, { recursive: true, force: true });

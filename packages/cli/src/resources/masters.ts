@@ -2,12 +2,15 @@ import type { OperationResponse } from '@colonnade/api-client';
 import { defineApiCommand, IF_MATCH_OPTION, readModifyWrite } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { describeMaster } from '../descriptions/estate.ts';
+import { usageError } from '../errors.ts';
 import {
   assertCanCreateFiles,
   buildEnrollBody,
   ENROLL_OPTIONS,
   saveCredentials,
 } from '../host/token-files.ts';
+import { createMasterWithInstaller } from '../master-installer/from-api.ts';
+import { INSTALLER_OPTION } from '../master-installer/installer-file.ts';
 import { ACCEPT_LOSS_OPTION, confirmLoss, describeListChange } from '../terminal/losses.ts';
 import { parseOptionalSeconds } from '../terminal/option-values.ts';
 import { getAllFields, showResult } from '../terminal/results.ts';
@@ -46,19 +49,25 @@ export const MASTER_COMMANDS = [
     group: 'register Salt masters and write out the Salt module',
     summary: 'register a Salt master, or a failover group of masters',
     details:
-      'The token and the Redis password are shown only once. With --save, they are instead written to the new files token, redis-password and users.acl, with mode 0600. If the installation has a sealed bridge, the command also shows the bridge_key option for Salt.',
+      'With --installer, the credentials go into one script that connects the master. That also works for a registered master, and revokes nothing: if FILE is its earlier installer, only tokens near expiry are renewed. Unless Colonnade runs under "colonnade start", the first installer needs --options. Without --installer, the token and the Redis password are shown only once. With --save, they are instead written to the new files token, redis-password and users.acl, with mode 0600. If the installation has a sealed bridge, the command also shows the bridge_key option for Salt.',
     args: { id: { help: 'logical master: A–Z a–z 0–9 . _ -' } },
     options: {
       ...options,
       ...LIFETIME_OPTION,
       save: { value: 'DIR', help: 'write the credentials to this folder instead of showing them' },
+      ...INSTALLER_OPTION,
+      options: {
+        value: 'FILE',
+        help: 'for --installer: the Salt module’s options as YAML, such as host, port and tls.ca. Files that they name are included',
+      },
     },
     examples: [
       ['master create salt-east --env prod --save salt-east', 'save the credentials to files'],
+      ['master create salt-south --installer join-south', 'then, on the master: sh join-south'],
       ['master create salt-west --on-unknown-minion refuse', 'serve only registered minions'],
     ],
     calls: ['POST /masters'],
-    async run(session, { args: { id }, options: { env, save, ...otherOptions } }) {
+    async run(session, { args: { id }, options: { env, save, installer, ...otherOptions } }) {
       const body = {
         id,
         envs: [...env],
@@ -66,6 +75,10 @@ export const MASTER_COMMANDS = [
         serve: otherOptions.serve,
         token_lifetime_s: parseOptionalSeconds('token-lifetime', otherOptions['token-lifetime']),
       };
+      if (installer !== undefined && save !== undefined) throw usageError('use either --installer or --save');
+      if (installer !== undefined)
+        return await createMasterWithInstaller(session, body, installer, otherOptions.options);
+      if (otherOptions.options !== undefined) throw usageError('--options needs --installer');
       const api = session.api();
       if (save !== undefined) await assertCanCreateFiles(save, ['token', 'redis-password', 'users.acl']);
       const created = await api.call('POST /masters', { body });

@@ -10,10 +10,10 @@ type NextStepSuggester = (
 
 /** Builds a command line that can be pasted into a shell, whatever characters its values contain. */
 function colonnade(strings: TemplateStringsArray, ...values: unknown[]): string {
-  return `colonnade ${String.raw(strings, ...values.map(String).map(quote))}`;
+  return `colonnade ${String.raw(strings, ...values.map(String).map(quoteShellWord))}`;
 }
 
-function quote(word: string): string {
+export function quoteShellWord(word: string): string {
   return /^[\w./:@,-]+$/u.test(word) ? word : shellQuote(word);
 }
 
@@ -66,7 +66,7 @@ export function getNextStepSuggester(
 ): (response: ValueObject) => string | undefined {
   // Without these options, the step would go to the default installation.
   const selectionFlags = Object.entries({ profile, url }).flatMap(([name, value]) =>
-    value === undefined ? [] : `--${name} ${quote(value)}`,
+    value === undefined ? [] : `--${name} ${quoteShellWord(value)}`,
   );
   return (response) => {
     const step = NEXT_STEPS[path.join(' ')]?.({ ...options, ...args } as CommandInput['args'], response);

@@ -108,7 +108,7 @@ export async function findApiUrl(site: Installation): Promise<string> {
   return winner.url;
 }
 
-function getApiToken(site: Installation): string | null {
+export function getApiToken(site: Installation): string | null {
   if (site.apiToken !== undefined) return site.apiToken;
   if (!isBootstrapTokenRetired(site)) return site.secrets.adminToken();
   const credentials = site.operatorToken?.(site);

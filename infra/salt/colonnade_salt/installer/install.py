@@ -1,0 +1,154 @@
+"""Joins, starts a trial, switches or upgrades. Each is the same sequence: plan, test, preview, ask and apply."""
+
+import dataclasses
+import subprocess
+
+from colonnade_salt.installer.config_draft import ConfigDraft
+from colonnade_salt.installer.config_plan import ConfigPlan, print_edits
+from colonnade_salt.installer.connection import Connection, Credential, choose_options, list_credentials
+from colonnade_salt.installer.host import Host, Receipt
+from colonnade_salt.installer.module_files import Tree, build_module, compute_digest, is_compiled, read_installed_module
+from colonnade_salt.installer.rehearsal import rehearse, require_success, run_probe
+from colonnade_salt.installer.service import can_restart, restart_master
+from colonnade_salt.installer.terminal import Choices, print_findings, print_result, print_step, require_confirmation
+from colonnade_salt.installer.transaction import Transaction
+from colonnade_salt.lib.config_files import Settings, list_names
+from colonnade_salt.lib.errors import misconfigured
+from colonnade_salt.lib.options import MARKER, given_options
+from colonnade_salt.lib.request_checks import CheckResult
+from colonnade_salt.lib.setup_checks import MODULE_VERSION, Finding
+
+
+@dataclasses.dataclass(frozen=True)
+class _Changes:
+    plan: ConfigPlan
+    draft: ConfigDraft
+    # None if the installed module is current.
+    module: Tree | None
+    credentials: dict[str, Credential]
+    receipt: Receipt
+    test: CheckResult
+
+
+def install(host: Host, connection: Connection, choices: Choices) -> None:
+    changes = _plan_and_test(host, connection, choices)
+    _print_preview(host, connection, choices, changes)
+    if not (changes.module or changes.credentials or changes.draft.texts or changes.receipt != host.receipt):
+        return print_result(choices, "Already up to date.", False)
+    if choices.switch and not _is_joined(host.config.settings):
+        _compare_pillars(host)
+    if choices.dry_run:
+        return print_result(choices, "Dry run: nothing was changed.", True)
+    # Credentials are read for each request.
+    needs_restart = not changes.receipt.trial and bool(changes.module or changes.draft.texts)
+    will_restart = needs_restart and not (choices.no_restart or choices.no_config) and can_restart(host)
+    require_confirmation(choices, will_restart)
+    with Transaction() as transaction:
+        _write_files(host, changes, transaction)
+        findings = [] if choices.no_config else _test_installed_files(host)
+        if will_restart:
+            restart_master(host, transaction)
+    print_findings(finding for finding in findings if finding not in changes.test.findings)
+    sentences = [_describe_outcome(host, changes.receipt)]
+    if needs_restart and not will_restart:
+        sentences.append("Restart salt-master to finish.")
+    if connection.files:
+        sentences.append("You can delete this copy of the installer.")
+    print_result(choices, " ".join(sentences), True)
+
+
+def _plan_and_test(host: Host, connection: Connection, choices: Choices) -> _Changes:
+    previous = host.receipt or Receipt()
+    is_trial = _is_trial(host, choices)
+    proposed = connection.resolve_options(host.credentials_dir) or previous.options
+    options = choose_options(host, proposed)
+    # An upgrade doesn't add the engine to a master that runs without it.
+    should_join = choices.switch or not (is_trial or _is_joined(host.config.settings))
+    plan = ConfigPlan(host.config.settings, options, host.module_entry, should_join)
+    draft = ConfigDraft(host.main_file)
+    if not choices.no_config:
+        plan.apply_to(draft)
+    installed = read_installed_module(host.module_dir)
+    module = build_module(installed, choices.wheels)
+    credentials = list_credentials(host, connection, options)
+    test = rehearse(host, module, options, credentials, connection.redis_wait_s)
+    kept = ", ".join(name for name, value in proposed.items() if options.get(name, value) != value)
+    require_success(test, should_join, kept and f"These options of the master differ from the installer's: {kept}")
+    digest = compute_digest(module)
+    is_current = module == installed and digest == previous.module_digest and is_compiled(host.module_dir)
+    return _Changes(
+        plan,
+        draft,
+        None if is_current else module,
+        {name: file for name, file in credentials.items() if _needs_writing(host, file)},
+        Receipt(_is_joined(draft.config.settings), is_trial, proposed, digest, previous.created_folders),
+        test,
+    )
+
+
+def _is_joined(settings: Settings) -> bool:
+    return MARKER in list_names(settings.get("ext_pillar"))
+
+
+def _is_trial(host: Host, choices: Choices) -> bool:
+    is_joined = _is_joined(host.config.settings)
+    if is_joined and choices.trial:
+        raise misconfigured("This master already gets pillars from Colonnade. To start over, use --remove first.")
+    if is_joined or choices.switch:
+        return False
+    return choices.trial or (host.receipt.trial if host.receipt else "master" in given_options(host.config.settings))
+
+
+def _needs_writing(host: Host, credential: Credential) -> bool:
+    return credential.candidates[0] != credential.current or credential.path.stat().st_uid != host.owner[0]
+
+
+def _print_preview(host: Host, connection: Connection, choices: Choices, changes: _Changes) -> None:
+    if changes.module:
+        print_step("install", f"{host.module_dir} (version {MODULE_VERSION})")
+    for credential in changes.credentials.values():
+        print_step("write", credential.path)
+    print_edits(changes.draft)
+    if choices.no_config:
+        print(changes.plan.format_lines())
+    else:
+        for addition in changes.plan.additions:
+            print_step("set", f"{addition.setting}: {addition.order}")
+    print(f"Tested: {', '.join(changes.test.passed)}.", flush=True)
+    print_findings(changes.test.findings)
+    if "inventory-token" in changes.credentials:
+        print_findings(Finding("protection", "warning", warning) for warning in connection.inventory_warnings)
+
+
+def _compare_pillars(host: Host) -> None:
+    if "master" not in given_options(host.config.settings):
+        raise misconfigured("There is no trial to end. Start one with --trial, or join without --switch.")
+    if subprocess.run(["salt-run", "-c", str(host.config_dir), "colonnade.compare"], cwd="/").returncode != 0:
+        print("warning: colonnade.compare did not pass, so switching may change your minions' pillars.", flush=True)
+
+
+def _write_files(host: Host, changes: _Changes, transaction: Transaction) -> None:
+    transaction.create_folder(host.credentials_dir, host.owner)
+    for credential in changes.credentials.values():
+        transaction.write(credential.path, credential.candidates[0], host.owner)
+    if changes.module:
+        transaction.replace_module(host.module_dir, changes.module)
+    transaction.write_config(changes.draft)
+    folders = [*changes.receipt.created_folders, *transaction.created_folders]
+    receipt = dataclasses.replace(changes.receipt, created_folders=folders)
+    transaction.write(host.receipt_file, receipt.to_bytes(), host.owner)
+
+
+def _test_installed_files(host: Host) -> list[Finding]:
+    """The first test can't tell whether Salt's user may enter the real folders."""
+    result = run_probe(host, host.module_dir, {})
+    require_success(result, is_joining=False)
+    return [finding for finding in result.findings if finding.code != "restart_pending"]
+
+
+def _describe_outcome(host: Host, receipt: Receipt) -> str:
+    if receipt.trial:
+        return f'The trial is ready, and minions are not affected. To end it, run "{host.module_dir}/join --switch".'
+    if not receipt.joined:
+        return "Installed the files, but not the settings."
+    return "Updated." if _is_joined(host.config.settings) else "Joined."

@@ -1,0 +1,88 @@
+"""Plants one mistake at a time in a master's setup."""
+
+import os
+import pathlib
+from unittest import mock
+
+import salt.cache
+from test_layouts import ConfigCase
+
+from colonnade_salt.lib.setup_checks import check_setup
+
+CONF = "master.d/colonnade.conf"
+HEALTHY = {
+    "master.d/roots.conf": "file_roots: {base: [ROOT/states]}\npidfile: ROOT/pid\n",
+    CONF: """module_dirs: [ROOT/colonnade_salt]
+ext_pillar: [colonnade: {}]
+engines: [colonnade: {}]
+colonnade:
+  allow_minion_data_cache: True
+""",
+    "colonnade_salt/pillar/colonnade.py": "",
+    "states/top.sls": "base: {'*': [colonnade.guard]}\n",
+    "pid": "1",
+}
+
+
+class SetupChecks(ConfigCase):
+    def setUp(self):
+        self.lay_out(HEALTHY)
+
+    def check(self, opts=None):
+        findings = check_setup(opts or self.load())
+        self.text = "\n".join(finding.message for finding in findings)
+        return [f"{finding.level} {finding.code}" for finding in findings]
+
+    def test_a_healthy_master_has_no_findings(self):
+        self.assertEqual(self.check(), [])
+
+    def test_our_drop_in_hides_the_main_files_external_pillars(self):
+        self.write({"master": "ext_pillar: [git: ['main https://ann:hunter2@git.example']]\n"})
+        self.assertEqual(self.check(), ["problem shadowed_setting"])
+        self.assertIn(f"ignores git under ext_pillar in {self.main}, because {self.root / CONF}", self.text)
+        self.assertNotIn("hunter2", self.text)
+
+    def test_an_include_hides_our_engine(self):
+        self.write({"master": "include: more\n", "more": "engines: [test]\n"})
+        self.assertEqual(self.check(), ["warning shadowed_setting"])
+
+    def test_settings_that_the_running_master_would_lose(self):
+        running = self.load()
+        self.write({CONF: ""})
+        self.assertEqual(self.check(running), ["warning reverted_setting"] * 3)
+
+    def test_a_setting_that_was_lost_before_a_restart(self):
+        self.write({CONF: "minion_data_cache: False\n", "colonnade/installed.json": '{"joined": true}'})
+        self.assertEqual(self.check(), ["warning reverted_setting"])
+
+    def test_new_options_or_a_new_module_need_a_restart(self):
+        running = self.load()
+        self.write({CONF: f"{HEALTHY[CONF]}  port: 1\n"})
+        self.assertEqual(self.check(running), ["warning restart_pending"])
+        self.assertEqual(self.check(), [])
+        os.utime(self.root / "pid", (0, 0))
+        self.assertEqual(self.check(), ["warning restart_pending"])
+
+    def test_another_copy_of_the_module(self):
+        self.write({"master": "extension_modules: ROOT/synced\n", "synced/pillar/colonnade.py": "# Old\n"})
+        self.assertEqual(self.check(), ["warning duplicate_module"])
+
+    def test_a_read_only_module_without_bytecode(self):
+        opts = self.load()
+        with mock.patch("os.access", return_value=False):
+            self.assertEqual(self.check(opts), ["advice stale_bytecode"])
+
+    def test_the_guard_and_the_caches_are_only_advice(self):
+        self.write({"states/top.sls": "# - colonnade.guard\n", CONF: HEALTHY[CONF].replace("True", "False")})
+        self.assertEqual(self.check(), ["advice no_guard", "advice minion_data_cache"])
+        self.write({"master": "fileserver_backend: [gitfs]\nminion_data_cache: False\n"})
+        self.assertEqual(self.check(), ["advice undetermined"])
+
+    def test_a_misspelled_grain(self):
+        self.write({CONF: f"{HEALTHY[CONF]}  inventory_grains: [site, rakc]\n"})
+        opts = self.load()
+        self.write({pathlib.Path(opts["pki_dir"], "minions", "web-1").relative_to(self.root): "key"})
+        self.assertEqual(self.check(), ["advice undetermined"])
+        salt.cache.factory(opts).store("grains", "web-1", {"site": "ber", "rack": 4})
+        self.assertEqual(self.check(), ["warning unknown_grain"])
+        self.assertIn("inventory_grains: rakc.", self.text)

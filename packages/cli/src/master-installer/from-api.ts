@@ -1,0 +1,125 @@
+import { randomBytes } from 'node:crypto';
+import { buildMasterAclRules, masterRedisUser, type zMasterCreate } from '@colonnade/contracts';
+import type { z } from 'zod';
+import { usageError, usageErrorWithoutHelp } from '../errors.ts';
+import { resolveApiSettings } from '../host/profiles.ts';
+import type { Session } from '../session.ts';
+import { escapeLine } from '../terminal/escape.ts';
+import { readTextFile } from '../terminal/input.ts';
+import { getAllFields, showResult } from '../terminal/results.ts';
+import {
+  describeInstaller,
+  type ModuleSettings,
+  prepareInstallerFile,
+  writeInstaller,
+} from './installer-file.ts';
+import { addLocalRedisPassword, findLocalStart, type LocalStart, readLocalBridgeKey } from './local-start.ts';
+import { readOptionsFile } from './options-file.ts';
+import { addTokens } from './tokens.ts';
+
+type NewMaster = z.input<typeof zMasterCreate>;
+
+/** `colonnade start` reloads Redis's users at least every five seconds. */
+const LOCAL_WAIT_S = 10;
+
+/** Implements `master create --installer`, which also accepts a master that is already registered. */
+export async function createMasterWithInstaller(
+  session: Session,
+  body: NewMaster,
+  file: string,
+  optionsFile: string | undefined,
+): Promise<void> {
+  const { id } = body;
+  const { out } = session;
+  const api = session.api();
+  const { options, files, local } = await gatherSettings(session, id, file, optionsFile);
+  const existing = await api.tryCall('GET /masters/:id', { params: { id } });
+  if (existing === undefined) {
+    const { token, bridge } = await api.call('POST /masters', { body });
+    Object.assign(files, { token: token.token, 'redis-password': bridge.redis_password });
+    options.bridge_key = bridge.bridge_key ?? options.bridge_key;
+  } else {
+    assertSameSettings(existing, body);
+    options.bridge_key ??= local && readLocalBridgeKey(local);
+    if (options.bridge_key === undefined)
+      out.note('warning: a new host will use the plain bridge, unless you add bridge_key to --options');
+  }
+  const isPasswordNew = existing === undefined || files['redis-password'] === undefined;
+  files['redis-password'] ??= randomBytes(32).toString('base64url');
+  const user = masterRedisUser(id);
+  const rules = buildMasterAclRules(id, files['redis-password']);
+  if (local) await addLocalRedisPassword(local, user, rules);
+  const connection = await addTokens({ api, out }, id, { options, files }, body.token_lifetime_s);
+  await writeInstaller(session, file, { ...connection, redis_wait_s: local ? LOCAL_WAIT_S : 0 });
+
+  // The whole line would replace the password that the master's hosts have now.
+  const [field, value, instruction] = existing
+    ? [
+        'redis_password_hash',
+        String(rules.find((rule) => rule.startsWith('#'))),
+        `For a new host, first add this to the line for ${user} in`,
+      ]
+    : ['users_acl', `user ${user} ${rules.join(' ')}`, 'First add this line to'];
+  const needsAcl = isPasswordNew && !local;
+  if (!session.isHumanReadable)
+    return await showResult(
+      session,
+      { id, installer: file, ...(needsAcl && { [field]: value }) },
+      getAllFields,
+    );
+  const lines = [
+    existing ? `Master ${id} is already registered, and its credentials stay valid` : `Created master ${id}`,
+    ...describeInstaller(file),
+    ...(needsAcl ? [`${instruction} users.acl on every Redis host, and run ACL LOAD:`, `  ${value}`] : []),
+  ];
+  for (const line of lines) await out.line(escapeLine(line));
+}
+
+/** Collects what is known without asking the API. An earlier installer supplies its credentials and options. */
+async function gatherSettings(
+  { env, selection }: Session,
+  id: string,
+  file: string,
+  optionsFile: string | undefined,
+): Promise<ModuleSettings & { local: LocalStart | undefined }> {
+  const previous = await prepareInstallerFile(file, id);
+  const given = optionsFile === undefined ? undefined : await readOptionsFile(optionsFile);
+  const { url, caFile } = resolveApiSettings(env, selection);
+  const local = findLocalStart(env, url);
+  const apiCa = caFile === undefined ? undefined : await readTextFile(caFile);
+  const options = {
+    master: id,
+    username: masterRedisUser(id),
+    password_file: './redis-password',
+    api_url: url,
+    ...(apiCa && { api_ca: './api-ca.crt' }),
+    ...(given ? { bridge_key: previous?.options.bridge_key } : previous?.options),
+    ...(local && { port: local.redisPort, api_url: url }),
+    ...given?.options,
+  };
+  if (options.master !== id)
+    throw usageErrorWithoutHelp(`${optionsFile} is for another master: remove its option master`);
+  if (!['host', 'port', 'sentinel', 'unix_socket'].some((name) => name in options))
+    throw usageError(
+      `the installer needs Redis's address: add --options FILE, with a line such as "host: redis.example". If you installed with deploy, use "colonnade deploy master ${id} --installer FILE"`,
+    );
+  return {
+    options,
+    files: { ...(apiCa && { 'api-ca.crt': apiCa }), ...previous?.files, ...given?.files },
+    local,
+  };
+}
+
+function assertSameSettings(
+  existing: NewMaster,
+  { id, envs = [], serve, on_unknown_minion }: NewMaster,
+): void {
+  const differs =
+    envs.some((env) => !existing.envs?.includes(env)) ||
+    (serve !== undefined && serve !== (existing.serve ?? 'live')) ||
+    (on_unknown_minion !== undefined && on_unknown_minion !== existing.on_unknown_minion);
+  if (differs)
+    throw usageErrorWithoutHelp(
+      `the master ${id} exists with other settings: change them with "colonnade master set ${id}"`,
+    );
+}

@@ -1,0 +1,3 @@
+import { describeMasterInUse } from './master-in-use.ts';
+
+await describeMasterInUse('3008');
