@@ -65,6 +65,7 @@ async function recordStates(rows: RowStore, evidence: MinionEvidence): Promise<v
     const findTick = await loadMinionChangeTickLookup(
       rows,
       generation.verdicts.flatMap(({ compiled }) => compiled?.clock ?? []),
+      generation.verdicts.map(toMinionKey),
     );
     for (const verdict of generation.verdicts)
       updateState(verdict, (row) => applyGenerationVerdict(row, verdict, generation.id, findTick));

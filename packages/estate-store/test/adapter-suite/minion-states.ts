@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { MinionGenerationVerdict, MinionRequestOutcome } from '@colonnade/contracts';
+import { collectionEnv, type MinionGenerationVerdict, type MinionRequestOutcome } from '@colonnade/contracts';
 import type { EstateStore, MinionEvidence } from '@colonnade/estate-store';
 import * as h from '@colonnade/test-support/estate-store/harness';
 
@@ -90,6 +90,34 @@ export function testMinionStates(create: h.CreateHarness): void {
       const inventoryTick = await h.writeTick(store, { kind: 'inventory.put', expect: 'absent', record });
       assert.equal(await recordEvidence(compiledEvidence('g3', 'c', await register('c', 1))), 'behind');
       assert.equal(await recordEvidence({ outcomes: [servedOutcome(4, inventoryTick)] }), 'current');
+    });
+  });
+
+  test("a write to a collection dates only the pillars of its own and its descendants' members", async () => {
+    await h.withStore(create, async (store) => {
+      const { clock, recordEvidence } = await prepare(store);
+      const write = (id: string) => {
+        const address = { tgtType: 'collection', tgtId: id, pillarenv: collectionEnv(id, 'ada') } as const;
+        return h.writeTick(store, h.createPillar(id, address));
+      };
+      const join = (expect: number, collections: string[]) =>
+        h.writeTick(store, { kind: 'minion.put', expect, record: { ...WEB, collections, registeredBy: '' } });
+      await h.writeTick(
+        store,
+        h.putCollection('all'),
+        h.putCollection('own', { parentId: 'all' }),
+        h.putCollection('other'),
+      );
+      const joinedTick = await join(clock.tick, ['own']);
+      await recordEvidence({ outcomes: [servedOutcome(1, joinedTick)] });
+      const parentTick = await write('all');
+      assert.equal(await recordEvidence(compiledEvidence('g1', 'a', await write('other'))), 'behind');
+      assert.equal(await recordEvidence({ outcomes: [servedOutcome(2, parentTick)] }), 'current');
+
+      // The minion leaves between the compile and its report.
+      const ownTick = await write('own');
+      await join(joinedTick, []);
+      assert.equal(await recordEvidence(compiledEvidence('g2', 'b', ownTick)), 'behind');
     });
   });
 
