@@ -150,6 +150,8 @@ export const LIMITS = {
   inventoryItems: 64,
   /** Rejected inventories that produce an event, per caller, minute and process. */
   failedInventoriesPerMinute: 60,
+  /** Changes in a row that a minion's grains can make to its pillar before their refreshes are delayed. */
+  promptInventoryChanges: 3,
   /** Nesting depth of a membership rule. */
   ruleDepth: 4,
   /** Conditions in a membership rule, and values in one condition. */

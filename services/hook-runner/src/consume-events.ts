@@ -8,6 +8,7 @@ import {
   zServiceEvent,
 } from '@colonnade/contracts';
 import { withSpan } from '@colonnade/service-kit/spans';
+import { createInventoryBrake } from './generation/inventory-brake.ts';
 import {
   ALL_MINIONS,
   describeChangeCause,
@@ -174,9 +175,14 @@ export function recordMinionsTouchedByEvents(
   signal: AbortSignal,
   spacingMs = 0,
 ): Promise<void> {
+  const computeDelayMs = createInventoryBrake();
+  const listDelayedTouches = (parsed: ParsedDelivery): readonly TouchedTarget[] => {
+    const delayMs = parsed.event && parsed.rejection === undefined ? computeDelayMs(parsed.event) : 0;
+    return listTouches(parsed).map((touch) => (delayMs > 0 ? { ...touch, delayMs } : touch));
+  };
   const recordBatch = async (batch: readonly ParsedDelivery[]): Promise<MessageVerdict> => {
     try {
-      const touched = batch.flatMap(listTouches);
+      const touched = batch.flatMap(listDelayedTouches);
       if (touched.length === 0) return DONE_VERDICT;
       const trace = batch.find((parsed) => listTouches(parsed).length > 0)?.delivery.trace;
       await withSpan('note changes', { kind: 'consumer', traceparent: undefined, ...trace }, async () =>

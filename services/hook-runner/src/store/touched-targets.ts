@@ -12,7 +12,7 @@ export const parseMinionName = (name: string): MinionName => {
 };
 
 /** The minions that a change touches, with a description of the change. */
-export type TouchedTarget = AffectedTarget & { cause?: string };
+export type TouchedTarget = AffectedTarget & { cause?: string; delayMs?: number };
 
 export type PendingChanges = {
   /** `end` removes touches up to this row ID. Later changes go into the next generation. */
@@ -51,8 +51,8 @@ const CAUSES_SQL = `SELECT iif(tries > 0, 'retry of failed minions', cause) AS w
 export function createTouchedTargetStore(db: Database, nowMs: () => number) {
   return {
     add(
-      { cause, ...touched }: TouchedTarget,
-      { rewrite = false, gone = false, tries = 0, delayMs }: TouchOptions = {},
+      { cause, delayMs: ownDelayMs, ...touched }: TouchedTarget,
+      { rewrite = false, gone = false, tries = 0, delayMs = ownDelayMs }: TouchOptions = {},
     ): void {
       const dueMs = delayMs === undefined ? 0 : Math.ceil(nowMs() + delayMs);
       // A repeated touch replaces its earlier row, so the table doesn't grow while generations keep failing. The new
@@ -64,6 +64,11 @@ export function createTouchedTargetStore(db: Database, nowMs: () => number) {
           rewrite ? 1 : 0,
           gone ? 1 : 0,
         );
+      }
+      if (ownDelayMs !== undefined) {
+        const sql =
+          'DELETE FROM touches WHERE touched = ? AND rewrite = 0 AND gone = 0 AND tries = 0 AND due_ms > ?';
+        db.run(sql, JSON.stringify(touched), nowMs());
       }
       db.run(
         'INSERT INTO touches (touched, rewrite, gone, tries, due_ms, cause) VALUES (?, ?, ?, ?, ?, ?)',
