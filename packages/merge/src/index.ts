@@ -32,6 +32,7 @@ export {
   matchesRule,
 } from './rules/evaluate.ts';
 export { createRuleMatcher } from './rules/matcher.ts';
+export { isBuiltFromGrains, withStoredProperties } from './rules/properties.ts';
 export { AUTO_ENV, BASE_ENV, resolveScopes } from './scopes.ts';
 export { parseEnvTarget } from './target.ts';
 export { type CollectionTree, createCollectionTree, withAncestors } from './tree.ts';

@@ -3,6 +3,7 @@ import type { CollectionRecord } from '@colonnade/contracts/records';
 
 /** The estate's collections, indexed for walking from child to parent. */
 export type CollectionTree = {
+  records: readonly CollectionRecord[];
   get(id: string): CollectionRecord | undefined;
   /**
    * Returns the IDs from the root down to the collection itself, or an empty list for an unknown collection.
@@ -15,6 +16,7 @@ export function createCollectionTree(records: readonly CollectionRecord[]): Coll
   const byId = new Map(records.map((record) => [record.id, record]));
   const branches = new Map<string, readonly string[]>();
   return {
+    records,
     get: (id) => byId.get(id),
     branch(id) {
       const cached = branches.get(id);

@@ -26,6 +26,8 @@ export type EstatePieceKey = ChangeKey | `inventory:${string}` | `digest:${strin
 export type CachedView = EstateLookup & {
   /** Whether the minion's stored inventory is missing or has another digest. */
   lacksInventory(master: string, id: string, digest: string): boolean;
+  /** False with the MongoDB role of a release before 0.4. */
+  canReadInventory(master: string, id: string): boolean;
 };
 
 export type EstatePiece =
@@ -119,6 +121,10 @@ function createCachedView(getPiece: (key: EstatePieceKey) => EstatePiece | undef
       // An unread digest counts as a match, so that the attempt continues and one read fetches all of its pieces.
       const piece = getPiece(`digest:${master}/${id}`);
       return piece?.kind === 'digest' && piece.wasRead && piece.digest !== digest;
+    },
+    canReadInventory: (master, id) => {
+      const piece = getPiece(`digest:${master}/${id}`);
+      return piece?.kind === 'digest' && piece.wasRead;
     },
     task: (id) => {
       const piece = getPiece(taskKey(id));

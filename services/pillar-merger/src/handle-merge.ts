@@ -20,6 +20,7 @@ import {
 import type { Value, ValueObject } from '@colonnade/value';
 import type { z } from 'zod';
 import type { BundledSecretDecryptor } from './bundles/open.ts';
+import { assertPillarMatchesGrains } from './compare-grains.ts';
 import { decryptSecrets, listSecretRecords, type RequestDecryption } from './decrypt-secrets.ts';
 import type { EstateCache } from './estate-cache.ts';
 import { type CachedView, estimateMergeBytes } from './estate-view.ts';
@@ -41,6 +42,8 @@ export type MergeRequest = {
   register?: boolean | undefined;
   /** The digest of the inventory that the pillar must follow. */
   inventory?: string | undefined;
+  /** See `zBridgeRequest`. */
+  grains?: string | undefined;
   /** When this merger received the request, in milliseconds since the epoch. Used in the audit record. */
   receivedAtMs: number;
 };
@@ -140,12 +143,11 @@ async function planOrRegister(
   const read = (assumedCollections?: readonly string[]) =>
     deps.estate.read(call, (view) => {
       requireInventory(view, request, tokenId);
-      const plan = planMerge(
-        withAssumedMinion(view, request, assumedCollections),
-        { ...request, tokenId },
-        deps.policy,
-      );
+      const planOn = (lookup: EstateLookup) => planMerge(lookup, { ...request, tokenId }, deps.policy);
+      const assumedView = withAssumedMinion(view, request, assumedCollections);
+      const plan = planOn(assumedView);
       if (plan.kind !== 'merged') return plan;
+      assertPillarMatchesGrains(assumedView, request, plan.merged, planOn);
       const fromGeneration = shouldServeGeneration(view, request, plan.scopes);
       const grains = fromGeneration ? undefined : readReferencedGrains(view, request, plan.merged);
       return { ...plan, fromGeneration, grains };
@@ -176,10 +178,10 @@ function requireInventory(
 
 /** Returns a view in which an unregistered minion appears as a member of the given collections. */
 function withAssumedMinion(
-  view: EstateLookup,
+  view: CachedView,
   { master, minionId }: MergeRequest,
   assumedCollections: readonly string[] | undefined,
-): EstateLookup {
+): CachedView {
   if (assumedCollections === undefined) return view;
   return {
     ...view,
@@ -190,7 +192,7 @@ function withAssumedMinion(
       const collections = assumedCollections.filter(
         (collectionId) => view.tree().get(collectionId) !== undefined,
       );
-      return { master, id, collections, registeredBy: '', tick: 0 };
+      return { master, id, collections, byRule: collections, registeredBy: '', tick: 0 };
     },
   };
 }

@@ -142,7 +142,7 @@ export function withBridgeOutcomeRecording<E extends { outcome(outcome: EntryOut
     const { entry, request, code, durationMs, error, answer, wasAnswered } = entryOutcome;
     if (request === undefined || wasAnswered) return;
     // The master sends the inventory and asks again.
-    if (code === 'stale_inventory') return;
+    if (code === 'stale_inventory' && request.grains === undefined) return;
     const { minion_id: minionId, pillarenv, register } = request;
     outcomes.record({ master: entry.master, minionId, pillarenv, register, durationMs, code, error, answer });
   };

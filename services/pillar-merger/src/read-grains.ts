@@ -27,7 +27,7 @@ export function readReferencedGrains(
 }
 
 /** A quick check that runs for every merge, so it avoids building the keys. */
-function hasGrainReferences(merged: MergedRecords): boolean {
+export function hasGrainReferences(merged: MergedRecords): boolean {
   for (const { winner, overrode } of merged.values())
     if (refersToGrains(winner) || overrode.some(refersToGrains)) return true;
   return false;

@@ -50,6 +50,11 @@ export const zBridgeRequest = z.strictObject({
   pillarenv: zPillarenvRequest,
   /** The digest from `POST /inventories`. Unless the stored inventory matches, the reply is `stale_inventory`. */
   inventory: z.string().min(1).max(64).optional(),
+  /**
+   * `RequestGrains` as JSON, which is parsed only if a pillar depends on grains. If they give other values than the
+   * stored inventory does, the reply is `stale_inventory`.
+   */
+  grains: z.string().min(1).max(LIMITS.bridgeRequestBytes).optional(),
   /** If false, an unknown minion gets the same reply as a new one but is not registered. */
   register: z.boolean().optional(),
   /** The master's Unix time in milliseconds. Required in sealed requests. */

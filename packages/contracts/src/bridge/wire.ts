@@ -26,11 +26,12 @@ export function encodeBridgeRequest(request: BridgeRequest): string {
     request;
   const digest =
     request.inventory === undefined ? '' : `"inventory":${stringifyCanonical(request.inventory)},`;
+  const grains = request.grains === undefined ? '' : `"grains":${stringifyCanonical(request.grains)},`;
   const registerField = register === undefined ? '' : `"register":${register},`;
   const sentAt = sent_at_ms === undefined ? '' : `"sent_at_ms":${sent_at_ms},`;
   const trace = traceparent === undefined ? '' : `"traceparent":${stringifyCanonical(traceparent)},`;
   return (
-    `{"event":"${event}",${digest}"master":${stringifyCanonical(master)},"minion_id":${stringifyCanonical(minion_id)},` +
+    `{"event":"${event}",${grains}${digest}"master":${stringifyCanonical(master)},"minion_id":${stringifyCanonical(minion_id)},` +
     `"pillarenv":${stringifyCanonical(pillarenv)},${registerField}${sentAt}"token":${stringifyCanonical(token)},${trace}"ttl_ms":${ttl_ms},"v":${v}}`
   );
 }
@@ -47,7 +48,9 @@ function tryFastDecodeRequest(tree: Value): BridgeRequest | undefined {
   const hasRegister = 'register' in tree;
   const hasSentAt = 'sent_at_ms' in tree;
   const hasDigest = 'inventory' in tree;
-  const optionalCount = Number(isTraced) + Number(hasRegister) + Number(hasSentAt) + Number(hasDigest);
+  const hasGrains = 'grains' in tree;
+  const optionalCount =
+    Number(isTraced) + Number(hasRegister) + Number(hasSentAt) + Number(hasDigest) + Number(hasGrains);
   if (!hasKeyCount(tree, REQUEST_KEY_COUNT + optionalCount)) return undefined;
   const { event, master, minion_id, pillarenv, register, sent_at_ms, token, traceparent, ttl_ms, v } = tree;
   const passesFastChecks =
@@ -58,6 +61,7 @@ function tryFastDecodeRequest(tree: Value): BridgeRequest | undefined {
     isBoundedString(token, 1, 8192) &&
     (!isTraced || isBoundedString(traceparent, 0, 64)) &&
     (!hasDigest || isBoundedString(tree.inventory, 1, 64)) &&
+    (!hasGrains || isBoundedString(tree.grains, 1, LIMITS.bridgeRequestBytes)) &&
     (!hasRegister || typeof register === 'boolean') &&
     zMasterId.safeParse(master).success &&
     zMinionId.safeParse(minion_id).success &&

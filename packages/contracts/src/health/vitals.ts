@@ -78,6 +78,10 @@ export const zVitals = z.object({
       authorities: z.array(z.object({ name: z.string(), expires_at_ms: int() })),
     })
     .optional(),
+  /** Sent only by pillar-api, after 0.6.0: the grains that have changed a pillar most often, and how long ago. */
+  changing_grains: z
+    .array(z.object({ minion: z.string(), grain: z.string(), count: zAmount, age_ms: zAmount }))
+    .optional(),
   /** Sent only by the leading tls-rotator: the `ExpiryAlertTimes` of each IngressTLS. */
   expiry_stages: z.array(z.object({ name: z.string(), warn_at_ms: int(), urgent_at_ms: int() })).optional(),
   /** The tokens that Salt masters have used recently. */

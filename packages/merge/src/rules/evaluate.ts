@@ -11,7 +11,13 @@ import { compareFact } from './compare.ts';
 import { matchesLikePattern } from './like.ts';
 
 /** A minion as seen by rules. `facts` is undefined if it has no inventory. */
-export type CandidateMinion = { master: string; id: string; facts: InventoryFacts | undefined };
+export type CandidateMinion = {
+  master: string;
+  id: string;
+  facts: InventoryFacts | undefined;
+  /** Set if the facts are partial. Other fields are unknown, rather than absent. */
+  isKnown?: (field: string) => boolean;
+};
 
 /**
  * Checks whether a minion matches a rule. A field missing from the inventory satisfies only `absent`, not even `ne`.
@@ -38,7 +44,8 @@ function evaluateRule(rule: CollectionRule, candidate: CandidateMinion): boolean
     const result = evaluateRule(rule.not, candidate);
     return result === undefined ? undefined : !result;
   }
-  const isKnown = candidate.facts !== undefined || rule.field === 'minion_id' || rule.field === 'master';
+  const hasFact = candidate.facts !== undefined && (candidate.isKnown?.(rule.field) ?? true);
+  const isKnown = hasFact || rule.field === 'minion_id' || rule.field === 'master';
   return isKnown ? matchesCondition(rule, getCandidateField(rule.field, candidate)) : undefined;
 }
 

@@ -192,6 +192,8 @@ export type ChangeEvaluation = Required<EstateWrite> & {
    * it, and those that it would be in by rule.
    */
   matches?: readonly { minion: MinionRecord; held: readonly string[]; collections: readonly string[] }[];
+  /** The names of the changed grains that their minions' pillars refer to. */
+  changedGrains?: ReadonlySet<string>;
   effects: Effects | undefined;
   /** Describes a row of `effects` by collections. */
   getCoverage?: ((row: Effects['changes'][number]) => EffectCollectionCoverage) | undefined;

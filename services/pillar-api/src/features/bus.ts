@@ -15,7 +15,11 @@ export async function serveBus(base: BaseContext, api: ApiFeature | undefined): 
     ),
     signInSetup.issuerProblems,
   );
-  const readVitals = async () => ({ ...(await readOwnVitals()), ...base.dateGuard.vitals() });
+  const readVitals = async () => ({
+    ...(await readOwnVitals()),
+    ...base.dateGuard.vitals(),
+    changing_grains: api?.changingGrains.list(),
+  });
   busState.served = stack.use(
     await bus.serve(
       { ...SERVICE, readVitals, fitness, onHandled: telemetry.busRequestHandled },

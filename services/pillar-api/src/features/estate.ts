@@ -8,6 +8,7 @@ import { createOutboxRelay } from '../estate/outbox-relay.ts';
 import { createOlderApiCheck } from '../estate/upgrade-checks.ts';
 import { createGeneratedValueScheduler } from '../generated-values/generator.ts';
 import { defineLeases, estateJobs } from '../jobs.ts';
+import { createChangingGrainTracker } from '../minions/changing-grains.ts';
 import { createMinionLifecycle } from '../minions/lifecycle.ts';
 import { createMembershipRepair } from '../minions/membership/repair.ts';
 import { createSyntaxCompatibilityCheck } from '../pipeline/checks/syntax.ts';
@@ -32,6 +33,7 @@ export function addEstateFeature(base: BaseContext) {
   const changes = createChangeStreams(store);
   const references = createReferenceCache(store);
   const lifecycle = createMinionLifecycle(store, bus, config.deletionHooks);
+  const changingGrains = createChangingGrainTracker(store);
   const maxBytes = config.store.kind === 'mongodb' ? config.mongodbImportMaxMib * 2 ** 20 : Infinity;
   const estate = createEstate({
     store,
@@ -52,6 +54,8 @@ export function addEstateFeature(base: BaseContext) {
     maxMutations: maxBytes / LIMITS.importChangeBytes,
     onReconcileFailed: (): void => memberships.requestFullCheck(),
     onChecksFailed: (error) => telemetry.jobFailed('checkEmergency', error),
+    onInventoryWritten: (outcome) =>
+      void changingGrains.record(outcome).catch((error) => telemetry.jobFailed('countGrainChanges', error)),
     onWritten(mutations, isBulk): void {
       if (isBulk) generator.requestFullPass();
       generator.onMutations(mutations);
@@ -65,7 +69,7 @@ export function addEstateFeature(base: BaseContext) {
   const memberships = createMembershipRepair(estate, telemetry.membershipsRepaired);
   const generator = createGeneratedValueScheduler(store, { estate, kms, auditor }, base.dateGuard);
   const identities = createTaskIdentityIssuer({ store, kms, taskStates, telemetry });
-  const feature = { estate, schemas, references, lifecycle, changes, generator, identities };
+  const feature = { estate, schemas, references, lifecycle, changes, generator, identities, changingGrains };
   jobs.add(estateJobs({ ...base, ...feature, store: jobStore, relay, taskStates, memberships }));
   return feature;
 }

@@ -19,6 +19,7 @@ import { withRuleMemberships } from './evaluate.ts';
 export type AfterCommitDeps = {
   /** Wakes the jobs. A bulk change does not list all of its mutations. */
   onWritten(mutations: readonly Mutation[], isBulk: boolean): void;
+  onInventoryWritten?(outcome: ChangeEvaluation): void;
   /** Asks the background job to finish updating rule-based memberships. */
   onReconcileFailed(): void;
 };
@@ -42,6 +43,7 @@ export async function runAfterCommit(
   deps.onWritten(change.bulk ? [] : withRuleMemberships(outcome).mutations, change.bulk !== undefined);
   if (!ENTRY_POINT_RULES[change.door].isAutomatic) recordWriteResult(change);
   auditChanges(change, outcome);
+  if (change.door === 'inventory') deps.onInventoryWritten?.(outcome);
   await reconcile(estate, change, outcome).catch(deps.onReconcileFailed);
 }
 

@@ -8,7 +8,7 @@ import {
   pickGrains,
   resolveScopes,
 } from '@colonnade/merge';
-import { valuesEqual } from '@colonnade/value';
+import { type ValueObject, valuesEqual } from '@colonnade/value';
 import { batchKeys } from '../effects/key-batches.ts';
 import { hasOutlines } from '../effects/reference-cache.ts';
 import { GRAINS_TARGET } from '../effects/reference-graph.ts';
@@ -29,7 +29,7 @@ type Store = MinionComparisonDeps['store'] &
 export async function addGrainChangeEffects(
   deps: MinionComparisonDeps & { store: Store },
   mutations: readonly Mutation[],
-): Promise<Pick<ChangeEvaluation, 'mutations' | 'events' | 'basis'>> {
+): Promise<Pick<ChangeEvaluation, 'mutations' | 'events' | 'basis' | 'changedGrains'>> {
   const { store, references } = deps;
   const inventories = new Map(
     mutations.flatMap((mutation) =>
@@ -45,6 +45,7 @@ export async function addGrainChangeEffects(
   const clock = await deps.clock.read();
   const readPaths = createPathReader(store);
   const changedMinions = new Map<string, MinionRecord>();
+  const changedGrains = new Set<string>();
   const events: OutboxDraft[] = [];
   for await (const keys of batchKeys(inventories.keys())) {
     const stored = await store.pickInventories(keys);
@@ -52,8 +53,9 @@ export async function addGrainChangeEffects(
       const before = getInventoryGrains(stored.get(key));
       const after = getInventoryGrains(inventories.get(key));
       if (minion === undefined || valuesEqual(before, after)) continue;
-      const paths = await readPaths(minion);
-      if (valuesEqual(pickGrains(before, paths), pickGrains(after, paths))) continue;
+      const names = listChangedGrains(before, after, await readPaths(minion));
+      if (names.length === 0) continue;
+      for (const name of names) changedGrains.add(name);
       changedMinions.set(key, minion);
       events.push(
         buildMinionEvent('minion.updated', minion, decodeTree(zInventoryFacts, inventories.get(key)?.facts)),
@@ -67,7 +69,17 @@ export async function addGrainChangeEffects(
   const toScopes = (minions: Iterable<{ master: string; id: string }>) =>
     Array.from(minions, ({ master, id }) => minionEnv(id, master));
   const basis = computeGrainsBasis(clock, toScopes(inventories.values()), toScopes(changedMinions.values()));
-  return { mutations: mutations.map(markIfChanged), events, basis };
+  return { mutations: mutations.map(markIfChanged), events, basis, changedGrains };
+}
+
+function listChangedGrains(
+  before: ValueObject,
+  after: ValueObject,
+  paths: readonly (readonly string[])[],
+): string[] {
+  return paths
+    .filter((path) => !valuesEqual(pickGrains(before, [path]), pickGrains(after, [path])))
+    .map(([name = '']) => name);
 }
 
 /**

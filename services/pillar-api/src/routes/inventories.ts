@@ -3,13 +3,16 @@ import {
   clipText,
   decodeTree,
   encodeTree,
+  type InventoryFacts,
   LIMITS,
   type ScopeTarget,
   UNCHANGED_INVENTORY_ANNOTATION,
+  type zInventory,
   zInventoryFacts,
   type zInventoryView,
 } from '@colonnade/contracts';
 import { digestInventory, type InventoryRecord } from '@colonnade/estate-store';
+import { isBuiltFromGrains, withStoredProperties } from '@colonnade/merge';
 import { createRateLimiter } from '@colonnade/service-kit/rate-limiter';
 import { valuesEqual } from '@colonnade/value';
 import type { z } from 'zod';
@@ -21,7 +24,7 @@ import { toIsoTime } from '../estate/view-fields.ts';
 import { buildEtag } from '../http/etag.ts';
 import { createRecordHandlers } from '../http/record-handlers.ts';
 import type { OnRefused } from '../http/refusal.ts';
-import { implement, type Route } from '../http/route.ts';
+import { type HandlerInput, implement, type Route } from '../http/route.ts';
 import { draftInventoryDeletion } from '../minions/delete-inventory.ts';
 import { recordRefusedInventory } from '../minions/states/record.ts';
 import type { RouteDeps } from './deps.ts';
@@ -41,38 +44,7 @@ export function inventoryRoutes({ estate, telemetry }: RouteDeps): readonly Rout
   const notifyHooks = createFailurePublisher(estate, telemetry);
   return [
     {
-      ...implement('POST /inventories', async ({ principal, actor, query, body }) => {
-        const { master, minion_id: id, ...facts } = body;
-        // Name the minion in the audit record, because the request's path does not.
-        recordAuditSummary(`minion: ${master}/${id}`);
-        await requireInventorySender(principal, master, id);
-        const before = await estate.store.getInventory(master, id);
-        const minion = await estate.store.getMinion(master, id);
-        const record = { master, id, facts: encodeTree(zInventoryFacts, facts) };
-        const isSame = before !== undefined && valuesEqual(before.facts, record.facts);
-        if (query.only_new === 'true' && minion !== undefined && !isSame)
-          throw new ColonnadeError(
-            'already_exists',
-            'the minion is registered, so only_new keeps its inventory',
-          );
-        if (isSame) annotateAudit({ [UNCHANGED_INVENTORY_ANNOTATION]: 'true' });
-        const state = minion === undefined ? 'pending' : 'accepted';
-        const expect = before === undefined ? 'absent' : undefined;
-        const { clock, atMs } = await estate.submit({
-          actor,
-          door: 'inventory',
-          mutations: [{ kind: 'inventory.put', expect, record }],
-          known: before && [before],
-          events: [buildInventoryEvent('minion.inventory-received', { master, id, facts, state })],
-        });
-        const received = { receivedBy: principal.sub, receivedAtMs: atMs, accepted: minion !== undefined };
-        const view = {
-          ...toInventoryView({ ...record, ...received, tick: clock.tick }, clock.incarnation),
-          digest: digestInventory(record),
-        };
-        if (before !== undefined) return { status: 200, body: view };
-        return { body: view, location: `${getMinionPath(record)}/inventory` };
-      }),
+      ...implement('POST /inventories', (input) => receiveInventory(estate, input)),
       onRefused(refusal) {
         // The minion still gets its pillar, so it is not failing.
         if (refusal.error.code === 'already_exists') return undefined;
@@ -98,6 +70,58 @@ export function inventoryRoutes({ estate, telemetry }: RouteDeps): readonly Rout
     ),
   ];
 }
+
+type InventoryInput = HandlerInput<unknown, { only_new?: string | undefined }, z.output<typeof zInventory>>;
+
+async function receiveInventory(estate: Estate, input: InventoryInput) {
+  const { principal, actor, query } = input;
+  const { master, minion_id: id, ...facts } = input.body;
+  // Name the minion in the audit record, because the request's path does not.
+  recordAuditSummary(`minion: ${master}/${id}`);
+  await requireInventorySender(principal, master, id);
+  const keepsProperties = shouldKeepProperties(input);
+  const sent = { master, id, facts: encodeTree(zInventoryFacts, facts) };
+  let result = { record: sent, isNew: true, isSame: false, accepted: false };
+  const { clock, atMs } = await estate.submit(async () => {
+    const before = await estate.store.getInventory(master, id);
+    const accepted = (await estate.store.getMinion(master, id)) !== undefined;
+    const kept = keepsProperties ? (before?.facts as InventoryFacts | undefined) : undefined;
+    const record = { ...sent, facts: encodeTree(zInventoryFacts, withStoredProperties(facts, kept)) };
+    const isSame = before !== undefined && valuesEqual(before.facts, record.facts);
+    if (query.only_new === 'true' && accepted && !isSame)
+      throw new ColonnadeError('already_exists', 'the minion is registered, so only_new keeps its inventory');
+    result = { record, isNew: before === undefined, isSame, accepted };
+    const state = accepted ? 'accepted' : 'pending';
+    const expect = before === undefined ? 'absent' : kept && before.tick;
+    return {
+      actor,
+      door: 'inventory',
+      mutations: [{ kind: 'inventory.put', expect, record }],
+      known: before && [before],
+      events: [buildInventoryEvent('minion.inventory-received', { master, id, facts, state })],
+    };
+  });
+  const { record, isNew, isSame, accepted } = result;
+  if (isSame) annotateAudit({ [UNCHANGED_INVENTORY_ANNOTATION]: 'true' });
+  const received = { receivedBy: principal.sub, receivedAtMs: atMs, accepted, tick: clock.tick };
+  // Leave out the properties that were kept, because the sender may not be allowed to read them.
+  const body = {
+    ...toInventoryView({ ...sent, ...received }, clock.incarnation),
+    digest: digestInventory(record),
+  };
+  return isNew ? { body, location: `${getMinionPath(record)}/inventory` } : { status: 200, body };
+}
+
+/**
+ * True if a master sends its grains. Salt modules up to 0.6.0 don't send the header, but usually have a token that is
+ * only for inventories.
+ */
+function shouldKeepProperties({ prefer, principal, body }: InventoryInput): boolean {
+  if (!isBuiltFromGrains(body) || Object.keys(body.properties ?? {}).length > 1) return false;
+  return PREFERS_KEEPING.test(prefer) || principal.access.inventoriesOf !== undefined;
+}
+
+const PREFERS_KEEPING = /(?:^|,)\s*keep-properties\s*(?:[,;]|$)/iu;
 
 const INVENTORY_ERROR_CODES: ReadonlySet<string> = new Set([
   'bad_request',

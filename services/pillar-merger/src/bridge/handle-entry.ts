@@ -154,10 +154,14 @@ async function mergeBeforeDeadline(
   const remainingMs = getRemainingMs(entry, getRequestTtlMs(request), deps.nowMs());
   if (remainingMs <= 0) throw new ColonnadeError('expired', "the request's deadline has passed");
   const budgetMs = Math.max(remainingMs / 2, remainingMs - ERROR_MARGIN_MS - TIMEOUT_MARGIN_MS);
-  const { token, master, minion_id: minionId, pillarenv, register, inventory } = request;
+  const { token, master, minion_id: minionId, pillarenv, register, inventory, grains } = request;
   const call = startCall(budgetMs);
   return await withTimeout(
-    deps.merge({ token, master, minionId, pillarenv, register, inventory, receivedAtMs }, call, reservation),
+    deps.merge(
+      { token, master, minionId, pillarenv, register, inventory, grains, receivedAtMs },
+      call,
+      reservation,
+    ),
     budgetMs + TIMEOUT_MARGIN_MS,
     createMergeTimeoutError,
   );

@@ -1,0 +1,13 @@
+import { z } from 'zod';
+import { zInventoryFacts } from '../http/inventories.ts';
+
+/** The content of a bridge request's `grains`. */
+export const zRequestGrains = z.object({
+  /** The inventory that the master would build. */
+  facts: zInventoryFacts,
+  /** The grains that the master looked for. The request says nothing about any others. */
+  names: z.array(z.string()),
+  /** True if the master tried to replace the stored inventory with these facts. */
+  is_sender: z.boolean(),
+});
+export type RequestGrains = z.infer<typeof zRequestGrains>;

@@ -1,0 +1,145 @@
+// A request's grains can only stop a pillar, and never choose one. Otherwise a master's token would be enough to join
+// any collection that has a rule, without an inventory token and past every protection.
+import {
+  ColonnadeError,
+  decodeTree,
+  type InventoryFacts,
+  listRuleConditions,
+  type RequestGrains,
+  zCollectionRule,
+  zRequestGrains,
+} from '@colonnade/contracts';
+import { getExplicitCollections, joinMemberships, type MinionRecord } from '@colonnade/estate-store';
+import {
+  type CandidateMinion,
+  type CollectionTree,
+  createRuleMatcher,
+  dropUnreferencedHiddenKeys,
+  type EstateLookup,
+  isBuiltFromGrains,
+  limitRuleMemberships,
+  type MergedRecords,
+  type MergePlan,
+  toLayeredPillarKeys,
+  withStoredProperties,
+} from '@colonnade/merge';
+import { isMapping, parseValue, type Value, type ValueObject, valuesEqual } from '@colonnade/value';
+import type { CachedView } from './estate-view.ts';
+import { hasGrainReferences, readReferencedGrains } from './read-grains.ts';
+
+type Request = { master: string; minionId: string; grains?: string | undefined };
+type Rules = { testsFacts: boolean; findMatches(candidate: CandidateMinion): string[] };
+
+/**
+ * @param merged the pillar for the stored inventory
+ * @param plan plans the same request on another view
+ * @throws ColonnadeError `precondition_failed` if the request's grains are known to give other values
+ */
+export function assertPillarMatchesGrains(
+  view: CachedView,
+  request: Request,
+  merged: MergedRecords,
+  plan: (view: EstateLookup) => MergePlan,
+): void {
+  if (request.grains === undefined) return;
+  const { master, minionId: id } = request;
+  const rules = getRules(view.tree());
+  if (!(rules.testsFacts || hasGrainReferences(merged)) || !view.canReadInventory(master, id)) return;
+  const minion = view.minion(master, id);
+  const sent = parseGrains(request.grains);
+  const stored = view.inventory(master, id)?.facts as InventoryFacts | undefined;
+  if (minion === undefined || sent === undefined) return;
+  // Another program's inventory needn't agree with the grains.
+  if (stored !== undefined && !sent.is_sender && !isBuiltFromGrains(stored)) return;
+
+  const facts = sent.is_sender ? withStoredProperties(sent.facts, stored) : overlayFacts(sent, stored);
+  const isKnown = (field: string) => sent.is_sender || stored !== undefined || coversField(sent, field);
+  const supposedView = withInventory(view, minion, facts, rules.findMatches({ master, id, facts, isKnown }));
+  const supposed = plan(supposedView);
+  const isSame =
+    supposed.kind === 'merged' &&
+    valuesEqual(listInputs(view, request, merged), listInputs(supposedView, request, supposed.merged));
+  if (!isSame) throw createMismatchError(sent, stored);
+}
+
+function createMismatchError(
+  { is_sender }: RequestGrains,
+  stored: InventoryFacts | undefined,
+): ColonnadeError {
+  const problem = stored === undefined ? 'it has no inventory' : 'its inventory has other values';
+  const advice = is_sender
+    ? "See the master's log for why it could not send them with its inventory_token_file"
+    : 'Set the option inventory_token_file, so that Salt sends them';
+  return new ColonnadeError(
+    'precondition_failed',
+    `its pillar depends on its grains, but ${problem}. ${advice}`,
+  );
+}
+
+/** Grains that no inventory could hold say nothing about the pillar. */
+function parseGrains(text: string): RequestGrains | undefined {
+  try {
+    return decodeTree(zRequestGrains, parseValue(text));
+  } catch {
+    return undefined;
+  }
+}
+
+/** Keeps whatever the request says nothing about. */
+function overlayFacts({ facts, names }: RequestGrains, stored: InventoryFacts | undefined): InventoryFacts {
+  const unlisted = Object.entries(getGrains(stored)).filter(([name]) => !names.includes(name));
+  const grains = { ...Object.fromEntries(unlisted), ...getGrains(facts) };
+  return withStoredProperties({ ...stored, ...facts, properties: { grains } }, stored);
+}
+
+function getGrains(facts: InventoryFacts | undefined): ValueObject {
+  const grains = isMapping(facts?.properties) ? facts.properties.grains : undefined;
+  return isMapping(grains) ? grains : {};
+}
+
+function coversField({ facts, names }: RequestGrains, field: string): boolean {
+  const [first = '', second, grain] = field.split('.');
+  if (first !== 'properties') return first in facts;
+  return second === 'grains' && (grain === undefined || names.includes(grain));
+}
+
+function withInventory(
+  view: EstateLookup,
+  minion: MinionRecord,
+  facts: InventoryFacts,
+  matchedIds: readonly string[],
+): EstateLookup {
+  const { master, id, tick } = minion;
+  const explicit = getExplicitCollections(minion);
+  const memberships = joinMemberships(explicit, limitRuleMemberships(explicit, matchedIds));
+  const received = { receivedBy: '', receivedAtMs: 0, accepted: true, tick };
+  return {
+    ...view,
+    minion: () => ({ ...minion, ...memberships }),
+    inventory: () => ({ master, id, facts: facts as Value, ...received }),
+  };
+}
+
+/** Everything that determines a pillar's values. Secrets are compared by their ciphertext. */
+function listInputs(view: EstateLookup, request: Request, merged: MergedRecords): Value {
+  const keys = dropUnreferencedHiddenKeys(toLayeredPillarKeys(merged))
+    .toSorted((a, b) => (a.name < b.name ? -1 : 1))
+    .map(({ name, strategy, layers }) => [name, strategy, ...layers.map(({ value }) => value)]);
+  return [keys, readReferencedGrains(view, request, merged) ?? null];
+}
+
+const rulesCache = new WeakMap<CollectionTree, Rules>();
+
+function getRules(tree: CollectionTree): Rules {
+  const cached = rulesCache.get(tree);
+  if (cached !== undefined) return cached;
+  const parsed = tree.records
+    .flatMap(({ id, rule }) => (rule ? { id, rule: decodeTree(zCollectionRule, parseValue(rule)) } : []))
+    .sort((a, b) => (a.id < b.id ? -1 : 1));
+  const testsFacts = parsed
+    .flatMap(({ rule }) => listRuleConditions(rule))
+    .some(({ field }) => field !== 'minion_id' && field !== 'master');
+  const rules = { testsFacts, findMatches: createRuleMatcher(parsed) };
+  rulesCache.set(tree, rules);
+  return rules;
+}
