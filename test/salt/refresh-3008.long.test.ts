@@ -77,7 +77,7 @@ describe('the engines of a sealed master with an identity refresh pillars and de
     const { value } = await salt.saltTo(minion, 'pillar.raw', name);
     return (value as Record<string, unknown> | undefined)?.[minion];
   };
-  const waitForCachedValue = (minion: string, name: string, expected: string) =>
+  const waitForCachedValue = (minion: string, name: string, expected: string | boolean) =>
     waitFor(
       `${name} of ${minion} to be ${expected}`,
       async () => (await readCachedValue(minion, name)) === expected,
@@ -91,6 +91,7 @@ describe('the engines of a sealed master with an identity refresh pillars and de
     const areGone = () => globSync('colonnade-marks/*.json', { cwd }).length === 0;
     return waitFor('the marks to go', areGone, { limitMs: 180_000 });
   };
+  const readMasterLog = () => readFile(path.join(salt.dir, 'master', 'log'), 'utf8');
   const setMarker = (text: string) =>
     writeFile(path.join(salt.dir, 'pillars', 'app.sls'), buildMarkerFile(text));
   const minionTarget = (id: string) => ({ tgt_type: 'minion', master: MASTER, minion_id: id });
@@ -213,6 +214,24 @@ describe('the engines of a sealed master with an identity refresh pillars and de
     await merger?.restart();
     await waitForSchedule(true);
     await waitUntilRetried();
+  });
+
+  test('a refresh waits for crypto-kms, and then reaches a minion in blackout', async () => {
+    await estate.pillar(minionTarget(WEB), 'password', 'correct horse', true);
+    await estate.pillar(minionTarget(WEB), 'minion_blackout_whitelist', ['pillar.raw']);
+    const blackout = await estate.pillar(minionTarget(WEB), 'minion_blackout', true);
+    await waitForCachedValue(WEB, 'minion_blackout', true);
+    const logLength = (await readMasterLog()).length;
+    await world.stack.kms.kill('SIGTERM');
+    try {
+      await estate.update(blackout.pid, false);
+      const hasFailed = async () => (await readMasterLog()).includes('COLONNADE_KMS_UNAVAILABLE', logLength);
+      await waitFor('the engine to meet the outage', hasFailed, { limitMs: 180_000 });
+      assert.equal(await readCachedValue(WEB, 'minion_blackout'), true);
+    } finally {
+      await world.stack.kms.restart();
+    }
+    await waitForCachedValue(WEB, 'minion_blackout', false);
   });
 
   soakTest('the package survives a sync, on the master and on a masterless minion', async () => {

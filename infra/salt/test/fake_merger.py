@@ -101,7 +101,7 @@ class FakeMerger:
 def make_reply(answer, entry):
     """Serialize the reply for a pillar or for ``{"$error": code}``."""
     if "$error" in answer:
-        error = {"code": answer["$error"], "message": "it was refused"}
+        error = {"code": answer["$error"], "message": answer.get("message", "it was refused")}
         reply = {"error": error, "id": entry, "ok": False, "v": 1}
     else:
         reply = {"clock": 42, "id": entry, "ok": True, "pillar": answer, "v": 1}

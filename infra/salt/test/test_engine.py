@@ -10,6 +10,9 @@ import types
 import unittest
 from unittest import mock
 
+from colonnade_salt.lib import probe
+from colonnade_salt.lib.marks import HELD, Marks
+from fake_merger import FakeMerger
 from support import MASTER, PASSWORD, ModuleCase, RedisServer, free_port, wait_for
 
 ENGINE = pathlib.Path(__file__).parent.parent / "colonnade_salt" / "engines" / "colonnade.py"
@@ -25,6 +28,7 @@ class Engine(ModuleCase):
         exec(importlib.machinery.SourceFileLoader("engine", str(ENGINE)).get_code("engine"), self.module.__dict__)
         self.module.__opts__ = self.opts()
         self.module._publish = lambda minions: self.calls.append(minions)
+        self.module.probe_bridge = lambda *_: {}
         self.module._start_threads = lambda *_: None
         self.module.log.addHandler(self.log)
         self.module.log.setLevel("DEBUG")
@@ -52,6 +56,19 @@ class Engine(ModuleCase):
         self.add("web-1")
         self.turn()
         self.assertEqual(self.calls[1:], [["web-1"]])
+
+    def test_only_the_refreshes_that_may_fail_are_held(self):
+        answers = {"secret": {"$error": "kms_unavailable"}, "broken": {"$error": "bad_request"}}
+        self.module.__opts__ = {"cachedir": self.cachedir, "colonnade": self.options()}
+        self.module.probe_bridge = probe.probe_bridge
+        Marks(self.cachedir).write("failed", "inventory_refused")
+        self.add("secret", "broken", "failed", "plain")
+        with FakeMerger(self.redis.connection(), MASTER, lambda sent, _: answers.get(sent["minion_id"], {})) as merger:
+            self.turn()
+        self.assertEqual(self.calls, [["plain"]])
+        self.assertEqual([one.minion for one in Marks(self.cachedir, HELD).read_all()], ["broken", "failed", "secret"])
+        kinds = {(sent["event"], sent["register"]) for _, sent in merger.requests}
+        self.assertEqual(kinds, {("master_compare_pillar_data", False)})
 
     def test_leaves_a_server_that_the_mergers_have_left(self):
         old, new, address = (pathlib.Path(self.folder, f"{name}.sock") for name in ("old", "new", "primary"))
@@ -166,7 +183,7 @@ class Engine(ModuleCase):
                 for function in ("pillar.ls", "saltutil.refresh_pillar"):
                     self.module._run_job({"pillar_cache": is_cached}, ["web-1"], function)
         sent = [call.kwargs.get("kwarg") for call in run.call_args_list]
-        self.assertEqual(sent, [None, None, None, {"clean_cache": False}])
+        self.assertEqual(sent, [None, {"wait": True}, None, {"wait": True, "clean_cache": False}])
 
     def test_wrong_options_are_told_and_end_nothing(self):
         class Ended(Exception):

@@ -3,7 +3,7 @@
 import pathlib
 from unittest import mock
 
-from colonnade_salt.lib import inventory
+from colonnade_salt.lib import grain_check, inventory
 from colonnade_salt.lib.api import ApiError
 from colonnade_salt.lib.marks import Marks
 from fake_merger import FakeMerger
@@ -16,12 +16,17 @@ class Inventories(ModuleCase):
     def setUp(self):
         super().setUp()
         self.refusals = []
+        self.verdict = "stale_inventory"
+        grain_check._unsupported_until.clear()
+        self.addCleanup(grain_check._unsupported_until.clear)
         self.merger = FakeMerger(self.redis.connection(), MASTER, self.answer).__enter__()
         self.addCleanup(self.merger.__exit__)
         self.send = mock.patch.object(inventory, "send_inventory", return_value="d1").start()
         self.addCleanup(mock.patch.stopall)
 
     def answer(self, request, entry):
+        if "grains" in request and self.verdict:
+            return {"$error": self.verdict, "message": 'unknown field "grains"'}
         return {"$error": self.refusals.pop(0)} if self.refusals else {}
 
     def digests(self):
@@ -55,6 +60,7 @@ class Inventories(ModuleCase):
         self.assertEqual((self.digests(), self.send.call_count, self.causes()), (["d1"] * 8, 4, []))
 
     def test_a_stale_inventory_that_cannot_be_sent_leaves_a_mark_and_is_compared_again(self):
+        self.verdict = None
         self.ask()
         self.refusals, self.send.side_effect = ["stale_inventory"], ApiError("pillar-api did not answer")
         self.ask()
@@ -62,9 +68,37 @@ class Inventories(ModuleCase):
         self.assertEqual((self.digests(), self.causes()), (["d1", "d1", None, "d1"], ["stale_inventory"]))
 
     def test_an_inventory_that_stays_stale_is_resent_only_once(self):
+        self.verdict = None
         self.refusals = ["stale_inventory"] * 2
         self.ask()
         self.assertEqual((self.digests(), self.causes()), (["d1", "d1", None], ["stale_inventory"]))
+
+    def test_a_refused_resend_names_the_token_and_fails_only_if_the_pillar_differs(self):
+        self.ask()
+        self.refusals, self.send.side_effect = ["stale_inventory"], ApiError("refused", 401)
+        with self.assertRaisesRegex(Exception, "^COLONNADE_UNAVAILABLE$"):
+            self.ask()
+        self.assertEqual(self.causes(), ["inventory_token"])
+        for self.verdict in (None, "bad_request"):
+            self.refusals = ["stale_inventory"]
+            self.ask()
+            self.assertEqual(self.causes(), ["inventory_token"])
+
+    def test_changed_grains_fail_if_they_can_be_neither_sent_nor_compared(self):
+        self.verdict, self.send.side_effect = "bad_request", ApiError("refused", 401)
+        with self.assertRaisesRegex(Exception, "^COLONNADE_UNAVAILABLE$"):
+            self.ask()
+
+    def test_a_merger_that_cannot_compare_grains_is_not_asked_to_each_time(self):
+        self.verdict = "bad_request"
+        for _ in range(2):
+            self.compile(opts={"grains": GRAINS})
+        self.assertEqual(["grains" in request for _, request in self.merger.requests], [True, False, False])
+        self.assertNotIn("1234", self.merger.requests[0][1]["grains"])
+
+    def test_grains_that_do_not_fit_in_a_request_cause_only_a_warning(self):
+        self.compile(opts={"grains": {**GRAINS, "roles": ["r" * 200] * 60}})
+        self.assertIn("too large", self.logged())
 
     def test_older_servers_are_asked_without_a_digest(self):
         self.refusals = ["bad_request"]

@@ -9,9 +9,9 @@ from support import MASTER, ModuleCase
 
 from colonnade_salt.lib import retries
 from colonnade_salt.lib.errors import ColonnadeError
-from colonnade_salt.lib.marks import Marks
+from colonnade_salt.lib.marks import HELD, Marks
 
-PROBE, REFRESH = "pillar.ls", "saltutil.refresh_pillar"
+RELOAD, PROBE, REFRESH = "saltutil.refresh_modules", "pillar.ls", "saltutil.refresh_pillar"
 
 
 class Retrying(ModuleCase):
@@ -25,6 +25,7 @@ class Retrying(ModuleCase):
         for minion in "abc":
             (self.keys / minion).touch()
         self.opts = {"cachedir": self.cachedir, "pki_dir": self.cachedir, "grains": {"saltversion": "3008"}}
+        self.opts["colonnade"] = self.options()
         self.now, self.jobs, self.offline, self.before = 0, [], set(), {}
         clock = types.SimpleNamespace(monotonic=lambda: self.now, time=lambda: self.now, sleep=lambda _: None)
         for module in ("retries", "marks"):
@@ -42,6 +43,8 @@ class Retrying(ModuleCase):
     def run_job(self, minions: list[str], function: str) -> dict:
         self.jobs.append((function, minions))
         self.before.get(function, lambda: None)()
+        if function == RELOAD:
+            return {minion: True for minion in minions if minion not in self.offline}
         names = {minion: self.ask(minion) for minion in minions if minion not in self.offline}
         return names if function == PROBE else dict.fromkeys(names, True)
 
@@ -61,7 +64,7 @@ class Retrying(ModuleCase):
         self.ask("a", **{"__cli": "salt-run"})
         self.ask("a", _ssh_version=(9, 2), __master_opts__=self.opts)
         self.ask("b")
-        self.refuse("COLONNADE_MISCONFIGURED", "c", self.opts, master=None)
+        self.refuse("COLONNADE_MISCONFIGURED", "c", {**self.opts, "colonnade": {}}, master=None)
         self.answer = {}
         self.ask("a")
         self.assertEqual(self.marks.read_all(), [("b", 0, "overloaded"), ("c", 0, "misconfigured")])
@@ -84,7 +87,7 @@ class Retrying(ModuleCase):
         self.answer = {"$error": "bad_request"}
         self.ask("a")
         self.wait(4 * 3600)
-        self.assertEqual(self.jobs, [(PROBE, ["a"])] * 12)
+        self.assertEqual(self.jobs, [(RELOAD, ["a"]), (PROBE, ["a"])] * 12)
 
     def test_the_end_of_a_long_outage_is_noticed_despite_offline_minions(self) -> None:
         for minion in "abc":
@@ -108,11 +111,12 @@ class Retrying(ModuleCase):
             self.answer = {"$error": "overloaded"}
             return results
 
-        for minion in "ab":
-            self.ask(minion)
-        self.answer, self.offline = {}, {"b"}
-        retries.Retries(self.opts, run_job, 2, 0).turn()
-        self.assertEqual(self.jobs, [(PROBE, ["a", "b"]), (PROBE, ["a"])])
+        for offline in ({"b"}, set()):
+            for minion in "ab":
+                self.ask(minion)
+            self.answer, self.offline, self.jobs = {}, offline, []
+            retries.Retries(self.opts, run_job, 2, 0).turn()
+            self.assertEqual(self.jobs, [(PROBE, ["a", "b"])])
 
     def test_an_error_from_another_pillar_source_prevents_the_refresh(self) -> None:
         self.ask("a")
@@ -125,7 +129,7 @@ class Retrying(ModuleCase):
         self.ask("a")
         self.answer, self.before = {}, {PROBE: lambda: self.marks.write("a", "stale_inventory")}
         self.wait(60)
-        self.assertEqual({function for function, _ in self.jobs}, {PROBE})
+        self.assertEqual({function for function, _ in self.jobs}, {RELOAD, PROBE})
 
     def test_damaged_marks_and_those_without_a_key_are_dropped(self) -> None:
         self.ask("a")
@@ -139,3 +143,43 @@ class Retrying(ModuleCase):
         self.answer = {}
         self.wait(600, behind="a")
         self.assertEqual(self.jobs, [(PROBE, ["a"]), (REFRESH, ["a"])] * 6)
+
+    def hold(self, minions: str) -> Marks:
+        held = Marks(self.cachedir, HELD)
+        for minion in minions:
+            held.write(minion, HELD)
+        return held
+
+    def test_held_refreshes_cost_salt_nothing_and_follow_the_outage_in_batches(self) -> None:
+        held = self.hold("abc")
+        self.wait(7200)
+        self.assertEqual((self.jobs, self.marked()), ([], []))
+        self.answer = {}
+        self.wait(70)
+        self.assertEqual([(function, len(minions)) for function, minions in self.jobs], [(REFRESH, 1), (REFRESH, 2)])
+        self.assertEqual(held.read_all(), [])
+
+    def test_a_broken_pillar_is_reported_and_its_fix_is_delivered_at_once(self) -> None:
+        self.answer = {"$error": "bad_request"}
+        self.hold("a")
+        self.wait(3600)
+        self.assertEqual(({function for function, _ in self.jobs}, self.marked()), ({RELOAD, PROBE}, ["a"]))
+        self.answer = {}
+        held = self.hold("a")
+        self.wait(5)
+        self.assertEqual((self.jobs[-1], self.marked(), held.read_all()), ((REFRESH, ["a"]), [], []))
+
+    def test_a_change_is_delivered_although_the_inventory_cannot_be_sent(self) -> None:
+        self.ask("a")
+        self.hold("a")
+        self.answer, self.before = {}, {PROBE: lambda: self.marks.write("a", "inventory_token")}
+        self.wait(120)
+        self.assertEqual((self.jobs.count((REFRESH, ["a"])), self.marked()), (1, ["a"]))
+
+    def test_a_minion_in_blackout_is_refreshed_only_if_colonnade_can_serve_it(self) -> None:
+        self.ask("a")
+        for answer, last in (({"$error": "bad_request"}, PROBE), ({}, REFRESH)):
+            self.answer = answer
+            run_job = mock.Mock(return_value={"a": "ERROR executing 'pillar.ls': Minion in blackout mode."})
+            retries.Retries(self.opts, run_job, 2, 0).turn()
+            run_job.assert_called_with(["a"], last)

@@ -46,9 +46,9 @@ const runs = [
     modules: isSoakTest ? ['test_engine', 'test_failures', 'test_transport'] : ['test_transport'],
   },
   {
-    title: 'the files of minions with Salt 3008',
+    title: 'the files of minions and the key store with Salt 3008',
     findPython: async () => ensureVenv('salt-3008', await readRequirements(SALT_REQUIREMENTS)),
-    modules: ['test_windows'],
+    modules: ['test_windows', 'test_key_store'],
   },
   ...CRYPTOGRAPHY_VERSIONS.map((version) => ({
     title: `the seal with cryptography ${version}`,

@@ -16,7 +16,11 @@ export type FleetServers = {
   credentials: MasterCredentials;
 };
 
-type HostOptions = {
+export type HostOptions = {
+  /** Changes to Salt's settings. */
+  opts?: object;
+  /** Changes to the module's options. */
+  colonnade?: object;
   /** The checkout that the Salt module comes from. */
   release?: string;
   /** With a key, the host seals its requests, and uses an identity instead of the master's token. */
@@ -27,12 +31,13 @@ type HostOptions = {
 export async function startMasterHost(
   dir: string,
   servers: FleetServers,
-  { release = REPO_ROOT, bridgeKey }: HostOptions = {},
+  { release = REPO_ROOT, bridgeKey, ...changes }: HostOptions = {},
 ) {
   const python = await ensureVenv('cryptography', ['cryptography==50.0.2', 'redis==8.1.0'], '3.14');
   const keys = path.join(dir, 'minions');
   await mkdir(keys, { recursive: true });
-  const opts = await configure(dir, servers, bridgeKey);
+  const defaults = await configure(dir, servers, bridgeKey);
+  const opts = { ...defaults, ...changes.opts, colonnade: { ...defaults.colonnade, ...changes.colonnade } };
   const args = [path.join(release, 'infra/salt/colonnade_salt'), JSON.stringify(opts)];
   let log = '';
   const launch = () => {
@@ -64,7 +69,8 @@ export async function startMasterHost(
     acceptKey: (id: string, key: string) =>
       writeFile(path.join(keys, id), `-----BEGIN PUBLIC KEY-----\n${key}\n-----END PUBLIC KEY-----\n`),
     deleteKey: (id: string) => rm(path.join(keys, id)),
-    connect: (id: string, site: string) => call('connect', id, { site }),
+    connect: (id: string, site: string, grains = {}) => call('connect', id, { site, ...grains }),
+    countRefreshes: (id: string) => call<number>('count_refreshes', id),
     disconnect: (id: string) => call('disconnect', id),
     getCachedPillar: (id: string) => call('held', id),
     loseRefreshes: (isLosing: boolean) => call('lose_refreshes', isLosing),

@@ -41,7 +41,8 @@ class Host:
     def connect(self, minion: str, grains: dict) -> dict:
         """A minion fetches its pillar when it starts, fails over or changes a grain, and keeps even an error."""
         with self._lock:
-            self._grains[minion] = {**grains, "saltversion": "3008"}
+            loads = grains.get("loads", 0) + 1
+            self._grains[minion] = {**grains, "saltversion": "3008", "loads": loads, "noise": loads}
             self._held[minion] = self.compile(minion)
             return self._held[minion]
 
@@ -59,6 +60,9 @@ class Host:
 
     def held(self, minion: str) -> dict:
         return self._held[minion]
+
+    def count_refreshes(self, minion: str) -> int:
+        return self._grains[minion]["loads"] - 1
 
     def freeze(self) -> list:
         """Stop all jobs, and return the state that a restart of the master doesn't affect."""
@@ -79,6 +83,7 @@ class Host:
     def cmd_iter_no_block(self, minions: list[str], function: str, **_: object) -> list[dict]:
         run = {
             "pillar.ls": lambda minion: list(self.compile(minion)),
+            "saltutil.refresh_modules": lambda _: True,
             "saltutil.refresh_pillar": lambda minion: bool(self.connect(minion, self._grains[minion])),
         }[function]
         with self._lock:

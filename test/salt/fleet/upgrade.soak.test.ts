@@ -16,12 +16,16 @@ import { createSites, getSiteSecret, SITES } from './sites.ts';
 
 const skip = (await skipWithoutSalt()) || (await skipWithout('nats', 'redis'));
 
-test("this module and 0.5's work with every mix of pillar-api and mergers", {
-  skip,
-  timeout: 900_000,
-}, async () => {
+for (const [name, commit] of Object.entries({ '0.5': RELEASES['0.5'], '0.6': '6d2be914' }))
+  test(
+    `this module and ${name}'s work with every mix of pillar-api and mergers`,
+    { skip, timeout: 900_000 },
+    () => checkMixes(commit),
+  );
+
+async function checkMixes(commit: string): Promise<void> {
   await using resources = new AsyncDisposableStack();
-  const release = await installRelease(RELEASES['0.5']);
+  const release = await installRelease(commit);
   const dir = resources.use(await tempDir('fleet-upgrade')).path;
   const storeUrl = `sqlite://${dir}/estate/estate.sqlite`;
   const { system, replicas, redis, select } = await startInstallation({ dir, release, storeUrl }, resources);
@@ -38,6 +42,9 @@ test("this module and 0.5's work with every mix of pillar-api and mergers", {
   const old = resources.use(await startMasterHost(path.join(dir, 'old'), servers, { release }));
   const current = resources.use(await startMasterHost(path.join(dir, 'new'), servers));
   for (const host of [old, current]) await host.acceptKey(host.name, 'key');
+  const withoutToken = { colonnade: { inventory_token_file: undefined } };
+  const mute = resources.use(await startMasterHost(path.join(dir, 'mute'), servers, withoutToken));
+  await mute.acceptKey(current.name, 'key');
   const listProcesses = (service: string) => [...replicas.values()].filter(({ name }) => name === service);
 
   // Retries need nothing from the servers.
@@ -55,5 +62,6 @@ test("this module and 0.5's work with every mix of pillar-api and mergers", {
       for (const host of [old, current])
         for (const site of [...SITES, 'ber'])
           assert.equal((await host.connect(host.name, site)).vpn, getSiteSecret(site), host.getLog());
+      assert.equal((await mute.connect(current.name, 'ber')).vpn, getSiteSecret('ber'), mute.getLog());
     }
-});
+}

@@ -26,7 +26,9 @@ runpy.run_path(str(pathlib.Path(__file__).parents[1] / "pillar" / "colonnade.py"
 
 from colonnade_salt.lib.connection import connected
 from colonnade_salt.lib.files import describe_unexpected
+from colonnade_salt.lib.marks import HELD, Marks
 from colonnade_salt.lib.options import given_options, read_options
+from colonnade_salt.lib.probe import probe_bridge
 from colonnade_salt.lib.redis_client import import_redis, pool_for, translate
 from colonnade_salt.lib.report import Reporter
 from colonnade_salt.lib.retries import Retries
@@ -204,17 +206,30 @@ def _refresh(minions, batch, splay_s):
     for begin in range(0, len(minions), batch):
         if begin > 0:
             time.sleep(random.uniform(0, splay_s))
-        some = minions[begin : begin + batch]
-        _publish(some)
-        log.info("Colonnade: requested a pillar refresh on %d minion(s)", len(some))
+        if some := _hold_unsafe(minions[begin : begin + batch]):
+            _publish(some)
+            log.info("Colonnade: requested a pillar refresh on %d minion(s)", len(some))
+
+
+def _hold_unsafe(minions: list[str]) -> list[str]:
+    """Leave the minions whose refresh may fail to the retries, and return the others."""
+    marks, holds = Marks(__opts__["cachedir"]), Marks(__opts__["cachedir"], HELD)
+    unsafe = {minion for minion in minions if marks.read(minion)}
+    unsafe.update(probe_bridge(__opts__, [minion for minion in minions if minion not in unsafe]))
+    for minion in unsafe:
+        holds.write(minion, HELD)
+    return [minion for minion in minions if minion not in unsafe]
 
 
 def _run_job(opts: dict, minions: list[str], function: str) -> dict[str, object]:
     """Return the results that arrive in time. Salt itself waits for as long as any minion claims to be busy."""
     import salt.client
 
-    # A probe may have been answered from Salt's pillar cache, and then proves nothing about a fresh pillar.
-    kwarg = {"clean_cache": False} if function == FUNCTION and opts.get("pillar_cache") else None
+    # Waiting for the pillars keeps the next batch from piling up on the master.
+    kwarg = {"wait": True} if function == FUNCTION else None
+    if kwarg and opts.get("pillar_cache"):
+        # The probe has cleared the entry, and any pillar that it left there is known to be whole.
+        kwarg["clean_cache"] = False
     results, deadline = {}, time.monotonic() + JOB_LIMIT_S
     with salt.client.get_local_client(mopts=opts) as client:
         for returned in client.cmd_iter_no_block(minions, function, tgt_type="list", kwarg=kwarg):

@@ -28,7 +28,7 @@ MERGER_CODES = frozenset(
         *("expired", "too_large", "unavailable", "kms_unavailable", "kms_refused", "internal"),
     ]
 )
-# A merger sends this only if the request has a digest. The module handles it, so it never reaches a minion.
+# A merger sends this only if the request has a digest or grains. It never reaches a minion.
 STALE_INVENTORY = "stale_inventory"
 # These errors say nothing about the minion, and a retry with a new id may reach another merger.
 _AGAIN = frozenset(["no_merger", "redis_unavailable", "unavailable", "kms_unavailable"])
@@ -124,6 +124,8 @@ def _encode_request(seal, conf, minion_id, pillarenv, ttl_ms):
         request["register"] = False
     if "inventory_digest" in conf:
         request["inventory"] = conf["inventory_digest"]
+    if "grains" in conf:
+        request["grains"] = conf["grains"]
     if seal is not None:
         request["sent_at_ms"] = int(time.time() * 1000)
     try:

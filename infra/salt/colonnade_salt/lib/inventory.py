@@ -76,24 +76,15 @@ def send_inventory(options, minion, facts, only_new=False):
     """Send one inventory and return pillar-api's digest of it, if any. Raises ``ApiError`` or ``misconfigured``."""
     body = {"master": options["master"], "minion_id": minion, **facts}
     query = {"only_new": "true"} if only_new else None
-    stored = call_api(options, read_secret(options, "inventory_token"), "POST", "/inventories", body, query=query)
+    # Unlike a query parameter, a header is ignored by servers that don't know it.
+    token, headers = read_secret(options, "inventory_token"), {"Prefer": "keep-properties"}
+    stored = call_api(options, token, "POST", "/inventories", body, query=query, headers=headers)
     return stored.get("digest") if isinstance(stored, dict) else None
-
-
-def send_for_minion(opts, options, minion, deadline):
-    """
-    Return the inventory of a minion that is requesting its pillar, after sending it if it has changed.
-
-    Raises ``unavailable`` if a changed inventory can't be sent, because the minion would get the wrong collections.
-    """
-    inventory = Inventory(opts, options, minion, "colonnade-inventories")
-    inventory.send_if_changed(deadline)
-    return inventory
 
 
 def send_for_ssh_host(opts: dict, options: dict, host: str, deadline: float) -> "Inventory | None":
     """
-    Like ``send_for_minion``, but a host that Colonnade already knows with another inventory, or none, keeps its pillar.
+    Send a new host's inventory. A host that Colonnade already knows with another inventory, or none, keeps its pillar.
 
     Returns None if Colonnade lacks the host's grains. It must not be registered then, or it would be kept without them.
     """
@@ -101,7 +92,6 @@ def send_for_ssh_host(opts: dict, options: dict, host: str, deadline: float) -> 
     inventory = Inventory(opts, options, host, "colonnade-ssh-inventories")
     noted = inventory.note.read()
     if noted not in (None, _KEPT):
-        inventory.send_if_changed(deadline)
         return inventory
     try:
         inventory.send(deadline, only_new=True)
@@ -122,7 +112,7 @@ def send_for_ssh_host(opts: dict, options: dict, host: str, deadline: float) -> 
 class Inventory:
     """The facts of one request. ``digest`` is pillar-api's digest of them, which is empty up to release 0.5."""
 
-    def __init__(self, opts: dict, options: dict, minion: str, folder: str) -> None:
+    def __init__(self, opts: dict, options: dict, minion: str, folder: str = "colonnade-inventories") -> None:
         self.note = _Note(opts["cachedir"], folder, options["master"], minion)
         self.digest = ""
         self._options, self._minion = options, minion
@@ -133,26 +123,24 @@ class Inventory:
         sent, _, digest = noted.partition(" ")
         if sent == _digest(self._facts):
             self.digest = digest
-            if not self.note.is_recent() and not self.resend(deadline):
+            if not self.note.is_recent() and (failure := self.try_send(deadline)):
+                log.warning("Colonnade: minion %r: %s", self._minion, failure.detail)
                 # Wait another day, so that an outage doesn't slow down every request.
                 self.note.write(noted)
             return
         if noted:
             # Forget the old digest now, because Colonnade may store the inventory even if its response is lost.
             self.note.write("")
-        try:
-            self.send(deadline)
-        except (ApiError, ColonnadeError) as error:
-            raise ColonnadeError("unavailable", _why_not_stored(error), _cause_of(error)) from None
+        if failure := self.try_send(deadline):
+            raise failure
 
-    def resend(self, deadline: float) -> bool:
-        """Send unchanged facts again, and return whether they were stored."""
+    def try_send(self, deadline: float) -> ColonnadeError | None:
+        """Send the facts, and return the error if they were not stored."""
         try:
             self.send(deadline)
         except (ApiError, ColonnadeError) as error:
-            log.warning("Colonnade: minion %r: %s", self._minion, _why_not_stored(error))
-            return False
-        return True
+            return ColonnadeError("unavailable", _why_not_stored(error), _cause_of(error))
+        return None
 
     def send(self, deadline: float, **how: bool) -> None:
         # Leave half of the budget for the pillar.

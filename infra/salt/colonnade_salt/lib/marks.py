@@ -17,6 +17,9 @@ from typing import NamedTuple
 
 log = logging.getLogger(__name__)
 
+# The kind and the cause of a mark for a refresh that the engine still owes. It is not a failure, and isn't reported.
+HELD = "held"
+
 
 class Mark(NamedTuple):
     """A minion's latest failure. ``at_ms`` is this host's time since the epoch, and ``cause`` is a fixed code."""
@@ -29,8 +32,8 @@ class Mark(NamedTuple):
 class Marks:
     """The marks of one Salt master, which its workers write and its engine removes. Methods raise ``OSError``."""
 
-    def __init__(self, cachedir: str) -> None:
-        self._folder = pathlib.Path(cachedir, "colonnade-marks")
+    def __init__(self, cachedir: str, kind: str = "marks") -> None:
+        self._folder = pathlib.Path(cachedir, f"colonnade-{kind}")
 
     def write(self, minion: str, cause: str) -> None:
         self._folder.mkdir(mode=0o700, exist_ok=True)

@@ -8,14 +8,15 @@ message on to the minion. The details go to the master's log, without secrets.
 import logging
 import os
 import re
+import threading
 import time
-from collections.abc import Callable
 
 from colonnade_salt.lib.breaker import Breaker
 from colonnade_salt.lib.bridge import MERGER_CODES, STALE_INVENTORY, ask, seal_of
 from colonnade_salt.lib.errors import ColonnadeError
 from colonnade_salt.lib.files import describe_unexpected
-from colonnade_salt.lib.inventory import Inventory, send_for_minion, send_for_ssh_host
+from colonnade_salt.lib.grain_check import GrainCheck
+from colonnade_salt.lib.inventory import Inventory, send_for_ssh_host
 from colonnade_salt.lib.marks import Marks
 from colonnade_salt.lib.options import MARKER, read_options
 from colonnade_salt.lib.redis_client import import_redis
@@ -24,6 +25,9 @@ log = logging.getLogger(__name__)
 
 # These errors mean that the bridge is down, so trying it for the next minion would only tie up another worker.
 _TRIPS = frozenset(["no_merger", "not_sealed", "redis_unavailable", "timeout"])
+# Opening a key store builds one of Salt's loaders, which takes far longer than a lookup.
+_key_stores = threading.local()
+os.register_at_fork(after_in_child=lambda: vars(_key_stores).clear())
 
 
 def pillar_of(opts, minion_id, args, kwargs):
@@ -58,25 +62,22 @@ def _fetch(given_opts, minion_id, args, kwargs):
     if not breaker.allows():
         raise ColonnadeError("circuit_open", "the bridge failed repeatedly; waiting before trying it again")
     conf["register"] = may_register(opts, minion_id)
-    inventory = None
-    if is_ssh and "inventory_token_file" in conf:
-        inventory = send_for_ssh_host(opts, conf, minion_id, deadline)
-        conf["register"] = inventory is not None
-    elif conf["register"] and "inventory_token_file" in conf and _is_from_minion(opts):
-        inventory = send_for_minion(opts, conf, minion_id, deadline)
     pillarenv = environments(opts.get("pillarenv"), conf["pillarenv"])
-    try:
-        reply, is_stale = _ask_with_inventory(
-            lambda **more: ask(redis, {**conf, **more}, minion_id, pillarenv, deadline), inventory, deadline
-        )
-    except ColonnadeError as error:
-        if error.code in _TRIPS or error.code in MERGER_CODES:
-            breaker.record(error.code not in _TRIPS)
-        raise
-    breaker.record(True)
-    if is_stale:
-        log.warning("Colonnade: the pillar of minion %r may not match its grains", minion_id)
-        _mark(given_opts, minion_id, STALE_INVENTORY)
+
+    def request(**options: object) -> dict:
+        try:
+            reply = ask(redis, {**conf, **options}, minion_id, pillarenv, deadline)
+        except ColonnadeError as error:
+            if error.code in _TRIPS or error.code in MERGER_CODES or error.code == STALE_INVENTORY:
+                breaker.record(error.code not in _TRIPS)
+            raise
+        breaker.record(True)
+        return reply
+
+    check = GrainCheck(request, conf, minion_id, opts.get("grains") or {})
+    reply = (_ask_for_ssh_host if is_ssh else _ask_for_minion)(check, opts, conf, minion_id, deadline) or request()
+    if check.unsent_cause:
+        _mark(given_opts, minion_id, check.unsent_cause)
     result = dict(reply["pillar"])
     if MARKER in result:
         log.warning("Colonnade: the pillar named %r is hidden by the bridge's marker", MARKER)
@@ -86,26 +87,25 @@ def _fetch(given_opts, minion_id, args, kwargs):
     return result
 
 
-def _ask_with_inventory(request: Callable, inventory: Inventory | None, deadline: float) -> tuple[dict, bool]:
-    """
-    Ask on the condition that Colonnade has this inventory, and resend it once if Colonnade has another or none.
+def _ask_for_ssh_host(check: GrainCheck, opts: dict, conf: dict, host: str, deadline: float) -> dict | None:
+    """Return None if the host keeps its pillar, whatever its grains are."""
+    if "inventory_token_file" not in conf:
+        return check.ask_or_warn()
+    inventory = send_for_ssh_host(opts, conf, host, deadline)
+    conf["register"] = inventory is not None
+    return check.ask_with_inventory(inventory, deadline) if inventory else None
 
-    Returns the reply, and whether it had to be merged from another inventory.
-    """
-    was_resent = False
-    while inventory is not None and inventory.digest:
-        try:
-            return request(inventory_digest=inventory.digest), False
-        except ColonnadeError as error:
-            # Mergers up to 0.5 reject the digest as an unknown field.
-            if error.code == "bad_request":
-                break
-            if error.code != STALE_INVENTORY:
-                raise
-        if was_resent or not inventory.resend(deadline):
-            return request(), True
-        was_resent = True
-    return request(), False
+
+def _ask_for_minion(check: GrainCheck, opts: dict, conf: dict, minion_id: str, deadline: float) -> dict | None:
+    """Return None if the request has no minion's grains. An orchestration has the master's, and no key."""
+    if not conf["register"] and opts.get("__role") != "minion" and "saltversion" in (opts.get("grains") or {}):
+        return None
+    if not _is_from_minion(opts):
+        return check.ask_or_warn() if opts.get("__cli") == "salt-run" else None
+    inventory = Inventory(opts, conf, minion_id) if "inventory_token_file" in conf else None
+    if inventory and conf["register"]:
+        return check.ask_with_inventory(inventory, deadline)
+    return check.ask_or_send(inventory, deadline)
 
 
 def _mark(opts: dict, minion_id: str, cause: str) -> None:
@@ -154,9 +154,13 @@ def _is_accepted_in(driver, opts, minion_id):
     try:
         import salt.cache
 
-        key = salt.cache.Cache(opts, driver=driver).fetch("keys", minion_id)
+        stores = vars(_key_stores)
+        if driver not in stores:
+            stores[driver] = salt.cache.Cache(opts, driver=driver)
+        key = stores[driver].fetch("keys", minion_id)
         return bool(key) and key.get("state") == "accepted"
     except Exception as error:
+        vars(_key_stores).clear()
         log.warning("Colonnade: Salt's key store %s is unavailable: %s", driver, type(error).__name__)
         return True
 

@@ -1,20 +1,16 @@
-"""
-Gets a pillar to the minions whose request failed, or whose refresh was lost.
-
-A refresh that fails replaces the pillar in a minion's memory with an error, which removes its schedule. So each minion
-is probed first with ``pillar.ls``, which compiles its pillar but changes nothing, and returns no values.
-"""
+"""Gets a pillar to the minions whose request failed, or whose refresh was held or lost."""
 
 import dataclasses
 import logging
 import random
 import time
-from collections.abc import Callable, Iterable
+from collections.abc import Iterable
 from typing import Any
 
-from colonnade_salt.lib.marks import Mark, Marks
-from colonnade_salt.lib.options import MARKER
+from colonnade_salt.lib.marks import HELD, Mark, Marks
 from colonnade_salt.lib.pillar import may_register
+from colonnade_salt.lib.pillar_cache import clear_cached_pillars
+from colonnade_salt.lib.probe import DATA_CODES, RunJob, probe_bridge, probe_minions
 
 log = logging.getLogger(__name__)
 
@@ -24,10 +20,10 @@ SAMPLE_EVERY_S = 60
 BATCHES_PER_TURN = 5
 _BEHIND = "behind"
 # When one minion recovers from these, that says nothing about the others.
-_OF_ONE_MINION = frozenset(["bad_request", "forbidden", "inventory_refused", "too_large", "unknown_minion"])
-
-# Runs a Salt function on minions, and returns the results of those that responded.
-RunJob = Callable[[list[str], str], dict[str, object]]
+_OF_ONE_MINION = frozenset(
+    ["bad_request", "forbidden", "inventory_missing", "inventory_refused", "too_large", "unknown_minion"]
+)
+_DEPENDING_ON_GRAINS = _OF_ONE_MINION | DATA_CODES | {"inventory_token", "inventory_unavailable", "stale_inventory"}
 
 
 @dataclasses.dataclass
@@ -43,6 +39,8 @@ class Retries:
     def __init__(self, opts: dict[str, Any], run_job: RunJob, batch: int, splay_s: float) -> None:
         self._opts, self._run_job, self._batch, self._splay_s = opts, run_job, batch, splay_s
         self._marks = Marks(opts["cachedir"])
+        self._hold_marks = Marks(opts["cachedir"], HELD)
+        self._holds: dict[str, Mark] = {}
         self._behind: set[str] = set()
         self._attempts: dict[tuple[str, str], _Attempt] = {}
         self._sampled_at = time.monotonic()
@@ -66,12 +64,21 @@ class Retries:
             self._end_pauses(ended)
 
     def _read_marks(self) -> list[Mark]:
-        kept = []
-        for mark in self._marks.read_all():
+        """Return each minion's failure, or else its held refresh."""
+        holds = self._read_accepted(self._hold_marks)
+        # A new change may be the fix, so it doesn't wait for the minion's pause.
+        changed = {minion for minion, hold in holds.items() if hold != self._holds.get(minion)}
+        self._attempts = {key: last for key, last in self._attempts.items() if last.mark.minion not in changed}
+        self._holds = holds
+        return list((holds | self._read_accepted(self._marks)).values())
+
+    def _read_accepted(self, marks: Marks) -> dict[str, Mark]:
+        kept = {}
+        for mark in marks.read_all():
             if may_register(self._opts, mark.minion):
-                kept.append(mark)
+                kept[mark.minion] = mark
             else:
-                self._marks.remove(mark)
+                marks.remove(mark)
         return kept
 
     def _take_samples(self, marks: list[Mark]) -> list[Mark]:
@@ -80,8 +87,8 @@ class Retries:
             return []
         self._sampled_at = time.monotonic()
         waiting = [mark for mark in marks if mark.cause not in _OF_ONE_MINION and not self._is_due(mark)]
-        # A minion whose mark hasn't changed since it was probed is offline.
-        online = [mark for mark in waiting if mark != self._attempts[_key(mark)].mark]
+        # A minion whose mark hasn't changed since it was probed is offline. A hold is probed without it.
+        online = [mark for mark in waiting if mark.cause == HELD or mark != self._attempts[_key(mark)].mark]
         online.sort(key=lambda mark: self._attempts[_key(mark)].at, reverse=True)
         return list({mark.cause: mark for mark in online}.values())
 
@@ -99,26 +106,45 @@ class Retries:
         for mark in marks:
             pause_s = min(max(2 * self._pause_of(mark), FIRST_PAUSE_S), LAST_PAUSE_S)
             self._attempts[_key(mark)] = _Attempt(mark, time.monotonic(), pause_s)
-        if 0 < len(ready) < len(marks):
-            # An outage may have begun during the probe, which can wait a long time for minions that don't respond.
-            ready = self._probe(ready)
         if not ready:
             return []
         results = self._run_job([mark.minion for mark in ready], "saltutil.refresh_pillar")
-        refreshed = [mark for mark in ready if results.get(mark.minion) is True]
+        # Like any other refresh, a held one is not repeated for a minion that is offline.
+        refreshed = [mark for mark in ready if mark.cause == HELD or results.get(mark.minion) is True]
         for mark in refreshed:
+            if mark.minion in self._holds:
+                self._hold_marks.remove(self._holds[mark.minion])
             # Keep backing off from a minion that stays behind despite a refresh.
-            if mark.cause != _BEHIND:
+            if mark.cause not in (_BEHIND, HELD):
                 self._marks.remove(mark)
                 self._attempts[_key(mark)].pause_s = FIRST_PAUSE_S
         log.info("Colonnade: refreshed %d minion(s) that had missed a pillar", len(refreshed))
         return refreshed
 
     def _probe(self, marks: list[Mark]) -> list[Mark]:
-        """Return the marks of the minions whose pillar compiles."""
-        names = self._run_job([mark.minion for mark in marks], "pillar.ls")
-        # A pillar that was compiled from a stale inventory has no errors, but leaves a new mark.
-        return [one for one in marks if _is_whole(names.get(one.minion)) and self._is_latest(one)]
+        """Return the marks of the minions that can be refreshed."""
+        codes = probe_bridge(self._opts, [mark.minion for mark in marks if mark.cause in (HELD, _BEHIND)])
+        # A minion's own environment may avoid a problem in its data. If not, its failed request shows in `health`.
+        marks = [mark for mark in marks if mark.minion not in codes or codes[mark.minion] in DATA_CODES]
+        served = {mark.minion for mark in marks if mark.cause == HELD and mark.minion not in codes}
+        doubted = [mark for mark in marks if mark.minion not in served]
+        clear_cached_pillars(self._opts, [mark.minion for mark in marks])
+        if not doubted:
+            return marks
+        compiled, in_blackout = probe_minions(self._run_job, self._reload_grains(doubted))
+        # An inventory that can't be sent leaves a new mark but no error. Then only a change is worth a refresh.
+        compiled -= {mark.minion for mark in doubted if mark.minion not in self._holds and not self._is_latest(mark)}
+        candidates = {*served, *compiled, *in_blackout}
+        # An outage may have begun while Salt waited for the minions.
+        codes = probe_bridge(self._opts, sorted(candidates))
+        candidates -= {minion for minion, code in codes.items() if minion not in compiled or code not in DATA_CODES}
+        return [mark for mark in marks if mark.minion in candidates]
+
+    def _reload_grains(self, marks: list[Mark]) -> list[str]:
+        """A refresh reloads the grains, so a probe with the old ones proves nothing. Return the minions to probe."""
+        reloading = [mark.minion for mark in marks if mark.cause in _DEPENDING_ON_GRAINS]
+        results = self._run_job(reloading, "saltutil.refresh_modules") if reloading else {}
+        return [mark.minion for mark in marks if mark.cause not in _DEPENDING_ON_GRAINS or mark.minion in results]
 
     def _end_pauses(self, causes: set[str]) -> None:
         if causes:
@@ -138,7 +164,3 @@ class Retries:
 
 def _key(mark: Mark) -> tuple[str, str]:
     return mark.minion, mark.cause
-
-
-def _is_whole(names: object) -> bool:
-    return isinstance(names, list) and MARKER in names and "_errors" not in names

@@ -393,7 +393,7 @@ MERGER_CODES = frozenset(
         *("expired", "too_large", "unavailable", "kms_unavailable", "kms_refused", "internal"),
     ]
 )
-# A merger sends this only if the request has a digest. The module handles it, so it never reaches a minion.
+# A merger sends this only if the request has a digest or grains. It never reaches a minion.
 STALE_INVENTORY = "stale_inventory"
 # These errors say nothing about the minion, and a retry with a new id may reach another merger.
 _AGAIN = frozenset(["no_merger", "redis_unavailable", "unavailable", "kms_unavailable"])
@@ -489,6 +489,8 @@ def _encode_request(seal, conf, minion_id, pillarenv, ttl_ms):
         request["register"] = False
     if "inventory_digest" in conf:
         request["inventory"] = conf["inventory_digest"]
+    if "grains" in conf:
+        request["grains"] = conf["grains"]
     if seal is not None:
         request["sent_at_ms"] = int(time.time() * 1000)
     try:
@@ -1061,6 +1063,143 @@ def counted(what, items, total, noun="minion"):
 '''
 
 
+# === lib/grain_check.py ===============================================================================================
+_COPIES["colonnade_salt.lib.grain_check"] = r'''
+"""
+Keeps a host from silently getting the pillar for other grains, or for none.
+
+Pillars follow the stored inventory. If we can't make sure that it has a request's grains, they go along with the
+request, and the merger refuses it if they would give other values.
+"""
+
+import json
+import logging
+import time
+from collections.abc import Callable
+from typing import Any
+
+from colonnade_salt.lib.bridge import STALE_INVENTORY
+from colonnade_salt.lib.errors import ColonnadeError
+from colonnade_salt.lib.inventory import Inventory, facts_of, sent_grains
+
+log = logging.getLogger(__name__)
+
+Fields = dict[str, Any]
+
+# Leaves room in a request for the token and the seal.
+MAX_GRAINS_BYTES = 10_000
+# Mergers up to 0.6.0 refuse grains, and audit each refusal.
+UNSUPPORTED_PAUSE_S = 600
+_unsupported_until: dict[str, float] = {}
+
+
+class GrainCheck:
+    """
+    Asks for one pillar. The keyword arguments of ``request`` override options.
+
+    Afterward, ``unsent_cause`` says why the inventory is still out of date, if the pillar was served anyway.
+    """
+
+    def __init__(self, request: Callable[..., Fields], conf: Fields, minion: str, grains: Fields) -> None:
+        self._request, self._conf, self._minion, self._grains = request, conf, minion, grains
+        self.unsent_cause: str | None = None
+
+    def ask_with_inventory(self, inventory: Inventory, deadline: float) -> Fields:
+        """Send the inventory if it has changed, and once more if Colonnade has another or none."""
+        try:
+            inventory.send_if_changed(deadline)
+        except ColonnadeError as error:
+            if error.cause == "inventory_refused":
+                raise
+            return self._ask_despite(error, has_changed=True)
+        if reply := self._ask_with_digest(inventory.digest):
+            return reply
+        failure = inventory.try_send(deadline)
+        if failure is None and (reply := self._ask_with_digest(inventory.digest)):
+            return reply
+        detail = failure.detail if failure else "another sender keeps replacing the inventory"
+        cause = failure.cause if failure and failure.cause != "inventory_unavailable" else STALE_INVENTORY
+        return self._ask_despite(ColonnadeError("unavailable", detail, cause), has_changed=False)
+
+    def ask_or_send(self, inventory: Inventory | None, deadline: float) -> Fields:
+        """If the grains give another pillar, send them and register the host. Without an inventory, fail instead."""
+        try:
+            return self._request_comparison(is_sender=False) or self._request()
+        except ColonnadeError as error:
+            if error.code != STALE_INVENTORY:
+                raise
+            if inventory is None:
+                raise ColonnadeError("unavailable", error.detail, "inventory_missing") from None
+        if failure := inventory.try_send(deadline):
+            raise failure
+        return self._request(register=True)
+
+    def ask_or_warn(self) -> Fields:
+        """For a command that shows its log to whoever runs it."""
+        try:
+            return self._request_comparison(is_sender=False) or self._request()
+        except ColonnadeError as error:
+            if error.code != STALE_INVENTORY:
+                raise
+        log.warning(
+            "Colonnade: the pillar of %r follows its stored inventory, but these grains would give other values. To "
+            "update the inventory, run salt-run colonnade.inventory. To try other grains, use colonnade render",
+            self._minion,
+        )
+        return self._request()
+
+    def _ask_with_digest(self, digest: str) -> Fields | None:
+        if digest:
+            try:
+                return self._request(inventory_digest=digest)
+            except ColonnadeError as error:
+                if error.code == STALE_INVENTORY:
+                    return None
+                # Mergers up to 0.5 reject the digest as an unknown field.
+                if error.code != "bad_request":
+                    raise
+        return self._request()
+
+    def _ask_despite(self, failure: ColonnadeError, has_changed: bool) -> Fields:
+        """A new minion stays unregistered, because its hooks and rules need the inventory."""
+        try:
+            reply = self._request_comparison(is_sender=True, register=False)
+        except ColonnadeError as error:
+            raise failure if error.code in (STALE_INVENTORY, "unavailable", "unknown_minion") else error from None
+        if reply is None and has_changed:
+            raise failure
+        log.warning("Colonnade: minion %r gets the pillar for its stored inventory: %s", self._minion, failure.detail)
+        self.unsent_cause = failure.cause
+        return reply or self._request()
+
+    def _request_comparison(self, is_sender: bool, **options: object) -> Fields | None:
+        """Return None if the grains cannot be compared."""
+        master = self._conf["master"]
+        if time.monotonic() < _unsupported_until.get(master, 0):
+            return None
+        grains = self._encode_grains(is_sender)
+        if len(json.dumps(grains)) > MAX_GRAINS_BYTES:
+            log.warning("Colonnade: the grains of %r are too large to compare with its inventory", self._minion)
+            return None
+        try:
+            return self._request(grains=grains, **options)
+        except ColonnadeError as error:
+            if error.code != "bad_request" or 'unknown field "grains"' not in error.detail:
+                raise
+        _unsupported_until[master] = time.monotonic() + UNSUPPORTED_PAUSE_S
+        log.warning("Colonnade: until you upgrade the mergers, they can't check that a pillar matches its grains")
+        return None
+
+    def _encode_grains(self, is_sender: bool) -> str:
+        facts, names = facts_of(self._grains, self._conf), sent_grains(self._conf)
+        if "saltversion" not in self._grains:
+            # Without cached grains, a runner has only those on its command line, and a made-up host name.
+            names = [name for name in names if name in self._grains]
+            facts = {field: value for field, value in facts.items() if value and field not in ("hostname", "os")}
+        return json.dumps({"facts": facts, "names": names, "is_sender": is_sender}, separators=(",", ":"))
+'''
+
+
 # === lib/inventory.py =================================================================================================
 _COPIES["colonnade_salt.lib.inventory"] = r'''
 """Builds a minion's inventory from its grains, for use by membership rules."""
@@ -1141,24 +1280,15 @@ def send_inventory(options, minion, facts, only_new=False):
     """Send one inventory and return pillar-api's digest of it, if any. Raises ``ApiError`` or ``misconfigured``."""
     body = {"master": options["master"], "minion_id": minion, **facts}
     query = {"only_new": "true"} if only_new else None
-    stored = call_api(options, read_secret(options, "inventory_token"), "POST", "/inventories", body, query=query)
+    # Unlike a query parameter, a header is ignored by servers that don't know it.
+    token, headers = read_secret(options, "inventory_token"), {"Prefer": "keep-properties"}
+    stored = call_api(options, token, "POST", "/inventories", body, query=query, headers=headers)
     return stored.get("digest") if isinstance(stored, dict) else None
-
-
-def send_for_minion(opts, options, minion, deadline):
-    """
-    Return the inventory of a minion that is requesting its pillar, after sending it if it has changed.
-
-    Raises ``unavailable`` if a changed inventory can't be sent, because the minion would get the wrong collections.
-    """
-    inventory = Inventory(opts, options, minion, "colonnade-inventories")
-    inventory.send_if_changed(deadline)
-    return inventory
 
 
 def send_for_ssh_host(opts: dict, options: dict, host: str, deadline: float) -> "Inventory | None":
     """
-    Like ``send_for_minion``, but a host that Colonnade already knows with another inventory, or none, keeps its pillar.
+    Send a new host's inventory. A host that Colonnade already knows with another inventory, or none, keeps its pillar.
 
     Returns None if Colonnade lacks the host's grains. It must not be registered then, or it would be kept without them.
     """
@@ -1166,7 +1296,6 @@ def send_for_ssh_host(opts: dict, options: dict, host: str, deadline: float) -> 
     inventory = Inventory(opts, options, host, "colonnade-ssh-inventories")
     noted = inventory.note.read()
     if noted not in (None, _KEPT):
-        inventory.send_if_changed(deadline)
         return inventory
     try:
         inventory.send(deadline, only_new=True)
@@ -1187,7 +1316,7 @@ def send_for_ssh_host(opts: dict, options: dict, host: str, deadline: float) -> 
 class Inventory:
     """The facts of one request. ``digest`` is pillar-api's digest of them, which is empty up to release 0.5."""
 
-    def __init__(self, opts: dict, options: dict, minion: str, folder: str) -> None:
+    def __init__(self, opts: dict, options: dict, minion: str, folder: str = "colonnade-inventories") -> None:
         self.note = _Note(opts["cachedir"], folder, options["master"], minion)
         self.digest = ""
         self._options, self._minion = options, minion
@@ -1198,26 +1327,24 @@ class Inventory:
         sent, _, digest = noted.partition(" ")
         if sent == _digest(self._facts):
             self.digest = digest
-            if not self.note.is_recent() and not self.resend(deadline):
+            if not self.note.is_recent() and (failure := self.try_send(deadline)):
+                log.warning("Colonnade: minion %r: %s", self._minion, failure.detail)
                 # Wait another day, so that an outage doesn't slow down every request.
                 self.note.write(noted)
             return
         if noted:
             # Forget the old digest now, because Colonnade may store the inventory even if its response is lost.
             self.note.write("")
-        try:
-            self.send(deadline)
-        except (ApiError, ColonnadeError) as error:
-            raise ColonnadeError("unavailable", _why_not_stored(error), _cause_of(error)) from None
+        if failure := self.try_send(deadline):
+            raise failure
 
-    def resend(self, deadline: float) -> bool:
-        """Send unchanged facts again, and return whether they were stored."""
+    def try_send(self, deadline: float) -> ColonnadeError | None:
+        """Send the facts, and return the error if they were not stored."""
         try:
             self.send(deadline)
         except (ApiError, ColonnadeError) as error:
-            log.warning("Colonnade: minion %r: %s", self._minion, _why_not_stored(error))
-            return False
-        return True
+            return ColonnadeError("unavailable", _why_not_stored(error), _cause_of(error))
+        return None
 
     def send(self, deadline: float, **how: bool) -> None:
         # Leave half of the budget for the pillar.
@@ -1344,6 +1471,9 @@ from typing import NamedTuple
 
 log = logging.getLogger(__name__)
 
+# The kind and the cause of a mark for a refresh that the engine still owes. It is not a failure, and isn't reported.
+HELD = "held"
+
 
 class Mark(NamedTuple):
     """A minion's latest failure. ``at_ms`` is this host's time since the epoch, and ``cause`` is a fixed code."""
@@ -1356,8 +1486,8 @@ class Mark(NamedTuple):
 class Marks:
     """The marks of one Salt master, which its workers write and its engine removes. Methods raise ``OSError``."""
 
-    def __init__(self, cachedir: str) -> None:
-        self._folder = pathlib.Path(cachedir, "colonnade-marks")
+    def __init__(self, cachedir: str, kind: str = "marks") -> None:
+        self._folder = pathlib.Path(cachedir, f"colonnade-{kind}")
 
     def write(self, minion: str, cause: str) -> None:
         self._folder.mkdir(mode=0o700, exist_ok=True)
@@ -1806,14 +1936,15 @@ message on to the minion. The details go to the master's log, without secrets.
 import logging
 import os
 import re
+import threading
 import time
-from collections.abc import Callable
 
 from colonnade_salt.lib.breaker import Breaker
 from colonnade_salt.lib.bridge import MERGER_CODES, STALE_INVENTORY, ask, seal_of
 from colonnade_salt.lib.errors import ColonnadeError
 from colonnade_salt.lib.files import describe_unexpected
-from colonnade_salt.lib.inventory import Inventory, send_for_minion, send_for_ssh_host
+from colonnade_salt.lib.grain_check import GrainCheck
+from colonnade_salt.lib.inventory import Inventory, send_for_ssh_host
 from colonnade_salt.lib.marks import Marks
 from colonnade_salt.lib.options import MARKER, read_options
 from colonnade_salt.lib.redis_client import import_redis
@@ -1822,6 +1953,9 @@ log = logging.getLogger(__name__)
 
 # These errors mean that the bridge is down, so trying it for the next minion would only tie up another worker.
 _TRIPS = frozenset(["no_merger", "not_sealed", "redis_unavailable", "timeout"])
+# Opening a key store builds one of Salt's loaders, which takes far longer than a lookup.
+_key_stores = threading.local()
+os.register_at_fork(after_in_child=lambda: vars(_key_stores).clear())
 
 
 def pillar_of(opts, minion_id, args, kwargs):
@@ -1856,25 +1990,22 @@ def _fetch(given_opts, minion_id, args, kwargs):
     if not breaker.allows():
         raise ColonnadeError("circuit_open", "the bridge failed repeatedly; waiting before trying it again")
     conf["register"] = may_register(opts, minion_id)
-    inventory = None
-    if is_ssh and "inventory_token_file" in conf:
-        inventory = send_for_ssh_host(opts, conf, minion_id, deadline)
-        conf["register"] = inventory is not None
-    elif conf["register"] and "inventory_token_file" in conf and _is_from_minion(opts):
-        inventory = send_for_minion(opts, conf, minion_id, deadline)
     pillarenv = environments(opts.get("pillarenv"), conf["pillarenv"])
-    try:
-        reply, is_stale = _ask_with_inventory(
-            lambda **more: ask(redis, {**conf, **more}, minion_id, pillarenv, deadline), inventory, deadline
-        )
-    except ColonnadeError as error:
-        if error.code in _TRIPS or error.code in MERGER_CODES:
-            breaker.record(error.code not in _TRIPS)
-        raise
-    breaker.record(True)
-    if is_stale:
-        log.warning("Colonnade: the pillar of minion %r may not match its grains", minion_id)
-        _mark(given_opts, minion_id, STALE_INVENTORY)
+
+    def request(**options: object) -> dict:
+        try:
+            reply = ask(redis, {**conf, **options}, minion_id, pillarenv, deadline)
+        except ColonnadeError as error:
+            if error.code in _TRIPS or error.code in MERGER_CODES or error.code == STALE_INVENTORY:
+                breaker.record(error.code not in _TRIPS)
+            raise
+        breaker.record(True)
+        return reply
+
+    check = GrainCheck(request, conf, minion_id, opts.get("grains") or {})
+    reply = (_ask_for_ssh_host if is_ssh else _ask_for_minion)(check, opts, conf, minion_id, deadline) or request()
+    if check.unsent_cause:
+        _mark(given_opts, minion_id, check.unsent_cause)
     result = dict(reply["pillar"])
     if MARKER in result:
         log.warning("Colonnade: the pillar named %r is hidden by the bridge's marker", MARKER)
@@ -1884,26 +2015,25 @@ def _fetch(given_opts, minion_id, args, kwargs):
     return result
 
 
-def _ask_with_inventory(request: Callable, inventory: Inventory | None, deadline: float) -> tuple[dict, bool]:
-    """
-    Ask on the condition that Colonnade has this inventory, and resend it once if Colonnade has another or none.
+def _ask_for_ssh_host(check: GrainCheck, opts: dict, conf: dict, host: str, deadline: float) -> dict | None:
+    """Return None if the host keeps its pillar, whatever its grains are."""
+    if "inventory_token_file" not in conf:
+        return check.ask_or_warn()
+    inventory = send_for_ssh_host(opts, conf, host, deadline)
+    conf["register"] = inventory is not None
+    return check.ask_with_inventory(inventory, deadline) if inventory else None
 
-    Returns the reply, and whether it had to be merged from another inventory.
-    """
-    was_resent = False
-    while inventory is not None and inventory.digest:
-        try:
-            return request(inventory_digest=inventory.digest), False
-        except ColonnadeError as error:
-            # Mergers up to 0.5 reject the digest as an unknown field.
-            if error.code == "bad_request":
-                break
-            if error.code != STALE_INVENTORY:
-                raise
-        if was_resent or not inventory.resend(deadline):
-            return request(), True
-        was_resent = True
-    return request(), False
+
+def _ask_for_minion(check: GrainCheck, opts: dict, conf: dict, minion_id: str, deadline: float) -> dict | None:
+    """Return None if the request has no minion's grains. An orchestration has the master's, and no key."""
+    if not conf["register"] and opts.get("__role") != "minion" and "saltversion" in (opts.get("grains") or {}):
+        return None
+    if not _is_from_minion(opts):
+        return check.ask_or_warn() if opts.get("__cli") == "salt-run" else None
+    inventory = Inventory(opts, conf, minion_id) if "inventory_token_file" in conf else None
+    if inventory and conf["register"]:
+        return check.ask_with_inventory(inventory, deadline)
+    return check.ask_or_send(inventory, deadline)
 
 
 def _mark(opts: dict, minion_id: str, cause: str) -> None:
@@ -1952,9 +2082,13 @@ def _is_accepted_in(driver, opts, minion_id):
     try:
         import salt.cache
 
-        key = salt.cache.Cache(opts, driver=driver).fetch("keys", minion_id)
+        stores = vars(_key_stores)
+        if driver not in stores:
+            stores[driver] = salt.cache.Cache(opts, driver=driver)
+        key = stores[driver].fetch("keys", minion_id)
         return bool(key) and key.get("state") == "accepted"
     except Exception as error:
+        vars(_key_stores).clear()
         log.warning("Colonnade: Salt's key store %s is unavailable: %s", driver, type(error).__name__)
         return True
 
@@ -1972,6 +2106,126 @@ def environments(of_salt, configured):
     if not isinstance(of_salt, str) or of_salt in (configured, "auto") or re.search("[:;,]", of_salt):
         return of_salt
     return f"{configured},{of_salt}"
+'''
+
+
+# === lib/pillar_cache.py ==============================================================================================
+_COPIES["colonnade_salt.lib.pillar_cache"] = r'''
+"""Clears entries of Salt's ``pillar_cache``, which keeps errors too."""
+
+from typing import Any
+
+
+def clear_cached_pillars(opts: dict[str, Any], minions: list[str]) -> None:
+    """Clear these minions' pillars in every environment, if the cache is on."""
+    if not minions or not opts.get("pillar_cache"):
+        return
+    import salt.cache
+    import salt.pillar
+
+    # Before Salt 3008, each minion has one file for all of its environments.
+    if "pillar.cache_driver" not in opts:
+        for minion in minions:
+            salt.pillar.PillarCache(opts, {}, minion, "base").clear_pillar()
+        return
+    cache = salt.cache.factory(opts, driver=opts["pillar.cache_driver"])
+    prefixes = tuple(f"{minion}:" for minion in minions)
+    for key in cache.list("pillar"):
+        if f"{key}:".startswith(prefixes):
+            cache.flush("pillar", key)
+'''
+
+
+# === lib/probe.py =====================================================================================================
+_COPIES["colonnade_salt.lib.probe"] = r'''
+"""
+Predicts whether a refresh will give a minion its pillar. The engine sends no refresh without asking here first.
+
+A refresh that fails replaces the pillar in a minion's memory with an error, which removes its schedule and ends its
+blackout.
+"""
+
+import concurrent.futures
+import logging
+import re
+import time
+from collections.abc import Callable
+from typing import Any
+
+from colonnade_salt.lib.breaker import Breaker
+from colonnade_salt.lib.bridge import ask, seal_of
+from colonnade_salt.lib.errors import ColonnadeError
+from colonnade_salt.lib.options import MARKER, given_options, read_options
+from colonnade_salt.lib.pillar import environments
+from colonnade_salt.lib.redis_client import import_redis
+
+log = logging.getLogger(__name__)
+
+# A probe can take its whole budget to fail, and must not keep the others waiting.
+THREADS = 8
+# These codes are about one minion's data. Any other one means an outage.
+DATA_CODES = frozenset(
+    ["bad_reply", "bad_request", "forbidden", "internal", "kms_refused", "too_large", "unknown_minion"]
+)
+
+# Runs a Salt function on minions, and returns the results of those that responded.
+RunJob = Callable[[list[str], str], dict[str, object]]
+
+
+def probe_bridge(opts: dict[str, Any], minions: list[str]) -> dict[str, str]:
+    """Return the error code of each minion that Colonnade cannot serve right now. This involves no Salt job."""
+    failures = _find_failures(opts, minions)
+    if failures:
+        # Failures can be slow, so the successes may be from before an outage.
+        failures |= _find_failures(opts, [minion for minion in minions if minion not in failures])
+    return {minion: error.code for minion, error in failures.items()}
+
+
+def probe_minions(run_job: RunJob, minions: list[str]) -> tuple[set[str], set[str]]:
+    """
+    Have minions compile their pillar with their own grains and environment, which changes nothing on them.
+
+    Returns those that succeeded, and those that are in blackout, where they refuse everything but a refresh.
+    """
+    results = run_job(minions, "pillar.ls") if minions else {}
+    return (
+        {minion for minion, names in results.items() if _is_whole(names)},
+        {minion for minion, text in results.items() if isinstance(text, str) and "in blackout mode" in text},
+    )
+
+
+def _is_whole(names: object) -> bool:
+    return isinstance(names, list) and MARKER in names and "_errors" not in names
+
+
+def _find_failures(opts: dict[str, Any], minions: list[str]) -> dict[str, ColonnadeError]:
+    conf = {**read_options(opts, (), given_options(opts)), "register": False}
+    conf["pillarenv"] = environments(opts.get("pillarenv"), conf["pillarenv"])
+    # Load the library before any budget starts.
+    seal_of(conf)
+    with concurrent.futures.ThreadPoolExecutor(min(THREADS, conf["max_queue"])) as pool:
+        errors = {minion: pool.submit(_try_merge, conf, minion) for minion in minions}
+    failures = {minion: error for minion, future in errors.items() if (error := future.result())}
+    if len(failures) < len(minions):
+        # An open breaker would fail the refreshes, although the outage is over.
+        Breaker(opts, conf).record(True)
+    if failures:
+        minion, error = next(iter(failures.items()))
+        message = "Colonnade: holding the refresh of %d minion(s), such as %r: %s: %s"
+        log.warning(message, len(failures), minion, error, error.detail)
+    return failures
+
+
+def _try_merge(conf: dict[str, Any], minion: str, event: str = "master_compare_pillar_data") -> ColonnadeError | None:
+    redis = import_redis()
+    try:
+        ask(redis, {**conf, "event": event}, minion, conf["pillarenv"], time.monotonic() + conf["budget_ms"] / 1000)
+    except ColonnadeError as error:
+        # Mergers up to 0.5.0 know only the ordinary event, which counts as a request from the minion.
+        if event != "master_get_pillar_data" and re.match(r"request [\d-]+: .event: ", error.detail):
+            return _try_merge(conf, minion, "master_get_pillar_data")
+        return error
+    return None
 '''
 
 
@@ -2376,23 +2630,19 @@ def _as_line(text: str) -> str:
 
 # === lib/retries.py ===================================================================================================
 _COPIES["colonnade_salt.lib.retries"] = r'''
-"""
-Gets a pillar to the minions whose request failed, or whose refresh was lost.
-
-A refresh that fails replaces the pillar in a minion's memory with an error, which removes its schedule. So each minion
-is probed first with ``pillar.ls``, which compiles its pillar but changes nothing, and returns no values.
-"""
+"""Gets a pillar to the minions whose request failed, or whose refresh was held or lost."""
 
 import dataclasses
 import logging
 import random
 import time
-from collections.abc import Callable, Iterable
+from collections.abc import Iterable
 from typing import Any
 
-from colonnade_salt.lib.marks import Mark, Marks
-from colonnade_salt.lib.options import MARKER
+from colonnade_salt.lib.marks import HELD, Mark, Marks
 from colonnade_salt.lib.pillar import may_register
+from colonnade_salt.lib.pillar_cache import clear_cached_pillars
+from colonnade_salt.lib.probe import DATA_CODES, RunJob, probe_bridge, probe_minions
 
 log = logging.getLogger(__name__)
 
@@ -2402,10 +2652,10 @@ SAMPLE_EVERY_S = 60
 BATCHES_PER_TURN = 5
 _BEHIND = "behind"
 # When one minion recovers from these, that says nothing about the others.
-_OF_ONE_MINION = frozenset(["bad_request", "forbidden", "inventory_refused", "too_large", "unknown_minion"])
-
-# Runs a Salt function on minions, and returns the results of those that responded.
-RunJob = Callable[[list[str], str], dict[str, object]]
+_OF_ONE_MINION = frozenset(
+    ["bad_request", "forbidden", "inventory_missing", "inventory_refused", "too_large", "unknown_minion"]
+)
+_DEPENDING_ON_GRAINS = _OF_ONE_MINION | DATA_CODES | {"inventory_token", "inventory_unavailable", "stale_inventory"}
 
 
 @dataclasses.dataclass
@@ -2421,6 +2671,8 @@ class Retries:
     def __init__(self, opts: dict[str, Any], run_job: RunJob, batch: int, splay_s: float) -> None:
         self._opts, self._run_job, self._batch, self._splay_s = opts, run_job, batch, splay_s
         self._marks = Marks(opts["cachedir"])
+        self._hold_marks = Marks(opts["cachedir"], HELD)
+        self._holds: dict[str, Mark] = {}
         self._behind: set[str] = set()
         self._attempts: dict[tuple[str, str], _Attempt] = {}
         self._sampled_at = time.monotonic()
@@ -2444,12 +2696,21 @@ class Retries:
             self._end_pauses(ended)
 
     def _read_marks(self) -> list[Mark]:
-        kept = []
-        for mark in self._marks.read_all():
+        """Return each minion's failure, or else its held refresh."""
+        holds = self._read_accepted(self._hold_marks)
+        # A new change may be the fix, so it doesn't wait for the minion's pause.
+        changed = {minion for minion, hold in holds.items() if hold != self._holds.get(minion)}
+        self._attempts = {key: last for key, last in self._attempts.items() if last.mark.minion not in changed}
+        self._holds = holds
+        return list((holds | self._read_accepted(self._marks)).values())
+
+    def _read_accepted(self, marks: Marks) -> dict[str, Mark]:
+        kept = {}
+        for mark in marks.read_all():
             if may_register(self._opts, mark.minion):
-                kept.append(mark)
+                kept[mark.minion] = mark
             else:
-                self._marks.remove(mark)
+                marks.remove(mark)
         return kept
 
     def _take_samples(self, marks: list[Mark]) -> list[Mark]:
@@ -2458,8 +2719,8 @@ class Retries:
             return []
         self._sampled_at = time.monotonic()
         waiting = [mark for mark in marks if mark.cause not in _OF_ONE_MINION and not self._is_due(mark)]
-        # A minion whose mark hasn't changed since it was probed is offline.
-        online = [mark for mark in waiting if mark != self._attempts[_key(mark)].mark]
+        # A minion whose mark hasn't changed since it was probed is offline. A hold is probed without it.
+        online = [mark for mark in waiting if mark.cause == HELD or mark != self._attempts[_key(mark)].mark]
         online.sort(key=lambda mark: self._attempts[_key(mark)].at, reverse=True)
         return list({mark.cause: mark for mark in online}.values())
 
@@ -2477,26 +2738,45 @@ class Retries:
         for mark in marks:
             pause_s = min(max(2 * self._pause_of(mark), FIRST_PAUSE_S), LAST_PAUSE_S)
             self._attempts[_key(mark)] = _Attempt(mark, time.monotonic(), pause_s)
-        if 0 < len(ready) < len(marks):
-            # An outage may have begun during the probe, which can wait a long time for minions that don't respond.
-            ready = self._probe(ready)
         if not ready:
             return []
         results = self._run_job([mark.minion for mark in ready], "saltutil.refresh_pillar")
-        refreshed = [mark for mark in ready if results.get(mark.minion) is True]
+        # Like any other refresh, a held one is not repeated for a minion that is offline.
+        refreshed = [mark for mark in ready if mark.cause == HELD or results.get(mark.minion) is True]
         for mark in refreshed:
+            if mark.minion in self._holds:
+                self._hold_marks.remove(self._holds[mark.minion])
             # Keep backing off from a minion that stays behind despite a refresh.
-            if mark.cause != _BEHIND:
+            if mark.cause not in (_BEHIND, HELD):
                 self._marks.remove(mark)
                 self._attempts[_key(mark)].pause_s = FIRST_PAUSE_S
         log.info("Colonnade: refreshed %d minion(s) that had missed a pillar", len(refreshed))
         return refreshed
 
     def _probe(self, marks: list[Mark]) -> list[Mark]:
-        """Return the marks of the minions whose pillar compiles."""
-        names = self._run_job([mark.minion for mark in marks], "pillar.ls")
-        # A pillar that was compiled from a stale inventory has no errors, but leaves a new mark.
-        return [one for one in marks if _is_whole(names.get(one.minion)) and self._is_latest(one)]
+        """Return the marks of the minions that can be refreshed."""
+        codes = probe_bridge(self._opts, [mark.minion for mark in marks if mark.cause in (HELD, _BEHIND)])
+        # A minion's own environment may avoid a problem in its data. If not, its failed request shows in `health`.
+        marks = [mark for mark in marks if mark.minion not in codes or codes[mark.minion] in DATA_CODES]
+        served = {mark.minion for mark in marks if mark.cause == HELD and mark.minion not in codes}
+        doubted = [mark for mark in marks if mark.minion not in served]
+        clear_cached_pillars(self._opts, [mark.minion for mark in marks])
+        if not doubted:
+            return marks
+        compiled, in_blackout = probe_minions(self._run_job, self._reload_grains(doubted))
+        # An inventory that can't be sent leaves a new mark but no error. Then only a change is worth a refresh.
+        compiled -= {mark.minion for mark in doubted if mark.minion not in self._holds and not self._is_latest(mark)}
+        candidates = {*served, *compiled, *in_blackout}
+        # An outage may have begun while Salt waited for the minions.
+        codes = probe_bridge(self._opts, sorted(candidates))
+        candidates -= {minion for minion, code in codes.items() if minion not in compiled or code not in DATA_CODES}
+        return [mark for mark in marks if mark.minion in candidates]
+
+    def _reload_grains(self, marks: list[Mark]) -> list[str]:
+        """A refresh reloads the grains, so a probe with the old ones proves nothing. Return the minions to probe."""
+        reloading = [mark.minion for mark in marks if mark.cause in _DEPENDING_ON_GRAINS]
+        results = self._run_job(reloading, "saltutil.refresh_modules") if reloading else {}
+        return [mark.minion for mark in marks if mark.cause not in _DEPENDING_ON_GRAINS or mark.minion in results]
 
     def _end_pauses(self, causes: set[str]) -> None:
         if causes:
@@ -2516,10 +2796,6 @@ class Retries:
 
 def _key(mark: Mark) -> tuple[str, str]:
     return mark.minion, mark.cause
-
-
-def _is_whole(names: object) -> bool:
-    return isinstance(names, list) and MARKER in names and "_errors" not in names
 '''
 
 

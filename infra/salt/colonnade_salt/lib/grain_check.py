@@ -1,0 +1,132 @@
+"""
+Keeps a host from silently getting the pillar for other grains, or for none.
+
+Pillars follow the stored inventory. If we can't make sure that it has a request's grains, they go along with the
+request, and the merger refuses it if they would give other values.
+"""
+
+import json
+import logging
+import time
+from collections.abc import Callable
+from typing import Any
+
+from colonnade_salt.lib.bridge import STALE_INVENTORY
+from colonnade_salt.lib.errors import ColonnadeError
+from colonnade_salt.lib.inventory import Inventory, facts_of, sent_grains
+
+log = logging.getLogger(__name__)
+
+Fields = dict[str, Any]
+
+# Leaves room in a request for the token and the seal.
+MAX_GRAINS_BYTES = 10_000
+# Mergers up to 0.6.0 refuse grains, and audit each refusal.
+UNSUPPORTED_PAUSE_S = 600
+_unsupported_until: dict[str, float] = {}
+
+
+class GrainCheck:
+    """
+    Asks for one pillar. The keyword arguments of ``request`` override options.
+
+    Afterward, ``unsent_cause`` says why the inventory is still out of date, if the pillar was served anyway.
+    """
+
+    def __init__(self, request: Callable[..., Fields], conf: Fields, minion: str, grains: Fields) -> None:
+        self._request, self._conf, self._minion, self._grains = request, conf, minion, grains
+        self.unsent_cause: str | None = None
+
+    def ask_with_inventory(self, inventory: Inventory, deadline: float) -> Fields:
+        """Send the inventory if it has changed, and once more if Colonnade has another or none."""
+        try:
+            inventory.send_if_changed(deadline)
+        except ColonnadeError as error:
+            if error.cause == "inventory_refused":
+                raise
+            return self._ask_despite(error, has_changed=True)
+        if reply := self._ask_with_digest(inventory.digest):
+            return reply
+        failure = inventory.try_send(deadline)
+        if failure is None and (reply := self._ask_with_digest(inventory.digest)):
+            return reply
+        detail = failure.detail if failure else "another sender keeps replacing the inventory"
+        cause = failure.cause if failure and failure.cause != "inventory_unavailable" else STALE_INVENTORY
+        return self._ask_despite(ColonnadeError("unavailable", detail, cause), has_changed=False)
+
+    def ask_or_send(self, inventory: Inventory | None, deadline: float) -> Fields:
+        """If the grains give another pillar, send them and register the host. Without an inventory, fail instead."""
+        try:
+            return self._request_comparison(is_sender=False) or self._request()
+        except ColonnadeError as error:
+            if error.code != STALE_INVENTORY:
+                raise
+            if inventory is None:
+                raise ColonnadeError("unavailable", error.detail, "inventory_missing") from None
+        if failure := inventory.try_send(deadline):
+            raise failure
+        return self._request(register=True)
+
+    def ask_or_warn(self) -> Fields:
+        """For a command that shows its log to whoever runs it."""
+        try:
+            return self._request_comparison(is_sender=False) or self._request()
+        except ColonnadeError as error:
+            if error.code != STALE_INVENTORY:
+                raise
+        log.warning(
+            "Colonnade: the pillar of %r follows its stored inventory, but these grains would give other values. To "
+            "update the inventory, run salt-run colonnade.inventory. To try other grains, use colonnade render",
+            self._minion,
+        )
+        return self._request()
+
+    def _ask_with_digest(self, digest: str) -> Fields | None:
+        if digest:
+            try:
+                return self._request(inventory_digest=digest)
+            except ColonnadeError as error:
+                if error.code == STALE_INVENTORY:
+                    return None
+                # Mergers up to 0.5 reject the digest as an unknown field.
+                if error.code != "bad_request":
+                    raise
+        return self._request()
+
+    def _ask_despite(self, failure: ColonnadeError, has_changed: bool) -> Fields:
+        """A new minion stays unregistered, because its hooks and rules need the inventory."""
+        try:
+            reply = self._request_comparison(is_sender=True, register=False)
+        except ColonnadeError as error:
+            raise failure if error.code in (STALE_INVENTORY, "unavailable", "unknown_minion") else error from None
+        if reply is None and has_changed:
+            raise failure
+        log.warning("Colonnade: minion %r gets the pillar for its stored inventory: %s", self._minion, failure.detail)
+        self.unsent_cause = failure.cause
+        return reply or self._request()
+
+    def _request_comparison(self, is_sender: bool, **options: object) -> Fields | None:
+        """Return None if the grains cannot be compared."""
+        master = self._conf["master"]
+        if time.monotonic() < _unsupported_until.get(master, 0):
+            return None
+        grains = self._encode_grains(is_sender)
+        if len(json.dumps(grains)) > MAX_GRAINS_BYTES:
+            log.warning("Colonnade: the grains of %r are too large to compare with its inventory", self._minion)
+            return None
+        try:
+            return self._request(grains=grains, **options)
+        except ColonnadeError as error:
+            if error.code != "bad_request" or 'unknown field "grains"' not in error.detail:
+                raise
+        _unsupported_until[master] = time.monotonic() + UNSUPPORTED_PAUSE_S
+        log.warning("Colonnade: until you upgrade the mergers, they can't check that a pillar matches its grains")
+        return None
+
+    def _encode_grains(self, is_sender: bool) -> str:
+        facts, names = facts_of(self._grains, self._conf), sent_grains(self._conf)
+        if "saltversion" not in self._grains:
+            # Without cached grains, a runner has only those on its command line, and a made-up host name.
+            names = [name for name in names if name in self._grains]
+            facts = {field: value for field, value in facts.items() if value and field not in ("hostname", "os")}
+        return json.dumps({"facts": facts, "names": names, "is_sender": is_sender}, separators=(",", ":"))

@@ -1,0 +1,167 @@
+import assert from 'node:assert/strict';
+import { writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { after, before, describe, test } from 'node:test';
+import { createHealthClient } from '@colonnade/test-support/health';
+import { skipWithoutSalt } from '@colonnade/test-support/python';
+import { LAST_RELEASE, unpackRelease } from '@colonnade/test-support/releases';
+import { skipWithout } from '@colonnade/test-support/servers';
+import { createEstateWriter, startTestStack, type TestStack } from '@colonnade/test-support/stack';
+import { waitFor } from '@colonnade/test-support/wait-for';
+import type { ValueObject } from '@colonnade/value';
+import { LONG_WAIT } from './fleet.ts';
+import { type FleetServers, type HostOptions, type MasterHost, startMasterHost } from './master-host.ts';
+import { createSites, getSiteSecret } from './sites.ts';
+
+const skip = (await skipWithoutSalt()) || (await skipWithout('nats', 'redis'));
+const REFUSED = ['COLONNADE_UNAVAILABLE'];
+const WITHOUT_TOKEN = { colonnade: { inventory_token_file: undefined } };
+
+describe('a pillar follows the grains of its request', { skip, timeout: 900_000 }, () => {
+  let world: TestStack;
+  let servers: FleetServers;
+  let estate: ReturnType<typeof createEstateWriter>;
+  let health: ReturnType<typeof createHealthClient>;
+  let hostCount = 0;
+
+  before(async () => {
+    world = await startTestStack({ env: { GENERATION_DEBOUNCE_MS: '50', REQUEST_BUDGET_MS: '30000' } });
+    const { api, stack, addMaster } = world;
+    servers = { api, apiUrl: stack.api.url, redisPort: stack.redis.port, credentials: await addMaster('m1') };
+    estate = createEstateWriter(api);
+    health = createHealthClient(stack.api.url, stack.secrets.adminToken);
+    await createSites(api);
+    await using host = await startHost('first');
+    await waitFor('a first pillar', async () => (await host.connect('first', 'ber')).vpn, LONG_WAIT);
+  });
+  after(() => world?.[Symbol.asyncDispose]());
+
+  /** Starts a host of the master that has accepted this minion's key. */
+  async function startHost(minion: string, options?: HostOptions): Promise<MasterHost> {
+    const host = await startMasterHost(path.join(world.stack.dir, `host-${++hostCount}`), servers, options);
+    await host.acceptKey(minion, 'key');
+    return host;
+  }
+  const toTarget = (id: string) => ({ tgt_type: 'minion', master: 'm1', minion_id: id });
+  const sendInventory = (id: string, facts: ValueObject) =>
+    world.api.call('POST', '/inventories', { ...facts, master: 'm1', minion_id: id });
+  const readFacts = async (id: string) =>
+    ((await world.api.call('GET', `/masters/m1/minions/${id}/inventory`)).value as ValueObject)
+      .facts as ValueObject;
+  async function referToGrain(id: string, name: string): Promise<void> {
+    const outline = { '!ref': `colonnade:grains:${name}` };
+    await world.api.call('POST', '/pillars', { ...toTarget(id), name, outline });
+  }
+  async function createRule(id: string, rule: ValueObject, hasPillar = true): Promise<void> {
+    await estate.collection(id);
+    await world.api.call('PUT', `/collections/${id}/rule`, rule, { 'if-match': '*' });
+    if (hasPillar) await estate.pillar({ tgt_type: 'collection', collection_id: id }, id, true);
+  }
+  const waitForProblem = (pattern: RegExp) =>
+    waitFor(String(pattern), async () => pattern.test(await health.fetchProblemText()), LONG_WAIT);
+
+  test('a master that sends no inventories fails only the minions whose grains give other values', async () => {
+    await using host = await startHost('unsent', WITHOUT_TOKEN);
+    await createRule('empty', { field: 'properties.grains.site', op: 'eq', value: 'rome' }, false);
+    // The request says nothing about a grain that `inventory_grains` doesn't list.
+    const isUnlisted = { field: 'properties.grains.unlisted', op: 'absent' };
+    await createRule('unknown', { all: [{ field: 'minion_id', op: 'eq', value: 'unsent' }, isUnlisted] });
+    assert.equal((await host.connect('unsent', 'rome'))._errors, undefined);
+    assert.deepEqual((await host.connect('unsent', 'ber'))._errors, REFUSED);
+    await waitForProblem(/unsent.*inventory_token_file/u);
+
+    await sendInventory('unsent', { properties: { grains: { site: 'ams' } } });
+    assert.equal((await host.connect('unsent', 'ber')).vpn, getSiteSecret('ams'));
+  });
+
+  test('a masterless host is registered only once its grains matter, and fails if it cannot send them', async () => {
+    const opts = { __role: 'minion', engines: [] };
+    await using mute = await startHost('alone', { opts, ...WITHOUT_TOKEN });
+    await using host = await startHost('alone', { opts });
+    assert.deepEqual((await mute.connect('alone', 'ber'))._errors, REFUSED);
+    assert.equal((await host.connect('alone', 'oslo'))._errors, undefined);
+    assert.equal((await world.api.send('GET', '/masters/m1/minions/alone')).status, 404);
+    for (const site of ['ber', 'ams'])
+      assert.equal((await host.connect('alone', site)).vpn, getSiteSecret(site));
+    assert.equal((await mute.connect('alone', 'ams')).vpn, getSiteSecret('ams'));
+  });
+
+  test("with a refused inventory token, a minion never gets another site's secret", async () => {
+    const quiet = { opts: { engines: [] } };
+    await using host = await startHost('moved', quiet);
+    await using other = await startHost('moved', quiet);
+    await host.connect('moved', 'ber');
+    await other.connect('moved', 'ams');
+    await writeFile(host.inventoryTokenFile, 'wrong');
+    assert.deepEqual((await host.connect('moved', 'ber'))._errors, REFUSED);
+
+    await other.connect('moved', 'ber', { kernel: 'old' });
+    assert.equal((await host.connect('moved', 'ber')).vpn, getSiteSecret('ber'));
+    assert.equal((await host.connect('moved', 'ber', { kernel: 'new' })).vpn, getSiteSecret('ber'));
+    await referToGrain('moved', 'kernel');
+    assert.deepEqual((await host.connect('moved', 'ber', { kernel: 'new' }))._errors, REFUSED);
+  });
+
+  test('a runner gets the stored pillar with a warning, and an orchestration is not compared', async () => {
+    await using host = await startHost('first', { opts: { __cli: 'salt-run', engines: [] } });
+    assert.equal((await host.connect('salt_master', 'ams'))._errors, undefined);
+    assert.equal((await host.connect('first', 'ams')).vpn, getSiteSecret('ber'));
+    await waitFor('a warning', () => /'first' follows its stored inventory/u.test(host.getLog()));
+    assert.doesNotMatch(host.getLog(), /salt_master/u);
+  });
+
+  test("another program's properties survive the inventories of this module and the last release's", async () => {
+    await createRule('row4', { field: 'properties.rack.row', op: 'eq', value: 4n });
+    await using current = await startHost('racked');
+    await using old = await startHost('racked', { release: await unpackRelease(LAST_RELEASE) });
+    await writeFile(current.inventoryTokenFile, world.stack.secrets.adminToken);
+    for (const host of [current, old]) {
+      await host.connect('racked', 'ber');
+      const facts = await readFacts('racked');
+      const properties = { ...(facts.properties as ValueObject), rack: { row: 4n } };
+      await sendInventory('racked', { ...facts, properties });
+      for (const site of ['ber', 'ams']) {
+        const { row4, vpn } = await host.connect('racked', site);
+        assert.deepEqual([row4, vpn], [true, getSiteSecret(site)]);
+      }
+      await host.disconnect('racked');
+      await sendInventory('racked', facts);
+      assert.deepEqual(await readFacts('racked'), facts);
+    }
+  });
+
+  /** A write must still arrive. A loop would refresh the minion along with each write for another one. */
+  async function assertLoopEnds(id: string, host: MasterHost, grain: string): Promise<void> {
+    const pattern = new RegExp(`grain ${grain} keeps changing on .*m1/${id}`, 'u');
+    await waitFor('a warning', async () => pattern.test(await health.fetchWarningText()), LONG_WAIT);
+    await host.acceptKey(`${id}-witness`, 'key');
+    await host.connect(`${id}-witness`, 'oslo');
+    let writeCount = 0;
+    const deliver = async (minion: string) => {
+      const name = `write${++writeCount}`;
+      await estate.pillar(toTarget(minion), name, true);
+      await waitFor(name, async () => (await host.getCachedPillar(minion))[name], LONG_WAIT);
+    };
+    await deliver(id);
+    await deliver(`${id}-witness`);
+    const refreshCount = await host.countRefreshes(id);
+    for (let round = 0; round < 4; round++) await deliver(`${id}-witness`);
+    assert.ok((await host.countRefreshes(id)) - refreshCount <= 1);
+  }
+
+  test('a grain that changes with every refresh starts no loop, and health names it', async () => {
+    await using host = await startHost('busy', { colonnade: { inventory_grains: ['loads', 'noise'] } });
+    await host.connect('busy', 'oslo');
+    await referToGrain('busy', 'loads');
+    await assertLoopEnds('busy', host, 'loads');
+    assert.doesNotMatch(await health.fetchWarningText(), /noise/u);
+  });
+
+  test('hosts that send different grains start no loop', async () => {
+    await using host = await startHost('torn');
+    await using other = await startHost('torn', { colonnade: { inventory_grains: [] } });
+    for (let round = 0; round < 4; round++)
+      for (const masterHost of [other, host]) await masterHost.connect('torn', 'ber');
+    await assertLoopEnds('torn', host, 'site');
+  });
+});
