@@ -4,6 +4,7 @@ import { auditRetentionCheck } from './checks/audit-retention.ts';
 import { backupAgeCheck } from './checks/backup.ts';
 import { bridgeCheck } from './checks/bridge.ts';
 import { bridgeKeysCheck } from './checks/bridge-keys.ts';
+import { changingGrainsCheck } from './checks/changing-grains.ts';
 import { dateJumpCheck } from './checks/date-jumps.ts';
 import { disksCheck, storeDiskCheck, unreadablePathsCheck } from './checks/disks.ts';
 import { emptySaltKeyListCheck } from './checks/empty-salt-key-list.ts';
@@ -119,6 +120,7 @@ export const ALL_CHECKS: readonly HealthCheck[] = [
   masterReportsCheck,
   emptySaltKeyListCheck,
   ignoredPillarRefreshesCheck,
+  changingGrainsCheck,
   rekeyedMinionsCheck,
   emergenciesCheck,
   approversCheck,
