@@ -88,7 +88,7 @@ describe('the engines of a sealed master with an identity refresh pillars and de
     );
   const waitUntilRetried = () => {
     const cwd = path.join(salt.dir, 'master', 'cache');
-    const areGone = () => globSync('colonnade-marks/*.json', { cwd }).length === 0;
+    const areGone = () => globSync('colonnade-{marks,held}/*.json', { cwd }).length === 0;
     return waitFor('the marks to go', areGone, { limitMs: 180_000 });
   };
   const readMasterLog = () => readFile(path.join(salt.dir, 'master', 'log'), 'utf8');
@@ -217,8 +217,10 @@ describe('the engines of a sealed master with an identity refresh pillars and de
   });
 
   test('a refresh waits for crypto-kms, and then reaches a minion in blackout', async () => {
-    await estate.pillar(minionTarget(WEB), 'password', 'correct horse', true);
-    await estate.pillar(minionTarget(WEB), 'minion_blackout_whitelist', ['pillar.raw']);
+    // Wait for each write, so that no refresh is under way when the outage begins.
+    await estate.pillar(minionTarget(WEB), 'minion_blackout_whitelist', ['pillar.raw'], true);
+    const hasWhitelist = async () => Array.isArray(await readCachedValue(WEB, 'minion_blackout_whitelist'));
+    await waitFor('the whitelist, which is a secret', hasWhitelist, { limitMs: 180_000, everyMs: 1000 });
     const blackout = await estate.pillar(minionTarget(WEB), 'minion_blackout', true);
     await waitForCachedValue(WEB, 'minion_blackout', true);
     const logLength = (await readMasterLog()).length;

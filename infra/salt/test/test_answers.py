@@ -142,7 +142,7 @@ class Answers(ModuleCase):
             for minion in ("web-1", "new-1", "wbe-1"):
                 self.compile(minion, opts={"__role": "master", "keys.cache_driver": "mmap_key"})
         self.assertEqual([request.get("register") for _, request in merger.requests], [None, False, False])
-        self.assertEqual(asked, ["mmap_key"])
+        self.assertEqual(asked, ["mmap_key"] * 3)
 
     def test_the_request_is_canonical_json(self):
         conf = {"master": MASTER, "token": TOKEN}

@@ -11,7 +11,7 @@ from colonnade_salt.lib.pillar import may_register
 
 
 class KeyStore(unittest.TestCase):
-    def test_one_open_store_sees_every_change(self) -> None:
+    def test_accepted_keys_share_one_open_store(self) -> None:
         folder = self.enterContext(tempfile.TemporaryDirectory())
         own = {"pki_dir": folder, "cachedir": folder, "keys.cache_driver": "mmap_key", "__role": "master"}
         opts = {**salt.config.DEFAULT_MASTER_OPTS, **own, "extension_modules": folder}
@@ -21,6 +21,8 @@ class KeyStore(unittest.TestCase):
             self.assertFalse(may_register(opts, minion))
             writer.store("keys", minion, {"state": "accepted", "pub": "key"})
             self.assertTrue(may_register(opts, minion))
+            opened.reset_mock()
+            self.assertTrue(may_register(opts, minion))
+            opened.assert_not_called()
             writer.flush("keys", minion)
             self.assertFalse(may_register(opts, minion))
-        self.assertEqual(opened.call_count, 1)

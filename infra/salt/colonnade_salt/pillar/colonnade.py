@@ -2083,14 +2083,19 @@ def _is_accepted_in(driver, opts, minion_id):
         import salt.cache
 
         stores = vars(_key_stores)
-        if driver not in stores:
-            stores[driver] = salt.cache.Cache(opts, driver=driver)
-        key = stores[driver].fetch("keys", minion_id)
-        return bool(key) and key.get("state") == "accepted"
+        if driver in stores and _is_accepted(stores[driver].fetch("keys", minion_id)):
+            return True
+        # An open store can lag behind, and would then miss a key that was just accepted.
+        stores[driver] = salt.cache.Cache(opts, driver=driver)
+        return _is_accepted(stores[driver].fetch("keys", minion_id))
     except Exception as error:
         vars(_key_stores).clear()
         log.warning("Colonnade: Salt's key store %s is unavailable: %s", driver, type(error).__name__)
         return True
+
+
+def _is_accepted(key: dict | None) -> bool:
+    return bool(key) and key.get("state") == "accepted"
 
 
 def environments(of_salt, configured):
