@@ -65,9 +65,8 @@ export function startCommitAttempts(
           isOrdinary = true;
           return undefined;
         }
-        const canRetry = isRebuilt
-          ? isConcurrentWriteError(error)
-          : canRetryUnchanged(change, committed, error);
+        const canRetry =
+          (isRebuilt && isConcurrentWriteError(error)) || canRetryUnchanged(change, committed, error);
         if (!canRetry || attemptCount >= MAX_ATTEMPTS || performance.now() > deadlineMs) throw error;
         if (basis === undefined || !isRaceError(error)) return undefined;
         lock ??= await retryLocks.acquire(basis);
