@@ -171,7 +171,11 @@ function createPastView(
       return master && { ...master, envs: envs ?? master.envs };
     },
     minion: (master, id) => ({ master, id, collections, byRule, registeredBy: '', tick: 0 }),
-    tree: () => ({ get: (id) => selectTree(id).get(id), branch: (id) => selectTree(id).branch(id) }),
+    tree: () => ({
+      records: pastTree.records,
+      get: (id) => selectTree(id).get(id),
+      branch: (id) => selectTree(id).branch(id),
+    }),
   };
 }
 
