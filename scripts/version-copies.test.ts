@@ -17,6 +17,7 @@ test('the Salt package and the Kubernetes manifests follow the version', () => {
   const copies = findVersionCopies(path.dirname(import.meta.dirname), '98.7.6');
   for (const file of [
     'infra/salt/pyproject.toml',
+    'infra/salt/colonnade_salt/lib/setup_checks.py',
     'infra/kubernetes/tls-rotator/deployment.yaml',
     'infra/kubernetes/tls-rotator/kustomization.yaml',
   ])

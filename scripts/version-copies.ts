@@ -8,12 +8,14 @@ const FILES = [
   'docs/**/*.md',
   'infra/kubernetes/**/*.yaml',
   'infra/salt/pyproject.toml',
+  'infra/salt/colonnade_salt/lib/setup_checks.py',
 ];
 
 /** The text that precedes a copy. Anywhere else, a version refers to that particular release, and stays. */
 const PREFIXES = [
   /\bcolonnade[-:]/u,
   /\bcolonnade, newTag: /u,
+  /^MODULE_VERSION = "/u,
   /^name = "colonnade-salt"\nversion = "/u,
   /^\$ colonnade --version\n/u,
   /^(?:audit-sink|crypto-kms|hook-runner|pillar-api|pillar-merger|tls-rotator) {2,}/u,

@@ -57,6 +57,7 @@ _OPTIONS = {
     "budget_ms": _integer(200, 10_000),
     "max_queue": _integer(1, 1_000_000),
     "allow_pillar_cache": _flag,
+    "allow_minion_data_cache": _flag,
     "tls": lambda value: _flag(value) or isinstance(value, dict),
     "sentinel": lambda value: isinstance(value, dict),
     "breaker": lambda value: isinstance(value, dict),

@@ -1,0 +1,206 @@
+"""Looks for mistakes in how this host is set up. The checks write nothing, and never quote an option's value."""
+
+import contextlib
+import dataclasses
+import importlib.util
+import json
+import os
+import pathlib
+import re
+import sys
+from collections.abc import Iterator
+from typing import Any, Literal
+
+from colonnade_salt.lib.api import ApiError, call_api
+from colonnade_salt.lib.config_files import ConfigFiles, list_names
+from colonnade_salt.lib.errors import ColonnadeError
+from colonnade_salt.lib.files import describe_unexpected
+from colonnade_salt.lib.keys import AcceptedKeys
+from colonnade_salt.lib.options import MARKER, given_options, read_secret
+
+MODULE_VERSION = "0.6.0"
+# The installer's record of what it did, relative to Salt's configuration folder.
+RECEIPT_FILE = "colonnade/installed.json"
+
+Opts = dict[str, Any]
+# Only problems and warnings belong in `health`. Advice concerns a choice, or something that couldn't be determined.
+Level = Literal["problem", "warning", "advice"]
+
+
+@dataclasses.dataclass(frozen=True)
+class Finding:
+    """``code`` never changes between releases. ``message`` says what is wrong, where, and what to do."""
+
+    code: str
+    level: Level
+    message: str
+
+
+def check_setup(opts: Opts) -> list[Finding]:
+    """Run the checks that need no connection to Colonnade. One that fails becomes the advice ``undetermined``."""
+    checks = {
+        "the configuration files": _check_config_files,
+        "the module's files": _check_module_files,
+        "the guard": _check_guard,
+        "Salt's caches": _check_caches,
+        "inventory_grains": _check_inventory_grains,
+    }
+    findings: list[Finding] = []
+    for subject, check in checks.items():
+        try:
+            findings.extend(check(opts))
+        except Exception as error:
+            reason = error.detail if isinstance(error, ColonnadeError) else describe_unexpected(error)
+            findings.append(_build_undetermined(subject, reason))
+    return findings
+
+
+def check_inventory_token(options: Opts) -> list[Finding]:
+    """Ask pillar-api whether it accepts the token. Sending an inventory instead would run hooks."""
+    if "inventory_token_file" not in options:
+        return []
+    consequence = "New and changed minions get no pillar"
+    try:
+        call_api(options, read_secret(options, "inventory_token"), "GET", "/whoami")
+    except ColonnadeError as error:
+        return [Finding("inventory_token", "problem", f"{consequence}: {error.detail}")]
+    except ApiError as error:
+        if error.problem.get("reason") == "only_inventories":
+            return []
+        if error.status not in (401, 403):
+            return [Finding("inventory_unavailable", "problem", f"{consequence}: {error}")]
+        cause = "pillar-api refuses the token in inventory_token_file"
+        remedy = f'Run a new installer, or use "colonnade token create NAME --inventories-of {options.get("master")}".'
+        return [Finding("inventory_token", "problem", f"{consequence}: {cause}. {remedy}")]
+    return []
+
+
+def find_guarded_top_file(opts: Opts) -> pathlib.Path | None:
+    """Find a top file that lists the guard. For gitfs, this sees the copy that was last served."""
+    name = str(opts.get("state_top") or "top.sls").removeprefix("salt://")
+    roots = [root for folders in opts["file_roots"].values() for root in folders]
+    for root in [*roots, *pathlib.Path(opts["cachedir"]).glob("gitfs/refs/*")]:
+        file = pathlib.Path(root, name)
+        if file.is_file() and re.search(rb"(?m)^[^#\n]*\bcolonnade\.guard\b", file.read_bytes()):
+            return file
+    return None
+
+
+def has_only_local_top_files(opts: Opts) -> bool:
+    return not opts.get("master_tops") and set(opts["fileserver_backend"]) <= {"roots", "minionfs", "minion"}
+
+
+def list_module_copies(opts: Opts) -> list[pathlib.Path]:
+    """List the copies of the external pillar in the order in which Salt prefers them."""
+    folders = [pathlib.Path(root, kind) for root in opts.get("module_dirs") or [] for kind in ("_pillar", "pillar")]
+    folders = [*reversed(folders), *map(pathlib.Path, opts.get("pillar_dirs") or [])]
+    folders.append(pathlib.Path(opts["extension_modules"], "pillar"))
+    packages = [root for root in sys.path if any(pathlib.Path(root).glob("colonnade_salt-*.dist-info"))]
+    folders += [pathlib.Path(root, "colonnade_salt", "pillar") for root in packages]
+    return list(dict.fromkeys(file for folder in folders if os.path.isfile(file := folder / "colonnade.py")))
+
+
+def read_cached_grains(opts: Opts, minion: str) -> Opts | None:
+    import salt.utils.minions
+
+    return salt.utils.minions.get_minion_data(minion, opts)[1] or None
+
+
+def _check_config_files(opts: Opts) -> Iterator[Finding]:
+    config = ConfigFiles(opts["conf_file"])
+    for shadowed in config.list_shadowed():
+        names = [*shadowed.names, *list_names(config.settings[shadowed.setting])]
+        level: Level = "problem" if shadowed.setting == "ext_pillar" else "warning"
+        involves_us = any(MARKER in os.path.basename(name.rstrip("/")) for name in names)
+        yield Finding("shadowed_setting", level if involves_us else "advice", shadowed.describe())
+    was_joined = _was_joined(opts)
+    for setting in ("ext_pillar", "engines"):
+        is_expected = was_joined or MARKER in list_names(opts.get(setting))
+        if is_expected and not any(MARKER in list_names(file.get(setting)) for file in config.files.values()):
+            remedy = "Run the installer again, with --no-config if Salt manages these files."
+            message = f"The master's configuration no longer lists colonnade under {setting}. {remedy}"
+            yield Finding("reverted_setting", "warning", message)
+    yield from _check_restart(opts, config)
+
+
+def _was_joined(opts: Opts) -> bool:
+    with contextlib.suppress(FileNotFoundError):
+        receipt = json.loads(pathlib.Path(opts["conf_file"]).parent.joinpath(RECEIPT_FILE).read_bytes())
+        return bool(receipt["joined"])
+    return False
+
+
+def _check_restart(opts: Opts, config: ConfigFiles) -> Iterator[Finding]:
+    if MARKER not in list_names(config.settings.get("ext_pillar")) or not os.path.exists(opts["pidfile"]):
+        return
+    started_at = os.path.getmtime(opts["pidfile"])
+    stored = given_options(config.settings)
+    # Salt has already replaced the sdb:// references in its own copy.
+    if "sdb://" not in repr(stored) and stored != given_options(opts):
+        yield Finding("restart_pending", "warning", "Colonnade's options have changed. Restart salt-master.")
+    elif any(os.path.getmtime(file) > started_at for file in list_module_copies(opts)[:1]):
+        yield Finding("restart_pending", "warning", "Colonnade's module has changed. Restart salt-master.")
+    elif opts.get("__cli") == "salt-run":
+        # A runner reads the files itself, so it can't know which options the daemon has.
+        for file, settings in config.files.items():
+            if given_options(settings) and os.path.getmtime(file) > started_at:
+                yield Finding("restart_pending", "warning", f"{file} has changed. Restart salt-master.")
+
+
+def _check_module_files(opts: Opts) -> Iterator[Finding]:
+    copies = list_module_copies(opts)
+    if copies[1:]:
+        message = f"Salt loads {copies[0]}, so remove the other copies: {', '.join(map(str, copies[1:]))}"
+        differ = len({file.read_bytes() for file in copies}) > 1
+        yield Finding("duplicate_module", "warning" if differ else "advice", message)
+    if copies and _is_recompiled_each_time(copies[0]):
+        command = f"{sys.executable} -m compileall -q {copies[0].parents[1]}"
+        yield Finding("stale_bytecode", "advice", f"Pillars are slower until you run this as root: {command}")
+
+
+def _is_recompiled_each_time(source: pathlib.Path) -> bool:
+    bytecode = pathlib.Path(importlib.util.cache_from_source(str(source)))
+    if os.access(bytecode.parent if bytecode.parent.exists() else source.parent, os.W_OK):
+        return False
+    # Bytes 8 to 11 hold the time at which the compiled source was modified.
+    return not bytecode.exists() or int.from_bytes(bytecode.read_bytes()[8:12], "little") != int(source.stat().st_mtime)
+
+
+def _check_guard(opts: Opts) -> Iterator[Finding]:
+    # During a trial, the guard would stop every run.
+    if MARKER not in list_names(opts.get("ext_pillar")) or find_guarded_top_file(opts):
+        return
+    remedy = "Copy the module's file_roots/colonnade folder into your states, and list colonnade.guard in top.sls."
+    if has_only_local_top_files(opts):
+        yield Finding("no_guard", "advice", f"If Salt can't load the module, states run without its data. {remedy}")
+    else:
+        yield _build_undetermined("the guard", "the top file may not be on this host. It should list colonnade.guard")
+
+
+def _check_caches(opts: Opts) -> Iterator[Finding]:
+    for setting in ("minion_data_cache", "pillar_cache"):
+        if opts.get(setting) and not given_options(opts).get(f"allow_{setting}"):
+            remedy = f"Turn it off, or accept that with Colonnade's option allow_{setting}: True."
+            yield Finding(setting, "advice", f"Salt's {setting} keeps decrypted pillars on disk. {remedy}")
+
+
+def _check_inventory_grains(opts: Opts) -> Iterator[Finding]:
+    missing = set(given_options(opts).get("inventory_grains") or ())
+    if not missing:
+        return
+    has_grains = False
+    for minion in AcceptedKeys(opts).ids:
+        if grains := read_cached_grains(opts, minion):
+            has_grains = True
+            missing.difference_update(grains)
+        if not missing:
+            return
+    if has_grains:
+        message = f"No minion has these inventory_grains: {', '.join(sorted(missing))}. Check their spelling."
+        yield Finding("unknown_grain", "warning", message)
+    else:
+        yield _build_undetermined("inventory_grains", "Salt has no cached grains")
+
+
+def _build_undetermined(subject: str, reason: str) -> Finding:
+    return Finding("undetermined", "advice", f"Could not check {subject}: {reason}.")
