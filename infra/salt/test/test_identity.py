@@ -212,6 +212,7 @@ class Engine(unittest.TestCase):
         self.engine.os.write = write
         gone = os.path.join(self.folder, "no", "identity")
         self.refuse(f"cannot be written: {gone}.lock: No such file or directory", identity_file=gone)
+        self.refuse(f"install -d -m 0700 -o {os.geteuid()} {os.path.dirname(gone)}", identity_file=gone)
         fstat = self.engine.os.fstat
         self.addCleanup(setattr, self.engine.os, "fstat", fstat)
         # Simulate a file system that doesn't store modes.

@@ -20,6 +20,7 @@ import os
 import pathlib
 import runpy
 import secrets
+import shlex
 import stat
 import tempfile
 import time
@@ -291,6 +292,9 @@ class _locked:
     def __enter__(self):
         try:
             self._fd = os.open(self._path, os.O_RDWR | os.O_CREAT | os.O_NOFOLLOW | os.O_CLOEXEC, 0o600)
+        except FileNotFoundError as error:
+            command = f"install -d -m 0700 -o {os.geteuid()} {shlex.quote(os.path.dirname(self._path))}"
+            raise IdentityError(f"{_unwritable(self._path, error)}: create its folder as root: {command}") from None
         except OSError as error:
             raise _unwritable(self._path, error) from None
         try:
