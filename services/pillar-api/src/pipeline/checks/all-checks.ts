@@ -1,6 +1,7 @@
 import { protectedCertificateNameCheck } from './certificate-names.ts';
 import type { ChangeCheck } from './check.ts';
 import { referenceCheck, schemaCheck } from './effects.ts';
+import { orchestrationCheck } from './orchestrations.ts';
 import { valueOutlivingMinionCheck } from './outlived-values.ts';
 import { permissionCheck } from './permissions.ts';
 import { recipeLimitCheck, unsignableCertificateCheck } from './recipes.ts';
@@ -22,4 +23,5 @@ export const CHANGE_CHECKS: readonly ChangeCheck[] = [
   protectedCertificateNameCheck,
   ruleFieldCheck,
   renamedScopeCheck,
+  orchestrationCheck,
 ];
