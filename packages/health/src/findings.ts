@@ -28,7 +28,17 @@ export type HealthFinding = {
   missingEvidence?: readonly EvidenceSource[];
   /** A check that says the same in more detail. While that check reports a problem, only the metrics show this one. */
   duplicateOf?: string;
+  /** The failures that this finding is the cause of. Each is a minion's scope, or comes from `toMasterFailure`. */
+  explains?: ReadonlySet<string>;
+  /** The failures that this problem reports. If they are a sample of minions, `count` is their total number. */
+  symptoms?: { failures: readonly string[]; count?: number };
+  /** The warning for people to read, with only a few examples. */
+  shortWarning?: string;
 };
+
+/** Names a way in which a master fails: an error code of its requests, or `silent` and one of its hosts. */
+export const toMasterFailure = (master: string, ...failure: string[]): string =>
+  ['master', master, ...failure].join(' ');
 
 export const formatPercentFull = (usedShare: number): string => `${Math.floor(100 * usedShare)} % full`;
 

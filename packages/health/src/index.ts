@@ -20,6 +20,7 @@ export { findLostHosts } from './checks/services.ts';
 export { checkStreamUsage, checkUnreachableReplicas, STREAM_PROBLEM } from './checks/streams.ts';
 export { TOKEN_PROBLEM } from './checks/token-expiry.ts';
 export { checkWebhookDelivery, WEBHOOK_PROBLEM, type WebhookStatus } from './checks/webhook.ts';
+export { condenseFindings } from './condense.ts';
 export type {
   EmergencyChange,
   ExportStoppedMinion,

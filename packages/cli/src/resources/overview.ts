@@ -1,5 +1,6 @@
 import type { OperationResponse } from '@colonnade/api-client';
 import { formatAuditAction } from '@colonnade/api-client/audit-sentences';
+import { toCondensedReport } from '@colonnade/api-client/condensed-health';
 import {
   AUDIT_OUTCOME_KINDS,
   describeHealthProblem,
@@ -138,7 +139,8 @@ export const AUDIT_HEALTH_IMPACT_COMMANDS = [
         });
         session.out.note(`${options.forget} is no longer expected`);
       }
-      const report = await api.call('GET /health', {});
+      const response = await api.call('GET /health', {});
+      const report = session.isHumanReadable ? toCondensedReport(response) : response;
       await showResult(session, report, () => getHealthFields(report, session));
       for (const warning of report.warnings ?? []) session.out.note(`warning: ${warning}`);
       if (!session.json) for (const step of listNextSteps(report)) session.out.note(`to do: ${step}`);

@@ -1,3 +1,4 @@
+import { toCondensedReport } from '@colonnade/api-client/condensed-health';
 import type { HealthReport } from '@colonnade/contracts';
 import { useEffect, useErrorBoundary, useRef } from 'preact/hooks';
 import { callApi, canReadEstate, user } from '../api/client.ts';
@@ -63,7 +64,10 @@ function Console() {
     <>
       <TopBar
         screen={view === undefined ? screen : 'system'}
-        counts={{ system: health.data?.problems.length, proposals: waitingProposals.data?.length }}
+        counts={{
+          system: health.data && toCondensedReport(health.data).problems.length,
+          proposals: waitingProposals.data?.length,
+        }}
       />
       <main tabIndex={-1}>
         <Screen key={view === undefined ? screen : 'system'} path={path} health={health} />

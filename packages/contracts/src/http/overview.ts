@@ -35,8 +35,7 @@ const zHealthProblem = z.strictObject({
 });
 export type HealthProblem = z.infer<typeof zHealthProblem>;
 
-const zHealthReport = z.strictObject({
-  at: zTime,
+const entryFields = {
   /** Urgent problems come first. */
   problems: z.array(zHealthProblem),
   warnings: zWarnings,
@@ -49,6 +48,13 @@ const zHealthReport = z.strictObject({
       z.strictObject({ text: z.string(), check: z.string(), about: z.string(), part: z.string().optional() }),
     )
     .optional(),
+};
+
+const zHealthReport = z.strictObject({
+  at: zTime,
+  ...entryFields,
+  /** The same entries for people to read, with one for each cause. Absent if nothing differs, and up to 0.6.0. */
+  condensed: z.strictObject(entryFields).optional(),
   /**
    * The number of minions in each state, and when any master last got a pillar. Absent if the store is unreachable,
    * and up to 0.4.0.

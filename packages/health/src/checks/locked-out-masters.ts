@@ -2,7 +2,7 @@ import { DAY_MS, type MasterRedisAuthRefusal, masterRedisUser } from '@colonnade
 import { parseMasterHosts } from '@colonnade/estate-store/master-hosts';
 import type { HealthCheck, ProblemDefinition } from '../check.ts';
 import type { HealthEvidence } from '../evidence.ts';
-import type { HealthFinding } from '../findings.ts';
+import { type HealthFinding, toMasterFailure } from '../findings.ts';
 import { toIsoTime } from '../time.ts';
 import { CLOCK_PROBLEM } from './processes.ts';
 
@@ -44,8 +44,11 @@ function checkLockedOutMasters({ fleet, vitals }: HealthEvidence): HealthFinding
     // A report needs the same password and permissions as a request.
     const { hosts } = parseMasterHosts(reports[index]);
     if (hosts.length > 0 && hosts.every(({ atMs }) => atMs > refusal.at_ms)) return [];
+    const explains = new Set(hosts.map(({ host }) => toMasterFailure(master, 'silent', host)));
     // Another merger, with its own clock, may have served the master.
-    return refusal.at_ms > (servedAtMs || seenAtMs) + skewMs ? toLockoutFinding(refusal) : [];
+    return refusal.at_ms > (servedAtMs || seenAtMs) + skewMs
+      ? { ...toLockoutFinding(refusal), explains }
+      : [];
   });
 }
 

@@ -8,7 +8,7 @@ import type { MasterHostStatus, MasterHosts } from '@colonnade/estate-store';
 import { parseMasterHosts } from '@colonnade/estate-store/master-hosts';
 import type { HealthCheck, ProblemDefinition } from '../check.ts';
 import type { HealthEvidence } from '../evidence.ts';
-import type { HealthFinding } from '../findings.ts';
+import { type HealthFinding, toMasterFailure } from '../findings.ts';
 
 const MASTER_FAULT_PROBLEM = {
   name: 'master_fault',
@@ -44,12 +44,34 @@ function checkMasterFaults({ fleet }: HealthEvidence): HealthFinding[] | undefin
     const { hosts, lockout } = parseMasterHosts(fleet.reports[index]);
     const isRecent = ({ atMs }: { atMs: number }) => Math.abs(fleet.nowMs - atMs) < recentMs;
     const problems = hosts.filter(isRecent).flatMap((host) => describeHostProblems(master, host));
-    if (lockout !== undefined && isRecent(lockout)) problems.unshift(describeLockout(master, lockout));
+    const explains = new Set(
+      hosts
+        .filter(isRecent)
+        .flatMap(listExplainedCodes)
+        .map((code) => toMasterFailure(master, code)),
+    );
+    if (lockout !== undefined && isRecent(lockout)) {
+      problems.unshift(describeLockout(master, lockout));
+      explains.add(toMasterFailure(master, 'silent', lockout.host));
+      if (lockout.cause === 'refused') explains.add(toMasterFailure(master, 'unauthorized'));
+    }
     if (problems.length === 0) return [];
     const title = `The master ${master} reports that it cannot get pillars`;
     const detail = clipText(problems.join(' '), MAX_DETAIL_CHARS);
-    return [{ check: MASTER_FAULT_PROBLEM.name, about: master, problem: { urgency: 'now', title, detail } }];
+    return [
+      {
+        check: MASTER_FAULT_PROBLEM.name,
+        about: master,
+        explains,
+        problem: { urgency: 'now', title, detail },
+      },
+    ];
   });
+}
+
+function listExplainedCodes({ configFault, causes = [] }: MasterHostStatus): string[] {
+  if (configFault !== undefined) return ['misconfigured'];
+  return causes.map(({ cause }) => cause).filter((cause) => cause === 'inventory_token');
 }
 
 function describeLockout(master: string, { host, cause }: NonNullable<MasterHosts['lockout']>): string {

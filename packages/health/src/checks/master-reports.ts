@@ -2,7 +2,7 @@ import { DAY_MS } from '@colonnade/contracts/time';
 import { parseMasterHosts } from '@colonnade/estate-store/master-hosts';
 import type { HealthCheck, ProblemDefinition } from '../check.ts';
 import type { HealthEvidence } from '../evidence.ts';
-import type { HealthFinding } from '../findings.ts';
+import { type HealthFinding, toMasterFailure } from '../findings.ts';
 import { toIsoTime } from '../time.ts';
 
 export const MASTER_REPORTS_PROBLEM = {
@@ -46,8 +46,13 @@ function checkMissingMasterReports({ fleet }: HealthEvidence): HealthFinding[] |
       ? 'It still receives pillars, but its minions may not be refreshed'
       : 'It receives no pillars either, so its minions no longer count as current';
     const detail = `No report has come from ${hostList}. ${effect}. ${ADVICE}`;
+    const symptoms = { failures: hosts.map(({ host }) => toMasterFailure(master, 'silent', host)) };
     return [
-      { ...finding, problem: { urgency, title: `The master ${master} has stopped reporting`, detail } },
+      {
+        ...finding,
+        symptoms,
+        problem: { urgency, title: `The master ${master} has stopped reporting`, detail },
+      },
     ];
   });
 }

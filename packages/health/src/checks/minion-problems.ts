@@ -5,13 +5,14 @@ import {
   MINION_FAILURE_KINDS,
   type MinionFailureKind,
   type MinionStateName,
+  minionEnv,
   pluralize,
   REPLACE_MASTER_TOKEN_ADVICE,
 } from '@colonnade/contracts';
 import type { MinionStateRow } from '@colonnade/estate-store';
 import type { HealthCheck, ProblemDefinition } from '../check.ts';
 import type { FleetEvidence, MinionSample, UnknownStatesReason } from '../evidence.ts';
-import type { HealthFinding } from '../findings.ts';
+import { type HealthFinding, toMasterFailure } from '../findings.ts';
 
 const REJECTED_PROBLEM = {
   name: 'rejected',
@@ -88,7 +89,14 @@ async function checkRejectedMinionPolicies(fleet: FleetEvidence): Promise<Health
     'rejected',
   );
   const detail = `The new ones were vetoed, did not compile or timed out for ${minionList}. Fix the cause, then run "colonnade generation run".`;
-  return [{ check: REJECTED_PROBLEM.name, about: 'minions', problem: { urgency: 'now', title, detail } }];
+  return [
+    {
+      check: REJECTED_PROBLEM.name,
+      about: 'minions',
+      problem: { urgency: 'now', title, detail },
+      symptoms: toMinionSymptoms(sample),
+    },
+  ];
 }
 
 const FAILURES = {
@@ -132,7 +140,21 @@ function toFailureFindings(fault: MinionFailureKind, sample: MinionSample): Heal
   );
   const hasBadToken = sample.rows.some(({ code }) => code === 'unauthorized');
   const detail = `${minionList}. ${advice}${hasBadToken ? ` ${REPLACE_MASTER_TOKEN_ADVICE}` : ''}`;
-  return [{ ...finding, problem: { urgency, title: title(formatQuantity(sample.count, 'minion')), detail } }];
+  const symptoms =
+    fault === 'data'
+      ? toMinionSymptoms(sample)
+      : { failures: sample.rows.map(({ master, code = '' }) => toMasterFailure(master, code)) };
+  return [
+    {
+      ...finding,
+      symptoms,
+      problem: { urgency, title: title(formatQuantity(sample.count, 'minion')), detail },
+    },
+  ];
+}
+
+function toMinionSymptoms({ rows, count }: MinionSample) {
+  return { failures: rows.map(({ master, id }) => minionEnv(id, master)), count };
 }
 
 /** Names the minions of a sample, grouped by their cause. */

@@ -20,7 +20,12 @@ export const brokenReferencesCheck: HealthCheck = {
 
 const MAX_DETAIL_CHARS = 1500;
 
-export function buildBrokenReferencesFinding(affected: number, description: string): HealthFinding {
+/** @param scopes the affected minions' own scopes */
+export function buildBrokenReferencesFinding(
+  affected: number,
+  description: string,
+  scopes: readonly string[],
+): HealthFinding {
   const affectedText = affected === 0 ? 'new minions' : formatQuantity(affected, 'minion');
   const advice = 'Affected minions get no pillar. Fix the reference, or restore what it refers to.';
   const problem = {
@@ -28,5 +33,5 @@ export function buildBrokenReferencesFinding(affected: number, description: stri
     title: `References are broken for ${affectedText}`,
     detail: `${clipText(description, MAX_DETAIL_CHARS)}. ${advice}`,
   } as const;
-  return { check: REFERENCES_PROBLEM.name, about: 'minions', problem };
+  return { check: REFERENCES_PROBLEM.name, about: 'minions', problem, explains: new Set(scopes) };
 }

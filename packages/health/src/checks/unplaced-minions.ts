@@ -1,5 +1,8 @@
+import { formatQuantity, formatShortList, minionEnv } from '@colonnade/contracts';
 import type { HealthCheck } from '../check.ts';
 import type { ExportStoppedMinion } from '../evidence.ts';
+
+const MAX_EXAMPLES = 3;
 
 /** A stop becomes a problem, under `merges`, only when it has failed a request. */
 export const incompletelyExportedMinionsCheck: HealthCheck = {
@@ -9,18 +12,41 @@ export const incompletelyExportedMinionsCheck: HealthCheck = {
     'the export has [stopped](export.md#stops) a minion, or an older export may have left it without some files',
   async run({ findUnplacedMinions, findStoppedMinions }) {
     const { warnings = [] } = await findUnplacedMinions();
-    const causes = Map.groupBy(await findStoppedMinions(), describeStop);
+    const stopped = await findStoppedMinions();
+    const causes = Map.groupBy(stopped, describeStop);
     const stops = Array.from(causes, ([cause, minions]) => `${cause}: ${formatMinions(minions)}.`);
     const warning = [...warnings, ...stops.sort()].join(' ');
-    return warning === '' ? [] : [{ about: 'minions', permission: 'estate:read', warning }];
+    if (warning === '') return [];
+    const shortWarning = [...warnings, ...summarizeStops(causes)].join(' ');
+    const explains = new Set(stopped.filter(({ isPartial }) => !isPartial).map(toScope));
+    return [{ about: 'minions', permission: 'estate:read', warning, shortWarning, explains }];
   },
 };
+
+/** Describes the stops that affect the most minions. */
+function summarizeStops(causes: ReadonlyMap<string, ExportStoppedMinion[]>): string[] {
+  const largest = [...causes].sort(([, a], [, b]) => b.length - a.length).slice(0, MAX_EXAMPLES);
+  const sentences = largest
+    .map(([cause, minions]) => `${cause}: ${formatMinions(minions, MAX_EXAMPLES)}.`)
+    .sort();
+  const otherCount = causes.size - largest.length;
+  if (otherCount > 0)
+    sentences.push(`There ${otherCount === 1 ? 'is' : 'are'} ${formatQuantity(otherCount, 'more stop')}.`);
+  if (otherCount > 0 || largest.some(([, minions]) => minions.length > MAX_EXAMPLES))
+    sentences.push('Run "colonnade health --json" for the full list.');
+  return sentences;
+}
+
+function toScope({ minion }: ExportStoppedMinion): string {
+  const slash = minion.indexOf('/');
+  return minionEnv(minion.slice(slash + 1), minion.slice(0, slash));
+}
 
 function describeStop({ reason, isPartial }: ExportStoppedMinion): string {
   return `${reason}. Until then, these minions get ${isPartial ? 'a partial' : 'no'} pillar`;
 }
 
-function formatMinions(stopped: readonly ExportStoppedMinion[]): string {
+function formatMinions(stopped: readonly ExportStoppedMinion[], limit = stopped.length): string {
   const keys = stopped.map(({ minion }) => minion);
-  return keys.sort().join(', ');
+  return formatShortList(keys.sort(), limit);
 }

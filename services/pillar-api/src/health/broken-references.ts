@@ -62,7 +62,7 @@ export function createBrokenReferenceCheck(
       within: isPartial ? [...previous.broken, ...scopes] : undefined,
       onBroken: (scope) => broken.push(scope),
     });
-    return { clock, fleet, roots, broken, findings: toFindings(effects) };
+    return { clock, fleet, roots, broken, findings: toFindings(effects, broken) };
   };
   return coalesceCalls(async () => {
     if (!(await hasOutlines(store))) return [];
@@ -114,8 +114,8 @@ function toChangedScopes(key: ChangeKey): string[] {
   return [minionEnv(id, master)];
 }
 
-function toFindings({ affected, broken }: Effects): HealthFinding[] {
+function toFindings({ affected, broken }: Effects, scopes: readonly string[]): HealthFinding[] {
   return broken.length === 0
     ? []
-    : [buildBrokenReferencesFinding(affected, describeBrokenReferences(broken))];
+    : [buildBrokenReferencesFinding(affected, describeBrokenReferences(broken), scopes)];
 }

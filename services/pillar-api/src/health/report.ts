@@ -1,6 +1,8 @@
 import { type HealthReport, LIMITS } from '@colonnade/contracts';
 import {
+  condenseFindings,
   getCheckKind,
+  type HealthFinding,
   listBridgeKeyUses,
   listDatabaseMembers,
   listHealthProblems,
@@ -27,15 +29,12 @@ export function buildHealthReport(
     const isListed = expiresAtMs !== undefined && (kind === 'certificate' || kind === 'token');
     return isListed ? { kind, name, at: toIsoTime(expiresAtMs) } : [];
   });
-  const warnings = visible.flatMap(({ warning }) => warning ?? []);
-  const reportedFindings = visible.flatMap(({ problem, warning, check, about, part }) =>
-    [problem?.title, warning].flatMap((text) => (text ? { text, check, about, ...(part && { part }) } : [])),
-  );
+  const condensed = condenseFindings(visible);
+  const isCondensed = visible.some((finding, index) => finding !== condensed[index]);
   return {
     at: toIsoTime(Date.now()),
-    problems: listHealthProblems(visible),
-    ...(warnings.length > 0 && { warnings }),
-    ...(reportedFindings.length > 0 && { findings: reportedFindings }),
+    ...toEntries(visible),
+    ...(isCondensed && { condensed: toEntries(condensed) }),
     ...(fleet && { minions: fleet.counts }),
     parts: computePartStates({ ...examination, findings: visible }),
     ...(tls && { rotations: tls.items }),
@@ -58,5 +57,17 @@ export function buildHealthReport(
     })),
     readers: consumers.map(({ stream, name, pending }) => ({ stream, name, waiting: pending })),
     ends: expiries.sort((a, b) => a.at.localeCompare(b.at)).slice(0, LIMITS.pageRows),
+  };
+}
+
+function toEntries(findings: readonly HealthFinding[]) {
+  const warnings = findings.flatMap(({ warning }) => warning ?? []);
+  const reportedFindings = findings.flatMap(({ problem, warning, check, about, part }) =>
+    [problem?.title, warning].flatMap((text) => (text ? { text, check, about, ...(part && { part }) } : [])),
+  );
+  return {
+    problems: listHealthProblems(findings),
+    ...(warnings.length > 0 && { warnings }),
+    ...(reportedFindings.length > 0 && { findings: reportedFindings }),
   };
 }

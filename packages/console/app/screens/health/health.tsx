@@ -1,3 +1,4 @@
+import { toCondensedReport } from '@colonnade/api-client/condensed-health';
 import type { HealthReport } from '@colonnade/contracts';
 import { callApi } from '../../api/client.ts';
 import { type LoadState, useLoad } from '../../api/load.ts';
@@ -12,7 +13,7 @@ import { Timeline } from './timeline.tsx';
 
 export function formatHealthHeadline(report: HealthReport | undefined): string | undefined {
   if (report === undefined) return undefined;
-  const count = report.problems.length;
+  const count = toCondensedReport(report).problems.length;
   if (count === 0) return 'Nothing needs attention';
   return count === 1 ? 'One problem needs attention' : `${count} problems need attention`;
 }
@@ -31,7 +32,7 @@ function Report({ report }: { report: HealthReport }) {
   return (
     <>
       <HealthStats report={report} />
-      <Problems findings={listFindings(report)}>
+      <Problems findings={listFindings(toCondensedReport(report))}>
         {listUnfinishedRotations(report.rotations).map(({ name }) => (
           <li key={name} class="busy">
             <Icon name="run" />

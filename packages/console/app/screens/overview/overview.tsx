@@ -1,3 +1,4 @@
+import { toCondensedReport } from '@colonnade/api-client/condensed-health';
 import type { HealthReport } from '@colonnade/contracts';
 import { pluralize } from '@colonnade/contracts/plural';
 import { DAY_MS } from '@colonnade/contracts/time';
@@ -28,7 +29,10 @@ export function OverviewScreen({ health }: { health: LoadState<HealthReport> }) 
   const changes = useLoad(readChanges, []);
   const shownClock = useMemo(() => latestClock.peek(), [changes.data]);
   const problems = canReadEstate()
-    ? { ...health, data: health.data && listFindings(health.data).filter(({ problem }) => problem) }
+    ? {
+        ...health,
+        data: health.data && listFindings(toCondensedReport(health.data)).filter(({ problem }) => problem),
+      }
     : undefined;
   const expirations = useExpirations(health);
   const otherCount = actions.data?.otherCount ?? 0;

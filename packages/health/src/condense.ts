@@ -1,0 +1,42 @@
+import type { HealthFinding } from './findings.ts';
+
+/** Folds each problem that another finding fully explains into that one. Untouched findings keep their identity. */
+export function condenseFindings(findings: readonly HealthFinding[]): HealthFinding[] {
+  const causes = new Map(findings.map((finding) => [finding, findCause(finding, findings)]));
+  return findings
+    .filter((finding) => causes.get(finding) === undefined)
+    .map((cause) =>
+      addEffects(
+        cause,
+        findings.filter((finding) => causes.get(finding) === cause),
+      ),
+    );
+}
+
+/** A problem with several causes keeps its own entry. */
+function findCause(
+  { symptoms }: HealthFinding,
+  findings: readonly HealthFinding[],
+): HealthFinding | undefined {
+  if (symptoms === undefined) return undefined;
+  const { failures, count = 0 } = symptoms;
+  return findings.find(
+    ({ explains }) =>
+      explains && explains.size >= count && failures.every((failure) => explains.has(failure)),
+  );
+}
+
+function addEffects(cause: HealthFinding, effects: readonly HealthFinding[]): HealthFinding {
+  const { problem, shortWarning = cause.warning } = cause;
+  const problems = effects.flatMap((effect) => effect.problem ?? []);
+  const last = problems.at(-1);
+  if (last === undefined) return shortWarning === cause.warning ? cause : { ...cause, warning: shortWarning };
+  // A warning has no title, so it becomes the explanation of one of its effects.
+  const entry = problem ?? { ...last, detail: shortWarning };
+  const titles = (problem ? problems : problems.slice(0, -1)).map(
+    ({ title }) => title.charAt(0).toLowerCase() + title.slice(1),
+  );
+  const result = titles.length === 0 ? '' : ` As a result, ${titles.join(' and ')}.`;
+  const urgency = problems.some((effect) => effect.urgency === 'now') ? 'now' : entry.urgency;
+  return { ...cause, warning: undefined, problem: { ...entry, urgency, detail: `${entry.detail}${result}` } };
+}
