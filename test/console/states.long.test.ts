@@ -72,13 +72,17 @@ describe('the console on an initially empty estate', { skip: browserSkipReason }
     await tab.row(`inventories of ${MASTER}`).waitFor();
   });
 
-  test('gone and re-keyed minions are marked, and can be filtered', async () => {
+  test('gone and re-keyed minions are marked and can be filtered, and their master shows its setup', async () => {
     const keys = ['rebuilt-1', 'retired-1'];
+    const setup = {
+      module_version: '1.2.3',
+      findings: [{ code: 'no_guard', level: 'advice', message: 'Add the guard.' }],
+    };
     await world.addMaster('old');
     for (const id of keys) await createEstateWriter(world.api).minion('old', id, []);
     await seedFleetHistory(world.stack.storePath, 'old', [
       { daysAgo: 2, keys },
-      { daysAgo: 0, keys: [], newKeys: ['rebuilt-1'] },
+      { daysAgo: 0, keys: [], newKeys: ['rebuilt-1'], setup },
     ]);
     await tab.goTo('minions');
     await tab.row('(re-keyed)').waitFor();
@@ -88,6 +92,9 @@ describe('the console on an initially empty estate', { skip: browserSkipReason }
     await tab.waitForText('Its Salt key has been gone since');
     await tab.goTo('minions/old/rebuilt-1');
     await tab.waitForText('Its Salt key changed on');
+    await tab.goTo('system/masters');
+    await tab.page.getByRole('link', { name: 'old', exact: true }).click();
+    for (const text of ['1.2.3', 'Add the guard.']) await tab.waitForText(text);
     // The following tests count the estate's minions.
     await tab.goTo('tokens');
     const admin = { url: world.stack.api.url, token: world.stack.secrets.adminToken };

@@ -13,8 +13,14 @@ from colonnade_salt.lib.pillar import pillar_of
 from colonnade_salt.lib.report import Reporter
 
 
+def load_config(file: str) -> dict:
+    import salt.config
+
+    return salt.config.master_config(file)
+
+
 def run(step: dict) -> dict:
-    real_time, opts = time.time, step["opts"]
+    real_time, opts = time.time, step.get("opts") or load_config(step["config"])
     time.time = lambda: real_time() + step["aheadMs"] / 1000
     for minion, cause in step.get("marks", {}).items():
         Marks(opts["cachedir"]).write(minion, cause)

@@ -11,19 +11,21 @@ from support import MASTER, ModuleCase
 from colonnade_salt.lib.bridge import MAX_REQUEST_BYTES
 from colonnade_salt.lib.marks import Marks
 from colonnade_salt.lib.report import KEY_PAGES, Reporter
+from colonnade_salt.lib.setup_checks import Finding
 
 
 class Reports(ModuleCase):
     def setUp(self) -> None:
         super().setUp()
         self.reply: dict = {"ok": True}
+        self.setup_reply: dict = {"ok": True}
         self.merger = FakeMerger(self.redis.connection(), MASTER, self.answer).__enter__()
         self.addCleanup(self.merger.__exit__)
         self.keys = pathlib.Path(self.cachedir, "minions")
         self.reporter = Reporter({"cachedir": self.cachedir, "pki_dir": self.cachedir, "colonnade": self.options()})
 
-    def answer(self, _request: dict, entry: str) -> str:
-        return json.dumps({"v": 1, "id": entry, **self.reply})
+    def answer(self, request: dict, entry: str) -> str:
+        return json.dumps({"v": 1, "id": entry, **(self.setup_reply if "setup" in request else self.reply)})
 
     def sent(self, part: str) -> list[dict]:
         return [request[part] for _, request in self.merger.requests if part in request]
@@ -67,3 +69,36 @@ class Reports(ModuleCase):
                 self.reporter.send()
             counts.append(len(self.merger.requests))
         self.assertEqual(counts, [1, 1, 2, 3, 4])
+
+    def send_at(self, *times_in_minutes: int) -> None:
+        monotonic = time.monotonic
+        for minutes in times_in_minutes:
+            with mock.patch("time.monotonic", lambda ahead=60 * minutes: monotonic() + ahead):
+                self.reporter.send()
+
+    def test_the_setup_is_sent_every_ten_minutes_if_the_server_accepts_it(self) -> None:
+        self.send_at(0)
+        self.assertEqual(self.sent("setup"), [])
+        self.reply["accepts"] = ["setup"]
+        self.send_at(1, 2, 10, 12)
+        self.assertEqual(len(self.sent("setup")), 2)
+
+    def test_a_refused_setup_pauses_nothing(self) -> None:
+        self.reply |= {"accepts": ["setup"], "behind": ["b"]}
+        self.setup_reply = {"ok": False, "error": {"code": "bad_request"}}
+        self.assertEqual([self.reporter.send(), self.reporter.send()], [["b"], ["b"]])
+        self.assertEqual(len(self.sent("setup")), 1)
+
+    def test_a_problem_comes_first_and_is_checked_again_with_each_report(self) -> None:
+        self.reply["accepts"] = ["setup"]
+        findings = [*[Finding("long", "advice", "語\n" * 900)] * 40, Finding("urgent", "problem", "Fix it.")]
+        with mock.patch("colonnade_salt.lib.report.check_setup", side_effect=[findings, []]):
+            self.send_at(0, 1, 2)
+        first, second = self.sent("setup")
+        self.assertEqual([first["findings"][0]["code"], second["findings"]], ["urgent", []])
+        self.assertLess(len(json.dumps(first, ensure_ascii=False).encode()), MAX_REQUEST_BYTES)
+
+    def test_report_name_replaces_the_hostname(self) -> None:
+        Reporter({"cachedir": self.cachedir, "colonnade": {**self.options(), "report_name": "north-1"}}).send()
+        self.assertEqual(self.sent("host"), ["north-1"])
+        self.assertNotIn("config_fault", self.sent("summary")[0])

@@ -41,6 +41,7 @@ export type { MasterReportRow, RefusedMinion } from './records/reports.ts';
 export { digestInventory } from './rules/inventory-digest.ts';
 export { listKids } from './rules/key-use.ts';
 export { getExplicitCollections, joinMemberships } from './rules/memberships.ts';
+export { isSaltKeyUnlisted } from './rules/minion-keys.ts';
 export { findUnservedGeneration } from './rules/minion-state.ts';
 export { type Page, splitMinionKey } from './rules/page.ts';
 export {

@@ -25,6 +25,7 @@ import { lockedOutMastersCheck } from './checks/locked-out-masters.ts';
 import { lostFilesCheck } from './checks/lost-files.ts';
 import { masterFaultsCheck } from './checks/master-faults.ts';
 import { masterReportsCheck } from './checks/master-reports.ts';
+import { masterSetupCheck } from './checks/master-setup.ts';
 import { redisMembersCheck, storeMembersCheck } from './checks/members.ts';
 import {
   failedMinionsCheck,
@@ -116,6 +117,7 @@ export const ALL_CHECKS: readonly HealthCheck[] = [
   silentMastersCheck,
   lockedOutMastersCheck,
   masterFaultsCheck,
+  masterSetupCheck,
   masterReportsCheck,
   emptySaltKeyListCheck,
   ignoredPillarRefreshesCheck,

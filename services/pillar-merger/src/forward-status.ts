@@ -22,10 +22,10 @@ type Deps = Pick<MergeDeps, 'estate' | 'verifyToken'> & {
 /** Passes masters' reports on to pillar-api. If one cannot be authenticated, only the cause is passed on. */
 export function createMasterStatusForwarder(deps: Deps): ForwardMasterStatus {
   return async (report, call) => {
-    const { master, host, summary, keys } = report.status;
+    const { master, host, summary, keys, setup } = report.status;
     const sender = { master, host, at_ms: report.atMs };
     const lockout = await findLockout(report, deps, call);
-    if (lockout === undefined) return await deps.send({ ...sender, summary, keys }, call);
+    if (lockout === undefined) return await deps.send({ ...sender, summary, keys, setup }, call);
     await deps.send({ ...sender, lockout: lockout.cause }, call);
     throw lockout.error;
   };

@@ -54,6 +54,7 @@ _OPTIONS = {
     "enrol_token_file": is_text,
     "bridge_key": lambda value: isinstance(value, str) and _BRIDGE_KEY.match(value),
     "pillarenv": is_text,
+    "report_name": is_text,
     "budget_ms": _integer(200, 10_000),
     "max_queue": _integer(1, 1_000_000),
     "allow_pillar_cache": _flag,

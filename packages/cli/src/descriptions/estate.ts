@@ -26,6 +26,18 @@ export function describeMaster(master: OperationResponse<'GET /masters/:id'>): R
     EXPIRES: kind === 'identity' ? 'never' : expires_at,
     'LAST USED': last_used_at,
   }));
+  const { hosts = [] } = master;
+  const hostRows = hosts.map((host) => ({
+    HOST: host.name,
+    MODULE: host.module_version,
+    'LAST REPORT': host.last_report_at,
+  }));
+  const findings = hosts
+    .filter((host) => host.findings.length > 0)
+    .map((host) => [
+      `setup of ${host.name}`,
+      host.findings.map(({ level, message }) => `${level}: ${message}`).join('\n'),
+    ]);
   return {
     fields: {
       master: master.id,
@@ -33,8 +45,9 @@ export function describeMaster(master: OperationResponse<'GET /masters/:id'>): R
       environments: master.envs,
       'unknown minions': master.on_unknown_minion,
     },
+    blocks: Object.fromEntries(findings),
     // Older versions of pillar-api send only the IDs.
-    tables: [tokens ?? master.token_ids.map((id) => ({ TOKEN: id }))],
+    tables: [tokens ?? master.token_ids.map((id) => ({ TOKEN: id })), hostRows],
   };
 }
 
@@ -56,6 +69,7 @@ export function describeMinion(
       'last served': formatAgeAndTime(minion.last_served_at),
       pillarenv: minion.last_pillarenv,
       'unseen since': formatAgeAndTime(minion.unseen_since),
+      key: minion.key_unlisted ? 'not listed by any host that reports' : undefined,
       'key gone': formatAgeAndTime(minion.key_gone_since),
       'key changed': formatAgeAndTime(minion.key_changed_at),
       'master went silent': formatAgeAndTime(minion.master_silent_since),

@@ -119,11 +119,12 @@ export const MASTER_COMMANDS = [
   }),
   defineApiCommand('master get', {
     summary: 'show a master and its token IDs',
-    details: 'On a terminal or with --json, it also shows the kind, expiry and last use of each token.',
+    details:
+      'On a terminal or with --json, it also shows the kind, expiry and last use of each token, and each host’s module version and setup advice.',
     args,
     examples: [['master get salt-east', 'one master']],
     calls: 'GET /masters/:id',
-    fields: ({ credentials: _, ...master }) => getAllFields(master),
+    fields: ({ credentials: _credentials, hosts: _hosts, ...master }) => getAllFields(master),
     describe: describeMaster,
   }),
   defineApiCommand('master list', {

@@ -139,7 +139,13 @@ async function planDeletions(
     if (silentSince !== undefined) return { minion, isGone, action: 'keep', reason: 'its master is silent' };
     if (isGone) return { minion, isGone, action: 'delete', reason: 'its key is gone' };
     const reason = since === undefined ? 'only unseen' : `key gone for less than ${span}`;
-    if (!yes && canAsk()) return { minion, isGone, action: 'delete', reason };
+    if (!yes && canAsk())
+      return {
+        minion,
+        isGone,
+        action: 'delete',
+        reason: minion.key_unlisted ? 'no host lists its key' : reason,
+      };
     return { minion, isGone, action: 'keep', reason: `${reason}; confirm on a terminal, without --yes` };
   });
 }

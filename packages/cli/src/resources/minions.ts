@@ -46,8 +46,8 @@ function describeGenerationProblem({ rejected_by_generation, lacks_generation }:
 /** Scripts compare the state, so only a terminal adds what became of the minion's key. */
 const TERMINAL_COLUMNS = {
   ...COLUMNS_WITH_STATE,
-  STATE: ({ state, key_gone_since: gone, key_changed_at: changed }: Minion) =>
-    formatValue(state) + (gone ? ' (gone)' : changed ? ' (re-keyed)' : ''),
+  STATE: ({ state, key_gone_since: gone, key_unlisted: isUnlisted, key_changed_at: changed }: Minion) =>
+    formatValue(state) + (gone ? ' (gone)' : isUnlisted ? ' (no key)' : changed ? ' (re-keyed)' : ''),
 } as const;
 
 const COLUMNS_WITH_KEY = {
@@ -132,7 +132,10 @@ export const MINION_COMMANDS = [
     args,
     examples: [['minion get salt-east shop-1.example', 'one minion']],
     calls: 'GET /masters/:master/minions/:id',
-    print: (session, minion) => showResult(session, minion, printWarnings(session, minion), describeMinion),
+    print: (session, minion) => {
+      const { key_unlisted: _, ...pipedFields } = minion;
+      return showResult(session, minion, printWarnings(session, pipedFields), describeMinion);
+    },
   }),
   defineApiCommand('minion history', {
     summary: 'list a minion’s membership history, oldest first',

@@ -56,11 +56,22 @@ const zSummary = z.strictObject({
 });
 export type StatusSummary = z.infer<typeof zSummary>;
 
+/** The result of a host's own checks. It is lenient, so that a newer module can add fields and levels. */
+const zHostSetup = z.object({
+  module_version: zLine,
+  /** The grains that it sends besides the standard ones. Absent if it sends no inventories. */
+  inventory_grains: z.array(zLine).optional(),
+  /** The level is `problem`, `warning` or `advice`. */
+  findings: z.array(z.object({ code: zCause, level: zCause, message: zLine })),
+});
+export type HostSetup = z.infer<typeof zHostSetup>;
+
 const contentFields = {
   master: zMasterId,
   host: zHost,
   summary: zSummary.optional(),
   keys: zAcceptedMinionKeyPage.optional(),
+  setup: zHostSetup.optional(),
 };
 
 const zBridgeStatus = z.strictObject({
@@ -84,6 +95,8 @@ export const zMasterStatus = z.object({
 export type MasterStatus = z.infer<typeof zMasterStatus>;
 
 export const zStatusReply = z.object({
+  /** The newer parts of a report that the host may send. A 0.6.0 merger would refuse them, and drops this field. */
+  accepts: z.array(z.string()).optional(),
   /** Minions whose refresh seems lost. The next summary passes `behind_after` back to get more. */
   behind: z.array(z.string()).optional(),
   behind_after: z.string().optional(),

@@ -52,6 +52,16 @@ export const zCredential = z.strictObject({
 });
 export type CredentialKind = NonNullable<z.infer<typeof zCredential>['kind']>;
 
+/** One of the hosts whose engine reports for a master. */
+const zMasterHost = z.strictObject({
+  name: z.string(),
+  last_report_at: zTime,
+  /** Null for a module up to 0.6.0. */
+  module_version: z.string().nullable(),
+  /** What the host's setup checks found. The level is `problem`, `warning` or `advice`. */
+  findings: z.array(z.strictObject({ code: z.string(), level: z.string(), message: z.string() })),
+});
+
 /** A master's token, which is shown once and never stored. */
 export const zMasterToken = z.strictObject({
   jti: z.string(),
@@ -99,7 +109,10 @@ export const MASTER_OPERATIONS = [
     summary: 'Shows one master',
     permission: 'estate:read',
     scope: 'estate',
-    answer: zMasterView.extend({ credentials: z.array(zCredential).optional() }),
+    answer: zMasterView.extend({
+      credentials: z.array(zCredential).optional(),
+      hosts: z.array(zMasterHost).optional(),
+    }),
     example: { params: { id: 'salt-west' } },
   }),
   defineOperation('PUT /masters/:id', {

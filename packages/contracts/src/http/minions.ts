@@ -42,6 +42,8 @@ const zMinionStatus = z.strictObject({
   unseen_since: zTime.optional(),
   /** Set once every host of its master that listed its Salt key has reported that the key is no longer accepted. */
   key_gone_since: zTime.optional(),
+  /** Set if no host that still reports has its Salt key, but it isn't gone. It may be retired, or use salt-ssh. */
+  key_unlisted: z.boolean().optional(),
   /** When a host of its master last reported a different Salt key for it. */
   key_changed_at: zTime.optional(),
   /** Set while nothing is heard from its master, in which case the other fields may be out of date. */

@@ -19,6 +19,8 @@ export type MasterStatusUpdate = {
 };
 
 const MAX_HOSTS = 32;
+/** A host repeats its setup every ten minutes, unless its module has been downgraded. */
+const SETUP_LIFETIME_MS = 1_800_000;
 
 /** Stores what the hosts of a master report, or that they have stopped. */
 export async function recordMasterStatus(
@@ -67,7 +69,9 @@ function applyStatus({ hosts, lockout }: MasterHosts, status: Status, atMs: numb
     keysFault: summary.keys_fault,
     causes: summary.causes,
   };
-  const currentReport = { ...previousReport, ...problems, host, atMs, isSilent: false };
+  const lastSetup = status.setup ? { ...status.setup, atMs } : previousReport?.setup;
+  const setup = lastSetup && Math.abs(atMs - lastSetup.atMs) < SETUP_LIFETIME_MS ? lastSetup : undefined;
+  const currentReport = { ...previousReport, ...problems, setup, host, atMs, isSilent: false };
   return {
     hosts: [currentReport, ...hosts.filter((report) => report !== previousReport)].slice(0, MAX_HOSTS),
     lockout: lockout?.host === host ? undefined : lockout,

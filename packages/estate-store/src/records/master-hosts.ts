@@ -1,4 +1,4 @@
-import type { LockoutCause, StatusSummary } from '@colonnade/contracts';
+import type { HostSetup, LockoutCause, StatusSummary } from '@colonnade/contracts';
 import type { MasterReportRow } from './reports.ts';
 
 /** The last verified report from one of the hosts that share a master's registration. */
@@ -10,6 +10,7 @@ export type MasterHostStatus = {
   configFault?: string | undefined;
   keysFault?: string | undefined;
   causes?: StatusSummary['causes'];
+  setup?: (HostSetup & { atMs: number }) | undefined;
 };
 
 export type MasterHosts = {

@@ -20,6 +20,7 @@ export type MinionStateRow = {
   fault?: MinionFailureKind | 'stray';
   code?: string;
   reason?: string;
+  /** Cleared when the minion becomes gone, which takes the failure out of `health`. */
   failedAtMs?: number;
   failedTick?: number;
   /** The last request that succeeded. */

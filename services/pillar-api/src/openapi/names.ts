@@ -78,6 +78,7 @@ export const SCHEMA_NAMES: Readonly<Record<string, string>> = {
   UnknownMinionPolicy: 'Master > on_unknown_minion',
   ServeMode: 'Master > serve',
   Credential: 'GET /masters/:id > credentials',
+  MasterHost: 'GET /masters/:id > hosts',
   MasterCreate: 'POST /masters body',
   MasterCreated: 'POST /masters',
   MasterUpdate: 'PUT /masters/:id body',

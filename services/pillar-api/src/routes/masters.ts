@@ -7,7 +7,7 @@ import {
   missingRecordErrorOptions,
   type Workload,
 } from '@colonnade/contracts';
-import type { MasterRecord } from '@colonnade/estate-store';
+import { type MasterHostStatus, type MasterRecord, parseMasterHosts } from '@colonnade/estate-store';
 import type { Principal } from '../auth/authenticate.ts';
 import type { Estate } from '../estate/estate.ts';
 import { buildMasterEvent } from '../estate/estate-events.ts';
@@ -77,9 +77,16 @@ export function masterRoutes({ estate, kms, config, telemetry, dateGuard }: Rout
     ),
     implement('GET /masters/:id', async (input) => {
       const master = await masters.find(input);
-      const view = toMasterView(master, await estate.incarnation());
+      const incarnation = await estate.incarnation();
+      const view = toMasterView(master, incarnation);
+      const [report] = await estate.store.getMasterReports(incarnation, [master.id]);
+      const hosts = parseMasterHosts(report)
+        .hosts.map(toHostView)
+        .sort((a, b) => a.name.localeCompare(b.name));
       const credentials = await readCredentialMetadata(estate.store, master.tokenIds);
-      return { body: { ...view, credentials: credentials.map(toCredentialView) } };
+      return {
+        body: { ...view, credentials: credentials.map(toCredentialView), ...(hosts.length > 0 && { hosts }) },
+      };
     }),
     implement(
       'PUT /masters/:id',
@@ -254,4 +261,13 @@ export async function createEnrollment(
   const request = { workload, sid, lifetime_s: expiresInS ?? ENROLLMENT_LIFETIME_S };
   const { token, expires_at_ms } = await kms.createEnrollment(principal, request, call);
   return { id: sid, token, expires_at: toIsoTime(expires_at_ms) };
+}
+
+function toHostView({ host, atMs, setup }: MasterHostStatus) {
+  return {
+    name: host,
+    last_report_at: toIsoTime(atMs),
+    module_version: setup?.module_version ?? null,
+    findings: setup?.findings ?? [],
+  };
 }

@@ -56,6 +56,8 @@ function findCheckRemedy(check: string, subject: string): RemedyPage | undefined
     case 'expired_token':
     case 'token':
       return hasPermission('token:read') ? { label: 'Open Tokens', link: linkTo(['tokens']) } : undefined;
+    case 'master_setup':
+      return toSystemViewRemedyPage('masters', subject);
     case 'limit':
       return toSystemViewRemedyPage('masters');
     default:

@@ -74,7 +74,8 @@ export function StateCell(minion: Minion) {
   return (
     <span class={`minion-state is-${state}`} title={note}>
       <em>{STATES[state]?.label ?? state}</em>
-      {goneSince ? ' (gone)' : changedAt && ' (re-keyed)'} <small>{note}</small>
+      {goneSince ? ' (gone)' : minion.key_unlisted ? ' (no key)' : changedAt && ' (re-keyed)'}{' '}
+      <small>{note}</small>
     </span>
   );
 }
@@ -113,6 +114,7 @@ export function PillarDeliveryStatusLine({ master, id }: { master: string; id: s
 function KeyNotes({
   key_gone_since: goneSince,
   key_changed_at: changedAt,
+  key_unlisted: isUnlisted,
   master_silent_since: silentSince,
 }: Minion) {
   return (
@@ -121,6 +123,12 @@ function KeyNotes({
         <div>
           <b>Its Salt key has been gone since {formatDateTime(goneSince)}.</b> If the host is retired, remove
           it with <code>colonnade minion delete</code>.
+        </div>
+      )}
+      {isUnlisted && (
+        <div>
+          <b>Its master doesn’t list a Salt key for it.</b> That is normal for salt-ssh. If the host is
+          retired, remove it with <code>colonnade minion delete</code>.
         </div>
       )}
       {changedAt && !goneSince && (

@@ -1,3 +1,4 @@
+import { toCondensedReport } from '@colonnade/api-client/condensed-health';
 import type { HealthReport } from '@colonnade/contracts';
 import type { ComponentChildren } from 'preact';
 import { type LoadState, useLoad } from '../../api/load.ts';
@@ -19,7 +20,7 @@ import type { ViewId } from './views.ts';
 
 type SystemProps = { view: ViewId; item: string | undefined; health: LoadState<HealthReport> };
 
-/** The System screen: the diagram, or one of the views that it leads to. `item` is a task or a service. */
+/** The System screen: the diagram, or one of the views that it leads to. `item` is a task, a service or a master. */
 export function SystemScreen({ view, item, health }: SystemProps) {
   if (view === 'tasks' && item) return <TaskDetail key={item} id={item} />;
   if (view === 'events' && item) return <ServicePage key={item} id={item} report={health.data} />;
@@ -43,7 +44,7 @@ export function SystemScreen({ view, item, health }: SystemProps) {
         {(report) => (
           <>
             {view !== 'diagram' && <PartHealthSummary report={report} view={view} />}
-            {renderView(view, report)}
+            {renderView(view, report, item)}
           </>
         )}
       </Await>
@@ -63,13 +64,17 @@ function ServicePage({ id, report }: { id: string; report: HealthReport | undefi
   );
 }
 
-function renderView(view: Exclude<ViewId, 'health' | 'tasks'>, report: HealthReport): ComponentChildren {
+function renderView(
+  view: Exclude<ViewId, 'health' | 'tasks'>,
+  report: HealthReport,
+  item?: string,
+): ComponentChildren {
   switch (view) {
     case 'diagram':
       return (
         <>
           <Diagram report={report} />
-          <Problems findings={listFindings(report).filter(({ problem }) => problem)}>
+          <Problems findings={listFindings(toCondensedReport(report)).filter(({ problem }) => problem)}>
             <EarlyWarnings report={report} />
           </Problems>
         </>
@@ -83,7 +88,7 @@ function renderView(view: Exclude<ViewId, 'health' | 'tasks'>, report: HealthRep
     case 'certificates':
       return <CertificateRotationsView report={report} />;
     case 'masters':
-      return <MastersView report={report} />;
+      return <MastersView selectedId={item} report={report} />;
     case 'keys':
       return <KmsKeysView />;
     case 'api':

@@ -6,11 +6,13 @@ import { Await } from '../../components/states.tsx';
 import { TableCard } from '../../components/table.tsx';
 import { formatNumber } from '../../lib/format.ts';
 import { linkTo } from '../../lib/router.ts';
+import { MasterHosts } from './master-hosts.tsx';
 import { StatusBadge } from './status-badge.tsx';
+import { linkToView } from './views.ts';
 
 type Props = { report: HealthReport };
 
-export function MastersView({ report }: Props) {
+export function MastersView({ report, selectedId }: Props & { selectedId: string | undefined }) {
   const counts = useLoad((signal) => callApi('GET /counts', { signal }), []);
   const { last_served_at: _, ...states } = report.minions ?? {};
   return (
@@ -20,8 +22,12 @@ export function MastersView({ report }: Props) {
           <TableCard
             title="Masters"
             rows={masters}
-            columns={{ Master: (master) => master.id, Minions: (master) => formatNumber(master.minions) }}
+            columns={{
+              Master: ({ id }) => <a href={linkToView('masters', id)}>{id}</a>,
+              Minions: (master) => formatNumber(master.minions),
+            }}
           />
+          {masters[0] && <MasterHosts key={selectedId} id={selectedId ?? masters[0].id} />}
           <TableCard
             title="Minions"
             rows={Object.entries<number>(states)}

@@ -14,6 +14,7 @@ import {
   findMasterSilentSinceMs,
   type MasterReportReception,
 } from './silence.ts';
+import { addMinionStatus } from './view.ts';
 
 const MINUTE_MS = 60_000;
 const master = 'm1';
@@ -63,6 +64,7 @@ test('a refresh is repeated only if its hook queued every minion, and long lists
   const { behind, behind_after } = await world.report({ summary }, queued);
   assert.deepEqual(behind, ids.slice(0, -1));
   assert.deepEqual(await world.report({ summary: { ...summary, behind_after } }, queued), {
+    accepts: ['setup'],
     behind: ['2000'],
   });
 
@@ -150,4 +152,60 @@ test('a master without keys gets a warning only while it has minions', async () 
     JSON.stringify(await emptySaltKeyListCheck.run(await readEvidence())),
     /colonnade minion delete m1 ID/u,
   );
+});
+
+test('a new key is noticed even if the host has a new name', async () => {
+  await using world = await start();
+  const isRekeyedAfter = async (host: string, fingerprint?: string) => {
+    await world.report({ host, keys: { accepted: [{ id: 'web', fingerprint }] } });
+    return (await world.readRow('web'))?.rekeyedAtMs !== undefined;
+  };
+  assert.equal(await isRekeyedAfter('pod-1', 'first'), false);
+  assert.equal(await isRekeyedAfter('pod-2', 'first'), false);
+  assert.equal(await isRekeyedAfter('pod-3'), false);
+  assert.equal(await isRekeyedAfter('pod-4', 'second'), true);
+});
+
+test('a key that only a silent or forgotten host has listed is unlisted, but never gone', async () => {
+  await using world = await start();
+  const { store, clock } = world;
+  const deps = {
+    estate: { store, incarnation: async () => clock.incarnation },
+    evidence: { gap: () => undefined },
+    config: { masterSilenceS: 0 },
+  };
+  const { rows } = await store.listMinions({ master }, { after: undefined, limit: 1 });
+  const listKeyFieldsAfter = async (host: string, nowMs: number, id: string) => {
+    await store.recordMinionEvidence({
+      clock,
+      nowMs,
+      status: { master, host, keys: { accepted: [{ id }] } },
+    });
+    const [minion] = await addMinionStatus(deps, rows);
+    return Object.keys(minion?.status ?? {}).filter((name) => name.startsWith('key_'));
+  };
+  assert.deepEqual(await listKeyFieldsAfter('pod-1', 1, 'web'), []);
+  assert.deepEqual(await listKeyFieldsAfter('pod-2', 3, 'other'), []);
+  for (const forgetBeforeMs of [0, 2]) {
+    await store.recordMinionEvidence({
+      clock,
+      nowMs: 4,
+      silence: { master, silentBeforeMs: 2, forgetBeforeMs },
+    });
+    assert.deepEqual(await listKeyFieldsAfter('pod-2', 5, 'other'), ['key_unlisted']);
+  }
+  assert.deepEqual(await listKeyFieldsAfter('pod-2', 6, 'web'), []);
+  assert.deepEqual(await listKeyFieldsAfter('pod-2', 7, 'other'), ['key_gone_since']);
+});
+
+test('a setup is forgotten if its host stops sending one, as after a downgrade', async () => {
+  await using world = await start();
+  const { store, clock } = world;
+  await world.report({ setup: { module_version: '1.0.0', findings: [] } });
+  const readVersionAfter = async (minutes: number) => {
+    const nowMs = Date.now() + minutes * MINUTE_MS;
+    await store.recordMinionEvidence({ clock, nowMs, status: { master, host: 'a', summary } });
+    return parseMasterHosts(await world.readMaster()).hosts[0]?.setup?.module_version;
+  };
+  assert.deepEqual([await readVersionAfter(25), await readVersionAfter(35)], ['1.0.0', undefined]);
 });

@@ -31,5 +31,10 @@ export async function handleMasterStatus(
     after: summary.behind_after,
     beforeMs: nowMs - REFRESH_LOST_AFTER_MS,
   });
-  return { ...reply, behind: rows.map(({ id }) => id), ...(next !== undefined && { behind_after: next }) };
+  return {
+    ...reply,
+    accepts: ['setup'],
+    behind: rows.map(({ id }) => id),
+    ...(next !== undefined && { behind_after: next }),
+  };
 }

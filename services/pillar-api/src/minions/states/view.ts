@@ -2,11 +2,13 @@ import { setImmediate } from 'node:timers/promises';
 import { LIMITS, type MinionStateName, type MinionStatus } from '@colonnade/contracts';
 import {
   findUnservedGeneration,
+  isSaltKeyUnlisted,
   type MasterReportRow,
   type MinionFilter,
   type MinionRecord,
   type MinionStateRow,
   type Page,
+  parseMasterHosts,
 } from '@colonnade/estate-store';
 import type { Estate } from '../../estate/estate.ts';
 import { toIsoTime } from '../../estate/view-fields.ts';
@@ -73,6 +75,7 @@ function getMasterActivity(report: MasterReportRow | undefined, silenceS: number
   const isIdle = silenceS > 0 && nowMs - lastContactMs > 1000 * silenceS;
   return {
     hasStopped,
+    hosts: parseMasterHosts(report).hosts,
     seenAtMs: report.seenAtMs,
     silentSinceMs: hasStopped || isIdle ? lastContactMs : undefined,
   };
@@ -84,6 +87,7 @@ function toLifecycleFields(
 ): Omit<MinionStatus, 'state'> {
   return {
     ...(row?.goneAtMs !== undefined && { key_gone_since: toIsoTime(row.goneAtMs) }),
+    ...(row && master && isSaltKeyUnlisted(row, master.hosts) && { key_unlisted: true }),
     ...(row?.rekeyedAtMs !== undefined && { key_changed_at: toIsoTime(row.rekeyedAtMs) }),
     ...(master?.silentSinceMs !== undefined && { master_silent_since: toIsoTime(master.silentSinceMs) }),
   };
