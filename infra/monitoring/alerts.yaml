@@ -513,3 +513,10 @@ groups:
         annotations:
           summary: "The token {{ $labels.about }} expires within 14 days."
           runbook: docs/reference/health.md
+      - alert: MasterSetupIsBroken
+        expr: max by (about) (colonnade_health_problem{check="master_setup"})
+        for: 2m
+        labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
+        annotations:
+          summary: "Master {{ $labels.about }} is set up incorrectly."
+          runbook: docs/reference/health.md
