@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
+import { globSync } from 'node:fs';
 import { mkdir, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, test } from 'node:test';
@@ -16,6 +17,8 @@ const REQUIREMENTS = path.join(import.meta.dirname, '../salt/requirements-3008.t
 const LONG_WAIT = { limitMs: 60_000, everyMs: 500 };
 
 const python = await ensureVenv('salt-3008', await readRequirements(REQUIREMENTS));
+const redisPython = await ensureVenv('redis', ['redis==8.1.0']);
+const [PYTHONPATH] = globSync(path.join(redisPython, '../../lib/*/site-packages'));
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
 const world = resources.use(await startTestStack({ env: { GENERATION_DEBOUNCE_MS: '50' } }));
@@ -41,8 +44,12 @@ async function run(id: string, options: object = {}, ask?: string) {
   const colonnade = { ...login, master: 'lab', budget_ms: 10_000, api_url: admin.url, ...options };
   const folders = { root_dir: getPath(''), pki_dir: getPath(''), file_roots: { base: [getPath('states')] } };
   const config = getPath('master');
-  await writeFile(config, JSON.stringify({ id, ...folders, ext_pillar: [{ colonnade }] }));
-  const { stdout } = await promisify(execFile)(python, [DRIVER, JSON.stringify({ aheadMs: 0, config, ask })]);
+  await writeFile(config, JSON.stringify({ id, ...folders, colonnade, ext_pillar: [{ colonnade: {} }] }));
+  const { stdout } = await promisify(execFile)(
+    python,
+    [DRIVER, JSON.stringify({ aheadMs: 0, config, ask })],
+    { env: { ...process.env, PYTHONPATH } },
+  );
   if (ask === undefined) assert.equal(JSON.parse(stdout).error, undefined);
 }
 
@@ -116,7 +123,12 @@ test('a recipe for each minion warns only if it reaches orchestrations', async (
   const warns = async (request: string, body: object) =>
     /orchestrations/u.test(
       JSON.stringify(
-        await sendOk(admin, request, body, request.startsWith('PUT') ? { 'if-match': '*' } : {}),
+        await sendOk(
+          admin,
+          request,
+          body,
+          request.startsWith('PUT') ? { 'if-match': '*' } : { prefer: 'outcome' },
+        ),
       ),
     );
   const create = (name: string, target: object) => warns('POST /pillars', { ...target, name, outline });

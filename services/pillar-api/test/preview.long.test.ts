@@ -152,11 +152,13 @@ describe("a preview's request to a merger", () => {
       copyOfOwn: { '!secret-ref': 'fields:own' },
       copyOfShared: { '!secret-ref': 'fields:shared' },
     };
-    const warnings = await fetchChangeWarnings(
-      buildSetChange('fields', { outline }),
-      buildSetChange('sealed', { value: SECRET }),
+    assert.equal(
+      await fetchChangeWarnings(
+        buildSetChange('fields', { outline }),
+        buildSetChange('sealed', { value: SECRET }),
+      ),
+      undefined,
     );
-    assert.match(JSON.stringify(warnings), /^\["[^"]*in base makes orchestrations fail[^"]*"\]$/u);
     const broken = String(
       await fetchChangeWarnings(buildSetChange('app', { outline: { '!ref': 'nowhere' } })),
     );
