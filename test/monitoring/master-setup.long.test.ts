@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { globSync } from 'node:fs';
 import { mkdir, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, test } from 'node:test';
-import { promisify } from 'node:util';
+import { promisify, stripVTControlCharacters } from 'node:util';
 import { runAsOnTerminal, runInProcess } from '@colonnade/test-support/cli/in-process';
 import { createHealthClient } from '@colonnade/test-support/health';
 import { sendOk } from '@colonnade/test-support/pillar-api/review-requests';
 import { ensureVenv, readRequirements } from '@colonnade/test-support/python';
+import { copyRedisLibrary } from '@colonnade/test-support/salt';
 import { createEstateWriter, startTestStack } from '@colonnade/test-support/stack';
 import { waitFor } from '@colonnade/test-support/wait-for';
 
@@ -17,8 +17,6 @@ const REQUIREMENTS = path.join(import.meta.dirname, '../salt/requirements-3008.t
 const LONG_WAIT = { limitMs: 60_000, everyMs: 500 };
 
 const python = await ensureVenv('salt-3008', await readRequirements(REQUIREMENTS));
-const redisPython = await ensureVenv('redis', ['redis==8.1.0']);
-const [PYTHONPATH] = globSync(path.join(redisPython, '../../lib/*/site-packages'));
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
 const world = resources.use(await startTestStack({ env: { GENERATION_DEBOUNCE_MS: '50' } }));
@@ -33,7 +31,7 @@ const shell = {
 };
 const runPiped = async (line: string) => (await runInProcess(line.split(' '), shell)).stdout;
 const runInteractive = async (line: string) =>
-  (await runAsOnTerminal(line.split(' '), shell)).output.replaceAll(/\s+/gu, ' ');
+  stripVTControlCharacters((await runAsOnTerminal(line.split(' '), shell)).output).replaceAll(/\s+/gu, ' ');
 const fetchHealthText = async () => (await health.fetchProblemText()) + (await health.fetchWarningText());
 const getPath = (name: string) => path.join(stack.dir, 'salt', name);
 
@@ -42,19 +40,24 @@ async function run(id: string, options: object = {}, ask?: string) {
   const { host, port } = stack.redis;
   const login = { host, port, username: lab.redisUser, password: lab.redisPassword, token: lab.token };
   const colonnade = { ...login, master: 'lab', budget_ms: 10_000, api_url: admin.url, ...options };
-  const folders = { root_dir: getPath(''), pki_dir: getPath(''), file_roots: { base: [getPath('states')] } };
+  const folders = {
+    root_dir: getPath(''),
+    pki_dir: getPath('pki'),
+    file_roots: { base: [getPath('states')] },
+  };
   const config = getPath('master');
   await writeFile(config, JSON.stringify({ id, ...folders, colonnade, ext_pillar: [{ colonnade: {} }] }));
   const { stdout } = await promisify(execFile)(
     python,
     [DRIVER, JSON.stringify({ aheadMs: 0, config, ask })],
-    { env: { ...process.env, PYTHONPATH } },
+    { env: { ...process.env, PYTHONPATH: getPath('lib') } },
   );
   if (ask === undefined) assert.equal(JSON.parse(stdout).error, undefined);
 }
 
-for (const folder of ['minions', 'master.d']) await mkdir(getPath(folder), { recursive: true });
-for (const id of ['db', 'web']) await writeFile(getPath(`minions/${id}`), id);
+for (const folder of ['pki/minions', 'master.d', 'lib']) await mkdir(getPath(folder), { recursive: true });
+for (const id of ['db', 'web']) await writeFile(getPath(`pki/minions/${id}`), id);
+await copyRedisLibrary(getPath('lib'));
 await estate.collection('sited');
 for (const id of ['db', 'retired']) await estate.minion('lab', id, []);
 
@@ -113,7 +116,7 @@ test('a missing grain is one problem on a terminal, and three for scripts', asyn
 test('a failed request stops being a problem once the key is deleted', async () => {
   await run('a');
   assert.match(await health.fetchProblemText(), /Merges fail/u);
-  await rm(getPath('minions/web'));
+  await rm(getPath('pki/minions/web'));
   await run('a');
   assert.doesNotMatch(await health.fetchProblemText(), /Merges fail/u);
 });
