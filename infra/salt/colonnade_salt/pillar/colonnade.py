@@ -1756,6 +1756,7 @@ _OPTIONS = {
     "enrol_token_file": is_text,
     "bridge_key": lambda value: isinstance(value, str) and _BRIDGE_KEY.match(value),
     "pillarenv": is_text,
+    "report_name": is_text,
     "budget_ms": _integer(200, 10_000),
     "max_queue": _integer(1, 1_000_000),
     "allow_pillar_cache": _flag,
@@ -2583,7 +2584,7 @@ def translate(redis, error):
 
 # === lib/report.py ====================================================================================================
 _COPIES["colonnade_salt.lib.report"] = r'''
-"""Tells Colonnade what only this host of the master knows: its faults, its failed requests and its accepted keys."""
+"""Tells Colonnade what only this host of the master knows: its faults, failed requests, accepted keys and setup."""
 
 import collections
 import json
@@ -2597,10 +2598,12 @@ from typing import Any
 from colonnade_salt.lib.bridge import MAX_REQUEST_BYTES, seal_of, send_request
 from colonnade_salt.lib.errors import ColonnadeError
 from colonnade_salt.lib.files import describe_unexpected
+from colonnade_salt.lib.inventory import STANDARD_GRAINS
 from colonnade_salt.lib.keys import AcceptedKeys
 from colonnade_salt.lib.marks import Mark, Marks
-from colonnade_salt.lib.options import given_options, master_token, read_options
+from colonnade_salt.lib.options import given_options, is_text, master_token, read_options
 from colonnade_salt.lib.redis_client import import_redis
+from colonnade_salt.lib.setup_checks import MODULE_VERSION, check_inventory_token, check_setup
 
 log = logging.getLogger(__name__)
 
@@ -2609,6 +2612,7 @@ Fields = dict[str, Any]
 # A page holds about 200 keys.
 KEY_PAGES = 10
 WAIT_S = 10
+SETUP_EVERY_S = 600
 # Mergers up to 0.5.0 refuse reports, and audit each refusal.
 REFUSED_PAUSE_S = 3600
 # A minion that is up is retried at least once an hour, so an older mark says nothing about today's faults.
@@ -2616,6 +2620,7 @@ RECENT_MS = 3_900_000
 # Leaves room for the seal, the time, and a page's upper bound.
 _SPARE_BYTES = 800
 _MAX_ID_BYTES = 255
+_LEVELS = ("problem", "warning", "advice")
 _UNSENDABLE = re.compile(r"[\x00-\x1f\x7f-\x9f\ud800-\udfff]")
 _CONNECTION_OPTIONS = (
     *("master", "host", "port", "unix_socket", "username", "password", "password_file"),
@@ -2631,7 +2636,7 @@ class Reporter:
         self._failures_after = ""
         self._keys_after = ""
         self._behind_after: str | None = None
-        self._accepted_at = self._refused_at = float("-inf")
+        self._accepted_at = self._refused_at = self._setup_due_at = float("-inf")
 
     def send(self) -> list[str]:
         """Send a report, and return the minions whose refresh was lost. Raises ``ColonnadeError``."""
@@ -2665,7 +2670,24 @@ class Reporter:
         self._behind_after = reply.get("behind_after")
         if keys is not None:
             self._send_keys(channel, keys)
+        if "setup" in reply.get("accepts", ()) and time.monotonic() >= self._setup_due_at:
+            self._send_setup(channel, has_valid_options="config_fault" not in summary)
         return [minion for minion in reply.get("behind", ()) if isinstance(minion, str)]
+
+    def _send_setup(self, channel: "_Channel", *, has_valid_options: bool) -> None:
+        """A failure pauses nothing, because during an upgrade an older merger may get this message."""
+        self._setup_due_at = time.monotonic() + SETUP_EVERY_S
+        setup = _build_setup(self._opts, given_options(self._opts) if has_valid_options else {})
+        while setup["findings"] and channel.room_beside(setup) < 0:
+            setup["findings"].pop()
+        try:
+            channel.ask({"setup": setup})
+        except ColonnadeError as error:
+            log.warning("Colonnade: cannot report this host's setup, and will try again: %s", error.detail)
+            return
+        if any(finding["level"] == "problem" for finding in setup["findings"]):
+            # Check again with the next report, so that the alert ends soon after the fix.
+            self._setup_due_at = float("-inf")
 
     def _send_summary(self, channel: "_Channel", summary: Fields) -> Fields:
         marks, now_ms = self._read_marks(), int(time.time() * 1000)
@@ -2724,10 +2746,23 @@ class _Channel:
         return reply
 
 
+def _build_setup(opts: Fields, options: Fields) -> Fields:
+    findings = [*check_setup(opts), *check_inventory_token(options)]
+    findings.sort(key=lambda finding: _LEVELS.index(finding.level))
+    entries = [{**vars(finding), "message": _as_line(finding.message)} for finding in findings]
+    setup: Fields = {"module_version": MODULE_VERSION, "findings": entries}
+    if "inventory_token_file" in options:
+        grains = set(options.get("inventory_grains", ())).difference(STANDARD_GRAINS)
+        setup["inventory_grains"] = sorted(map(_as_line, grains))
+    return setup
+
+
 def _host_name(opts: Fields) -> str:
     """Hosts can share a configuration, and masters can share a host, so neither name is unique by itself."""
     host, own = socket.gethostname(), str(opts.get("id") or "").removesuffix("_master")
     name = (own or host) if own.split(".")[0] in ("", host.split(".")[0]) else f"{own}@{host}"
+    if is_text(chosen_name := given_options(opts).get("report_name")):
+        name = chosen_name
     return re.sub(r"[^A-Za-z0-9_.@-]", "_", name)[-128:]
 
 
