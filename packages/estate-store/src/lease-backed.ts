@@ -1,5 +1,6 @@
 // State that is stored in the table of leases, although nobody competes for it. Writing there doesn't advance the
 // estate's clock and needs no new right in MongoDB, and a restore clears it. Earlier releases use the same rows.
+import { DAY_MS } from '@colonnade/contracts/time';
 import type { LastSeenDateStore } from '@colonnade/service-kit/date-guard';
 import type { EstateStore } from './port.ts';
 
@@ -7,7 +8,7 @@ type LeaseStore = Pick<EstateStore, 'getLease' | 'acquireLease' | 'releaseLease'
 
 const DATE_LEASE = 'last-date';
 const EXPECTATION_HOLDER = 'health';
-const CENTURY_MS = 100 * 365 * 86_400_000;
+const CENTURY_MS = 100 * 365 * DAY_MS;
 
 /**
  * Keeps the date as the holder of a lease that expires at once. If two processes write at the same moment, either line
