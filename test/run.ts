@@ -1,4 +1,4 @@
-// The runner behind `npm test`, `test:long` and `test:soak`.
+// The runner behind `npm test`, `test:long`, `test:soak` and `test:coverage`.
 import path from 'node:path';
 import process from 'node:process';
 import { getToolsCacheDir } from '@colonnade/embedded/servers';
@@ -20,10 +20,11 @@ delete process.env.PYTHONDONTWRITEBYTECODE;
 process.env.GOGC ??= '300';
 
 await runSuite(root, {
-  async prepare(files, report) {
-    // The tests start the programs as they are shipped, which is also several times faster.
-    await Promise.all([prepareServers(report), ensureBundle(), bundleLibraries(root)]);
-    process.env.COLONNADE_TEST_BUNDLES = path.join(root, 'lib');
+  async prepare(files, report, { coverage }) {
+    // The tests start the programs as they are shipped, which is also several times faster. Coverage is measured on the
+    // sources instead, but the console and deployments still need their bundles.
+    await Promise.all([prepareServers(report), ensureBundle(), coverage ? undefined : bundleLibraries(root)]);
+    if (!coverage) process.env.COLONNADE_TEST_BUNDLES = path.join(root, 'lib');
     return startBackgroundBuilds(root, files, report);
   },
   startSharedServers: (files, report) => startSharedMongo(root, files, report),

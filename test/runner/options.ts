@@ -3,6 +3,7 @@ import { parseArgs } from 'node:util';
 export const usage = `npm test [-- OPTION ... PATH ...]
 npm run test:long [-- OPTION ... PATH ...]
 npm run test:soak [-- OPTION ... PATH ...]
+npm run test:coverage [-- OPTION ... PATH ...]
 
   npm test           the everyday tests
   npm run test:long  the files named *.long.test.ts: clusters, outages, upgrades, browsers
@@ -14,6 +15,7 @@ npm run test:soak [-- OPTION ... PATH ...]
   --missing         records, and leaves out the files that have passed since the version was raised
   --budget MINUTES  starts only the files that should end within this time, and exits with 2 if any are left
   --shard N/COUNT   runs one of COUNT parts, which take about the same time according to the committed results
+  --coverage        writes a coverage report to coverage/, as test:coverage does. It records no results
   --help            prints this
 
 Examples:
@@ -40,6 +42,7 @@ export type RunOptions = {
   record: boolean;
   resume: boolean;
   missing: boolean;
+  coverage: boolean;
   budgetSeconds: number;
   shard: Shard;
 };
@@ -55,19 +58,22 @@ export function parseRunOptions(args: readonly string[]): RunOptions {
         record: { type: 'boolean' },
         resume: { type: 'boolean' },
         missing: { type: 'boolean' },
+        coverage: { type: 'boolean' },
         budget: { type: 'string', default: 'Infinity' },
         shard: { type: 'string', default: '1/1' },
       },
       allowPositionals: true,
     });
-    const { long, soak = false, record = false, resume = false, missing = false } = values;
+    const { long, soak = false, record = false, resume = false, missing = false, coverage = false } = values;
     const nonSoakSuite = long ? 'long' : 'everyday';
     return {
       suite: soak ? 'soak' : nonSoakSuite,
       paths: positionals,
-      record: soak || record || resume || missing,
+      // A result must come from the shipped code, at its normal speed.
+      record: !coverage && (soak || record || resume || missing),
       resume,
       missing,
+      coverage,
       budgetSeconds: parseBudget(values.budget),
       shard: parseShard(values.shard),
     };

@@ -5,6 +5,7 @@ import process from 'node:process';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { ReportProgress } from '@colonnade/embedded/servers';
 import { seed as defaultSeed } from '@colonnade/test-support/seed';
+import { startCoverage } from './coverage.ts';
 import { trackCpuUsage } from './cpu-usage.ts';
 import { parseRunOptions, type RunOptions, type Suite, usage } from './options.ts';
 import { startFilesInOwnSessions } from './own-sessions.ts';
@@ -19,7 +20,11 @@ import { addResult, countFailed, countPassed, createTally } from './tally.ts';
 /** Provides what the test files need. */
 export type SuiteSetup = {
   /** Called once, before the first file. */
-  prepare(files: readonly string[], report: ReportProgress): Promise<WorkloadForecast['waitsForBuild']>;
+  prepare(
+    files: readonly string[],
+    report: ReportProgress,
+    options: RunOptions,
+  ): Promise<WorkloadForecast['waitsForBuild']>;
   /** Starts the servers that a batch of files shares. */
   startSharedServers(files: readonly string[], report: ReportProgress): Promise<AsyncDisposable | undefined>;
 };
@@ -55,7 +60,8 @@ export async function runSuite(root: string, setup: SuiteSetup): Promise<void> {
   hasNothingToDo = files.length === 0 && (alreadyPassed > 0 || options.shard.index > 1);
   if (files.length === 0) return;
   const record = options.record ? await startRecording(root, options.suite, report) : undefined;
-  const waitsForBuild = await setup.prepare(files, report);
+  const waitsForBuild = await setup.prepare(files, report, options);
+  const reportCoverage = options.coverage ? await startCoverage(root) : undefined;
   startFilesInOwnSessions();
 
   const stop = stopping.signal;
@@ -100,6 +106,7 @@ export async function runSuite(root: string, setup: SuiteSetup): Promise<void> {
   printSlowest(tally);
   printCpuUsage(readCpuUsage(), testsStart - start);
   printSummary(tally, requireAll, Date.now() - testsStart);
+  if (!stop.aborted) await reportCoverage?.();
   if (startedCount === files.length) return;
   const resumeHint = record ? ` To continue, use ${options.missing ? '--missing' : '--resume'}.` : '';
   console.log(
