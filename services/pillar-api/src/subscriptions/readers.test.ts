@@ -5,14 +5,14 @@ import type { EstateStore } from '@colonnade/estate-store';
 import { readInboxReaders } from './readers.ts';
 
 const buildPosition = (seq: number) => ({ EVENTS: { seq: 0, atMs: 0 }, EVENTS_EXTERNAL: { seq, atMs: 0 } });
-const subscription = JSON.stringify({
-  id: 'now',
-  wants: { events: ['shop:order.*'] },
-  start: buildPosition(5),
-});
-const store = {
-  listServices: async () => ({ rows: [{ id: 'billing', subscription }] }),
-} as unknown as EstateStore;
+
+function createStore(pattern = 'shop:order.*'): EstateStore {
+  const subscription = JSON.stringify({ id: 'now', wants: { events: [pattern] }, start: buildPosition(5) });
+  return {
+    listServices: async () => ({ rows: [{ id: 'billing', subscription }] }),
+  } as unknown as EstateStore;
+}
+
 const backlogRange = { untilSeq: 90, patterns: ['mill:*'], owed: 1, sinceMs: 0 };
 const storedProgress = {
   incarnation: 'one',
@@ -21,7 +21,11 @@ const storedProgress = {
 };
 
 /** Returns the position up to which the events of shop, mill and bank have been handled. */
-async function readHandledSeqs(readUsage: (() => Promise<object>) | undefined, createdMs = 0) {
+async function readHandledSeqs(
+  readUsage: (() => Promise<object>) | undefined,
+  createdMs = 0,
+  store = createStore(),
+) {
   const exchange = readUsage && {
     getInbox: () => ({ readUsage, readPosition: async () => JSON.stringify(storedProgress) }),
   };
@@ -40,6 +44,11 @@ test('a full inbox holds back only the events of services that it subscribes to 
   );
 });
 
+test('a full inbox that subscribes to every service holds back the events of all of them', async () => {
+  const readUsage = async () => ({ subscription: 'now', incarnation: 'one' });
+  assert.deepEqual(await readHandledSeqs(readUsage, 0, createStore('*:order.*')), [20, 20, 20]);
+});
+
 test('a missing, new, outdated or unreachable inbox holds back all events since its subscription began', async () => {
   for (const readUsage of [
     undefined,
@@ -51,7 +60,7 @@ test('a missing, new, outdated or unreachable inbox holds back all events since 
 });
 
 test('without an exchange, no subscriber is blamed', async () => {
-  const [reader] = await readInboxReaders(store, undefined, { createdMs: 0 } as StreamBounds);
+  const [reader] = await readInboxReaders(createStore(), undefined, { createdMs: 0 } as StreamBounds);
   assert.match(reader?.why ?? '', /^the exchange /u);
 });
 
