@@ -30,7 +30,7 @@ beforeEach(async () => {
 afterEach(() => resources.disposeAsync());
 
 async function listExpiredNames(find: FindExpired): Promise<string[]> {
-  const records = await Array.fromAsync(find({ store } as Estate, CUTOFF_MS));
+  const records = await Array.fromAsync(find({ store } as unknown as Estate, CUTOFF_MS));
   return records.map(({ name }) => name).sort();
 }
 
