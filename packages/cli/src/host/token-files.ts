@@ -64,9 +64,15 @@ export async function createAndShowToken(
   const file = saveDir === undefined ? undefined : path.join(saveDir, 'token');
   const expiry =
     typeof value.expires_at === 'string' ? `expires ${formatAge(value.expires_at)}` : 'never expires';
+  // A script that runs under "ssh -t" finds the token by its label.
   const details =
     file === undefined
-      ? [`The token ${expiry}. Save it now, because it is shown only once:`, '', formatValue(token), '']
+      ? [
+          `The token ${expiry}. Save it now, because it is shown only once:`,
+          '',
+          `token  ${formatValue(token)}`,
+          '',
+        ]
       : [`The token is in ${file}, and ${expiry}.`];
   if (await printWriteSummary(session, rest, details)) return;
   session.out.note(file === undefined ? 'the token is shown only once: save it now' : `token is in ${file}`);
