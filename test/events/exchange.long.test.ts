@@ -210,6 +210,28 @@ describe('the exchange', { concurrency: 3 }, () => {
     assert.partialDeepStrictEqual(await host.receive(1), [{ traceparent: TRACE, tracestate: 'a=b' }]);
   });
 
+  test('a dataschema is delivered as sent, with a warning unless it is a URI', async () => {
+    const host = await registerEchoService('described');
+    const schemas = ['https://shop.example/order.json#v1', 'urn:shop:order', 5, 'order.json', 'urn:a b'];
+    const { items } = await host.call(
+      'POST /events',
+      schemas.map((dataschema, index) => ({
+        ...buildNote(`d${index}`),
+        specversion: '1.0',
+        source: '/',
+        dataschema,
+      })),
+    );
+    assert.deepEqual(
+      items.map(({ warnings }: { warnings?: string[] }) => /^dataschema: .*URI/u.test(String(warnings))),
+      [false, false, true, true, true],
+    );
+    assert.deepEqual(
+      (await host.receive(5)).map((event) => event.dataschema),
+      schemas,
+    );
+  });
+
   test('a CloudEvent is not given data or a content type that it lacked, and questionable input gets a warning', async () => {
     const host = await registerEchoService('bare');
     const variants = [{}, { data_base64: 'AP8=' }, { data: null, wide: 2 ** 31 }];

@@ -53,7 +53,7 @@ export function buildAsyncApi(): Json {
   for (const [type, data] of Object.entries(EVENT_DATA_SCHEMAS)) {
     const name = `event-${type}`;
     channels[name] = buildChannel(eventSubject(type as AnyEventType), {
-      event: buildMessage(zCloudEvent.extend({ data })),
+      event: buildOpenMessage(zCloudEvent.extend({ data })),
     });
     operations[name] = { action: 'send', channel: { $ref: `#/channels/${name}` } };
   }
@@ -64,9 +64,11 @@ export function buildAsyncApi(): Json {
   operations.audit = { action: 'send', channel: { $ref: '#/channels/audit' } };
   channels['audit-dead'] = buildChannel(AUDIT_DEAD_SUBJECTS, { letter: buildMessage(zDeadLetter) });
   operations['audit-dead'] = { action: 'send', channel: { $ref: '#/channels/audit-dead' } };
-  channels['events-external'] = buildChannel(SERVICE_EVENTS_SUBJECTS, { event: buildMessage(zServiceEvent) });
+  channels['events-external'] = buildChannel(SERVICE_EVENTS_SUBJECTS, {
+    event: buildOpenMessage(zServiceEvent),
+  });
   operations['events-external'] = { action: 'send', channel: { $ref: '#/channels/events-external' } };
-  channels['events-dead'] = buildChannel(EVENTS_DEAD_SUBJECTS, { letter: buildMessage(zDeadLetter) });
+  channels['events-dead'] = buildChannel(EVENTS_DEAD_SUBJECTS, { letter: buildOpenMessage(zDeadLetter) });
   operations['events-dead'] = { action: 'send', channel: { $ref: '#/channels/events-dead' } };
   channels['audit-anchors'] = buildChannel(AUDIT_ANCHOR_SUBJECTS, { anchor: buildMessage(zAuditAnchor) });
   operations['audit-anchors'] = { action: 'send', channel: { $ref: '#/channels/audit-anchors' } };
@@ -87,4 +89,12 @@ function buildChannel(address: string, messages: Json): Json {
 
 function buildMessage(schema: z.ZodType): Json {
   return { payload: toJsonSchema(schema) };
+}
+
+/** Subscribers must accept new fields, such as the `traceparent` that an event gains on delivery. */
+function buildOpenMessage(schema: z.ZodType): Json {
+  const payload = toJsonSchema(schema, (part) => {
+    if (part.additionalProperties === false) delete part.additionalProperties;
+  });
+  return { payload };
 }

@@ -5,15 +5,35 @@ export type TraceContext = { traceparent: string; tracestate?: string };
 const TRACEPARENT =
   /^(?!ff|00.{53}-)[\da-f]{2}(-(?!0{32})[\da-f]{32}-(?!0{16})[\da-f]{16}-[\da-f]{2})(?:-.*)?$/u;
 /** The standard requires propagating up to 512 characters. */
-const TRACESTATE = /^[\x20-\x7e]{1,512}$/u;
+const MAX_STATE_CHARS = 512;
+/** When a state is too long, the standard drops the entries over this size first. */
+const LARGE_ENTRY_CHARS = 128;
+const MAX_ENTRIES = 32;
+const PRINTABLE = /^[\x20-\x7e]+$/u;
 
 /** Reads the context from headers or attributes. Malformed parts are dropped, so the result is safe in any header. */
 export function readTraceContext(carrier: Readonly<Record<string, unknown>>): TraceContext | undefined {
   const { traceparent, tracestate } = carrier;
   const ids = typeof traceparent === 'string' ? TRACEPARENT.exec(traceparent.trim())?.[1] : undefined;
   if (ids === undefined) return undefined;
-  const hasState = typeof tracestate === 'string' && TRACESTATE.test(tracestate);
-  return { traceparent: `00${ids}`, ...(hasState && { tracestate }) };
+  const state = typeof tracestate === 'string' ? normalizeState(tracestate) : '';
+  return { traceparent: `00${ids}`, ...(PRINTABLE.test(state) && { tracestate: state }) };
+}
+
+/** Removes the tabs between entries, which earlier releases reject, and drops whole entries until the rest fit. */
+function normalizeState(state: string): string {
+  if (state.length <= MAX_STATE_CHARS && !state.includes('\t')) return state;
+  const entries = state
+    .split(',')
+    .map((entry) => entry.trim())
+    .filter(Boolean)
+    .slice(0, MAX_ENTRIES);
+  while (entries.join().length > MAX_STATE_CHARS) {
+    // Without a large entry, the index is -1, which removes the last one.
+    const index = entries.findLastIndex((entry) => entry.length > LARGE_ENTRY_CHARS);
+    entries.splice(index, 1);
+  }
+  return entries.join();
 }
 
 export function readTraceFromHeaders(

@@ -111,11 +111,15 @@ export async function storeEvent(
   return { ...stored, ...(warnings.length > 0 && { warnings }) };
 }
 
+/** A scheme, followed by the characters that RFC 3986 allows. */
+const ABSOLUTE_URI = /^[A-Za-z][A-Za-z\d+.-]*:(?:[\w.~:/?#[\]@!$&'()*+,;=-]|%[\dA-Fa-f]{2})+$/u;
+
 function listEventWarnings({ data: _, ...attributes }: SubmittedServiceEvent): string[] {
-  return Object.entries<unknown>(attributes)
-    .filter(([, value]) => typeof value === 'bigint' && BigInt.asIntN(32, value) !== value)
-    .map(
-      ([name]) =>
-        `${name}: CloudEvents integers have 32 bits, so subscribers may reject this one; send it as a string`,
-    );
+  return Object.entries<unknown>(attributes).flatMap(([name, value]) => {
+    if (name === 'dataschema' && !ABSOLUTE_URI.test(String(value)))
+      return `${name}: CloudEvents requires an absolute URI, so subscribers may reject this event; send one, or leave it out`;
+    if (typeof value === 'bigint' && BigInt.asIntN(32, value) !== value)
+      return `${name}: CloudEvents integers have 32 bits, so subscribers may reject this one; send it as a string`;
+    return [];
+  });
 }
