@@ -16,6 +16,7 @@ import {
   LIMIT_OPTION,
   showLines,
   showResult,
+  showResultWithWarnings,
   TARGET_COLUMN,
 } from '../terminal/results.ts';
 import { clipToWidth } from '../terminal/table.ts';
@@ -132,9 +133,12 @@ export const HISTORY_COMMANDS = [
   defineApiCommand('retention run', {
     group: 'show how much history is kept, and remove older versions',
     summary: 'remove old versions now',
+    options: { 'trust-date': { help: 'go by the server’s date, even after a jump or a long stop' } },
     examples: [['retention run --yes', 'without asking']],
     confirmation: () => 'permanently remove the versions that are past retention',
     calls: 'POST /history/retention',
+    query: ({ options }) => ({ trust_date: options['trust-date'] ? ('true' as const) : undefined }),
+    print: showResultWithWarnings,
   }),
   defineApiCommand('retention show', {
     summary: 'show how much history is kept',

@@ -158,6 +158,9 @@ export const zRetentionRun = z.strictObject({
   removed: int(),
   /** If false, the next run continues the work. */
   finished: z.boolean(),
+  /** Set if old versions may have been kept, because the date is in doubt. */
+  paused: z.boolean().optional(),
+  warnings: zWarnings,
 });
 
 export const HISTORY_OPERATIONS = [
@@ -301,6 +304,10 @@ export const HISTORY_OPERATIONS = [
     summary: 'Removes old versions now',
     permission: 'pillar:purge-history',
     scope: 'estate',
+    query: z.strictObject({ trust_date: z.enum(['true', 'false'], 'must be true or false').optional() }),
     answer: zRetentionRun,
+    fields: {
+      trust_date: "With `true`, this run goes by the server's date even after a jump or a long stop.",
+    },
   }),
 ] as const;

@@ -1,8 +1,8 @@
 import type { Auditor } from '@colonnade/audit';
-import { ColonnadeError, DAY_MS } from '@colonnade/contracts';
+import { CLOCK_JUMP_LIMITS, ColonnadeError, DAY_MS } from '@colonnade/contracts';
 import type { EstateStore, RetentionPolicy } from '@colonnade/estate-store';
 import { pause } from '@colonnade/service-kit';
-import type { DateGuard } from '@colonnade/service-kit/date-guard';
+import type { ExtendedDateGuard } from '@colonnade/service-kit/date-guard';
 import { holdLease, type JobLeaseOptions } from '@colonnade/service-kit/jobs';
 import type { Telemetry } from '../telemetry.ts';
 
@@ -15,7 +15,11 @@ export type RetentionSettings = {
   runMs: number;
 };
 
-export type RetentionRun = { removed: number; finished: boolean };
+export type RetentionRun = { removed: number; finished: boolean; paused?: true; warnings?: string[] };
+
+type DateGuard = Pick<ExtendedDateGuard, 'trustedNowMs' | 'earliestNowMs'>;
+/** Returns the time to measure ages by, or undefined if no version may count as old. */
+type AgeClock = () => number | undefined;
 
 /**
  * Removes the versions that fall outside the retention settings. If a run times out, the next one picks up where it
@@ -32,9 +36,10 @@ export type HistoryRetention = {
   runScheduled(signal: AbortSignal): Promise<void>;
   /**
    * Runs at a user's request, acquiring the lease itself.
+   * @param trustsDate the user confirms today's date, for this run only
    * @throws ColonnadeError `conflict` during another run | `unavailable`
    */
-  run(budgetMs: number, by: string): Promise<RetentionRun>;
+  run(budgetMs: number, by: string, trustsDate: boolean): Promise<RetentionRun>;
 };
 
 const SCHEDULED_BUDGET_MS = 10 * 60_000;
@@ -52,14 +57,15 @@ type Deps = {
 };
 
 export function createHistoryRetention(settings: RetentionSettings, deps: Deps): HistoryRetention {
+  const { dateGuard } = deps;
   let after: string | undefined;
   let isRunning = false;
 
-  const trim = async (budgetMs: number, signal: AbortSignal): Promise<RetentionRun> => {
+  const trim = async (budgetMs: number, clock: AgeClock, signal: AbortSignal): Promise<RetentionRun> => {
     const deadline = performance.now() + budgetMs;
     let removed = 0;
     for (; !signal.aborted; await pause(PAUSE_MS, signal)) {
-      const batch = await deps.store.trimHistory(computeRetention(settings, deps.dateGuard), { after });
+      const batch = await deps.store.trimHistory(computeRetention(settings, clock()), { after });
       removed += batch.removed;
       after = batch.next;
       if (after === undefined) return { removed, finished: true };
@@ -67,12 +73,17 @@ export function createHistoryRetention(settings: RetentionSettings, deps: Deps):
     }
     return { removed, finished: false };
   };
-  const trimWithAudit = async (budgetMs: number, by: string, signal: AbortSignal): Promise<RetentionRun> => {
+  const trimWithAudit = async (
+    budgetMs: number,
+    by: string,
+    clock: AgeClock,
+    signal: AbortSignal,
+  ): Promise<RetentionRun> => {
     const span = deps.auditor.begin(buildAuditRequest(by));
     isRunning = true;
     try {
-      const result = await trim(budgetMs, signal);
-      const { beforeMs } = computeRetention(settings, deps.dateGuard);
+      const result = await trim(budgetMs, clock, signal);
+      const { beforeMs } = computeRetention(settings, clock());
       if (result.finished && beforeMs !== undefined) await deps.removeProposals(beforeMs, signal);
       deps.telemetry.historyTrimmed(result);
       const annotations = { 'colonnade/removed': String(result.removed) };
@@ -86,24 +97,44 @@ export function createHistoryRetention(settings: RetentionSettings, deps: Deps):
   return {
     settings,
     everyMs: hasLimit && settings.runMs > 0 ? settings.runMs : undefined,
-    runScheduled: async (signal) => void (await trimWithAudit(SCHEDULED_BUDGET_MS, 'pillar-api', signal)),
-    async run(budgetMs, by) {
+    runScheduled: async (signal) =>
+      void (await trimWithAudit(SCHEDULED_BUDGET_MS, 'pillar-api', dateGuard.trustedNowMs, signal)),
+    async run(budgetMs, by, trustsDate) {
       if (isRunning)
         throw new ColonnadeError('conflict', 'old versions are already being removed; try again later');
       await using lease = await holdLease(deps.lease);
       if (lease === undefined)
         throw new ColonnadeError('conflict', 'another process is removing old versions; try again later');
-      return await trimWithAudit(budgetMs, by, lease.lost);
+      const startMs = Date.now();
+      const clock = () => (trustsDate ? startMs : findLastTrustedMs(dateGuard));
+      const result = await trimWithAudit(budgetMs, by, clock, lease.lost);
+      if (trustsDate || settings.keepDays === undefined || dateGuard.trustedNowMs() !== undefined)
+        return result;
+      return { ...result, paused: true, warnings: [describePause(clock())] };
     },
   };
 }
 
-function computeRetention(
-  { keepVersions: keep, keepDays }: RetentionSettings,
-  dateGuard: DateGuard,
-): RetentionPolicy {
-  // While the date is in doubt, no version counts as old.
-  const nowMs = dateGuard.trustedNowMs() ?? 0;
+/**
+ * Returns the date without a recent jump ahead. After a jump back no date is safe, even once it is corrected, because
+ * the versions from in between look older than they are.
+ */
+export function findLastTrustedMs(dateGuard: DateGuard): number | undefined {
+  const earliestMs = dateGuard.earliestNowMs();
+  const isAhead = Date.now() - earliestMs > CLOCK_JUMP_LIMITS.jumpMs;
+  return dateGuard.trustedNowMs() ?? (isAhead ? earliestMs : undefined);
+}
+
+function describePause(lastTrustedMs: number | undefined): string {
+  const effect =
+    lastTrustedMs === undefined
+      ? 'no version was removed for its age'
+      : `versions that expired after ${new Date(lastTrustedMs).toISOString()} were kept`;
+  const advice = `If ${new Date().toISOString()} is the right time, run this again with --trust-date (?trust_date=true)`;
+  return `${effect}, because the server's date has jumped or Colonnade was stopped for over a day. ${advice}`;
+}
+
+function computeRetention({ keepVersions: keep, keepDays }: RetentionSettings, nowMs = 0): RetentionPolicy {
   return { keep, beforeMs: keepDays === undefined ? undefined : Math.max(0, nowMs - keepDays * DAY_MS) };
 }
 

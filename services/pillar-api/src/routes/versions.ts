@@ -113,9 +113,9 @@ export function versionRoutes({ estate, retention }: RouteDeps): readonly Route[
       const { keepVersions, keepDays, runMs } = retention.settings;
       return { body: { keep_versions: keepVersions ?? null, keep_days: keepDays ?? null, run_ms: runMs } };
     }),
-    implement('POST /history/retention', async ({ principal, call }) => {
+    implement('POST /history/retention', async ({ principal, query, call }) => {
       const budgetMs = Math.max(0, remainingMs(call) - RESPONSE_RESERVE_MS);
-      return { body: await retention.run(budgetMs, principal.sub) };
+      return { body: await retention.run(budgetMs, principal.sub, query.trust_date === 'true') };
     }),
   ];
 }
