@@ -1,5 +1,6 @@
 import type { ListResponseItem, OperationResponse } from '@colonnade/api-client';
 import {
+  BROKEN_REFERENCES_WARNING,
   ColonnadeError,
   formatQuantity,
   formatShortList,
@@ -269,9 +270,12 @@ async function writeAll(
         );
       throw error;
     });
-    if (!isCopy) for (const warning of warnings) session.out.note(`warning: ${warning}`);
+    const shownWarnings = warnings.filter(
+      (warning) => !isCopy || warning.startsWith(BROKEN_REFERENCES_WARNING),
+    );
+    for (const warning of shownWarnings) session.out.note(`warning: ${warning}`);
     // The model is in none of the collections that the server misses either, so confirm that by writing it unchanged.
-    else if (warnings.length > 0 && change.etag !== undefined)
+    if (warnings.length > shownWarnings.length && change.etag !== undefined)
       await writeChange(session, { ...change, etag });
   }
 }

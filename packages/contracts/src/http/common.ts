@@ -124,3 +124,6 @@ export const zEmpty = z.strictObject({}).optional();
 
 /** Warnings about something that is allowed but is probably a mistake. Absent if there are none. */
 export const zWarnings = z.array(z.string()).optional();
+
+/** Starts the warning about a change that is allowed to break references. */
+export const BROKEN_REFERENCES_WARNING = 'this breaks references';

@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { int } from '../bus/codec.ts';
 import { LIMITS } from '../limits.ts';
 import { zEnvName, zMasterId } from '../names.ts';
-import { pageSchema, secretField, zPageQuery, zTime } from './common.ts';
+import { pageSchema, secretField, zPageQuery, zTime, zWarnings } from './common.ts';
 import { zEnrollment, zEnrollmentCreate } from './identity.ts';
 import { defineOperation } from './operation.ts';
 
@@ -108,7 +108,7 @@ export const MASTER_OPERATIONS = [
     scope: 'estate',
     reviewable: true,
     body: zMasterUpdate,
-    answer: zMasterView,
+    answer: zMasterView.extend({ warnings: zWarnings }),
     ifMatch: '/masters/:id',
     example: {
       params: { id: 'salt-west' },

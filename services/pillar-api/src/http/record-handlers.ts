@@ -130,3 +130,13 @@ export function createRecordHandlers<P, R extends { tick: number }, V extends { 
       },
   };
 }
+
+/** Wraps the handler of a change whose response has a field for the checks' warnings. */
+export function withWarningsInBody<I, V extends object>(
+  handle: (input: I) => Promise<HandlerResult<V> & { warnings: readonly string[] }>,
+) {
+  return async (input: I) => {
+    const { body, warnings } = await handle(input);
+    return { body: body && { ...body, ...(warnings.length > 0 && { warnings: [...warnings] }) } };
+  };
+}

@@ -1,4 +1,9 @@
-import type { CompatibilityRelease, Effects, MergeWarning } from '@colonnade/contracts';
+import {
+  ColonnadeError,
+  type CompatibilityRelease,
+  type Effects,
+  type MergeWarning,
+} from '@colonnade/contracts';
 import type { Clock, EstateStore } from '@colonnade/estate-store';
 import type { CollectionCoverageLookup } from '../effects/coverage.ts';
 import type { ValidationDependencies } from '../effects/dependencies.ts';
@@ -95,6 +100,28 @@ export async function compareMinions(
   // A comparison that looks only for schema violations may come across broken references, too.
   const relevantEffects = showsEffects || checksReferences ? effects : { ...effects, broken: [] };
   return { effects: relevantEffects, getCoverage, warnings, clock, dependencies };
+}
+
+const WARNING_TIMEOUT_MS = 2000;
+
+/**
+ * Finds the references that break when minions get other scopes. They only cause a warning, so unlike `compareMinions`,
+ * this gives up rather than fail the change, and adds nothing for other writes to conflict with.
+ */
+export async function findReferencesBrokenByScopes(
+  deps: MinionComparisonDeps,
+  { mutations, records }: Pick<ChangeEvaluation, 'mutations' | 'records'>,
+): Promise<Effects | undefined> {
+  if (!records.some(changesScopes)) return undefined;
+  const readGraph = createGraphReader(deps);
+  const signal = AbortSignal.timeout(WARNING_TIMEOUT_MS);
+  try {
+    if ((await readGraph()).targets.size === 0) return undefined;
+    return await findEffects(deps.store, readGraph, mutations, { firstBroken: true, signal });
+  } catch (error) {
+    if (signal.aborted || error instanceof ColonnadeError) return undefined;
+    throw error;
+  }
 }
 
 /** The stores that have had an outline. Asking again could only save a read of the cache. */

@@ -57,9 +57,9 @@ export const ENTRY_POINT_RULES: Readonly<Record<ChangeEntryPoint, EntryPointRule
   membership: {
     changes: "a minion's collections, a collection's parent, a master's environments",
     // Scripts add a minion first and its pillars second.
-    except: { references: 'report', certificates: 'report' },
+    except: { references: 'warn', certificates: 'report' },
   },
-  rule: { changes: "setting or removing a collection's rule", except: REPORT },
+  rule: { changes: "setting or removing a collection's rule", except: { ...REPORT, references: 'warn' } },
   inventory: { changes: 'an inventory', except: REPORT, passesHarmless: true },
   minion: { changes: 'moving, renaming or deleting a minion', except: REPORT },
   task: { changes: 'tasks, templates and their defaults', except: SKIP, saltNames: 'written' },

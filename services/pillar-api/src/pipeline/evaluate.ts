@@ -13,7 +13,7 @@ import {
 import type { ChangeCheckDeps, CheckSubject } from './checks/check.ts';
 import { canForceBreakingChange, toForceDenial } from './checks/permissions.ts';
 import { assertChecksPassed, runChangeChecks } from './checks/run.ts';
-import { compareMinions, type MinionComparisonDeps } from './compare.ts';
+import { compareMinions, findReferencesBrokenByScopes, type MinionComparisonDeps } from './compare.ts';
 import { computeWriteBasis, mergeWriteBases } from './conflict-claims.ts';
 import { getCheckEnforcementLevels, getEntryPointRules, isCheckEnforced } from './entry-points.ts';
 import { combineEvents, deriveEvents } from './events.ts';
@@ -117,7 +117,10 @@ export async function checkEffectsOnMinions(
     { ...change, ...fullWrite },
     verdicts,
   );
-  const subject = buildCheckSubject(deps.store, change, { ...fullWrite, effects });
+  const needsWarning =
+    verdicts.references === 'warn' && !change.showsEffects && effects?.misfits === undefined;
+  const checkedEffects = needsWarning ? await findReferencesBrokenByScopes(deps, fullWrite) : effects;
+  const subject = buildCheckSubject(deps.store, change, { ...fullWrite, effects: checkedEffects });
   const results = await runChangeChecks(deps, 'minions', subject, verdicts);
   if (change.warningScopes !== undefined && outcome.faults.length + results.faults.length === 0)
     await findEffects(deps.store, deps.references, fullWrite.mutations, {

@@ -15,7 +15,7 @@ import type { Estate } from '../estate/estate.ts';
 import { buildCollectionEvent } from '../estate/estate-events.ts';
 import { toCreatePreconditionError } from '../http/etag.ts';
 import { slicePage } from '../http/pagination.ts';
-import { createRecordHandlers } from '../http/record-handlers.ts';
+import { createRecordHandlers, withWarningsInBody } from '../http/record-handlers.ts';
 import { implement, type Route } from '../http/route.ts';
 import { previewRule } from '../minions/membership/preview.ts';
 import { serializeRule } from '../minions/membership/rule.ts';
@@ -31,15 +31,17 @@ export function collectionRoutes({ estate, idempotency }: RouteDeps): readonly R
     target: ({ id }) => toScopeTarget(id),
   });
   const setRule = (rule: string | undefined) =>
-    collections.change(async ({ tick: expect, rule: _, ...before }) => {
-      const record = rule === undefined ? before : { ...before, rule };
-      return {
-        record,
-        door: 'rule',
-        mutations: [{ kind: 'collection.rule', id: record.id, expect, rule }],
-        events: [buildCollectionEvent('collection.updated', record)],
-      };
-    });
+    withWarningsInBody(
+      collections.change(async ({ tick: expect, rule: _, ...before }) => {
+        const record = rule === undefined ? before : { ...before, rule };
+        return {
+          record,
+          door: 'rule',
+          mutations: [{ kind: 'collection.rule', id: record.id, expect, rule }],
+          events: [buildCollectionEvent('collection.updated', record)],
+        };
+      }),
+    );
   return [
     implement('POST /collections', async (input) => {
       const { principal, body, conditions } = input;
@@ -104,19 +106,21 @@ export function collectionRoutes({ estate, idempotency }: RouteDeps): readonly R
     }),
     implement(
       'PATCH /collections/:id',
-      collections.change(async ({ tick: expect, ...before }, { body }) => {
-        const record = {
-          ...before,
-          name: body.name ?? before.name,
-          parentId: body.parent_id === undefined ? before.parentId : (body.parent_id ?? undefined),
-        };
-        return {
-          record,
-          door: 'membership',
-          mutations: [{ kind: 'collection.put', expect, record }],
-          events: [buildCollectionEvent('collection.updated', record, before)],
-        };
-      }),
+      withWarningsInBody(
+        collections.change(async ({ tick: expect, ...before }, { body }) => {
+          const record = {
+            ...before,
+            name: body.name ?? before.name,
+            parentId: body.parent_id === undefined ? before.parentId : (body.parent_id ?? undefined),
+          };
+          return {
+            record,
+            door: 'membership',
+            mutations: [{ kind: 'collection.put', expect, record }],
+            events: [buildCollectionEvent('collection.updated', record, before)],
+          };
+        }),
+      ),
     ),
     implement(
       'DELETE /collections/:id',
@@ -129,10 +133,7 @@ export function collectionRoutes({ estate, idempotency }: RouteDeps): readonly R
         (error, { id }) => addUsageHint(error, id),
       ),
     ),
-    implement('PUT /collections/:id/rule', async (input) => {
-      const { body, warnings } = await setRule(serializeRule(input.body))(input);
-      return { body: body && { ...body, ...(warnings.length > 0 && { warnings: [...warnings] }) } };
-    }),
+    implement('PUT /collections/:id/rule', async (input) => await setRule(serializeRule(input.body))(input)),
     implement('POST /collections/:id/rule/preview', async (input) => {
       const { id } = await collections.find(input);
       return { body: await previewRule(estate, input.principal.sub, id, input.body.rule) };

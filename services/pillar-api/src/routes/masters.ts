@@ -14,7 +14,7 @@ import { buildMasterEvent } from '../estate/estate-events.ts';
 import type { Actor } from '../estate/pipeline-types.ts';
 import { toIsoTime, toOptionalIsoTime, toServeField } from '../estate/view-fields.ts';
 import { slicePage } from '../http/pagination.ts';
-import { createRecordHandlers } from '../http/record-handlers.ts';
+import { createRecordHandlers, withWarningsInBody } from '../http/record-handlers.ts';
 import { implement, type Route } from '../http/route.ts';
 import {
   type CredentialMetadata,
@@ -83,20 +83,22 @@ export function masterRoutes({ estate, kms, config, telemetry, dateGuard }: Rout
     }),
     implement(
       'PUT /masters/:id',
-      masters.change(async ({ tick: expect, serve, ...before }, { body }) => {
-        const record = {
-          ...before,
-          envs: body.envs,
-          onUnknownMinion: body.on_unknown_minion,
-          ...toServeField(body.serve ?? serve),
-        };
-        return {
-          record,
-          door: 'membership',
-          mutations: [{ kind: 'master.put', expect, record }],
-          events: [buildMasterEvent('master.updated', record)],
-        };
-      }),
+      withWarningsInBody(
+        masters.change(async ({ tick: expect, serve, ...before }, { body }) => {
+          const record = {
+            ...before,
+            envs: body.envs,
+            onUnknownMinion: body.on_unknown_minion,
+            ...toServeField(body.serve ?? serve),
+          };
+          return {
+            record,
+            door: 'membership',
+            mutations: [{ kind: 'master.put', expect, record }],
+            events: [buildMasterEvent('master.updated', record)],
+          };
+        }),
+      ),
     ),
     implement(
       'DELETE /masters/:id',
@@ -233,7 +235,11 @@ async function ensureTokenCapacity(
 function assertTokenCapacity(master: MasterRecord): void {
   if (master.tokenIds.length < LIMITS.tokensPerMaster) return;
   const maxTokens = LIMITS.tokensPerMaster;
-  throw new ColonnadeError('conflict', `a master can have at most ${maxTokens} tokens: delete one first`);
+  const advice = `"colonnade master get ${master.id}" lists them, and one whose expiry is unknown counts until you delete it`;
+  throw new ColonnadeError(
+    'conflict',
+    `a master can have at most ${maxTokens} tokens: delete one first. ${advice}`,
+  );
 }
 
 /** An hour is long enough to get the token to the host, and short enough that a forgotten one does no harm. */

@@ -1,6 +1,8 @@
 // These two checks read the result of one pass over the minions, which compare.ts makes.
-import { ColonnadeError } from '@colonnade/contracts';
+
+import { BROKEN_REFERENCES_WARNING, ColonnadeError } from '@colonnade/contracts';
 import { describeBrokenReferences, describeSchemaViolations } from '../../effects/describe.ts';
+import { isCheckEnforced } from '../entry-points.ts';
 import { type ChangeCheck, getVisiblePillarNames } from './check.ts';
 
 export const referenceCheck: ChangeCheck = {
@@ -10,7 +12,14 @@ export const referenceCheck: ChangeCheck = {
   async run(_, subject) {
     const broken = subject.effects?.broken ?? [];
     if (broken.length === 0) return [];
-    const detail = `this would break references: ${describeBrokenReferences(broken, getVisiblePillarNames(subject))}`;
+    const description = describeBrokenReferences(broken, getVisiblePillarNames(subject));
+    if (!subject.showsEffects && !isCheckEnforced(subject.door, 'references'))
+      return [
+        {
+          detail: `${BROKEN_REFERENCES_WARNING}: ${description}. A minion gets no pillar until its references resolve`,
+        },
+      ];
+    const detail = `this would break references: ${description}`;
     const summary = `${detail}. Nothing was written. Fix these first`;
     const error = new ColonnadeError('conflict', `${summary}, or write anyway with --force (?force=true)`, {
       reason: 'breaks_references',
