@@ -1,5 +1,6 @@
 import type { BusSnapshot, ConsumerLag, StreamStatus } from '@colonnade/bus';
 import type {
+  CompatibilityRelease,
   HealthReport,
   HookFolder,
   hooksListGenerations,
@@ -33,6 +34,7 @@ export type HealthEvidence = BusEvidence &
   HealthQueries & {
     store: EstateStore;
     config: {
+      compatibility?: CompatibilityRelease;
       exchangeUrl?: string | undefined;
       outboxMaxAgeMs: number;
       masterSilenceS: number;

@@ -79,3 +79,13 @@ test("another program's COMPATIBILITY does not stop a service", () => {
   const read = (COMPATIBILITY: string) => readConfig(compatibilitySettings, { COMPATIBILITY }).compatibility;
   assert.deepEqual(['0.4', 'legacy', ''].map(read), ['0.4', undefined, undefined]);
 });
+
+test('COMPATIBILITY takes both releases, in either order', () => {
+  const read = (COMPATIBILITY: string) => readConfig(compatibilitySettings, { COMPATIBILITY }).compatibility;
+  assert.deepEqual(['0.5', '0.4,0.5', '0.5, 0.4', '0.4,x'].map(read), [
+    '0.5',
+    '0.4,0.5',
+    '0.4,0.5',
+    undefined,
+  ]);
+});

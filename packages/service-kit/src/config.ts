@@ -1,6 +1,13 @@
 import { ColonnadeError, formatQuantity, parseCompatibility } from '@colonnade/contracts';
 import { createSecret, readPrivateText, type Secret } from './secret.ts';
-import { filePath, oneOf, plainText, portNumber, type SettingParser } from './setting-parsers.ts';
+import {
+  commaSeparated,
+  filePath,
+  oneOf,
+  plainText,
+  portNumber,
+  type SettingParser,
+} from './setting-parsers.ts';
 import { LOG_LEVELS } from './telemetry.ts';
 
 export type Setting<T> = {
@@ -123,7 +130,13 @@ export function opsServerSettings(defaultPort: number, purpose = 'health and met
 
 export const compatibilitySettings = {
   compatibility: optionalSetting('COMPATIBILITY', parseCompatibility, {
-    help: "`0.4` keeps hooks' files, effects and proposed moves as they were in 0.4.0, for scripts that depend on them",
+    help: "Keeps the results that older scripts depend on: `0.4` for hooks' files, effects and proposed moves, `0.5` for skipped hooks and stopped minions, or `0.4,0.5` for both",
+  }),
+};
+
+export const fileWatchSettings = {
+  unwatchedPaths: optionalSetting('UNWATCHED_PATHS', commaSeparated(filePath, { min: 1 }), {
+    help: 'Comma-separated list of files that you supply again at each start, so that removing them is not reported as a loss',
   }),
 };
 

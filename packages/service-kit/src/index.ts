@@ -1,6 +1,7 @@
 export {
   busSettings,
   compatibilitySettings,
+  fileWatchSettings,
   type InferConfig,
   logSettings,
   opsServerSettings,

@@ -1,5 +1,5 @@
 import { ColonnadeError, warnIfInvalidCompatibility } from '@colonnade/contracts';
-import type { Settings } from './config.ts';
+import { fileWatchSettings, readConfig, type Settings } from './config.ts';
 import { installDnsFallback } from './dns-fallback.ts';
 import { trackInMemoryFileCopies } from './restart/file-copies.ts';
 import { registerNeededFiles, watchNeededFiles } from './restart/needed-files.ts';
@@ -40,7 +40,7 @@ export async function runService(options: {
     const tracing = await startTracing(options.name, logger);
     const running = await retryStart(() => options.start(process.env, logger), stopRequested, logger);
     registerNeededFiles(trackInMemoryFileCopies(() => listSettingFiles(options.settings ?? {}, process.env)));
-    const fileWatcher = watchNeededFiles(logger);
+    const fileWatcher = watchNeededFiles(logger, readConfig(fileWatchSettings, process.env).unwatchedPaths);
     if (running !== undefined)
       logger.info({ ...running.announce, pid: process.pid, node: process.version }, 'ready');
     const signal = await stopRequested;

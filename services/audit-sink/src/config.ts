@@ -5,6 +5,7 @@ import {
   byteCount,
   commaSeparated,
   filePath,
+  fileWatchSettings,
   type InferConfig,
   logSettings,
   milliseconds,
@@ -152,6 +153,7 @@ export const auditSinkSettings = {
   ...ingestSettings,
   ...busSettings('audit-sink'),
   ...opsServerSettings(8084),
+  ...fileWatchSettings,
   ...logSettings,
 };
 

@@ -6,6 +6,7 @@ import {
   commaSeparated,
   compatibilitySettings,
   filePath,
+  fileWatchSettings,
   type InferConfig,
   logSettings,
   milliseconds,
@@ -97,6 +98,7 @@ export const hookRunnerSettings = {
   ...busSettings('hook-runner'),
   ...opsServerSettings(8086),
   ...compatibilitySettings,
+  ...fileWatchSettings,
   ...logSettings,
   generationLogLevel: optionalSetting('GENERATION_LOG_LEVEL', logSettings.logLevel.parse, {
     help: 'Log level for generations. Defaults to `LOG_LEVEL`',

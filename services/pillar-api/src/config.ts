@@ -7,6 +7,7 @@ import {
   commaSeparated,
   compatibilitySettings,
   filePath,
+  fileWatchSettings,
   type InferConfig,
   logSettings,
   milliseconds,
@@ -192,6 +193,7 @@ export const settings = {
     help: 'Addresses and networks of proxies whose `X-Forwarded-For` is trusted, separated by commas',
   }),
   ...compatibilitySettings,
+  ...fileWatchSettings,
   ...logSettings,
 };
 

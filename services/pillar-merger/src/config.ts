@@ -8,6 +8,7 @@ import {
   byteCount,
   commaSeparated,
   filePath,
+  fileWatchSettings,
   hostAndPort,
   type InferConfig,
   logSettings,
@@ -101,6 +102,7 @@ export const mergerSettings = {
   ...auditPolicySettings,
   ...busSettings('pillar-merger'),
   ...opsServerSettings(8083),
+  ...fileWatchSettings,
   ...logSettings,
 };
 

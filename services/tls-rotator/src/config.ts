@@ -3,6 +3,7 @@ import {
   busSettings,
   commaSeparated,
   filePath,
+  fileWatchSettings,
   type InferConfig,
   logSettings,
   milliseconds,
@@ -72,6 +73,7 @@ export const tlsRotatorSettings = {
   ...auditPolicySettings,
   ...busSettings('tls-rotator'),
   ...opsServerSettings(8085),
+  ...fileWatchSettings,
   ...logSettings,
 };
 

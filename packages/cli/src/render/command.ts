@@ -1,4 +1,4 @@
-import { parseCompatibility, warnIfInvalidCompatibility } from '@colonnade/contracts';
+import { isCompatibleWith, parseCompatibility, warnIfInvalidCompatibility } from '@colonnade/contracts';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
 
@@ -43,7 +43,7 @@ export const renderCommand = defineCommand({
     const { gpg, grains, secrets, collection } = options;
     const { COMPATIBILITY } = session.env;
     warnIfInvalidCompatibility(COMPATIBILITY, (message) => session.out.note(`warning: ${message}`));
-    const listsCollections = parseCompatibility(COMPATIBILITY) !== '0.4';
+    const listsCollections = !isCompatibleWith(parseCompatibility(COMPATIBILITY), '0.4');
     if (folder === undefined) {
       if (gpg === undefined)
         throw usageError(

@@ -58,7 +58,11 @@ export const GENERATION_COMMANDS = [
       const id = await waitForGeneration(session, WAIT_TIMEOUT_S);
       const generation = await session.api().call('GET /generations/:id', { params: { id } });
       await showResult(session, generation, getGenerationOutputFields, describeGeneration);
-      if (generation.status !== 'failed') return;
+      if (generation.status !== 'failed') {
+        for (const { master, minion_id, reason } of generation.failed)
+          session.out.note(`warning: ${master}/${minion_id} got no new policies: ${reason}`);
+        return;
+      }
       const reason = generation.reason ?? generation.failed[0]?.reason;
       throw new ColonnadeError('conflict', `generation ${id} has failed${reason ? `: ${reason}` : ''}`);
     },

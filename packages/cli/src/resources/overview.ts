@@ -5,8 +5,10 @@ import {
   describeHealthProblem,
   describeMissingAuditFiles,
   formatQuantity,
+  isCompatibleWith,
   MINION_STATES,
   OPTIONAL_SERVICES,
+  parseCompatibility,
 } from '@colonnade/contracts';
 import { defineApiCommand } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
@@ -182,12 +184,12 @@ export const AUDIT_HEALTH_IMPACT_COMMANDS = [
   }),
 ];
 
-/** A terminal gets only the summaries, while scripts also get a row for each process, reader and expiry. */
+/** Terminals and scripts for 0.5.0 get only the summaries. Others also get each process, reader and expiry. */
 function getHealthFields(
   report: OperationResponse<'GET /health'>,
-  { out, isHumanReadable }: Session,
+  { out, env, isHumanReadable }: Session,
 ): OutputField[] {
-  const isPiped = !out.isTerminal;
+  const showsAllRows = !out.isTerminal && !isCompatibleWith(parseCompatibility(env.COMPATIBILITY), '0.5');
   const { problems, services, processes = [], members = [], minions, readers, ends: expiries } = report;
   const hosts = Map.groupBy(processes, ({ host }) => host);
   return [
@@ -209,7 +211,8 @@ function getHealthFields(
     ...services
       // The summary of a service with one process is already that process's row.
       .filter(
-        (service) => isPiped && services.some((other) => other !== service && other.name === service.name),
+        (service) =>
+          showsAllRows && services.some((other) => other !== service && other.name === service.name),
       )
       .map((service): OutputField => [service.name, `${service.version}, since ${service.started_at}`]),
     ...(minions ? [['minions', formatMinionCounts(minions)] satisfies OutputField] : []),
@@ -228,7 +231,7 @@ function getHealthFields(
       },
     ),
     ...readers
-      .filter(({ waiting }) => isPiped || Number(waiting) > 0)
+      .filter(({ waiting }) => showsAllRows || Number(waiting) > 0)
       .map((reader): OutputField => [`${reader.stream}/${reader.name}`, `${reader.waiting} waiting`]),
     // The list starts with the earliest expiry.
     ...Array.from(
@@ -238,7 +241,7 @@ function getHealthFields(
         `${later.length + 1}, and the first expires ${isHumanReadable ? formatAge(formatValue(first?.at)) : first?.at} (${kind} ${first?.name})`,
       ],
     ),
-    ...(isPiped ? expiries : []).map(
+    ...(showsAllRows ? expiries : []).map(
       (expiry): OutputField => [`${expiry.kind} ${expiry.name}`, `expires ${expiry.at}`],
     ),
   ];

@@ -23,3 +23,6 @@ export const PLAIN_PATHS_PILLAR = 'colonnade_plain';
 export function isExportStopPillarName(name: string): boolean {
   return name.startsWith(`${EXPORT_STOP_PILLAR}/`);
 }
+
+/** Precedes a stop's own message in the error of a merge. */
+export const EXPORT_STOP_MESSAGE = 'the export stopped this pillar';

@@ -3,6 +3,7 @@ import {
   DAY_MS,
   formatQuantity,
   type HookFolder,
+  isCompatibleWith,
   pluralize,
   type Vitals,
 } from '@colonnade/contracts';
@@ -34,7 +35,7 @@ const SKIPPED_HOOK_PROBLEM = {
   name: 'skipped_hook',
   kind: 'hook',
   needs: ['vitals'],
-  when: "an event's folder has a program that hook-runner may not execute, or a link to nothing, or a folder with hooks is named like an event but misspelled. If the event's hooks can't veto, this raises the alert but is listed under `warnings`",
+  when: "an event's folder has a program that hook-runner may not execute, or a link to nothing, or a folder with hooks is named like an event but misspelled. If the event's hooks can't veto, this raises the alert but is listed under `warnings`, unless `COMPATIBILITY` includes `0.5`",
   alert: 'HookIsSkipped',
   summary: 'The hook @ is skipped, because it is not executable or its folder is misspelled.',
 } as const satisfies ProblemDefinition;
@@ -43,7 +44,7 @@ export const skippedHooksCheck: HealthCheck = {
   name: 'skipped_hook',
   part: 'hook-runner',
   defines: [SKIPPED_HOOK_PROBLEM],
-  run: ({ vitals }) => checkSkippedHooks(vitals),
+  run: ({ vitals, config }) => checkSkippedHooks(vitals, isCompatibleWith(config.compatibility, '0.5')),
 };
 
 export const HOOK_PROBLEM = {
@@ -120,7 +121,10 @@ function checkLastGeneration({ last }: HookEvidence): HealthFinding[] {
 }
 
 /** Reports hooks that never run. Such a file may be a library that hooks share, so only a lost veto is a problem. */
-function checkSkippedHooks(vitals: readonly Pick<Vitals, 'host' | 'hook_runner'>[]): HealthFinding[] {
+function checkSkippedHooks(
+  vitals: readonly Pick<Vitals, 'host' | 'hook_runner'>[],
+  isAlwaysProblem: boolean,
+): HealthFinding[] {
   const skipped = vitals.flatMap(({ host, hook_runner }) =>
     (hook_runner?.skipped_hooks ?? []).map((hook) => ({
       hook,
@@ -137,7 +141,7 @@ function checkSkippedHooks(vitals: readonly Pick<Vitals, 'host' | 'hook_runner'>
       about: hook,
       problem: { urgency: 'soon', title, detail },
     };
-    return occurrences.some(({ canVeto }) => canVeto) ? finding : demoteToWarning(finding);
+    return isAlwaysProblem || occurrences.some(({ canVeto }) => canVeto) ? finding : demoteToWarning(finding);
   });
 }
 

@@ -1,4 +1,4 @@
-import { EXPORT_STOP_PILLAR, LIMITS, readOutline } from '@colonnade/contracts';
+import { EXPORT_STOP_MESSAGE, EXPORT_STOP_PILLAR, LIMITS, readOutline } from '@colonnade/contracts';
 import { getDefinitionKind } from '@colonnade/policies/kinds';
 import { isMapping, type Value, type ValueObject } from '@colonnade/value';
 import {
@@ -186,7 +186,7 @@ function dereference(state: ResolverState, located: MergedOutlineNode): MergedOu
 }
 
 function resolveStop(state: ResolverState, stop: PillarReference): Value {
-  const message = `the export stopped this pillar: ${describeStop(stop)}`;
+  const message = `${EXPORT_STOP_MESSAGE}: ${describeStop(stop)}`;
   if (state.options.showStops) return message;
   if (isStopActive(stop, state.findKey)) throw new Unresolvable(message);
   return null;

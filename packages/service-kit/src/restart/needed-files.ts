@@ -1,5 +1,6 @@
 // A process works from what it loaded at startup, so a lost file would go unnoticed until the next start.
 import { existsSync } from 'node:fs';
+import { resolve } from 'node:path';
 import type { ServiceVitals } from '@colonnade/contracts';
 import { startJob } from '../jobs/job.ts';
 import type { Logger } from '../telemetry.ts';
@@ -35,9 +36,13 @@ export function listLostFiles(): ServiceVitals['lost_files'] {
 }
 
 /** Checks the files regularly. Only SIGUSR2 writes them back, because someone may have deleted a key on purpose. */
-export function watchNeededFiles(logger: Pick<Logger, 'warn' | 'error'>): AsyncDisposable {
+export function watchNeededFiles(
+  logger: Pick<Logger, 'warn' | 'error'>,
+  unwatchedPaths: readonly string[] = [],
+): AsyncDisposable {
+  const unwatched = new Set(unwatchedPaths.map((path) => resolve(path)));
   // The first check takes the copies, so it must not wait for the job.
-  let suspects = findUnusableFiles();
+  let suspects = findUnusableFiles(unwatched);
   let failures = new Map<string, string>();
   let isRestoreRequested = false;
   const job = startJob({
@@ -46,11 +51,11 @@ export function watchNeededFiles(logger: Pick<Logger, 'warn' | 'error'>): AsyncD
     async run() {
       if (isRestoreRequested) {
         isRestoreRequested = false;
-        failures = await writeBackMissing(logger);
+        failures = await writeBackMissing(findUnusableFiles(unwatched), logger);
       }
       const previousPaths = new Set(suspects.map(({ path }) => path));
       const reportedCount = lostFiles.length;
-      suspects = findUnusableFiles();
+      suspects = findUnusableFiles(unwatched);
       if (suspects.length === 0) failures.clear();
       lostFiles = suspects
         .filter(({ path }) => previousPaths.has(path))
@@ -78,20 +83,25 @@ export function watchNeededFiles(logger: Pick<Logger, 'warn' | 'error'>): AsyncD
   };
 }
 
-function findUnusableFiles(): (NeededFile & { fault: string })[] {
+/** An unwatched file is never read, so no copy of it is kept or written back. */
+function findUnusableFiles(unwatched: ReadonlySet<string>): (NeededFile & { fault: string })[] {
   const files = new Map<string, NeededFile>();
   for (const source of sources)
     for (const file of source()) if (!files.has(file.path)) files.set(file.path, file);
   return [...files.values()].flatMap((file) => {
+    if (unwatched.has(resolve(file.path))) return [];
     const fault = file.findProblem();
     return fault === undefined ? [] : { ...file, fault };
   });
 }
 
 /** @returns the failure of each file that could not be written */
-async function writeBackMissing(logger: Pick<Logger, 'warn'>): Promise<Map<string, string>> {
+async function writeBackMissing(
+  files: readonly NeededFile[],
+  logger: Pick<Logger, 'warn'>,
+): Promise<Map<string, string>> {
   const failures = new Map<string, string>();
-  for (const { path, writeBack } of findUnusableFiles()) {
+  for (const { path, writeBack } of files) {
     if (existsSync(path)) continue;
     try {
       await writeBack();

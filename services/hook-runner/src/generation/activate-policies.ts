@@ -35,7 +35,13 @@ export type ActivationContext = {
   watch: Stopwatch;
 };
 /** A minion whose policies could not be activated or removed, and whether to retry without waiting for a change. */
-export type MinionFailure = { minion: MinionName; reason: string; retryable: boolean; gone?: true };
+export type MinionFailure = {
+  minion: MinionName;
+  reason: string;
+  retryable: boolean;
+  gone?: true;
+  isStopped?: boolean;
+};
 /** Whether each of the per-minion events has any hooks. */
 export type NodeHookPresence = { ready: boolean; finished: boolean };
 

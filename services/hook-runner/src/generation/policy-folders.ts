@@ -7,6 +7,7 @@ import {
   encodeOrdered,
   type HookAcceptedPillar,
   hooksGetAcceptedPillar,
+  isCompatibleWith,
 } from '@colonnade/contracts';
 import {
   orderedEntries,
@@ -68,7 +69,7 @@ export function parsePolicy(text: Uint8Array, collections: Uint8Array | undefine
 }
 
 function buildPolicyFiles(text: string, compatibility: CompatibilityRelease): Record<string, string> {
-  if (compatibility !== '0.4') return { [POLICY_FILE]: text };
+  if (!isCompatibleWith(compatibility, '0.4')) return { [POLICY_FILE]: text };
   const { [COLLECTIONS_PILLAR_PATH]: collections, ...pillar } = parseValue(text) as ValueObject;
   if (collections === undefined) return { [POLICY_FILE]: text };
   return { [POLICY_FILE]: formatPolicy(pillar), [COLLECTIONS_FILE]: `${stringifyOrdered(collections)}\n` };

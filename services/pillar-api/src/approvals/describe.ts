@@ -2,6 +2,7 @@ import {
   type ChangeRow,
   type CompatibilityRelease,
   formatFileScope,
+  isCompatibleWith,
   type ProposalChangeRow,
   readOutline,
   SECRET_MASK,
@@ -70,7 +71,7 @@ async function describeWithVerb(
   if (isPurged)
     return describePillarChange(before ?? (await store.getVersion(id)), undefined).map(withVerb('purge'));
   if (isRestored) return describePillarChange(before, after, compatibility).map(withVerb('restore'));
-  if (compatibility === '0.4' && before && after && isMoved(before, after)) {
+  if (isCompatibleWith(compatibility, '0.4') && before && after && isMoved(before, after)) {
     const verb = before.pillarenv === after.pillarenv ? 'rename' : 'move';
     return describePillarChange(before, after, compatibility).map(withVerb(verb));
   }
@@ -100,7 +101,7 @@ export function describePillarChange(
     replaced: isSecret ? findReplacedSecrets(pillar.name, before.value, after.value) : [],
   };
   if (before === undefined || !isMoved(before, pillar)) return buildRows({ ...change, isSecret });
-  if (compatibility === '0.4') {
+  if (isCompatibleWith(compatibility, '0.4')) {
     // The two values would not show that a secret was replaced, or that the pillar is no longer hidden.
     const extraRows = buildVisibleRows({ ...change, before: change.after });
     // If the diff masks a value that is becoming secret, the deletion must not show it.

@@ -1,5 +1,5 @@
 import { setImmediate } from 'node:timers/promises';
-import { ColonnadeError, type Effects, minionEnv, parseEnv } from '@colonnade/contracts';
+import { ColonnadeError, type Effects, isCompatibleWith, minionEnv, parseEnv } from '@colonnade/contracts';
 import type { EstateView, PillarRecord } from '@colonnade/estate-store';
 import { BASE_ENV } from '@colonnade/merge';
 import type { ValueObject } from '@colonnade/value';
@@ -206,7 +206,7 @@ function compareMinion(
 ): void {
   const { options, comparer, watcher, tally, validator, coverage, warningFinder } = run;
   const { minion } = member;
-  const hidesMemberships = options.compatibility === '0.4';
+  const hidesMemberships = isCompatibleWith(options.compatibility, '0.4');
   const outcomes = comparer.compare(groups, ownScope, grains);
   if (hidesMemberships) watcher?.addUnlisted?.(key, joined);
   // These rows bypass `notifyWatcher`, so that they change neither what an approval covers nor its limits.

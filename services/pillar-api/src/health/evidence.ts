@@ -28,7 +28,7 @@ import { examineSubscribers, type SubscriberCheckDeps } from './subscriber-probl
 
 export type HealthSources = SubscriberCheckDeps & {
   bus: Pick<Bus, 'request' | 'survey' | 'readStream'>;
-  config: Pick<PillarApiConfig, 'outboxMaxAgeMs' | 'masterSilenceS' | 'minionsPerMaster'>;
+  config: Pick<PillarApiConfig, 'outboxMaxAgeMs' | 'masterSilenceS' | 'minionsPerMaster' | 'compatibility'>;
   telemetry: Pick<Telemetry, 'healthChecked' | 'jobFailed'>;
   references: ReferenceCache;
   evidence: Pick<StateReliabilityMonitor, 'gap'>;

@@ -1,0 +1,157 @@
+// Results that scripts for 0.5.0 depend on, each next to the result that scripts for 0.6.0 expect.
+import assert from 'node:assert/strict';
+import { globSync } from 'node:fs';
+import { chmod, readFile, rm } from 'node:fs/promises';
+import path from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
+import { after, test } from 'node:test';
+import { createApiClient, type Stack, startStack } from '@colonnade/embedded';
+import { createBundledCli } from '@colonnade/test-support/cli/harness';
+import { createFaultyHost } from '@colonnade/test-support/faulty-host';
+import { createEstateWriter } from '@colonnade/test-support/stack';
+import { tempDir } from '@colonnade/test-support/temp';
+import { waitFor } from '@colonnade/test-support/wait-for';
+import { fromPlain } from '@colonnade/value';
+
+const LONG_WAIT = { limitMs: 60_000, everyMs: 1000 };
+const SETTINGS = { HISTORY_KEEP_DAYS: '1', GENERATION_DEBOUNCE_MS: '50' };
+
+const resources = new AsyncDisposableStack();
+after(() => resources.disposeAsync());
+const dir = resources.use(await tempDir('earlier-scripts')).path;
+const host = resources.use(await createFaultyHost(dir, {}));
+const cli = resources.use(await createBundledCli());
+const start = (env = {}) => startStack({ dir, report() {}, env: { ...host.env, ...SETTINGS, ...env } });
+let stack: Stack = await start();
+resources.defer(() => stack[Symbol.asyncDispose]());
+
+const api = () => createApiClient(stack.api.url, stack.secrets.adminToken);
+const getCliEnv = () => ({ COLONNADE_URL: stack.api.url, COLONNADE_TOKEN: stack.secrets.adminToken });
+
+async function run(line: string, expectedCode = 0, env = {}) {
+  const result = await cli.pipe(line.split(' '), { env: { ...getCliEnv(), ...env } });
+  assert.equal(result.code, expectedCode, `${line}\n${result.stdout}${result.stderr}`);
+  return result;
+}
+
+const runJson = async (line: string) => JSON.parse((await run(`${line} --json`)).stdout);
+
+async function addReference(collection: string, name: string, target: string): Promise<void> {
+  await createEstateWriter(api()).collection(collection);
+  const pillar = { tgt_type: 'collection', tgt_id: collection, name, outline: { '!ref': target } };
+  await api().call('POST', '/pillars?force=true', fromPlain(pillar));
+}
+
+await run('master create east');
+for (const id of ['web-1', 'web-2', 'web-9']) await run(`minion set east ${id}`);
+await addReference('shop', 'url', 'port');
+await addReference('unplaced', 'colonnade_stop/top', 'colonnade_stop:place this host');
+await run('pillar create port --minion web-1 --value 80');
+
+test('a membership that resolves its references gets no warning', async () => {
+  assert.doesNotMatch((await run('minion add east web-1 --collection shop')).stderr, /warning/u);
+});
+
+test('a membership, a rule or a parent that breaks a reference is saved with a warning', async () => {
+  const warning = /this breaks references: url.*web-2/u;
+  const added = await run('minion add east web-2 --collection shop');
+  const removed = await run('minion remove east web-2 --collection shop');
+  assert.match(added.stderr, warning);
+  assert.doesNotMatch(removed.stderr, /breaks/u);
+
+  const rule = fromPlain({ all: [{ field: 'minion_id', op: 'eq', value: 'web-2' }] });
+  const { etag } = await runJson('collection get shop');
+  const { value } = await api().call('PUT', '/collections/shop/rule', rule, { 'if-match': etag });
+  await run('collection rule delete shop --yes');
+  assert.match(String((value as { warnings?: string[] }).warnings), warning);
+
+  const copied = await run('minion add east web-2 --like web-1');
+  await run('minion remove east web-2 --collection shop');
+  assert.match(copied.stderr, warning);
+
+  await run('collection create eu');
+  await run('minion add east web-2 --collection eu');
+  const moved = await run('collection set eu --parent shop');
+  await run('minion remove east web-2 --collection eu');
+  assert.match(moved.stderr, warning);
+});
+
+test('by default, a stopped host fails the generation', async () => {
+  await run('minion add east web-9 --collection unplaced');
+  assert.match((await run('generation run --wait', 5)).stdout, /web-9 .*place this host/u);
+});
+
+test('piped health lists idle readers unless COMPATIBILITY includes 0.5', async () => {
+  for (const COMPATIBILITY of ['', '0.4'])
+    assert.match((await run('health', 0, { COMPATIBILITY })).stdout, / 0 waiting/u);
+  for (const COMPATIBILITY of ['0.5', '0.4,0.5'])
+    assert.doesNotMatch((await run('health', 0, { COMPATIBILITY })).stdout, / 0 waiting/u);
+});
+
+test('two days later, with COMPATIBILITY=0.4,0.5', async (t) => {
+  await run('pillar set port --minion web-1 --value 81');
+  assert.deepEqual(await runJson('retention run --yes'), { removed: 0, finished: true });
+  const { rootKeyFile, busNkeyFiles } = stack.secrets;
+  const { token_ids: validIds } = await runJson('master get east');
+  for (let count = 1; count < 16; count++)
+    await api().call('POST', '/masters/east/tokens', { token_lifetime_s: 600n });
+  await stack[Symbol.asyncDispose]();
+  {
+    // A backup leaves out this table.
+    using db = new DatabaseSync(stack.storePath);
+    db.exec('DELETE FROM reports');
+  }
+  await host.advanceTime(2 * 86_400_000);
+  stack = await start({ COMPATIBILITY: '0.4,0.5', UNWATCHED_PATHS: rootKeyFile });
+  await rm(rootKeyFile);
+  await rm(busNkeyFiles['crypto-kms']);
+  await chmod(path.join(stack.hooksDir, 'policy-generation-failed', '50-salt-refresh-pillar'), 0o644);
+  const waitForProblem = (name: string) =>
+    waitFor(
+      name,
+      async () => (await runJson('health')).problems.find(({ check }: { check: string }) => check === name),
+      LONG_WAIT,
+    );
+
+  await t.test('a stopped host is only a warning, but a broken reference still fails', async () => {
+    const { stdout, stderr } = await run('generation run --all --wait');
+    assert.match(stdout, /^status +finished$/mu);
+    assert.match(stderr, /warning: east\/web-9 .*place this host/u);
+    await run('minion add east web-2 --collection shop');
+    await run('generation run --wait', 5);
+  });
+
+  await t.test("hooks' files are as in 0.4.0", async () => {
+    const [file = ''] = globSync('**/share/east/web-1/rules/pillar.json', { cwd: dir });
+    assert.doesNotMatch(await readFile(path.join(dir, file), 'utf8'), /colonnade/u);
+  });
+
+  await t.test(
+    'retention says that it is paused, and removes versions once the date is confirmed',
+    async () => {
+      assert.match((await run('retention run --yes')).stderr, /warning: .*--trust-date/u);
+      assert.partialDeepStrictEqual(await runJson('retention run --yes'), { removed: 0, paused: true });
+      assert.deepEqual(await runJson('retention run --yes --trust-date'), { removed: 1, finished: true });
+    },
+  );
+
+  await t.test('a file in UNWATCHED_PATHS may be removed, but another is still missed', async () => {
+    const { title, detail } = await waitForProblem('restart');
+    assert.match(title, /crypto-kms.* lost 1 file /u);
+    assert.ok(detail.startsWith(busNkeyFiles['crypto-kms']), detail);
+  });
+
+  await t.test('a skipped refresh hook is a problem', async () => {
+    assert.match((await waitForProblem('skipped_hook')).title, /50-salt-refresh-pillar/u);
+  });
+
+  await t.test(
+    "after a restore, a master's expired tokens give up their places, and valid ones don't",
+    async () => {
+      await run('master token create east', 5);
+      await host.advanceTime(3_600_000);
+      const { jti } = await waitFor('a free place', () => runJson('master token create east'));
+      assert.deepEqual((await runJson('master get east')).token_ids, [...validIds, jti]);
+    },
+  );
+});
