@@ -68,6 +68,7 @@ export const SETTING_NAMES = {
     'AUDIT_MODE',
     'TRUSTED_PROXIES',
     'COMPATIBILITY',
+    'UNWATCHED_PATHS',
     'LOG_LEVEL',
   ],
   'pillar-merger': [
@@ -116,6 +117,7 @@ export const SETTING_NAMES = {
     'HOST_NAME',
     'OPS_HOST',
     'OPS_PORT',
+    'UNWATCHED_PATHS',
     'LOG_LEVEL',
   ],
   'crypto-kms': [
@@ -154,6 +156,7 @@ export const SETTING_NAMES = {
     'HOST_NAME',
     'OPS_HOST',
     'OPS_PORT',
+    'UNWATCHED_PATHS',
     'LOG_LEVEL',
   ],
   'audit-sink': [
@@ -199,6 +202,7 @@ export const SETTING_NAMES = {
     'HOST_NAME',
     'OPS_HOST',
     'OPS_PORT',
+    'UNWATCHED_PATHS',
     'LOG_LEVEL',
   ],
   'hook-runner': [
@@ -230,6 +234,7 @@ export const SETTING_NAMES = {
     'OPS_HOST',
     'OPS_PORT',
     'COMPATIBILITY',
+    'UNWATCHED_PATHS',
     'LOG_LEVEL',
     'GENERATION_LOG_LEVEL',
   ],
@@ -257,6 +262,7 @@ export const SETTING_NAMES = {
     'HOST_NAME',
     'OPS_HOST',
     'OPS_PORT',
+    'UNWATCHED_PATHS',
     'LOG_LEVEL',
   ],
 } as const;
