@@ -107,14 +107,15 @@ const WARNING_TIMEOUT_MS = 2000;
 /**
  * Finds the references that break when minions get other scopes. They only cause a warning, so unlike `compareMinions`,
  * this gives up rather than fail the change, and adds nothing for other writes to conflict with.
+ * @param signal a preview's own time limit
  */
 export async function findReferencesBrokenByScopes(
   deps: MinionComparisonDeps,
   { mutations, records }: Pick<ChangeEvaluation, 'mutations' | 'records'>,
+  signal = AbortSignal.timeout(WARNING_TIMEOUT_MS),
 ): Promise<Effects | undefined> {
   if (!records.some(changesScopes)) return undefined;
   const readGraph = createGraphReader(deps);
-  const signal = AbortSignal.timeout(WARNING_TIMEOUT_MS);
   try {
     if ((await readGraph()).targets.size === 0) return undefined;
     return await findEffects(deps.store, readGraph, mutations, { firstBroken: true, signal });

@@ -119,7 +119,9 @@ export async function checkEffectsOnMinions(
   );
   const needsWarning =
     verdicts.references === 'warn' && !change.showsEffects && effects?.misfits === undefined;
-  const checkedEffects = needsWarning ? await findReferencesBrokenByScopes(deps, fullWrite) : effects;
+  const checkedEffects = needsWarning
+    ? await findReferencesBrokenByScopes(deps, fullWrite, change.signal)
+    : effects;
   const subject = buildCheckSubject(deps.store, change, { ...fullWrite, effects: checkedEffects });
   const results = await runChangeChecks(deps, 'minions', subject, verdicts);
   if (change.warningScopes !== undefined && outcome.faults.length + results.faults.length === 0)
