@@ -76,6 +76,21 @@ test('a membership, a rule or a parent that breaks a reference is saved with a w
   assert.match(moved.stderr, warning);
 });
 
+test('the warning names no pillar or minion to a scoped editor', async () => {
+  const scoped_roles = [{ role: 'editor', collections: ['shop', 'us'] }];
+  await createEstateWriter(api()).collection('us');
+  const { value } = await api().call('POST', '/tokens', { sub: 'team', scoped_roles });
+  const env = { COLONNADE_TOKEN: (value as { token?: string }).token };
+  await run('minion add east web-2 --collection us');
+  try {
+    const { stderr } = await run('collection set us --parent shop', 0, env);
+    assert.match(stderr, /this breaks references: another pillar/u);
+    assert.doesNotMatch(stderr, /url|port|web-2/u);
+  } finally {
+    await run('minion remove east web-2 --collection us');
+  }
+});
+
 test('by default, a stopped host fails the generation', async () => {
   await run('minion add east web-9 --collection unplaced');
   assert.match((await run('generation run --wait', 5)).stdout, /web-9 .*place this host/u);
@@ -92,7 +107,6 @@ test('two days later, with COMPATIBILITY=0.4,0.5', async (t) => {
   await run('pillar set port --minion web-1 --value 81');
   assert.deepEqual(await runJson('retention run --yes'), { removed: 0, finished: true });
   const { rootKeyFile, busNkeyFiles } = stack.secrets;
-  const { token_ids: validIds } = await runJson('master get east');
   for (let count = 1; count < 16; count++)
     await api().call('POST', '/masters/east/tokens', { token_lifetime_s: 600n });
   await stack[Symbol.asyncDispose]();
@@ -145,13 +159,11 @@ test('two days later, with COMPATIBILITY=0.4,0.5', async (t) => {
     assert.match((await waitForProblem('skipped_hook')).title, /50-salt-refresh-pillar/u);
   });
 
-  await t.test(
-    "after a restore, a master's expired tokens give up their places, and valid ones don't",
-    async () => {
-      await run('master token create east', 5);
-      await host.advanceTime(3_600_000);
-      const { jti } = await waitFor('a free place', () => runJson('master token create east'));
-      assert.deepEqual((await runJson('master get east')).token_ids, [...validIds, jti]);
-    },
-  );
+  await t.test("a master's tokens of unknown expiry are kept, but only the others count", async () => {
+    const { token_ids: oldIds } = await runJson('master get east');
+    assert.doesNotMatch(JSON.stringify(await runJson('health')), /of its 16 tokens/u);
+    for (let count = 0; count < 16; count++) await api().call('POST', '/masters/east/tokens', {});
+    assert.match((await run('master token create east', 5)).stderr, /at most 16 tokens/u);
+    assert.deepEqual((await runJson('master get east')).token_ids.slice(0, -16), oldIds);
+  });
 });

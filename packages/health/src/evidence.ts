@@ -56,7 +56,9 @@ export type HealthQueries = {
   readTokenExpiries(): Promise<{ id: string; atMs: number }[]>;
   findTokensUsedAfterExpiry(): Promise<ApiTokenRecord[]>;
   countSignIns(): Promise<number>;
-  readValidCredentials(ids: readonly string[]): Promise<{ id: string; usedAtMs?: number | undefined }[]>;
+  readValidCredentials(
+    ids: readonly string[],
+  ): Promise<{ id: string; kind?: string | undefined; usedAtMs?: number | undefined }[]>;
   recordMasterTokenUse(use: { master: string; id: string; expiresAtMs: number; usedAtMs: number }): void;
   iterateServices(): AsyncIterable<OutsideServiceRecord>;
   findBrokenReferences(): Promise<HealthFinding[]>;

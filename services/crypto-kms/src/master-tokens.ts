@@ -1,8 +1,13 @@
-import { createPrivateKey, createPublicKey, generateKeyPairSync, type KeyObject } from 'node:crypto';
+import {
+  createPrivateKey,
+  createPublicKey,
+  generateKeyPairSync,
+  type KeyObject,
+  randomUUID,
+} from 'node:crypto';
 import {
   BRIDGE_AUDIENCE,
   ColonnadeError,
-  createMasterTokenId,
   IDENTITY_ISSUER,
   MASTER_TOKEN_TYP,
   masterTokenSubject,
@@ -130,8 +135,8 @@ export function createMasterTokenService(
 }
 
 async function issue(keys: IdentityKeys, master: string, lifetimeS: number, nowS: number) {
+  const jti = randomUUID();
   const expS = nowS + lifetimeS;
-  const jti = createMasterTokenId(expS);
   const token = await new SignJWT()
     .setProtectedHeader({ alg: 'EdDSA', typ: MASTER_TOKEN_TYP, kid: keys.active.kid })
     .setIssuer(IDENTITY_ISSUER)

@@ -51,7 +51,7 @@ async function measureTokens(
 ): Promise<LimitUsage[]> {
   const limit = LIMITS.tokensPerMaster;
   if (master.tokenIds.length < WARN_SHARE * limit) return [];
-  const count = (await readValidCredentials(master.tokenIds)).length;
+  const count = (await readValidCredentials(master.tokenIds)).filter(({ kind }) => kind !== undefined).length;
   const advice = `Find the unused ones with "colonnade master get ${master.id}", and revoke them with "colonnade master token delete".`;
   return [{ owner: `master ${master.id}`, unit: 'tokens', count, limit, advice }];
 }

@@ -1,7 +1,7 @@
 // Masters and services list only the IDs of their tokens and enrollments. The kinds, expiries and uses are evidence,
-// which can be missing, so an ID without any counts as valid, unless the ID itself holds an expiry.
+// which can be missing, so an ID without any is never revoked as expired.
 
-import { type CallContext, parseMasterTokenExpiryMs, toColonnadeError } from '@colonnade/contracts';
+import { type CallContext, toColonnadeError } from '@colonnade/contracts';
 import type { EstateStore, MinionEvidence } from '@colonnade/estate-store';
 import type { Principal } from '../auth/authenticate.ts';
 import type { KmsClient } from '../kms/kms.ts';
@@ -23,10 +23,7 @@ export async function readCredentialMetadata(
   ids: readonly string[],
 ): Promise<CredentialMetadata[]> {
   const notes = await store.getCredentials((await readClock(store)).incarnation, ids);
-  return ids.map((id, index) => {
-    const expiresAtMs = parseMasterTokenExpiryMs(id);
-    return { ...(expiresAtMs !== undefined && { kind: 'token' as const, expiresAtMs }), ...notes[index], id };
-  });
+  return ids.map((id, index) => ({ ...notes[index], id }));
 }
 
 /**

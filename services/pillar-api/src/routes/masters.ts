@@ -127,9 +127,9 @@ export function masterRoutes({ estate, kms, config, telemetry, dateGuard }: Rout
     implement('POST /masters/:id/tokens', async (input) => {
       const { principal, body, call } = input;
       const master = await masters.find(input);
-      await ensureTokenCapacity({ estate, kms, dateGuard }, input, master);
+      const uncounted = await ensureTokenCapacity({ estate, kms, dateGuard }, input, master);
       const token = await issueMasterToken(kms, principal, master.id, body?.token_lifetime_s, call);
-      const pendingWrite = addToken(estate, input.actor, master.id, token.jti);
+      const pendingWrite = addToken(estate, input.actor, master.id, token.jti, uncounted);
       await revokeIfWriteFails(kms, principal, token.jti, call, pendingWrite);
       await recordIssued(master.id, 'token', token.jti, token.expires_at);
       return { body: token, location: `/masters/${master.id}/tokens/${token.jti}` };
@@ -155,11 +155,11 @@ export function masterRoutes({ estate, kms, config, telemetry, dateGuard }: Rout
     implement('POST /masters/:id/enrolments', async (input) => {
       const { principal, body, call } = input;
       const master = await masters.find(input);
-      await ensureTokenCapacity({ estate, kms, dateGuard }, input, master);
+      const uncounted = await ensureTokenCapacity({ estate, kms, dateGuard }, input, master);
       const workload = { kind: 'master', master: master.id } as const;
       const view = await createEnrollment(kms, principal, workload, body?.expires_in_s, call);
       // An unlisted token is useless, so no cleanup is needed if this write fails.
-      await addToken(estate, input.actor, master.id, view.id);
+      await addToken(estate, input.actor, master.id, view.id, uncounted);
       await recordIssued(master.id, 'enrollment', view.id, view.expires_at);
       return { body: view, location: `/masters/${master.id}/tokens/${view.id}` };
     }),
@@ -170,9 +170,15 @@ export function masterRoutes({ estate, kms, config, telemetry, dateGuard }: Rout
  * Adds a token to the master's list, which makes it valid.
  * @throws ColonnadeError `conflict`
  */
-function addToken(estate: Estate, actor: Actor, master: string, tokenId: string) {
+function addToken(
+  estate: Estate,
+  actor: Actor,
+  master: string,
+  tokenId: string,
+  uncounted: readonly string[],
+) {
   return changeTokens(estate, actor, master, (latest) => {
-    assertTokenCapacity(latest);
+    assertTokenCapacity(latest, uncounted);
     return [...latest.tokenIds, tokenId];
   });
 }
@@ -211,14 +217,17 @@ export function toCredentialView({ id, kind, expiresAtMs, usedAtMs }: Credential
 
 /**
  * If the master's list is full, removes its expired tokens and the enrollments that expired unused.
- * @throws ColonnadeError `conflict` if there are none
+ * @returns the IDs without a note, which may have expired or may still be in use, so they stay but don't count
+ * @throws ColonnadeError `conflict` if there is still no room
  */
 async function ensureTokenCapacity(
   { estate, kms, dateGuard }: Pick<RouteDeps, 'estate' | 'kms' | 'dateGuard'>,
   { principal, actor, call }: { principal: Principal; actor: Actor; call: CallContext },
   master: MasterRecord,
-): Promise<void> {
-  if (master.tokenIds.length < LIMITS.tokensPerMaster) return;
+): Promise<string[]> {
+  if (master.tokenIds.length < LIMITS.tokensPerMaster) return [];
+  const credentials = await readCredentialMetadata(estate.store, master.tokenIds);
+  const uncounted = credentials.filter(({ kind }) => kind === undefined).map(({ id }) => id);
   const expired = await revokeExpiredCredentials(
     estate.store,
     kms,
@@ -226,20 +235,18 @@ async function ensureTokenCapacity(
     master.tokenIds,
     dateGuard.earliestNowMs(),
   );
-  if (expired.length === 0) return assertTokenCapacity(master);
-  await changeTokens(estate, actor, master.id, (latest) =>
-    latest.tokenIds.filter((id) => !expired.includes(id)),
-  );
+  if (expired.length === 0) assertTokenCapacity(master, uncounted);
+  else
+    await changeTokens(estate, actor, master.id, (latest) =>
+      latest.tokenIds.filter((id) => !expired.includes(id)),
+    );
+  return uncounted;
 }
 
-function assertTokenCapacity(master: MasterRecord): void {
-  if (master.tokenIds.length < LIMITS.tokensPerMaster) return;
+function assertTokenCapacity(master: MasterRecord, uncounted: readonly string[]): void {
   const maxTokens = LIMITS.tokensPerMaster;
-  const advice = `"colonnade master get ${master.id}" lists them, and one whose expiry is unknown counts until you delete it`;
-  throw new ColonnadeError(
-    'conflict',
-    `a master can have at most ${maxTokens} tokens: delete one first. ${advice}`,
-  );
+  if (master.tokenIds.filter((id) => !uncounted.includes(id)).length < maxTokens) return;
+  throw new ColonnadeError('conflict', `a master can have at most ${maxTokens} tokens: delete one first`);
 }
 
 /** An hour is long enough to get the token to the host, and short enough that a forgotten one does no harm. */
