@@ -46,7 +46,12 @@ await run('master create east');
 for (const id of ['web-1', 'web-2', 'web-9']) await run(`minion set east ${id}`);
 await addReference('shop', 'url', 'port');
 await addReference('unplaced', 'colonnade_stop/top', 'colonnade_stop:place this host');
-await run('pillar create port --minion web-1 --value 80');
+const { pid } = await runJson('pillar create port --minion web-1 --value 80');
+
+async function countVersions(): Promise<number | undefined> {
+  const { value } = await api().call('GET', `/pillars/${pid}/versions`);
+  return (value as { items?: unknown[] }).items?.length;
+}
 
 test('a membership that resolves its references gets no warning', async () => {
   assert.doesNotMatch((await run('minion add east web-1 --collection shop')).stderr, /warning/u);
@@ -145,7 +150,9 @@ test('two days later, with COMPATIBILITY=0.4,0.5', async (t) => {
     async () => {
       assert.match((await run('retention run --yes')).stderr, /warning: .*--trust-date/u);
       assert.partialDeepStrictEqual(await runJson('retention run --yes'), { removed: 0, paused: true });
-      assert.deepEqual(await runJson('retention run --yes --trust-date'), { removed: 1, finished: true });
+      assert.equal(await countVersions(), 2);
+      assert.equal((await runJson('retention run --yes --trust-date')).paused, undefined);
+      assert.equal(await countVersions(), 1);
     },
   );
 
