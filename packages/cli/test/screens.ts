@@ -72,7 +72,7 @@ export const SCREENS: readonly (readonly [line: string, shows: RegExp])[] = [
     'task get $TASK',
     /^task +\S+\nstate +running\n.*pillarenv +auto,task:(?=.*pin +\(secret\)).*version +"v1"/su,
   ],
-  ['task token $TASK', /\n\neyJ\S+\n/u],
+  ['task token $TASK', /\n\ntoken {2}eyJ\S+\n/u],
   ['task list', /deploy +running .* ago/u],
   ['generation list --limit 1', /^(?<GENERATION>\S+\.\d+Z) +\w+ ago/mu],
   ['generation get $GENERATION', /^generation +\S+\nstatus +finished/u],

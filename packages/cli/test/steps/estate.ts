@@ -83,12 +83,12 @@ export const ESTATE_STEPS: readonly CliStep[] = [
   {
     command: 'master enrol',
     args: (context) => [context.uniqueName('salt'), '--expires-in', '600'],
-    output: /^Created enrollment [\s\S]*\ncole_\S{40}/,
+    output: /^Created enrollment [\s\S]*\ntoken {2}cole_\S{40}/,
   },
   {
     command: 'master token create',
     args: (context) => [context.uniqueName('salt'), '--token-lifetime', '3600'],
-    output: /^Created token (?<jti>\S+) [\s\S]*\n\S{40}/,
+    output: /^Created token (?<jti>\S+) [\s\S]*\ntoken {2}\S{40}/,
     capture: { jti: 'jti' },
   },
   {
@@ -125,7 +125,7 @@ export const ESTATE_STEPS: readonly CliStep[] = [
   {
     command: 'service enrol',
     args: (context) => [context.uniqueName('shop'), '--expires-in', '600'],
-    output: /^Created enrollment (?<id>\S+) [\s\S]*\ncole_\S{40}/,
+    output: /^Created enrollment (?<id>\S+) [\s\S]*\ntoken {2}cole_\S{40}/,
     capture: { enrolment: 'id' },
   },
   {
@@ -252,7 +252,7 @@ export const ESTATE_STEPS: readonly CliStep[] = [
       '--scope',
       'editor:collections=shop;name_prefixes=app_,web_',
     ],
-    output: /^Created token (?<id>\S+) for \w+-ann[\s\S]*\ncol_/,
+    output: /^Created token (?<id>\S+) for \w+-ann[\s\S]*\ntoken {2}col_/,
     capture: { token: 'id' },
   },
   { command: 'token list', args: () => [], output: /USER +ROLES[\s\S]*-ann +viewer/, readOnly: true },

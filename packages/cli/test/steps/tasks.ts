@@ -85,7 +85,7 @@ export const TASK_STEPS: readonly CliStep[] = [
     output: /^(?![\s\S]*eyJ)Created a token for task/,
     after: (context) => assertSaved(path.join(context.dir, 'again', 'token')),
   },
-  { command: 'task token', args: (context) => [context.captured.task ?? ''], output: /\neyJ\S{40}/ },
+  { command: 'task token', args: (context) => [context.captured.task ?? ''], output: /\ntoken {2}eyJ\S{40}/ },
   {
     command: 'task state',
     args: (context) => [context.captured.task ?? '', 'running'],
