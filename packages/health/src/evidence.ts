@@ -1,5 +1,6 @@
 import type { BusSnapshot, ConsumerLag, StreamStatus } from '@colonnade/bus';
 import type {
+  CompatibilityRelease,
   HealthReport,
   HookFolder,
   hooksListGenerations,
@@ -33,6 +34,7 @@ export type HealthEvidence = BusEvidence &
   HealthQueries & {
     store: EstateStore;
     config: {
+      compatibility?: CompatibilityRelease;
       exchangeUrl?: string | undefined;
       outboxMaxAgeMs: number;
       masterSilenceS: number;
@@ -54,7 +56,9 @@ export type HealthQueries = {
   readTokenExpiries(): Promise<{ id: string; atMs: number }[]>;
   findTokensUsedAfterExpiry(): Promise<ApiTokenRecord[]>;
   countSignIns(): Promise<number>;
-  readValidCredentials(ids: readonly string[]): Promise<{ id: string; usedAtMs?: number | undefined }[]>;
+  readValidCredentials(
+    ids: readonly string[],
+  ): Promise<{ id: string; kind?: string | undefined; usedAtMs?: number | undefined }[]>;
   recordMasterTokenUse(use: { master: string; id: string; expiresAtMs: number; usedAtMs: number }): void;
   iterateServices(): AsyncIterable<OutsideServiceRecord>;
   findBrokenReferences(): Promise<HealthFinding[]>;

@@ -1,5 +1,5 @@
 // Masters and services list only the IDs of their tokens and enrollments. The kinds, expiries and uses are evidence,
-// which can be missing, so an ID without any counts as valid.
+// which can be missing, so an ID without any is never revoked as expired.
 
 import { type CallContext, toColonnadeError } from '@colonnade/contracts';
 import type { EstateStore, MinionEvidence } from '@colonnade/estate-store';
