@@ -8,7 +8,7 @@ export type PipedResult = { code: number; stdout: string; stderr: string };
  */
 export type TerminalResult = { code: number; output: string; missed: number };
 
-export type CommandContext = { env: NodeJS.ProcessEnv; cwd: string };
+export type CommandContext = { env: NodeJS.ProcessEnv; cwd: string; timeoutMs?: number };
 
 const TIMEOUT_MS = 180_000;
 
@@ -24,10 +24,10 @@ let python: string | undefined;
  */
 export async function runInPipe(
   argv: readonly [string, ...string[]],
-  { env, cwd, stdin = '' }: CommandContext & { stdin?: string },
+  { env, cwd, stdin = '', timeoutMs = TIMEOUT_MS }: CommandContext & { stdin?: string },
 ): Promise<PipedResult> {
   const [command, ...args] = argv;
-  const child = spawn(command, args, { env, cwd, stdio: 'pipe', timeout: TIMEOUT_MS });
+  const child = spawn(command, args, { env, cwd, stdio: 'pipe', timeout: timeoutMs });
   // A command may exit without reading its input.
   child.stdin.on('error', () => {});
   child.stdin.end(stdin);
@@ -47,8 +47,8 @@ export async function runInTerminal(
   argv: readonly [string, ...string[]],
   options: CommandContext & { columns?: number; steps?: readonly { expect: string; send: string }[] },
 ): Promise<TerminalResult> {
-  const { env, cwd, columns = 200, steps = [] } = options;
-  const job = { argv, env, cwd, columns, steps, timeout_s: TIMEOUT_MS / 2000 };
+  const { env, cwd, columns = 200, steps = [], timeoutMs = TIMEOUT_MS / 2 } = options;
+  const job = { argv, env, cwd, columns, steps, timeout_s: timeoutMs / 1000 };
   const script = path.join(import.meta.dirname, 'pseudo_terminal.py');
   python ??= execFileSync('python3', ['-c', 'import sys; print(sys.executable)'], {
     encoding: 'utf8',
@@ -58,6 +58,7 @@ export async function runInTerminal(
     env: process.env,
     cwd,
     stdin: JSON.stringify(job),
+    timeoutMs: timeoutMs * 2,
   });
   if (stderr !== '') throw new Error(`the pseudo-terminal failed: ${stderr}`);
   const { output, ...rest } = JSON.parse(stdout) as TerminalResult;

@@ -48,7 +48,7 @@ const runs = [
   {
     title: 'the files of minions and masters with Salt 3008',
     findPython: async () => ensureVenv('salt-3008', await readRequirements(SALT_REQUIREMENTS)),
-    modules: ['test_windows', 'test_layouts', 'test_setup_checks'],
+    modules: ['test_windows', 'test_layouts', 'test_installer', 'test_setup_checks'],
   },
   ...CRYPTOGRAPHY_VERSIONS.map((version) => ({
     title: `the seal with cryptography ${version}`,

@@ -6,6 +6,7 @@ import { getCliPath } from '@colonnade/test-support/bundles';
 import { isSoakTest } from '@colonnade/test-support/generated-cases';
 import type { SaltVersion } from '@colonnade/test-support/salt';
 import { tempDir } from '@colonnade/test-support/temp';
+import { runInTerminal } from '@colonnade/test-support/terminal';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import { startAsUser } from '../../newcomer/start-as-user.ts';
 import { findSaltSkipReason } from '../full-stack.ts';
@@ -105,7 +106,15 @@ git -c user.name=Ann -c user.email=ann@example.com commit -qm Start; chown -R no
 
     test('after the switch, the minion has all that it had, plus a secret for its grains', async () => {
       await master.shell('rm var/pulse');
-      const output = await master.install(master.resolvePath('opt/colonnade_salt/join'), '--switch');
+      const join = master.resolvePath('opt/colonnade_salt/join');
+      if (isSoakTest) await master.assertRefused(/without --yes/u, join, '--switch', '--yes');
+      const { code, output } = await runInTerminal(['sh', join, '--switch'], {
+        env: master.env,
+        cwd: '/',
+        timeoutMs: 300_000,
+        steps: [{ expect: 'Apply', send: 'y\n' }],
+      });
+      assert.equal(code, 0, output);
       assert.match(output, /ext_pillar: git, colonnade \(new\), cmdb/u);
       assert.match(output, /colonnade\.compare did not pass/u);
       assert.match(output, /^Joined\.$/mu);

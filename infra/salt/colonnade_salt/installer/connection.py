@@ -4,6 +4,7 @@ import base64
 import contextlib
 import dataclasses
 import json
+import os
 import pathlib
 from collections.abc import Mapping
 from typing import Any
@@ -85,7 +86,10 @@ def list_credentials(host: Host, connection: Connection, options: Settings) -> d
         if replace_paths(options, {path: ""}) == options:
             continue
         file, offered = pathlib.Path(path), f"{text.strip()}\n".encode()
-        current = file.read_bytes() if file.exists() else None
+        if file.is_symlink():
+            print(f"warning: {file} is a link, so it is not updated. To get the installer's copy, delete the link.")
+            continue
+        current = _read_credential(file)
         candidates = [offered]
         if current and current != offered and name in _CREDENTIAL_OPTIONS:
             candidates.insert(0 if _should_keep(name, current, offered, connection) else 1, current)
@@ -100,6 +104,13 @@ def replace_paths(options: Settings, paths: Mapping[str, str]) -> Settings:
         return paths.get(value, value) if isinstance(value, str) else value
 
     return {name: replace(value) for name, value in options.items()}
+
+
+def _read_credential(file: pathlib.Path) -> bytes | None:
+    """Salt's user owns the folder and gets a copy of the result, so root must not follow a link here."""
+    with contextlib.suppress(FileNotFoundError), open(os.open(file, os.O_RDONLY | os.O_NOFOLLOW), "rb") as stream:
+        return stream.read()
+    return None
 
 
 def _should_keep(name: str, current: bytes, offered: bytes, connection: Connection) -> bool:

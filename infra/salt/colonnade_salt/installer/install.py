@@ -36,7 +36,7 @@ def install(host: Host, connection: Connection, choices: Choices) -> None:
     if not (changes.module or changes.credentials or changes.draft.texts or changes.receipt != host.receipt):
         return print_result(choices, "Already up to date.", False)
     if choices.switch and not _is_joined(host.config.settings):
-        _compare_pillars(host)
+        _compare_pillars(host, choices)
     if choices.dry_run:
         return print_result(choices, "Dry run: nothing was changed.", True)
     # Credentials are read for each request.
@@ -72,8 +72,8 @@ def _plan_and_test(host: Host, connection: Connection, choices: Choices) -> _Cha
     module = build_module(installed, choices.wheels)
     credentials = list_credentials(host, connection, options)
     test = rehearse(host, module, options, credentials, connection.redis_wait_s)
-    kept = ", ".join(name for name, value in proposed.items() if options.get(name, value) != value)
-    require_success(test, should_join, kept and f"These options of the master differ from the installer's: {kept}")
+    _warn_about_kept_options(options, proposed)
+    require_success(test, should_join)
     digest = compute_digest(module)
     is_current = module == installed and digest == previous.module_digest and is_compiled(host.module_dir)
     return _Changes(
@@ -100,7 +100,18 @@ def _is_trial(host: Host, choices: Choices) -> bool:
 
 
 def _needs_writing(host: Host, credential: Credential) -> bool:
-    return credential.candidates[0] != credential.current or credential.path.stat().st_uid != host.owner[0]
+    if credential.candidates[0] != credential.current:
+        return True
+    status = credential.path.stat()
+    is_exposed = credential.path.suffix != ".crt" and bool(status.st_mode & 0o077)
+    return is_exposed or status.st_uid != host.owner[0]
+
+
+def _warn_about_kept_options(options: Settings, proposed: Settings) -> None:
+    """An outdated bridge key or list of Sentinels can pass the test today, and fail later."""
+    names = [name for name in proposed if name in (*options, "bridge_key") and options.get(name) != proposed[name]]
+    if names:
+        print(f"warning: These options differ from the installer's, and stay as they are: {', '.join(names)}")
 
 
 def _print_preview(host: Host, connection: Connection, choices: Choices, changes: _Changes) -> None:
@@ -120,11 +131,15 @@ def _print_preview(host: Host, connection: Connection, choices: Choices, changes
         print_findings(Finding("protection", "warning", warning) for warning in connection.inventory_warnings)
 
 
-def _compare_pillars(host: Host) -> None:
+def _compare_pillars(host: Host, choices: Choices) -> None:
     if "master" not in given_options(host.config.settings):
         raise misconfigured("There is no trial to end. Start one with --trial, or join without --switch.")
-    if subprocess.run(["salt-run", "-c", str(host.config_dir), "colonnade.compare"], cwd="/").returncode != 0:
-        print("warning: colonnade.compare did not pass, so switching may change your minions' pillars.", flush=True)
+    if subprocess.run(["salt-run", "-c", str(host.config_dir), "colonnade.compare"], cwd="/").returncode == 0:
+        return
+    risk = "colonnade.compare did not pass, so switching may change your minions' pillars."
+    if choices.yes and not choices.no_config:
+        raise misconfigured(f"{risk} If you expect the differences, run this on a terminal without --yes.")
+    print(f"warning: {risk}", flush=True)
 
 
 def _write_files(host: Host, changes: _Changes, transaction: Transaction) -> None:

@@ -58,11 +58,11 @@ def run_probe(host: Host, module_dir: pathlib.Path, overrides: Settings) -> Chec
     return CheckResult(report["passed"], [Finding(**finding) for finding in report["findings"]])
 
 
-def require_success(result: CheckResult, is_joining: bool, hint: str = "") -> None:
+def require_success(result: CheckResult, is_joining: bool) -> None:
     """One minion's broken pillar must not block a trial, or the renewal of a token."""
     findings = [finding for finding in result.findings if is_joining or finding.code != "minion_refused"]
     if problems := [finding.message for finding in findings if finding.level == "problem"]:
-        raise misconfigured("\n  ".join(["The test failed:", *problems, hint]).rstrip())
+        raise misconfigured("\n  ".join(["The test failed:", *problems]))
 
 
 def _find_shared_temp_dir() -> str:

@@ -1,7 +1,6 @@
 """Takes Colonnade's entries and files off the master."""
 
 import contextlib
-import os
 import shutil
 
 from colonnade_salt.installer.config_draft import ConfigDraft
@@ -45,11 +44,19 @@ def remove(host: Host, choices: Choices) -> None:
         file.unlink()
     for folder in folders:
         shutil.rmtree(folder)
-    for name in reversed(receipt.created_folders):
-        with contextlib.suppress(OSError):
-            os.rmdir(name)
+    _remove_empty_folders(host, receipt)
+    if leftovers := sorted(file.name for file in host.credentials_dir.glob("*")):
+        print(f"warning: {host.credentials_dir} still has files that may be credentials: {', '.join(leftovers)}")
     next_step = " Restart salt-master to finish." if needs_restart and not will_restart else ""
     print_result(choices, f"Removed.{next_step} The master is still registered in Colonnade.", True)
+
+
+def _remove_empty_folders(host: Host, receipt: Receipt) -> None:
+    """Salt's user can edit the receipt, so it must not choose the folders."""
+    for folder in (host.credentials_dir, host.config_dir / "master.d", *host.module_dir.parents):
+        if str(folder) in receipt.created_folders:
+            with contextlib.suppress(OSError):
+                folder.rmdir()
 
 
 def _plan_edits(host: Host, entries: list[tuple[str, str]], receipt: Receipt, choices: Choices) -> ConfigDraft:

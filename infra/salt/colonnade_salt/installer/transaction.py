@@ -4,9 +4,11 @@ import compileall
 import contextlib
 import os
 import pathlib
+import secrets
 import shutil
+import signal
 import tempfile
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 
 from colonnade_salt.installer.config_draft import ConfigDraft
 from colonnade_salt.installer.module_files import Tree, write_tree
@@ -18,19 +20,16 @@ class Transaction:
     def __init__(self) -> None:
         self.created_folders: list[str] = []
         self._undo = contextlib.ExitStack()
-        self._leftovers: list[pathlib.Path] = []
+        self._cleanup = contextlib.ExitStack()
         self.after_undo: Callable[[], None] | None = None
 
     def __enter__(self) -> "Transaction":
         return self
 
     def __exit__(self, error_type: object, *_: object) -> None:
-        if error_type is None:
-            for folder in self._leftovers:
-                shutil.rmtree(folder)
-            return
-        self._undo.close()
-        if self.after_undo:
+        with _ignore_interruptions():
+            (self._undo if error_type else self._cleanup).close()
+        if error_type and self.after_undo:
             self.after_undo()
 
     def create_folder(self, folder: pathlib.Path, private_to: Owner | None = None) -> None:
@@ -41,13 +40,19 @@ class Transaction:
         self._undo.callback(folder.rmdir)
         self.created_folders.append(str(folder))
         if private_to:
-            os.chown(folder, *private_to)
+            os.chown(folder, *private_to, follow_symlinks=False)
 
     def write(self, file: pathlib.Path, data: bytes | None, private_to: Owner | None = None) -> None:
         """Replace a file, or delete it if ``data`` is None."""
         self.create_folder(file.parent)
-        previous = (file.read_bytes(), file.stat()) if file.exists() else None
-        self._undo.callback(_restore, file, previous)
+        if os.path.lexists(file):
+            # A hard link restores the very same file, even on a full disk. Salt's includes skip hidden names.
+            backup = file.with_name(f".colonnade-{secrets.token_hex(8)}")
+            self._undo.callback(_restore, backup, file)
+            os.link(file, backup, follow_symlinks=False)
+            self._cleanup.callback(backup.unlink)
+        else:
+            self._undo.callback(file.unlink, missing_ok=True)
         if data is None:
             file.unlink()
         else:
@@ -67,15 +72,15 @@ class Transaction:
         """Prepare the new folder next to the old one, because a running master skips a module that is missing."""
         self.create_folder(folder.parent)
         work = pathlib.Path(tempfile.mkdtemp(prefix=".colonnade-", dir=folder.parent))
-        self._leftovers.append(work)
+        self._cleanup.callback(shutil.rmtree, work)
         self._undo.callback(shutil.rmtree, work)
         write_tree(work / "new", module)
         # Salt's user can't write bytecode here, and would compile the module again for every minion.
         compileall.compile_dir(work / "new", ddir=folder, quiet=2)
         for source, target in ((folder, work / "old"), (work / "new", folder)):
             if source.exists():
+                self._undo.callback(_restore, target, source)
                 source.rename(target)
-                self._undo.callback(target.rename, source)
 
 
 def replace_file(file: pathlib.Path, data: bytes, private_to: Owner | None) -> None:
@@ -98,13 +103,16 @@ def replace_file(file: pathlib.Path, data: bytes, private_to: Owner | None) -> N
         pathlib.Path(draft).unlink(missing_ok=True)
 
 
-def _restore(file: pathlib.Path, previous: tuple[bytes, os.stat_result] | None) -> None:
-    if previous is None:
-        file.unlink(missing_ok=True)
-        return
-    data, status = previous
-    if not file.exists() or file.read_bytes() != data:
-        replace_file(file, data, None if file.exists() else (status.st_uid, status.st_gid))
-        os.chown(file, status.st_uid, status.st_gid)
-        file.chmod(status.st_mode)
-        os.utime(file, ns=(status.st_atime_ns, status.st_mtime_ns))
+def _restore(backup: pathlib.Path, original: pathlib.Path) -> None:
+    if os.path.lexists(backup):
+        backup.rename(original)
+        # Renaming does nothing if both names are links to the same file.
+        backup.unlink(missing_ok=True)
+
+
+@contextlib.contextmanager
+def _ignore_interruptions() -> Iterator[None]:
+    with contextlib.ExitStack() as handlers:
+        for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
+            handlers.callback(signal.signal, number, signal.signal(number, signal.SIG_IGN))
+        yield

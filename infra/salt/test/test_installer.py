@@ -1,0 +1,143 @@
+"""What the installer does to a master's files. The tests in test/salt/installer add a real connection."""
+
+import contextlib
+import dataclasses
+import io
+import json
+import os
+import pathlib
+import pwd
+import signal
+from unittest import mock
+
+from test_layouts import ConfigCase
+
+from colonnade_salt.installer import install, module_files
+from colonnade_salt.installer.connection import Connection
+from colonnade_salt.installer.host import Host
+from colonnade_salt.installer.rehearsal import run_probe
+from colonnade_salt.installer.remove import remove
+from colonnade_salt.installer.terminal import Choices
+from colonnade_salt.installer.transaction import Transaction
+from colonnade_salt.lib.errors import ColonnadeError
+from colonnade_salt.lib.request_checks import CheckResult
+
+MODULE = {"join": b"", "pillar/colonnade.py": b"", "lib/options.py": b""}
+OPTIONS = {"master": "north", "password_file": "./redis-password", "tls": {"ca": "./ca.crt"}, "bridge_key": "new"}
+FILES = {"redis-password": "password", "ca.crt": "first"}
+YES = Choices(False, True, False, False, False, False, True, [])
+
+
+class Installer(ConfigCase):
+    def setUp(self):
+        self.lay_out({"master": f"id: master\nroot_dir: ROOT\nuser: {pwd.getpwuid(os.geteuid()).pw_name}\n"})
+        self.password = self.root / "colonnade/redis-password"
+        for patch in (
+            mock.patch.dict(os.environ, SALT_CONFIG_DIR=str(self.root), PATH=f"{self.root}:{os.environ['PATH']}"),
+            mock.patch.object(Host, "_lock"),
+            mock.patch.object(install, "build_module", return_value=MODULE),
+            mock.patch.object(install, "rehearse", return_value=CheckResult([], [])),
+            mock.patch.object(install, "run_probe", return_value=CheckResult([], [])),
+        ):
+            patch.start()
+            self.addCleanup(patch.stop)
+
+    def install(self, **choices):
+        with contextlib.redirect_stdout(io.StringIO()) as output:
+            install.install(Host(), Connection(OPTIONS, FILES), dataclasses.replace(YES, **choices))
+        return output.getvalue()
+
+    def remove(self):
+        with contextlib.redirect_stdout(io.StringIO()) as output:
+            remove(Host(), YES)
+        return output.getvalue()
+
+    def start_trial(self, compare_exit_code):
+        self.install(trial=True)
+        self.write({"salt-run": f"#!/bin/sh\nexit {compare_exit_code}\n"})
+        (self.root / "salt-run").chmod(0o755)
+
+    def test_yes_switches_after_a_clean_comparison(self):
+        self.start_trial(0)
+        self.assertIn("Joined.", self.install(switch=True))
+
+    def test_only_a_person_can_accept_a_failed_comparison(self):
+        self.start_trial(1)
+        with self.assertRaises(ColonnadeError) as caught:
+            self.install(switch=True)
+        self.assertIn("without --yes", caught.exception.detail)
+        self.assertEqual(self.load()["ext_pillar"], [])
+        with mock.patch("sys.stdin", mock.Mock(readline=lambda: "y\n")):
+            self.assertIn("Joined.", self.install(switch=True, yes=False))
+
+    def test_a_password_that_others_can_read_becomes_private(self):
+        self.install()
+        self.password.chmod(0o644)
+        self.install()
+        self.assertEqual(self.password.stat().st_mode & 0o777, 0o600)
+        self.assertIn("Already up to date", self.install())
+
+    def test_a_linked_credential_is_neither_copied_nor_replaced(self):
+        self.install()
+        self.write({"elsewhere": "not for Salt"})
+        self.password.unlink()
+        self.password.symlink_to("../elsewhere")
+        output = self.install()
+        self.assertNotIn("not for Salt", repr(install.rehearse.call_args))
+        self.assertTrue(self.password.is_symlink())
+        self.assertIn("is a link", output)
+
+    def test_an_option_that_is_not_updated_is_named(self):
+        for option in ("", ", bridge_key: old"):
+            self.write({"master.d/mine.conf": f"ext_pillar: [colonnade: {{master: north{option}}}]\n"})
+            self.assertRegex(self.install(), "warning: .* bridge_key")
+
+    def test_removal_deletes_only_its_own_folders(self):
+        self.install()
+        (self.root / "empty").mkdir()
+        receipt = json.loads((self.root / "colonnade/installed.json").read_text())
+        receipt["created_folders"].append("ROOT/empty")
+        self.write({"colonnade/installed.json": json.dumps(receipt)})
+        self.remove()
+        self.assertEqual(sorted(os.listdir(self.root)), ["empty", "master"])
+
+    def test_removal_names_the_credentials_that_it_leaves(self):
+        self.install()
+        self.write({"colonnade/api-token": "admin"})
+        self.assertRegex(self.remove(), "warning: .*api-token")
+
+    def test_a_master_that_has_never_started_can_be_tested(self):
+        source = pathlib.Path(install.__file__).parents[1]
+        self.write({"master.d/a.conf": f"module_dirs: [{source}]\ncolonnade: {{master: north}}\n"})
+        findings = run_probe(Host(), source, {}).findings
+        self.assertEqual([finding.code for finding in findings if finding.level != "advice"], ["request_failed"])
+
+
+class Rollback(ConfigCase):
+    def test_links_and_modes_are_restored(self):
+        self.lay_out({"token": "old"})
+        (self.root / "token").chmod(0o640)
+        (self.root / "link").symlink_to("master")
+        with self.assertRaises(KeyboardInterrupt), Transaction() as transaction:
+            transaction.write(self.root / "link", None)
+            transaction.write(self.root / "token", b"old", (os.geteuid(), os.getegid()))
+            raise KeyboardInterrupt
+        self.assertTrue((self.root / "link").is_symlink())
+        self.assertEqual((self.root / "token").stat().st_mode & 0o777, 0o640)
+        self.assertEqual(sorted(os.listdir(self.root)), ["link", "master", "token"])
+
+    def test_the_module_survives_ctrl_c_after_every_rename(self):
+        self.lay_out({"module/join": "old"})
+        self.addCleanup(signal.signal, signal.SIGINT, signal.signal(signal.SIGINT, signal.default_int_handler))
+        rename = pathlib.Path.rename
+
+        def rename_and_interrupt(source, target):
+            rename(source, target)
+            signal.raise_signal(signal.SIGINT)
+
+        patch = mock.patch.object(pathlib.Path, "rename", rename_and_interrupt)
+        with patch, self.assertRaises(KeyboardInterrupt), Transaction() as transaction:
+            transaction.after_undo = mock.Mock()
+            transaction.replace_module(self.root / "module", MODULE)
+        self.assertEqual(module_files.read_installed_module(self.root / "module"), {"join": b"old"})
+        transaction.after_undo.assert_called_once()
