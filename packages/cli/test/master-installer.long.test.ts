@@ -72,6 +72,17 @@ test('tokens near expiry are renewed under the same name, and the old ones stay 
   assert.equal((await api.call('GET /masters/:id', { params: { id: 'west' } })).token_ids.length, 2);
 });
 
+test("the API refuses a master's token, and names the token to use instead", async () => {
+  const { token } = await world.addMaster('south');
+  const response = await fetch(`${world.stack.api.url}/whoami`, {
+    headers: { authorization: `Bearer ${token}` },
+  });
+  assert.equal(response.status, 401);
+  const message = await response.text();
+  assert.match(message, /--inventories-of/u);
+  assert.doesNotMatch(message, /OIDC_ISSUER/u);
+});
+
 test('a protection that must trust the new token is named', async () => {
   for (const line of [
     'token create lead --role viewer',

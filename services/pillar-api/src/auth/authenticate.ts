@@ -8,6 +8,7 @@ import {
   GRANT_LIFETIME_S,
   type GrantedEndpoint,
   getRolePermissions,
+  MASTER_TOKEN_TYP,
   type Permission,
   parseApiTokenId,
   type RequestWithoutGrant,
@@ -16,7 +17,7 @@ import {
   type SignInIdentity,
 } from '@colonnade/contracts';
 import type { ApiTokenRecord, EstateStore } from '@colonnade/estate-store';
-import { SignJWT } from 'jose';
+import { decodeProtectedHeader, SignJWT } from 'jose';
 import type { z } from 'zod';
 import { isForceExpired, isSignIn, isTokenLive } from './api-token.ts';
 import { looksLikeJwt, type OidcVerifier } from './oidc.ts';
@@ -105,6 +106,12 @@ export async function authenticate(
   const token = extractToken(headers);
   const workload = await workloads.authenticate(token, nowMs);
   if (workload !== undefined) return { ...buildWorkloadPrincipal(store, workload), renew };
+  if (looksLikeMasterToken(token)) {
+    throw new ColonnadeError(
+      'unauthorized',
+      `a master's token only works on the bridge: use an API token. For inventories, run "colonnade token create NAME --inventories-of MASTER"`,
+    );
+  }
   if (oidc !== undefined && looksLikeJwt(token)) {
     return { ...(await authenticateBearerToken(store, oidc, token, nowMs)), renew };
   }
@@ -113,6 +120,14 @@ export async function authenticate(
     throw new ColonnadeError('unauthorized', `the bearer token is a JWT, and ${reason}`);
   }
   return { ...(await authenticateApiToken(authenticator, token, nowMs)), renew };
+}
+
+function looksLikeMasterToken(token: string): boolean {
+  try {
+    return looksLikeJwt(token) && decodeProtectedHeader(token).typ === MASTER_TOKEN_TYP;
+  } catch {
+    return false;
+  }
 }
 
 /**
