@@ -120,7 +120,7 @@ colonnade service create shop --type note --save shop; colonnade subscription se
     await operator.assertRefused('colonnade deploy apply --yes', /put the spare at its position/u);
     await writeConfigForHosts([d, b, c]);
     const applyOutput = await operator.run('colonnade deploy apply --yes 2>&1');
-    assert.match(applyOutput, /--renew nats-routes .*A Sentinel has moved/su);
+    assert.match(applyOutput, /--renew nats-routes .*A Sentinel has moved.*--installer FILE/su);
     await operator.run('colonnade deploy master salt-east');
     assert.match(await site.retryCommand('colonnade doctor'), /stream AUDIT +3 of 3 copies/u);
     await operator.run('colonnade pillar create afterwards --root --value 1');

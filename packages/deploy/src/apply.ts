@@ -117,7 +117,7 @@ export async function applyPlan(site: Installation, plan: DeploymentPlan): Promi
     ...adviseOnUnreachableHosts(site),
     ...(plan.droppedHosts.some((host) => wasNatsClusterMember(host, installed))
       ? [
-          'A Sentinel has moved. Run "colonnade deploy master ID" for each master, and give it the new colonnade.conf.',
+          'A Sentinel has moved. Run "colonnade deploy master ID --installer FILE" for each master, and run that file on its hosts (docs/salt/salt-master.md#update-the-connection).',
         ]
       : []),
     ...(await cleanUpRootKeys(site)),
@@ -138,7 +138,7 @@ export async function applyPlan(site: Installation, plan: DeploymentPlan): Promi
     ...adviseOnCaRotation(site.secrets, plan.renewed),
     ...(replaced.includes(BRIDGE_KEY_FILE)
       ? [
-          'The bridge key has changed. Run "colonnade deploy master ID" for each sealed master, and give it the new colonnade.conf.',
+          'The bridge key has changed. Run "colonnade deploy master ID --installer FILE" for each sealed master, and run that file on its hosts (docs/salt/salt-master.md#update-the-connection).',
         ]
       : []),
     ...(replaced.includes('tls-rotator.nk')

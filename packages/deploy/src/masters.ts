@@ -146,7 +146,7 @@ export function adviseOnRestoredMasters(
   return masters.flatMap(({ id, tokenIds }) => {
     const instruction = `Run "colonnade deploy master ${id}".`;
     if (!site.secrets.has(`masters/${id}/users.acl`))
-      return `The master ${id} gets no pillars yet. ${instruction} On the master, replace token, redis-password and ca.crt in ${MASTER_CONFIG_DIR}, and colonnade.conf in /etc/salt/master.d. Then restart salt-master.`;
+      return `The master ${id} gets no pillars yet. ${instruction} On the master, replace token, redis-password and ca.crt in ${MASTER_CONFIG_DIR}, copy the options from the new colonnade.conf, and restart salt-master. Or add --installer FILE, and run that file there (docs/salt/salt-master.md#update-the-connection).`;
     if (hasRegisteredToken(site, id, tokenIds)) return [];
     return `The backup does not recognize the token in ${site.secrets.path(`masters/${id}`)}, so the master ${id} may get no pillars. ${instruction} On the master, replace ${MASTER_CONFIG_DIR}/token.`;
   });

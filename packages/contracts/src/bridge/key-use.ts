@@ -18,7 +18,7 @@ export type TimedBridgeKeyUse = z.infer<typeof zTimedBridgeKeyUse>;
 
 /** Returns what `health` and `doctor` say about a master that isn't on the current key. */
 export function describeOutdatedKey({ master, state }: BridgeKeyUse): { title: string; detail: string } {
-  const advice = `Run "colonnade deploy master ${master}" and copy its colonnade.conf, or set bridge_key by hand. Then restart salt-master on each of its hosts (docs/salt/sealed-bridge.md#rotate-the-key).`;
+  const advice = `Run "colonnade deploy master ${master} --installer FILE" and run that file on each of its hosts, or set bridge_key by hand and restart salt-master (docs/salt/sealed-bridge.md#rotate-the-key).`;
   const detail =
     state === 'unknown'
       ? `It gets COLONNADE_NOT_SEALED instead of pillars, because a merger lacks that key. ${advice}`
