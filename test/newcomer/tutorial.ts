@@ -2,8 +2,6 @@ import { readFile, symlink } from 'node:fs/promises';
 import path from 'node:path';
 import { findFreePort } from '@colonnade/test-support/free-port';
 import { ensureVenv, readRequirements } from '@colonnade/test-support/python';
-import { copyRedisLibrary } from '@colonnade/test-support/salt';
-import { tempDir } from '@colonnade/test-support/temp';
 import { type CommandOutput, type CommandRunner, runPageExamples } from '@colonnade/test-support/transcript';
 import { startAsUser } from './start-as-user.ts';
 
@@ -16,8 +14,6 @@ export async function followTutorial(cwd: string, env: NodeJS.ProcessEnv): Promi
   await using resources = new AsyncDisposableStack();
   const requirements = path.join(import.meta.dirname, '..', 'salt', 'requirements-3008.txt');
   const python = await ensureVenv('salt-3008', await readRequirements(requirements));
-  const library = resources.use(await tempDir('redis')).path;
-  await copyRedisLibrary(library);
   const publishPort = String(await findFreePort());
   const returnPort = String(await findFreePort());
   // Salt's daemons are slow to exit, and the page stops them only if every earlier step has passed.
@@ -39,7 +35,7 @@ export async function followTutorial(cwd: string, env: NodeJS.ProcessEnv): Promi
     if (command.startsWith('kill ')) groups.push(...(await readSaltGroups(cwd)));
     return await run(command.replace('14505', publishPort).replace('14506', returnPort));
   }
-  await runPageExamples('start/tutorial.md', { cwd, env: { ...env, PYTHONPATH: library }, adapt });
+  await runPageExamples('start/tutorial.md', { cwd, env, adapt });
 }
 
 /** Returns the process groups of the running daemons. */
