@@ -98,6 +98,23 @@ class Reports(ModuleCase):
         self.assertEqual([first["findings"][0]["code"], second["findings"]], ["urgent", []])
         self.assertLess(len(json.dumps(first, ensure_ascii=False).encode()), MAX_REQUEST_BYTES)
 
+    def test_an_accepted_inventory_token_is_checked_again_only_daily_or_when_it_changes(self) -> None:
+        self.reply["accepts"] = ["setup"]
+        file = pathlib.Path(self.cachedir, "inventory-token")
+        file.touch(0o600)
+        file.write_text("first")
+        options = {**self.options(), "api_url": "http://127.0.0.1", "inventory_token_file": str(file)}
+        self.reporter = Reporter({"cachedir": self.cachedir, "colonnade": options})
+        with mock.patch("colonnade_salt.lib.report.check_inventory_token", return_value=[]) as check:
+            self.send_at(0, 11, 22)
+            self.assertEqual(check.call_count, 1)
+            self.send_at(1441, 1452)
+            self.assertEqual(check.call_count, 2)
+            file.write_text("second")
+            check.return_value = [Finding("inventory_token", "problem", "Replace it.")]
+            self.send_at(1463, 1464)
+            self.assertEqual(check.call_count, 4)
+
     def test_report_name_replaces_the_hostname(self) -> None:
         Reporter({"cachedir": self.cachedir, "colonnade": {**self.options(), "report_name": "north-1"}}).send()
         self.assertEqual(self.sent("host"), ["north-1"])

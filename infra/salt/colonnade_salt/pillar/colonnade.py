@@ -2316,6 +2316,7 @@ _COPIES["colonnade_salt.lib.report"] = r'''
 """Tells Colonnade what only this host of the master knows: its faults, failed requests, accepted keys and setup."""
 
 import collections
+import contextlib
 import json
 import logging
 import re
@@ -2330,9 +2331,9 @@ from colonnade_salt.lib.files import describe_unexpected
 from colonnade_salt.lib.inventory import STANDARD_GRAINS
 from colonnade_salt.lib.keys import AcceptedKeys
 from colonnade_salt.lib.marks import Mark, Marks
-from colonnade_salt.lib.options import given_options, is_text, master_token, read_options
+from colonnade_salt.lib.options import given_options, is_text, master_token, read_options, read_secret
 from colonnade_salt.lib.redis_client import import_redis
-from colonnade_salt.lib.setup_checks import MODULE_VERSION, check_inventory_token, check_setup
+from colonnade_salt.lib.setup_checks import MODULE_VERSION, Finding, check_inventory_token, check_setup
 
 log = logging.getLogger(__name__)
 
@@ -2342,6 +2343,7 @@ Fields = dict[str, Any]
 KEY_PAGES = 10
 WAIT_S = 10
 SETUP_EVERY_S = 600
+TOKEN_CHECK_EVERY_S = 86_400
 # Mergers up to 0.5.0 refuse reports, and audit each refusal.
 REFUSED_PAUSE_S = 3600
 # A minion that is up is retried at least once an hour, so an older mark says nothing about today's faults.
@@ -2365,7 +2367,8 @@ class Reporter:
         self._failures_after = ""
         self._keys_after = ""
         self._behind_after: str | None = None
-        self._accepted_at = self._refused_at = self._setup_due_at = float("-inf")
+        self._accepted_at = self._refused_at = self._setup_due_at = self._token_due_at = float("-inf")
+        self._valid_token: str | None = None
 
     def send(self) -> list[str]:
         """Send a report, and return the minions whose refresh was lost. Raises ``ColonnadeError``."""
@@ -2406,7 +2409,8 @@ class Reporter:
     def _send_setup(self, channel: "_Channel", *, has_valid_options: bool) -> None:
         """A failure pauses nothing, because during an upgrade an older merger may get this message."""
         self._setup_due_at = time.monotonic() + SETUP_EVERY_S
-        setup = _build_setup(self._opts, given_options(self._opts) if has_valid_options else {})
+        options = given_options(self._opts) if has_valid_options else {}
+        setup = _build_setup(options, [*check_setup(self._opts), *self._check_token(options)])
         while setup["findings"] and channel.room_beside(setup) < 0:
             setup["findings"].pop()
         try:
@@ -2417,6 +2421,18 @@ class Reporter:
         if any(finding["level"] == "problem" for finding in setup["findings"]):
             # Check again with the next report, so that the alert ends soon after the fix.
             self._setup_due_at = float("-inf")
+
+    def _check_token(self, options: Fields) -> list[Finding]:
+        """Check a valid inventory token only once a day, because pillar-api audits each check as a denial."""
+        token = None
+        with contextlib.suppress(ColonnadeError):
+            token = read_secret(options, "inventory_token")
+        if token and token == self._valid_token and time.monotonic() < self._token_due_at:
+            return []
+        findings = check_inventory_token(options)
+        self._valid_token = None if findings else token
+        self._token_due_at = time.monotonic() + TOKEN_CHECK_EVERY_S
+        return findings
 
     def _send_summary(self, channel: "_Channel", summary: Fields) -> Fields:
         marks, now_ms = self._read_marks(), int(time.time() * 1000)
@@ -2475,9 +2491,8 @@ class _Channel:
         return reply
 
 
-def _build_setup(opts: Fields, options: Fields) -> Fields:
-    findings = [*check_setup(opts), *check_inventory_token(options)]
-    findings.sort(key=lambda finding: _LEVELS.index(finding.level))
+def _build_setup(options: Fields, findings: list[Finding]) -> Fields:
+    findings = sorted(findings, key=lambda finding: _LEVELS.index(finding.level))
     entries = [{**vars(finding), "message": _as_line(finding.message)} for finding in findings]
     setup: Fields = {"module_version": MODULE_VERSION, "findings": entries}
     if "inventory_token_file" in options:
