@@ -65,6 +65,15 @@ test('a failure with another cause keeps its entry', async () => {
     assert.deepEqual(await listChecks(options), ['merges', 'unplaced']);
 });
 
+test('an entry says so if only a sample of its minions was compared', async () => {
+  const report = { lockout: { host: 'a', cause: 'refused', atMs: 0 } };
+  for (const options of [{}, { fault: 'refusal', code: 'unauthorized', stops: [], report }])
+    for (const count of [2, 3]) {
+      const [entry, ...others] = await condense({ ...options, failed: IDS.slice(0, 2), count });
+      assert.deepEqual([others, entry?.problem?.detail.includes('may have another cause')], [[], count > 2]);
+    }
+});
+
 test("a refused token explains its host's silence and its refused requests, but no others", async () => {
   const report = {
     hosts: [{ host: 'a', atMs: 0, isSilent: true }],

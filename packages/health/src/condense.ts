@@ -1,5 +1,8 @@
 import type { HealthFinding } from './findings.ts';
 
+const SAMPLE_CAVEAT =
+  ' Some of these minions may have another cause: see "colonnade minion list --state rejected,failed".';
+
 /** Folds each problem that another finding fully explains into that one. Untouched findings keep their identity. */
 export function condenseFindings(findings: readonly HealthFinding[]): HealthFinding[] {
   const causes = new Map(findings.map((finding) => [finding, findCause(finding, findings)]));
@@ -38,5 +41,7 @@ function addEffects(cause: HealthFinding, effects: readonly HealthFinding[]): He
   );
   const result = titles.length === 0 ? '' : ` As a result, ${titles.join(' and ')}.`;
   const urgency = problems.some((effect) => effect.urgency === 'now') ? 'now' : entry.urgency;
-  return { ...cause, warning: undefined, problem: { ...entry, urgency, detail: `${entry.detail}${result}` } };
+  const caveat = effects.some(({ symptoms }) => symptoms?.isSample) ? SAMPLE_CAVEAT : '';
+  const detail = `${entry.detail}${result}${caveat}`;
+  return { ...cause, warning: undefined, problem: { ...entry, urgency, detail } };
 }

@@ -30,8 +30,8 @@ export type HealthFinding = {
   duplicateOf?: string;
   /** The failures that this finding is the cause of. Each is a minion's scope, or comes from `toMasterFailure`. */
   explains?: ReadonlySet<string>;
-  /** The failures that this problem reports. If they are a sample of minions, `count` is their total number. */
-  symptoms?: { failures: readonly string[]; count?: number };
+  /** The failures that this problem reports. A cause must explain at least `count` different ones. */
+  symptoms?: { failures: readonly string[]; count?: number; isSample?: boolean };
   /** The warning for people to read, with only a few examples. */
   shortWarning?: string;
 };

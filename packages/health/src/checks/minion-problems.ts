@@ -140,21 +140,22 @@ function toFailureFindings(fault: MinionFailureKind, sample: MinionSample): Heal
   );
   const hasBadToken = sample.rows.some(({ code }) => code === 'unauthorized');
   const detail = `${minionList}. ${advice}${hasBadToken ? ` ${REPLACE_MASTER_TOKEN_ADVICE}` : ''}`;
-  const symptoms =
-    fault === 'data'
-      ? toMinionSymptoms(sample)
-      : { failures: sample.rows.map(({ master, code = '' }) => toMasterFailure(master, code)) };
   return [
     {
       ...finding,
-      symptoms,
+      symptoms: fault === 'data' ? toMinionSymptoms(sample) : toMasterSymptoms(sample),
       problem: { urgency, title: title(formatQuantity(sample.count, 'minion')), detail },
     },
   ];
 }
 
 function toMinionSymptoms({ rows, count }: MinionSample) {
-  return { failures: rows.map(({ master, id }) => minionEnv(id, master)), count };
+  return { failures: rows.map(({ master, id }) => minionEnv(id, master)), count, isSample: count > rows.length };
+}
+
+function toMasterSymptoms({ rows, count }: MinionSample) {
+  const failures = rows.map(({ master, code = '' }) => toMasterFailure(master, code));
+  return { failures, isSample: count > rows.length };
 }
 
 /** Names the minions of a sample, grouped by their cause. */
