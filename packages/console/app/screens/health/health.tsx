@@ -31,7 +31,7 @@ function Report({ report }: { report: HealthReport }) {
   const keys = useLoad((signal) => callApi('GET /keys', { signal }), []).data?.items;
   return (
     <>
-      <HealthStats report={report} />
+      <HealthStats report={toCondensedReport(report)} />
       <Problems findings={listFindings(toCondensedReport(report))}>
         {listUnfinishedRotations(report.rotations).map(({ name }) => (
           <li key={name} class="busy">
