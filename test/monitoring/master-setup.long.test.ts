@@ -5,6 +5,7 @@ import path from 'node:path';
 import { after, test } from 'node:test';
 import { promisify, stripVTControlCharacters } from 'node:util';
 import { runAsOnTerminal, runInProcess } from '@colonnade/test-support/cli/in-process';
+import { seedFleetHistory } from '@colonnade/test-support/fleet-history';
 import { createHealthClient } from '@colonnade/test-support/health';
 import { sendOk } from '@colonnade/test-support/pillar-api/review-requests';
 import { ensureVenv, readRequirements } from '@colonnade/test-support/python';
@@ -148,4 +149,17 @@ test('a recipe for each minion warns only if it reaches orchestrations', async (
     ],
     [true, true, true],
   );
+});
+
+test('a cleanup tells a person about an unlisted key, and gives scripts the usual reason', async () => {
+  await world.addMaster('old');
+  await estate.minion('old', 'ssh', []);
+  await seedFleetHistory(stack.storePath, 'old', [
+    { daysAgo: 50, served: ['ssh'], keys: ['other'] },
+    { daysAgo: 0, keys: ['other'] },
+  ]);
+  const line = 'minion delete old --unseen 30d --dry-run';
+  assert.match(await runInteractive(line), /ssh .* delete no host lists its key/u);
+  assert.match(await runInteractive(`${line} --json`), /"only unseen"/u);
+  assert.match(await runPiped(`${line} --yes`), /ssh .* keep +only unseen/u);
 });
