@@ -45,7 +45,7 @@ export const orchestrationCheck: ChangeCheck = {
       reached.push(...stored.filter((pillar) => !replacedPids.has(pillar.pid) && hasRecipe(pillar)));
     }
     return [...new Set(reached.map(({ pillarenv }) => pillarenv))].map((scope) => ({
-      detail: `a recipe with per: minion in ${scope} makes orchestrations fail, because only registered minions get a value. If you use them, move it to a narrower collection, or register the master's own ID, such as salt_master`,
+      detail: `a recipe with per: minion in ${scope} makes orchestrations fail, because only registered minions get a value. If you run orchestrations, move the recipe to a narrower collection, or register the master's own ID, such as salt_master`,
     }));
   },
 };
