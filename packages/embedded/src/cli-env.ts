@@ -14,7 +14,7 @@ export async function listCompatibilityWarnings(
   current: CompatibilityRelease,
 ): Promise<string[]> {
   const text = await readFile(path.join(dir, 'cli.env'), 'utf8').catch(() => '');
-  const previous = /^export COMPATIBILITY='?([\d.]+)/mu.exec(text)?.[1];
+  const previous = /^export COMPATIBILITY='?([\d.,]+)/mu.exec(text)?.[1];
   if (previous === undefined || current !== undefined) return [];
   return [
     `Warning: the previous start had COMPATIBILITY=${previous}, but this one does not. If your hooks or scripts still need it, set it and start again.`,
