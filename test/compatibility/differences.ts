@@ -9,53 +9,13 @@ type KnownDifference = {
 
 export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
   {
-    reason: "The test expects the release's own version number.",
-    tests: [
-      {
-        file: 'packages/cli/test/commands-operate.long.test.ts',
-        name: 'in a pipe > status',
-        error: /Input:.*audit-sink +\d+\.\d.*pillar-api +\d+\.\d.*AUDIT\/file +\d/su,
-      },
-    ],
-  },
-  {
     reason:
       "No behavior changed. The test poses as a merger and throws the release's private error class, which today's bus doesn't know.",
     tests: [
       {
-        file: 'services/pillar-api/test/estate.test.ts',
+        file: 'services/pillar-api/test/estate.long.test.ts',
         name: 'an explanation that is too large for a message',
         error: /"code":"internal"/u,
-      },
-    ],
-  },
-  {
-    reason:
-      'These pages show terminal output, which now has sentences, ages and wrapped lines. Piped output is unchanged.',
-    tests: Object.entries({
-      'effects.md': 'import',
-      'upgrade.md': 'status',
-      'access.md': 'token create',
-      'salt-master.md': 'master create',
-      'keys.md': 'key rotate',
-      'minions.md': 'collection create',
-      'import-export.md': 'import',
-      'monitoring.md': 'health',
-      'salt-box.md': 'adopt',
-      'outages.md': 'health',
-    }).map(([name, command]) => ({
-      file: 'test/e2e/docs-examples.long.test.ts',
-      name,
-      error: new RegExp(`\\$ colonnade ${command}.*\\nprinted, with exit code 0:`, 'u'),
-    })),
-  },
-  {
-    reason: 'On a terminal, an empty list is a sentence, which has no bold headings.',
-    tests: [
-      {
-        file: 'packages/cli/test/behaviour.long.test.ts',
-        name: 'NO_COLOR turns off bold text',
-        error: /Nothing found/u,
       },
     ],
   },

@@ -3,11 +3,11 @@ import { testReleasedFiles } from './released-tests.ts';
 
 testReleasedFiles(
   [
-    'services/pillar-api/test/moves.test.ts',
-    'services/pillar-api/test/pipeline.test.ts',
+    'services/pillar-api/test/moves.long.test.ts',
+    'services/pillar-api/test/pipeline.long.test.ts',
     'services/pillar-api/test/proposals.long.test.ts',
-    'services/pillar-api/test/rebuilt-hosts.test.ts',
-    'services/pillar-api/test/warnings.test.ts',
+    'services/pillar-api/test/rebuilt-hosts.long.test.ts',
+    'services/pillar-api/test/warnings.long.test.ts',
     'test/review/files.long.test.ts',
     'test/review/plans.long.test.ts',
     'test/review/protections.long.test.ts',

@@ -141,6 +141,7 @@ test('a search uses the copy while the first log is behind, and without the copy
 });
 
 test('cursors work between this release and the previous one', () => checkCursors(LAST_RELEASE));
+soakTest('cursors work between this release and 0.5', () => checkCursors(RELEASES['0.5']));
 soakTest('cursors work between this release and 0.4', () => checkCursors(RELEASES['0.4']));
 soakTest('cursors work between this release and 0.3', () => checkCursors(RELEASES['0.3']));
 

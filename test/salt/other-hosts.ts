@@ -24,13 +24,16 @@ async function compileOn(scenario: SaltScenario, { id, release = REPO_ROOT, isSe
 
 /**
  * Both hosts share a token and a `bridge_key`, but each negotiates its own session keys. One runs the last release's
- * module, and the soak run adds a host with 0.4's.
+ * module, and the soak run adds hosts with 0.5's and 0.4's.
  */
 export async function checkTwoSealedHosts(scenario: SaltScenario): Promise<void> {
   const releases = {
     first: REPO_ROOT,
     second: await unpackRelease(LAST_RELEASE),
-    ...(isSoakTest && { third: await unpackRelease(RELEASES['0.4']) }),
+    ...(isSoakTest && {
+      third: await unpackRelease(RELEASES['0.5']),
+      fourth: await unpackRelease(RELEASES['0.4']),
+    }),
   };
   const compiled = Object.entries(releases).map(([id, release]) =>
     compileOn(scenario, { id, release, isSealed: true }),

@@ -10,8 +10,9 @@ export const RELEASES = {
   '0.3': 'f66832f7',
   '0.4': '570dea51',
   '0.5': '90429041',
+  '0.6': '6d2be914',
 } as const;
-export const LAST_RELEASE = RELEASES['0.5'];
+export const LAST_RELEASE = RELEASES['0.6'];
 
 /**
  * Installs a release from this repository's history into the tools cache, once.

@@ -3,7 +3,8 @@
 import assert from 'node:assert/strict';
 import path from 'node:path';
 import { test } from 'node:test';
-import { installRelease, LAST_RELEASE } from '@colonnade/test-support/releases';
+import { installRelease, LAST_RELEASE, RELEASES } from '@colonnade/test-support/releases';
+import { soakTest } from '@colonnade/test-support/soak-test';
 import { ModelNode } from '@colonnade/test-support/tls-rotator/model-node';
 import type * as Facts from '../../services/tls-rotator/src/rules/node-facts.ts';
 import type * as Machine from '../../services/tls-rotator/src/rules/node-state-machine.ts';
@@ -68,3 +69,9 @@ test('this version finishes a rollback that the last release resumed, and then t
 
 test('the last release does the same with a journal of this version', async () =>
   await handOver(checkout, await installRelease(LAST_RELEASE)));
+
+soakTest("release 0.5 and this version finish each other's journals too", async () => {
+  const release = await installRelease(RELEASES['0.5']);
+  await handOver(release, checkout);
+  await handOver(checkout, release);
+});

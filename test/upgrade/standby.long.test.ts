@@ -32,6 +32,7 @@ async function prepare(commit: string) {
 
 test('the last release and this version follow each other, and hand over the lease in both directions', () =>
   checkHandover(LAST_RELEASE));
+soakTest('release 0.5 and this version hand over the lease too', () => checkHandover(RELEASES['0.5']));
 soakTest('release 0.4 and this version hand over the lease too', () => checkHandover(RELEASES['0.4']));
 
 async function checkHandover(commit: string): Promise<void> {

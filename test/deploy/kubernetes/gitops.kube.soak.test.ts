@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { mkdtemp } from 'node:fs/promises';
 import { after, before, describe, test } from 'node:test';
 import { runShellIn } from '@colonnade/test-support/protectors';
-import { LAST_RELEASE } from '@colonnade/test-support/releases';
+import { RELEASES } from '@colonnade/test-support/releases';
 import { SERVICES } from '../../../packages/deploy/src/parts.ts';
 import { VERSION } from '../../../packages/service-kit/src/version.ts';
 import { checkout } from '../operator.ts';
@@ -104,8 +104,8 @@ colonnade deploy files out 2>&1`);
     });
   });
 
-  test('an installation of the last release survives the wrong files', async () => {
-    await using site = await openKubeSite(cluster, 'wrong-files', LAST_RELEASE);
+  test('an installation of 0.5, whose volumes name no owner, survives the wrong files', async () => {
+    await using site = await openKubeSite(cluster, 'wrong-files', RELEASES['0.5']);
     await site.writeSiteConfig();
     await site.apply();
     await site.login();
