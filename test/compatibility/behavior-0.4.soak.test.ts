@@ -1,12 +1,14 @@
 // Release 0.5 broke six kinds of scripts for 0.4. The comparison must notice each, and COMPATIBILITY=0.4 must undo them.
 import assert from 'node:assert/strict';
 import { before, describe, test } from 'node:test';
-import { getCliPath } from '@colonnade/test-support/bundles';
 import { RELEASES } from '@colonnade/test-support/releases';
 import { skipWithout } from '@colonnade/test-support/servers';
 import { compareRecordings } from './compare.ts';
-import { type Recording, recordRelease, recordScenario } from './record.ts';
-import { SHORT_SCENARIO } from './scenario/short.ts';
+import { type Recording, recordScenario } from './record.ts';
+import { DAILY_WORK, MONITORING, REVIEWS, SHORT_SCENARIO } from './scenario/short.ts';
+import { THIS_VERSION } from './shell.ts';
+
+const SCENARIO = { ...SHORT_SCENARIO, name: 'since-0.4', steps: [...DAILY_WORK, ...REVIEWS, ...MONITORING] };
 
 const BREAKING_CHANGES: Readonly<Record<string, readonly RegExp[]>> = {
   'a hook that checks the names of pillars rejects minions': [
@@ -35,11 +37,11 @@ const NOT_RESTORED = [
 describe('compared with release 0.4', { skip: await skipWithout('nats', 'redis') }, () => {
   let baseline: Recording;
   before(async () => {
-    baseline = await recordRelease(RELEASES['0.4'], SHORT_SCENARIO);
+    baseline = await recordScenario(SCENARIO, RELEASES['0.4']);
   });
 
   test('release 0.5 has its known breaks', async (t) => {
-    const differences = compareRecordings(baseline, await recordRelease(RELEASES['0.5'], SHORT_SCENARIO));
+    const differences = compareRecordings(baseline, await recordScenario(SCENARIO, RELEASES['0.5']));
     for (const [name, patterns] of Object.entries(BREAKING_CHANGES))
       await t.test(name, () => {
         assert.deepEqual(
@@ -52,7 +54,7 @@ describe('compared with release 0.4', { skip: await skipWithout('nats', 'redis')
   test('this version has none of them with COMPATIBILITY=0.4', async () => {
     const differences = compareRecordings(
       baseline,
-      await recordScenario(getCliPath(), SHORT_SCENARIO, { COMPATIBILITY: '0.4' }),
+      await recordScenario(SCENARIO, THIS_VERSION, { settings: { COMPATIBILITY: '0.4' } }),
     );
     assert.deepEqual(
       differences.filter((difference) => !NOT_RESTORED.some((pattern) => pattern.test(difference))),

@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import { installRelease, LAST_RELEASE } from '@colonnade/test-support/releases';
 import { testAgainstLastRelease } from './last-release.ts';
 import { BROAD_SCENARIO, OMITTED_COMMAND_GROUPS } from './scenario/broad.ts';
+import { HOST_STEPS } from './scenario/host.ts';
 
 test('each command group of the last release has a step, or a reason in OMITTED_COMMAND_GROUPS', async () => {
   const reference = await readFile(
@@ -12,7 +13,7 @@ test('each command group of the last release has a step, or a reason in OMITTED_
     'utf8',
   );
   const groups = new Set(reference.match(/(?<=^\| `colonnade )[a-z-]+/gmu));
-  const usedGroups = new Set(BROAD_SCENARIO.map(({ name }) => name.split(' ')[0]));
+  const usedGroups = new Set([...BROAD_SCENARIO.steps, ...HOST_STEPS].map(({ name }) => name.split(' ')[0]));
   assert.deepEqual([...groups.difference(usedGroups)].sort(), Object.keys(OMITTED_COMMAND_GROUPS).sort());
 });
 

@@ -8,9 +8,9 @@ const diffFields = (before: JsonObject, after: JsonObject) =>
   compareRecordings({ step: before }, { step: after });
 const diffOutput = (before: string, after: string) => diffFields({ stdout: before }, { stdout: after });
 
-test('new fields, items, lines and last columns are fine, and so are other IDs and times', () => {
+test('new fields, items and last columns are fine, and so are other IDs and times', () => {
   assert.deepEqual(diffOutput('{"items":[{"a":1}]}', '{"items":[{"a":2},{"a":1,"b":2}],"more":1}'), []);
-  assert.deepEqual(diffOutput('a  b\n', 'longer  c  d\na       b  e\n'), []);
+  assert.deepEqual(diffOutput('a  b\n', 'a       b  e\n'), []);
   assert.deepEqual(
     diffOutput('89b8207d6f38 2026-01-01T00:00:00Z', '12b8207d6f3a 2027-02-03T04:05:06.789Z'),
     [],
@@ -21,10 +21,10 @@ for (const [before, after, expected] of [
   ['{"a":1}', '{}', ' > a: lost 1'],
   ['{"a":1}', '{"a":"1"}', ' > a: changed from 1 to "1"'],
   ['{"a":1.0}', '{"a":1}', ' > a: changed from "<number 1.0>" to 1'],
-  ['9223372036854775807', '9223372036854776000', ': lost "9223372036854775807"'],
   ['{"clock":1}', '{"clock":"1"}', ' > clock: changed from "<number>" to "<string>"'],
   ['[{"a":1},{"a":1}]', '[{"a":1}]', ': lost {"a":1}'],
-  ['a  b', 'a  new  b', ': lost "a  b"'],
+  ['{"problems":[],"warnings":[]}', '{"problems":[],"warnings":["new"]}', ' > warnings: gained "new"'],
+  ['{"problems":[]}', '{"problems":[],"warnings":["new"]}', ' > warnings: gained "new"'],
   ['{"problems":[]}', '{"problems":["new"]}', ' > problems: gained "new"'],
   ['{"pillar":{"a":{}}}', '{"pillar":{"a":{"b":1}}}', ' > pillar > a: gained "b"'],
   ['{"value":[1,2]}', '{"value":[2,1]}', ' > value: changed from [1,2] to [2,1]'],
@@ -43,23 +43,46 @@ test('a series must stay, unless it came from a timeout', () => {
   );
 });
 
+test('a piped row may not appear, disappear or change', () => {
+  assert.deepEqual(diffOutput('a\nb', 'a'), ['step > stdout: lost "b"']);
+  assert.deepEqual(diffOutput('a\nb', 'a\nnew\nb'), ['step > stdout: gained "new"']);
+  assert.deepEqual(diffOutput('', 'new'), ['step > stdout: gained "new"']);
+  for (const [before, after] of [
+    ['a  b', 'a  new  b'],
+    ['9223372036854775807', '9223372036854776000'],
+  ] as const)
+    assert.deepEqual(diffOutput(before, after), [
+      `step > stdout: lost "${before}"`,
+      `step > stdout: gained "${after}"`,
+    ]);
+});
+
+test('an installation that already has a problem may gain a warning', () => {
+  assert.deepEqual(diffOutput('{"problems":["a"],"warnings":[]}', '{"problems":["a"],"warnings":["b"]}'), []);
+});
+
+const EXCEPTION = {
+  step: 'step',
+  differences: [/0 to 1/u],
+  wasWrongBecause: 'It hid a failure.',
+  nearestCase: 'neighbor',
+};
+const checkException = (changes: object, differences = diffFields({ exit: 0 }, { exit: 1 })) =>
+  checkDifferences(differences, [{ ...EXCEPTION, ...changes }], ['step', 'neighbor']).join();
+
 test('an exception covers only its own step, and needs both a difference and a reason', () => {
-  const differences = diffFields({ exit: 0 }, { exit: 1 });
-  const exception = { step: 'step', differences: [/0 to 1/u], wasWrongBecause: 'It hid a failure.' };
-  assert.deepEqual(checkDifferences(differences, [exception]), []);
-  assert.match(
-    checkDifferences(differences, [{ ...exception, step: 'other' }]).join(),
-    /^step > exit.*matches nothing/u,
-  );
-  assert.match(checkDifferences([], [exception]).join(), /matches nothing/u);
-  assert.match(
-    checkDifferences(differences, [{ ...exception, wasWrongBecause: '' }]).join(),
-    /must say why/u,
-  );
+  assert.equal(checkException({}), '');
+  assert.match(checkException({ step: 'other' }), /^step > exit.*matches nothing/u);
+  assert.match(checkException({}, []), /matches nothing/u);
+  assert.match(checkException({ wasWrongBecause: '' }), /must say why/u);
+});
+
+test('the nearest case of an exception must run, and keep its result', () => {
+  assert.match(checkException({ nearestCase: 'missing' }), /is not a step/u);
+  assert.match(checkException({ nearestCase: 'step' }), /has changed too/u);
 });
 
 test('rows keep their order, unless random IDs may decide it', () => {
-  assert.deepEqual(diffOutput('a\nb', 'a\nnew\nb'), []);
   assert.deepEqual(diffOutput('a\nb', 'b  new\na  new'), ['step > stdout: moved "b"']);
   assert.deepEqual(diffOutput('{"items":[1,2]}', '{"items":[2,1]}'), ['step > stdout > items: moved 2']);
   const items = ['a', 'b'].map((name) => ({ name, id: '89b8207d6f38' }));

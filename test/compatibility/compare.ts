@@ -10,7 +10,7 @@ const UNORDERED_STEP =
 
 /**
  * Lists what disappeared or changed between two recordings, each as `STEP > PATH: WHAT`. Additions count
- * only in pillars and among problems.
+ * only in pillars, piped rows, problems and the warnings of a healthy installation.
  */
 export function compareRecordings(before: Recording, after: Recording): string[] {
   return [...new Set(compareFields(normalizeRecording(before, true), normalizeRecording(after, false), []))];
@@ -39,7 +39,18 @@ function compareFields(before: JsonObject, after: JsonObject, path: Path): strin
     ...findMoved(ordered, Object.keys(after), path),
     ...Object.entries(before).flatMap(([key, value]) => compareValues(value, after[key], [...path, key])),
     ...added.map((key) => describeDifference(path, 'gained', key)),
+    ...listNewWarnings(before, after, [...path, 'warnings']),
   ];
+}
+
+function listNewWarnings(before: JsonObject, after: JsonObject, path: Path): string[] {
+  const toList = (value: Json | undefined) => (Array.isArray(value) ? value : []);
+  if (toList(before.problems).length > 0) return [];
+  const isKnown = (warning: Json) =>
+    toList(before.warnings).some((known) => compareValues(known, warning, path).length === 0);
+  return toList(after.warnings)
+    .filter((warning) => !isKnown(warning))
+    .map((warning) => describeDifference(path, 'gained', warning));
 }
 
 /** Pairs the items regardless of their order, because many lists are sorted by random IDs. */
@@ -51,10 +62,11 @@ function compareLists(before: readonly Json[], after: readonly Json[], path: Pat
       (item) => !take(unpaired.findIndex((candidate) => JSON.stringify(candidate) === JSON.stringify(item))),
     )
     .filter((item) => !take(unpaired.findIndex((candidate) => isPreserved(item, candidate, path))));
-  if (path.at(-1) === 'problems')
+  const isPipedText = path.at(-1) === 'stdout' && after.every((row) => typeof row === 'string');
+  if (isPipedText || path.at(-1) === 'problems')
     return [
-      ...changed.map((problem) => describeDifference(path, 'lost', problem)),
-      ...unpaired.map((problem) => describeDifference(path, 'gained', problem)),
+      ...changed.map((item) => describeDifference(path, 'lost', item)),
+      ...unpaired.map((item) => describeDifference(path, 'gained', item)),
     ];
   return changed.flatMap((item) => {
     if (!isJsonObject(item) || unpaired.length === 0) return describeDifference(path, 'lost', item);

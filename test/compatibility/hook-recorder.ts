@@ -16,8 +16,13 @@ done > "$run/variables"
 mv "$run" '${runsDir}'
 `;
 
-/** @returns a function that returns the runs since its last call */
-export async function recordHooks({ dir, hooksDir }: Installation): Promise<() => Promise<HookRun[]>> {
+/** @returns a function that waits for background work to end, and returns the runs since its last call */
+export async function recordHooks({
+  dir,
+  hooksDir,
+  settle,
+}: Installation): Promise<() => Promise<HookRun[]>> {
+  await settle();
   const runsDir = path.join(dir, 'hook-runs');
   await mkdir(runsDir);
   for (const entry of await readdir(hooksDir, { withFileTypes: true }))
@@ -25,8 +30,10 @@ export async function recordHooks({ dir, hooksDir }: Installation): Promise<() =
       await writeFile(path.join(hooksDir, entry.name, '00-record'), renderHookScript(entry.name, runsDir), {
         mode: 0o755,
       });
-  return async () =>
-    await Promise.all((await readdir(runsDir)).map((name) => takeRun(path.join(runsDir, name))));
+  return async () => {
+    await settle();
+    return await Promise.all((await readdir(runsDir)).map((name) => takeRun(path.join(runsDir, name))));
+  };
 }
 
 async function takeRun(folder: string): Promise<HookRun> {

@@ -1,50 +1,68 @@
 // An installation from `colonnade start`, used with the CLI of the same version.
 import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
-import { readFile, writeFile } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { connectInspector } from '@colonnade/bus';
 import { findFreePort } from '@colonnade/test-support/free-port';
-import { tempDir } from '@colonnade/test-support/temp';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import { startAsUser } from '../newcomer/start-as-user.ts';
+import type { Shell } from './shell.ts';
+import { prepareShiftedDate } from './shifted-date.ts';
 
 export const LONG_WAIT = { limitMs: 120_000, everyMs: 250 };
 /** One hook runs at a time, so that minions are always listed in the same order. */
 const SETTINGS = { HOOKS_CONCURRENCY: '1', GENERATION_DEBOUNCE_MS: '100', REQUEST_BUDGET_MS: '30000' };
 const SILENT_LOGGER = { info() {}, warn() {}, error() {} };
 
-type ShellResult = { exit: number; stdout: string; stderr: string };
-
-export type Installation = {
-  dir: string;
+export type Installation = Shell & {
   hooksDir: string;
+  url: string;
   redisPort: number;
-  /** Runs bash lines in `dir`, with their output piped. */
-  run(lines: string): Promise<ShellResult>;
   /** Sends a GET request as the admin, to pillar-api by default. */
   get(route: string, service?: string): Promise<Response>;
   /** Waits until every event has been published and handled, and no generation is due. */
   settle(): Promise<void>;
+  stop(): Promise<void>;
+  /** Stops everything, and starts the shell's selected version on the same folder and ports. */
+  restart(hoursAhead?: number): Promise<void>;
 };
 
-/** @param settings the environment variables for both the services and the CLI */
 export async function startInstallation(
-  program: string,
-  settings: NodeJS.ProcessEnv,
+  shell: Shell,
   resources: AsyncDisposableStack,
 ): Promise<Installation> {
-  const dir = resources.use(await tempDir('compare')).path;
+  const hooksDir = path.join(shell.dir, '.colonnade/data/hooks.d');
+  shell.env.HOOKS = hooksDir;
+  const args = ['--empty', '--exchange', String(await findFreePort())];
+  let services = await startServices(shell, args);
+  resources.defer(() => services.stop());
+  return {
+    ...shell,
+    hooksDir,
+    url: services.url,
+    redisPort: services.redisPort,
+    get: (route, service) => services.get(route, service),
+    settle: () => services.settle(),
+    stop: () => services.stop(),
+    async restart(hoursAhead) {
+      await services.stop();
+      services = await startServices(shell, args, hoursAhead);
+    },
+  };
+}
+
+async function startServices({ dir, settings, getProgram }: Shell, args: readonly string[], hoursAhead = 0) {
+  await using setup = new AsyncDisposableStack();
   const dataDir = path.join(dir, '.colonnade/data');
-  const hooksDir = path.join(dataDir, 'hooks.d');
-  const { output, redisPort } = resources.use(
-    await startAsUser(program, dir, ['--empty', '--exchange', String(await findFreePort())], {
+  const { output, url, redisPort } = setup.use(
+    await startAsUser(getProgram(), dir, args, {
       ...SETTINGS,
       // These defaults have been raised since 0.5.0, so give every version the same values.
       EVENTS_PER_MINUTE: '600',
       EVENTS_MAX_MIB: '256',
       ...settings,
+      ...(hoursAhead > 0 && (await prepareShiftedDate(dir, hoursAhead))),
     }),
   );
   const findServiceUrl = (name: string) =>
@@ -53,7 +71,7 @@ export async function startInstallation(
     (await readFile(path.join(dataDir, 'secrets', name), 'utf8')).trim();
   const headers = { authorization: `Bearer ${await readSecret('admin-token')}`, connection: 'close' };
   const get = (route: string, service = 'pillar-api') => fetch(findServiceUrl(service) + route, { headers });
-  const inspector = resources.use(
+  const inspector = setup.use(
     await connectInspector({
       servers: findServiceUrl('nats-server'),
       nkeySeed: await readSecret('nats-operator.nk'),
@@ -72,31 +90,7 @@ export async function startInstallation(
     assert.partialDeepStrictEqual(generations, { is_due: false, running: null });
     return true;
   };
-  const cli = `#!/bin/sh\nexec '${process.execPath}' '${program}' "$@"\n`;
-  await writeFile(path.join(dir, 'colonnade'), cli, { mode: 0o755 });
-  const env = {
-    ...settings,
-    PATH: `${dir}:${process.env.PATH}`,
-    HOME: dir,
-    LANG: 'C.UTF-8',
-    HOOKS: hooksDir,
-  };
-  return {
-    dir,
-    hooksDir,
-    redisPort,
-    get,
-    run: (lines) => runShell(lines, dir, env),
-    settle: async () => void (await waitFor('background work to end', isIdle, LONG_WAIT)),
-  };
-}
-
-function runShell(lines: string, cwd: string, env: NodeJS.ProcessEnv): Promise<ShellResult> {
-  const prelude = '. .colonnade/data/cli.env; exec </dev/null';
-  const args = ['--norc', '-eo', 'pipefail', '-c', `${prelude}\n${lines}`];
-  return new Promise((resolve) => {
-    execFile('bash', args, { cwd, env, timeout: 300_000 }, (error, stdout, stderr) =>
-      resolve({ exit: error ? Number(error.code ?? -1) : 0, stdout, stderr }),
-    );
-  });
+  const settle = async () => void (await waitFor('background work to end', isIdle, LONG_WAIT));
+  const resources = setup.move();
+  return { url, redisPort, get, settle, stop: () => resources.disposeAsync() };
 }

@@ -1,56 +1,79 @@
 import assert from 'node:assert/strict';
+import { existsSync } from 'node:fs';
+import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { installRelease } from '@colonnade/test-support/releases';
-import { recordHooks } from './hook-recorder.ts';
-import { type Installation, LONG_WAIT, startInstallation } from './installation.ts';
-import type { JsonObject, ScenarioStep } from './scenario/step.ts';
+import { LONG_WAIT } from './installation.ts';
+import type { JsonObject, Scenario, ScenarioStep } from './scenario/step.ts';
+import { openShell, type Shell, THIS_VERSION } from './shell.ts';
 
 /** The observations of each step, by its name. */
 export type Recording = Record<string, JsonObject>;
 
-/** Runs a scenario on a new installation of `program`, which is the path of a CLI. */
+type RecordOptions = {
+  /** The release that runs the steps before the scenario's upgrade. By default, one version runs them all. */
+  upgradeFrom?: string;
+  settings?: NodeJS.ProcessEnv;
+};
+
+/** Runs a scenario on a version, unless the folder in COLONNADE_TEST_RECORDINGS has that recording. */
 export async function recordScenario(
-  program: string,
-  steps: readonly ScenarioStep[],
-  settings: NodeJS.ProcessEnv = {},
+  scenario: Scenario,
+  version: string,
+  { upgradeFrom = version, settings = {} }: RecordOptions = {},
+): Promise<Recording> {
+  const folder = process.env.COLONNADE_TEST_RECORDINGS;
+  const name = [scenario.name, upgradeFrom, version, ...Object.entries(settings).flat()].join('-');
+  const file = folder && path.join(folder, `${name}.json`);
+  if (file && existsSync(file)) return JSON.parse(await readFile(file, 'utf8'));
+  const recording = await runScenario(scenario, version, { upgradeFrom, settings });
+  if (file) {
+    await mkdir(folder, { recursive: true });
+    await writeFile(file, JSON.stringify(recording, undefined, 2));
+  }
+  return recording;
+}
+
+async function runScenario(
+  scenario: Scenario,
+  version: string,
+  { upgradeFrom, settings }: Required<RecordOptions>,
 ): Promise<Recording> {
   await using resources = new AsyncDisposableStack();
-  const installation = await startInstallation(program, settings, resources);
-  await installation.settle();
-  const takeHookRuns = await recordHooks(installation);
+  const shell = await openShell(upgradeFrom, { ...scenario.settings, ...settings }, resources);
+  const target = await scenario.start(shell, resources);
+  const takeHookRuns = await scenario.recordHooks?.(target);
   const recording: Recording = {};
-  for (const step of steps) {
+  for (const step of scenario.steps) {
     assert.ok(!(step.name in recording), `two steps are named "${step.name}"`);
-    const result = await observeSettled(step, installation);
+    if (step.upgrades) await shell.selectVersion(version);
+    const result = await observeSettled(step, target);
+    if (version !== THIS_VERSION) assertStepWorked(step, result, version);
     recording[step.name] = result;
-    if (!step.writes) continue;
-    await installation.settle();
+    if (!step.writes || !takeHookRuns) continue;
     // Timing decides how a change is divided among generations, unless the step itself asks for one.
     const isGeneration = step.name.startsWith('generation run');
     result.hooks = (await takeHookRuns()).filter(
       ({ event }) => isGeneration || !/^policy-generation-(?!node)/u.test(event),
     );
   }
-  return JSON.parse(JSON.stringify(recording).replaceAll(installation.dir, '<folder>'));
+  return JSON.parse(JSON.stringify(recording).replaceAll(shell.dir, '<folder>'));
 }
 
-/** Runs a scenario on a release, and checks that each step did its job. */
-export async function recordRelease(commit: string, steps: readonly ScenarioStep[]): Promise<Recording> {
-  const recording = await recordScenario(path.join(await installRelease(commit), 'lib/colonnade.cjs'), steps);
-  for (const { name, exits, isSettled } of steps) {
-    const result = recording[name] ?? {};
-    const worked = (exits?.includes(Number(result.exit)) ?? true) && (isSettled?.(result) ?? true);
-    assert.ok(worked, `The step "${name}" does not work on ${commit}: ${JSON.stringify(result)}`);
-  }
-  return recording;
+function assertStepWorked(
+  { name, exits, isSettled }: ScenarioStep,
+  result: JsonObject,
+  commit: string,
+): void {
+  const worked = (exits?.includes(Number(result.exit)) ?? true) && (isSettled?.(result) ?? true);
+  assert.ok(worked, `The step "${name}" does not work on ${commit}: ${JSON.stringify(result)}`);
 }
 
 /** A result that never settles is returned too, so that the comparison can say what is wrong with it. */
-async function observeSettled(step: ScenarioStep, installation: Installation): Promise<JsonObject> {
+async function observeSettled(step: ScenarioStep<Shell>, target: Shell): Promise<JsonObject> {
   const deadline = performance.now() + LONG_WAIT.limitMs;
   for (;;) {
-    const result = await step.observe(installation);
+    const result = await step.observe(target);
     if ((step.isSettled?.(result) ?? true) || performance.now() > deadline) return result;
     await delay(1000);
   }

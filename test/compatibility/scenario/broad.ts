@@ -1,14 +1,12 @@
 // The short scenario, with the remaining command groups in its middle.
-import { probeStatus } from './probes.ts';
-import { DAILY_WORK, MONITORING, REVIEWS } from './short.ts';
-import { readAsTextAndJson, readStep, type ScenarioStep, scriptStep, writeStep } from './step.ts';
+import type { Installation } from '../installation.ts';
+import { probeStatus, probeTokenRow } from './probes.ts';
+import { CREDENTIALS, DAILY_WORK, DISABLED_HOOK, MONITORING, REVIEWS, SHORT_SCENARIO } from './short.ts';
+import { readAsTextAndJson, readStep, type Scenario, scriptStep, writeStep } from './step.ts';
 
 /** The command groups that no step is named after, and why. */
 export const OMITTED_COMMAND_GROUPS: Readonly<Record<string, string>> = {
   adopt: "needs another program's MongoDB",
-  backup: 'needs hosts from `deploy`',
-  deploy: 'needs hosts',
-  doctor: 'needs hosts from `deploy`',
   start: 'creates the installation',
   tls: 'needs Kubernetes',
 };
@@ -63,6 +61,7 @@ const FLEET = [
     'collection list',
     'collection get debian',
     'minion count',
+    'minion list --not-gone',
   ),
   ...readAsTextAndJson(
     'minion get east web-1',
@@ -102,10 +101,12 @@ const AUTOMATION = [
     'template list',
     'task list',
     'service list',
+    'subscription list',
     "events list 'shop:*'",
     'events dead',
     'hooks list',
   ),
+  ...['master enrol east', 'master token create east', 'service enrol shop'].map(probeTokenRow),
   writeStep('subscription delete shop --yes'),
   ...readAsTextAndJson('hooks test node-post-acceptance --master east --minion web-1', 'generation status'),
   writeStep('hooks run node-post-acceptance --master east --minion web-1'),
@@ -159,15 +160,21 @@ colonnade technique write system/motd/1.0 motd --repository policies`,
   ...readAsTextAndJson('technique list'),
 ];
 
-export const BROAD_SCENARIO: readonly ScenarioStep[] = [
-  DAILY_WORK,
-  PILLARS,
-  FLEET,
-  ACCESS,
-  AUTOMATION,
-  OPERATIONS,
-  POLICIES,
-  REVIEWS,
-  GIT,
-  MONITORING,
-].flat();
+export const BROAD_SCENARIO: Scenario<Installation> = {
+  ...SHORT_SCENARIO,
+  name: 'broad',
+  steps: [
+    DAILY_WORK,
+    DISABLED_HOOK,
+    CREDENTIALS,
+    PILLARS,
+    FLEET,
+    ACCESS,
+    AUTOMATION,
+    OPERATIONS,
+    POLICIES,
+    REVIEWS,
+    GIT,
+    MONITORING,
+  ].flat(),
+};

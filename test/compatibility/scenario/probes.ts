@@ -1,4 +1,5 @@
 // Steps that observe more than one command's output, or that have to wait for it to settle.
+import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { stringifyOrdered } from '@colonnade/value';
 import { requestPillar } from '../../upgrade/request-pillar.ts';
@@ -29,6 +30,12 @@ export function probeHealth(situation: string, minions: Record<string, number> =
   };
   return readStep('health --json', { name: `health --json, ${situation}`, isSettled });
 }
+
+/** For a healthy installation whose minions' states depend on timing. */
+export const healthFindingsProbe: ScenarioStep = readStep("health --json | jq -c '{problems, warnings}'", {
+  name: 'the problems and warnings of health',
+  isSettled: ({ stdout }) => String(stdout).includes('"problems":[]'),
+});
 
 export const pipedHealthProbe: ScenarioStep = readStep('health', {
   isSettled: ({ stdout }) =>
@@ -96,5 +103,19 @@ export function probeFiles(folder: string): ScenarioStep {
   return {
     name: `the files in ${folder}`,
     observe: async ({ dir }) => ({ files: await readFiles(path.join(dir, folder)).catch(String) }),
+  };
+}
+
+/** Issues a credential as under `ssh -t`, and saves the output in the file `screen`. The prose around it may change. */
+export function probeTokenRow(command: string): ScenarioStep {
+  return {
+    name: `${command}, on a terminal`,
+    exits: [0],
+    writes: true,
+    async observe({ dir, runOnTerminal }) {
+      const { code, output } = await runOnTerminal(`colonnade ${command}`);
+      await writeFile(path.join(dir, 'screen'), output);
+      return { exit: code, hasTokenRow: /^ *token +[\w.-]{32,}$/mu.test(output) };
+    },
   };
 }

@@ -1,4 +1,6 @@
-// The short scenario, which has every kind of observation. Each step continues from the one before.
+// The short scenario, which has every kind of observation.
+import { recordHooks } from '../hook-recorder.ts';
+import { type Installation, startInstallation } from '../installation.ts';
 import {
   eventsProbe,
   pipedHealthProbe,
@@ -8,9 +10,17 @@ import {
   probeRoute,
   probeServedPillar,
   probeStatus,
+  probeTokenRow,
   SERVICES,
 } from './probes.ts';
-import { readAsTextAndJson, readStep, type ScenarioStep, scriptStep, writeStep } from './step.ts';
+import {
+  readAsTextAndJson,
+  readStep,
+  type Scenario,
+  type ScenarioStep,
+  scriptStep,
+  writeStep,
+} from './step.ts';
 
 const ESTATE = `{"kind": "collection", "id": "web", "name": "Web servers"}
 {"kind": "collection", "id": "db", "name": "Databases"}
@@ -115,4 +125,31 @@ sleep 3 # pillar-api reuses its survey of the services for this long`,
   eventsProbe,
 ];
 
-export const SHORT_SCENARIO: readonly ScenarioStep[] = [...DAILY_WORK, ...REVIEWS, ...MONITORING];
+export const CREDENTIALS: readonly ScenarioStep[] = [
+  probeTokenRow('token create ci --role viewer'),
+  scriptStep(
+    'use a token that was found on the screen by its shape',
+    `unset COLONNADE_TOKEN_FILE
+COLONNADE_TOKEN=$(grep -oE '[[:alnum:]_.-]{60,}' screen) colonnade master list >/dev/null`,
+    { writes: false },
+  ),
+];
+
+const setRefreshHookMode = (mode: string) =>
+  scriptStep(
+    `give the refresh hook mode ${mode}`,
+    `chmod ${mode} "$HOOKS"/*/50-salt-refresh-pillar; sleep 3`,
+  );
+
+export const DISABLED_HOOK: readonly ScenarioStep[] = [
+  setRefreshHookMode('644'),
+  probeHealth('with the refresh hook disabled'),
+  setRefreshHookMode('755'),
+];
+
+export const SHORT_SCENARIO: Scenario<Installation> = {
+  name: 'short',
+  start: startInstallation,
+  recordHooks,
+  steps: [...DAILY_WORK, ...DISABLED_HOOK, ...CREDENTIALS, ...REVIEWS, ...MONITORING],
+};
