@@ -208,3 +208,20 @@ soakTest('an upgrade from 0.5.0 and a rollback under load lose nothing and keep 
     await fixture.waitUntilFlowing();
   });
 });
+
+soakTest('0.6.0 and this version share the delivery leases, and take them over from each other', async () => {
+  const release = await installRelease(RELEASES['0.6']);
+  await using resources = new AsyncDisposableStack();
+  const fixture = await startFixture(resources);
+  const old = await fixture.start(release);
+  await runUnderLoad(fixture, async () => {
+    await fixture.waitUntilFlowing();
+    const current = await fixture.start();
+    await injectFaults(fixture, current, old);
+    await old.restart();
+    await waitUntilBalanced(current, old);
+    await current.kill('SIGTERM');
+    await waitUntilBalanced(old);
+    await fixture.waitUntilFlowing();
+  });
+});
