@@ -14,6 +14,7 @@ const MASKS: readonly (readonly [RegExp, string])[] = [
   [/[\w+/]{43}=/gu, '<key>'],
   [/\b\d+ ms\b/gu, '<duration>'],
   [/(?<=127\.0\.0\.1:)\d+/gu, '<port>'],
+  [/\b10(?:\.\d+){3}\b/gu, '<address>'],
   [/(?<![\d.])\d+\.\d+\.\d+(?![\d.])/gu, '<version>'],
   // No ID has 19 digits, so the scenario can use that length for an integer that must not be rounded.
   [/\b(?!\d{19}\b)(?:[\da-f]{16,}|[\da-f]{12}|0[\da-z]{11})\b/gu, '<id>'],
@@ -42,8 +43,17 @@ function normalizeResult(result: JsonObject, step: string, isBaseline: boolean):
     if (key !== 'stdout') return mask(value);
     if (BARE_VALUE_STEP.test(step)) return value;
     const output = mask(parseJson(String(value)) ?? splitLines(String(value)));
+    if (/^(?:doctor|backup)\b/u.test(step)) return maskNumbers(output);
     return /^(?:status|health --json)/u.test(step) ? maskTraffic(output) : output;
   });
+}
+
+/** The sizes, ages and counts on a host depend on the machine and on timing. */
+function maskNumbers(value: Json): Json {
+  if (Array.isArray(value)) return value.map(maskNumbers);
+  if (isJsonObject(value)) return mapFields(value, maskNumbers);
+  if (typeof value === 'number') return toTypePlaceholder(value);
+  return typeof value === 'string' ? value.replaceAll(/\d+(?:\.\d+)?/gu, '<n>') : value;
 }
 
 function maskTraffic(value: Json, key = ''): Json {

@@ -2,12 +2,6 @@
 import type { Shell } from '../shell.ts';
 import { readStep, type ScenarioStep, scriptStep, writeStep } from './step.ts';
 
-/** A check's details have the machine's own sizes and times, so only its verdict, name and place are compared. */
-const probeDoctor = (situation: string) =>
-  ['doctor', 'doctor --json'].map((command) =>
-    readStep(command, { name: `${command}, ${situation}`, isSettled: ({ exit }) => exit === 0 }),
-  );
-
 export const HOST_STEPS: readonly ScenarioStep<Shell>[] = [
   writeStep('deploy apply'),
   scriptStep(
@@ -21,5 +15,7 @@ export const HOST_STEPS: readonly ScenarioStep<Shell>[] = [
   writeStep('backup drill first'),
   writeStep('backup create second --json'),
   readStep('backup verify second --json'),
-  ...probeDoctor('with a backup'),
+  ...['doctor', 'doctor --json'].map((command) =>
+    readStep(command, { name: `${command}, with a backup`, isSettled: ({ exit }) => exit === 0 }),
+  ),
 ];
