@@ -30,6 +30,8 @@ const BREAKING_CHANGES: Readonly<Record<string, readonly RegExp[]>> = {
 
 /** The other changes of 0.5, which the setting doesn't cover. */
 const NOT_RESTORED = [
+  // Up to 0.6, releases were free to add rows and warnings. The comparison with the last release finds newer ones.
+  / > (?:stdout|warnings): gained /u,
   /^GET \/limits .* > recipesPerMinion: changed/u,
   /with a rejected minion .*"title":"(?:The last generation failed|One minion keeps its old policies)"/u,
 ];
