@@ -10,6 +10,7 @@ const diffOutput = (before: string, after: string) => diffFields({ stdout: befor
 
 test('new fields, items and last columns are fine, and so are other IDs and times', () => {
   assert.deepEqual(diffOutput('{"items":[{"a":1}]}', '{"items":[{"a":2},{"a":1,"b":2}],"more":1}'), []);
+  assert.deepEqual(diffOutput('[{"a":1}]', '[{"a":1},{"a":2}]'), []);
   assert.deepEqual(diffOutput('a  b\n', 'a       b  e\n'), []);
   assert.deepEqual(
     diffOutput('89b8207d6f38 2026-01-01T00:00:00Z', '12b8207d6f3a 2027-02-03T04:05:06.789Z'),
@@ -59,6 +60,33 @@ test('a piped row may not appear, disappear or change', () => {
 
 test('an installation that already has a problem may gain a warning', () => {
   assert.deepEqual(diffOutput('{"problems":["a"],"warnings":[]}', '{"problems":["a"],"warnings":["b"]}'), []);
+  const stdout = '{"problems":["a"]}';
+  assert.deepEqual(diffFields({ stdout, stderr: '' }, { stdout, stderr: 'warning: b' }), []);
+});
+
+test('a warning on standard error may be reworded or dropped, but not added', () => {
+  const diffNotes = (before: string, after: string) => diffFields({ stderr: before }, { stderr: after });
+  assert.deepEqual(diffNotes('warning: a', 'warning: b\nwarning: a'), [
+    'step > printed warnings: gained "b"',
+  ]);
+  for (const after of ['warning: reworded', 'warning: a\nchecking', ''])
+    assert.deepEqual(diffNotes('warning: a', after), []);
+});
+
+test('a warning that was already there is no change', () => {
+  assert.deepEqual(diffOutput('{"warnings":["a"]}', '{"warnings":["a"]}'), []);
+});
+
+test('numbers may change only in the commands for hosts, whose words and types may not', () => {
+  const isChange = (step: string, before: string, after: string) =>
+    compareRecordings({ [step]: { stdout: before } }, { [step]: { stdout: after } }).length > 0;
+  for (const step of ['doctor', 'backup drill', 'deploy apply']) {
+    assert.ok(!isChange(step, 'ok  69 GiB', 'ok  7.5 GiB'));
+    assert.ok(isChange(step, 'ok  69 GiB', 'warn  69 GiB'));
+    assert.ok(isChange(step, '{"rows":6}', '{"rows":"6"}'));
+  }
+  assert.ok(isChange('pillar get backup', 'days  1', 'days  7'));
+  assert.ok(isChange('pillar get ntp', 'server  10.0.0.1', 'server  10.0.0.2'));
 });
 
 const EXCEPTION = {

@@ -1,4 +1,4 @@
-import { isJsonObject, normalizeRecording } from './normalize.ts';
+import { isJsonObject, normalizeRecording, PRINTED_WARNINGS } from './normalize.ts';
 import type { Recording } from './record.ts';
 import type { Json, JsonObject } from './scenario/step.ts';
 
@@ -18,6 +18,8 @@ export function compareRecordings(before: Recording, after: Recording): string[]
 
 type Path = readonly string[];
 
+const toList = (value: Json | undefined) => (Array.isArray(value) ? value : []);
+const hasProblems = (report: Json | undefined) => isJsonObject(report) && toList(report.problems).length > 0;
 const isInPillar = (path: Path) => path.slice(1).some((key) => PILLAR_FIELD.test(key));
 const describeDifference = (path: Path, verb: string, ...values: Json[]) =>
   `${path.join(' > ')}: ${verb} ${values.map((value) => JSON.stringify(value)).join(' to ')}`;
@@ -37,19 +39,32 @@ function compareFields(before: JsonObject, after: JsonObject, path: Path): strin
   const ordered = path[1] === 'pillar' ? Object.keys(before) : [];
   return [
     ...findMoved(ordered, Object.keys(after), path),
-    ...Object.entries(before).flatMap(([key, value]) => compareValues(value, after[key], [...path, key])),
+    ...Object.entries(before).flatMap(([key, value]) =>
+      key === PRINTED_WARNINGS
+        ? listNewPrintedWarnings(before, after, [...path, key])
+        : compareValues(value, after[key], [...path, key]),
+    ),
     ...added.map((key) => describeDifference(path, 'gained', key)),
     ...listNewWarnings(before, after, [...path, 'warnings']),
   ];
 }
 
 function listNewWarnings(before: JsonObject, after: JsonObject, path: Path): string[] {
-  const toList = (value: Json | undefined) => (Array.isArray(value) ? value : []);
-  if (toList(before.problems).length > 0) return [];
+  if (hasProblems(before)) return [];
   const isKnown = (warning: Json) =>
     toList(before.warnings).some((known) => compareValues(known, warning, path).length === 0);
   return toList(after.warnings)
     .filter((warning) => !isKnown(warning))
+    .map((warning) => describeDifference(path, 'gained', warning));
+}
+
+/** Standard error may be reworded, so it counts as changed only if it has more warnings. */
+function listNewPrintedWarnings(before: JsonObject, after: JsonObject, path: Path): string[] {
+  const known = toList(before[PRINTED_WARNINGS]);
+  const printed = toList(after[PRINTED_WARNINGS]);
+  if (hasProblems(before.stdout) || printed.length <= known.length) return [];
+  return printed
+    .filter((warning) => !known.includes(warning))
     .map((warning) => describeDifference(path, 'gained', warning));
 }
 

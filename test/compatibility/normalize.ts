@@ -14,7 +14,6 @@ const MASKS: readonly (readonly [RegExp, string])[] = [
   [/[\w+/]{43}=/gu, '<key>'],
   [/\b\d+ ms\b/gu, '<duration>'],
   [/(?<=127\.0\.0\.1:)\d+/gu, '<port>'],
-  [/\b10(?:\.\d+){3}\b/gu, '<address>'],
   [/(?<![\d.])\d+\.\d+\.\d+(?![\d.])/gu, '<version>'],
   // No ID has 19 digits, so the scenario can use that length for an integer that must not be rounded.
   [/\b(?!\d{19}\b)(?:[\da-f]{16,}|[\da-f]{12}|0[\da-z]{11})\b/gu, '<id>'],
@@ -30,25 +29,29 @@ const TRAFFIC_FIELD =
 /** The steps whose whole output a script uses as one value. */
 const BARE_VALUE_STEP = /^pillar reveal .*--field|--value-only/u;
 
+/** The field of a normalized step that lists the warnings on standard error. */
+export const PRINTED_WARNINGS = 'printed warnings';
+
 /** @param isBaseline whether this is the earlier of the two versions */
 export function normalizeRecording(recording: Recording, isBaseline: boolean): JsonObject {
   return mapFields(recording, (result, step) => normalizeResult(result as JsonObject, step, isBaseline));
 }
 
 function normalizeResult(result: JsonObject, step: string, isBaseline: boolean): Json {
-  return mapFields(result, (value, key) => {
+  const fields = mapFields(result, (value, key) => {
     if (key === 'metrics') return mask(listMetricSeries(String(value), isBaseline));
     // Only a problem document is meant for scripts.
     if (key === 'stderr') return mask(parseJson(/^\{.*/mu.exec(String(value))?.[0] ?? '{}') ?? null);
     if (key !== 'stdout') return mask(value);
     if (BARE_VALUE_STEP.test(step)) return value;
     const output = mask(parseJson(String(value)) ?? splitLines(String(value)));
-    if (/^(?:doctor|backup)\b/u.test(step)) return maskNumbers(output);
+    if (/^(?:doctor|backup|deploy apply)\b/u.test(step)) return maskNumbers(output);
     return /^(?:status|health --json)/u.test(step) ? maskTraffic(output) : output;
   });
+  return { ...fields, [PRINTED_WARNINGS]: mask(String(result.stderr).match(/(?<=^warning: ).+/gmu) ?? []) };
 }
 
-/** The sizes, ages and counts on a host depend on the machine and on timing. */
+/** A host's address, sizes, ages and counts depend on the machine and on timing. */
 function maskNumbers(value: Json): Json {
   if (Array.isArray(value)) return value.map(maskNumbers);
   if (isJsonObject(value)) return mapFields(value, maskNumbers);

@@ -10,6 +10,9 @@ import { openShell, type Shell, THIS_VERSION } from './shell.ts';
 /** The observations of each step, by its name. */
 export type Recording = Record<string, JsonObject>;
 
+/** A health check that times out on a busy machine must not count as a new warning. */
+const FAILED_HEALTH_CHECK = /^warning: The check "\w+" failed/mu;
+
 type RecordOptions = {
   /** The release that runs the steps before the scenario's upgrade. By default, one version runs them all. */
   upgradeFrom?: string;
@@ -74,7 +77,8 @@ async function observeSettled(step: ScenarioStep<Shell>, target: Shell): Promise
   const deadline = performance.now() + LONG_WAIT.limitMs;
   for (;;) {
     const result = await step.observe(target);
-    if ((step.isSettled?.(result) ?? true) || performance.now() > deadline) return result;
+    if (!step.isSettled || performance.now() > deadline) return result;
+    if (step.isSettled(result) && !FAILED_HEALTH_CHECK.test(String(result.stderr))) return result;
     await delay(1000);
   }
 }
