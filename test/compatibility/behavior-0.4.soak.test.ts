@@ -8,7 +8,13 @@ import { type Recording, recordScenario } from './record.ts';
 import { DAILY_WORK, MONITORING, REVIEWS, SHORT_SCENARIO } from './scenario/short.ts';
 import { THIS_VERSION } from './shell.ts';
 
-const SCENARIO = { ...SHORT_SCENARIO, name: 'since-0.4', steps: [...DAILY_WORK, ...REVIEWS, ...MONITORING] };
+const SCENARIO = {
+  ...SHORT_SCENARIO,
+  name: 'since-0.4',
+  // 0.6 raised these defaults.
+  settings: { EVENTS_PER_MINUTE: '600', EVENTS_MAX_MIB: '256' },
+  steps: [...DAILY_WORK, ...REVIEWS, ...MONITORING],
+};
 
 const BREAKING_CHANGES: Readonly<Record<string, readonly RegExp[]>> = {
   'a hook that checks the names of pillars rejects minions': [
@@ -28,10 +34,11 @@ const BREAKING_CHANGES: Readonly<Record<string, readonly RegExp[]>> = {
   ],
 };
 
-/** The other changes of 0.5, which the setting doesn't cover. */
+/** The other changes of 0.5 and 0.6, which the setting doesn't cover. */
 const NOT_RESTORED = [
-  // Up to 0.6, releases were free to add rows and warnings. The comparison with the last release finds newer ones.
-  / > (?:stdout|warnings): gained /u,
+  /^inventory send > stdout: gained "digest /u,
+  /^health > stdout: gained "(?:minions|tokens) /u,
+  /with a library among the hooks > .*warnings: gained .*common\.sh is skipped/u,
   /^GET \/limits .* > recipesPerMinion: changed/u,
   /with a rejected minion .*"title":"(?:The last generation failed|One minion keeps its old policies)"/u,
 ];

@@ -58,9 +58,6 @@ async function startServices({ dir, settings, getProgram }: Shell, args: readonl
   const { output, url, redisPort } = setup.use(
     await startAsUser(getProgram(), dir, args, {
       ...SETTINGS,
-      // These defaults have been raised since 0.5.0, so give every version the same values.
-      EVENTS_PER_MINUTE: '600',
-      EVENTS_MAX_MIB: '256',
       ...settings,
       ...(hoursAhead > 0 && (await prepareShiftedDate(dir, hoursAhead))),
     }),

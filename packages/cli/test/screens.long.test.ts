@@ -25,7 +25,7 @@ const FILES = {
   'facts.yaml': 'os: {name: Debian}',
 };
 /** The last release's server never sent these, and its CLI prints any field that it gets. */
-const NEW_FIELDS = ['credentials'];
+const NEW_FIELDS: readonly string[] = [];
 /** Storage details, URNs, truncated times and leaks. */
 const UNWANTED = /^(?:clock|etag|\w+_(?:ids?|at)) |urn:colonnade|\d{4}-\d\d[\dT:.-]*…|undefined|hunter2/mu;
 
