@@ -9,7 +9,7 @@ import path from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 
 /**
- * The modules that find the programs, run the CLI in the test's process, and set up NATS and Redis.
+ * The modules that find the programs, run the CLI or a service in the test's process, and set up NATS and Redis.
  * The bridge client is replaced too, because unlike the released Salt modules it refuses a reply with a new field.
  * Each has a file in `adapters/`, which exports today's module under the released names.
  */
@@ -18,6 +18,7 @@ const REPLACED_MODULES = [
   'packages/cli/src/run.ts',
   'packages/embedded/src/bridge-client.ts',
   'packages/embedded/src/stack.ts',
+  'services/pillar-api/test/in-process.ts',
   'test/support/real-bus.ts',
 ];
 
