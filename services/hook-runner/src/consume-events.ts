@@ -178,6 +178,7 @@ export function recordMinionsTouchedByEvents(
   const computeDelayMs = createInventoryBrake();
   const listDelayedTouches = (parsed: ParsedDelivery): readonly TouchedTarget[] => {
     const delayMs = parsed.event && parsed.rejection === undefined ? computeDelayMs(parsed.event) : 0;
+    if (delayMs === undefined) return [];
     return listTouches(parsed).map((touch) => (delayMs > 0 ? { ...touch, delayMs } : touch));
   };
   const recordBatch = async (batch: readonly ParsedDelivery[]): Promise<MessageVerdict> => {

@@ -15,7 +15,7 @@ function prepare() {
     const updated = { ...event, type: cloudEventType('minion.updated') };
     const delayMs = computeDelayMs(updated);
     assert.equal(computeDelayMs(updated), delayMs);
-    return delayMs / 60_000;
+    return delayMs === undefined ? 'never' : delayMs / 60_000;
   };
 }
 
@@ -23,6 +23,12 @@ test("a minion's own changes wait longer and longer, until they stop", () => {
   const write = prepare();
   const delays = [0, 0, 0, 0, 1, 4, 16, 5, 50, 66].map((pause) => write(pause, 'salt'));
   assert.deepEqual(delays, [0, 0, 0, 1, 4, 16, 55, 50, 55, 0]);
+});
+
+test('a loop ends, and each later change causes only one generation', () => {
+  const write = prepare();
+  const delays = [0, 0, 0, 0, 1, 4, 16, 55, 120, 55, 120, 66].map((pause) => write(pause, 'salt'));
+  assert.deepEqual(delays, [0, 0, 0, 1, 4, 16, 55, 'never', 55, 'never', 55, 0]);
 });
 
 test('other writes, other agents and other minions never wait', () => {
