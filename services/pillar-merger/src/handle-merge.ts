@@ -25,6 +25,7 @@ import { decryptSecrets, listSecretRecords, type RequestDecryption } from './dec
 import type { EstateCache } from './estate-cache.ts';
 import { type CachedView, estimateMergeBytes } from './estate-view.ts';
 import { planMergeWithGeneratedValues, type RequestGeneratedValues } from './generated-values.ts';
+import type { KmsBreaker } from './kms-breaker.ts';
 import { readReferencedGrains } from './read-grains.ts';
 import {
   type FetchAcceptedPillar,
@@ -44,6 +45,8 @@ export type MergeRequest = {
   inventory?: string | undefined;
   /** See `zBridgeRequest`. */
   grains?: string | undefined;
+  /** True if no minion is waiting for this pillar. */
+  isProbe?: boolean;
   /** When this merger received the request, in milliseconds since the epoch. Used in the audit record. */
   receivedAtMs: number;
 };
@@ -63,6 +66,7 @@ export type MergeDeps = {
   verifyToken: VerifyMasterToken;
   openFromBundles: BundledSecretDecryptor;
   requestDecryption: RequestDecryption;
+  kmsBreaker?: KmsBreaker;
   fetchAcceptedPillar: FetchAcceptedPillar;
   requestGeneratedValues: RequestGeneratedValues;
   /** Asks pillar-api to register an unknown minion, or just to report which collections it would join. */
@@ -114,15 +118,19 @@ export async function handleMerge(
   // Don't use bundles when serving from a generation. It may hold secrets that are no longer in the estate, and the
   // audit record must name it.
   const isBundled = secrets.length > 0 && !plan.fromGeneration;
-  let plaintexts = isBundled ? await deps.openFromBundles(secrets, { ...request, clock }, call) : undefined;
-  if (plaintexts === undefined) {
+  const decryptAndAudit = async () => {
+    const bundled = isBundled ? await deps.openFromBundles(secrets, { ...request, clock }, call) : undefined;
+    if (bundled !== undefined) return bundled;
     const decrypting = decryptSecrets(secrets, request, deps.requestDecryption, call);
     const recorded = deps.beginRecord(request).store({ clock, secrets: secrets.length, ...served });
     // Avoid an unhandled rejection if `decrypting` fails first.
     recorded.catch(() => {});
-    plaintexts = await decrypting;
+    const decrypted = await decrypting;
     await recorded;
-  }
+    return decrypted;
+  };
+  const breaker = secrets.length > 0 ? deps.kmsBreaker : undefined;
+  const plaintexts = await (breaker?.(request.isProbe === true, decryptAndAudit) ?? decryptAndAudit());
   const { pillar, marked } = buildPillar(
     requiredKeys,
     buildMinionNameFacts(request.master, request.minionId),

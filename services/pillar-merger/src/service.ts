@@ -44,6 +44,7 @@ import { createMasterStatusForwarder, type ForwardMasterStatus } from './forward
 import { handleMergeWithRetry, type MergeDeps, registerMinion } from './handle-merge.ts';
 import { withHedgedRequests } from './hedged-requests.ts';
 import { mergerJobs, saltBoxJobs } from './jobs.ts';
+import { createKmsBreaker } from './kms-breaker.ts';
 import { createLowPriorityQueue } from './low-priority-queue.ts';
 import type { MergeHandler } from './merge-handler.ts';
 import {
@@ -288,6 +289,7 @@ function createMergeDeps(
     verifyToken: createMasterTokenVerifier(keys, Date.now, vitals.recordTokenUse),
     openFromBundles: createBundledSecretDecryptor(kms, config.cacheBytes * BUNDLES_SHARE),
     requestDecryption: (request, call) => kms.request(kmsDecryptForMerger, request, call),
+    kmsBreaker: createKmsBreaker(),
     fetchAcceptedPillar: (minion, call) => bus.request(hooksGetAcceptedPillar, minion, call),
     requestGeneratedValues: (request, call) => bus.request(estateGenerateMinionValues, request, call),
     registerMinion: (request, call) =>

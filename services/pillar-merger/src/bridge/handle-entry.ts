@@ -3,6 +3,7 @@ import {
   type BridgeErrorCode,
   type BridgeRequest,
   type BridgeStatus,
+  COMPARE_PILLAR_EVENT,
   ColonnadeError,
   startCall,
   toColonnadeError,
@@ -155,10 +156,11 @@ async function mergeBeforeDeadline(
   if (remainingMs <= 0) throw new ColonnadeError('expired', "the request's deadline has passed");
   const budgetMs = Math.max(remainingMs / 2, remainingMs - ERROR_MARGIN_MS - TIMEOUT_MARGIN_MS);
   const { token, master, minion_id: minionId, pillarenv, register, inventory, grains } = request;
+  const isProbe = request.event === COMPARE_PILLAR_EVENT;
   const call = startCall(budgetMs);
   return await withTimeout(
     deps.merge(
-      { token, master, minionId, pillarenv, register, inventory, grains, receivedAtMs },
+      { token, master, minionId, pillarenv, register, inventory, grains, isProbe, receivedAtMs },
       call,
       reservation,
     ),
