@@ -67,6 +67,7 @@ class Engine(ModuleCase):
             self.turn()
         self.assertEqual(self.calls, [["plain"]])
         self.assertEqual([one.minion for one in Marks(self.cachedir, HELD).read_all()], ["broken", "failed", "secret"])
+        self.assertEqual([sent["minion_id"] for _, sent in merger.requests].count("secret"), 1)
         kinds = {(sent["event"], sent["register"]) for _, sent in merger.requests}
         self.assertEqual(kinds, {("master_compare_pillar_data", False)})
 

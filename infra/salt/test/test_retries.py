@@ -183,3 +183,12 @@ class Retrying(ModuleCase):
             run_job = mock.Mock(return_value={"a": "ERROR executing 'pillar.ls': Minion in blackout mode."})
             retries.Retries(self.opts, run_job, 2, 0).turn()
             run_job.assert_called_with(["a"], last)
+
+    def test_a_minion_in_blackout_whose_grains_failed_is_refreshed_only_for_a_change(self) -> None:
+        self.marks.write("a", "inventory_refused")
+        self.answer = {}
+        for changed, last in (("", PROBE), ("a", REFRESH)):
+            self.hold(changed)
+            run_job = mock.Mock(return_value={"a": "ERROR executing 'pillar.ls': Minion in blackout mode."})
+            retries.Retries(self.opts, run_job, 2, 0).turn()
+            run_job.assert_called_with(["a"], last)

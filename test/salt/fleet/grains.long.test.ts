@@ -74,6 +74,19 @@ describe('a pillar follows the grains of its request', { skip, timeout: 900_000 
     assert.equal((await host.connect('unsent', 'ber')).vpn, getSiteSecret('ams'));
   });
 
+  test('a refresh waits if a new rule needs grains that the master does not send', async () => {
+    await using host = await startHost('kept', WITHOUT_TOKEN);
+    await host.connect('kept', 'riga');
+    // A refresh that is already under way could meet the rule without a probe.
+    await waitFor('the first refresh', async () => (await host.countRefreshes('kept')) > 0, LONG_WAIT);
+    await createRule('riga', { field: 'properties.grains.site', op: 'eq', value: 'riga' });
+    await estate.pillar(toTarget('kept'), 'motd', 'hello');
+    await waitFor('a failure', () => host.getLog().includes("no pillar for minion 'kept'"), LONG_WAIT);
+    assert.equal((await host.getCachedPillar('kept'))._errors, undefined);
+    await sendInventory('kept', { properties: { grains: { site: 'riga' } } });
+    await waitFor('the refresh', async () => (await host.getCachedPillar('kept')).riga, LONG_WAIT);
+  });
+
   test('a masterless host is registered only once its grains matter, and fails if it cannot send them', async () => {
     const opts = { __role: 'minion', engines: [] };
     await using mute = await startHost('alone', { opts, ...WITHOUT_TOKEN });
@@ -163,5 +176,16 @@ describe('a pillar follows the grains of its request', { skip, timeout: 900_000 
     for (let round = 0; round < 4; round++)
       for (const masterHost of [other, host]) await masterHost.connect('torn', 'ber');
     await assertLoopEnds('torn', host, 'site');
+  });
+
+  test('probes stop waiting for crypto-kms, and minions without secrets are still refreshed', async () => {
+    await using host = await startHost('plain');
+    await host.connect('plain', 'oslo');
+    await world.stack.kms.kill('SIGTERM');
+    await host.acceptKey('first', 'key');
+    await estate.pillar(toTarget('first'), 'motd', 'hello');
+    await waitFor('a refusal', () => host.getLog().includes('the last few requests'), LONG_WAIT);
+    await estate.pillar(toTarget('plain'), 'motd', 'hello');
+    await waitFor('the refresh', async () => (await host.getCachedPillar('plain')).motd, LONG_WAIT);
   });
 });

@@ -52,7 +52,7 @@ def ask(redis, conf, minion_id, pillarenv, deadline):
         return _exchange(redis, conf, minion_id, pillarenv, deadline)
     except ColonnadeError as error:
         pause = min(RETRY_PAUSE_S, (deadline - time.monotonic()) / 4)
-        if error.code not in _AGAIN or pause <= 0:
+        if error.code not in _AGAIN or pause <= 0 or conf.get("is_probe"):
             raise
         log.info("Colonnade: retrying for minion %r after %s: %s", minion_id, error, error.detail)
     time.sleep(pause)

@@ -30,12 +30,14 @@ class GrainCheck:
     """
     Asks for one pillar. The keyword arguments of ``request`` override options.
 
-    Afterward, ``unsent_cause`` says why the inventory is still out of date, if the pillar was served anyway.
+    Afterward, ``unsent_cause`` says why the inventory is still out of date, if the pillar was served anyway, and
+    ``compared_grains`` has the grains that the merger checked.
     """
 
     def __init__(self, request: Callable[..., Fields], conf: Fields, minion: str, grains: Fields) -> None:
         self._request, self._conf, self._minion, self._grains = request, conf, minion, grains
         self.unsent_cause: str | None = None
+        self.compared_grains = ""
 
     def ask_with_inventory(self, inventory: Inventory, deadline: float) -> Fields:
         """Send the inventory if it has changed, and once more if Colonnade has another or none."""
@@ -115,10 +117,13 @@ class GrainCheck:
             log.warning("Colonnade: the grains of %r are too large to compare with its inventory", self._minion)
             return None
         try:
-            return self._request(grains=grains, **options)
+            reply = self._request(grains=grains, **options)
         except ColonnadeError as error:
             if error.code != "bad_request" or 'unknown field "grains"' not in error.detail:
                 raise
+        else:
+            self.compared_grains = grains
+            return reply
         _unsupported_until[master] = time.monotonic() + UNSUPPORTED_PAUSE_S
         log.warning("Colonnade: until you upgrade the mergers, they can't check that a pillar matches its grains")
         return None

@@ -162,7 +162,7 @@ def _why_not_stored(error):
 
 
 class _Note:
-    """A file in Salt's cache with our digest of the last inventory sent, and pillar-api's. It is safe to lose."""
+    """A file in Salt's cache about what was last sent for a minion, such as both digests. It is safe to lose."""
 
     def __init__(self, cachedir: str, folder: str, master: str, minion: str) -> None:
         self._file = pathlib.Path(cachedir, folder, _digest([master, minion]))
@@ -181,6 +181,11 @@ class _Note:
         with contextlib.suppress(OSError):
             self._file.parent.mkdir(mode=0o700, exist_ok=True)
             self._file.write_text(text)
+
+
+def open_grains_note(cachedir: str, master: str, minion: str) -> _Note:
+    """Return the note of the grains in a minion's last request, which a master keeps if it sends no inventories."""
+    return _Note(cachedir, "colonnade-grains", master, minion)
 
 
 def _digest(value):

@@ -16,7 +16,7 @@ from colonnade_salt.lib.bridge import MERGER_CODES, STALE_INVENTORY, ask, seal_o
 from colonnade_salt.lib.errors import ColonnadeError
 from colonnade_salt.lib.files import describe_unexpected
 from colonnade_salt.lib.grain_check import GrainCheck
-from colonnade_salt.lib.inventory import Inventory, send_for_ssh_host
+from colonnade_salt.lib.inventory import Inventory, open_grains_note, send_for_ssh_host
 from colonnade_salt.lib.marks import Marks
 from colonnade_salt.lib.options import MARKER, read_options
 from colonnade_salt.lib.redis_client import import_redis
@@ -105,7 +105,13 @@ def _ask_for_minion(check: GrainCheck, opts: dict, conf: dict, minion_id: str, d
     inventory = Inventory(opts, conf, minion_id) if "inventory_token_file" in conf else None
     if inventory and conf["register"]:
         return check.ask_with_inventory(inventory, deadline)
-    return check.ask_or_send(inventory, deadline)
+    reply = check.ask_or_send(inventory, deadline)
+    if conf["register"] and opts.get("cachedir"):
+        # The engine needs these grains to predict whether a refresh will pass the same check.
+        note = open_grains_note(opts["cachedir"], conf["master"], minion_id)
+        if (note.read() or "") != check.compared_grains:
+            note.write(check.compared_grains)
+    return reply
 
 
 def _mark(opts: dict, minion_id: str, cause: str) -> None:

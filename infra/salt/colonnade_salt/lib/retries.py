@@ -23,7 +23,7 @@ _BEHIND = "behind"
 _OF_ONE_MINION = frozenset(
     ["bad_request", "forbidden", "inventory_missing", "inventory_refused", "too_large", "unknown_minion"]
 )
-_DEPENDING_ON_GRAINS = _OF_ONE_MINION | DATA_CODES | {"inventory_token", "inventory_unavailable", "stale_inventory"}
+_DEPENDING_ON_GRAINS = _OF_ONE_MINION | DATA_CODES | {"inventory_token", "inventory_unavailable"}
 
 
 @dataclasses.dataclass
@@ -134,6 +134,8 @@ class Retries:
         compiled, in_blackout = probe_minions(self._run_job, self._reload_grains(doubted))
         # An inventory that can't be sent leaves a new mark but no error. Then only a change is worth a refresh.
         compiled -= {mark.minion for mark in doubted if mark.minion not in self._holds and not self._is_latest(mark)}
+        # The grains of a minion in blackout can't be tested, so only a change is worth the risk of ending it.
+        in_blackout -= {mark.minion for mark in doubted if mark.cause in _DEPENDING_ON_GRAINS}.difference(self._holds)
         candidates = {*served, *compiled, *in_blackout}
         # An outage may have begun while Salt waited for the minions.
         codes = probe_bridge(self._opts, sorted(candidates))

@@ -417,7 +417,7 @@ def ask(redis, conf, minion_id, pillarenv, deadline):
         return _exchange(redis, conf, minion_id, pillarenv, deadline)
     except ColonnadeError as error:
         pause = min(RETRY_PAUSE_S, (deadline - time.monotonic()) / 4)
-        if error.code not in _AGAIN or pause <= 0:
+        if error.code not in _AGAIN or pause <= 0 or conf.get("is_probe"):
             raise
         log.info("Colonnade: retrying for minion %r after %s: %s", minion_id, error, error.detail)
     time.sleep(pause)
@@ -1097,12 +1097,14 @@ class GrainCheck:
     """
     Asks for one pillar. The keyword arguments of ``request`` override options.
 
-    Afterward, ``unsent_cause`` says why the inventory is still out of date, if the pillar was served anyway.
+    Afterward, ``unsent_cause`` says why the inventory is still out of date, if the pillar was served anyway, and
+    ``compared_grains`` has the grains that the merger checked.
     """
 
     def __init__(self, request: Callable[..., Fields], conf: Fields, minion: str, grains: Fields) -> None:
         self._request, self._conf, self._minion, self._grains = request, conf, minion, grains
         self.unsent_cause: str | None = None
+        self.compared_grains = ""
 
     def ask_with_inventory(self, inventory: Inventory, deadline: float) -> Fields:
         """Send the inventory if it has changed, and once more if Colonnade has another or none."""
@@ -1182,10 +1184,13 @@ class GrainCheck:
             log.warning("Colonnade: the grains of %r are too large to compare with its inventory", self._minion)
             return None
         try:
-            return self._request(grains=grains, **options)
+            reply = self._request(grains=grains, **options)
         except ColonnadeError as error:
             if error.code != "bad_request" or 'unknown field "grains"' not in error.detail:
                 raise
+        else:
+            self.compared_grains = grains
+            return reply
         _unsupported_until[master] = time.monotonic() + UNSUPPORTED_PAUSE_S
         log.warning("Colonnade: until you upgrade the mergers, they can't check that a pillar matches its grains")
         return None
@@ -1366,7 +1371,7 @@ def _why_not_stored(error):
 
 
 class _Note:
-    """A file in Salt's cache with our digest of the last inventory sent, and pillar-api's. It is safe to lose."""
+    """A file in Salt's cache about what was last sent for a minion, such as both digests. It is safe to lose."""
 
     def __init__(self, cachedir: str, folder: str, master: str, minion: str) -> None:
         self._file = pathlib.Path(cachedir, folder, _digest([master, minion]))
@@ -1385,6 +1390,11 @@ class _Note:
         with contextlib.suppress(OSError):
             self._file.parent.mkdir(mode=0o700, exist_ok=True)
             self._file.write_text(text)
+
+
+def open_grains_note(cachedir: str, master: str, minion: str) -> _Note:
+    """Return the note of the grains in a minion's last request, which a master keeps if it sends no inventories."""
+    return _Note(cachedir, "colonnade-grains", master, minion)
 
 
 def _digest(value):
@@ -1944,7 +1954,7 @@ from colonnade_salt.lib.bridge import MERGER_CODES, STALE_INVENTORY, ask, seal_o
 from colonnade_salt.lib.errors import ColonnadeError
 from colonnade_salt.lib.files import describe_unexpected
 from colonnade_salt.lib.grain_check import GrainCheck
-from colonnade_salt.lib.inventory import Inventory, send_for_ssh_host
+from colonnade_salt.lib.inventory import Inventory, open_grains_note, send_for_ssh_host
 from colonnade_salt.lib.marks import Marks
 from colonnade_salt.lib.options import MARKER, read_options
 from colonnade_salt.lib.redis_client import import_redis
@@ -2033,7 +2043,13 @@ def _ask_for_minion(check: GrainCheck, opts: dict, conf: dict, minion_id: str, d
     inventory = Inventory(opts, conf, minion_id) if "inventory_token_file" in conf else None
     if inventory and conf["register"]:
         return check.ask_with_inventory(inventory, deadline)
-    return check.ask_or_send(inventory, deadline)
+    reply = check.ask_or_send(inventory, deadline)
+    if conf["register"] and opts.get("cachedir"):
+        # The engine needs these grains to predict whether a refresh will pass the same check.
+        note = open_grains_note(opts["cachedir"], conf["master"], minion_id)
+        if (note.read() or "") != check.compared_grains:
+            note.write(check.compared_grains)
+    return reply
 
 
 def _mark(opts: dict, minion_id: str, cause: str) -> None:
@@ -2158,8 +2174,9 @@ from collections.abc import Callable
 from typing import Any
 
 from colonnade_salt.lib.breaker import Breaker
-from colonnade_salt.lib.bridge import ask, seal_of
+from colonnade_salt.lib.bridge import STALE_INVENTORY, ask, seal_of
 from colonnade_salt.lib.errors import ColonnadeError
+from colonnade_salt.lib.inventory import open_grains_note
 from colonnade_salt.lib.options import MARKER, given_options, read_options
 from colonnade_salt.lib.pillar import environments
 from colonnade_salt.lib.redis_client import import_redis
@@ -2170,7 +2187,7 @@ log = logging.getLogger(__name__)
 THREADS = 8
 # These codes are about one minion's data. Any other one means an outage.
 DATA_CODES = frozenset(
-    ["bad_reply", "bad_request", "forbidden", "internal", "kms_refused", "too_large", "unknown_minion"]
+    ["bad_reply", "bad_request", "forbidden", "internal", "kms_refused", "too_large", "unknown_minion", STALE_INVENTORY]
 )
 
 # Runs a Salt function on minions, and returns the results of those that responded.
@@ -2204,12 +2221,13 @@ def _is_whole(names: object) -> bool:
 
 
 def _find_failures(opts: dict[str, Any], minions: list[str]) -> dict[str, ColonnadeError]:
-    conf = {**read_options(opts, (), given_options(opts)), "register": False}
+    # A probe is not repeated, because the pause before each second attempt would delay the other minions.
+    conf = {**read_options(opts, (), given_options(opts)), "register": False, "is_probe": True}
     conf["pillarenv"] = environments(opts.get("pillarenv"), conf["pillarenv"])
     # Load the library before any budget starts.
     seal_of(conf)
     with concurrent.futures.ThreadPoolExecutor(min(THREADS, conf["max_queue"])) as pool:
-        errors = {minion: pool.submit(_try_merge, conf, minion) for minion in minions}
+        errors = {minion: pool.submit(_try_merge, _with_grains(opts, conf, minion), minion) for minion in minions}
     failures = {minion: error for minion, future in errors.items() if (error := future.result())}
     if len(failures) < len(minions):
         # An open breaker would fail the refreshes, although the outage is over.
@@ -2219,6 +2237,13 @@ def _find_failures(opts: dict[str, Any], minions: list[str]) -> dict[str, Colonn
         message = "Colonnade: holding the refresh of %d minion(s), such as %r: %s: %s"
         log.warning(message, len(failures), minion, error, error.detail)
     return failures
+
+
+def _with_grains(opts: dict[str, Any], conf: dict[str, Any], minion: str) -> dict[str, Any]:
+    if "inventory_token_file" in conf:
+        return conf
+    grains = open_grains_note(opts["cachedir"], conf["master"], minion).read()
+    return {**conf, "grains": grains} if grains else conf
 
 
 def _try_merge(conf: dict[str, Any], minion: str, event: str = "master_compare_pillar_data") -> ColonnadeError | None:
@@ -2660,7 +2685,7 @@ _BEHIND = "behind"
 _OF_ONE_MINION = frozenset(
     ["bad_request", "forbidden", "inventory_missing", "inventory_refused", "too_large", "unknown_minion"]
 )
-_DEPENDING_ON_GRAINS = _OF_ONE_MINION | DATA_CODES | {"inventory_token", "inventory_unavailable", "stale_inventory"}
+_DEPENDING_ON_GRAINS = _OF_ONE_MINION | DATA_CODES | {"inventory_token", "inventory_unavailable"}
 
 
 @dataclasses.dataclass
@@ -2771,6 +2796,8 @@ class Retries:
         compiled, in_blackout = probe_minions(self._run_job, self._reload_grains(doubted))
         # An inventory that can't be sent leaves a new mark but no error. Then only a change is worth a refresh.
         compiled -= {mark.minion for mark in doubted if mark.minion not in self._holds and not self._is_latest(mark)}
+        # The grains of a minion in blackout can't be tested, so only a change is worth the risk of ending it.
+        in_blackout -= {mark.minion for mark in doubted if mark.cause in _DEPENDING_ON_GRAINS}.difference(self._holds)
         candidates = {*served, *compiled, *in_blackout}
         # An outage may have begun while Salt waited for the minions.
         codes = probe_bridge(self._opts, sorted(candidates))
