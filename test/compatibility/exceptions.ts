@@ -1,4 +1,30 @@
 // The results of the last release that this version corrects. Empty this list when `LAST_RELEASE` changes.
 import type { CompatibilityException } from './check-differences.ts';
 
-export const EXCEPTIONS: readonly CompatibilityException[] = [];
+const TOKEN_COMMANDS = [
+  'token create ci --role viewer',
+  'master enrol east',
+  'master token create east',
+  'service enrol shop',
+];
+
+export const EXCEPTIONS: readonly CompatibilityException[] = [
+  ...TOKEN_COMMANDS.map((command) => ({
+    step: `${command}, on a terminal`,
+    differences: [/hasTokenRow: changed from false to true/u],
+    wasWrongBecause: 'A script under `ssh -t` saved an empty token, and left the real one behind.',
+    nearestCase: 'use a token that was found on the screen by its shape',
+  })),
+  {
+    step: 'retention run, after a weekend',
+    differences: [/removed: changed from 0 to 1/u, /warnings: gained/u],
+    wasWrongBecause: 'It claimed to have finished, without saying that it had skipped every expired version.',
+    nearestCase: 'retention run, after a night',
+  },
+  {
+    step: 'history that had expired before the weekend',
+    differences: [/versions: changed from 2 to 1/u],
+    wasWrongBecause: 'The version was too old even by the last trusted date.',
+    nearestCase: 'history that expired during the weekend',
+  },
+];
