@@ -5,7 +5,7 @@ import type { CachedView } from './estate-view.ts';
 import { createMasterStatusForwarder } from './forward-status.ts';
 
 const SENDER = { master: 'm1', host: 'salt-1', at_ms: 5 };
-const CONTENT = { summary: {}, keys: {} };
+const CONTENT = { summary: {}, keys: {}, setup: {} };
 
 const view = {
   master: (id: string) => (id === 'm1' ? { tokenIds: ['listed'] } : undefined),
