@@ -27,4 +27,10 @@ export const EXCEPTIONS: readonly CompatibilityException[] = [
     wasWrongBecause: 'The version was too old even by the last trusted date.',
     nearestCase: 'history that expired during the weekend',
   },
+  {
+    step: 'Salt compiles web-1, with an added property',
+    differences: [/pillar: gained "switch"/u],
+    wasWrongBecause: "The master's next inventory erased the property before the pillar was merged.",
+    nearestCase: 'Salt compiles web-2, without the property',
+  },
 ];
