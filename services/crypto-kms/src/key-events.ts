@@ -10,6 +10,7 @@ import {
   KEY_EVENT_SOURCE,
   type KeyEventType,
   startCall,
+  toIsoTime,
   zCloudEvent,
 } from '@colonnade/contracts';
 import type { Keyring, KeyVersion, KmsStateStore } from '@colonnade/keyring';
@@ -244,8 +245,4 @@ function buildMinVersionEvent(
 /** Distinguishes a recreated keyring from the original, since both start with the same version numbers. */
 function getIncarnation([first]: readonly KeyVersion[]): string {
   return String(first?.created_at_ms ?? 0);
-}
-
-function toIsoTime(ms: number): string {
-  return new Date(ms).toISOString();
 }

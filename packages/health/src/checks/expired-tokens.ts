@@ -1,8 +1,8 @@
+import { toIsoTime } from '@colonnade/contracts';
 import { DAY_MS } from '@colonnade/contracts/time';
 import type { ApiTokenRecord } from '@colonnade/estate-store';
 import type { HealthCheck, ProblemDefinition } from '../check.ts';
 import type { HealthFinding } from '../findings.ts';
-import { toIsoTime } from '../time.ts';
 
 const EXPIRED_TOKEN_PROBLEM = {
   name: 'expired_token',

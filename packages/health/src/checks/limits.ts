@@ -1,8 +1,7 @@
-import { KMS_STATE_STREAM, LIMITS } from '@colonnade/contracts';
+import { KMS_STATE_STREAM, LIMITS, toIsoTime } from '@colonnade/contracts';
 import type { MasterRecord, OutsideServiceRecord } from '@colonnade/estate-store';
 import type { HealthCheck } from '../check.ts';
 import type { HealthEvidence } from '../evidence.ts';
-import { toIsoTime } from '../time.ts';
 
 type LimitUsage = { owner: string; unit: string; count: number; limit: number; advice: string };
 

@@ -1,9 +1,8 @@
-import { DAY_MS, type MasterRedisAuthRefusal, masterRedisUser } from '@colonnade/contracts';
+import { DAY_MS, type MasterRedisAuthRefusal, masterRedisUser, toIsoTime } from '@colonnade/contracts';
 import { parseMasterHosts } from '@colonnade/estate-store/master-hosts';
 import type { HealthCheck, ProblemDefinition } from '../check.ts';
 import type { HealthEvidence } from '../evidence.ts';
 import { type HealthFinding, toMasterFailure } from '../findings.ts';
-import { toIsoTime } from '../time.ts';
 import { CLOCK_PROBLEM } from './processes.ts';
 
 const LOCKED_OUT_PROBLEM = {

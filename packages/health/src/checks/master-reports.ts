@@ -1,9 +1,9 @@
+import { toIsoTime } from '@colonnade/contracts';
 import { DAY_MS } from '@colonnade/contracts/time';
 import { parseMasterHosts } from '@colonnade/estate-store/master-hosts';
 import type { HealthCheck, ProblemDefinition } from '../check.ts';
 import type { HealthEvidence } from '../evidence.ts';
 import { type HealthFinding, toMasterFailure } from '../findings.ts';
-import { toIsoTime } from '../time.ts';
 
 export const MASTER_REPORTS_PROBLEM = {
   name: 'master_reports',

@@ -1,7 +1,7 @@
+import { toIsoTime } from '@colonnade/contracts';
 import type { HealthCheck, ProblemDefinition } from '../check.ts';
 import type { HealthEvidence } from '../evidence.ts';
 import type { HealthFinding } from '../findings.ts';
-import { toIsoTime } from '../time.ts';
 
 const SILENT_MASTER_PROBLEM = {
   name: 'silent_master',

@@ -1,6 +1,6 @@
+import { toIsoTime } from '@colonnade/contracts';
 import type { ProblemDefinition } from '../check.ts';
 import type { HealthFinding } from '../findings.ts';
-import { toIsoTime } from '../time.ts';
 
 export const WEBHOOK_PROBLEM = {
   name: 'webhook',

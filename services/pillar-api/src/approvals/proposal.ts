@@ -4,12 +4,12 @@ import {
   type EstateEventType,
   type ProposalState,
   type ProposalView,
+  toIsoTime,
 } from '@colonnade/contracts';
 import type { OutboxDraft, ProtectionRecord } from '@colonnade/estate-store';
 import type { BookkeepingMutation } from '../estate/estate.ts';
 import { buildEstateEvent } from '../estate/estate-events.ts';
 import type { Proposal, ProposalCloseKind } from '../estate/stored-proposals.ts';
-import { toIsoTime } from '../estate/view-fields.ts';
 import { getPersonName, type Person } from './people.ts';
 
 export type { Proposal };

@@ -1,3 +1,4 @@
+import { toIsoTime } from '@colonnade/contracts';
 import {
   checkTaskTransition,
   type ImportedTaskDraft,
@@ -5,7 +6,6 @@ import {
   type TaskRecord,
 } from '@colonnade/estate-store';
 import { createFieldError } from '../estate/field-error.ts';
-import { toIsoTime } from '../estate/view-fields.ts';
 import { toIdentityBlockView, toStoredTokenDelivery } from '../tasks/identity-block.ts';
 import {
   type ImportRecord,

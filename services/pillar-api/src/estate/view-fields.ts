@@ -1,5 +1,5 @@
 // How stored fields appear in responses, exports and events.
-import { readOutline, SECRET_MASK } from '@colonnade/contracts';
+import { readOutline, SECRET_MASK, toIsoTime } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
 import type { Value } from '@colonnade/value';
 
@@ -20,10 +20,6 @@ export function toOutlineFields({ value }: Pick<PillarRecord, 'value'>): {
 /** Returns the content that a response shows for a pillar, for measuring page size. */
 export function toDisplayContent(pillar: Pick<PillarRecord, 'value' | 'isSecret'>): Value {
   return readOutline(pillar.value)?.value ?? toDisplayValue(pillar);
-}
-
-export function toIsoTime(epochMs: number): string {
-  return new Date(epochMs).toISOString();
 }
 
 export function toOptionalIsoTime(epochMs: number | undefined): string | null {

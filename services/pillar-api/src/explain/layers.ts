@@ -1,8 +1,8 @@
-import { ColonnadeError, type ExplainResponse, LIMITS } from '@colonnade/contracts';
+import { ColonnadeError, type ExplainResponse, LIMITS, toIsoTime } from '@colonnade/contracts';
 import type { EstateStore, PillarRecord } from '@colonnade/estate-store';
 import { toCanonicalBytes } from '@colonnade/value';
 import { readPartialSnapshot } from '../estate/read-snapshot.ts';
-import { toDisplayContent, toDisplayValue, toIsoTime, toOutlineFields } from '../estate/view-fields.ts';
+import { toDisplayContent, toDisplayValue, toOutlineFields } from '../estate/view-fields.ts';
 
 type Origin = ExplainResponse['keys'][number]['winner'];
 type Store = Pick<EstateStore, 'snapshot' | 'listVersions'>;

@@ -4,6 +4,7 @@ import {
   formatQuantity,
   formatSchemaId,
   type SchemaTarget,
+  toIsoTime,
 } from '@colonnade/contracts';
 import {
   type ChangeKey,
@@ -22,7 +23,6 @@ import { describePillarenv } from '../estate/describe-pillarenv.ts';
 import { readClockAndChangedKeys } from '../estate/read-snapshot.ts';
 import { toComparableSchemaValue } from '../estate/schema-form.ts';
 import { iterateProposals, type Proposal } from '../estate/stored-proposals.ts';
-import { toIsoTime } from '../estate/view-fields.ts';
 import { formatMinionKey } from '../minions/reach.ts';
 import { listSealedIds } from '../secrets/sealed-ids.ts';
 import { toPillarFileForm } from './file-form.ts';

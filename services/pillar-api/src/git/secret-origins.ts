@@ -1,6 +1,6 @@
 // Files never contain secrets, so each one that they name must come from somewhere: the stored pillar, a pillar named
 // under `moved`, a proposal, or the history.
-import { formatFileScope } from '@colonnade/contracts';
+import { formatFileScope, toIsoTime } from '@colonnade/contracts';
 import type { PillarAddress, PillarRecord } from '@colonnade/estate-store';
 import { type ValueObject, valuesEqualWithKeyOrder } from '@colonnade/value';
 import {
@@ -13,7 +13,6 @@ import {
   getMarkerTag,
   listSealedFields,
 } from '@colonnade/value/outline';
-import { toIsoTime } from '../estate/view-fields.ts';
 import { getSealedIdOutline } from '../secrets/sealed-ids.ts';
 import { type ComparisonContext, FieldError, MissingSecret, type SecretOrigin } from './comparison.ts';
 import { isInBaseline } from './drift.ts';

@@ -1,8 +1,8 @@
 // Reverting a commit that replaced a secret turns `!sealed ID` back into `!secret`, which keeps the new secret. A pull
 // makes the same edit, but it also moves `seen` past the replacement.
+import { toIsoTime } from '@colonnade/contracts';
 import type { EstateStore, PillarVersion } from '@colonnade/estate-store';
 import { type FoundMarker, formatFieldPath, listMarkers } from '@colonnade/value/outline';
-import { toIsoTime } from '../estate/view-fields.ts';
 import { listSealedIds } from '../secrets/sealed-ids.ts';
 import type { ComparisonContext } from './comparison.ts';
 import { describeSecretLocation } from './secret-origins.ts';

@@ -1,7 +1,6 @@
-import type { MinionStateName } from '@colonnade/contracts';
+import { type MinionStateName, toIsoTime } from '@colonnade/contracts';
 import type { EstateStore, MinionStateFilter } from '@colonnade/estate-store';
 import type { FleetEvidence, MinionSample, UnknownStatesReason } from '@colonnade/health';
-import { toIsoTime } from '../estate/view-fields.ts';
 import type { MinionCountsByMaster } from '../minions/counts.ts';
 import { recordMinionEvidence } from '../minions/states/record.ts';
 import { findMasterSilentSinceMs } from '../minions/states/silence.ts';

@@ -1,4 +1,4 @@
-import { type HealthReport, LIMITS } from '@colonnade/contracts';
+import { type HealthReport, LIMITS, toIsoTime } from '@colonnade/contracts';
 import {
   condenseFindings,
   getCheckKind,
@@ -9,7 +9,6 @@ import {
   listIssuerStates,
 } from '@colonnade/health';
 import type { Principal } from '../auth/authenticate.ts';
-import { toIsoTime } from '../estate/view-fields.ts';
 import type { HealthExamination } from './examine.ts';
 import { computePartStates } from './parts.ts';
 

@@ -1,6 +1,5 @@
-import type { MinionVersion } from '@colonnade/contracts';
+import { type MinionVersion, toIsoTime } from '@colonnade/contracts';
 import { getExplicitCollections, type MinionRecord, type RecordState } from '@colonnade/estate-store';
-import { toIsoTime } from '../estate/view-fields.ts';
 
 /**
  * Converts a minion's stored states to a list of changes. A state records only who replaced or deleted it, so the

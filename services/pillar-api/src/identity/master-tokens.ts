@@ -1,7 +1,12 @@
-import { type CallContext, ColonnadeError, withNewDeadline, type zMasterToken } from '@colonnade/contracts';
+import {
+  type CallContext,
+  ColonnadeError,
+  toIsoTime,
+  withNewDeadline,
+  type zMasterToken,
+} from '@colonnade/contracts';
 import type { z } from 'zod';
 import type { Principal } from '../auth/authenticate.ts';
-import { toIsoTime } from '../estate/view-fields.ts';
 import type { KmsClient } from '../kms/kms.ts';
 
 /** The default is a full year, because only an admin can renew a master's token. */

@@ -1,5 +1,4 @@
-import { type CertificateAuthority, ColonnadeError } from '@colonnade/contracts';
-import { toIsoTime } from '../estate/view-fields.ts';
+import { type CertificateAuthority, ColonnadeError, toIsoTime } from '@colonnade/contracts';
 import {
   findScopesUsingAuthority,
   requireRotatable,

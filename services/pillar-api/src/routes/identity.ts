@@ -5,13 +5,13 @@ import {
   HOST_KEY_PATTERN,
   listWorkloadScopes,
   minionEnv,
+  toIsoTime,
   type Workload,
 } from '@colonnade/contracts';
 import type { WorkloadIdentity } from '@colonnade/identity';
 import type { Principal } from '../auth/authenticate.ts';
 import { recordAuditSummary } from '../estate/audit-annotations.ts';
 import type { Estate } from '../estate/estate.ts';
-import { toIsoTime } from '../estate/view-fields.ts';
 import { recordAcceptedKey } from '../http/host-rate-keys.ts';
 import { encodeCursor, parsePageOptions, slicePage } from '../http/pagination.ts';
 import { implement, type Route } from '../http/route.ts';

@@ -6,6 +6,7 @@ import {
   type InventoryFacts,
   LIMITS,
   type ScopeTarget,
+  toIsoTime,
   UNCHANGED_INVENTORY_ANNOTATION,
   type zInventory,
   zInventoryFacts,
@@ -20,7 +21,6 @@ import { requireInventorySender } from '../auth/rights.ts';
 import { annotateAudit, recordAuditSummary } from '../estate/audit-annotations.ts';
 import type { Estate } from '../estate/estate.ts';
 import { buildEstateEvent, buildInventoryEvent, getMinionPath } from '../estate/estate-events.ts';
-import { toIsoTime } from '../estate/view-fields.ts';
 import { buildEtag } from '../http/etag.ts';
 import { createRecordHandlers } from '../http/record-handlers.ts';
 import type { OnRefused } from '../http/refusal.ts';

@@ -1,6 +1,5 @@
-import { ColonnadeError, formatQuantity, kmsSetMinVersion } from '@colonnade/contracts';
+import { ColonnadeError, formatQuantity, kmsSetMinVersion, toIsoTime } from '@colonnade/contracts';
 import type { Estate } from '../estate/estate.ts';
-import { toIsoTime } from '../estate/view-fields.ts';
 import { encodeCursor, parsePageOptions, slicePage } from '../http/pagination.ts';
 import { implement, type Route } from '../http/route.ts';
 import {

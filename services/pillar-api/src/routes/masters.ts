@@ -5,6 +5,7 @@ import {
   type CredentialKind,
   LIMITS,
   missingRecordErrorOptions,
+  toIsoTime,
   type Workload,
 } from '@colonnade/contracts';
 import { type MasterHostStatus, type MasterRecord, parseMasterHosts } from '@colonnade/estate-store';
@@ -12,7 +13,7 @@ import type { Principal } from '../auth/authenticate.ts';
 import type { Estate } from '../estate/estate.ts';
 import { buildMasterEvent } from '../estate/estate-events.ts';
 import type { Actor } from '../estate/pipeline-types.ts';
-import { toIsoTime, toOptionalIsoTime, toServeField } from '../estate/view-fields.ts';
+import { toOptionalIsoTime, toServeField } from '../estate/view-fields.ts';
 import { slicePage } from '../http/pagination.ts';
 import { createRecordHandlers, withWarningsInBody } from '../http/record-handlers.ts';
 import { implement, type Route } from '../http/route.ts';

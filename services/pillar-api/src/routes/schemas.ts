@@ -1,7 +1,6 @@
-import { parseSchemaId, ROOT_TGT_ID, type ScopeTarget } from '@colonnade/contracts';
+import { parseSchemaId, ROOT_TGT_ID, type ScopeTarget, toIsoTime } from '@colonnade/contracts';
 import type { SchemaRecord } from '@colonnade/estate-store';
 import { draftSchema, toSchemaRequirements } from '../estate/schema-form.ts';
-import { toIsoTime } from '../estate/view-fields.ts';
 import { buildEtag, checkPutPreconditions, toCreatePreconditionError } from '../http/etag.ts';
 import { createRecordHandlers } from '../http/record-handlers.ts';
 import { implement, type Route } from '../http/route.ts';

@@ -1,6 +1,5 @@
-import { type CallContext, ColonnadeError } from '@colonnade/contracts';
+import { type CallContext, ColonnadeError, toIsoTime } from '@colonnade/contracts';
 import type { Principal } from '../auth/authenticate.ts';
-import { toIsoTime } from '../estate/view-fields.ts';
 import { implement, type Route } from '../http/route.ts';
 import {
   beginDownload,

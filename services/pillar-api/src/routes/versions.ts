@@ -1,5 +1,5 @@
 import { setImmediate } from 'node:timers/promises';
-import { ColonnadeError, isWholeSecret, remainingMs } from '@colonnade/contracts';
+import { ColonnadeError, isWholeSecret, remainingMs, toIsoTime } from '@colonnade/contracts';
 import type { EstateStore, PillarVersion } from '@colonnade/estate-store';
 import { valuesEqualWithKeyOrder } from '@colonnade/value';
 import { isMarker, valueToOutline } from '@colonnade/value/outline';
@@ -11,7 +11,7 @@ import {
 import { createPastTargetLocator } from '../auth/past-targets.ts';
 import { createPermissionFilter, requirePermissionOn } from '../auth/rights.ts';
 import { withReasons } from '../estate/audit-annotations.ts';
-import { toDisplayContent, toDisplayValue, toIsoTime, toOutlineFields } from '../estate/view-fields.ts';
+import { toDisplayContent, toDisplayValue, toOutlineFields } from '../estate/view-fields.ts';
 import { diffValues } from '../history/diff.ts';
 import { buildEtag, checkIfMatch } from '../http/etag.ts';
 import { encodeCursor, fillPage, parsePageOptions } from '../http/pagination.ts';

@@ -3,6 +3,7 @@ import {
   IDENTITY_KEY_NAME,
   type PillarView,
   taskEnv,
+  toIsoTime,
   type zCollectionView,
   type zKeyVersion,
   type zKeyVersionView,
@@ -30,13 +31,7 @@ import {
 import { parseValue } from '@colonnade/value';
 import type { z } from 'zod';
 import { getRevocationKind } from '../auth/revocations.ts';
-import {
-  toDisplayValue,
-  toIsoTime,
-  toOptionalIsoTime,
-  toOutlineFields,
-  toServeField,
-} from '../estate/view-fields.ts';
+import { toDisplayValue, toOptionalIsoTime, toOutlineFields, toServeField } from '../estate/view-fields.ts';
 import { buildEtag } from '../http/etag.ts';
 import type { RewrapStatus } from '../secrets/rewrap/worker.ts';
 import { getEventTypes } from '../service-events/event-types.ts';

@@ -1,7 +1,6 @@
 import type { StoredMessage } from '@colonnade/bus';
-import { ColonnadeError, parseServiceSource, readStoredEvent } from '@colonnade/contracts';
+import { ColonnadeError, parseServiceSource, readStoredEvent, toIsoTime } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
-import { toIsoTime } from '../estate/view-fields.ts';
 import { hasSecretEventFields } from './event-types.ts';
 
 type DeliveryFailure = { attempts?: number | undefined; reason?: string | undefined };

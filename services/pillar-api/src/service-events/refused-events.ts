@@ -7,11 +7,11 @@ import {
   HEADER_HOOKS_SUCCEEDED,
   LIMITS,
   parseMessage,
+  toIsoTime,
   zDeadLetter,
 } from '@colonnade/contracts';
 import type { OutsideServiceRecord } from '@colonnade/estate-store';
 import type { Value } from '@colonnade/value';
-import { toIsoTime } from '../estate/view-fields.ts';
 import { stripEventData } from './dead-letters.ts';
 import { hasSecretEventFields } from './event-types.ts';
 

@@ -1,5 +1,5 @@
 import type { Bus, Inbox } from '@colonnade/bus';
-import { toIsoTime } from '../estate/view-fields.ts';
+import { toIsoTime } from '@colonnade/contracts';
 import { countFreeSlots } from './inbox-capacity.ts';
 import { type InboxProgress, readInboxProgress } from './position.ts';
 import { SOURCE_STREAMS, type Subscriber } from './subscriber.ts';

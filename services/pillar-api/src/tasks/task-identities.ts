@@ -3,6 +3,7 @@ import {
   ColonnadeError,
   taskTarget,
   toColonnadeError,
+  toIsoTime,
   type zIdentityToken,
   type zTaskCreated,
 } from '@colonnade/contracts';
@@ -10,7 +11,6 @@ import type { EstateStore, TaskRecord } from '@colonnade/estate-store';
 import type { z } from 'zod';
 import type { Principal } from '../auth/authenticate.ts';
 import { requirePermission, requirePermissionOn } from '../auth/rights.ts';
-import { toIsoTime } from '../estate/view-fields.ts';
 import type { KmsClient } from '../kms/kms.ts';
 import type { Telemetry } from '../telemetry.ts';
 import type { TaskStatePublisher } from './task-states.ts';

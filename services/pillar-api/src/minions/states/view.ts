@@ -1,5 +1,5 @@
 import { setImmediate } from 'node:timers/promises';
-import { LIMITS, type MinionStateName, type MinionStatus } from '@colonnade/contracts';
+import { LIMITS, type MinionStateName, type MinionStatus, toIsoTime } from '@colonnade/contracts';
 import {
   findUnservedGeneration,
   isSaltKeyUnlisted,
@@ -11,7 +11,6 @@ import {
   parseMasterHosts,
 } from '@colonnade/estate-store';
 import type { Estate } from '../../estate/estate.ts';
-import { toIsoTime } from '../../estate/view-fields.ts';
 import type { StateReliabilityMonitor } from './reliability.ts';
 import { findMasterSilentSinceMs, getLastMasterContactMs } from './silence.ts';
 

@@ -1,1 +1,0 @@
-export const toIsoTime = (epochMs: number): string => new Date(epochMs).toISOString();
