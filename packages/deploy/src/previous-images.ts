@@ -40,7 +40,7 @@ export function keepNewerPreviousImages(
       .at(-1);
     if (newest !== undefined && isNewerThanDefault(part, newest.version)) {
       images[part] = newest.image;
-      notes.push(describeKeptVersion(part, newest.version));
+      notes.push(describeKeptVersion(part, newest.version, newest.image));
     } else if (newest?.image !== SERVER_PROGRAMS[part].image) newDefaults.add(SERVER_PROGRAMS[part].image);
   }
   if (newDefaults.size > 0)

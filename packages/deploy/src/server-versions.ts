@@ -20,5 +20,5 @@ export const isDefaultProduct = (part: ServerPart, image: string): boolean =>
 export const isNewerThanDefault = (part: ServerPart, version: string): boolean =>
   !isVersionAtLeast(parseImage(SERVER_PROGRAMS[part].image).version, version);
 
-export const describeKeptVersion = (part: ServerPart, version: string): string =>
-  `${part} stays at ${version}, which is newer than the default, ${SERVER_PROGRAMS[part].image}. To change it, set images.${part} in colonnade.yaml`;
+export const describeKeptVersion = (part: ServerPart, version: string, image: string): string =>
+  `${part} stays at ${version} (${image}), which is newer than the default, ${SERVER_PROGRAMS[part].image}. To change it, set images.${part} in colonnade.yaml`;

@@ -65,7 +65,7 @@ test('a Compose host keeps a server that is newer than the default', async (t) =
   const floating = { image: 'redis:7.4', version: '7.4.100' };
   const { image, messages } = await upgradeRedis(t, floating);
   assert.equal(image, 'redis:7.4');
-  assert.match(messages, /redis stays at 7\.4\.100.*images\.redis/u);
+  assert.match(messages, /redis stays at 7\.4\.100 \(redis:7\.4\).*images\.redis/u);
   for (const [host, expected] of [
     [{ image: 'mirror.example:5000/redis:7.4.100' }, 'mirror.example:5000/redis:7.4.100'],
     [{ ...floating, isRemoved: true }, 'redis:7.4'],
@@ -112,7 +112,7 @@ for (const [runtime, config, file] of [
     };
     const readImage = () => /image: "?(redis:[\d.]+)/u.exec(readFileSync(path.join(out, file), 'utf8'))?.[1];
     assert.doesNotMatch(write('redis:7.4.100'), /These files use/u);
-    assert.match(write(), /^redis stays at 7\.4\.100/u);
+    assert.match(write(), /^redis stays at 7\.4\.100 \(redis:7\.4\.100\)/u);
     assert.equal(readImage(), 'redis:7.4.100');
     assert.deepEqual([write('redis:7.4'), readImage()], ['', 'redis:7.4']);
     assert.match(write(), new RegExp(`^These files use ${PIN}\\. `, 'u'));

@@ -39,7 +39,7 @@ export async function inspectInstalledImages(
       );
     } else if (isNewerThanDefault(part, version)) {
       keptImages[part] = image;
-      site.print(`${host}: ${describeKeptVersion(part, version)}`);
+      site.print(`${host}: ${describeKeptVersion(part, version, image)}`);
     }
   }
   return { installedImages, keptImages };
