@@ -136,7 +136,7 @@ export const compatibilitySettings = {
 
 export const fileWatchSettings = {
   unwatchedPaths: optionalSetting('UNWATCHED_PATHS', commaSeparated(filePath, { min: 1 }), {
-    help: 'Comma-separated list of files that you supply again at each start, so that removing them is not reported as a loss',
+    help: 'Comma-separated list of files that you supply again at each start, so that removing them is not reported as a loss. Use the exact paths that `health` names, because a folder does not cover the files in it',
   }),
 };
 
