@@ -89,7 +89,7 @@ test('the warning names no pillar or minion to a scoped editor', async () => {
   await run('minion add east web-2 --collection us');
   try {
     const { stderr } = await run('collection set us --parent shop', 0, env);
-    assert.match(stderr, /this breaks references: another pillar/u);
+    assert.match(stderr, /this breaks references: one or more in other pillars\. For details, ask/u);
     assert.doesNotMatch(stderr, /url|port|web-2/u);
   } finally {
     await run('minion remove east web-2 --collection us');
@@ -106,6 +106,13 @@ test('piped health lists idle readers unless COMPATIBILITY includes 0.5', async 
     assert.match((await run('health', 0, { COMPATIBILITY })).stdout, / 0 waiting/u);
   for (const COMPATIBILITY of ['0.5', '0.4,0.5'])
     assert.doesNotMatch((await run('health', 0, { COMPATIBILITY })).stdout, / 0 waiting/u);
+});
+
+test('piped health warns about a COMPATIBILITY that it ignores', async () => {
+  const { stdout, stderr } = await run('health', 0, { COMPATIBILITY: '0.5.0' });
+  assert.match(stdout, / 0 waiting/u);
+  assert.match(stderr, /warning: COMPATIBILITY is ignored/u);
+  assert.doesNotMatch((await run('health --json', 0, { COMPATIBILITY: '0.5.0' })).stderr, /COMPATIBILITY/u);
 });
 
 test('two days later, with COMPATIBILITY=0.4,0.5', async (t) => {
@@ -148,7 +155,7 @@ test('two days later, with COMPATIBILITY=0.4,0.5', async (t) => {
   await t.test(
     'retention says that it is paused, and removes versions once the date is confirmed',
     async () => {
-      assert.match((await run('retention run --yes')).stderr, /warning: .*--trust-date/u);
+      assert.match((await run('retention run --yes')).stderr, /warning: .*did not look for.*--trust-date/u);
       assert.partialDeepStrictEqual(await runJson('retention run --yes'), { removed: 0, paused: true });
       assert.equal(await countVersions(), 2);
       assert.equal((await runJson('retention run --yes --trust-date')).paused, undefined);

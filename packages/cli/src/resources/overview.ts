@@ -10,6 +10,7 @@ import {
   MINION_STATES,
   OPTIONAL_SERVICES,
   parseCompatibility,
+  warnIfInvalidCompatibility,
 } from '@colonnade/contracts';
 import { defineApiCommand } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
@@ -144,6 +145,8 @@ export const AUDIT_HEALTH_IMPACT_COMMANDS = [
       const response = await api.call('GET /health', {});
       const report = session.isHumanReadable ? toCondensedReport(response) : response;
       await showResult(session, report, () => getHealthFields(report, session));
+      if (!session.json && !session.out.isTerminal)
+        warnIfInvalidCompatibility(session.env.COMPATIBILITY, (text) => session.out.note(`warning: ${text}`));
       for (const warning of report.warnings ?? []) session.out.note(`warning: ${warning}`);
       if (!session.json) for (const step of listNextSteps(report)) session.out.note(`to do: ${step}`);
     },

@@ -32,7 +32,7 @@ export type VisiblePillarNames = readonly string[] | undefined;
 
 const isVisible = (path: string, visibleNames: readonly string[]) =>
   visibleNames.some((name) => path === name || path.startsWith(`${name}:`));
-const FULL_ACCESS_HINT = 'A caller who can read the whole estate is told more';
+const FULL_ACCESS_HINT = 'For details, ask someone who can read the whole estate';
 
 /** Describes the first few schema violations on one line. */
 export function describeSchemaViolations(
@@ -56,7 +56,9 @@ export function describeBrokenReferences(
 ): string {
   if (visibleNames !== undefined) {
     // The reason is left out, because it describes the keys and types of the reference's target.
-    const paths = broken.map(({ path }) => (isVisible(path, visibleNames) ? path : 'another pillar'));
+    const paths = broken.map(({ path }) =>
+      isVisible(path, visibleNames) ? path : 'one or more in other pillars',
+    );
     return `${[...new Set(paths)].slice(0, MAX_LISTED_PATHS).join('; ')}. ${FULL_ACCESS_HINT}`;
   }
   const listedMinions = new Set<string>();

@@ -129,7 +129,7 @@ function describePause(lastTrustedMs: number | undefined): string {
   const effect =
     lastTrustedMs === undefined
       ? 'no version was removed for its age'
-      : `versions that expired after ${new Date(lastTrustedMs).toISOString()} were kept`;
+      : `this run did not look for versions that expired after ${new Date(lastTrustedMs).toISOString()}`;
   const advice = `If ${new Date().toISOString()} is the right time, run this again with --trust-date (?trust_date=true)`;
   return `${effect}, because the server's date has jumped or Colonnade was stopped for over a day. ${advice}`;
 }
