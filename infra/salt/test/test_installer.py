@@ -126,6 +126,13 @@ class Rollback(ConfigCase):
         self.assertEqual((self.root / "token").stat().st_mode & 0o777, 0o640)
         self.assertEqual(sorted(os.listdir(self.root)), ["link", "master", "token"])
 
+    def test_deleting_a_backup_does_not_look_like_a_change_since_the_restart(self):
+        self.lay_out({})
+        with Transaction() as transaction:
+            transaction.write(self.root / "master", b"new")
+            os.utime(self.root, (1, 1))
+        self.assertEqual((os.listdir(self.root), self.root.stat().st_mtime), (["master"], 1))
+
     def test_the_module_survives_ctrl_c_after_every_rename(self):
         self.lay_out({"module/join": "old"})
         self.addCleanup(signal.signal, signal.SIGINT, signal.signal(signal.SIGINT, signal.default_int_handler))

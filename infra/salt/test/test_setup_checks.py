@@ -63,6 +63,19 @@ class SetupChecks(ConfigCase):
         os.utime(self.root / "pid", (0, 0))
         self.assertEqual(self.check(), ["warning restart_pending"])
 
+    def test_deleting_a_file_that_hid_a_list_needs_a_restart(self):
+        self.write({CONF: "", "master": HEALTHY[CONF], "master.d/zz.conf": "ext_pillar: [vault: x]\n"})
+        running = self.load()
+        for path in self.root.rglob("*"):
+            os.utime(path, (1, 1))
+        self.assertEqual(self.check(running), ["problem shadowed_setting"])
+        self.assertIn("restart salt-master", self.text)
+        (self.root / "master.d/zz.conf").unlink()
+        runner = {**self.load(), "__cli": "salt-run"}
+        self.assertEqual([self.check(running), self.check(runner)], [["warning restart_pending"]] * 2)
+        self.write({"pid": "2"})
+        self.assertEqual([self.check(), self.check(runner)], [[], []])
+
     def test_another_copy_of_the_module(self):
         self.write({"master": "extension_modules: ROOT/synced\n", "synced/pillar/colonnade.py": "# Old\n"})
         self.assertEqual(self.check(), ["warning duplicate_module"])

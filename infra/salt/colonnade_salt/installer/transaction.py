@@ -50,7 +50,7 @@ class Transaction:
             backup = file.with_name(f".colonnade-{secrets.token_hex(8)}")
             self._undo.callback(_restore, backup, file)
             os.link(file, backup, follow_symlinks=False)
-            self._cleanup.callback(backup.unlink)
+            self._cleanup.callback(_delete_backup, backup)
         else:
             self._undo.callback(file.unlink, missing_ok=True)
         if data is None:
@@ -101,6 +101,14 @@ def replace_file(file: pathlib.Path, data: bytes, private_to: Owner | None) -> N
         os.replace(draft, file)
     finally:
         pathlib.Path(draft).unlink(missing_ok=True)
+
+
+def _delete_backup(backup: pathlib.Path) -> None:
+    """Keep the folder's modification time, or ``colonnade.check`` would ask for another restart."""
+    status = backup.parent.stat()
+    backup.unlink()
+    with contextlib.suppress(OSError):
+        os.utime(backup.parent, ns=(status.st_atime_ns, status.st_mtime_ns))
 
 
 def _restore(backup: pathlib.Path, original: pathlib.Path) -> None:

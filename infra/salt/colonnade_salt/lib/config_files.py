@@ -28,7 +28,8 @@ class ShadowedSetting:
     def describe(self) -> str:
         return (
             f"Salt ignores {', '.join(self.names)} under {self.setting} in {self.file}, because {self.winner} "
-            f"replaces that list. Keep {self.setting} in one of these files, with all the entries that you need."
+            f"replaces that list. Keep {self.setting} in one of these files, with all the entries that you need, "
+            "and then restart salt-master."
         )
 
 

@@ -587,7 +587,8 @@ class ShadowedSetting:
     def describe(self) -> str:
         return (
             f"Salt ignores {', '.join(self.names)} under {self.setting} in {self.file}, because {self.winner} "
-            f"replaces that list. Keep {self.setting} in one of these files, with all the entries that you need."
+            f"replaces that list. Keep {self.setting} in one of these files, with all the entries that you need, "
+            "and then restart salt-master."
         )
 
 
@@ -3341,6 +3342,18 @@ def list_module_copies(opts: Opts) -> list[pathlib.Path]:
     return list(dict.fromkeys(file for folder in folders if os.path.isfile(file := folder / "colonnade.py")))
 
 
+def find_change_since_start(opts: Opts, config: ConfigFiles) -> pathlib.Path | None:
+    """Find a module, configuration file or folder that is newer than the running master."""
+    if not os.path.exists(opts["pidfile"]):
+        return None
+    started_at, main = os.path.getmtime(opts["pidfile"]), pathlib.Path(opts["conf_file"])
+    files = [pathlib.Path(file) for file in config.files]
+    # Only its folder shows that a file was deleted. The main file's folder also changes for unrelated reasons.
+    folders = {main.with_name("master.d"), *(file.parent for file in files)} - {main.parent}
+    paths = [*list_module_copies(opts)[:1], *files, *sorted(folders)]
+    return next((path for path in paths if path.exists() and path.stat().st_mtime > started_at), None)
+
+
 def read_cached_grains(opts: Opts, minion: str) -> Opts | None:
     import salt.utils.minions
 
@@ -3393,9 +3406,11 @@ def _check_restart(opts: Opts, config: ConfigFiles) -> Iterator[Finding]:
         yield Finding("restart_pending", "warning", "Colonnade's module has changed. Restart salt-master.")
     elif opts.get("__cli") == "salt-run":
         # A runner reads the files itself, so it can't know which options the daemon has.
-        for file, settings in config.files.items():
-            if given_options(settings) and os.path.getmtime(file) > started_at:
-                yield Finding("restart_pending", "warning", f"{file} has changed. Restart salt-master.")
+        if path := find_change_since_start(opts, config):
+            yield Finding("restart_pending", "warning", f"{path} has changed. Restart salt-master.")
+    elif missing := set(list_names(config.settings["ext_pillar"])).difference(list_names(opts.get("ext_pillar"))):
+        message = f"The running master lacks {', '.join(sorted(missing))} under ext_pillar. Restart salt-master."
+        yield Finding("restart_pending", "warning", message)
 
 
 def _check_module_files(opts: Opts) -> Iterator[Finding]:
