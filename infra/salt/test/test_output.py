@@ -99,5 +99,17 @@ class Masks(unittest.TestCase):
             self.assertEqual(mask_fields(ours, ours, fields_of(told)), masked)
 
 
+class CheckOutput(unittest.TestCase):
+    def test_the_last_line_reflects_the_findings(self):
+        for level, retcode, verdict in (
+            ("advice", 0, "No problems found."),
+            ("warning", 0, "The check passed with warnings."),
+            ("warning", 1, "The check failed."),
+        ):
+            report = {"outputter": "colonnade", "version": "1", "passed": [], "retcode": retcode}
+            text = load().output({**report, "findings": [{"level": level, "message": "Look."}]})
+            self.assertEqual(text.splitlines()[-1], verdict)
+
+
 if __name__ == "__main__":
     unittest.main()

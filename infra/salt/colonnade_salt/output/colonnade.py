@@ -26,7 +26,9 @@ def _format_check(report: dict) -> str:
     lines = [f"Colonnade module {report['version']}"]
     lines += [f"Tested: {', '.join(report['passed'])}."] if report["passed"] else []
     lines += [f"{finding['level']}: {finding['message']}" for finding in report["findings"]]
-    return "\n".join([*lines, "The check failed." if report["retcode"] else "No problems found."])
+    has_warnings = any(finding["level"] == "warning" for finding in report["findings"])
+    verdict = "The check passed with warnings." if has_warnings else "No problems found."
+    return "\n".join([*lines, "The check failed." if report["retcode"] else verdict])
 
 
 def _branches(items):
