@@ -77,6 +77,14 @@ class Installer(ConfigCase):
         self.assertEqual(self.password.stat().st_mode & 0o777, 0o600)
         self.assertIn("Already up to date", self.install())
 
+    def test_a_second_run_mentions_a_pending_restart(self):
+        self.write({"master.d/pid.conf": "pidfile: ROOT/pid\n", "pid": "1"})
+        os.utime(self.root / "pid", (1, 1))
+        self.install()
+        self.assertIn("Already up to date. Restart salt-master", self.install())
+        self.write({"pid": "2"})
+        self.assertNotIn("Restart", self.install())
+
     def test_a_linked_credential_is_neither_copied_nor_replaced(self):
         self.install()
         self.write({"elsewhere": "not for Salt"})

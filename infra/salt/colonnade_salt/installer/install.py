@@ -16,7 +16,7 @@ from colonnade_salt.lib.config_files import Settings, list_names
 from colonnade_salt.lib.errors import misconfigured
 from colonnade_salt.lib.options import MARKER, given_options
 from colonnade_salt.lib.request_checks import CheckResult
-from colonnade_salt.lib.setup_checks import MODULE_VERSION, Finding
+from colonnade_salt.lib.setup_checks import MODULE_VERSION, Finding, find_change_since_start
 
 
 @dataclasses.dataclass(frozen=True)
@@ -34,7 +34,9 @@ def install(host: Host, connection: Connection, choices: Choices) -> None:
     changes = _plan_and_test(host, connection, choices)
     _print_preview(host, connection, choices, changes)
     if not (changes.module or changes.credentials or changes.draft.texts or changes.receipt != host.receipt):
-        return print_result(choices, "Already up to date.", False)
+        path = find_change_since_start(host.opts, host.config) if changes.receipt.joined else None
+        reminder = f" Restart salt-master, because {path} has changed since it started." if path else ""
+        return print_result(choices, f"Already up to date.{reminder}", False)
     if choices.switch and not _is_joined(host.config.settings):
         _compare_pillars(host, choices)
     if choices.dry_run:
