@@ -115,6 +115,14 @@ class Reports(ModuleCase):
             self.send_at(1463, 1464)
             self.assertEqual(check.call_count, 4)
 
+    def test_an_unavailable_api_is_only_a_warning_and_is_checked_again(self) -> None:
+        self.reply["accepts"] = ["setup"]
+        outage = [Finding("inventory_unavailable", "problem", "pillar-api answered 429")]
+        with mock.patch("colonnade_salt.lib.report.check_inventory_token", side_effect=[outage, []]):
+            self.send_at(0, 1, 2)
+        levels = [{one["level"] for one in setup["findings"]} - {"advice"} for setup in self.sent("setup")]
+        self.assertEqual(levels, [{"warning"}, set()])
+
     def test_report_name_replaces_the_hostname(self) -> None:
         Reporter({"cachedir": self.cachedir, "colonnade": {**self.options(), "report_name": "north-1"}}).send()
         self.assertEqual(self.sent("host"), ["north-1"])

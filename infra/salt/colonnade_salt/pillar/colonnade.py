@@ -2649,6 +2649,7 @@ RECENT_MS = 3_900_000
 _SPARE_BYTES = 800
 _MAX_ID_BYTES = 255
 _LEVELS = ("problem", "warning", "advice")
+_API_UNAVAILABLE = "inventory_unavailable"
 _UNSENDABLE = re.compile(r"[\x00-\x1f\x7f-\x9f\ud800-\udfff]")
 _CONNECTION_OPTIONS = (
     *("master", "host", "port", "unix_socket", "username", "password", "password_file"),
@@ -2715,7 +2716,7 @@ class Reporter:
         except ColonnadeError as error:
             log.warning("Colonnade: cannot report this host's setup, and will try again: %s", error.detail)
             return
-        if any(finding["level"] == "problem" for finding in setup["findings"]):
+        if any(finding["level"] == "problem" or finding["code"] == _API_UNAVAILABLE for finding in setup["findings"]):
             # Check again with the next report, so that the alert ends soon after the fix.
             self._setup_due_at = float("-inf")
 
@@ -2729,7 +2730,8 @@ class Reporter:
         findings = check_inventory_token(options)
         self._valid_token = None if findings else token
         self._token_due_at = time.monotonic() + TOKEN_CHECK_EVERY_S
-        return findings
+        # An outage or a rate limit doesn't mean that this host's setup is broken.
+        return [Finding(one.code, "warning", one.message) if one.code == _API_UNAVAILABLE else one for one in findings]
 
     def _send_summary(self, channel: "_Channel", summary: Fields) -> Fields:
         marks, now_ms = self._read_marks(), int(time.time() * 1000)
