@@ -48,6 +48,12 @@ test('writing an installer again creates no credentials, and max_token_days appl
   assert.match((await create('east')).stderr, /already exists/u);
 });
 
+test('options that are kept from the overwritten installer are named', async () => {
+  await writeFile(path.join(cli.dir, 'typo'), 'inventory_grain: [site]');
+  assert.equal((await create('east --installer join --options typo')).stderr, '');
+  assert.match((await create('east --installer join')).stderr, /from the earlier join: inventory_grain\. /u);
+});
+
 test('tokens near expiry are renewed under the same name, and the old ones stay valid', async (t) => {
   const { token } = await world.addMaster('west');
   const old = await api.call('POST /tokens', {

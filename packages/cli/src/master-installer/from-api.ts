@@ -21,6 +21,16 @@ type NewMaster = z.input<typeof zMasterCreate>;
 
 /** `colonnade start` reloads Redis's users at least every five seconds. */
 const LOCAL_WAIT_S = 10;
+const AUTOMATIC_OPTIONS = new Set([
+  'master',
+  'username',
+  'password_file',
+  'token_file',
+  'inventory_token_file',
+  'api_url',
+  'api_ca',
+  'bridge_key',
+]);
 
 /** Implements `master create --installer`, which also accepts a master that is already registered. */
 export async function createMasterWithInstaller(
@@ -77,7 +87,7 @@ export async function createMasterWithInstaller(
 
 /** Collects what is known without asking the API. An earlier installer supplies its credentials and options. */
 async function gatherSettings(
-  { env, selection }: Session,
+  { env, out, selection }: Session,
   id: string,
   file: string,
   optionsFile: string | undefined,
@@ -103,6 +113,11 @@ async function gatherSettings(
     throw usageError(
       `the installer needs Redis's address: add --options FILE, with a line such as "host: redis.example". If you installed with deploy, use "colonnade deploy master ${id} --installer FILE"`,
     );
+  const kept = Object.keys(previous?.options ?? {}).filter(
+    (name) => !AUTOMATIC_OPTIONS.has(name) && !(local && name === 'port'),
+  );
+  if (!given && kept.length > 0)
+    out.note(`Keeping options from the earlier ${file}: ${kept.join(', ')}. To replace them, use --options`);
   return {
     options,
     files: { ...(apiCa && { 'api-ca.crt': apiCa }), ...previous?.files, ...given?.files },
