@@ -54,6 +54,11 @@ test('options that are kept from the overwritten installer are named', async () 
   assert.match((await create('east --installer join')).stderr, /from the earlier join: inventory_grain\. /u);
 });
 
+test('more tokens for an existing master are announced', async () => {
+  const { stderr } = await create('east --installer other');
+  assert.match(stderr, /Created a new master token and a new inventory token for east/u);
+});
+
 test('tokens near expiry are renewed under the same name, and the old ones stay valid', async (t) => {
   const { token } = await world.addMaster('west');
   const old = await api.call('POST /tokens', {

@@ -61,6 +61,11 @@ export async function createMasterWithInstaller(
   if (local) await addLocalRedisPassword(local, user, rules);
   const connection = await addTokens({ api, out }, id, { options, files }, body.token_lifetime_s);
   await writeInstaller(session, file, { ...connection, redis_wait_s: local ? LOCAL_WAIT_S : 0 });
+  const created = Object.entries({ token: 'a new master token', 'inventory-token': 'a new inventory token' })
+    .filter(([name]) => connection.files[name] !== files[name])
+    .map(([, description]) => description);
+  if (existing && created.length > 0)
+    out.note(`Created ${created.join(' and ')} for ${id}. Delete the earlier ones once no host uses them`);
 
   // The whole line would replace the password that the master's hosts have now.
   const [field, value, instruction] = existing
