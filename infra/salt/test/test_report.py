@@ -1,6 +1,7 @@
 """The pages and the pace of a master's report."""
 
 import json
+import os
 import pathlib
 import time
 from unittest import mock
@@ -122,6 +123,20 @@ class Reports(ModuleCase):
             self.send_at(0, 1, 2)
         levels = [{one["level"] for one in setup["findings"]} - {"advice"} for setup in self.sent("setup")]
         self.assertEqual(levels, [{"warning"}, set()])
+
+    def test_a_new_inventory_token_is_not_blamed_for_earlier_failures(self) -> None:
+        file = pathlib.Path(self.cachedir, "inventory-token")
+        file.touch(0o600)
+        options = {**self.options(), "api_url": "http://127.0.0.1", "inventory_token_file": str(file)}
+        Marks(self.cachedir).write("a", "inventory_token")
+        Marks(self.cachedir).write("b", "timeout")
+        now = time.time()
+        for written_at in (now - 60, now + 60, now + 9000):
+            os.utime(file, (written_at, written_at))
+            with mock.patch("time.time", return_value=now + 120):
+                Reporter({"cachedir": self.cachedir, "colonnade": options}).send()
+        counts = [(len(one["causes"]), len(one["failures"])) for one in self.sent("summary")]
+        self.assertEqual(counts, [(2, 2), (1, 2), (2, 2)])
 
     def test_report_name_replaces_the_hostname(self) -> None:
         Reporter({"cachedir": self.cachedir, "colonnade": {**self.options(), "report_name": "north-1"}}).send()

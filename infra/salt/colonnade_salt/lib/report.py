@@ -4,6 +4,7 @@ import collections
 import contextlib
 import json
 import logging
+import os
 import re
 import socket
 import time
@@ -125,7 +126,10 @@ class Reporter:
         marks, now_ms = self._read_marks(), int(time.time() * 1000)
         # A mark from the future has no known age, and would override every later success.
         marks = [mark for mark in marks if mark.at_ms <= now_ms]
-        causes = collections.Counter(mark.cause for mark in marks if now_ms - mark.at_ms < RECENT_MS)
+        # A mark stays until its minion is retried, but says nothing about a token that was written later.
+        token_ms = self._read_token_time_ms()
+        current = (mark for mark in marks if not (mark.cause == "inventory_token" and mark.at_ms < token_ms <= now_ms))
+        causes = collections.Counter(mark.cause for mark in current if now_ms - mark.at_ms < RECENT_MS)
         summary["causes"] = [{"cause": cause, "count": count} for cause, count in causes.most_common(32)]
         rest = [mark for mark in marks if mark.minion > self._failures_after] or marks
         entries = ({"id": mark.minion, "cause": mark.cause, "age_ms": now_ms - mark.at_ms} for mark in rest)
@@ -133,6 +137,11 @@ class Reporter:
         reply = channel.ask({"summary": {**summary, "failures": failures}})
         self._failures_after = last
         return reply
+
+    def _read_token_time_ms(self) -> int:
+        with contextlib.suppress(KeyError, OSError, TypeError, ValueError):
+            return int(os.path.getmtime(given_options(self._opts)["inventory_token_file"]) * 1000)
+        return 0
 
     def _read_marks(self) -> list[Mark]:
         try:
