@@ -77,6 +77,14 @@ class Installer(ConfigCase):
         self.assertEqual(self.password.stat().st_mode & 0o777, 0o600)
         self.assertIn("Already up to date", self.install())
 
+    def test_a_second_run_mentions_a_pending_restart(self):
+        self.write({"master.d/pid.conf": "pidfile: ROOT/pid\n", "pid": "1"})
+        os.utime(self.root / "pid", (1, 1))
+        self.install()
+        self.assertIn("Already up to date. Restart salt-master", self.install())
+        self.write({"pid": "2"})
+        self.assertNotIn("Restart", self.install())
+
     def test_a_linked_credential_is_neither_copied_nor_replaced(self):
         self.install()
         self.write({"elsewhere": "not for Salt"})
@@ -125,6 +133,13 @@ class Rollback(ConfigCase):
         self.assertTrue((self.root / "link").is_symlink())
         self.assertEqual((self.root / "token").stat().st_mode & 0o777, 0o640)
         self.assertEqual(sorted(os.listdir(self.root)), ["link", "master", "token"])
+
+    def test_deleting_a_backup_does_not_look_like_a_change_since_the_restart(self):
+        self.lay_out({})
+        with Transaction() as transaction:
+            transaction.write(self.root / "master", b"new")
+            os.utime(self.root, (1, 1))
+        self.assertEqual((os.listdir(self.root), self.root.stat().st_mtime), (["master"], 1))
 
     def test_the_module_survives_ctrl_c_after_every_rename(self):
         self.lay_out({"module/join": "old"})

@@ -48,6 +48,17 @@ test('writing an installer again creates no credentials, and max_token_days appl
   assert.match((await create('east')).stderr, /already exists/u);
 });
 
+test('options that are kept from the overwritten installer are named', async () => {
+  await writeFile(path.join(cli.dir, 'typo'), 'inventory_grain: [site]');
+  assert.equal((await create('east --installer join --options typo')).stderr, '');
+  assert.match((await create('east --installer join')).stderr, /from the earlier join: inventory_grain\. /u);
+});
+
+test('more tokens for an existing master are announced', async () => {
+  const { stderr } = await create('east --installer other');
+  assert.match(stderr, /Created a new master token and a new inventory token for east/u);
+});
+
 test('tokens near expiry are renewed under the same name, and the old ones stay valid', async (t) => {
   const { token } = await world.addMaster('west');
   const old = await api.call('POST /tokens', {

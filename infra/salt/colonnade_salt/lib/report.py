@@ -4,6 +4,7 @@ import collections
 import contextlib
 import json
 import logging
+import os
 import re
 import socket
 import time
@@ -37,6 +38,7 @@ RECENT_MS = 3_900_000
 _SPARE_BYTES = 800
 _MAX_ID_BYTES = 255
 _LEVELS = ("problem", "warning", "advice")
+_API_UNAVAILABLE = "inventory_unavailable"
 _UNSENDABLE = re.compile(r"[\x00-\x1f\x7f-\x9f\ud800-\udfff]")
 _CONNECTION_OPTIONS = (
     *("master", "host", "port", "unix_socket", "username", "password", "password_file"),
@@ -103,7 +105,7 @@ class Reporter:
         except ColonnadeError as error:
             log.warning("Colonnade: cannot report this host's setup, and will try again: %s", error.detail)
             return
-        if any(finding["level"] == "problem" for finding in setup["findings"]):
+        if any(finding["level"] == "problem" or finding["code"] == _API_UNAVAILABLE for finding in setup["findings"]):
             # Check again with the next report, so that the alert ends soon after the fix.
             self._setup_due_at = float("-inf")
 
@@ -117,13 +119,17 @@ class Reporter:
         findings = check_inventory_token(options)
         self._valid_token = None if findings else token
         self._token_due_at = time.monotonic() + TOKEN_CHECK_EVERY_S
-        return findings
+        # An outage or a rate limit doesn't mean that this host's setup is broken.
+        return [Finding(one.code, "warning", one.message) if one.code == _API_UNAVAILABLE else one for one in findings]
 
     def _send_summary(self, channel: "_Channel", summary: Fields) -> Fields:
         marks, now_ms = self._read_marks(), int(time.time() * 1000)
         # A mark from the future has no known age, and would override every later success.
         marks = [mark for mark in marks if mark.at_ms <= now_ms]
-        causes = collections.Counter(mark.cause for mark in marks if now_ms - mark.at_ms < RECENT_MS)
+        # A mark stays until its minion is retried, but says nothing about a token that was written later.
+        token_ms = self._read_token_time_ms()
+        current = (mark for mark in marks if not (mark.cause == "inventory_token" and mark.at_ms < token_ms <= now_ms))
+        causes = collections.Counter(mark.cause for mark in current if now_ms - mark.at_ms < RECENT_MS)
         summary["causes"] = [{"cause": cause, "count": count} for cause, count in causes.most_common(32)]
         rest = [mark for mark in marks if mark.minion > self._failures_after] or marks
         entries = ({"id": mark.minion, "cause": mark.cause, "age_ms": now_ms - mark.at_ms} for mark in rest)
@@ -131,6 +137,11 @@ class Reporter:
         reply = channel.ask({"summary": {**summary, "failures": failures}})
         self._failures_after = last
         return reply
+
+    def _read_token_time_ms(self) -> int:
+        with contextlib.suppress(KeyError, OSError, TypeError, ValueError):
+            return int(os.path.getmtime(given_options(self._opts)["inventory_token_file"]) * 1000)
+        return 0
 
     def _read_marks(self) -> list[Mark]:
         try:

@@ -587,7 +587,8 @@ class ShadowedSetting:
     def describe(self) -> str:
         return (
             f"Salt ignores {', '.join(self.names)} under {self.setting} in {self.file}, because {self.winner} "
-            f"replaces that list. Keep {self.setting} in one of these files, with all the entries that you need."
+            f"replaces that list. Keep {self.setting} in one of these files, with all the entries that you need, "
+            "and then restart salt-master."
         )
 
 
@@ -2615,6 +2616,7 @@ import collections
 import contextlib
 import json
 import logging
+import os
 import re
 import socket
 import time
@@ -2648,6 +2650,7 @@ RECENT_MS = 3_900_000
 _SPARE_BYTES = 800
 _MAX_ID_BYTES = 255
 _LEVELS = ("problem", "warning", "advice")
+_API_UNAVAILABLE = "inventory_unavailable"
 _UNSENDABLE = re.compile(r"[\x00-\x1f\x7f-\x9f\ud800-\udfff]")
 _CONNECTION_OPTIONS = (
     *("master", "host", "port", "unix_socket", "username", "password", "password_file"),
@@ -2714,7 +2717,7 @@ class Reporter:
         except ColonnadeError as error:
             log.warning("Colonnade: cannot report this host's setup, and will try again: %s", error.detail)
             return
-        if any(finding["level"] == "problem" for finding in setup["findings"]):
+        if any(finding["level"] == "problem" or finding["code"] == _API_UNAVAILABLE for finding in setup["findings"]):
             # Check again with the next report, so that the alert ends soon after the fix.
             self._setup_due_at = float("-inf")
 
@@ -2728,13 +2731,17 @@ class Reporter:
         findings = check_inventory_token(options)
         self._valid_token = None if findings else token
         self._token_due_at = time.monotonic() + TOKEN_CHECK_EVERY_S
-        return findings
+        # An outage or a rate limit doesn't mean that this host's setup is broken.
+        return [Finding(one.code, "warning", one.message) if one.code == _API_UNAVAILABLE else one for one in findings]
 
     def _send_summary(self, channel: "_Channel", summary: Fields) -> Fields:
         marks, now_ms = self._read_marks(), int(time.time() * 1000)
         # A mark from the future has no known age, and would override every later success.
         marks = [mark for mark in marks if mark.at_ms <= now_ms]
-        causes = collections.Counter(mark.cause for mark in marks if now_ms - mark.at_ms < RECENT_MS)
+        # A mark stays until its minion is retried, but says nothing about a token that was written later.
+        token_ms = self._read_token_time_ms()
+        current = (mark for mark in marks if not (mark.cause == "inventory_token" and mark.at_ms < token_ms <= now_ms))
+        causes = collections.Counter(mark.cause for mark in current if now_ms - mark.at_ms < RECENT_MS)
         summary["causes"] = [{"cause": cause, "count": count} for cause, count in causes.most_common(32)]
         rest = [mark for mark in marks if mark.minion > self._failures_after] or marks
         entries = ({"id": mark.minion, "cause": mark.cause, "age_ms": now_ms - mark.at_ms} for mark in rest)
@@ -2742,6 +2749,11 @@ class Reporter:
         reply = channel.ask({"summary": {**summary, "failures": failures}})
         self._failures_after = last
         return reply
+
+    def _read_token_time_ms(self) -> int:
+        with contextlib.suppress(KeyError, OSError, TypeError, ValueError):
+            return int(os.path.getmtime(given_options(self._opts)["inventory_token_file"]) * 1000)
+        return 0
 
     def _read_marks(self) -> list[Mark]:
         try:
@@ -3341,6 +3353,18 @@ def list_module_copies(opts: Opts) -> list[pathlib.Path]:
     return list(dict.fromkeys(file for folder in folders if os.path.isfile(file := folder / "colonnade.py")))
 
 
+def find_change_since_start(opts: Opts, config: ConfigFiles) -> pathlib.Path | None:
+    """Find a module, configuration file or folder that is newer than the running master."""
+    if not os.path.exists(opts["pidfile"]):
+        return None
+    started_at, main = os.path.getmtime(opts["pidfile"]), pathlib.Path(opts["conf_file"])
+    files = [pathlib.Path(file) for file in config.files]
+    # Only its folder shows that a file was deleted. The main file's folder also changes for unrelated reasons.
+    folders = {main.with_name("master.d"), *(file.parent for file in files)} - {main.parent}
+    paths = [*list_module_copies(opts)[:1], *files, *sorted(folders)]
+    return next((path for path in paths if path.exists() and path.stat().st_mtime > started_at), None)
+
+
 def read_cached_grains(opts: Opts, minion: str) -> Opts | None:
     import salt.utils.minions
 
@@ -3393,9 +3417,11 @@ def _check_restart(opts: Opts, config: ConfigFiles) -> Iterator[Finding]:
         yield Finding("restart_pending", "warning", "Colonnade's module has changed. Restart salt-master.")
     elif opts.get("__cli") == "salt-run":
         # A runner reads the files itself, so it can't know which options the daemon has.
-        for file, settings in config.files.items():
-            if given_options(settings) and os.path.getmtime(file) > started_at:
-                yield Finding("restart_pending", "warning", f"{file} has changed. Restart salt-master.")
+        if path := find_change_since_start(opts, config):
+            yield Finding("restart_pending", "warning", f"{path} has changed. Restart salt-master.")
+    elif missing := set(list_names(config.settings["ext_pillar"])).difference(list_names(opts.get("ext_pillar"))):
+        message = f"The running master lacks {', '.join(sorted(missing))} under ext_pillar. Restart salt-master."
+        yield Finding("restart_pending", "warning", message)
 
 
 def _check_module_files(opts: Opts) -> Iterator[Finding]:
