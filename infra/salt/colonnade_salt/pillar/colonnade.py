@@ -2732,7 +2732,10 @@ class Reporter:
         self._valid_token = None if findings else token
         self._token_due_at = time.monotonic() + TOKEN_CHECK_EVERY_S
         # An outage or a rate limit doesn't mean that this host's setup is broken.
-        return [Finding(one.code, "warning", one.message) if one.code == _API_UNAVAILABLE else one for one in findings]
+        return [
+            Finding(finding.code, "warning", finding.message) if finding.code == _API_UNAVAILABLE else finding
+            for finding in findings
+        ]
 
     def _send_summary(self, channel: "_Channel", summary: Fields) -> Fields:
         marks, now_ms = self._read_marks(), int(time.time() * 1000)
