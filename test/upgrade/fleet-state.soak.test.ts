@@ -1,4 +1,4 @@
-// What 0.6 began to store about masters and dates passes to this version, and back.
+// 0.6's records of masters and dates survive an upgrade and a rollback.
 import assert from 'node:assert/strict';
 import { readFile, rm, symlink } from 'node:fs/promises';
 import path from 'node:path';

@@ -20,7 +20,7 @@ import type { z } from 'zod';
 import type { EvidenceSource } from './evidence-sources.ts';
 import type { HealthFinding } from './findings.ts';
 
-/** What NATS alone can tell. */
+/** The evidence that NATS alone provides. */
 export type BusEvidence = BusSnapshot & {
   missing: readonly EvidenceSource[];
   pinged: readonly string[];
@@ -29,7 +29,7 @@ export type BusEvidence = BusSnapshot & {
   lostHosts?: readonly string[];
 };
 
-/** What pillar-api collects. Evidence that could not be read is empty or undefined. */
+/** The evidence that pillar-api collects. Anything that could not be read is empty or undefined. */
 export type HealthEvidence = BusEvidence &
   HealthQueries & {
     store: EstateStore;

@@ -596,7 +596,7 @@ class ConfigFiles:
     """
     The files in the order in which Salt applies them, and the settings that result, without Salt's defaults.
 
-    ``drafts`` stands in for the text of some files, where None means a deleted file. Raises ``misconfigured``.
+    ``drafts`` replaces the text of some files, where None means a deleted file. Raises ``misconfigured``.
     """
 
     def __init__(self, main_file: str, drafts: Mapping[str, str | None] | None = None) -> None:

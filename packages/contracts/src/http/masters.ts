@@ -58,7 +58,7 @@ const zMasterHost = z.strictObject({
   last_report_at: zTime,
   /** Null for a module up to 0.6.0. */
   module_version: z.string().nullable(),
-  /** What the host's setup checks found. The level is `problem`, `warning` or `advice`. */
+  /** The findings of the host's setup checks. The level is `problem`, `warning` or `advice`. */
   findings: z.array(z.strictObject({ code: z.string(), level: z.string(), message: z.string() })),
 });
 

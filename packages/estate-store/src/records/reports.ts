@@ -1,6 +1,6 @@
 import type { CredentialKind } from '@colonnade/contracts';
 
-/** What a source last reported. Like `MinionStateRow`, this is evidence. The ID says which kind a row is. */
+/** A source's latest report. Like `MinionStateRow`, this is evidence. The ID says which kind a row is. */
 export type EvidenceReportRow = MasterReportRow | RefusedMinionsRow | CredentialUsageRow | GenerationsRow;
 
 export type MasterReportRow = {
