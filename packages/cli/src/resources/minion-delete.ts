@@ -138,7 +138,8 @@ async function planDeletions(
     const isGone = since !== undefined && since === goneSince.get(formatMinion(minion));
     if (silentSince !== undefined) return { minion, isGone, action: 'keep', reason: 'its master is silent' };
     if (isGone) return { minion, isGone, action: 'delete', reason: 'its key is gone' };
-    const unseenReason = minion.key_unlisted && session.isHumanReadable ? 'no host lists its key' : 'only unseen';
+    const unseenReason =
+      minion.key_unlisted && session.isHumanReadable ? 'no host lists its key' : 'only unseen';
     const reason = since === undefined ? unseenReason : `key gone for less than ${span}`;
     if (!yes && canAsk()) return { minion, isGone, action: 'delete', reason };
     return { minion, isGone, action: 'keep', reason: `${reason}; confirm on a terminal, without --yes` };

@@ -150,7 +150,11 @@ function toFailureFindings(fault: MinionFailureKind, sample: MinionSample): Heal
 }
 
 function toMinionSymptoms({ rows, count }: MinionSample) {
-  return { failures: rows.map(({ master, id }) => minionEnv(id, master)), count, isSample: count > rows.length };
+  return {
+    failures: rows.map(({ master, id }) => minionEnv(id, master)),
+    count,
+    isSample: count > rows.length,
+  };
 }
 
 function toMasterSymptoms({ rows, count }: MinionSample) {
