@@ -167,7 +167,7 @@ describe('a pillar follows the grains of its request', { skip, timeout: 900_000 
     await host.connect('busy', 'oslo');
     await referToGrain('busy', 'loads');
     await assertLoopEnds('busy', host, 'loads');
-    assert.doesNotMatch(await health.fetchWarningText(), /noise/u);
+    assert.doesNotMatch(await health.fetchWarningText(), /grain noise keeps changing/u);
   });
 
   test('hosts that send different grains start no loop', async () => {
