@@ -105,7 +105,8 @@ function createWriteCheck(
     const change = { mutations, records: await buildRecordChanges(store as Estate['store'], mutations) };
     const { effects } = await compareMinions({ store, references, schemas, clock }, change, verdicts);
     for (const { name, run } of [checks.referenceCheck, checks.schemaCheck]) {
-      const [finding] = await run({} as ChangeCheckDeps, { actor: {}, effects } as CheckSubject);
+      const subject = { door: 'pillar', actor: {}, effects } as CheckSubject;
+      const [finding] = await run({} as ChangeCheckDeps, subject);
       if (finding !== undefined && verdicts[name] === 'refuse') throw finding.error;
     }
   };
