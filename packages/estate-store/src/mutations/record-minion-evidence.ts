@@ -59,8 +59,11 @@ async function recordStates(rows: RowStore, evidence: MinionEvidence): Promise<v
       update(isKnown ? existing : buildInitialMinionState({ master, id }, incarnation, nowMs)),
     );
   };
-  for (const outcome of outcomes)
+  for (const outcome of outcomes) {
+    // Registering a minion clears this refusal, even if its report arrives afterward.
+    if ('fault' in outcome && outcome.code === 'unknown_minion') continue;
     updateState(outcome, (row) => applyPillarRequestOutcome(row, outcome, { tick, nowMs }));
+  }
   if (generation !== undefined) {
     const findTick = await loadMinionChangeTickLookup(
       rows,

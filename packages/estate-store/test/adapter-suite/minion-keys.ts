@@ -85,6 +85,23 @@ export function testMinionKeys(create: h.CreateHarness): void {
     });
   });
 
+  test('a late report that a minion was unregistered does not fail it, but other refusals do', async () => {
+    await h.withStore(create, async (store) => {
+      const { clock, incarnation } = await prepare(store);
+      const failure = { master: 'm1', at_ms: h.NOW_MS, fault: 'refusal', reason: 'no' } as const;
+      const outcomes = [
+        { ...failure, id: 'a', code: 'unknown_minion' },
+        { ...failure, id: 'b', code: 'unauthorized' },
+      ];
+      await store.recordMinionEvidence({ clock, nowMs: h.NOW_MS, outcomes });
+      const failed = await store.findMinionStates(incarnation, { state: 'failed' }, 9);
+      assert.deepEqual(
+        failed.map(({ id }) => id),
+        ['b'],
+      );
+    });
+  });
+
   test('a forgotten host makes nothing gone, and has no say in later deletions', async () => {
     await h.withStore(create, async (store) => {
       const { clock, incarnation, report } = await prepare(store);
