@@ -105,8 +105,10 @@ describe("the console's editor", { skip: browserSkipReason, timeout: 600_000 }, 
     await startNewPillar('app');
     await tab.page.getByLabel('Scope').selectOption({ label: 'shops' });
     await field().focus();
-    await type('password: !sec');
+    await type('password: !se');
     await tab.page.getByRole('option', { name: /^!secret-ref/u }).waitFor();
+    // Escape closes only the list, even while the list is catching up with the last keystroke.
+    await type('c');
     await press('Escape');
     await type('ret hunter2\nhost: !ref d');
     await tab.page.getByRole('option', { name: 'db:port' }).waitFor();

@@ -5,7 +5,6 @@ import {
   type CompletionSource,
   closeCompletion,
   completionKeymap,
-  completionStatus,
 } from '@codemirror/autocomplete';
 import { type Extension, Prec } from '@codemirror/state';
 import { type EditorView, keymap } from '@codemirror/view';
@@ -31,7 +30,7 @@ const RECIPE = /!generate\s+([\w-]*)$/u;
 /** Completes markers, and the paths of references. */
 export function createAutocomplete(getPaths: () => Promise<string[]>): Extension {
   // By default, CodeMirror also swallows an Escape pressed right after typing, even if no list is open.
-  const closeList = (view: EditorView) => completionStatus(view.state) === 'active' && closeCompletion(view);
+  const closeList = (view: EditorView) => isListOpen(view) && closeCompletion(view);
   const bindings = completionKeymap.map((binding) =>
     binding.key === 'Escape' ? { ...binding, run: closeList } : binding,
   );
@@ -43,6 +42,11 @@ export function createAutocomplete(getPaths: () => Promise<string[]>): Extension
     }),
     Prec.highest(keymap.of(bindings)),
   ];
+}
+
+/** `completionStatus` can't tell: it is `pending` after each keystroke, whether or not a list is showing. */
+function isListOpen(view: EditorView): boolean {
+  return view.contentDOM.hasAttribute('aria-controls');
 }
 
 function createOutlineCompletionSource(getPaths: () => Promise<string[]>): CompletionSource {
