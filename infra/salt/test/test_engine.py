@@ -71,6 +71,15 @@ class Engine(ModuleCase):
         kinds = {(sent["event"], sent["register"]) for _, sent in merger.requests}
         self.assertEqual(kinds, {("master_compare_pillar_data", False)})
 
+    def test_a_probe_that_hangs_holds_no_other_refresh(self):
+        self.module.__opts__ = {"cachedir": self.cachedir, "colonnade": self.options()}
+        self.module.probe_bridge = probe.probe_bridge
+        self.add("hung", "plain")
+        with FakeMerger(self.redis.connection(), MASTER, lambda sent, _: None if sent["minion_id"] == "hung" else {}):
+            self.turn()
+        self.assertEqual(self.calls, [["plain"]])
+        self.assertEqual([mark.minion for mark in Marks(self.cachedir, HELD).read_all()], ["hung"])
+
     def test_leaves_a_server_that_the_mergers_have_left(self):
         old, new, address = (pathlib.Path(self.folder, f"{name}.sock") for name in ("old", "new", "primary"))
         for path in (old, new):

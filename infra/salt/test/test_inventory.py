@@ -89,15 +89,23 @@ class Inventories(ModuleCase):
         with self.assertRaisesRegex(Exception, "^COLONNADE_UNAVAILABLE$"):
             self.ask()
 
+    def test_a_master_without_a_token_is_served_and_warns_only_if_it_had_one(self):
+        self.compile(opts={"grains": GRAINS})
+        self.assertEqual(["grains" in request for _, request in self.merger.requests], [False])
+        self.ask()
+        self.compile("web-2", {"grains": GRAINS})
+        self.assertRegex(self.logged(), "'web-2' follows its stored inventory.*inventory_token_file")
+        self.assertEqual(self.causes(), [])
+
     def test_a_merger_that_cannot_compare_grains_is_not_asked_to_each_time(self):
         self.verdict = "bad_request"
         for _ in range(2):
-            self.compile(opts={"grains": GRAINS})
+            self.compile(opts={"grains": GRAINS, "__role": "minion"})
         self.assertEqual(["grains" in request for _, request in self.merger.requests], [True, False, False])
         self.assertNotIn("1234", self.merger.requests[0][1]["grains"])
 
     def test_grains_that_do_not_fit_in_a_request_cause_only_a_warning(self):
-        self.compile(opts={"grains": {**GRAINS, "roles": ["r" * 200] * 60}})
+        self.compile(opts={"grains": {**GRAINS, "roles": ["r" * 200] * 60}, "__role": "minion"})
         self.assertIn("too large", self.logged())
 
     def test_older_servers_are_asked_without_a_digest(self):

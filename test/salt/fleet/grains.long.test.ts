@@ -4,7 +4,6 @@ import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { createHealthClient } from '@colonnade/test-support/health';
 import { skipWithoutSalt } from '@colonnade/test-support/python';
-import { LAST_RELEASE, unpackRelease } from '@colonnade/test-support/releases';
 import { skipWithout } from '@colonnade/test-support/servers';
 import { createEstateWriter, startTestStack, type TestStack } from '@colonnade/test-support/stack';
 import { waitFor } from '@colonnade/test-support/wait-for';
@@ -43,8 +42,8 @@ describe('a pillar follows the grains of its request', { skip, timeout: 900_000 
     return host;
   }
   const toTarget = (id: string) => ({ tgt_type: 'minion', master: 'm1', minion_id: id });
-  const sendInventory = (id: string, facts: ValueObject) =>
-    world.api.call('POST', '/inventories', { ...facts, master: 'm1', minion_id: id });
+  const sendInventory = (id: string, facts: ValueObject, headers = {}) =>
+    world.api.call('POST', '/inventories', { ...facts, master: 'm1', minion_id: id }, headers);
   const readFacts = async (id: string) =>
     ((await world.api.call('GET', `/masters/m1/minions/${id}/inventory`)).value as ValueObject)
       .facts as ValueObject;
@@ -57,34 +56,28 @@ describe('a pillar follows the grains of its request', { skip, timeout: 900_000 
     await world.api.call('PUT', `/collections/${id}/rule`, rule, { 'if-match': '*' });
     if (hasPillar) await estate.pillar({ tgt_type: 'collection', collection_id: id }, id, true);
   }
-  const waitForProblem = (pattern: RegExp) =>
-    waitFor(String(pattern), async () => pattern.test(await health.fetchProblemText()), LONG_WAIT);
 
-  test('a master that sends no inventories fails only the minions whose grains give other values', async () => {
+  test('a master that sends no inventories serves and refreshes the pillar for the stored one', async () => {
     await using host = await startHost('unsent', WITHOUT_TOKEN);
+    const { _errors, vpn } = await host.connect('unsent', 'ber');
+    assert.deepEqual([_errors, vpn], [undefined, undefined]);
+    await sendInventory('unsent', { ...(await readFacts('first')), properties: { grains: { site: 'ams' } } });
+    const hasSecret = async () => (await host.getCachedPillar('unsent')).vpn === getSiteSecret('ams');
+    await waitFor('the refresh', hasSecret, LONG_WAIT);
+    assert.doesNotMatch(host.getLog(), /stored inventory/u);
+  });
+
+  test('a masterless host without a token fails only if its grains are known to give other values', async () => {
+    await using host = await startHost('mute', { opts: { __role: 'minion', engines: [] }, ...WITHOUT_TOKEN });
     await createRule('empty', { field: 'properties.grains.site', op: 'eq', value: 'rome' }, false);
     // The request says nothing about a grain that `inventory_grains` doesn't list.
     const isUnlisted = { field: 'properties.grains.unlisted', op: 'absent' };
-    await createRule('unknown', { all: [{ field: 'minion_id', op: 'eq', value: 'unsent' }, isUnlisted] });
-    assert.equal((await host.connect('unsent', 'rome'))._errors, undefined);
-    assert.deepEqual((await host.connect('unsent', 'ber'))._errors, REFUSED);
-    await waitForProblem(/unsent.*inventory_token_file/u);
+    await createRule('unknown', { all: [{ field: 'minion_id', op: 'eq', value: 'mute' }, isUnlisted] });
+    assert.equal((await host.connect('mute', 'rome'))._errors, undefined);
+    assert.deepEqual((await host.connect('mute', 'ber'))._errors, REFUSED);
 
-    await sendInventory('unsent', { properties: { grains: { site: 'ams' } } });
-    assert.equal((await host.connect('unsent', 'ber')).vpn, getSiteSecret('ams'));
-  });
-
-  test('a refresh waits if a new rule needs grains that the master does not send', async () => {
-    await using host = await startHost('kept', WITHOUT_TOKEN);
-    await host.connect('kept', 'riga');
-    // A refresh that is already under way could meet the rule without a probe.
-    await waitFor('the first refresh', async () => (await host.countRefreshes('kept')) > 0, LONG_WAIT);
-    await createRule('riga', { field: 'properties.grains.site', op: 'eq', value: 'riga' });
-    await estate.pillar(toTarget('kept'), 'motd', 'hello');
-    await waitFor('a failure', () => host.getLog().includes("no pillar for minion 'kept'"), LONG_WAIT);
-    assert.equal((await host.getCachedPillar('kept'))._errors, undefined);
-    await sendInventory('kept', { properties: { grains: { site: 'riga' } } });
-    await waitFor('the refresh', async () => (await host.getCachedPillar('kept')).riga, LONG_WAIT);
+    await sendInventory('mute', { properties: { grains: { site: 'ams' } } });
+    assert.equal((await host.connect('mute', 'ber')).vpn, getSiteSecret('ams'));
   });
 
   test('a masterless host is registered only once its grains matter, and fails if it cannot send them', async () => {
@@ -123,24 +116,21 @@ describe('a pillar follows the grains of its request', { skip, timeout: 900_000 
     assert.doesNotMatch(host.getLog(), /salt_master/u);
   });
 
-  test("another program's properties survive the inventories of this module and the last release's", async () => {
+  test("another program's properties survive the master's inventories, until that program removes them", async () => {
     await createRule('row4', { field: 'properties.rack.row', op: 'eq', value: 4n });
-    await using current = await startHost('racked');
-    await using old = await startHost('racked', { release: await unpackRelease(LAST_RELEASE) });
-    await writeFile(current.inventoryTokenFile, world.stack.secrets.adminToken);
-    for (const host of [current, old]) {
-      await host.connect('racked', 'ber');
-      const facts = await readFacts('racked');
-      const properties = { ...(facts.properties as ValueObject), rack: { row: 4n } };
-      await sendInventory('racked', { ...facts, properties });
-      for (const site of ['ber', 'ams']) {
-        const { row4, vpn } = await host.connect('racked', site);
-        assert.deepEqual([row4, vpn], [true, getSiteSecret(site)]);
-      }
-      await host.disconnect('racked');
-      await sendInventory('racked', facts);
-      assert.deepEqual(await readFacts('racked'), facts);
+    await using host = await startHost('racked', { opts: { engines: [] } });
+    const { value } = await world.api.call('POST', '/tokens', { sub: 'cmdb', inventories_of: 'm1' });
+    const asCmdb = { authorization: `Bearer ${(value as ValueObject).token}` };
+    await host.connect('racked', 'ber');
+    const facts = await readFacts('racked');
+    const properties = { ...(facts.properties as ValueObject), rack: { row: 4n } };
+    await sendInventory('racked', { ...facts, properties }, asCmdb);
+    for (const site of ['ber', 'ams']) {
+      const { row4, vpn } = await host.connect('racked', site);
+      assert.deepEqual([row4, vpn], [true, getSiteSecret(site)]);
     }
+    await sendInventory('racked', facts, asCmdb);
+    assert.deepEqual(await readFacts('racked'), facts);
   });
 
   /** A write must still arrive. A loop would refresh the minion along with each write for another one. */
@@ -176,6 +166,23 @@ describe('a pillar follows the grains of its request', { skip, timeout: 900_000 
     for (let round = 0; round < 4; round++)
       for (const masterHost of [other, host]) await masterHost.connect('torn', 'ber');
     await assertLoopEnds('torn', host, 'site');
+  });
+
+  test('with serve: generation, a changing grain starts no loop and holds back no other grain', async () => {
+    await using host = await startHost('gated', { colonnade: { inventory_grains: ['loads', 'site'] } });
+    await host.connect('gated', 'oslo');
+    await world.api.call('PUT', '/masters/m1', { serve: 'generation' }, { 'if-match': '*' });
+    try {
+      await referToGrain('gated', 'loads');
+      await assertLoopEnds('gated', host, 'loads');
+      for (const site of ['ber', 'ams']) {
+        await host.connect('gated', site);
+        const hasSecret = async () => (await host.getCachedPillar('gated')).vpn === getSiteSecret(site);
+        await waitFor(`the secret of ${site}`, hasSecret, LONG_WAIT);
+      }
+    } finally {
+      await world.api.call('PUT', '/masters/m1', { serve: 'live' }, { 'if-match': '*' });
+    }
   });
 
   test('probes stop waiting for crypto-kms, and minions without secrets are still refreshed', async () => {

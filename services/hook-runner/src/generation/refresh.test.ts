@@ -16,6 +16,7 @@ import { prepareHookFolders } from '../prepare-folders.ts';
 import { getRefreshFolder, sendRefreshes } from '../refresh-queue.ts';
 import { createRunner } from '../runner.ts';
 import { openRunStore } from '../store/run-store.ts';
+import type { TouchedTarget } from '../store/touched-targets.ts';
 import { createTelemetry } from '../telemetry.ts';
 import { viewGenerationDetail, viewRuns } from '../views/history.ts';
 import { type GenerationDeps, runGeneration } from './generate.ts';
@@ -26,8 +27,12 @@ const FOLDER = 'policy-generation-finished';
 
 /**
  * Runs one generation that updates east/a, with the shipped hooks plus the given ones, and then notifies the masters.
+ * @param rounds the touches of that generation and of any later ones, which compile the same pillar
  */
-async function generateWith(hooks: Readonly<Record<string, string | undefined>>) {
+async function generateWith(
+  hooks: Readonly<Record<string, string | undefined>>,
+  rounds: TouchedTarget[][] = [[{ kind: 'all' }]],
+) {
   await using resources = new AsyncDisposableStack();
   const dir = resources.use(await tempDir('refresh')).path;
   const config = readHookRunnerConfig({
@@ -63,13 +68,17 @@ async function generateWith(hooks: Readonly<Record<string, string | undefined>>)
   }) as unknown as GenerationDeps['bus']['request'];
   const stop = new AbortController();
   const { generations } = store;
-  generations.touch([{ kind: 'all' }]);
-  const pending = generations.readPending();
-  assert.ok(pending !== undefined);
   const deps = { bus: { request }, store: generations, runner, telemetry };
-  await runGeneration(pending, ID, config, { ...deps, stop: { intake: stop.signal, hooks: stop.signal } });
-  const before = viewGenerationDetail({ id: ID }, generations).refresh;
-  await sendRefreshes({ config, ...deps, dateGuard: { trustedNowMs: Date.now } }, stop.signal);
+  let before: string | undefined;
+  for (const [index, touches] of rounds.entries()) {
+    generations.touch(touches);
+    const pending = generations.readPending();
+    assert.ok(pending !== undefined);
+    const id = new Date(Date.parse(ID) + index).toISOString();
+    await runGeneration(pending, id, config, { ...deps, stop: { intake: stop.signal, hooks: stop.signal } });
+    before ??= viewGenerationDetail({ id: ID }, generations).refresh;
+    await sendRefreshes({ config, ...deps, dateGuard: { trustedNowMs: Date.now } }, stop.signal);
+  }
   const after = () => viewGenerationDetail({ id: ID }, generations).refresh;
   if (before === 'waiting') assert.equal(after(), 'notified');
   const [run] = viewRuns({ limit: 1, event: FOLDER }, store).runs;
@@ -118,6 +127,23 @@ test('a refresh is not fully queued if a customized hook leaves out an updated m
     '50-salt-refresh-pillar': 'echo east/canary > "$COLONNADE_REFRESH_DIR/$RUDDER_GENERATION_DATETIME"',
   });
   assert.deepEqual([told, isFullyQueued], [[['canary']], false]);
+});
+
+const MINION = { kind: 'minion', master: 'east', id: 'a' } as const;
+const VOLATILE = { ...MINION, isVolatile: true };
+
+test('a volatile grain gets a generation, but no refresh, and none counts as lost', async () => {
+  const { before, told, isFullyQueued } = await generateWith({}, [[VOLATILE], [VOLATILE]]);
+  assert.deepEqual([before, told, isFullyQueued], ['waiting', [], false]);
+});
+
+test("another change is refreshed once, even if a volatile grain's generation has already compiled it", async () => {
+  const cases: TouchedTarget[][][] = [
+    [[MINION, VOLATILE]],
+    [[{ kind: 'all' }, VOLATILE]],
+    [[VOLATILE], [MINION], [MINION]],
+  ];
+  for (const rounds of cases) assert.deepEqual((await generateWith({}, rounds)).told, [['a']]);
 });
 
 test('Salt is not notified if the refresh hook is disabled', async () => {
