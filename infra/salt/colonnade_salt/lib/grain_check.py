@@ -30,14 +30,12 @@ class GrainCheck:
     """
     Asks for one pillar. The keyword arguments of ``request`` override options.
 
-    Afterward, ``unsent_cause`` says why the inventory is still out of date, if the pillar was served anyway, and
-    ``compared_grains`` has the grains that the merger checked.
+    Afterward, ``unsent_cause`` says why the inventory is still out of date, if the pillar was served anyway.
     """
 
     def __init__(self, request: Callable[..., Fields], conf: Fields, minion: str, grains: Fields) -> None:
         self._request, self._conf, self._minion, self._grains = request, conf, minion, grains
         self.unsent_cause: str | None = None
-        self.compared_grains = ""
 
     def ask_with_inventory(self, inventory: Inventory, deadline: float) -> Fields:
         """Send the inventory if it has changed, and once more if Colonnade has another or none."""
@@ -64,13 +62,13 @@ class GrainCheck:
             if error.code != STALE_INVENTORY:
                 raise
             if inventory is None:
-                raise ColonnadeError("unavailable", error.detail, "inventory_missing") from None
+                raise ColonnadeError("unavailable", error.detail) from None
         if failure := inventory.try_send(deadline):
             raise failure
         return self._request(register=True)
 
     def ask_or_warn(self) -> Fields:
-        """For a command that shows its log to whoever runs it."""
+        """Get the pillar for the stored inventory, and log a warning if the grains would give another."""
         try:
             return self._request_comparison(is_sender=False) or self._request()
         except ColonnadeError as error:
@@ -78,8 +76,9 @@ class GrainCheck:
                 raise
         log.warning(
             "Colonnade: the pillar of %r follows its stored inventory, but these grains would give other values. To "
-            "update the inventory, run salt-run colonnade.inventory. To try other grains, use colonnade render",
+            "update the inventory, %s. To try other grains, use colonnade render",
             self._minion,
+            "run salt-run colonnade.inventory" if "inventory_token_file" in self._conf else "set inventory_token_file",
         )
         return self._request()
 
@@ -117,13 +116,10 @@ class GrainCheck:
             log.warning("Colonnade: the grains of %r are too large to compare with its inventory", self._minion)
             return None
         try:
-            reply = self._request(grains=grains, **options)
+            return self._request(grains=grains, **options)
         except ColonnadeError as error:
             if error.code != "bad_request" or 'unknown field "grains"' not in error.detail:
                 raise
-        else:
-            self.compared_grains = grains
-            return reply
         _unsupported_until[master] = time.monotonic() + UNSUPPORTED_PAUSE_S
         log.warning("Colonnade: until you upgrade the mergers, they can't check that a pillar matches its grains")
         return None

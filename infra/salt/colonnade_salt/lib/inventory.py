@@ -5,6 +5,7 @@ import hashlib
 import ipaddress
 import json
 import logging
+import os
 import pathlib
 import re
 import time
@@ -24,6 +25,7 @@ MAX_ITEMS = 64
 RESEND_AFTER_S = 86_400
 # pillar-api answers 409 if a protection holds the inventory.
 FAULTS_OF_ONE_MINION = (400, 409, 413, 422)
+_NOTES_FOLDER = "colonnade-inventories"
 # The note of a salt-ssh host whose inventory Colonnade did not replace.
 _KEPT = "kept"
 _KEPT_WARNING = (
@@ -112,7 +114,7 @@ def send_for_ssh_host(opts: dict, options: dict, host: str, deadline: float) -> 
 class Inventory:
     """The facts of one request. ``digest`` is pillar-api's digest of them, which is empty up to release 0.5."""
 
-    def __init__(self, opts: dict, options: dict, minion: str, folder: str = "colonnade-inventories") -> None:
+    def __init__(self, opts: dict, options: dict, minion: str, folder: str = _NOTES_FOLDER) -> None:
         self.note = _Note(opts["cachedir"], folder, options["master"], minion)
         self.digest = ""
         self._options, self._minion = options, minion
@@ -183,9 +185,8 @@ class _Note:
             self._file.write_text(text)
 
 
-def open_grains_note(cachedir: str, master: str, minion: str) -> _Note:
-    """Return the note of the grains in a minion's last request, which a master keeps if it sends no inventories."""
-    return _Note(cachedir, "colonnade-grains", master, minion)
+def has_sent_inventories(opts: dict) -> bool:
+    return bool(opts.get("cachedir")) and os.path.isdir(os.path.join(opts["cachedir"], _NOTES_FOLDER))
 
 
 def _digest(value):

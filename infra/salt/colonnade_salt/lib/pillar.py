@@ -16,7 +16,7 @@ from colonnade_salt.lib.bridge import MERGER_CODES, STALE_INVENTORY, ask, seal_o
 from colonnade_salt.lib.errors import ColonnadeError
 from colonnade_salt.lib.files import describe_unexpected
 from colonnade_salt.lib.grain_check import GrainCheck
-from colonnade_salt.lib.inventory import Inventory, open_grains_note, send_for_ssh_host
+from colonnade_salt.lib.inventory import Inventory, has_sent_inventories, send_for_ssh_host
 from colonnade_salt.lib.marks import Marks
 from colonnade_salt.lib.options import MARKER, read_options
 from colonnade_salt.lib.redis_client import import_redis
@@ -97,21 +97,18 @@ def _ask_for_ssh_host(check: GrainCheck, opts: dict, conf: dict, host: str, dead
 
 
 def _ask_for_minion(check: GrainCheck, opts: dict, conf: dict, minion_id: str, deadline: float) -> dict | None:
-    """Return None if the request has no minion's grains. An orchestration has the master's, and no key."""
+    """Return None if the request's grains are not checked. An orchestration has the master's, and no key."""
     if not conf["register"] and opts.get("__role") != "minion" and "saltversion" in (opts.get("grains") or {}):
         return None
     if not _is_from_minion(opts):
         return check.ask_or_warn() if opts.get("__cli") == "salt-run" else None
     inventory = Inventory(opts, conf, minion_id) if "inventory_token_file" in conf else None
-    if inventory and conf["register"]:
+    if not conf["register"]:
+        return check.ask_or_send(inventory, deadline)
+    if inventory:
         return check.ask_with_inventory(inventory, deadline)
-    reply = check.ask_or_send(inventory, deadline)
-    if conf["register"] and opts.get("cachedir"):
-        # The engine needs these grains to predict whether a refresh will pass the same check.
-        note = open_grains_note(opts["cachedir"], conf["master"], minion_id)
-        if (note.read() or "") != check.compared_grains:
-            note.write(check.compared_grains)
-    return reply
+    # Sending no inventories is a choice, but a master that used to send them may have lost the option by accident.
+    return check.ask_or_warn() if has_sent_inventories(opts) else None
 
 
 def _mark(opts: dict, minion_id: str, cause: str) -> None:

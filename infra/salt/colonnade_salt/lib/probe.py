@@ -13,9 +13,8 @@ from collections.abc import Callable
 from typing import Any
 
 from colonnade_salt.lib.breaker import Breaker
-from colonnade_salt.lib.bridge import STALE_INVENTORY, ask, seal_of
+from colonnade_salt.lib.bridge import ask, seal_of
 from colonnade_salt.lib.errors import ColonnadeError
-from colonnade_salt.lib.inventory import open_grains_note
 from colonnade_salt.lib.options import MARKER, given_options, read_options
 from colonnade_salt.lib.pillar import environments
 from colonnade_salt.lib.redis_client import import_redis
@@ -26,7 +25,7 @@ log = logging.getLogger(__name__)
 THREADS = 8
 # These codes are about one minion's data. Any other one means an outage.
 DATA_CODES = frozenset(
-    ["bad_reply", "bad_request", "forbidden", "internal", "kms_refused", "too_large", "unknown_minion", STALE_INVENTORY]
+    ["bad_reply", "bad_request", "forbidden", "internal", "kms_refused", "too_large", "unknown_minion"]
 )
 
 # Runs a Salt function on minions, and returns the results of those that responded.
@@ -66,7 +65,7 @@ def _find_failures(opts: dict[str, Any], minions: list[str]) -> dict[str, Colonn
     # Load the library before any budget starts.
     seal_of(conf)
     with concurrent.futures.ThreadPoolExecutor(min(THREADS, conf["max_queue"])) as pool:
-        errors = {minion: pool.submit(_try_merge, _with_grains(opts, conf, minion), minion) for minion in minions}
+        errors = {minion: pool.submit(_try_merge, conf, minion) for minion in minions}
     failures = {minion: error for minion, future in errors.items() if (error := future.result())}
     if len(failures) < len(minions):
         # An open breaker would fail the refreshes, although the outage is over.
@@ -76,13 +75,6 @@ def _find_failures(opts: dict[str, Any], minions: list[str]) -> dict[str, Colonn
         message = "Colonnade: holding the refresh of %d minion(s), such as %r: %s: %s"
         log.warning(message, len(failures), minion, error, error.detail)
     return failures
-
-
-def _with_grains(opts: dict[str, Any], conf: dict[str, Any], minion: str) -> dict[str, Any]:
-    if "inventory_token_file" in conf:
-        return conf
-    grains = open_grains_note(opts["cachedir"], conf["master"], minion).read()
-    return {**conf, "grains": grains} if grains else conf
 
 
 def _try_merge(conf: dict[str, Any], minion: str, event: str = "master_compare_pillar_data") -> ColonnadeError | None:

@@ -7,6 +7,7 @@ import time
 from collections.abc import Iterable
 from typing import Any
 
+from colonnade_salt.lib.bridge import STALE_INVENTORY
 from colonnade_salt.lib.marks import HELD, Mark, Marks
 from colonnade_salt.lib.pillar import may_register
 from colonnade_salt.lib.pillar_cache import clear_cached_pillars
@@ -20,10 +21,8 @@ SAMPLE_EVERY_S = 60
 BATCHES_PER_TURN = 5
 _BEHIND = "behind"
 # When one minion recovers from these, that says nothing about the others.
-_OF_ONE_MINION = frozenset(
-    ["bad_request", "forbidden", "inventory_missing", "inventory_refused", "too_large", "unknown_minion"]
-)
-_DEPENDING_ON_GRAINS = _OF_ONE_MINION | DATA_CODES | {"inventory_token", "inventory_unavailable"}
+_OF_ONE_MINION = frozenset(["bad_request", "forbidden", "inventory_refused", "too_large", "unknown_minion"])
+_DEPENDING_ON_GRAINS = _OF_ONE_MINION | DATA_CODES | {"inventory_token", "inventory_unavailable", STALE_INVENTORY}
 
 
 @dataclasses.dataclass

@@ -20,7 +20,6 @@ const CAUSES: ReadonlyMap<string, readonly [MinionFailureKind, string]> = new Ma
   ['bad_reply', ['passing', 'could not read the reply']],
   ['misconfigured', ['passing', 'had an invalid option or credential']],
   ['inventory_token', ['refusal', 'could not use the token in its inventory_token_file']],
-  ['inventory_missing', ['refusal', 'needs an inventory_token_file, because the pillar depends on grains']],
   ['inventory_unavailable', ['passing', 'could not send the inventory to pillar-api']],
   ['stale_inventory', ['passing', 'could not send the inventory, so the pillar may follow outdated grains']],
 ]);
