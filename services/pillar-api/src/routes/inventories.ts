@@ -112,13 +112,10 @@ async function receiveInventory(estate: Estate, input: InventoryInput) {
   return isNew ? { body, location: `${getMinionPath(record)}/inventory` } : { status: 200, body };
 }
 
-/**
- * True if a master sends its grains. Salt modules up to 0.6.0 don't send the header, but usually have a token that is
- * only for inventories.
- */
-function shouldKeepProperties({ prefer, principal, body }: InventoryInput): boolean {
+/** True if a master sends its grains. Only the header tells it from a program that removes its last property. */
+function shouldKeepProperties({ prefer, body }: InventoryInput): boolean {
   if (!isBuiltFromGrains(body) || Object.keys(body.properties ?? {}).length > 1) return false;
-  return PREFERS_KEEPING.test(prefer) || principal.access.inventoriesOf !== undefined;
+  return PREFERS_KEEPING.test(prefer);
 }
 
 const PREFERS_KEEPING = /(?:^|,)\s*keep-properties\s*(?:[,;]|$)/iu;
