@@ -8,13 +8,13 @@ import {
   zServiceEvent,
 } from '@colonnade/contracts';
 import { withSpan } from '@colonnade/service-kit/spans';
-import { createInventoryBrake } from './generation/inventory-brake.ts';
 import {
   ALL_MINIONS,
   describeChangeCause,
   findRemovedMinion,
   listTargetsTouchedByEvent,
 } from './generation/touch.ts';
+import { createVolatileGrainDetector } from './generation/volatile-grains.ts';
 import type { PlannedRun } from './plan-run.ts';
 import type { HookEventName } from './run/hook-events.ts';
 import type { Runner } from './runner.ts';
@@ -175,15 +175,14 @@ export function recordMinionsTouchedByEvents(
   signal: AbortSignal,
   spacingMs = 0,
 ): Promise<void> {
-  const computeDelayMs = createInventoryBrake();
-  const listDelayedTouches = (parsed: ParsedDelivery): readonly TouchedTarget[] => {
-    const delayMs = parsed.event && parsed.rejection === undefined ? computeDelayMs(parsed.event) : 0;
-    if (delayMs === undefined) return [];
-    return listTouches(parsed).map((touch) => (delayMs > 0 ? { ...touch, delayMs } : touch));
-  };
+  const isVolatile = createVolatileGrainDetector();
+  const listMarkedTouches = (parsed: ParsedDelivery): readonly TouchedTarget[] =>
+    parsed.event && parsed.rejection === undefined && isVolatile(parsed.event)
+      ? listTouches(parsed).map((touch) => ({ ...touch, isVolatile: true }))
+      : listTouches(parsed);
   const recordBatch = async (batch: readonly ParsedDelivery[]): Promise<MessageVerdict> => {
     try {
-      const touched = batch.flatMap(listDelayedTouches);
+      const touched = batch.flatMap(listMarkedTouches);
       if (touched.length === 0) return DONE_VERDICT;
       const trace = batch.find((parsed) => listTouches(parsed).length > 0)?.delivery.trace;
       await withSpan('note changes', { kind: 'consumer', traceparent: undefined, ...trace }, async () =>

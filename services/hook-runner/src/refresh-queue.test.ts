@@ -55,6 +55,7 @@ describe('the queue', () => {
     const outcomes: string[] = [];
     const store = {
       recordRefresh: (list: string, outcome: string) => void outcomes.push(`${list} ${outcome}`),
+      skippedRefreshes: new Map(),
     };
     const config = { stateDir: dir.path, refreshKeepMs: keepMs };
     const deps = {

@@ -57,7 +57,7 @@ const DRAFT_SUFFIX = '.new';
 type RefreshDeps = {
   config: Pick<HookRunnerConfig, 'stateDir' | 'refreshKeepMs'>;
   bus: Pick<Bus, 'request'>;
-  store: Pick<GenerationStore, 'recordRefresh'>;
+  store: Pick<GenerationStore, 'recordRefresh' | 'skippedRefreshes'>;
   telemetry: Telemetry;
   dateGuard: DateGuard;
 };
@@ -93,7 +93,10 @@ async function sendList(
   { config, bus, store, telemetry, dateGuard }: RefreshDeps,
 ): Promise<void> {
   const generation = path.basename(file).slice(0, 64);
-  const { byMaster, invalidCount } = parseRefreshList(await readFile(file, 'utf8'));
+  const lines = (await readFile(file, 'utf8')).split('\n');
+  // The list is then not fully queued, so masters don't repair a skipped refresh as if it had been lost.
+  const dueLines = lines.filter((line) => store.skippedRefreshes.get(line) !== generation);
+  const { byMaster, invalidCount } = parseRefreshList(dueLines.join('\n'));
   const names = [...byMaster].flatMap(([master, ids]) => ids.map((id) => `${master}/${id}`));
   const count = names.length;
   if (invalidCount > 0) telemetry.refreshUnreadable(generation, invalidCount);
@@ -111,10 +114,8 @@ async function sendList(
         );
       }
     }
-    if (count > 0) {
-      store.recordRefresh(generation, 'notified', names);
-      telemetry.refreshSent(generation, byMaster.size, count);
-    }
+    if (count > 0 || dueLines.length < lines.length) store.recordRefresh(generation, 'notified', names);
+    if (count > 0) telemetry.refreshSent(generation, byMaster.size, count);
   }
   await rm(file);
 }

@@ -171,7 +171,10 @@ describe('a pillar follows the grains of its request', { skip, timeout: 900_000 
   test('with serve: generation, a changing grain starts no loop and holds back no other grain', async () => {
     await using host = await startHost('gated', { colonnade: { inventory_grains: ['loads', 'site'] } });
     await host.connect('gated', 'oslo');
-    await world.api.call('PUT', '/masters/m1', { serve: 'generation' }, { 'if-match': '*' });
+    const master = { envs: [], on_unknown_minion: 'register' };
+    const setServe = (serve: string) =>
+      world.api.call('PUT', '/masters/m1', { ...master, serve }, { 'if-match': '*' });
+    await setServe('generation');
     try {
       await referToGrain('gated', 'loads');
       await assertLoopEnds('gated', host, 'loads');
@@ -181,7 +184,7 @@ describe('a pillar follows the grains of its request', { skip, timeout: 900_000 
         await waitFor(`the secret of ${site}`, hasSecret, LONG_WAIT);
       }
     } finally {
-      await world.api.call('PUT', '/masters/m1', { serve: 'live' }, { 'if-match': '*' });
+      await setServe('live');
     }
   });
 

@@ -1,7 +1,7 @@
 import { clipText, LIMITS } from '@colonnade/contracts';
 import type { HealthCheck } from '../check.ts';
 
-/** A little longer than the longest delay of a refresh. */
+/** As long as hook-runner treats a grain as volatile. */
 const RECENT_MS = 3_600_000;
 const MAX_EXAMPLES = 3;
 const MAX_NAME_CHARS = 200;
@@ -22,7 +22,7 @@ export const changingGrainsCheck: HealthCheck = {
         if (minions.length === 0) return [];
         const examples =
           minions.slice(0, MAX_EXAMPLES).join(', ') + (minions.length > MAX_EXAMPLES ? ' and others' : '');
-        const warning = `The grain ${grain} keeps changing on ${examples}, and the pillar changes with it, so the refreshes that it causes may be delayed. Stop using it in pillars and rules, or check that all of the master's hosts have the same inventory_grains.`;
+        const warning = `The grain ${grain} keeps changing on ${examples}, and the pillar changes with it, so the refreshes that it causes may be skipped. Stop using it in pillars and rules, or check that all of the master's hosts have the same inventory_grains.`;
         return { about: grain, warning };
       },
     );

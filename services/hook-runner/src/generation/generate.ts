@@ -110,6 +110,7 @@ export async function runGeneration(
     });
   }
   const { minions } = startResult;
+  const volatileNames = await findVolatileMinions(deps.bus, pending, minions);
   progress.minions = minions.length;
   telemetry.generationPlanned(id, minions.length);
   rewriteRecreatedMinions(pending, minions, store);
@@ -136,8 +137,21 @@ export async function runGeneration(
   const reason = step.failed.every(({ isStopped }) => isStopped && toleratesStops)
     ? undefined
     : `${formatQuantity(failed.length, 'minion keeps its', 'minions keep their')} old policies`;
+  for (const name of minions.map(formatMinionName)) store.skippedRefreshes.delete(name);
+  for (const name of volatileNames) store.skippedRefreshes.set(name, id);
   const work = { pending, checked: [...minions, ...pending.gone], retries };
   return await finishGeneration(id, { failed, reason, causes }, work, { config, deps, hooks, watch });
+}
+
+/** Names the minions that only their volatile grains have touched. One that awaits a retry may have other changes. */
+async function findVolatileMinions(
+  bus: GenerationDeps['bus'],
+  { toRefresh, tries }: PendingChanges,
+  minions: readonly MinionName[],
+): Promise<string[]> {
+  if (toRefresh === undefined) return [];
+  const otherNames = new Set((await findTouchedMinions(bus, toRefresh)).map(formatMinionName));
+  return minions.map(formatMinionName).filter((name) => !otherNames.has(name) && !tries.has(name));
 }
 
 /**

@@ -49,6 +49,8 @@ export type SwappedPolicy = { minion: AffectedMinionInfo; digest: string };
 /** Tracks pending changes, past generations and active policies. Every write checks the leader's fence. */
 export type GenerationStore = {
   shared: FailoverPolicyStore;
+  /** The minions whose last generation must not refresh them, as `master/id`, with its ID. Kept only in memory. */
+  skippedRefreshes: Map<string, string>;
   /**
    * Records all touches in one transaction, because an import can touch thousands of minions and each transaction waits
    * for the disk.
@@ -129,6 +131,7 @@ export function createGenerationStore(
   const touches = createTouchedTargetStore(db, nowMs);
   return {
     shared,
+    skippedRefreshes: new Map(),
     touch: (touched, options) =>
       write(() => {
         for (const touch of dedupeTouchedTargets(touched)) touches.add(touch, options);

@@ -12,13 +12,19 @@ export const parseMinionName = (name: string): MinionName => {
 };
 
 /** The minions that a change touches, with a description of the change. */
-export type TouchedTarget = AffectedTarget & { cause?: string; delayMs?: number };
+export type TouchedTarget = AffectedTarget & {
+  cause?: string;
+  /** True if only grains that keep changing caused it, which calls for no refresh. */
+  isVolatile?: boolean;
+};
 
 export type PendingChanges = {
   /** `end` removes touches up to this row ID. Later changes go into the next generation. */
   upTo: number;
   atMs: number;
   touched: readonly AffectedTarget[];
+  /** The touches that call for a refresh. Absent if all do. */
+  toRefresh?: readonly AffectedTarget[];
   /** Whether to write policies even if they have not changed. */
   rewrite: boolean;
   /**
@@ -34,7 +40,18 @@ export type PendingChanges = {
  * allows its folder to be removed.
  */
 type TouchOptions = { rewrite?: boolean; gone?: boolean; tries?: number; delayMs?: number };
-type Row = { id: number; touched: string; rewrite: number; tries: number; gone: number; due: number };
+type Row = {
+  id: number;
+  touched: string;
+  rewrite: number;
+  tries: number;
+  gone: number;
+  due: number;
+  due_ms: number;
+};
+
+/** Marks a volatile touch, because a new column would prevent a rollback. Earlier releases see a touch that is due. */
+const VOLATILE_DUE_MS = 1;
 
 /**
  * A retry further away than this is treated as due, so that setting the clock back cannot delay a minion indefinitely.
@@ -51,24 +68,21 @@ const CAUSES_SQL = `SELECT iif(tries > 0, 'retry of failed minions', cause) AS w
 export function createTouchedTargetStore(db: Database, nowMs: () => number) {
   return {
     add(
-      { cause, delayMs: ownDelayMs, ...touched }: TouchedTarget,
-      { rewrite = false, gone = false, tries = 0, delayMs = ownDelayMs }: TouchOptions = {},
+      { cause, isVolatile, ...touched }: TouchedTarget,
+      { rewrite = false, gone = false, tries = 0, delayMs }: TouchOptions = {},
     ): void {
-      const dueMs = delayMs === undefined ? 0 : Math.ceil(nowMs() + delayMs);
+      const immediateMs = isVolatile ? VOLATILE_DUE_MS : 0;
+      const dueMs = delayMs === undefined ? immediateMs : Math.ceil(nowMs() + delayMs);
       // A repeated touch replaces its earlier row, so the table doesn't grow while generations keep failing. The new
       // row sorts after those that a running generation has taken.
       if (delayMs === undefined) {
         db.run(
-          'DELETE FROM touches WHERE touched = ? AND rewrite = ? AND gone = ? AND tries = 0 AND due_ms = 0',
+          'DELETE FROM touches WHERE touched = ? AND rewrite = ? AND gone = ? AND tries = 0 AND due_ms = ?',
           JSON.stringify(touched),
           rewrite ? 1 : 0,
           gone ? 1 : 0,
+          dueMs,
         );
-      }
-      if (ownDelayMs !== undefined) {
-        const sql =
-          'DELETE FROM touches WHERE touched = ? AND rewrite = 0 AND gone = 0 AND tries = 0 AND due_ms > ?';
-        db.run(sql, JSON.stringify(touched), nowMs());
       }
       db.run(
         'INSERT INTO touches (touched, rewrite, gone, tries, due_ms, cause) VALUES (?, ?, ?, ?, ?, ?)',
@@ -122,6 +136,10 @@ export function toMinionTarget({ master, id }: MinionName): AffectedTarget {
   return { kind: 'minion', master, id };
 }
 
+function listTargets(rows: readonly Row[]): AffectedTarget[] {
+  return [...new Set(rows.map(({ touched }) => touched))].map((text) => JSON.parse(text) as AffectedTarget);
+}
+
 function toPendingChanges(allRows: readonly Row[], atMs: number): PendingChanges | undefined {
   const rows = allRows.filter(({ due }) => due === 1);
   const last = allRows.at(-1);
@@ -130,13 +148,13 @@ function toPendingChanges(allRows: readonly Row[], atMs: number): PendingChanges
     const parsed = JSON.parse(touched) as AffectedTarget;
     return parsed.kind === 'minion' ? [{ master: parsed.master, id: parsed.id }] : [];
   };
+  const refreshRows = rows.filter(({ due_ms }) => due_ms !== VOLATILE_DUE_MS);
   const failed = allRows.filter(({ tries }) => tries > 0);
   return {
     upTo: last.id,
     atMs,
-    touched: [...new Set(rows.map(({ touched }) => touched))].map(
-      (text) => JSON.parse(text) as AffectedTarget,
-    ),
+    touched: listTargets(rows),
+    ...(refreshRows.length < rows.length && { toRefresh: listTargets(refreshRows) }),
     rewrite: rows.some(({ rewrite }) => rewrite === 1),
     gone: rows.filter(({ gone }) => gone === 1).flatMap(extractMinion),
     tries: new Map(

@@ -10,7 +10,7 @@ import { formatMinionKey } from './reach.ts';
 type Store = Pick<EstateStore, 'listCollections'>;
 type Streak = { minion: string; grain: string; count: number; atMs: number };
 
-/** A loop that has been slowed down changes the grain hourly, and not always through this process. */
+/** Once its loop has ended, a grain changes only with the minion's own requests, and not always through this process. */
 const FORGET_AFTER_MS = 4 * 3_600_000;
 const MAX_STREAKS = 50_000;
 const MAX_REPORTED = 50;

@@ -1,0 +1,41 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { cloudEventType } from '@colonnade/contracts';
+import { createVolatileGrainDetector } from './volatile-grains.ts';
+
+function prepare() {
+  let minutes = 0;
+  let clock = 0;
+  const isVolatile = createVolatileGrainDetector(() => minutes * 60_000);
+  /** Makes one write after a pause in minutes. The grain `free` is different each time. */
+  return (pause: number, { subject = 'web', site = 'ber', others = {}, isInventory = true } = {}) => {
+    minutes += pause;
+    const facts = { agent_type: 'salt', properties: { grains: { free: String(++clock), site }, ...others } };
+    const event = { subject, clock: String(clock), data: { facts } };
+    if (isInventory) isVolatile({ ...event, type: cloudEventType('minion.inventory-received') });
+    const updated = { ...event, type: cloudEventType('minion.updated') };
+    const result = isVolatile(updated);
+    assert.equal(isVolatile(updated), result);
+    return result;
+  };
+}
+
+test('a grain is volatile from its fourth change in a row, until it rests for an hour', () => {
+  const write = prepare();
+  const writeAfter = (...pauses: number[]) => pauses.map((pause) => write(pause));
+  assert.deepEqual(writeAfter(0, 0, 0, 0, 30, 59), [false, false, false, true, true, true]);
+  assert.deepEqual(writeAfter(61, 11, 11, 11, 11), [false, false, false, false, false]);
+});
+
+test('other grains, writes, programs and minions are not volatile', () => {
+  for (const other of [
+    { site: 'ams' },
+    { isInventory: false },
+    { others: { rack: 'a' } },
+    { subject: 'db' },
+  ]) {
+    const write = prepare();
+    for (let count = 0; count < 3; count++) write(0);
+    assert.deepEqual([write(0), write(0, other)], [true, false]);
+  }
+});
