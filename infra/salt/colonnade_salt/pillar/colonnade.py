@@ -1208,14 +1208,12 @@ class GrainCheck:
     """
     Asks for one pillar. The keyword arguments of ``request`` override options.
 
-    Afterward, ``unsent_cause`` says why the inventory is still out of date, if the pillar was served anyway, and
-    ``compared_grains`` has the grains that the merger checked.
+    Afterward, ``unsent_cause`` says why the inventory is still out of date, if the pillar was served anyway.
     """
 
     def __init__(self, request: Callable[..., Fields], conf: Fields, minion: str, grains: Fields) -> None:
         self._request, self._conf, self._minion, self._grains = request, conf, minion, grains
         self.unsent_cause: str | None = None
-        self.compared_grains = ""
 
     def ask_with_inventory(self, inventory: Inventory, deadline: float) -> Fields:
         """Send the inventory if it has changed, and once more if Colonnade has another or none."""
@@ -1242,13 +1240,13 @@ class GrainCheck:
             if error.code != STALE_INVENTORY:
                 raise
             if inventory is None:
-                raise ColonnadeError("unavailable", error.detail, "inventory_missing") from None
+                raise ColonnadeError("unavailable", error.detail) from None
         if failure := inventory.try_send(deadline):
             raise failure
         return self._request(register=True)
 
     def ask_or_warn(self) -> Fields:
-        """For a command that shows its log to whoever runs it."""
+        """Get the pillar for the stored inventory, and log a warning if the grains would give another."""
         try:
             return self._request_comparison(is_sender=False) or self._request()
         except ColonnadeError as error:
@@ -1256,8 +1254,9 @@ class GrainCheck:
                 raise
         log.warning(
             "Colonnade: the pillar of %r follows its stored inventory, but these grains would give other values. To "
-            "update the inventory, run salt-run colonnade.inventory. To try other grains, use colonnade render",
+            "update the inventory, %s. To try other grains, use colonnade render",
             self._minion,
+            "run salt-run colonnade.inventory" if "inventory_token_file" in self._conf else "set inventory_token_file",
         )
         return self._request()
 
@@ -1295,13 +1294,10 @@ class GrainCheck:
             log.warning("Colonnade: the grains of %r are too large to compare with its inventory", self._minion)
             return None
         try:
-            reply = self._request(grains=grains, **options)
+            return self._request(grains=grains, **options)
         except ColonnadeError as error:
             if error.code != "bad_request" or 'unknown field "grains"' not in error.detail:
                 raise
-        else:
-            self.compared_grains = grains
-            return reply
         _unsupported_until[master] = time.monotonic() + UNSUPPORTED_PAUSE_S
         log.warning("Colonnade: until you upgrade the mergers, they can't check that a pillar matches its grains")
         return None
@@ -1325,6 +1321,7 @@ import hashlib
 import ipaddress
 import json
 import logging
+import os
 import pathlib
 import re
 import time
@@ -1344,6 +1341,7 @@ MAX_ITEMS = 64
 RESEND_AFTER_S = 86_400
 # pillar-api answers 409 if a protection holds the inventory.
 FAULTS_OF_ONE_MINION = (400, 409, 413, 422)
+_NOTES_FOLDER = "colonnade-inventories"
 # The note of a salt-ssh host whose inventory Colonnade did not replace.
 _KEPT = "kept"
 _KEPT_WARNING = (
@@ -1432,7 +1430,7 @@ def send_for_ssh_host(opts: dict, options: dict, host: str, deadline: float) -> 
 class Inventory:
     """The facts of one request. ``digest`` is pillar-api's digest of them, which is empty up to release 0.5."""
 
-    def __init__(self, opts: dict, options: dict, minion: str, folder: str = "colonnade-inventories") -> None:
+    def __init__(self, opts: dict, options: dict, minion: str, folder: str = _NOTES_FOLDER) -> None:
         self.note = _Note(opts["cachedir"], folder, options["master"], minion)
         self.digest = ""
         self._options, self._minion = options, minion
@@ -1503,9 +1501,8 @@ class _Note:
             self._file.write_text(text)
 
 
-def open_grains_note(cachedir: str, master: str, minion: str) -> _Note:
-    """Return the note of the grains in a minion's last request, which a master keeps if it sends no inventories."""
-    return _Note(cachedir, "colonnade-grains", master, minion)
+def has_sent_inventories(opts: dict) -> bool:
+    return bool(opts.get("cachedir")) and os.path.isdir(os.path.join(opts["cachedir"], _NOTES_FOLDER))
 
 
 def _digest(value):
@@ -2067,7 +2064,7 @@ from colonnade_salt.lib.bridge import MERGER_CODES, STALE_INVENTORY, ask, seal_o
 from colonnade_salt.lib.errors import ColonnadeError
 from colonnade_salt.lib.files import describe_unexpected
 from colonnade_salt.lib.grain_check import GrainCheck
-from colonnade_salt.lib.inventory import Inventory, open_grains_note, send_for_ssh_host
+from colonnade_salt.lib.inventory import Inventory, has_sent_inventories, send_for_ssh_host
 from colonnade_salt.lib.marks import Marks
 from colonnade_salt.lib.options import MARKER, read_options
 from colonnade_salt.lib.redis_client import import_redis
@@ -2148,21 +2145,18 @@ def _ask_for_ssh_host(check: GrainCheck, opts: dict, conf: dict, host: str, dead
 
 
 def _ask_for_minion(check: GrainCheck, opts: dict, conf: dict, minion_id: str, deadline: float) -> dict | None:
-    """Return None if the request has no minion's grains. An orchestration has the master's, and no key."""
+    """Return None if the request's grains are not checked. An orchestration has the master's, and no key."""
     if not conf["register"] and opts.get("__role") != "minion" and "saltversion" in (opts.get("grains") or {}):
         return None
     if not _is_from_minion(opts):
         return check.ask_or_warn() if opts.get("__cli") == "salt-run" else None
     inventory = Inventory(opts, conf, minion_id) if "inventory_token_file" in conf else None
-    if inventory and conf["register"]:
+    if not conf["register"]:
+        return check.ask_or_send(inventory, deadline)
+    if inventory:
         return check.ask_with_inventory(inventory, deadline)
-    reply = check.ask_or_send(inventory, deadline)
-    if conf["register"] and opts.get("cachedir"):
-        # The engine needs these grains to predict whether a refresh will pass the same check.
-        note = open_grains_note(opts["cachedir"], conf["master"], minion_id)
-        if (note.read() or "") != check.compared_grains:
-            note.write(check.compared_grains)
-    return reply
+    # Sending no inventories is a choice, but a master that used to send them may have lost the option by accident.
+    return check.ask_or_warn() if has_sent_inventories(opts) else None
 
 
 def _mark(opts: dict, minion_id: str, cause: str) -> None:
@@ -2287,9 +2281,8 @@ from collections.abc import Callable
 from typing import Any
 
 from colonnade_salt.lib.breaker import Breaker
-from colonnade_salt.lib.bridge import STALE_INVENTORY, ask, seal_of
+from colonnade_salt.lib.bridge import ask, seal_of
 from colonnade_salt.lib.errors import ColonnadeError
-from colonnade_salt.lib.inventory import open_grains_note
 from colonnade_salt.lib.options import MARKER, given_options, read_options
 from colonnade_salt.lib.pillar import environments
 from colonnade_salt.lib.redis_client import import_redis
@@ -2300,7 +2293,7 @@ log = logging.getLogger(__name__)
 THREADS = 8
 # These codes are about one minion's data. Any other one means an outage.
 DATA_CODES = frozenset(
-    ["bad_reply", "bad_request", "forbidden", "internal", "kms_refused", "too_large", "unknown_minion", STALE_INVENTORY]
+    ["bad_reply", "bad_request", "forbidden", "internal", "kms_refused", "too_large", "unknown_minion"]
 )
 
 # Runs a Salt function on minions, and returns the results of those that responded.
@@ -2340,7 +2333,7 @@ def _find_failures(opts: dict[str, Any], minions: list[str]) -> dict[str, Colonn
     # Load the library before any budget starts.
     seal_of(conf)
     with concurrent.futures.ThreadPoolExecutor(min(THREADS, conf["max_queue"])) as pool:
-        errors = {minion: pool.submit(_try_merge, _with_grains(opts, conf, minion), minion) for minion in minions}
+        errors = {minion: pool.submit(_try_merge, conf, minion) for minion in minions}
     failures = {minion: error for minion, future in errors.items() if (error := future.result())}
     if len(failures) < len(minions):
         # An open breaker would fail the refreshes, although the outage is over.
@@ -2350,13 +2343,6 @@ def _find_failures(opts: dict[str, Any], minions: list[str]) -> dict[str, Colonn
         message = "Colonnade: holding the refresh of %d minion(s), such as %r: %s: %s"
         log.warning(message, len(failures), minion, error, error.detail)
     return failures
-
-
-def _with_grains(opts: dict[str, Any], conf: dict[str, Any], minion: str) -> dict[str, Any]:
-    if "inventory_token_file" in conf:
-        return conf
-    grains = open_grains_note(opts["cachedir"], conf["master"], minion).read()
-    return {**conf, "grains": grains} if grains else conf
 
 
 def _try_merge(conf: dict[str, Any], minion: str, event: str = "master_compare_pillar_data") -> ColonnadeError | None:
@@ -2989,6 +2975,7 @@ import time
 from collections.abc import Iterable
 from typing import Any
 
+from colonnade_salt.lib.bridge import STALE_INVENTORY
 from colonnade_salt.lib.marks import HELD, Mark, Marks
 from colonnade_salt.lib.pillar import may_register
 from colonnade_salt.lib.pillar_cache import clear_cached_pillars
@@ -3002,10 +2989,8 @@ SAMPLE_EVERY_S = 60
 BATCHES_PER_TURN = 5
 _BEHIND = "behind"
 # When one minion recovers from these, that says nothing about the others.
-_OF_ONE_MINION = frozenset(
-    ["bad_request", "forbidden", "inventory_missing", "inventory_refused", "too_large", "unknown_minion"]
-)
-_DEPENDING_ON_GRAINS = _OF_ONE_MINION | DATA_CODES | {"inventory_token", "inventory_unavailable"}
+_OF_ONE_MINION = frozenset(["bad_request", "forbidden", "inventory_refused", "too_large", "unknown_minion"])
+_DEPENDING_ON_GRAINS = _OF_ONE_MINION | DATA_CODES | {"inventory_token", "inventory_unavailable", STALE_INVENTORY}
 
 
 @dataclasses.dataclass
