@@ -19,6 +19,9 @@ export async function createTestAuthority(dir: string, name: string) {
     ca.keyFile,
     '-subj',
     `/CN=${name}`,
+    // Python 3.13 and later reject a CA without this.
+    '-addext',
+    'keyUsage=critical,digitalSignature,keyCertSign,cRLSign',
     '-days',
     '2',
     '-out',

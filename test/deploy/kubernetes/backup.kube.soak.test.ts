@@ -7,6 +7,8 @@ import * as contracts from '@colonnade/contracts';
 import { shellQuote } from '@colonnade/contracts/shell-quote';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import { BACKUP_HEARTBEAT_FILE } from '../../../packages/deploy/src/runtimes/kubernetes/pods.ts';
+import { CREATE_WEB_SECRET, GENEROUS_BUDGET } from '../../salt/installer/estate.ts';
+import { createMasterRoot } from '../../salt/installer/master-root.ts';
 import { recomputeBackupChecksums } from '../operator.ts';
 import { type Cluster, skipWithoutCluster, startCluster } from './cluster.ts';
 import { runDoctor } from './doctor.ts';
@@ -60,7 +62,8 @@ process.exitCode = answer.ok ? 0 : 1;`;
   before(async () => {
     cluster = resources.use(await startCluster());
     site = resources.use(await openKubeSite(cluster, 'pillars'));
-    await site.writeSiteConfig(SMALL);
+    const bridge = { address: 'bridge.example', allow: [site.range] };
+    await site.writeSiteConfig({ ...SMALL, outside: { bridge } });
     await site.run(`mkdir -p hooks.d/pillar-changed
 printf '#!/bin/sh\\necho ran >>/var/lib/colonnade/hook-runner/ran\\n' >hooks.d/pillar-changed/10-note
 chmod +x hooks.d/pillar-changed/10-note; colonnade deploy files out; kubectl apply -k out`);
@@ -157,6 +160,19 @@ printf s3cret | colonnade pillar create first --root --secret; colonnade pillar 
     await site.assertRefused('colonnade backup drill bad1', /failed the check of the estate/u);
     assert.equal(await site.run(lastProvenBackupCommand), '', 'the same backup, damaged since');
     await site.run('colonnade backup drill monday');
+  });
+
+  test('a master outside the cluster joins with an installer, and serves a new minion by its grains', async (t) => {
+    await site.run(`${CREATE_WEB_SECRET}\ncolonnade deploy master north --installer join-north`);
+    await site.apply();
+    await using master = await createMasterRoot('3008', site.commandPrefix);
+    await master.write('etc/salt/master.d/budget.conf', GENEROUS_BUDGET);
+    const output = await master.install(site.resolvePath('join-north'));
+    t.diagnostic(output);
+    assert.match(output, /^Tested: pillar-api, Redis, sealed bridge.*^Joined\./msu);
+    assert.partialDeepStrictEqual(await master.compilePillar('web-9', { roles: ['web'] }), {
+      db_password: 'hunter2',
+    });
   });
 
   test('the services restart on their own if the CLI is killed', async () => {

@@ -32,7 +32,8 @@ os.chdir("/")
 assert salt.utils.verify.check_user(opts["user"])
 print(json.dumps(salt.pillar.Pillar(opts, json.loads(sys.argv[2]), sys.argv[1], "base").compile_pillar()))`;
 
-export async function createMasterRoot(version: SaltVersion = '3008') {
+/** @param commandPrefix the words with which `run` reaches the master's machine, unless that is this one */
+export async function createMasterRoot(version: SaltVersion = '3008', commandPrefix: readonly string[] = []) {
   await using startup = new AsyncDisposableStack();
   const dir = startup.use(await tempDir('join')).path;
   await chmod(dir, 0o755);
@@ -49,7 +50,8 @@ export async function createMasterRoot(version: SaltVersion = '3008') {
     PYTHONWARNINGS: 'ignore',
     LANG: 'C.UTF-8',
   };
-  const run = (program: string, ...args: string[]) => runProgram(program, args, env);
+  const run = (program: string, ...args: string[]) =>
+    runProgram('env', [...commandPrefix, program, ...args], env);
   /** Replaces ROOT with the root folder. */
   const write = async (name: string, text: string) => {
     await mkdir(path.dirname(resolvePath(name)), { recursive: true });
