@@ -124,4 +124,21 @@ describe("a service's page", { skip: browserSkipReason, timeout: 900_000 }, () =
       '#/system',
     ]);
   });
+
+  test('problems with one cause are one entry', async () => {
+    const toProblems = (...titles: string[]) =>
+      titles.map((title) => ({ urgency: 'now', title, detail: 'Fix it.' }));
+    const json = {
+      ...(await system.admin('GET /health')),
+      problems: toProblems('Separate cause', 'Separate effect'),
+      condensed: { problems: toProblems('Cause and effect'), findings: [] },
+    };
+    await tab.page.route('**/health', (route) => route.fulfill({ json }));
+    await tab.page.reload();
+    for (const screen of ['health', 'system', 'overview']) {
+      await tab.goTo(screen);
+      await tab.waitForText('Cause and effect');
+      assert.equal(await tab.page.getByText(/Separate (?:cause|effect)/u).count(), 0);
+    }
+  });
 });

@@ -183,7 +183,7 @@ test('each broken credential is named, until the host reports again', async () =
   await health.waitForFinding('master_fault', /lab\/web: the master's host a@.* inventory_token_file/u);
   await clearMarks('a');
   await runUntilSuccess('a');
-  assert.doesNotMatch(await health.fetchProblemText(), /cannot get pillars/u);
+  assert.doesNotMatch(await health.fetchProblemText(), /reports that it cannot/u);
 });
 
 test("a minion fails when its master's clock is wrong, and an old mark doesn't undo a later success", async () => {

@@ -37,13 +37,13 @@ const fetchHealthText = async () => (await health.fetchProblemText()) + (await h
 const getPath = (name: string) => path.join(stack.dir, 'salt', name);
 
 /** Sends a host's report, or asks for a pillar, with the real module and Salt's own configuration loader. */
-async function run(id: string, options: object = {}, ask?: string) {
+async function run(id: string, options: object = {}, ask?: string, pkiDir = 'pki') {
   const { host, port } = stack.redis;
   const login = { host, port, username: lab.redisUser, password: lab.redisPassword, token: lab.token };
   const colonnade = { ...login, master: 'lab', budget_ms: 10_000, api_url: admin.url, ...options };
   const folders = {
     root_dir: getPath(''),
-    pki_dir: getPath('pki'),
+    pki_dir: getPath(pkiDir),
     file_roots: { base: [getPath('states')] },
   };
   const config = getPath('master');
@@ -120,6 +120,19 @@ test('a failed request stops being a problem once the key is deleted', async () 
   await rm(getPath('pki/minions/web'));
   await run('a');
   assert.doesNotMatch(await health.fetchProblemText(), /Merges fail/u);
+});
+
+test('a report_name makes a minion gone only for the key folder that had it', async () => {
+  await estate.minion('lab', 'app', []);
+  await mkdir(getPath('volume/minions'), { recursive: true });
+  for (const id of ['app', 'db']) await writeFile(getPath(`volume/minions/${id}`), id);
+  const isGoneAfter = async (host: string, pkiDir: string) => {
+    await run(host, { report_name: 'shared' }, undefined, pkiDir);
+    return JSON.stringify(await sendOk(admin, 'GET /minions?gone=true')).includes('"app"');
+  };
+  assert.deepEqual([await isGoneAfter('pod-1', 'volume'), await isGoneAfter('other', 'pki')], [false, false]);
+  await rm(getPath('volume/minions/app'));
+  assert.equal(await isGoneAfter('pod-2', 'volume'), true);
 });
 
 test('a recipe for each minion warns only if it reaches orchestrations', async () => {

@@ -3,6 +3,7 @@
 import json
 import os
 import pathlib
+import shutil
 import time
 from unittest import mock
 
@@ -138,7 +139,22 @@ class Reports(ModuleCase):
         counts = [(len(one["causes"]), len(one["failures"])) for one in self.sent("summary")]
         self.assertEqual(counts, [(2, 2), (1, 2), (2, 2)])
 
-    def test_report_name_replaces_the_hostname(self) -> None:
-        Reporter({"cachedir": self.cachedir, "colonnade": {**self.options(), "report_name": "north-1"}}).send()
-        self.assertEqual(self.sent("host"), ["north-1"])
-        self.assertNotIn("config_fault", self.sent("summary")[0])
+    def report_from(self, hostname: str, pki_dir: str) -> str:
+        options = {**self.options(), "report_name": "north"}
+        with mock.patch("socket.gethostname", return_value=hostname):
+            Reporter({"cachedir": self.cachedir, "pki_dir": pki_dir, "colonnade": options}).send()
+        self.assertNotIn("config_fault", self.sent("summary")[-1])
+        return str(self.sent("host")[-1])
+
+    def test_only_hosts_with_the_same_key_folder_share_a_report_name(self) -> None:
+        self.keys.mkdir()
+        name = self.report_from("pod-1", self.cachedir)
+        (self.keys / "web").touch()
+        self.assertEqual(self.report_from("pod-2", self.cachedir), name)
+        self.assertEqual(os.listdir(self.keys), ["web"])
+        shutil.copytree(self.cachedir, f"{self.cachedir}/copy")
+        self.assertNotEqual(self.report_from("pod-3", f"{self.cachedir}/copy"), name)
+        self.assertRegex(name, r"^north@\w+$")
+
+    def test_report_name_is_ignored_without_a_key_folder(self) -> None:
+        self.assertEqual(self.report_from("pod-1", self.cachedir), "pod-1")

@@ -2,10 +2,15 @@ import assert from 'node:assert/strict';
 import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, test } from 'node:test';
+import { rootCertificates } from 'node:tls';
 import { createTypedApiClient } from '@colonnade/api-client';
 import { createBundledCli, getStackEnv } from '@colonnade/test-support/cli/harness';
+import { runAsOnTerminal } from '@colonnade/test-support/cli/in-process';
 import { startTestStack } from '@colonnade/test-support/stack';
 import { tempDir } from '@colonnade/test-support/temp';
+import { BUNDLED_MODULE_DIR } from '../src/host/salt-module.ts';
+import { prepareInstallerFile } from '../src/master-installer/installer-file.ts';
+import { readOptionsFile } from '../src/master-installer/options-file.ts';
 import { addTokens } from '../src/master-installer/tokens.ts';
 
 const DAY_MS = 86_400_000;
@@ -17,17 +22,21 @@ const world = resources.use(await startTestStack({ env: { SIGN_IN_FILE } }));
 const cli = resources.use(await createBundledCli(getStackEnv(world)));
 const api = createTypedApiClient(world.stack.api.url, world.stack.secrets.adminToken);
 const create = (line: string, env = {}) => cli.pipe(['master', 'create', ...line.split(' ')], { env });
+const elsewhere = { COLONNADE_TOKEN_FILE: '', COLONNADE_TOKEN: world.stack.secrets.adminToken };
 const listTokens = async (master: string) =>
   (await api.readAll('GET /tokens', {})).filter(({ inventories_of }) => inventories_of === master);
 
 test('a mistake is reported before the master is registered', async () => {
   await writeFile(path.join(cli.dir, 'mine'), 'host: redis.example\npassword: hunter2');
-  const elsewhere = { COLONNADE_TOKEN_FILE: '', COLONNADE_TOKEN: world.stack.secrets.adminToken };
+  await writeFile(path.join(cli.dir, 'typo'), 'host: redis.example\ninventory_grain: [site]');
+  await writeFile(path.join(cli.dir, 'nested'), 'host: redis.example\ntls: {servername: redis}');
   for (const [args, message] of [
     ['--installer mine', /is not an installer for east/u],
     ['--installer missing/join', /cannot be created/u],
     ['--installer join', /needs Redis's address/u],
     ['--installer join --options mine', /use password_file/u],
+    ['--installer join --options typo', /typo: .*option inventory_grain; did you mean inventory_grains/u],
+    ['--installer join --options nested', /option tls\.servername; did you mean tls\.server_name/u],
     ['--options mine', /needs --installer/u],
   ] as const)
     assert.match((await create(`east ${args}`, elsewhere)).stderr, message);
@@ -49,9 +58,59 @@ test('writing an installer again creates no credentials, and max_token_days appl
 });
 
 test('options that are kept from the overwritten installer are named', async () => {
-  await writeFile(path.join(cli.dir, 'typo'), 'inventory_grain: [site]');
-  assert.equal((await create('east --installer join --options typo')).stderr, '');
-  assert.match((await create('east --installer join')).stderr, /from the earlier join: inventory_grain\. /u);
+  await writeFile(path.join(cli.dir, 'grains'), 'inventory_grains: [site]');
+  assert.equal((await create('east --installer join --options grains')).stderr, '');
+  assert.match((await create('east --installer join')).stderr, /from the earlier join: inventory_grains\. /u);
+});
+
+test('--options accepts every option of the module, except for inline secrets', async () => {
+  const source = await readFile(path.join(BUNDLED_MODULE_DIR, 'lib/options.py'), 'utf8');
+  const file = path.join(cli.dir, 'all');
+  const readTable = (table: string) => {
+    const text = source.split(`\n${table} = {`)[1]?.split('}\n')[0];
+    const names = text?.match(/(?<=")(?!token"|password")\w+(?=":)/gu) ?? assert.fail(table);
+    return Object.fromEntries(names.map((name) => [name, file]));
+  };
+  const nested = ['tls', 'sentinel', 'breaker'].map((name) => [
+    name,
+    readTable(`_${name.toUpperCase()}_OPTIONS`),
+  ]);
+  await writeFile(file, JSON.stringify({ ...readTable('_OPTIONS'), ...Object.fromEntries(nested) }));
+  await assert.doesNotReject(readOptionsFile(file));
+});
+
+test("a rerun prints the whole ACL line, and takes the CLI's current CA unless the API's address differs", async () => {
+  const write = async (caIndex: number, args = '') => {
+    const COLONNADE_CA_FILE = path.join(cli.dir, 'ca.crt');
+    await writeFile(COLONNADE_CA_FILE, String(rootCertificates[caIndex]));
+    const { stdout, stderr } = await create(`far --installer far --json${args}`, {
+      ...elsewhere,
+      COLONNADE_CA_FILE,
+    });
+    const ca = (await prepareInstallerFile(path.join(cli.dir, 'far'), 'far'))?.files['api-ca.crt'];
+    return { ...JSON.parse(stdout), stderr, caIndex: rootCertificates.indexOf(String(ca)) };
+  };
+  await writeFile(path.join(cli.dir, 'far.yaml'), 'host: redis.example');
+  const { users_acl: line } = await write(0, ' --options far.yaml');
+  assert.partialDeepStrictEqual(await write(1), { caIndex: 1, users_acl_if_missing: line });
+  await writeFile(path.join(cli.dir, 'far.yaml'), 'host: redis.example\napi_url: https://inside.example');
+  await write(2, ' --options far.yaml');
+  const { caIndex, stderr } = await write(3);
+  assert.equal(caIndex, 2);
+  assert.match(stderr, /from the earlier far: api_url, api_ca, host\./u);
+});
+
+test("a deleted master's inventory token is named, and a new master with its ID gets another", async () => {
+  await create('brief --installer brief');
+  const advice = new RegExp(`colonnade\\s+token\\s+delete\\s+${(await listTokens('brief'))[0]?.id}`, 'u');
+  for (const line of ['master delete brief --yes', 'master create brief'])
+    assert.match((await runAsOnTerminal(line.split(' '), { env: cli.env, cwd: cli.dir })).output, advice);
+  assert.partialDeepStrictEqual(await cli.pipe(['master', 'delete', 'brief', '--yes']), {
+    code: 0,
+    stderr: '',
+  });
+  assert.match((await create('brief --installer brief')).stderr, advice);
+  assert.equal((await listTokens('brief')).length, 2);
 });
 
 test('more tokens for an existing master are announced', async () => {

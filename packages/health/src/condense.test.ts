@@ -83,3 +83,15 @@ test("a refused token explains its host's silence and its refused requests, but 
   assert.deepEqual(await listChecks({ ...options, code: 'unauthorized' }), ['master_fault']);
   assert.deepEqual(await listChecks({ ...options, code: 'forbidden' }), ['failed_minions', 'master_fault']);
 });
+
+test('a refused inventory token alone is not said to stop the pillars', async () => {
+  const refused = { host: 'a', atMs: 0, causes: [{ cause: 'inventory_token', count: 1 }] };
+  for (const [report, title] of [
+    [{ hosts: [refused] }, /cannot send grains$/u],
+    [{ hosts: [refused, { host: 'b', atMs: 0, configFault: 'a typo' }] }, /cannot get pillars$/u],
+    [{ hosts: [refused], lockout: { host: 'b', cause: 'refused', atMs: 0 } }, /cannot get pillars$/u],
+  ] as const) {
+    const findings = await condense({ failed: [], stops: [], report });
+    assert.match(String(findings.find(({ check }) => check === 'master_fault')?.problem?.title), title);
+  }
+});

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { randomUUID } from 'node:crypto';
 import path from 'node:path';
 import { test } from 'node:test';
 import { createMasterRedisUser, registerMaster } from '@colonnade/embedded';
@@ -20,10 +21,10 @@ for (const [name, commit] of Object.entries({ '0.5': RELEASES['0.5'], '0.6': '6d
   test(
     `this module and ${name}'s work with every mix of pillar-api and mergers`,
     { skip, timeout: 900_000 },
-    () => checkMixes(commit),
+    () => checkMixes(commit, name !== '0.5'),
   );
 
-async function checkMixes(commit: string): Promise<void> {
+async function checkMixes(commit: string, acceptsReports: boolean): Promise<void> {
   await using resources = new AsyncDisposableStack();
   const release = await installRelease(commit);
   const dir = resources.use(await tempDir('fleet-upgrade')).path;
@@ -52,6 +53,17 @@ async function checkMixes(commit: string): Promise<void> {
   assert.ok((await current.connect(current.name, 'ber'))._errors);
   for (const merger of listProcesses('pillar-merger')) await merger.restart();
   await waitFor('a retry', async () => (await current.getCachedPillar(current.name)).vpn, LONG_WAIT);
+
+  if (acceptsReports) {
+    // Noticing a new key takes two reports, and the setup would have been sent between them.
+    const isRekeyed = async () => {
+      await current.acceptKey(current.name, randomUUID());
+      const { value } = await api.call('GET', '/minions?rekeyed=true');
+      return (value as { items: unknown[] }).items.length > 0;
+    };
+    await waitFor('two reports', isRekeyed, LONG_WAIT);
+    assert.doesNotMatch(current.getLog(), /refused this master's report|cannot report this host's setup/u);
+  }
 
   for (const version of [REPO_ROOT, release])
     for (const service of ['pillar-api', 'pillar-merger']) {
