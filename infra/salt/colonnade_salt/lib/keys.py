@@ -3,6 +3,7 @@
 import hashlib
 import logging
 import pathlib
+import secrets
 from typing import Any
 
 from colonnade_salt.lib.errors import misconfigured
@@ -38,10 +39,25 @@ class AcceptedKeys:
         return {"id": minion, "fingerprint": hashlib.sha256(text).hexdigest()[:16]} if text else {"id": minion}
 
 
+def ensure_key_folder_id(opts: dict[str, Any]) -> str:
+    """Return an ID that only hosts with this very folder of accepted keys share. Raises ``OSError``."""
+    folder = _get_folder(opts)
+    folder_inode = folder.stat().st_ino
+    # Inside the folder, Salt 3008 would take the file for a minion's key.
+    file = folder.with_name(".colonnade-id")
+    if not file.exists() or file.stat().st_size == 0:
+        file.write_text(secrets.token_hex(16))
+    # The inodes tell the folder from a copy, whose keys may come to differ.
+    return hashlib.sha256(b"%d %d %b" % (folder_inode, file.stat().st_ino, file.read_bytes())).hexdigest()[:8]
+
+
+def _get_folder(opts: dict[str, Any]) -> pathlib.Path:
+    return pathlib.Path(opts["cluster_pki_dir" if opts.get("cluster_id") else "pki_dir"], "minions")
+
+
 def _list_folder(opts: dict[str, Any]) -> dict[str, str | pathlib.Path]:
-    folder = pathlib.Path(opts["cluster_pki_dir" if opts.get("cluster_id") else "pki_dir"], "minions")
     # Salt keeps its key cache and temporary files here too.
-    return {file.name: file for file in folder.iterdir() if not file.name.startswith(".")}
+    return {file.name: file for file in _get_folder(opts).iterdir() if not file.name.startswith(".")}
 
 
 def _list_store(opts: dict[str, Any], driver: str) -> dict[str, str | pathlib.Path]:

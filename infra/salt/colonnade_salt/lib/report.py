@@ -15,7 +15,7 @@ from colonnade_salt.lib.bridge import MAX_REQUEST_BYTES, seal_of, send_request
 from colonnade_salt.lib.errors import ColonnadeError
 from colonnade_salt.lib.files import describe_unexpected
 from colonnade_salt.lib.inventory import STANDARD_GRAINS
-from colonnade_salt.lib.keys import AcceptedKeys
+from colonnade_salt.lib.keys import AcceptedKeys, ensure_key_folder_id
 from colonnade_salt.lib.marks import Mark, Marks
 from colonnade_salt.lib.options import given_options, is_text, master_token, read_options, read_secret
 from colonnade_salt.lib.redis_client import import_redis
@@ -205,7 +205,11 @@ def _host_name(opts: Fields) -> str:
     host, own = socket.gethostname(), str(opts.get("id") or "").removesuffix("_master")
     name = (own or host) if own.split(".")[0] in ("", host.split(".")[0]) else f"{own}@{host}"
     if is_text(chosen_name := given_options(opts).get("report_name")):
-        name = chosen_name
+        try:
+            # Under one name, a key that only some of the hosts have would count as gone.
+            name = f"{chosen_name}@{ensure_key_folder_id(opts)}"
+        except OSError as error:
+            log.warning("Colonnade: ignoring the option report_name: %s", describe_unexpected(error))
     return re.sub(r"[^A-Za-z0-9_.@-]", "_", name)[-128:]
 
 
