@@ -244,7 +244,7 @@ groups:
         for: 2m
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
-          summary: "Master {{ $labels.about }} reports that it cannot get pillars."
+          summary: "Master {{ $labels.about }} reports a fault in its options, credentials or clock."
           runbook: docs/reference/health.md
       - alert: MasterIsLockedOut
         expr: max by (about) (colonnade_health_problem{check="locked_out"})

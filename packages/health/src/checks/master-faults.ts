@@ -17,7 +17,7 @@ const MASTER_FAULT_PROBLEM = {
   limits: { recentMs: 300_000 },
   when: "a host's latest report, within {recentMs}, shows a fault in a master's options, token, identity, inventory token or clock",
   alert: 'MasterReportsFault',
-  summary: 'Master @ reports that it cannot get pillars.',
+  summary: 'Master @ reports a fault in its options, credentials or clock.',
 } as const satisfies ProblemDefinition;
 
 export const masterFaultsCheck: HealthCheck = {
@@ -50,13 +50,15 @@ function checkMasterFaults({ fleet }: HealthEvidence): HealthFinding[] | undefin
         .flatMap(listExplainedCodes)
         .map((code) => toMasterFailure(master, code)),
     );
-    if (lockout !== undefined && isRecent(lockout)) {
+    const isLockedOut = lockout !== undefined && isRecent(lockout);
+    if (isLockedOut) {
       problems.unshift(describeLockout(master, lockout));
       explains.add(toMasterFailure(master, 'silent', lockout.host));
       if (lockout.cause === 'refused') explains.add(toMasterFailure(master, 'unauthorized'));
     }
     if (problems.length === 0) return [];
-    const title = `The master ${master} reports that it cannot get pillars`;
+    const isMisconfigured = hosts.filter(isRecent).some(({ configFault }) => configFault !== undefined);
+    const title = `The master ${master} reports that it cannot ${isLockedOut || isMisconfigured ? 'get pillars' : 'send grains'}`;
     const detail = clipText(problems.join(' '), MAX_DETAIL_CHARS);
     return [
       {
