@@ -13,6 +13,7 @@ import {
   prepareInstallerFile,
   writeInstaller,
 } from './installer-file.ts';
+import { warnAboutLeftoverTokens } from './leftover-tokens.ts';
 import { addLocalRedisPassword, findLocalStart, type LocalStart, readLocalBridgeKey } from './local-start.ts';
 import { readOptionsFile } from './options-file.ts';
 import { addTokens } from './tokens.ts';
@@ -27,8 +28,6 @@ const AUTOMATIC_OPTIONS = new Set([
   'password_file',
   'token_file',
   'inventory_token_file',
-  'api_url',
-  'api_ca',
   'bridge_key',
 ]);
 
@@ -47,6 +46,8 @@ export async function createMasterWithInstaller(
   if (existing === undefined) {
     const { token, bridge } = await api.call('POST /masters', { body });
     Object.assign(files, { token: token.token, 'redis-password': bridge.redis_password });
+    delete files['inventory-token'];
+    await warnAboutLeftoverTokens(session, id);
     options.bridge_key = bridge.bridge_key ?? options.bridge_key;
   } else {
     assertSameSettings(existing, body);
@@ -54,7 +55,6 @@ export async function createMasterWithInstaller(
     if (options.bridge_key === undefined)
       out.note('warning: a new host will use the plain bridge, unless you add bridge_key to --options');
   }
-  const isPasswordNew = existing === undefined || files['redis-password'] === undefined;
   files['redis-password'] ??= randomBytes(32).toString('base64url');
   const user = masterRedisUser(id);
   const rules = buildMasterAclRules(id, files['redis-password']);
@@ -67,27 +67,36 @@ export async function createMasterWithInstaller(
   if (existing && created.length > 0)
     out.note(`Created ${created.join(' and ')} for ${id}. Delete the earlier ones once no host uses them`);
 
-  // The whole line would replace the password that the master's hosts have now.
-  const [field, value, instruction] = existing
-    ? [
-        'redis_password_hash',
-        String(rules.find((rule) => rule.startsWith('#'))),
-        `For a new host, first add this to the line for ${user} in`,
-      ]
-    : ['users_acl', `user ${user} ${rules.join(' ')}`, 'First add this line to'];
-  const needsAcl = isPasswordNew && !local;
+  const acl = local ? undefined : describeRedisUser(user, rules, existing === undefined);
   if (!session.isHumanReadable)
-    return await showResult(
-      session,
-      { id, installer: file, ...(needsAcl && { [field]: value }) },
-      getAllFields,
-    );
+    return await showResult(session, { id, installer: file, ...acl?.fields }, getAllFields);
   const lines = [
     existing ? `Master ${id} is already registered, and its credentials stay valid` : `Created master ${id}`,
     ...describeInstaller(file),
-    ...(needsAcl ? [`${instruction} users.acl on every Redis host, and run ACL LOAD:`, `  ${value}`] : []),
+    ...(acl?.lines ?? []),
   ];
   for (const line of lines) await out.line(escapeLine(line));
+}
+
+function describeRedisUser(
+  user: string,
+  rules: readonly string[],
+  isNewMaster: boolean,
+): { fields: Record<string, string>; lines: string[] } {
+  const line = `user ${user} ${rules.join(' ')}`;
+  const instruction = 'add this line to users.acl on every Redis host, and run ACL LOAD:';
+  if (isNewMaster) return { fields: { users_acl: line }, lines: [`First ${instruction}`, `  ${line}`] };
+  // The whole line would replace the passwords that the master's hosts have now.
+  const hash = String(rules.find((rule) => rule.startsWith('#')));
+  return {
+    fields: { users_acl_if_missing: line, redis_password_hash: hash },
+    lines: [
+      `If Redis has no user ${user} yet, ${instruction}`,
+      `  ${line}`,
+      'Otherwise keep its line. For a new host, that line must include:',
+      `  ${hash}`,
+    ],
+  };
 }
 
 /** Collects what is known without asking the API. An earlier installer supplies its credentials and options. */
@@ -118,14 +127,22 @@ async function gatherSettings(
     throw usageError(
       `the installer needs Redis's address: add --options FILE, with a line such as "host: redis.example". If you installed with deploy, use "colonnade deploy master ${id} --installer FILE"`,
     );
+  // An earlier installer with another address for the API may need another CA too.
+  const hasSameUrl = options.api_url === url;
+  const currentCa = given || hasSameUrl ? apiCa : (previous?.files['api-ca.crt'] ?? apiCa);
+  const isCurrent: Record<string, boolean> = {
+    port: local !== undefined,
+    api_url: hasSameUrl,
+    api_ca: hasSameUrl && apiCa !== undefined,
+  };
   const kept = Object.keys(previous?.options ?? {}).filter(
-    (name) => !AUTOMATIC_OPTIONS.has(name) && !(local && name === 'port'),
+    (name) => !AUTOMATIC_OPTIONS.has(name) && !isCurrent[name],
   );
   if (!given && kept.length > 0)
     out.note(`Keeping options from the earlier ${file}: ${kept.join(', ')}. To replace them, use --options`);
   return {
     options,
-    files: { ...(apiCa && { 'api-ca.crt': apiCa }), ...previous?.files, ...given?.files },
+    files: { ...previous?.files, ...(currentCa && { 'api-ca.crt': currentCa }), ...given?.files },
     local,
   };
 }

@@ -1,4 +1,5 @@
 import path from 'node:path';
+import { findClosestName } from '@colonnade/contracts/closest';
 import { toPlain } from '@colonnade/value';
 import { usageErrorWithoutHelp } from '../errors.ts';
 import { readTaggedDocument, readTextFile } from '../terminal/input.ts';
@@ -19,8 +20,18 @@ const CARRIED_FILES = new Map([
   ['sentinel.password_file', 'sentinel-password'],
 ]);
 
+/** The same names as in infra/salt/colonnade_salt/lib/options.py. */
+const OPTION_NAMES = [
+  ...CARRIED_FILES.keys(),
+  ...['master', 'host', 'port', 'unix_socket', 'username', 'bridge_key', 'tls', 'tls.server_name'],
+  ...['sentinel', 'sentinel.hosts', 'sentinel.service', 'sentinel.username', 'sentinel.tls'],
+  ...['budget_ms', 'max_queue', 'breaker', 'breaker.failures', 'breaker.cooldown_ms'],
+  ...['pillarenv', 'report_name', 'allow_pillar_cache', 'allow_minion_data_cache'],
+  ...['api_url', 'api_insecure_http', 'inventory_grains', 'identity_file', 'enrol_token_file'],
+];
+
 /**
- * Reads the Salt module's options, and the files that they name. The module validates them in the installer's test.
+ * Reads the Salt module's options, and the files that they name. The installer's test validates their values.
  * @throws ColonnadeError `misconfigured`
  */
 export async function readOptionsFile(file: string): Promise<ModuleSettings> {
@@ -36,6 +47,9 @@ export async function readOptionsFile(file: string): Promise<ModuleSettings> {
         throw usageErrorWithoutHelp(
           `${file}: use ${prefix}${key}_file, because other users can read the master's configuration`,
         );
+      if (key.includes('.'))
+        throw usageErrorWithoutHelp(`${file}: write ${key} as a nested mapping, as in "tls: {ca: FILE}"`);
+      assertKnownOption(file, prefix + key);
       if (isMapping(value)) await collectFiles(value, `${key}.`);
       const name = CARRIED_FILES.get(prefix + key);
       if (name === undefined) continue;
@@ -45,6 +59,13 @@ export async function readOptionsFile(file: string): Promise<ModuleSettings> {
   };
   await collectFiles(options, '');
   return { options, files };
+}
+
+function assertKnownOption(file: string, name: string): void {
+  if (OPTION_NAMES.includes(name)) return;
+  const closest = findClosestName(name, OPTION_NAMES);
+  const advice = closest === undefined ? 'see infra/salt/README.md#options' : `did you mean ${closest}?`;
+  throw usageErrorWithoutHelp(`${file}: the Salt module has no option ${name}; ${advice}`);
 }
 
 function isMapping(value: unknown): value is Options {

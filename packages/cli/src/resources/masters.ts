@@ -11,6 +11,7 @@ import {
 } from '../host/token-files.ts';
 import { createMasterWithInstaller } from '../master-installer/from-api.ts';
 import { INSTALLER_OPTION } from '../master-installer/installer-file.ts';
+import { warnAboutLeftoverTokens } from '../master-installer/leftover-tokens.ts';
 import { ACCEPT_LOSS_OPTION, confirmLoss, describeListChange } from '../terminal/losses.ts';
 import { parseOptionalSeconds } from '../terminal/option-values.ts';
 import { getAllFields, showResult } from '../terminal/results.ts';
@@ -94,7 +95,8 @@ export const MASTER_COMMANDS = [
           'users.acl': `user ${user} ${rules}`,
         });
       }
-      if (await printWriteSummary(session, master, formatCredentialLines(created, save))) return;
+      if (await printWriteSummary(session, master, formatCredentialLines(created, save)))
+        return await warnAboutLeftoverTokens(session, id);
       if (save !== undefined) {
         session.out.note(`token, redis-password and users.acl are in the folder ${save}`);
         return await showResult(session, { ...master, redis_user: user, ...bridgeKeyField }, getAllFields);
@@ -113,11 +115,16 @@ export const MASTER_COMMANDS = [
   }),
   defineApiCommand('master delete', {
     summary: 'delete a master that has no minions, and revoke its tokens',
-    details: 'The master’s Redis user is not deleted; remove it with ACL DELUSER.',
+    details:
+      'The master’s Redis user is not deleted; remove it with ACL DELUSER. Its inventory tokens remain too; revoke them with "token delete".',
     args,
     examples: [['master delete salt-west --yes', 'without asking']],
     confirmation: ({ id }) => `delete master ${id}`,
     calls: 'DELETE /masters/:id',
+    async print(session, _response, { args: { id } }) {
+      await showResult(session, { id }, getAllFields);
+      if (session.isHumanReadable) await warnAboutLeftoverTokens(session, id);
+    },
   }),
   defineApiCommand('master enrol', {
     summary: 'create a one-time token that a master’s host exchanges for an identity',
