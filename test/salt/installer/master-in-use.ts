@@ -81,6 +81,8 @@ colonnade master create north --installer join-north`);
       for (const [name, text] of Object.entries(EXISTING_FILES)) await master.write(name, text);
       await master.shell(`cd var/repo; git init -q -b master; git add .
 git -c user.name=Ann -c user.email=ann@example.com commit -qm Start; chown -R nobody .`);
+      // With the monitor, this minion rebuilds its connections when the master restarts, and can miss jobs for minutes.
+      if (version === '3007') await master.write('minion/minion.d/monitor.conf', 'zmq_monitor: False\n');
       resources.use(await startDaemons(master));
       assert.deepEqual(await waitForPillar('from_git'), EXISTING_PILLAR);
       original = await master.snapshot();
