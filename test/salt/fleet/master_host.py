@@ -62,7 +62,9 @@ class Host:
         return self._held[minion]
 
     def count_refreshes(self, minion: str) -> int:
-        return self._grains[minion]["loads"] - 1
+        """A refresh counts only once its pillar has arrived."""
+        with self._lock:
+            return self._grains[minion]["loads"] - 1
 
     def freeze(self) -> list:
         """Stop all jobs, and return the state that a restart of the master doesn't affect."""
