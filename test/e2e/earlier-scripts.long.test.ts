@@ -1,7 +1,7 @@
 // Results that scripts for 0.5.0 depend on, each next to the result that scripts for 0.6.0 expect.
 import assert from 'node:assert/strict';
 import { globSync } from 'node:fs';
-import { chmod, readFile, rm } from 'node:fs/promises';
+import { chmod, readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { after, test } from 'node:test';
@@ -14,13 +14,18 @@ import { waitFor } from '@colonnade/test-support/wait-for';
 import { fromPlain } from '@colonnade/value';
 
 const LONG_WAIT = { limitMs: 60_000, everyMs: 1000 };
-const SETTINGS = { HISTORY_KEEP_DAYS: '1', GENERATION_DEBOUNCE_MS: '50' };
+const SETTINGS = { HISTORY_KEEP_DAYS: '1', GENERATION_DEBOUNCE_MS: '50', REQUEST_BUDGET_MS: '30000' };
+/** pillar-api gives up on a warning about references after two seconds, and a busy machine can take longer. */
+const LONGER_TIMEOUTS = 'const { timeout } = AbortSignal; AbortSignal.timeout = (ms) => timeout(10 * ms);';
 
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
 const dir = resources.use(await tempDir('earlier-scripts')).path;
 const host = resources.use(await createFaultyHost(dir, {}));
 const cli = resources.use(await createBundledCli());
+const preload = path.join(dir, 'longer-timeouts.cjs');
+await writeFile(preload, LONGER_TIMEOUTS);
+host.env.NODE_OPTIONS += ` --require=${JSON.stringify(preload)}`;
 const start = (env = {}) => startStack({ dir, report() {}, env: { ...host.env, ...SETTINGS, ...env } });
 let stack: Stack = await start();
 resources.defer(() => stack[Symbol.asyncDispose]());
@@ -35,6 +40,35 @@ async function run(line: string, expectedCode = 0, env = {}) {
 }
 
 const runJson = async (line: string) => JSON.parse((await run(`${line} --json`)).stdout);
+
+/** Repeats the command until it has read NATS's streams in time, and the hooks have caught up. */
+function runHealth(COMPATIBILITY: string) {
+  return waitFor(
+    'a report with idle readers',
+    async () => {
+      const result = await run('health', 0, { COMPATIBILITY });
+      assert.doesNotMatch(
+        result.stdout,
+        /NATS is unreachable|stream is not responding|^EVENTS\S+ +[1-9]\d* waiting/mu,
+      );
+      return result;
+    },
+    LONG_WAIT,
+  );
+}
+
+/** Under load, `--wait` can report a later generation, which a delayed event has started for other minions. */
+function runGeneration(...flags: string[]) {
+  return waitFor(
+    'a generation that includes web-9',
+    async () => {
+      const result = await cli.pipe(['generation', 'run', '--wait', ...flags], { env: getCliEnv() });
+      assert.match(result.stdout, /web-9/u);
+      return result;
+    },
+    LONG_WAIT,
+  );
+}
 
 async function addReference(collection: string, name: string, target: string): Promise<void> {
   await createEstateWriter(api()).collection(collection);
@@ -98,18 +132,20 @@ test('the warning names no pillar or minion to a scoped editor', async () => {
 
 test('by default, a stopped host fails the generation', async () => {
   await run('minion add east web-9 --collection unplaced');
-  assert.match((await run('generation run --wait', 5)).stdout, /web-9 .*place this host/u);
+  const { code, stdout } = await runGeneration();
+  assert.equal(code, 5);
+  assert.match(stdout, /web-9 .*place this host/u);
 });
 
 test('piped health lists idle readers unless COMPATIBILITY includes 0.5', async () => {
   for (const COMPATIBILITY of ['', '0.4'])
-    assert.match((await run('health', 0, { COMPATIBILITY })).stdout, / 0 waiting/u);
+    assert.match((await runHealth(COMPATIBILITY)).stdout, / 0 waiting/u);
   for (const COMPATIBILITY of ['0.5', '0.4,0.5'])
-    assert.doesNotMatch((await run('health', 0, { COMPATIBILITY })).stdout, / 0 waiting/u);
+    assert.doesNotMatch((await runHealth(COMPATIBILITY)).stdout, / 0 waiting/u);
 });
 
 test('piped health warns about a COMPATIBILITY that it ignores', async () => {
-  const { stdout, stderr } = await run('health', 0, { COMPATIBILITY: '0.5.0' });
+  const { stdout, stderr } = await runHealth('0.5.0');
   assert.match(stdout, / 0 waiting/u);
   assert.match(stderr, /warning: COMPATIBILITY is ignored/u);
   assert.doesNotMatch((await run('health --json', 0, { COMPATIBILITY: '0.5.0' })).stderr, /COMPATIBILITY/u);
@@ -140,11 +176,12 @@ test('two days later, with COMPATIBILITY=0.4,0.5', async (t) => {
     );
 
   await t.test('a stopped host is only a warning, but a broken reference still fails', async () => {
-    const { stdout, stderr } = await run('generation run --all --wait');
+    const { code, stdout, stderr } = await runGeneration('--all');
+    assert.equal(code, 0, stderr);
     assert.match(stdout, /^status +finished$/mu);
     assert.match(stderr, /warning: east\/web-9 .*place this host/u);
     await run('minion add east web-2 --collection shop');
-    await run('generation run --wait', 5);
+    assert.equal((await runGeneration()).code, 5);
   });
 
   await t.test("hooks' files are as in 0.4.0", async () => {

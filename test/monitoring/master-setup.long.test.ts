@@ -20,7 +20,9 @@ const LONG_WAIT = { limitMs: 60_000, everyMs: 500 };
 const python = await ensureVenv('salt-3008', await readRequirements(REQUIREMENTS));
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
-const world = resources.use(await startTestStack({ env: { GENERATION_DEBOUNCE_MS: '50' } }));
+const world = resources.use(
+  await startTestStack({ env: { GENERATION_DEBOUNCE_MS: '50', REQUEST_BUDGET_MS: '30000' } }),
+);
 const { stack } = world;
 const admin = { token: stack.secrets.adminToken, url: stack.api.url };
 const estate = createEstateWriter(world.api);

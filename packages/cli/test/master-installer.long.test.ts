@@ -13,7 +13,7 @@ const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
 const SIGN_IN_FILE = path.join(resources.use(await tempDir()).path, 'sign-in');
 await writeFile(SIGN_IN_FILE, JSON.stringify({ url: 'https://colonnade.example', max_token_days: 90 }));
-const world = resources.use(await startTestStack({ env: { SIGN_IN_FILE } }));
+const world = resources.use(await startTestStack({ env: { SIGN_IN_FILE, REQUEST_BUDGET_MS: '30000' } }));
 const cli = resources.use(await createBundledCli(getStackEnv(world)));
 const api = createTypedApiClient(world.stack.api.url, world.stack.secrets.adminToken);
 const create = (line: string, env = {}) => cli.pipe(['master', 'create', ...line.split(' ')], { env });

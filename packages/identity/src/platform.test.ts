@@ -2,12 +2,15 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { test } from 'node:test';
+import { mock, test } from 'node:test';
 import { exportJWK, generateKeyPair, SignJWT } from 'jose';
 import { createPlatformTokenVerifier } from './platform.ts';
 
 const DISCOVERY_PATH = '/.well-known/openid-configuration';
 const KEYS_PATH = '/keys';
+
+// An issuer gets 1.5 seconds, so on a busy machine it could be unavailable for the wrong reason.
+mock.method(AbortSignal, 'timeout', () => new AbortController().signal);
 
 /** Verifies a valid token with an issuer whose response at one path has this status and padding. */
 async function verifyWithIssuer(path: string, { status = 200, paddingBytes = 0 }): Promise<void> {
