@@ -17,7 +17,10 @@ export const EXCEPTIONS: readonly CompatibilityException[] = [
   })),
   {
     step: 'retention run, after a weekend',
-    differences: [/removed: changed from 0 to 1/u, /warnings: gained/u],
+    differences: [
+      /removed: changed from 0 to 1/u,
+      /warnings: gained "this run did not look for versions that expired after <time>, because/u,
+    ],
     wasWrongBecause: 'It claimed to have finished, without saying that it had skipped every expired version.',
     nearestCase: 'retention run, after a night',
   },
