@@ -315,7 +315,7 @@ describe('doctor in Kubernetes', { skip: skipWithoutPrograms('openssl') }, () =>
   test('names a leftover Secret on standard error, once crypto-kms runs with this root key', async (t) => {
     const folder = await createFolder(t);
     fakeProgram(t, folder, 'kubectl', `*'get secrets'*) cat names ;;\n*'get statefulset'*) cat workload ;;`);
-    // As on an operator's machine, the cluster's names don't resolve.
+    // Operators run doctor outside the cluster, where its DNS names don't resolve.
     t.mock.method(dns, 'lookup', (_name: string, _options: object, done: (error: Error) => void) =>
       setImmediate(done, new Error('unknown name')),
     );

@@ -201,7 +201,7 @@ test('the log of a MongoDB that refuses all later kernels asks for a newer patch
     [false, true, true, true],
   );
   assert.equal(warns('mongo:8.0.30', '7.1.0-1'), false);
-  // The fake mongod prints its variables, so this one stands in for its version.
+  // The fake mongod prints its environment, so BANNER sets the version that it reports.
   assert.equal(warns('mongo:8.0', '7.1.0-1', { BANNER: 'db version v8.0.29' }), true);
   assert.equal(warns('mongo:8.0', '7.1.0-1', { BANNER: 'db version v8.0.38' }), false);
 });

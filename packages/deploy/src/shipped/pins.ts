@@ -1,5 +1,6 @@
 // The versions of Node.js and nats-server that `deploy` installs on hosts that lack their own.
 import { NATS_MODULE } from '@colonnade/embedded/servers';
+// The bootstrap owns this list, because it runs before any workspace is installed.
 import { NODE_PACKAGES, type NodePackage } from '../../../../scripts/bootstrap/node-packages.mjs';
 
 export const SHIPPED_PROGRAMS = ['node', 'nats-server'] as const;
