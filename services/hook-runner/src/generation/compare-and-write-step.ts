@@ -1,4 +1,4 @@
-import { ColonnadeError, EXPORT_STOP_MESSAGE, LIMITS, POLICIES_PILLAR_KEY } from '@colonnade/contracts';
+import { ColonnadeError, isExportStopError, LIMITS, POLICIES_PILLAR_KEY } from '@colonnade/contracts';
 import type { HookRunnerConfig } from '../config.ts';
 import { createLimitedForEach } from '../for-each.ts';
 import { formatMinionName } from '../store/touched-targets.ts';
@@ -97,7 +97,7 @@ function toFailures({ minion, result }: CompiledMinion): MinionFailure[] {
   if (!(result instanceof ColonnadeError) || isGone(result)) return [];
   // An internal error is the merger's problem rather than the minion's, so another merger may succeed.
   const retryable = result.retryable || result.code === 'internal';
-  const isStopped = result.code === 'value_invalid' && result.message.includes(EXPORT_STOP_MESSAGE);
+  const isStopped = isExportStopError(result);
   return [{ minion, reason: `${result.code}: ${result.message}`, retryable, isStopped }];
 }
 
