@@ -1,10 +1,10 @@
+import { DAY_MS } from '../../packages/contracts/src/time.ts';
 import { SERVER_PROGRAMS } from '../../packages/deploy/src/parts.ts';
 import { NATS_MODULE } from '../../packages/embedded/src/servers/find-nats.ts';
 
 type PinCheck = { date: string; source: string };
 
 const MAX_AGE_DAYS = 60;
-const DAY_MS = 86_400_000;
 const PUBLIC_USE = "other projects' tags, not the official list";
 
 /** When each pin was last compared with newer releases, and where. For Node.js, the release check asks npm. */
