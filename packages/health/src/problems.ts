@@ -60,15 +60,16 @@ const RELEASED_ORDER = [
 const getRank = ({ name }: ProblemDefinition) =>
   RELEASED_ORDER.includes(name) ? RELEASED_ORDER.indexOf(name) : RELEASED_ORDER.length;
 
-export function listProblemDefinitions(): ProblemDefinition[] {
-  return ALL_CHECKS.flatMap(({ defines = [] }) => defines).sort((a, b) => getRank(a) - getRank(b));
+let definitions: readonly ProblemDefinition[] | undefined;
+
+export function listProblemDefinitions(): readonly ProblemDefinition[] {
+  definitions ??= ALL_CHECKS.flatMap(({ defines = [] }) => defines).sort((a, b) => getRank(a) - getRank(b));
+  return definitions;
 }
 
 /** A check that only warns has no definition. */
 export function getCheckKind(check: string): ProblemDefinition['kind'] {
-  return (
-    ALL_CHECKS.flatMap(({ defines = [] }) => defines).find(({ name }) => name === check)?.kind ?? 'service'
-  );
+  return listProblemDefinitions().find(({ name }) => name === check)?.kind ?? 'service';
 }
 
 /** Lists the findings' problems, urgent ones first. Each names the checks whose results it makes unknown. */
