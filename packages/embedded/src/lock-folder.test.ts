@@ -50,6 +50,34 @@ describe('the data folder lock', () => {
     });
   }
 
+  test('goes to only one of several callers that find it abandoned', async () => {
+    const folder = await mkdtemp(path.join(dir, 'race-'));
+    for (let round = 0; round < 10; round++) {
+      await writeFile(path.join(folder, 'lock'), '999999999 x');
+      const attempts = [];
+      for (let caller = 0; caller < 8; caller++) {
+        attempts.push(
+          lockFolder(folder).then(
+            () => 'locked',
+            ({ code }) => code,
+          ),
+        );
+        await readdir(folder);
+      }
+      assert.deepEqual(
+        (await Promise.all(attempts)).filter((result) => result !== 'conflict'),
+        ['locked'],
+      );
+    }
+  });
+
+  test('can be taken over after a process died while taking it over', async () => {
+    const folder = await mkdtemp(path.join(dir, 'interrupted-'));
+    for (const name of ['lock', 'lock.takeover']) await writeFile(path.join(folder, name), '999999999 x');
+    await (await lockFolder(folder))[Symbol.asyncDispose]();
+    assert.deepEqual(await readdir(folder), []);
+  });
+
   test('names a folder that cannot be created, and says what to do', async () => {
     const file = path.join(dir, 'file');
     await writeFile(file, '');

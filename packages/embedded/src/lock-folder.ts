@@ -12,7 +12,10 @@ import { ColonnadeError } from '@colonnade/contracts';
  */
 export async function lockFolder(dir: string): Promise<AsyncDisposable> {
   makeFolder(dir);
-  const file = path.join(dir, 'lock');
+  return await acquireLock(dir, path.join(dir, 'lock'));
+}
+
+async function acquireLock(dir: string, file: string): Promise<AsyncDisposable> {
   for (let attempt = 0; attempt < 3; attempt++) {
     try {
       await createLockFile(file);
@@ -21,16 +24,29 @@ export async function lockFolder(dir: string): Promise<AsyncDisposable> {
       const error = caught as NodeJS.ErrnoException;
       if (error.code !== 'EEXIST') throw createFolderError(dir, error);
     }
-    const [pid = '', startTime = ''] = (await readFile(file, 'utf8').catch(() => '')).trim().split(' ');
-    if (isHeld(Number(pid), startTime)) {
-      throw new ColonnadeError(
-        'conflict',
-        `${dir} is in use by process ${pid}; stop it, or choose another folder with --data (the lock file is ${file})`,
-      );
-    }
-    await rm(file, { force: true });
+    if (!(await checkAbandoned(dir, file))) continue;
+    // If two processes find the same abandoned lock, the slower one must not remove the other's new lock.
+    await using _takeover = await acquireLock(dir, `${file}.takeover`);
+    if (await checkAbandoned(dir, file)) await rm(file, { force: true });
   }
   throw new ColonnadeError('conflict', `another process is locking ${dir} right now; try again`);
+}
+
+/**
+ * @returns false if the lock no longer exists
+ * @throws ColonnadeError `conflict` if its process is running
+ */
+async function checkAbandoned(dir: string, file: string): Promise<boolean> {
+  const content = await readFile(file, 'utf8').catch((error: NodeJS.ErrnoException) =>
+    error.code === 'ENOENT' ? undefined : '',
+  );
+  if (content === undefined) return false;
+  const [pid = '', startTime = ''] = content.trim().split(' ');
+  if (!isHeld(Number(pid), startTime)) return true;
+  throw new ColonnadeError(
+    'conflict',
+    `${dir} is in use by process ${pid}; stop it, or choose another folder with --data (the lock file is ${file})`,
+  );
 }
 
 /**
