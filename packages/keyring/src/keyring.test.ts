@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { tempDir } from '@colonnade/test-support/temp';
 import { type KeyringOptions, openKeyring } from './keyring.ts';
 import { createFolderState } from './state/folder.ts';
-import { toRootKey } from './versions.ts';
+import { sealKey, toRootKey, unsealKey } from './versions.ts';
 
 const createRootKey = () => toRootKey(createSecretKey(randomBytes(32)));
 const root = createRootKey();
@@ -204,3 +204,23 @@ for (const [label, corrupt] of [
     assert.equal(await readFile(file, 'utf8'), corrupted);
   });
 }
+
+test('refuses to encrypt, and creates no new key, if only an erased version is left', async () => {
+  await using fixture = await createFixture();
+  await fixture.open();
+  const file = path.join(fixture.folder, 'v000001.json');
+  const version = JSON.parse(await readFile(file, 'utf8'));
+  await writeFile(file, JSON.stringify({ ...version, sealed: null, destroyed_at_ms: fixture.clock.ms }));
+  const ring = await fixture.open();
+  await ring.prepare(1);
+  assert.throws(() => ring.active(), { code: 'key_not_configured' });
+  assert.deepEqual(await readdir(fixture.folder), ['v000001.json']);
+});
+
+test('refuses a key of the wrong length, even if the root key encrypted it', () => {
+  const sealed = sealKey(root, 'pillars', randomBytes(16));
+  assert.throws(() => unsealKey(root, 'pillars', sealed), {
+    code: 'misconfigured',
+    message: /not a valid encrypted key/u,
+  });
+});

@@ -4,7 +4,13 @@ import { mkdtemp, readdir, rm, utimes } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { deriveGrantKey, GRANT_AUDIENCE, type GrantAction } from '@colonnade/contracts';
+import {
+  computeGrantRequestDigest,
+  deriveGrantKey,
+  GRANT_AUDIENCE,
+  type GrantAction,
+  kmsDeleteGrantKey,
+} from '@colonnade/contracts';
 import { createFolderState } from '@colonnade/keyring';
 import { type JWTPayload, SignJWT } from 'jose';
 import { openTokenRegistry, type RegisteredToken, type TokenRegistry } from './api-tokens.ts';
@@ -119,6 +125,11 @@ describe('rights', () => {
       assert.equal(await tryGrant(await sign(admin, { act }), act), 'good for root');
     });
   }
+  test('an API token cannot delete itself the way a sign-in can', async () => {
+    const act = 'reader.delete';
+    const res = computeGrantRequestDigest(kmsDeleteGrantKey, { token_id: alice.id });
+    assert.match(await tryGrant(await sign(alice, { act, res }), act, res), /^forbidden: /u);
+  });
   test('the admin right alone does not allow a reveal', async () =>
     assert.match(await tryGrant(await sign(admin)), /^forbidden: /u));
 });
@@ -212,6 +223,15 @@ test('forgets used grants once they have expired', async () => {
   assert.equal(await fresh.use('k', 'j'), true);
   assert.equal((await readdir(usedGrantsDir)).length, 1);
   assert.equal(await fresh.use('k', 'j'), false);
+});
+
+test('refuses a grant whose use cannot be recorded', async () => {
+  const lostDir = path.join(dir, 'lost');
+  const verifier = createGrantVerifier(tokenRegistry, openFolderUsedGrantTracker(lostDir), () => now);
+  const useGrant = async () => verifier.use(await sign(alice), 'reveal', RESOURCE, []);
+  assert.equal((await useGrant()).refusal, undefined);
+  await rm(lostDir, { recursive: true });
+  assert.equal((await useGrant()).refusal?.code, 'unavailable');
 });
 
 test('a scoped token reveals only within its scopes, and a refusal does not use up its grant', async () => {

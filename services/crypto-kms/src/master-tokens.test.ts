@@ -6,7 +6,7 @@ import {
   type KeyObject,
   sign as signBytes,
 } from 'node:crypto';
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
@@ -199,4 +199,18 @@ test('does not mistake a missing state folder for "nothing is revoked"', async (
   await assert.rejects(lostRevocations.isRevoked('deadbeef-0000-4000-8000-000000000000'), {
     code: 'unavailable',
   });
+});
+
+test('refuses a key file that lacks its active key, and leaves it untouched', async () => {
+  const state = createFolderState(path.join(dir, 'edited'));
+  state.open('.');
+  await loadIdentityKeys(state);
+  const file = state.locate('identity-key.json');
+  const content = JSON.stringify({ ...JSON.parse(await readFile(file, 'utf8')), active: keys.active.kid });
+  await writeFile(file, content);
+  await assert.rejects(loadIdentityKeys(state), {
+    code: 'misconfigured',
+    message: /identity-key\.json: the active key is not among/u,
+  });
+  assert.equal(await readFile(file, 'utf8'), content);
 });
