@@ -6,13 +6,11 @@ import { startOidcIssuer } from '@colonnade/test-support/oidc/issuer';
 import { tempDir } from '@colonnade/test-support/temp';
 import { loadOidcVerifier } from './oidc.ts';
 
-test("a workload's token of type JWT never passes for a user's, even if its issuer and audience are trusted", async () => {
-  await using dir = await tempDir('oidc');
-  await using issuer = await startOidcIssuer('portal');
-  const oidcRolesFile = path.join(dir.path, 'roles.json');
+async function writeSettings(dir: string, oidcIssuer: string) {
+  const oidcRolesFile = path.join(dir, 'roles.json');
   await writeFile(oidcRolesFile, '[{"group":"operators","role":"viewer"}]', { mode: 0o600 });
-  const settings = {
-    oidcIssuer: issuer.url,
+  return {
+    oidcIssuer,
     oidcAudience: 'portal',
     oidcRolesFile,
     oidcAlgorithms: ['RS256'],
@@ -20,6 +18,12 @@ test("a workload's token of type JWT never passes for a user's, even if its issu
     oidcGroupsClaim: 'groups',
     oidcMaxTokenAgeS: 900,
   };
+}
+
+test("a workload's token of type JWT never passes for a user's, even if its issuer and audience are trusted", async () => {
+  await using dir = await tempDir('oidc');
+  await using issuer = await startOidcIssuer('portal');
+  const settings = await writeSettings(dir.path, issuer.url);
   const verify = async (claims: object) =>
     loadOidcVerifier(settings, undefined)?.verify(
       await issuer.sign({ sub: 'shop', ...claims }, { header: { typ: 'JWT' } }),
@@ -30,4 +34,35 @@ test("a workload's token of type JWT never passes for a user's, even if its issu
     code: 'unauthorized',
     message: /workload/u,
   });
+});
+
+test('refuses incomplete settings, and an issuer whose keys would travel unencrypted', async () => {
+  await using dir = await tempDir('oidc');
+  const settings = await writeSettings(dir.path, 'https://id.example');
+  assert.ok(loadOidcVerifier(settings, undefined));
+  for (const [change, message] of [
+    [{ oidcIssuer: undefined }, /set together/u],
+    [{ oidcAudience: undefined }, /set together/u],
+    [{ oidcRolesFile: undefined }, /set together/u],
+    [{ oidcIssuer: 'http://id.example' }, /must be https/u],
+  ] as const)
+    assert.throws(() => loadOidcVerifier({ ...settings, ...change }, undefined), {
+      code: 'misconfigured',
+      message,
+    });
+});
+
+test('users whose tokens have no subject are told apart by their names', async () => {
+  await using dir = await tempDir('oidc');
+  await using issuer = await startOidcIssuer('portal');
+  const settings = await writeSettings(dir.path, issuer.url);
+  const verifier = loadOidcVerifier({ ...settings, oidcSubClaim: 'login' }, undefined);
+  for (const [claims, subject] of [
+    [{ login: 'ann', sub: 'id-1' }, 'id-1'],
+    [{ login: 'bob', sub: '' }, 'bob'],
+    [{ login: 'cy' }, 'cy'],
+  ] as const) {
+    const identity = await verifier?.verify(await issuer.sign(claims), Date.now());
+    assert.equal(identity?.account.subject, subject);
+  }
 });

@@ -5,6 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { zSignInBlock } from '@colonnade/contracts';
+import { startOidcIssuer } from '@colonnade/test-support/oidc/issuer';
 import { createRelyingParty } from './relying-party.ts';
 
 test('sends the client secret in the body only if the issuer offers that, and names the method if refused', async () => {
@@ -50,4 +51,33 @@ test('sends the client secret in the body only if the issuer offers that, and na
     });
     assert.equal(secretLocation, location);
   }
+});
+
+test('the device flow keeps waiting until the user decides, and succeeds only with an ID token', async () => {
+  await using issuer = await startOidcIssuer('c');
+  const { people } = zSignInBlock.parse({
+    people: { issuer: issuer.url, client_id: 'c', device: true, roles: [{ group: 'g', role: 'admin' }] },
+  });
+  assert.ok(people);
+  const party = createRelyingParty(
+    people,
+    issuer.url,
+    undefined,
+    () => {},
+    () => false,
+  );
+  // This caches the discovery document, which the overrides below would replace.
+  await party.buildAuthorizationUrl(`${issuer.url}/console/`, 'state', 'challenge');
+  const poll = (status: number, body: object) => {
+    issuer.responseOverride = { status, body: JSON.stringify(body) };
+    return party.finishDevice('code', 'verifier');
+  };
+  for (const error of ['authorization_pending', 'slow_down'])
+    assert.deepEqual(await poll(400, { error }), { pending: error });
+  await assert.rejects(poll(400, { error: 'access_denied' }), { code: 'unauthorized' });
+  await assert.rejects(poll(503, {}), { code: 'unavailable' });
+  const tokens = { access_token: 'access', token_type: 'Bearer' };
+  await assert.rejects(poll(200, tokens), { code: 'misconfigured', message: /no ID token/u });
+  const token = await issuer.sign({ sub: 'ann' });
+  assert.deepEqual(await poll(200, { ...tokens, id_token: token }), { token, accessToken: 'access' });
 });
