@@ -159,6 +159,28 @@ describe('when a dependency is down, nothing is revealed or changed', () => {
     assert.match(String(toPlainBody(response).detail), /tokens were revoked.*POST \/masters/u);
   });
 
+  test('changing a service while it is being deleted causes a 409 that mentions the revoked enrollments', async () => {
+    await sendPlain(world.admin, 'POST', '/services', { id: 'leaving', types: [] });
+    await world.admin.call('POST', '/services/leaving/enrolments');
+    const waitForRequest = await stopKms(kmsRevokeIdentity);
+    const headers = { 'if-match': '*' };
+    const pendingResponse = world.admin.send('DELETE', '/services/leaving', undefined, headers);
+    await waitForRequest();
+    const put = await sendPlain(
+      world.admin,
+      'PUT',
+      '/services/leaving',
+      { types: [{ type: 'sold' }] },
+      headers,
+    );
+    await world.kms.kill('SIGCONT');
+    assert.equal(put.status, 200);
+    const response = await pendingResponse;
+    assertProblem(response, 409, 'conflict');
+    assert.match(String(toPlainBody(response).detail), /enrollments were revoked/u);
+    assert.equal((await world.admin.send('GET', '/services/leaving')).status, 200);
+  });
+
   test('requests in flight at SIGTERM are completed', async () => {
     const waitForRequest = await stopKms(kmsSeal);
     const pendingResponse = createSecret('last');

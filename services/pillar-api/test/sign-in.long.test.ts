@@ -283,6 +283,17 @@ describe('a person', () => {
     });
   });
 
+  test('loses only the sign-in that an admin deletes, including in crypto-kms', async () => {
+    const deleted = await signInPerson('hal', 'admins');
+    const kept = await signInPerson('hal', 'admins');
+    await world.admin.call('DELETE', `/tokens/${deleted.id}`);
+    assert.deepEqual([await fetchStatus(deleted.token), await fetchStatus(kept.token)], [401, 200]);
+    const lateRequest = await createSigner(deleted)(kmsDeleteGrantKey, { token_id: kept.id });
+    await assert.rejects(apiBus.request(kmsDeleteGrantKey, lateRequest, startCall(5000)), {
+      code: 'unauthorized',
+    });
+  });
+
   test('cannot delete the last admin API token, and is recorded as the creator of every token derived from theirs', async () => {
     const admin = await signInPerson('ed', 'admins');
     assertProblem(
@@ -450,6 +461,15 @@ describe("the console's cookie", () => {
     const attributes =
       /^__Host-colonnade=col_[\w-]+; Max-Age=2\d{4}; Path=\/; HttpOnly; SameSite=Strict; Secure$/u;
     assert.match(response.headers.get('set-cookie') ?? '', attributes);
+  });
+
+  test("can be removed, and a viewer's can be signed out although crypto-kms never knew it", async () => {
+    const cookie = await fetchCookie((await world.createToken(['viewer'], 'token/viewer')).token);
+    assert.equal((await send('DELETE', '/sign-in', { ...page, cookie })).status, 204);
+    assert.equal((await send('GET', '/whoami', { ...page, cookie })).status, 401);
+    assert.equal((await send('DELETE', '/console/cookie', { cookie })).status, 400);
+    const removal = await send('DELETE', '/console/cookie', { ...page, cookie });
+    assert.match(removal.headers.get('set-cookie') ?? '', /^colonnade\d+=; Max-Age=0;/u);
   });
 
   test('is issued a limited number of times per token', async () => {
