@@ -94,14 +94,17 @@ async function sendList(
 ): Promise<void> {
   const generation = path.basename(file).slice(0, 64);
   const lines = (await readFile(file, 'utf8')).split('\n');
-  // The list is then not fully queued, so masters don't repair a skipped refresh as if it had been lost.
-  const dueLines = lines.filter((line) => store.skippedRefreshes.get(line) !== generation);
-  const { byMaster, invalidCount } = parseRefreshList(dueLines.join('\n'));
+  const { due = [], skipped = [] } = Object.groupBy(lines, (line) =>
+    store.skippedRefreshes.get(line) === generation ? 'skipped' : 'due',
+  );
+  const { byMaster, invalidCount } = parseRefreshList(due.join('\n'));
   const names = [...byMaster].flatMap(([master, ids]) => ids.map((id) => `${master}/${id}`));
   const count = names.length;
+  // Masters repair lost refreshes only if the whole list was queued. If all were skipped, that would resume the loop.
+  const queued = count > 0 ? [...names, ...skipped] : [];
   if (invalidCount > 0) telemetry.refreshUnreadable(generation, invalidCount);
   if ((dateGuard.trustedNowMs() ?? 0) - (await stat(file)).mtimeMs > config.refreshKeepMs) {
-    store.recordRefresh(generation, 'dropped', names);
+    store.recordRefresh(generation, 'dropped', queued);
     telemetry.refreshDropped(generation, count);
   } else {
     for (const [master, minions] of byMaster) {
@@ -114,7 +117,7 @@ async function sendList(
         );
       }
     }
-    if (count > 0 || dueLines.length < lines.length) store.recordRefresh(generation, 'notified', names);
+    if (count > 0 || skipped.length > 0) store.recordRefresh(generation, 'notified', queued);
     if (count > 0) telemetry.refreshSent(generation, byMaster.size, count);
   }
   await rm(file);

@@ -108,7 +108,7 @@ function toFailures({ minion, result }: CompiledMinion): MinionFailure[] {
 function findChanged(
   compiled: readonly CompiledMinion[],
   rewrite: boolean,
-  store: Pick<ActivationContext['store'], 'readDigests' | 'skippedRefreshes'>,
+  store: Pick<ActivationContext['store'], 'readDigests'>,
   digested: MinionPolicyDigest[],
 ): readonly NewPolicy[] {
   const storedDigests = store.readDigests(compiled.map(({ minion }) => minion));
@@ -117,9 +117,7 @@ function findChanged(
     const { text, digest } = serializePolicy(result);
     digested.push({ minion, digest, clock, isServed: result.sources !== undefined });
     const storedDigest = storedDigests.get(formatMinionName(minion));
-    // A generation without a refresh may have compiled this change before its event arrived.
-    const isRefreshOwed = store.skippedRefreshes.has(formatMinionName(minion));
-    if (!rewrite && !isRefreshOwed && storedDigest === digest) return [];
+    if (!rewrite && storedDigest === digest) return [];
     const isActiveUnknown = !rewrite && storedDigest === undefined;
     const { pillar, sources } = result;
     const hasOrigin = sources !== undefined || Object.hasOwn(pillar as object, POLICIES_PILLAR_KEY);

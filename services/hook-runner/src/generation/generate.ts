@@ -110,7 +110,7 @@ export async function runGeneration(
     });
   }
   const { minions } = startResult;
-  const volatileNames = await findVolatileMinions(deps.bus, pending, minions);
+  const volatileNames = await findVolatileMinions(deps, pending, minions);
   progress.minions = minions.length;
   telemetry.generationPlanned(id, minions.length);
   rewriteRecreatedMinions(pending, minions, store);
@@ -137,21 +137,36 @@ export async function runGeneration(
   const reason = step.failed.every(({ isStopped }) => isStopped && toleratesStops)
     ? undefined
     : `${formatQuantity(failed.length, 'minion keeps its', 'minions keep their')} old policies`;
-  for (const name of minions.map(formatMinionName)) store.skippedRefreshes.delete(name);
-  for (const name of volatileNames) store.skippedRefreshes.set(name, id);
+  skipRefreshes(id, volatileNames, store);
+  for (const minion of minions) store.failedMinions.delete(formatMinionName(minion));
+  for (const { minion } of failed) store.failedMinions.add(minion);
   const work = { pending, checked: [...minions, ...pending.gone], retries };
   return await finishGeneration(id, { failed, reason, causes }, work, { config, deps, hooks, watch });
 }
 
-/** Names the minions that only their volatile grains have touched. One that awaits a retry may have other changes. */
+/** Names the minions that only their volatile grains have touched. One that has failed may have other changes. */
 async function findVolatileMinions(
-  bus: GenerationDeps['bus'],
+  { bus, store }: GenerationDeps,
   { toRefresh, tries }: PendingChanges,
   minions: readonly MinionName[],
 ): Promise<string[]> {
   if (toRefresh === undefined) return [];
   const otherNames = new Set((await findTouchedMinions(bus, toRefresh)).map(formatMinionName));
-  return minions.map(formatMinionName).filter((name) => !otherNames.has(name) && !tries.has(name));
+  return minions
+    .map(formatMinionName)
+    .filter((name) => !otherNames.has(name) && !tries.has(name) && !store.failedMinions.has(name));
+}
+
+/**
+ * This generation may have compiled another change whose event has yet to arrive. Without their digests, the skipped
+ * minions count as updated in their next generation too, even after a restart or a failover.
+ */
+function skipRefreshes(generation: string, volatileNames: readonly string[], store: GenerationStore): void {
+  if (volatileNames.length === 0) return;
+  const names = new Set(volatileNames);
+  const skipped = store.listSwapped().filter((minion) => names.has(formatMinionName(minion)));
+  if (skipped.length > 0) store.beginSwap(skipped);
+  for (const minion of skipped) store.skippedRefreshes.set(formatMinionName(minion), generation);
 }
 
 /**

@@ -25,13 +25,17 @@ import { getInfoFilePaths } from './info-files.ts';
 const ID = '2026-01-31T12:00:00.000Z';
 const FOLDER = 'policy-generation-finished';
 
+/** A generation's touches, or something that happens before the next generation. */
+type Round = TouchedTarget[] | 'restart' | 'veto';
+type Message = { generation?: string; touched?: { id?: string }; minions: unknown[] };
+
 /**
  * Runs one generation that updates east/a, with the shipped hooks plus the given ones, and then notifies the masters.
- * @param rounds the touches of that generation and of any later ones, which compile the same pillar
+ * @param rounds that generation and any later ones, which compile the same pillar
  */
 async function generateWith(
   hooks: Readonly<Record<string, string | undefined>>,
-  rounds: TouchedTarget[][] = [[{ kind: 'all' }]],
+  rounds: Round[] = [[{ kind: 'all' }]],
 ) {
   await using resources = new AsyncDisposableStack();
   const dir = resources.use(await tempDir('refresh')).path;
@@ -56,25 +60,31 @@ async function generateWith(
   const auditor = { begin: () => ({ completeBatched: async () => {} }) } as unknown as Auditor;
   const runner = createRunner(config, { store, auditor, telemetry, env: process.env });
   const refreshes: unknown[] = [];
-  const request = (async (endpoint: unknown, message: { generation?: string; minions: unknown }) => {
-    const minion = { master: 'east', id: 'a', hostname: 'a', agent_type: 'salt', roles: [] };
+  const request = (async (endpoint: unknown, message: Message) => {
+    const id = message.touched?.id ?? 'a';
+    const minion = { master: 'east', id, hostname: id, agent_type: 'salt', roles: [] };
     if (endpoint === estateListAffectedMinions) return { minions: [minion] };
     if (endpoint === estateTotals || endpoint === estateRecordGenerationVerdicts)
       throw new Error('a pillar-api of 0.1 does not answer');
-    if (message.generation === undefined)
-      return { clock: 1, items: [{ ok: true, result: { pillar: fromPlain({ a: 1 }), secrets: [] } }] };
+    const item = { ok: true, result: { pillar: fromPlain({ a: 1 }), secrets: [] } };
+    if (message.generation === undefined) return { clock: 1, items: message.minions.map(() => item) };
     refreshes.push(message.minions);
     return {};
   }) as unknown as GenerationDeps['bus']['request'];
   const stop = new AbortController();
   const { generations } = store;
   const deps = { bus: { request }, store: generations, runner, telemetry };
+  const vetoHook = path.join(config.hooksDir, 'policy-generation-node-ready', '10-veto');
+  let generationCount = 0;
   let before: string | undefined;
-  for (const [index, touches] of rounds.entries()) {
-    generations.touch(touches);
+  for (const round of rounds) {
+    if (round === 'restart') generations.skippedRefreshes.clear();
+    if (round === 'veto') await writeFile(vetoHook, '#!/bin/sh\nrm "$0"; exit 1\n', { mode: 0o755 });
+    if (typeof round === 'string') continue;
+    generations.touch(round);
     const pending = generations.readPending();
     assert.ok(pending !== undefined);
-    const id = new Date(Date.parse(ID) + index).toISOString();
+    const id = new Date(Date.parse(ID) + generationCount++).toISOString();
     await runGeneration(pending, id, config, { ...deps, stop: { intake: stop.signal, hooks: stop.signal } });
     before ??= viewGenerationDetail({ id: ID }, generations).refresh;
     await sendRefreshes({ config, ...deps, dateGuard: { trustedNowMs: Date.now } }, stop.signal);
@@ -94,6 +104,7 @@ async function generateWith(
     isFullyQueued,
     before,
     told: refreshes,
+    lastUpdatedCount: generations.history(1)[0]?.updatedCount,
     ran: hookStatuses,
     notRun: run?.not_run,
     said: hookMessages,
@@ -144,6 +155,23 @@ test("another change is refreshed once, even if a volatile grain's generation ha
     [[VOLATILE], [MINION], [MINION]],
   ];
   for (const rounds of cases) assert.deepEqual((await generateWith({}, rounds)).told, [['a']]);
+});
+
+test("a change that a volatile grain's generation has compiled is still refreshed after a restart", async () => {
+  assert.deepEqual((await generateWith({}, [[VOLATILE], 'restart', [MINION]])).told, [['a']]);
+});
+
+test("a vetoed change is refreshed once, when a volatile grain's generation activates it", async () => {
+  assert.deepEqual((await generateWith({}, ['veto', [MINION], [VOLATILE], [VOLATILE]])).told, [['a']]);
+});
+
+test('a volatile grain that leaves the pillar alone updates no minion', async () => {
+  assert.equal((await generateWith({}, [[MINION], [VOLATILE], [VOLATILE]])).lastUpdatedCount, 0);
+});
+
+test("masters still repair another minion's lost refresh if it shares a generation with a volatile grain", async () => {
+  const { told, isFullyQueued } = await generateWith({}, [[VOLATILE, { ...MINION, id: 'b' }]]);
+  assert.deepEqual([told, isFullyQueued], [[['b']], true]);
 });
 
 test('Salt is not notified if the refresh hook is disabled', async () => {

@@ -49,8 +49,10 @@ export type SwappedPolicy = { minion: AffectedMinionInfo; digest: string };
 /** Tracks pending changes, past generations and active policies. Every write checks the leader's fence. */
 export type GenerationStore = {
   shared: FailoverPolicyStore;
-  /** The minions whose last generation must not refresh them, as `master/id`, with its ID. Kept only in memory. */
+  /** The last generation that must not refresh a minion, by `master/id`. Kept only in memory. */
   skippedRefreshes: Map<string, string>;
+  /** The minions that failed in their last generation. Kept only in memory, since no grain is volatile at startup. */
+  failedMinions: Set<string>;
   /**
    * Records all touches in one transaction, because an import can touch thousands of minions and each transaction waits
    * for the disk.
@@ -129,9 +131,13 @@ export function createGenerationStore(
   dateGuard: DateGuard,
 ): GenerationStore {
   const touches = createTouchedTargetStore(db, nowMs);
+  const policies = createPolicyMethods(db, write, shared);
+  const skippedRefreshes = new Map<string, string>();
+  const failedMinions = new Set<string>();
   return {
     shared,
-    skippedRefreshes: new Map(),
+    skippedRefreshes,
+    failedMinions,
     touch: (touched, options) =>
       write(() => {
         for (const touch of dedupeTouchedTargets(touched)) touches.add(touch, options);
@@ -140,7 +146,12 @@ export function createGenerationStore(
     dueInMs: touches.dueInMs,
     listCauses: touches.listCauses,
     markPublished: (id) => write(() => db.run('DELETE FROM unpublished WHERE generation = ?', id)),
-    ...createPolicyMethods(db, write, shared),
+    ...policies,
+    forget(minion) {
+      policies.forget(minion);
+      skippedRefreshes.delete(formatMinionName(minion));
+      failedMinions.delete(formatMinionName(minion));
+    },
     trackOrphans: (minions, minAgeMs) => trackOrphans(db, write, minions, dateGuard.trustedNowMs(), minAgeMs),
     forgetDigests: (minions) =>
       write(() => {
