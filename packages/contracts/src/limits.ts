@@ -150,7 +150,7 @@ export const LIMITS = {
   inventoryItems: 64,
   /** Rejected inventories that produce an event, per caller, minute and process. */
   failedInventoriesPerMinute: 60,
-  /** Changes in a row that a grain can make to a minion's pillar before it stops causing refreshes. */
+  /** Changes in a row that a minion's grains can make to its pillar before they stop causing refreshes. */
   promptInventoryChanges: 3,
   /** Nesting depth of a membership rule. */
   ruleDepth: 4,

@@ -163,12 +163,12 @@ describe('a pillar follows the grains of its request', { skip, timeout: 900_000 
   test('hosts that send different grains start no loop', async () => {
     await using host = await startHost('torn');
     await using other = await startHost('torn', { colonnade: { inventory_grains: [] } });
-    for (let round = 0; round < 4; round++)
+    for (let round = 0; round < 5; round++)
       for (const masterHost of [other, host]) await masterHost.connect('torn', 'ber');
     await assertLoopEnds('torn', host, 'site');
   });
 
-  test('with serve: generation, a changing grain starts no loop and holds back no other grain', async () => {
+  test('with serve: generation, a changing grain starts no loop and holds back no new collection', async () => {
     await using host = await startHost('gated', { colonnade: { inventory_grains: ['loads', 'site'] } });
     await host.connect('gated', 'oslo');
     const master = { envs: [], on_unknown_minion: 'register' };

@@ -7,11 +7,11 @@ function prepare() {
   let minutes = 0;
   let clock = 0;
   const isVolatile = createVolatileGrainDetector(() => minutes * 60_000);
-  /** Makes one write after a pause in minutes. The grain `free` is different each time. */
-  return (pause: number, { subject = 'web', site = 'ber', others = {}, isInventory = true } = {}) => {
+  /** Makes one write after a pause in minutes. */
+  return (pause: number, { subject = 'web', site = 'ber', agent = 'salt', isInventory = true } = {}) => {
     minutes += pause;
-    const facts = { agent_type: 'salt', properties: { grains: { free: String(++clock), site }, ...others } };
-    const event = { subject, clock: String(clock), data: { facts } };
+    const data = { facts: { agent_type: agent }, collections: [site] };
+    const event = { subject, clock: String(++clock), data };
     if (isInventory) isVolatile({ ...event, type: cloudEventType('minion.inventory-received') });
     const updated = { ...event, type: cloudEventType('minion.updated') };
     const result = isVolatile(updated);
@@ -27,13 +27,8 @@ test('a grain is volatile from its fourth change in a row, until it rests for an
   assert.deepEqual(writeAfter(61, 11, 11, 11, 11), [false, false, false, false, false]);
 });
 
-test('other grains, writes, programs and minions are not volatile', () => {
-  for (const other of [
-    { site: 'ams' },
-    { isInventory: false },
-    { others: { rack: 'a' } },
-    { subject: 'db' },
-  ]) {
+test('other collections, writes, programs and minions are not volatile', () => {
+  for (const other of [{ site: 'ams' }, { isInventory: false }, { agent: 'cmdb' }, { subject: 'db' }]) {
     const write = prepare();
     for (let count = 0; count < 3; count++) write(0);
     assert.deepEqual([write(0), write(0, other)], [true, false]);
