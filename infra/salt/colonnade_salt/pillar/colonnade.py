@@ -1520,6 +1520,7 @@ _COPIES["colonnade_salt.lib.keys"] = r'''
 import hashlib
 import logging
 import pathlib
+import secrets
 from typing import Any
 
 from colonnade_salt.lib.errors import misconfigured
@@ -1555,10 +1556,25 @@ class AcceptedKeys:
         return {"id": minion, "fingerprint": hashlib.sha256(text).hexdigest()[:16]} if text else {"id": minion}
 
 
+def ensure_key_folder_id(opts: dict[str, Any]) -> str:
+    """Return an ID that only hosts with this very folder of accepted keys share. Raises ``OSError``."""
+    folder = _get_folder(opts)
+    folder_inode = folder.stat().st_ino
+    # Inside the folder, Salt 3008 would take the file for a minion's key.
+    file = folder.with_name(".colonnade-id")
+    if not file.exists() or file.stat().st_size == 0:
+        file.write_text(secrets.token_hex(16))
+    # The inodes tell the folder from a copy, whose keys may come to differ.
+    return hashlib.sha256(b"%d %d %b" % (folder_inode, file.stat().st_ino, file.read_bytes())).hexdigest()[:8]
+
+
+def _get_folder(opts: dict[str, Any]) -> pathlib.Path:
+    return pathlib.Path(opts["cluster_pki_dir" if opts.get("cluster_id") else "pki_dir"], "minions")
+
+
 def _list_folder(opts: dict[str, Any]) -> dict[str, str | pathlib.Path]:
-    folder = pathlib.Path(opts["cluster_pki_dir" if opts.get("cluster_id") else "pki_dir"], "minions")
     # Salt keeps its key cache and temporary files here too.
-    return {file.name: file for file in folder.iterdir() if not file.name.startswith(".")}
+    return {file.name: file for file in _get_folder(opts).iterdir() if not file.name.startswith(".")}
 
 
 def _list_store(opts: dict[str, Any], driver: str) -> dict[str, str | pathlib.Path]:
@@ -2627,7 +2643,7 @@ from colonnade_salt.lib.bridge import MAX_REQUEST_BYTES, seal_of, send_request
 from colonnade_salt.lib.errors import ColonnadeError
 from colonnade_salt.lib.files import describe_unexpected
 from colonnade_salt.lib.inventory import STANDARD_GRAINS
-from colonnade_salt.lib.keys import AcceptedKeys
+from colonnade_salt.lib.keys import AcceptedKeys, ensure_key_folder_id
 from colonnade_salt.lib.marks import Mark, Marks
 from colonnade_salt.lib.options import given_options, is_text, master_token, read_options, read_secret
 from colonnade_salt.lib.redis_client import import_redis
@@ -2817,7 +2833,11 @@ def _host_name(opts: Fields) -> str:
     host, own = socket.gethostname(), str(opts.get("id") or "").removesuffix("_master")
     name = (own or host) if own.split(".")[0] in ("", host.split(".")[0]) else f"{own}@{host}"
     if is_text(chosen_name := given_options(opts).get("report_name")):
-        name = chosen_name
+        try:
+            # Under one name, a key that only some of the hosts have would count as gone.
+            name = f"{chosen_name}@{ensure_key_folder_id(opts)}"
+        except OSError as error:
+            log.warning("Colonnade: ignoring the option report_name: %s", describe_unexpected(error))
     return re.sub(r"[^A-Za-z0-9_.@-]", "_", name)[-128:]
 
 
