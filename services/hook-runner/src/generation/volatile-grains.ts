@@ -19,6 +19,7 @@ type Streak = { count: number; clock: CloudEvent['clock']; endMs: number };
 /** Returns a function that takes every event in order, and says whether grains that keep changing caused it. */
 export function createVolatileGrainDetector(nowMs: () => number = () => performance.now()) {
   const streaks = new Map<string, Streak>();
+  const memberships = new Map<CloudEvent['subject'], { collections: string; endMs: number }>();
   let lastInventory: Pick<CloudEvent, 'subject' | 'clock'> | undefined;
   let sweptAtMs = nowMs();
 
@@ -26,6 +27,7 @@ export function createVolatileGrainDetector(nowMs: () => number = () => performa
     if (atMs - sweptAtMs > STREAK_MS) {
       sweptAtMs = atMs;
       for (const [other, { endMs }] of streaks) if (atMs > endMs) streaks.delete(other);
+      for (const [subject, { endMs }] of memberships) if (atMs > endMs) memberships.delete(subject);
     }
     const streak = streaks.get(key);
     return streak !== undefined && atMs <= streak.endMs ? streak : undefined;
@@ -36,9 +38,12 @@ export function createVolatileGrainDetector(nowMs: () => number = () => performa
     if (type === RECEIVED && zSaltInventory.safeParse(data).success) lastInventory = { subject, clock };
     if (type !== UPDATED || lastInventory?.clock !== clock || lastInventory?.subject !== subject)
       return false;
-    // Events have no grains, but new collections show that a change is more than a repeat.
-    const key = JSON.stringify([subject, zMemberships.safeParse(data).data?.collections]);
     const atMs = nowMs();
+    // Events have no grains, so a change is known by the two sets of collections that it moves between.
+    const collections = String(zMemberships.safeParse(data).data?.collections);
+    const previous = memberships.get(subject)?.collections ?? collections;
+    memberships.set(subject, { collections, endMs: atMs + VOLATILE_MS });
+    const key = JSON.stringify([subject, ...[previous, collections].sort()]);
     const streak = findStreak(key, atMs);
     // One write can have two events.
     const count = (streak?.count ?? 0) + (streak?.clock === clock ? 0 : 1);
