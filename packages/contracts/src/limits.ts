@@ -150,8 +150,6 @@ export const LIMITS = {
   inventoryItems: 64,
   /** Rejected inventories that produce an event, per caller, minute and process. */
   failedInventoriesPerMinute: 60,
-  /** Changes in a row that a minion's grains can make to its pillar before they stop causing refreshes. */
-  promptInventoryChanges: 3,
   /** Nesting depth of a membership rule. */
   ruleDepth: 4,
   /** Conditions in a membership rule, and values in one condition. */
@@ -264,3 +262,6 @@ export const LIMITS = {
 
 /** Earlier versions of nats-server can empty a copy of a stream when its leader changes. */
 export const MIN_CLUSTER_NATS_VERSION = '2.15.3';
+
+/** Changes in a row that a minion's grains can make to its pillar before they stop causing refreshes. */
+export const MAX_GRAIN_REFRESHES = 3;

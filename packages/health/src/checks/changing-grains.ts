@@ -1,4 +1,4 @@
-import { clipText, LIMITS } from '@colonnade/contracts';
+import { clipText, MAX_GRAIN_REFRESHES } from '@colonnade/contracts';
 import type { HealthCheck } from '../check.ts';
 
 /** As long as hook-runner treats a grain as volatile. */
@@ -32,5 +32,5 @@ export const changingGrainsCheck: HealthCheck = {
 /** Each pillar-api counts only the inventories that it received. */
 function keepsChanging(reports: readonly { count: number; age_ms: number }[]): boolean {
   const total = reports.reduce((sum, { count }) => sum + count, 0);
-  return total > LIMITS.promptInventoryChanges && reports.some(({ age_ms }) => age_ms < RECENT_MS);
+  return total > MAX_GRAIN_REFRESHES && reports.some(({ age_ms }) => age_ms < RECENT_MS);
 }

@@ -1,7 +1,7 @@
 // A refresh makes a minion reload its grains. If one of them is different each time, and the pillar depends on it, each
 // refresh would cause the next. The first changes do need a refresh, because a request such as `state.apply` doesn't
 // replace the pillar in the minion's memory.
-import { type CloudEvent, cloudEventType, LIMITS } from '@colonnade/contracts';
+import { type CloudEvent, cloudEventType, MAX_GRAIN_REFRESHES } from '@colonnade/contracts';
 import { z } from 'zod';
 
 const RECEIVED = cloudEventType('minion.inventory-received');
@@ -47,7 +47,7 @@ export function createVolatileGrainDetector(nowMs: () => number = () => performa
     const streak = findStreak(key, atMs);
     // One write can have two events.
     const count = (streak?.count ?? 0) + (streak?.clock === clock ? 0 : 1);
-    const isVolatile = count > LIMITS.promptInventoryChanges;
+    const isVolatile = count > MAX_GRAIN_REFRESHES;
     streaks.set(key, { count, clock, endMs: atMs + (isVolatile ? VOLATILE_MS : STREAK_MS) });
     return isVolatile;
   };
