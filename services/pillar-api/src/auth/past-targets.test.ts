@@ -16,7 +16,8 @@ async function findParent(states: readonly object[], ...later: PillarVersion[]) 
   const first = createVersion('create', 2);
   const store = {
     readStates: async (_table: string, id: string) => (id === 'cache' ? states : []),
-    listVersions: async () => [first, ...later],
+    listVersions: async (_pid: string, { after = 0, limit }: { after?: number; limit: number }) =>
+      [first, ...later].filter(({ tick }) => tick > after).slice(0, limit),
   } as unknown as EstateStore;
   const past = createPastTargetLocator(store, {
     access: { scoped: [{ role: 'viewer', collections: ['db'] }] },
@@ -44,4 +45,13 @@ test('a pillar that left before a gap ended belongs to no parent', async () => {
 test('a pillar that was deleted in the same tick as its collection belongs to that collection', async () => {
   const states = [createState('db', 3, { tick: 4, isDeleted: true }), createState('vendor', 5)];
   assert.equal(await findParent(states, createVersion('delete', 4)), 'db');
+});
+
+test('a departure counts wherever it falls in a long history', async () => {
+  const states = [createState('vendor', 900)];
+  for (const length of [98, 99, 250]) {
+    const updates = Array.from({ length }, (_, index) => createVersion('update', 3 + index));
+    assert.equal(await findParent(states, ...updates), 'vendor');
+    assert.equal(await findParent(states, ...updates, createVersion('move', 800, 'other')), undefined);
+  }
 });
