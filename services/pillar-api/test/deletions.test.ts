@@ -1,4 +1,4 @@
-// What a deletion takes with it, and what it must leave alone.
+// Tests which records each deletion removes, and which it must keep.
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import type { Bus } from '@colonnade/bus';

@@ -1,7 +1,7 @@
 import { clipText, MAX_GRAIN_REFRESHES } from '@colonnade/contracts';
 import type { HealthCheck } from '../check.ts';
 
-/** As long as hook-runner treats a grain as volatile. */
+/** Matches the time for which hook-runner treats a grain as volatile. */
 const RECENT_MS = 3_600_000;
 const MAX_EXAMPLES = 3;
 const MAX_NAME_CHARS = 200;
