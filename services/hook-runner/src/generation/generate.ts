@@ -165,7 +165,7 @@ function skipRefreshes(generation: string, volatileNames: readonly string[], sto
   if (volatileNames.length === 0) return;
   const names = new Set(volatileNames);
   const skipped = store.listSwapped().filter((minion) => names.has(formatMinionName(minion)));
-  if (skipped.length > 0) store.beginSwap(skipped);
+  if (skipped.length > 0) store.invalidateDigests(skipped);
   for (const minion of skipped) store.skippedRefreshes.set(formatMinionName(minion), generation);
 }
 

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { mkdir, readFile, rename, writeFile } from 'node:fs/promises';
+import { mkdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
 import type { Auditor } from '@colonnade/audit';
@@ -19,14 +19,16 @@ import { openRunStore } from '../store/run-store.ts';
 import type { TouchedTarget } from '../store/touched-targets.ts';
 import { createTelemetry } from '../telemetry.ts';
 import { viewGenerationDetail, viewRuns } from '../views/history.ts';
+import { reconcilePolicyFolders } from './check-folders.ts';
 import { type GenerationDeps, runGeneration } from './generate.ts';
 import { getInfoFilePaths } from './info-files.ts';
+import { getPolicyFolders } from './policy-folders.ts';
 
 const ID = '2026-01-31T12:00:00.000Z';
 const FOLDER = 'policy-generation-finished';
 
 /** A generation's touches, or something that happens before the next generation. */
-type Round = TouchedTarget[] | 'restart' | 'veto';
+type Round = TouchedTarget[] | 'restart' | 'veto' | 'power failure';
 type Message = { generation?: string; touched?: { id?: string }; minions: unknown[] };
 
 /**
@@ -80,6 +82,10 @@ async function generateWith(
   for (const round of rounds) {
     if (round === 'restart') generations.skippedRefreshes.clear();
     if (round === 'veto') await writeFile(vetoHook, '#!/bin/sh\nrm "$0"; exit 1\n', { mode: 0o755 });
+    if (round === 'power failure') {
+      await rm(getPolicyFolders(config.stateDir, 'east', 'a').current, { recursive: true });
+      await reconcilePolicyFolders(config, generations, telemetry, stop.signal);
+    }
     if (typeof round === 'string') continue;
     generations.touch(round);
     const pending = generations.readPending();
@@ -159,6 +165,11 @@ test("another change is refreshed once, even if a volatile grain's generation ha
 
 test("a change that a volatile grain's generation has compiled is still refreshed after a restart", async () => {
   assert.deepEqual((await generateWith({}, [[VOLATILE], 'restart', [MINION]])).told, [['a']]);
+});
+
+test('policies that are lost after a skipped refresh are rebuilt at startup', async () => {
+  const { told, lastUpdatedCount } = await generateWith({}, [[VOLATILE], 'power failure', []]);
+  assert.deepEqual([told, lastUpdatedCount], [[['a']], 1]);
 });
 
 test("a vetoed change is refreshed once, when a volatile grain's generation activates it", async () => {

@@ -71,6 +71,8 @@ export type GenerationStore = {
   readAllDigests(): ReadonlyMap<string, string>;
   /** Forgets the digests of minions whose folders may no longer match them, and touches those minions. */
   forgetDigests(minions: readonly MinionName[]): void;
+  /** Makes these minions count as updated in their next generation, which happens at the next startup at the latest. */
+  invalidateDigests(minions: readonly MinionName[]): void;
   /**
    * Call this before swapping these minions' policies. Their active policies count as unknown until `recordSwapped`.
    * @throws ColonnadeError `conflict` if another runner is now the leader, in which case nothing may be activated
@@ -249,12 +251,16 @@ function trackOrphans(
 type PolicyMethod =
   | 'readDigests'
   | 'readAllDigests'
+  | 'invalidateDigests'
   | 'beginSwap'
   | 'recordSwapped'
   | 'listSwapped'
   | 'listPendingHooks'
   | 'recordHooksFinished'
   | 'forget';
+
+/** Matches no policy folder. */
+const INVALID_DIGEST = '0'.repeat(64);
 
 type DigestRow = { minion: string; digest: string };
 const toDigestMap = (rows: readonly DigestRow[]) =>
@@ -285,9 +291,14 @@ function createPolicyMethods(
         'SELECT minion, digest FROM policies WHERE minion IN (SELECT value FROM json_each(?))',
         JSON.stringify(minions.map(formatMinionName)),
       );
-      return toDigestMap(rows);
+      return toDigestMap(rows.filter(({ digest }) => digest !== INVALID_DIGEST));
     },
     readAllDigests: () => toDigestMap(db.all<DigestRow>('SELECT minion, digest FROM policies')),
+    invalidateDigests: (minions) =>
+      write(() => {
+        for (const minion of minions)
+          db.run('UPDATE policies SET digest = ? WHERE minion = ?', INVALID_DIGEST, formatMinionName(minion));
+      }),
     beginSwap: (minions) => write(() => dropDigests(db, minions)),
     // No need to sync. Losing this write is the same as crashing just before it: the next generation reads the files
     // instead.
