@@ -6,7 +6,7 @@ import {
   type ReviewRow,
   type ReviewSection,
 } from '@colonnade/api-client/review-sections';
-import { encodeTree, formatQuantity, shortenList, toTolerantSchema, zPlan } from '@colonnade/contracts';
+import { encodeTree, formatQuantity, toTolerantSchema, zPlan } from '@colonnade/contracts';
 import type { Value } from '@colonnade/value';
 import {
   type BeforeAfterOutlines,
@@ -194,6 +194,8 @@ export function formatSections(sections: PlanView['sections']): string[] {
   };
   return sections.flatMap(({ title, lines, omittedCount }) => [
     title,
-    ...shortenList(lines, lines.length, lines.length + omittedCount).map((line) => `  ${styleLine(line)}`),
+    ...[...lines, ...(omittedCount > 0 ? [`and ${omittedCount} more`] : [])].map(
+      (line) => `  ${styleLine(line)}`,
+    ),
   ]);
 }
