@@ -1584,6 +1584,15 @@ def _list_store(opts: dict[str, Any], driver: str) -> dict[str, str | pathlib.Pa
 '''
 
 
+# === lib/lookup_names.py ==============================================================================================
+_COPIES["colonnade_salt.lib.lookup_names"] = r'''
+"""The names of the secrets that a pillar tree looks up. They match packages/contracts/src/pillars/lookup-names.ts."""
+
+LOOKUP_FUNCTION = "colonnade.secret"
+LOOKUP_PILLAR_PREFIX = "colonnade_secret/"
+'''
+
+
 # === lib/marks.py =====================================================================================================
 _COPIES["colonnade_salt.lib.marks"] = r'''
 """

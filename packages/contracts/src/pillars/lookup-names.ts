@@ -1,0 +1,11 @@
+// The names of the secrets that a pillar tree looks up with `salt['colonnade.secret'](NAME)`. Estates and audit logs
+// store them, so they must never change. See docs/reference/lookups.md.
+
+/** The secret NAME is the hidden pillar whose name is this prefix followed by NAME. */
+export const LOOKUP_PILLAR_PREFIX = 'colonnade_secret/';
+
+/** Returns the name by which a tree would look a pillar up, provided that the pillar is hidden. */
+export function getLookupName(pillarName: string): string | undefined {
+  if (!pillarName.startsWith(LOOKUP_PILLAR_PREFIX)) return undefined;
+  return pillarName.slice(LOOKUP_PILLAR_PREFIX.length) || undefined;
+}
