@@ -25,7 +25,7 @@ from .worker import MINION_LIMIT_S
 # Salt's loaders leak, so a process exits after this many tasks.
 BATCH = 50
 # Start a new process, because a fork of salt-run can deadlock on a lock that another thread holds.
-_WORKER = "import runpy, sys; runpy.run_path(sys.argv[1]); from colonnade_salt.lib.export.worker import main; main()"
+_WORKER = "import runpy, sys; runpy.run_path(sys.argv[1]); from colonnade_salt.lib.{}.worker import main; main()"
 _running = set()
 
 
@@ -59,6 +59,14 @@ def without_key(host, grains):
 
 def render_minions(estate, opts, sources, minions, choices):
     """Add these minions to the estate."""
+    known = place_minions(estate, sources, minions, choices)
+    results = run_all(_order(opts, choices), known, choices.workers, "rendered", "minion")
+    for minion, result in zip(known, results, strict=True):
+        estate.add(minion, result)
+
+
+def place_minions(estate, sources, minions, choices):
+    """Return the minions with their trees, and record an error for those that cannot be rendered."""
     known = [minion for minion in minions.values() if minion["grains"]]
     if unknown := [minion["id"] for minion in minions.values() if not minion["grains"]]:
         estate.errors["no answer and no cached grains: start the minion, or leave it out with skip="] = unknown
@@ -69,12 +77,9 @@ def render_minions(estate, opts, sources, minions, choices):
         reason = f"the pillarenv is unknown, and this master has the environments {', '.join(sources.environments)}"
         advice = f"state it with pillarenv=NAME, or pillarenv='{ALL_ENVIRONMENTS}' for minions that set none"
         estate.errors[f"{reason}: {advice}. Running minions are asked, unless you pass cached=True"] = unasked
-        return
+        return []
     stated = None if choices.pillarenv == ALL_ENVIRONMENTS else choices.pillarenv
-    known = [sources.place({"pillarenv": stated, **minion}) for minion in known]
-    results = _run_all(_order(opts, choices), known, choices.workers, "rendered", "minion")
-    for minion, result in zip(known, results, strict=True):
-        estate.add(minion, result)
+    return [sources.place({"pillarenv": stated, **minion}) for minion in known]
 
 
 def render_master(estate, opts, sources, choices):
@@ -83,7 +88,7 @@ def render_master(estate, opts, sources, choices):
     if opts["id"] not in estate.minions and matches_any(opts["id"], unmatched):
         master = without_key(opts["id"], opts.get("grains") or salt.loader.grains(opts))
         master = sources.place({**master, "pillarenv": None})
-        [result] = _run_all(_order(opts, choices), [master], 1, "rendered", "master")
+        [result] = run_all(_order(opts, choices), [master], 1, "rendered", "master")
         if "error" in result:
             # Salt has no pillar for it either, so the minions can move without it.
             say(f"leaving out {opts['id']}: {result['error']}")
@@ -99,13 +104,13 @@ def _order(opts, choices):
 def run_proofs(estate, opts, tasks, how, choices):
     """Return each task's proof, and record the secrets found in branches that no minion takes."""
     noun = "file" if all(task["file"] for task in tasks) else "top file"
-    proofs = _run_all({**_order(opts, choices), **how}, tasks, choices.workers, "checked", noun)
+    proofs = run_all({**_order(opts, choices), **how}, tasks, choices.workers, "checked", noun)
     for task, proof in zip(tasks, proofs, strict=True):
         estate.note(task["minion"]["id"], proof)
     return proofs
 
 
-def _run_all(order, tasks, workers, verb, noun):
+def run_all(order, tasks, workers, verb, noun):
     # A process takes as long to start as several tasks take.
     count = max(math.ceil(len(tasks) / BATCH), min(workers, math.ceil(len(tasks) / 10)))
     results, arrived = [None] * len(tasks), queue.SimpleQueue()
@@ -135,7 +140,8 @@ def _run_all(order, tasks, workers, verb, noun):
 
 def run_worker(order):
     """Yield the result of each task of the order, from a new process."""
-    command = [sys.executable, "-c", _WORKER, str(pathlib.Path(__file__).parents[2] / "register.py")]
+    program = _WORKER.format(order.get("package", "export"))
+    command = [sys.executable, "-c", program, str(pathlib.Path(__file__).parents[2] / "register.py")]
     left, last_line = len(order["tasks"]), collections.deque(maxlen=1)
     pipes = dict.fromkeys(("stdin", "stdout", "stderr"), subprocess.PIPE)
     # Python imports from its working folder, so that must not be the caller's.

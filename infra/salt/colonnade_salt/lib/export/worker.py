@@ -85,7 +85,7 @@ def _exit_with_runner(lifeline):
     os._exit(1)
 
 
-def main():
+def main(work=work):
     """Read the order from standard input, and write a line of JSON for each task."""
     order = json.loads(sys.stdin.readline())
     threading.Thread(target=_exit_with_runner, args=[os.dup(0)], daemon=True).start()
