@@ -60,12 +60,13 @@ export type UsedGrantTracker = {
   use(kid: string, jti: string): Promise<boolean>;
 };
 
+export const USED_GRANTS_FOLDER = 'used-grants';
 const PRUNE_INTERVAL_MS = 30_000;
 const MAX_LIVE_GRANTS = 50_000;
 
 /** Stores one empty file per used grant. Files are created with O_EXCL, so the file system settles races. */
 export function openFolderUsedGrantTracker(stateDir: string): UsedGrantTracker {
-  const dir = path.join(stateDir, 'used-grants');
+  const dir = path.join(stateDir, USED_GRANTS_FOLDER);
   openStateDir(dir);
   let liveCount = 0;
   let prunedAtMs = Number.NEGATIVE_INFINITY;

@@ -2,6 +2,7 @@
 import { existsSync, mkdirSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import { REPLACED_FILE_FAULTS } from '@colonnade/contracts/basics';
 import { syncFolder } from '@colonnade/service-kit/replace-file';
 import type { NeededFile } from '@colonnade/service-kit/restart';
 import type { Db } from './connection.ts';
@@ -15,7 +16,7 @@ export function watchEstateFile(path: string, writeBack: () => Promise<void>): N
     findProblem() {
       if (!existsSync(path)) return 'is missing';
       const { ino } = statSync(path);
-      if (ino !== openedInode) return ino === rescuedInode ? undefined : 'was replaced by another file';
+      if (ino !== openedInode) return ino === rescuedInode ? undefined : REPLACED_FILE_FAULTS.store;
       return existsSync(`${path}-wal`) ? undefined : 'is damaged, because it has lost its -wal file';
     },
     async writeBack() {

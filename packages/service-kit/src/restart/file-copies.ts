@@ -15,7 +15,7 @@ export type NeededFileRule = {
   /** Returns the problem with new content, if any. Throwing means that the file is damaged. */
   check?: ((content: Buffer, previous: Buffer) => string | undefined) | undefined;
   /** Whether the file went missing in the normal course of work. */
-  isRetired?: (() => boolean) | undefined;
+  isRetired?: ((lastContent: Buffer) => boolean) | undefined;
 };
 
 type FileCopy = { content: Buffer; mode: number; version: string };
@@ -56,7 +56,9 @@ function trackFile(rule: NeededFileRule, forget: () => undefined): NeededFile {
       const result = inspectFile(rule, copy);
       if (typeof result === 'string') {
         // If the file was never usable, the process started without it.
-        return copy === undefined || (result === MISSING && rule.isRetired?.()) ? forget() : result;
+        return copy === undefined || (result === MISSING && rule.isRetired?.(copy.content))
+          ? forget()
+          : result;
       }
       copy = result;
       if (spareDir !== undefined) rmSync(spareDir, { recursive: true, force: true });

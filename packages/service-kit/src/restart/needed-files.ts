@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { ServiceVitals } from '@colonnade/contracts';
+import { isReplacedFile } from '@colonnade/contracts/basics';
 import { startJob } from '../jobs/job.ts';
 import type { Logger } from '../telemetry.ts';
 
@@ -32,7 +33,9 @@ export function registerNeededFiles(source: NeededFileSource): Disposable {
 
 export function listLostFiles(): ServiceVitals['lost_files'] {
   if (lostFiles.length === 0) return undefined;
-  return { pid: process.pid, count: lostFiles.length, files: lostFiles.slice(0, MAX_LISTED) };
+  // A replaced file changes the advice, so it must not be cut off.
+  const files = lostFiles.toSorted((a, b) => Number(isReplacedFile(b)) - Number(isReplacedFile(a)));
+  return { pid: process.pid, count: files.length, files: files.slice(0, MAX_LISTED) };
 }
 
 /** Checks the files regularly. Only SIGUSR2 writes them back, because someone may have deleted a key on purpose. */
@@ -63,7 +66,9 @@ export function watchNeededFiles(
       if (lostFiles.length > reportedCount)
         logger.error(
           { ...listLostFiles() },
-          'do not restart: files are lost. SIGUSR2 writes missing ones back',
+          lostFiles.some(isReplacedFile)
+            ? 'files were replaced: restart only if those on disk are the real ones'
+            : 'do not restart: files are lost. SIGUSR2 writes missing ones back',
         );
       return suspects.length > 0 ? { pauseMs: CONFIRM_MS } : undefined;
     },

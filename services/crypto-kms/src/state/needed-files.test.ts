@@ -3,10 +3,12 @@ import { createSecretKey, randomBytes } from 'node:crypto';
 import { rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
+import { int } from '@colonnade/contracts';
 import { openKeyring, toRootKey } from '@colonnade/keyring';
 import { trackInMemoryFileCopies } from '@colonnade/service-kit/restart';
 import { tempDir } from '@colonnade/test-support/temp';
 import { z } from 'zod';
+import { openFolderUsedGrantTracker } from '../spent-tokens.ts';
 import { listKeyFiles, openStateFolderWithCopies } from './needed-files.ts';
 
 const makeRoot = () => toRootKey(createSecretKey(randomBytes(32)));
@@ -72,4 +74,39 @@ test('a configured KEK file is needed even if there is a keyring', async () => {
   assert.deepEqual(listProblems(), []);
   rmSync(kekFile);
   assert.deepEqual(listProblems(), ['is missing']);
+});
+
+test('folders that were empty are written back too', async () => {
+  await using dir = await tempDir('needed');
+  const { state, listFiles } = openStateFolderWithCopies(dir.path, makeRoot());
+  state.open('revoked');
+  const grants = openFolderUsedGrantTracker(dir.path);
+  rmSync(dir.path, { recursive: true });
+  for (const file of listFiles()) if (file.findProblem() !== undefined) await file.writeBack();
+  assert.equal(await state.has('revoked/any'), false);
+  assert.equal(await grants.use('kid', 'jti'), true);
+});
+
+test('a single lost entry is reported, unlike one that another replica has removed', async () => {
+  await using dir = await tempDir('needed');
+  const { state, listFiles } = openStateFolderWithCopies(dir.path, makeRoot());
+  const replica = openStateFolderWithCopies(dir.path, makeRoot()).state;
+  const findLost = () => listFiles().filter((file) => file.findProblem() !== undefined);
+  const lost = ['host-keys/web.json', 'readers/ann.json', 'revoked/stolen'];
+  const removed = ['host-keys/retired.json', 'readers/bob.json', 'revoked/expired'];
+  for (const name of [...lost, ...removed, 'revoked/retired']) {
+    state.open(path.dirname(name));
+    await state.create(name, z.object({ until_s: int() }), {
+      until_s: name.endsWith('expired') ? 1 : 2 ** 40,
+    });
+  }
+  for (const name of removed) await replica.remove(name);
+  for (const name of lost) rmSync(state.locate(name));
+  assert.deepEqual(
+    findLost().map((file) => file.path),
+    lost.map(state.locate),
+  );
+  for (const file of findLost()) await file.writeBack();
+  assert.deepEqual(findLost(), []);
+  assert.deepEqual(state.list('readers'), ['ann.json']);
 });

@@ -1,5 +1,6 @@
 import { existsSync, globSync } from 'node:fs';
 import path from 'node:path';
+import { REPLACED_FILE_FAULTS } from '@colonnade/contracts/basics';
 import { createFolderState, isSameKeyVersion, type KmsStateStore, type RootKey } from '@colonnade/keyring';
 import {
   checkJson,
@@ -9,8 +10,8 @@ import {
 } from '@colonnade/service-kit/restart';
 import type { KmsConfig } from '../config.ts';
 import { loadKek } from '../keyring/configured-keys.ts';
-
-const KEY_MISMATCH_MESSAGE = 'holds a different key';
+import { USED_GRANTS_FOLDER } from '../spent-tokens.ts';
+import { trackRemovedEntries } from './removed-entries.ts';
 
 /** Lists the files of the root key and the KEK, which must keep the keys that they hold now. */
 export function listKeyFiles({
@@ -24,7 +25,7 @@ export function listKeyFiles({
       const key = loadKek({ file, kid })?.key.export();
       return key?.equals(previous) || key?.equals(Buffer.from(String(previous), 'base64'))
         ? undefined
-        : KEY_MISMATCH_MESSAGE;
+        : REPLACED_FILE_FAULTS.key;
     };
     return { path: file, isIrreplaceable: true, check };
   });
@@ -39,7 +40,9 @@ export function openStateFolderWithCopies(
   root: RootKey | undefined,
 ): { state: KmsStateStore; listFiles(): NeededFile[] } {
   const folder = createFolderState(dir);
-  const kinds = Object.entries(buildRulesByPattern(dir, root));
+  const removals = trackRemovedEntries(dir);
+  const groups = new Set<string>();
+  const kinds = Object.entries(buildRulesByPattern(dir, root, removals.wasRemoved));
   const listRules = (find: (pattern: string) => string[]) =>
     kinds.flatMap(([pattern, buildRule]) =>
       find(pattern)
@@ -53,20 +56,35 @@ export function openStateFolderWithCopies(
   };
   const state: KmsStateStore = {
     ...folder,
+    open(group) {
+      folder.open(group);
+      groups.add(group);
+    },
     create: (name, schema, content) => folder.create(name, schema, content).finally(update(name)),
     replace: (name, schema, content) => folder.replace(name, schema, content).finally(update(name)),
-    remove: (name) => folder.remove(name).finally(update(name)),
+    async remove(name) {
+      await removals.announce(name);
+      return await folder.remove(name).finally(update(name));
+    },
   };
-  return { state, listFiles: copies };
+  state.open(USED_GRANTS_FOLDER);
+  const toNeededFolder = (group: string): NeededFile => ({
+    path: folder.locate(group),
+    findProblem: () => (existsSync(folder.locate(group)) ? undefined : 'is missing'),
+    writeBack: async () => folder.open(group),
+  });
+  // Folders come last, because an empty revoked/ would make revoked tokens valid.
+  return { state, listFiles: () => [...copies(), ...Array.from(groups, toNeededFolder)] };
 }
 
 /** One-time tokens are left out, so that a used one never comes back. */
 function buildRulesByPattern(
   dir: string,
   root: RootKey | undefined,
+  wasRemoved: (file: string, lastContent: Buffer) => boolean,
 ): Record<string, (file: string) => Partial<NeededFileRule>> {
   const checkVersion = (content: Buffer, previous: Buffer) =>
-    isSameKeyVersion(content, previous, root) ? undefined : KEY_MISMATCH_MESSAGE;
+    isSameKeyVersion(content, previous, root) ? undefined : REPLACED_FILE_FAULTS.key;
   const hasLaterStep = (name: string) =>
     globSync(`${name.split('.')[0]}.*.json`, { cwd: path.join(dir, 'authorities') }).some(
       (other) => other > name,
@@ -75,7 +93,6 @@ function buildRulesByPattern(
     'keyring/*/v*.json': () => ({ check: checkVersion }),
     '{identity-key,mac-key,keyring/*.changes/*}.json': () => ({}),
     'authorities/*.json': (file) => ({ isRetired: () => hasLaterStep(path.basename(file)) }),
-    // Any replica may remove these entries, so only the loss of their whole folder counts.
-    '{readers,revoked,host-keys}/*': (file) => ({ isRetired: () => existsSync(path.dirname(file)) }),
+    '{readers,revoked,host-keys}/*': (file) => ({ isRetired: (content) => wasRemoved(file, content) }),
   };
 }
