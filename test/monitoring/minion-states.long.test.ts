@@ -4,7 +4,14 @@ import path from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { after, test } from 'node:test';
 import { connectBus } from '@colonnade/bus';
-import { estateRecordRequestOutcomes, type HealthReport, LIMITS, startCall } from '@colonnade/contracts';
+import {
+  buildMasterAclRules,
+  estateRecordRequestOutcomes,
+  type HealthReport,
+  LIMITS,
+  masterRedisUser,
+  startCall,
+} from '@colonnade/contracts';
 import { createMasterRedisUser, startService } from '@colonnade/embedded';
 import { openSqliteStore } from '@colonnade/estate-store';
 import { runInProcess } from '@colonnade/test-support/cli/in-process';
@@ -308,4 +315,23 @@ test('a master whose Redis password was changed is named until it is served agai
   await createMasterRedisUser(stack.redis, credentials);
   await waitUntilPasses('a pillar', async () => assert.ok((await requestPillar()).ok));
   await waitUntilCleared(/master west/u);
+});
+
+test('a master that keeps asking is named until it is registered', async () => {
+  // After a total loss, Redis has the master's user again, but nothing knows the master or its token.
+  const credentials = {
+    master: 'lost',
+    token: 'unknown',
+    redisUser: masterRedisUser('lost'),
+    redisPassword: 'kept',
+    redisAclRules: buildMasterAclRules('lost', 'kept'),
+  };
+  await createMasterRedisUser(stack.redis, credentials);
+  const client = world.bridge(credentials);
+  await waitUntilPasses('the problem', async () => {
+    await assert.rejects(client.requestPillar({ minionId: 'app-1', pillarenv: 'auto', ttlMs: 1000 }));
+    assert.match(await fetchProblemText(), /master lost keeps asking.*backup restore/su);
+  });
+  await world.addMaster('lost');
+  await waitUntilCleared(/master lost keeps asking/u);
 });

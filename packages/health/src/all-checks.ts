@@ -62,6 +62,7 @@ import {
 import { subscriberBacklogCheck } from './checks/subscriber-backlog.ts';
 import { masterTokenExpiryCheck, tokenExpiryCheck } from './checks/token-expiry.ts';
 import { incompletelyExportedMinionsCheck } from './checks/unplaced-minions.ts';
+import { unregisteredMastersCheck } from './checks/unregistered-masters.ts';
 import type { BusEvidence } from './evidence.ts';
 
 const PROCESS_CHECKS = [
@@ -117,6 +118,7 @@ export const ALL_CHECKS: readonly HealthCheck[] = [
   unknownMinionStatesCheck,
   silentMastersCheck,
   lockedOutMastersCheck,
+  unregisteredMastersCheck,
   masterFaultsCheck,
   masterSetupCheck,
   masterReportsCheck,

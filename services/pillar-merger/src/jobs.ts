@@ -8,6 +8,7 @@ import type { Bridge } from './bridge/bridge.ts';
 import type { RedisMemberWatch } from './bridge/members.ts';
 import { claimAbandoned, removeDeadConsumers, renewClaims, repairStreams } from './bridge/recovery.ts';
 import type { RefusedMasterWatch } from './bridge/redis-refusals.ts';
+import type { UnregisteredMasterWatch } from './bridge/unregistered-masters.ts';
 import type { EstateCache, MasterListWatch } from './estate-cache.ts';
 import { OUTCOME_SEND_INTERVAL_MS, type OutcomeReporter } from './outcomes.ts';
 import type { SaltBoxListener } from './salt-box/listener.ts';
@@ -17,6 +18,7 @@ type Deps = {
   bridge: Bridge;
   members: RedisMemberWatch;
   redisRefusals: RefusedMasterWatch;
+  unregisteredMasters: UnregisteredMasterWatch;
   estate: EstateCache;
   masters: MasterListWatch;
   refusals: RefusalRecorder;
@@ -80,6 +82,13 @@ export function mergerJobs(deps: Deps) {
       when: isPrepared,
       run: redisRefusals.poll,
       logFailure: (error) => telemetry.jobFailed('watchRedisRefusals', error),
+    },
+    watchUnregisteredMasters: {
+      everyMs: 10_000,
+      waitsFirst: true,
+      when: isPrepared,
+      run: deps.unregisteredMasters.poll,
+      logFailure: (error) => telemetry.jobFailed('watchUnregisteredMasters', error),
     },
     reportOutcomes: {
       everyMs: OUTCOME_SEND_INTERVAL_MS,

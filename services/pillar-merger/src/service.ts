@@ -34,6 +34,7 @@ import { createRedisMemberWatch } from './bridge/members.ts';
 import type { RedisConnectionConfig } from './bridge/redis.ts';
 import { createRefusedMasterWatch } from './bridge/redis-refusals.ts';
 import { createSealOpener, readBridgeKeys } from './bridge/seals.ts';
+import { createUnregisteredMasterWatch } from './bridge/unregistered-masters.ts';
 import { createBundledSecretDecryptor } from './bundles/open.ts';
 import { createByteBudget } from './byte-budget.ts';
 import { compilePillars } from './compile.ts';
@@ -104,6 +105,9 @@ export async function createMerger(config: MergerConfig, deps: { logger: Logger 
     toRedisAddress(config),
     () => bridge.recovery.streams.masters,
   );
+  const unregisteredMasters = createUnregisteredMasterWatch(toRedisAddress(config), () =>
+    reader.listMasters(),
+  );
   const outcomes = createOutcomeReporter({
     sendReport: (report, call) => bus.request(estateRecordRequestOutcomes, report, call),
     onDropped: telemetry.outcomeDropped,
@@ -113,6 +117,7 @@ export async function createMerger(config: MergerConfig, deps: { logger: Logger 
     members: members.list(),
     bridge_fault: bridge.session.getLastingFailure(),
     redis_refusals: redisRefusals.list(),
+    unregistered_masters: unregisteredMasters.list(),
     ...saltBox?.vitals(),
   });
   const vitals = createMergerVitalsTracker(config, readChannelVitals);
@@ -134,7 +139,17 @@ export async function createMerger(config: MergerConfig, deps: { logger: Logger 
     }),
   );
   const saltBox = listenToSaltBox(config, handlers, { telemetry, outcomes, isStandingDown }, resources);
-  const jobDeps = { bridge, members, redisRefusals, estate, masters, refusals, outcomes, telemetry };
+  const jobDeps = {
+    bridge,
+    members,
+    redisRefusals,
+    unregisteredMasters,
+    estate,
+    masters,
+    refusals,
+    outcomes,
+    telemetry,
+  };
   const jobs = resources.use(startJobs(mergerJobs(jobDeps), metrics));
   // The other jobs keep running during the drain, so that no other merger claims the requests that are being answered.
   resources.defer(async () => void (await Promise.all([jobs.beat.stop(), bridge.drain(), saltBox?.drain()])));

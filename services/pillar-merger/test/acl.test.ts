@@ -27,6 +27,7 @@ import { removeDeadConsumers } from '../src/bridge/recovery.ts';
 import { createRefusedMasterWatch } from '../src/bridge/redis-refusals.ts';
 import { createBatchingReplyWriter, type StoreReply } from '../src/bridge/replies.ts';
 import { createRequestStreamRegistry } from '../src/bridge/streams.ts';
+import { createUnregisteredMasterWatch } from '../src/bridge/unregistered-masters.ts';
 
 const password = randomBytes(12).toString('hex');
 const OWN_STREAM = bridgeRequestKey('m1');
@@ -348,4 +349,29 @@ test('a merger learns which masters Redis refuses, and nothing else from the log
   await admin.acl('SETUSER', 'pillar-merger', '-acl|log');
   assert.deepEqual(await pollRefusals(), []);
   await admin.acl('SETUSER', 'pillar-merger', '+acl|log');
+});
+
+test('only a merger learns which masters keep asking without being registered', async (t) => {
+  const address = { url: server.url, user: 'pillar-merger', password, caFile: undefined };
+  const registered = [{ id: 'm1' }];
+  const watch = createUnregisteredMasterWatch(address, async () => registered);
+  const poll = () => watch.poll(t).then(watch.list);
+  await admin.acl('LOG', 'RESET');
+  await poll();
+  for (let i = 0; i < 3; i++) await request();
+  registered.pop();
+  assert.deepEqual(await poll(), []);
+
+  for (let i = 0; i < 3; i++) {
+    await request();
+    for (const name of ['a-password-in-the-wrong-place', masterRedisUser('lost')])
+      await assert.rejects(master.auth(name, 'wrong'), /WRONGPASS/u);
+  }
+  assert.deepEqual(await poll(), [
+    { master: 'm1', has_login: true },
+    { master: 'lost', has_login: false },
+  ]);
+  await assert.rejects(master.fcall('colonnade_bridge_counts', 0), /ACL|permission|can't run/u);
+  registered.push({ id: 'm1' }, { id: 'lost' });
+  assert.deepEqual(await poll(), []);
 });

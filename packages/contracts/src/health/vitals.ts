@@ -25,6 +25,10 @@ const zMasterRedisAuthRefusal = z.object({
 });
 export type MasterRedisAuthRefusal = z.infer<typeof zMasterRedisAuthRefusal>;
 
+/** A master that asks for pillars without being registered. Unless it has logged in to Redis, it could be anyone. */
+const zUnregisteredMaster = z.object({ master: z.string(), has_login: z.boolean() });
+export type UnregisteredMaster = z.infer<typeof zUnregisteredMaster>;
+
 /**
  * Health data that only the process itself can observe. Unknown fields are ignored, so that later releases can add
  * more.
@@ -127,6 +131,8 @@ export const zVitals = z.object({
   bridge_fault: z.string().optional(),
   /** Sent only by pillar-merger, and empty unless its Redis user may run ACL LOG. */
   redis_refusals: z.array(zMasterRedisAuthRefusal).optional(),
+  /** Sent only by pillar-merger, after 0.6.0. */
+  unregistered_masters: z.array(zUnregisteredMaster).optional(),
   /** Sent only by pillar-merger: why it cannot respond on Salt.Box's channel. */
   salt_box_fault: z.string().optional(),
   /** Sent only by pillar-merger, since 0.4.0: how many clients subscribe to that channel, including the mergers. */

@@ -7,6 +7,10 @@
 local MAX_QUEUE = 5000
 local ALIVE_KEY = 'colonnade:bridge:alive'
 
+-- The number of requests for each stream since this library was loaded. It isn't in a key, because a master may write
+-- only to its own stream, and a merger may not search for the streams of masters that it doesn't know.
+local request_counts = {}
+
 -- KEYS: request stream. ARGV: longest queue the master accepts, request. The alive key is not a parameter,
 -- because a function's keys must be writable by its caller, and a master may only read this one.
 -- Returns the id of the new entry. MAXLEN is not used, because it would discard unanswered requests.
@@ -15,7 +19,9 @@ local function request(keys, args)
     return redis.error_reply('NO_MERGER no live merger')
   end
   local max_queue = math.min(tonumber(args[1]) or 0, MAX_QUEUE)
-  if redis.call('XLEN', keys[1]) >= max_queue then
+  local length = redis.call('XLEN', keys[1])
+  request_counts[keys[1]] = (request_counts[keys[1]] or 0) + 1
+  if length >= max_queue then
     return redis.error_reply('OVERLOADED the request stream is full')
   end
   return redis.call('XADD', keys[1], '*', 'data', args[2])
@@ -105,8 +111,20 @@ local function forget(keys, args)
   return 0
 end
 
+-- Returns pairs of a request stream and its number of requests.
+local function counts()
+  -- This fails for a master, which must not learn about the others.
+  redis.call('TYPE', 'colonnade:bridge:masters')
+  local rows = {}
+  for key, count in pairs(request_counts) do
+    rows[#rows + 1] = { key, count }
+  end
+  return rows
+end
+
 -- no-cluster: the keys of one call lie in different slots. allow-oom: an answer frees more than it takes.
 redis.register_function{ function_name = 'colonnade_bridge_request', callback = request, flags = { 'no-cluster' } }
 redis.register_function{ function_name = 'colonnade_bridge_reply', callback = reply, flags = { 'no-cluster', 'allow-oom' } }
 redis.register_function{ function_name = 'colonnade_bridge_forget', callback = forget, flags = { 'no-cluster', 'allow-oom' } }
 redis.register_function{ function_name = 'colonnade_bridge_guard', callback = guard, flags = { 'no-cluster', 'allow-oom' } }
+redis.register_function{ function_name = 'colonnade_bridge_counts', callback = counts, flags = { 'no-cluster', 'no-writes' } }

@@ -47,10 +47,8 @@ export function createRefusedMasterWatch(
 
 /** No text from the log is passed on, because a client may have sent a password in place of its username. */
 async function readRefusals(redis: Redis, masters: readonly string[]): Promise<MasterRedisAuthRefusal[]> {
-  // A master can fill the log with huge key names, in which case Redis should drop this connection.
-  await redis.call('CLIENT', 'NO-EVICT', 'OFF');
   const requestedAtMs = Date.now();
-  const log = ((await redis.call('ACL', 'LOG', LOG_ENTRIES)) as unknown[][]).map(toEntry);
+  const log = await readAclLog(redis);
   return masters.flatMap((master) => {
     // The log has the newest entry first.
     const latestEntry = log.find(
@@ -60,6 +58,12 @@ async function readRefusals(redis: Redis, masters: readonly string[]): Promise<M
     const at_ms = requestedAtMs - Math.round(1000 * Number(latestEntry['age-seconds']));
     return { master, kind: latestEntry.reason === 'auth' ? 'password' : 'permission', at_ms };
   });
+}
+
+export async function readAclLog(redis: Redis): Promise<LogEntry[]> {
+  // A master can fill the log with huge key names, in which case Redis should drop this connection.
+  await redis.call('CLIENT', 'NO-EVICT', 'OFF');
+  return ((await redis.call('ACL', 'LOG', LOG_ENTRIES)) as unknown[][]).map(toEntry);
 }
 
 function toEntry(fields: readonly unknown[]): LogEntry {
