@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { existsSync } from 'node:fs';
 import { mkdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, test } from 'node:test';
@@ -124,4 +125,82 @@ test('the minions of a silent master are kept', async () => {
   await seedFleetHistory(stack.storePath, 'quiet', [{ daysAgo: 50, served: ['web'] }]);
   const { output } = await runInteractive('minion delete quiet --unseen 30d', 'yes\n');
   assert.match(output, /web .* keep +its master is silent\n0 of 1 minion deleted/u);
+});
+
+/** Adds a master whose minion `web` has been gone for 40 days. Returns a function that brings the host back. */
+async function addRetiredHost(master: string) {
+  await world.addMaster(master);
+  await estate.minion(master, 'web', []);
+  await seedFleetHistory(stack.storePath, master, [
+    { daysAgo: 50, keys: ['other', 'web'], served: ['web'] },
+    { daysAgo: 40, keys: ['other'] },
+    { daysAgo: 0, keys: ['other'] },
+  ]);
+  return () => seedFleetHistory(stack.storePath, master, [{ daysAgo: 0, keys: ['other', 'web'] }]);
+}
+
+test('a host that comes back during its deletion hooks is kept', async () => {
+  const bringBack = await addRetiredHost('slow');
+  const flag = path.join(stack.dir, 'hook');
+  await writeFile(hook, `#!/bin/sh\n: > ${flag}.began\nuntil [ -e ${flag}.end ]; do sleep 0.2; done\n`);
+  const cleanup = runPiped('minion delete slow --unseen 30d --yes');
+  await waitFor('the hook', () => existsSync(`${flag}.began`), { limitMs: 120_000 });
+  await bringBack();
+  await writeFile(`${flag}.end`, '');
+  const { code, stderr } = await cleanup;
+  assert.equal(code, 5, stderr);
+  assert.match(stderr, /kept slow\/web: .*its Salt key/u);
+  await sendOk(admin, 'GET /masters/slow/minions/web');
+});
+
+test('a proposed deletion keeps its condition until it is applied', async () => {
+  const bringBack = await addRetiredHost('held');
+  const propose = (span: string) =>
+    runPiped(`minion delete held web --unseen ${span} --gone --yes --propose --reason retired --json`);
+  assert.match((await propose('45d')).stderr, /its Salt key/u);
+  const apply = `proposal apply ${JSON.parse((await propose('30d')).stdout).id} --yes`;
+  await bringBack();
+  assert.match((await runPiped(apply)).stderr, /its Salt key/u);
+  await sendOk(admin, 'GET /masters/held/minions/web');
+});
+
+test("only an admin can reveal a deleted minion's generated value, which is audited", async () => {
+  const bridge = world.bridge(await world.addMaster('vault'));
+  await estate.collection('disks');
+  const outline = { '!generate': { type: 'password', per: 'minion' } };
+  await sendOk(admin, 'POST /pillars', {
+    tgt_type: 'collection',
+    collection_id: 'disks',
+    name: 'luks',
+    outline,
+  });
+  const joinAndFetch = async () => {
+    await estate.minion('vault', 'db', ['disks']);
+    const fetchPassword = async () => {
+      const reply = await bridge.requestPillar({ minionId: 'db', pillarenv: 'auto' });
+      assert.ok(reply.ok);
+      return (reply.pillar as { luks: string }).luks;
+    };
+    return await waitFor('the password', fetchPassword, { limitMs: 120_000 });
+  };
+  const password = await joinAndFetch();
+  assert.equal((await runPiped('minion delete vault db --yes')).code, 0);
+  const [{ pid, name }] = JSON.parse((await runPiped('pillar deleted --json')).stdout).items;
+  const reveal = `pillar reveal ${pid}`;
+  assert.equal((await runPiped(reveal)).stdout, password);
+  assert.match(
+    (await runPiped(`pillar reveal ${name} --minion db --master vault`)).stderr,
+    RegExp(reveal, 'u'),
+  );
+  assert.match((await runPiped(`pillar restore ${pid} --yes`)).stderr, RegExp(reveal, 'u'));
+  const reader = await createToken(admin, 'reader', 'secret-reader');
+  await assert.rejects(sendOk(reader, `POST /pillars/${pid}/reveal`), /only an admin/u);
+  const isAudited = async () =>
+    (await runPiped('audit list --resource pillars/reveal --json')).stdout.includes(name);
+  await waitFor('the audit record', isAudited, { limitMs: 120_000, everyMs: 500 });
+
+  assert.notEqual(await joinAndFetch(), password);
+  assert.equal((await runPiped(reveal)).stdout, password);
+  assert.equal((await runPiped(`pillar purge ${pid} --yes`)).code, 0);
+  assert.equal((await runPiped(reveal)).code, 3);
 });

@@ -18,7 +18,7 @@ function runCleanup(responses: StubResponses) {
     [`GET /minions?unseen_s=60&gone_s=60&limit=${LIMITS.pageRows}`]: { body: page },
     'GET /masters/lab/minions/a': { body: buildGoneMinion('a') },
     'GET /masters/lab/minions/b': { body: buildGoneMinion('b') },
-    'DELETE /masters/lab/minions/b': { status: 204, body: undefined },
+    'DELETE /masters/lab/minions/b?unseen_s=60&gone_s=60': { status: 204, body: undefined },
     ...responses,
   });
 }
@@ -28,16 +28,28 @@ test('a host that comes back after it was listed is kept', async () => {
   const { error, code, changes, text } = await runCleanup({
     'GET /masters/lab/minions/a': { body: returnedMinion },
   });
-  assert.deepEqual([error, code, changes], [undefined, 5, ['DELETE /masters/lab/minions/b']]);
+  assert.deepEqual(
+    [error, code, changes],
+    [undefined, 5, ['DELETE /masters/lab/minions/b?unseen_s=60&gone_s=60']],
+  );
   assert.match(text, /"action":"keep","id":"a".*"action":"delete","id":"b"/u);
 });
 
 test('an outage stops the cleanup, and says where', async () => {
   const body = { code: 'unavailable', detail: 'hook-runner does not answer', status: 503 };
   const { error, changes, notes } = await runCleanup({
-    'DELETE /masters/lab/minions/a': { status: 503, body },
+    'DELETE /masters/lab/minions/a?unseen_s=60&gone_s=60': { status: 503, body },
   });
   assert.match(String(error), /hook-runner/u);
-  assert.ok(!changes.includes('DELETE /masters/lab/minions/b'));
+  assert.ok(!changes.includes('DELETE /masters/lab/minions/b?unseen_s=60&gone_s=60'));
   assert.equal(notes, 'stopped at lab/a, after 0 of 2 minions\n');
+});
+
+test('a server that takes no condition still deletes', async () => {
+  const body = { code: 'unprocessable', detail: 'unknown field "unseen_s", "gone_s"', status: 422 };
+  const { code, changes } = await runCleanup({
+    'DELETE /masters/lab/minions/a?unseen_s=60&gone_s=60': { status: 422, body },
+    'DELETE /masters/lab/minions/a': { status: 204, body: undefined },
+  });
+  assert.deepEqual([code, changes[1]], [0, 'DELETE /masters/lab/minions/a']);
 });

@@ -49,7 +49,7 @@ export const MINION_DELETE_COMMANDS = [
     group: 'register minions, and put them into collections',
     summary: 'delete a minion that has no pillars, or all that are retired',
     details:
-      'With --unseen, the command lists the minions, asks, and deletes them one by one, along with their generated values. --yes deletes only those whose Salt key has been gone for the whole span; the others need confirmation on a terminal. Minions of a silent master are kept. If a hook, a protection or its own pillars keep a minion, the command continues with the rest, and then fails.',
+      'With --unseen, the command lists the minions, asks, and deletes them one by one, along with their generated values. --yes deletes only those whose Salt key has been gone for the whole span; the others need confirmation on a terminal. Minions of a silent master are kept. If a hook, a protection or its own pillars keep a minion, the command continues with the rest, and then fails. The server checks each minion again after its hooks. For a protected minion, name it and add --propose, and the span is checked when the proposal is applied.',
     args: {
       master: { help: 'logical master (with --unseen, the default is all masters)', optional: true },
       id: { help: 'minion', optional: true },
@@ -65,7 +65,8 @@ export const MINION_DELETE_COMMANDS = [
       const { unseen } = options;
       if (unseen !== undefined && id === undefined)
         return await deleteUnseen(session, master, unseen, options);
-      if (unseen !== undefined || master === undefined || id === undefined)
+      const hasStraySpan = unseen !== undefined && session.review !== 'propose';
+      if (hasStraySpan || master === undefined || id === undefined)
         throw usageError('name either a master and a minion, or a span such as --unseen 30d');
       await deleteNamed(session, { master, id }, options);
       return EXIT.ok;
@@ -78,12 +79,14 @@ async function deleteNamed(
   params: { master: string; id: string },
   options: DeleteOptions,
 ): Promise<void> {
-  if (options.gone || options['dry-run'])
+  const { unseen, gone, yes } = options;
+  if ((gone && unseen === undefined) || options['dry-run'])
     throw usageError('--gone and --dry-run need --unseen instead of a minion');
   const api = session.api();
-  await confirm(`delete minion ${params.id}`, options.yes);
+  const query = unseen === undefined ? {} : buildCondition(unseen, gone);
+  await confirm(`delete minion ${params.id}`, yes);
   const etag = options['if-match'] ?? (await api.call(GET_MINION, { params })).etag;
-  await api.call(DELETE_MINION, { params, headers: buildConditionalHeaders(etag) });
+  await api.call(DELETE_MINION, { params, query, headers: buildConditionalHeaders(etag) });
   await showResult(session, { id: params.id }, getAllFields);
 }
 
@@ -105,7 +108,7 @@ async function deleteUnseen(
   if (shouldConfirm && !session.isHumanReadable)
     for (const { minion, reason } of deletions) out.note(`${formatMinion(minion)}: ${reason}`);
   if (!dryRun && deletions.length > 0) await confirm(describeDeletion(deletions, span), yes);
-  const code = dryRun ? EXIT.ok : await deleteAll(session, deletions);
+  const code = dryRun ? EXIT.ok : await deleteAll(session, deletions, span);
   const count = deletions.filter(({ action }) => action === 'delete').length;
   if (json) await out.json({ dry_run: dryRun, items: steps.map(toStepRow) });
   else
@@ -157,7 +160,11 @@ function describeDeletion(deletions: readonly DeletionStep[], span: string): str
  * Changes the step of each refused minion to `keep`.
  * @returns the exit code
  */
-async function deleteAll(session: Session, deletions: readonly DeletionStep[]): Promise<number> {
+async function deleteAll(
+  session: Session,
+  deletions: readonly DeletionStep[],
+  span: string,
+): Promise<number> {
   let code: number = EXIT.ok;
   for (const [index, step] of deletions.entries()) {
     const count = `${index} of ${formatQuantity(deletions.length, 'minion')}`;
@@ -165,7 +172,7 @@ async function deleteAll(session: Session, deletions: readonly DeletionStep[]): 
       // The progress line must be cleared before a refusal is printed.
       using progress = createProgress();
       progress.update(count);
-      await deleteIfUnchanged(session, step.minion);
+      await deleteIfUnchanged(session, step, span);
     } catch (error) {
       if (!(error instanceof ColonnadeError && PER_MINION_ERROR_CODES.includes(error.code))) {
         session.out.note(`stopped at ${formatMinion(step.minion)}, after ${count}`);
@@ -179,8 +186,17 @@ async function deleteAll(session: Session, deletions: readonly DeletionStep[]): 
   return code;
 }
 
+function buildCondition(span: string, mustBeGone: boolean): { unseen_s?: string; gone_s?: string } {
+  const seconds = parseSpanSeconds('unseen', span);
+  return { unseen_s: seconds, ...(mustBeGone && { gone_s: seconds }) };
+}
+
 /** A host can come back while the user reads the list, which doesn't change its ETag. */
-async function deleteIfUnchanged(session: Session, minion: Minion): Promise<void> {
+async function deleteIfUnchanged(
+  session: Session,
+  { minion, isGone }: DeletionStep,
+  span: string,
+): Promise<void> {
   const params = { master: minion.master, id: minion.id };
   const latest = await retryIfRateLimited(session, () => session.api().tryCall(GET_MINION, { params }));
   if (latest === undefined) return;
@@ -190,9 +206,16 @@ async function deleteIfUnchanged(session: Session, minion: Minion): Promise<void
       'conflict',
       'its last request, its key or its master has changed since it was listed',
     );
-  await retryIfRateLimited(session, () =>
-    session.api().call(DELETE_MINION, { params, headers: buildConditionalHeaders(minion.etag) }),
-  );
+  const headers = buildConditionalHeaders(minion.etag);
+  const condition = buildCondition(span, isGone);
+  const send = (query: typeof condition) =>
+    retryIfRateLimited(session, () => session.api().call(DELETE_MINION, { params, query, headers }));
+  await send(condition).catch((error: unknown) => {
+    // pillar-api 0.6.0 takes no condition, which leaves only the check above.
+    if (error instanceof ColonnadeError && error.message.includes('unknown field "unseen_s"'))
+      return send({});
+    throw error;
+  });
 }
 
 const formatMinion = ({ master, id }: Minion): string => `${master}/${id}`;

@@ -90,7 +90,7 @@ export const PILLAR_SECRET_COMMANDS = [
     args: { pillar: { ...PILLAR_ARGUMENT.pillar, optional: true } },
     summary: 'show the value of a secret',
     details:
-      'Every reveal is recorded in the audit log. Strings are printed as is, with no newline added when piped. Binary values are written raw to a pipe or file, and shown as base64 on a terminal. Other values are printed as JSON. References are not followed. With --proposal, a name needs no target, and you can omit the pillar if the proposal has only one with secrets.',
+      'Every reveal is recorded in the audit log. Strings are printed as is, with no newline added when piped. Binary values are written raw to a pipe or file, and shown as base64 on a terminal. Other values are printed as JSON. References are not followed. An admin can reveal a deleted minion’s generated value by its pid, which "pillar deleted" shows. With --proposal, a name needs no target, and you can omit the pillar if the proposal has only one with secrets.',
     options: {
       ...TARGET_OPTIONS,
       ...FIELD_OPTION,
@@ -148,8 +148,9 @@ async function formatRevealedSecret(
   if (typeof value === 'string') return value;
   if (!isScalarTag(getMarkerTag(value))) return stringifyOrdered(value);
   // In a whole secret, a key such as "!binary" is an ordinary key.
-  if (isWhole ?? isWholeSecret(await session.api().call('GET /pillars/:pid', { params: { pid } })))
-    return stringifyOrdered(value);
+  const pillar =
+    isWhole === undefined && (await session.api().tryCall('GET /pillars/:pid', { params: { pid } }));
+  if (pillar ? isWholeSecret(pillar) : isWhole) return stringifyOrdered(value);
   if (isTerminal || getMarkerTag(value) === '!int') return formatOutline(value);
   return Buffer.from(String(getMarkerContent(value as ValueObject)), 'base64');
 }

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { ListResponseItem, TypedApiClient } from '@colonnade/api-client';
 import { ColonnadeError, parseEnv } from '@colonnade/contracts';
+import { isGeneratedPillarName } from '@colonnade/value/outline';
 import type { OptionSpec } from '../command.ts';
 import { NotFoundWithHint, usageError } from '../errors.ts';
 import type { PillarTargetFields } from '../terminal/results.ts';
@@ -116,7 +117,11 @@ export async function resolvePid(
   const pid =
     target.tgt_type === 'collection'
       ? await findInCollection(api, target.collection_id, pillar)
-      : await findInList(api, target, pillar);
+      : await findInList(api, target, pillar).catch((error: ColonnadeError) => {
+          // The history keeps the generated values of a deleted minion.
+          if (error.code === 'unknown_minion' && isGeneratedPillarName(pillar)) return undefined;
+          throw error;
+        });
   if (pid !== undefined) return pid;
   const lastDeleted = (await findDeleted(api, pillar)).find((candidate) =>
     isDeepStrictEqual(getPillarTarget(candidate), target),
@@ -125,7 +130,10 @@ export async function resolvePid(
   const reason = `${describeTarget(target)} has no pillar "${pillar}"`;
   if (lastDeleted === undefined) throw new ColonnadeError('not_found', reason);
   const deletionText = `${lastDeleted.by} deleted it at ${lastDeleted.at} (pid ${lastDeleted.pid})`;
-  throw new NotFoundWithHint(`${reason}: ${deletionText}; "colonnade pillar restore" brings it back`);
+  const advice = isGeneratedPillarName(pillar)
+    ? `an admin can read it with "colonnade pillar reveal ${lastDeleted.pid}"`
+    : '"colonnade pillar restore" brings it back';
+  throw new NotFoundWithHint(`${reason}: ${deletionText}; ${advice}`);
 }
 
 /** Lists the deleted pillars with this name, most recent first. Older versions of pillar-api report none. */

@@ -186,6 +186,12 @@ export const MINION_OPERATIONS = [
     permission: 'minion:write',
     scope: 'target',
     reviewable: true,
+    query: zMinionQuery.pick({ unseen_s: true, gone_s: true }),
+    fields: {
+      unseen_s:
+        'Respond with 409 unless the minion has made no request for this many seconds, and its master is not silent. This is checked again after the hooks, and when a proposal is applied.',
+      gone_s: 'Like `unseen_s`, but its Salt key must have been gone for this many seconds.',
+    },
     ifMatch: '/masters/:master/minions/:id',
     example: {
       params: { master: 'salt-west', id: 'web-1.example' },

@@ -32,7 +32,7 @@ export function addEstateFeature(base: BaseContext) {
   const taskStates = createTaskStatePublisher({ store, bus, nowMs, onError: telemetry.taskStatesFailed });
   const changes = createChangeStreams(store);
   const references = createReferenceCache(store);
-  const lifecycle = createMinionLifecycle(store, bus, config.deletionHooks);
+  const lifecycle = createMinionLifecycle(base, bus, config.deletionHooks);
   const changingGrains = createChangingGrainTracker(store);
   const maxBytes = config.store.kind === 'mongodb' ? config.mongodbImportMaxMib * 2 ** 20 : Infinity;
   const estate = createEstate({

@@ -54,7 +54,7 @@ export function createApiAuditPlugin(deps: {
   auditor: AuditRecorder;
   auditTelemetry: AuditTelemetry;
   mode: AuditMode | undefined;
-  store: Pick<EstateStore, 'getPillar'>;
+  store: Pick<EstateStore, 'getPillar' | 'getVersion'>;
 }): AuditPlugin {
   const { auditor, auditTelemetry, mode, store } = deps;
   return createAuditPlugin({
@@ -100,7 +100,7 @@ export async function recordSuppressedDenials(
 
 /** Audit policies match a pillar by target and name, but the URL has only its pid, if that. */
 async function locatePillar(
-  store: Pick<EstateStore, 'getPillar'>,
+  store: Pick<EstateStore, 'getPillar' | 'getVersion'>,
   request: FastifyRequest,
   ref: ObjectRef | undefined,
 ): Promise<ObjectRef | undefined> {
@@ -110,7 +110,9 @@ async function locatePillar(
   if (ref?.resource !== 'pillars') return undefined;
   if (ref.uid === undefined) return getPillarRefFromBody(body, ref.subresource);
   // Ignore store errors here: the handler makes the same query and reports them to the client.
-  const pillar = await store.getPillar(ref.uid).catch(() => undefined);
+  let pillar = await store.getPillar(ref.uid).catch(() => undefined);
+  // A deleted minion's generated values can still be revealed.
+  if (ref.subresource === 'reveal') pillar ??= await store.getVersion(ref.uid).catch(() => undefined);
   if (pillar === undefined) return undefined;
   pillarenvs.set(request, pillar.pillarenv);
   return buildPillarObjectRef(pillar, ref.subresource);

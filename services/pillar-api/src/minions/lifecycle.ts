@@ -10,9 +10,13 @@ import {
   zInventoryFacts,
 } from '@colonnade/contracts';
 import type { MinionRecord } from '@colonnade/estate-store';
-import type { Estate } from '../estate/estate.ts';
 import { getMinionPath } from '../estate/estate-events.ts';
 import { waitForHooks } from '../estate/wait-for-hooks.ts';
+import {
+  type DeletionCondition,
+  type DeletionConditionDeps,
+  requireDeletionCondition,
+} from './deletion-condition.ts';
 
 /** The extra steps involved in registering and deleting a minion. */
 export type MinionLifecycle = {
@@ -23,21 +27,24 @@ export type MinionLifecycle = {
    * @throws ColonnadeError `conflict` naming the hook that refused | `unavailable` if hook-runner does not respond
    */
   beforeDeletion(minion: MinionRecord, author: string, call: CallContext): Promise<void>;
+  /** @throws ColonnadeError `conflict` */
+  requireCondition(minion: MinionRecord, condition: DeletionCondition): Promise<void>;
 };
 
 export const DELETION_HOOK_MODES = ['required', 'off'] as const;
 
 export function createMinionLifecycle(
-  store: Pick<Estate['store'], 'getInventory'>,
+  deps: DeletionConditionDeps,
   bus: Pick<Bus, 'request'>,
   hooks: (typeof DELETION_HOOK_MODES)[number],
 ): MinionLifecycle {
   const readFacts: MinionLifecycle['readFacts'] = async (master, id) => {
-    const inventory = await store.getInventory(master, id);
+    const inventory = await deps.store.getInventory(master, id);
     return inventory === undefined ? undefined : decodeTree(zInventoryFacts, inventory.facts);
   };
   return {
     readFacts,
+    requireCondition: (minion, condition) => requireDeletionCondition(deps, minion, condition),
     async beforeDeletion(minion, author, call) {
       if (hooks === 'off') return;
       const { master, id, tick } = minion;

@@ -28,8 +28,12 @@ export function createGatedCommit(
   return (change, outcome) => {
     const { door, actor, bulk, proposal } = change;
     const write = async (clearance: ProtectionClearance, extraWrite?: EstateWrite) => {
-      if (!clearance.isTrial && !haveHooksRun)
+      await checkDeletionCondition(deps, outcome);
+      if (!clearance.isTrial && !haveHooksRun) {
         haveHooksRun = await runDeletionHooks(deps, change, outcome, clearance);
+        // The host may have come back while the hooks ran.
+        if (haveHooksRun) await checkDeletionCondition(deps, outcome);
+      }
       return await commitChange(deps.store, change, outcome, clearance, extraWrite);
     };
     if (ENTRY_POINT_RULES[door].isAutomatic) return write({ isAutomatic: true });
@@ -55,6 +59,16 @@ export function runTrialCommit(
   clearance: ProtectionClearance,
 ) {
   return waitForTrialWrite(commitChange(store, change, outcome, { ...clearance, isTrial: true }));
+}
+
+async function checkDeletionCondition(
+  { store, lifecycle }: GatedCommitDeps,
+  { mutations }: ChangeEvaluation,
+): Promise<void> {
+  const deletion = mutations.find((mutation) => mutation.kind === 'minion.delete');
+  if (deletion?.condition === undefined) return;
+  const minion = await store.getMinion(deletion.master, deletion.id);
+  if (minion !== undefined) await lifecycle.requireCondition(minion, deletion.condition);
 }
 
 /**

@@ -122,13 +122,23 @@ export function minionRoutes(deps: RouteDeps): readonly Route[] {
       const { rows, next } = slicePage(toMembershipHistory(states), parsePageOptions(query), toSortKey);
       return { body: { items: await withReasons(estate.store, rows), next_cursor: encodeCursor(next) } };
     }),
-    implement(
-      'DELETE /masters/:master/minions/:id',
-      minions.remove(async ({ master, id, tick: expect }) => ({
+    implement('DELETE /masters/:master/minions/:id', (input) => {
+      const { unseen_s, gone_s } = input.query;
+      const isConditional = unseen_s !== undefined || gone_s !== undefined;
+      const remove = minions.remove(async ({ master, id, tick: expect }) => ({
         door: 'minion',
-        mutations: [{ kind: 'minion.delete', master, id, expect }],
-      })),
-    ),
+        mutations: [
+          {
+            kind: 'minion.delete',
+            master,
+            id,
+            expect,
+            ...(isConditional && { condition: { unseen_s, gone_s } }),
+          },
+        ],
+      }));
+      return remove(input);
+    }),
   ];
 }
 

@@ -40,6 +40,8 @@ export function pillarRestoreRoutes({ estate, kms }: RouteDeps): readonly Route[
         const version = await requirePillarVersion(estate.store, pid, body.tick, 'tick');
         await requirePastRights(estate, principal, version, current);
         assertRestorable(version, current);
+        if ('op' in current)
+          rejectIfGenerated(version, `an admin can read it with "colonnade pillar reveal ${pid}"`);
         rejectIfGenerated(version);
         const { isSecret } = version;
         const { tgtType, tgtId, pillarenv, name, createdBy, createdAtMs } = current;

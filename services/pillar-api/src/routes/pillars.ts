@@ -22,6 +22,7 @@ import { createFieldError } from '../estate/field-error.ts';
 import { requireListedEnv, resolveTarget } from '../estate/target.ts';
 import { toDisplayContent } from '../estate/view-fields.ts';
 import { findOrphanedValues } from '../generated-values/find-slots.ts';
+import { isMinionGeneratedPillar } from '../generated-values/slots.ts';
 import { toCreatePreconditionError } from '../http/etag.ts';
 import { type ChangeDraft, createRecordHandlers } from '../http/record-handlers.ts';
 import { type HandlerInput, implement, type Route } from '../http/route.ts';
@@ -239,12 +240,12 @@ export function assertNameNotReserved(name: string): void {
 }
 
 /** @throws ColonnadeError `conflict` for a minion's own generated value */
-export function rejectIfGenerated({ value }: Pick<PillarRecord, 'value'>): void {
+export function rejectIfGenerated(
+  { value }: Pick<PillarRecord, 'value'>,
+  advice = 'rotate or change the pillar that contains its recipe',
+): void {
   if (readOutline(value)?.generated !== true) return;
-  throw new ColonnadeError(
-    'conflict',
-    'only Colonnade writes this pillar: rotate or change the pillar that contains its recipe',
-  );
+  throw new ColonnadeError('conflict', `only Colonnade writes this pillar: ${advice}`);
 }
 
 /** An admin may delete a generated value whose recipe is gone. @throws ColonnadeError `conflict` | `forbidden` */
@@ -351,9 +352,11 @@ export function secretRoutes(deps: RouteDeps): readonly Route[] {
     // The response is sent only after its audit record is written (see audit.ts), and is never stored.
     implement('POST /pillars/:pid/reveal', async (input) => {
       const { proposal } = input.query;
-      const pillar = await (proposal === undefined
-        ? pillars.find(input)
-        : findProposedPillar(deps, input.principal, proposal, input.params.pid));
+      const pillar =
+        proposal === undefined
+          ? ((await findDeletedGeneratedValue(deps, input.principal, input.params.pid)) ??
+            (await pillars.find(input)))
+          : await findProposedPillar(deps, input.principal, proposal, input.params.pid);
       const { pid, name, tick: clock } = pillar;
       if (!pillar.isSecret)
         throw new ColonnadeError(
@@ -377,6 +380,19 @@ export function secretRoutes(deps: RouteDeps): readonly Route[] {
       return { body: { pid, name, value: await decryptStoredValue(kms, input, pillar), clock } };
     }),
   ];
+}
+
+/**
+ * A minion's generated value can't be restored, so an admin may read it from the history.
+ * @throws ColonnadeError `not_found` for anyone else, as for every deleted pillar
+ */
+async function findDeletedGeneratedValue({ estate }: RouteDeps, { access }: Principal, pid: string) {
+  const version = await estate.store.getVersion(pid);
+  if (version?.op !== 'delete' || version.purged || !isMinionGeneratedPillar(version)) return undefined;
+  if (!access.estateWide.has('pillar:purge-history'))
+    throw new ColonnadeError('not_found', 'this value was deleted, so only an admin can reveal it');
+  recordAuditSummary(`${version.name}, a deleted value of ${version.tgtId}`);
+  return version;
 }
 
 /**

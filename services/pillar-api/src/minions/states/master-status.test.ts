@@ -1,11 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Bus } from '@colonnade/bus';
-import { ColonnadeError, type MasterStatus } from '@colonnade/contracts';
+import { ColonnadeError, DAY_MS, type MasterStatus } from '@colonnade/contracts';
 import { openSqliteStore, parseMasterHosts } from '@colonnade/estate-store';
 import { emptySaltKeyListCheck, type HealthEvidence } from '@colonnade/health';
+import { startDateGuard } from '@colonnade/service-kit/date-guard';
 import { putMaster, putMinion, writeTick } from '@colonnade/test-support/estate-store/harness';
 import { tempDir } from '@colonnade/test-support/temp';
+import { requireDeletionCondition } from '../deletion-condition.ts';
 import { createLostRefreshFinder } from './lost-refreshes.ts';
 import { handleMasterStatus } from './master-status.ts';
 import { readClock, recordMinionEvidence } from './record.ts';
@@ -14,7 +16,7 @@ import {
   findMasterSilentSinceMs,
   type MasterReportReception,
 } from './silence.ts';
-import { addMinionStatus } from './view.ts';
+import { addMinionStatus, listMinionsWithStatus } from './view.ts';
 
 const MINUTE_MS = 60_000;
 const master = 'm1';
@@ -208,4 +210,38 @@ test('a setup is forgotten if its host stops sending one, as after a downgrade',
     return parseMasterHosts(await world.readMaster()).hosts[0]?.setup?.module_version;
   };
   assert.deepEqual([await readVersionAfter(25), await readVersionAfter(35)], ['1.0.0', undefined]);
+});
+
+test('a jump of the date retires no minion', async (t) => {
+  await using world = await start();
+  const { store, clock } = world;
+  const nowMs = Date.now();
+  for (const [id, daysAgo] of [
+    ['web', 3],
+    ['other', 2],
+  ] as const) {
+    const status = { master, host: 'a', keys: { accepted: [{ id }] } };
+    await store.recordMinionEvidence({ clock, nowMs: nowMs - daysAgo * DAY_MS, status });
+  }
+  await using dateGuard = await startDateGuard({ read: async () => '', async write() {} }, { warn() {} });
+  const estate = { store, incarnation: async () => clock.incarnation };
+  const deps = {
+    store,
+    estate,
+    dateGuard,
+    evidence: { gap: () => undefined },
+    config: { masterSilenceS: 0 },
+  };
+  const goneFor = (days: number) => ({ gone_s: String(days * 86_400) });
+  const list = async (days: number) =>
+    (await listMinionsWithStatus(deps, { query: goneFor(days) }, { after: undefined, limit: 9 })).rows;
+
+  t.mock.timers.enable({ apis: ['Date'], now: nowMs + 40 * DAY_MS });
+  assert.deepEqual(await list(30), []);
+  const [minion] = await list(1);
+  assert.ok(minion);
+  await assert.rejects(requireDeletionCondition(deps, minion, goneFor(30)), /its Salt key/u);
+  await requireDeletionCondition(deps, minion, goneFor(1));
+  t.mock.timers.setTime(nowMs - 40 * DAY_MS);
+  await assert.rejects(requireDeletionCondition(deps, minion, goneFor(1)), /date has jumped/u);
 });

@@ -10,6 +10,7 @@ import {
   type Page,
   parseMasterHosts,
 } from '@colonnade/estate-store';
+import type { ExtendedDateGuard } from '@colonnade/service-kit/date-guard';
 import type { Estate } from '../../estate/estate.ts';
 import type { StateReliabilityMonitor } from './reliability.ts';
 import { findMasterSilentSinceMs, getLastMasterContactMs } from './silence.ts';
@@ -92,25 +93,31 @@ function toLifecycleFields(
   };
 }
 
-function buildStatusFilters({ state, gone, gone_s, rekeyed, unseen_s }: StatusQuery) {
+function buildStatusFilters({ state, gone, gone_s, rekeyed, unseen_s }: StatusQuery, nowMs: number) {
   const filters: ((status: MinionStatus, unseenSinceMs: number) => boolean)[] = [];
   if (state !== undefined) filters.push((status) => state.split(',').includes(status.state));
   if (gone !== undefined) filters.push((status) => String('key_gone_since' in status) === gone);
   if (gone_s !== undefined)
-    filters.push((status) => Date.now() - Date.parse(status.key_gone_since ?? '') >= 1000 * Number(gone_s));
+    filters.push((status) => nowMs - Date.parse(status.key_gone_since ?? '') >= 1000 * Number(gone_s));
   if (rekeyed !== undefined) filters.push((status) => String('key_changed_at' in status) === rekeyed);
   if (unseen_s !== undefined)
-    filters.push((_, unseenSinceMs) => Date.now() - unseenSinceMs >= 1000 * Number(unseen_s));
+    filters.push((_, unseenSinceMs) => nowMs - unseenSinceMs >= 1000 * Number(unseen_s));
   return filters;
+}
+
+export function matchesStatus(minion: MinionWithStatus, query: StatusQuery, nowMs: number): boolean {
+  const { status, unseenSinceMs = nowMs } = minion;
+  return buildStatusFilters(query, nowMs).every((accepts) => accepts(status, unseenSinceMs));
 }
 
 /** Lists the minions whose status matches `query`. A short or empty page is not necessarily the last. */
 export async function listMinionsWithStatus(
-  deps: MinionStatusDeps,
+  deps: MinionStatusDeps & { dateGuard: ExtendedDateGuard },
   { query, ...filter }: MinionFilter & { query: StatusQuery },
   { after, limit }: { after: string | undefined; limit: number },
 ): Promise<Page<MinionWithStatus>> {
-  const filters = buildStatusFilters(query);
+  const nowMs = deps.dateGuard.earliestNowMs();
+  const filters = buildStatusFilters(query, nowMs);
   const matches: MinionWithStatus[] = [];
   let next = after;
   for (let pages = 0; pages < MAX_PAGES; pages++) {
@@ -120,11 +127,7 @@ export async function listMinionsWithStatus(
     });
     const rows = await addMinionStatus(deps, page.rows);
     if (filters.length === 0) return { rows, next: page.next };
-    matches.push(
-      ...rows.filter(({ status, unseenSinceMs = Date.now() }) =>
-        filters.every((accepts) => accepts(status, unseenSinceMs)),
-      ),
-    );
+    matches.push(...rows.filter((minion) => matchesStatus(minion, query, nowMs)));
     const last = matches[limit - 1];
     if (last !== undefined && matches.length > limit)
       return { rows: matches.slice(0, limit), next: `${last.master}/${last.id}` };
