@@ -42,9 +42,10 @@ class Installer(ConfigCase):
             patch.start()
             self.addCleanup(patch.stop)
 
-    def install(self, **choices):
+    def install(self, installation_id="", **choices):
+        connection = Connection(OPTIONS, FILES, installation_id=installation_id)
         with contextlib.redirect_stdout(io.StringIO()) as output:
-            install.install(Host(), Connection(OPTIONS, FILES), dataclasses.replace(YES, **choices))
+            install.install(Host(), connection, dataclasses.replace(YES, **choices))
         return output.getvalue()
 
     def remove(self):
@@ -56,6 +57,25 @@ class Installer(ConfigCase):
         self.install(trial=True)
         self.write({"salt-run": f"#!/bin/sh\nexit {compare_exit_code}\n"})
         (self.root / "salt-run").chmod(0o755)
+
+    def test_a_master_moves_to_another_installation_only_after_its_removal(self):
+        self.install("first")
+        for same_or_unknown in ("first", ""):
+            self.assertIn("Already up to date.", self.install(same_or_unknown))
+        with self.assertRaises(ColonnadeError) as caught:
+            self.install("second")
+        self.assertRegex(caught.exception.detail, "installation first, .* second.*backup restore.*--remove")
+        self.remove()
+        self.assertIn("Joined.", self.install("second"))
+
+    def test_a_master_of_an_earlier_release_learns_its_installation(self):
+        self.install()
+        file = Host().receipt_file
+        receipt = json.loads(file.read_text())
+        receipt.pop("installation_id", None)
+        file.write_text(json.dumps(receipt))
+        self.assertIn("Updated.", self.install("first"))
+        self.assertRaises(ColonnadeError, self.install, "second")
 
     def test_yes_switches_after_a_clean_comparison(self):
         self.start_trial(0)

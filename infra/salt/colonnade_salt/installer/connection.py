@@ -37,6 +37,8 @@ class Connection:
     # Shown if the master starts to use the inventory token.
     inventory_warnings: list[str] = dataclasses.field(default_factory=list)
     redis_wait_s: int = 0
+    # Empty if the server didn't tell.
+    installation_id: str = ""
 
     def resolve_options(self, folder: pathlib.Path) -> Settings:
         return replace_paths(self.options, {f"./{name}": str(folder / name) for name in self.files})
@@ -48,6 +50,19 @@ class Credential:
     current: bytes | None
     # The first one is used, unless the test shows that it is refused.
     candidates: list[bytes]
+
+
+def choose_installation(host: Host, connection: Connection) -> str:
+    """Return the ID to remember. Another installation would pass every test, even if its estate is empty."""
+    current = host.receipt.installation_id if host.receipt else ""
+    offered = connection.installation_id
+    if current and offered and current != offered:
+        raise misconfigured(
+            f"This master is connected to the installation {current}, but the installer is from {offered}, so "
+            'minions could lose their pillars. If Colonnade has lost its data, run "colonnade backup restore" and '
+            "write the installer again. To move the master on purpose, run the installer with --remove first."
+        )
+    return offered or current
 
 
 def choose_options(host: Host, proposed: Settings) -> Settings:

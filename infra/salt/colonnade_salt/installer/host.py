@@ -23,6 +23,8 @@ class Receipt:
     options: Settings = dataclasses.field(default_factory=dict)
     module_digest: str = ""
     created_folders: list[str] = dataclasses.field(default_factory=list)
+    # Empty until an installer has named one. The receipts of 0.6.0 lack it.
+    installation_id: str = ""
 
     def to_bytes(self) -> bytes:
         return json.dumps(dataclasses.asdict(self), indent=2, sort_keys=True).encode() + b"\n"
@@ -64,7 +66,7 @@ class Host:
 
     def _read_receipt(self) -> Receipt | None:
         try:
-            stored = json.loads(self.receipt_file.read_bytes())
+            stored = {"installation_id": "", **json.loads(self.receipt_file.read_bytes())}
             return Receipt(**{field.name: stored[field.name] for field in dataclasses.fields(Receipt)})
         except FileNotFoundError:
             return None

@@ -5,7 +5,13 @@ import subprocess
 
 from colonnade_salt.installer.config_draft import ConfigDraft
 from colonnade_salt.installer.config_plan import ConfigPlan, print_edits
-from colonnade_salt.installer.connection import Connection, Credential, choose_options, list_credentials
+from colonnade_salt.installer.connection import (
+    Connection,
+    Credential,
+    choose_installation,
+    choose_options,
+    list_credentials,
+)
 from colonnade_salt.installer.host import Host, Receipt
 from colonnade_salt.installer.module_files import Tree, build_module, compute_digest, is_compiled, read_installed_module
 from colonnade_salt.installer.rehearsal import rehearse, require_success, run_probe
@@ -61,6 +67,7 @@ def install(host: Host, connection: Connection, choices: Choices) -> None:
 
 def _plan_and_test(host: Host, connection: Connection, choices: Choices) -> _Changes:
     previous = host.receipt or Receipt()
+    installation = choose_installation(host, connection)
     is_trial = _is_trial(host, choices)
     proposed = connection.resolve_options(host.credentials_dir) or previous.options
     options = choose_options(host, proposed)
@@ -83,7 +90,7 @@ def _plan_and_test(host: Host, connection: Connection, choices: Choices) -> _Cha
         draft,
         None if is_current else module,
         {name: file for name, file in credentials.items() if _needs_writing(host, file)},
-        Receipt(_is_joined(draft.config.settings), is_trial, proposed, digest, previous.created_folders),
+        Receipt(_is_joined(draft.config.settings), is_trial, proposed, digest, previous.created_folders, installation),
         test,
     )
 
