@@ -293,7 +293,7 @@ groups:
         for: 2m
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
-          summary: "Do not restart {{ $labels.about }}, because it has lost files that it needs to start."
+          summary: "Do not restart {{ $labels.about }} before you check its health, because its files were lost or replaced."
           runbook: docs/reference/health.md
       - alert: StreamIsMissing
         expr: max by (about) (colonnade_health_problem{check="provisioned"})
@@ -512,6 +512,13 @@ groups:
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
           summary: "The token {{ $labels.about }} expires within 14 days."
+          runbook: docs/reference/health.md
+      - alert: MasterIsNotRegistered
+        expr: max by (about) (colonnade_health_problem{check="unregistered_master"})
+        for: 2m
+        labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
+        annotations:
+          summary: "Master {{ $labels.about }} keeps asking for pillars, but is not registered."
           runbook: docs/reference/health.md
       - alert: MasterSetupIsBroken
         expr: max by (about) (colonnade_health_problem{check="master_setup"})
