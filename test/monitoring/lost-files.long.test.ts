@@ -114,3 +114,15 @@ soakTest("an overwritten root key, the whole state folder and the store's log ar
   await followAndRestart(advice);
   await assertReadable();
 });
+
+soakTest('once the state folder is written back, secrets are served without a restart', async () => {
+  const bridge = world.bridge(await world.addMaster('lab'));
+  const assertReadable = await storeSecret('served');
+  await rename(path.join(stack.dir, 'kms'), path.join(stack.dir, 'kms.aside'));
+  await waitForAdvice(1, /is missing/u, fetchStatusProblems);
+  await stack.kms.kill('SIGUSR2');
+  await waitForAdvice(0);
+  await assertReadable();
+  const isServed = async () => (await bridge.requestPillar({ minionId: 'web', pillarenv: 'auto' })).ok;
+  await waitFor('a pillar', isServed, LONG_WAIT);
+});
