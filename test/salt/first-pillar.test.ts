@@ -1,6 +1,6 @@
 // The shortest path to real Salt. It starts no daemons, so it needs no root.
 import assert from 'node:assert/strict';
-import { writeFile } from 'node:fs/promises';
+import { mkdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
 import { compilePillar } from '@colonnade/test-support/compile-pillar';
@@ -37,13 +37,26 @@ test('Salt compiles a merged pillar with its secret, and gets an error without c
     bridge_key: world.stack.secrets.bridgeKey?.publicKey,
     budget_ms: 10_000,
   };
-  const config = { module_dirs: [MODULES], pillar_roots: { base: [] }, ext_pillar: [{ colonnade: options }] };
+  const secret = { name: 'colonnade_secret/db', outline: { '!secret': 'a "b"\n#c' }, hidden: true };
+  await world.api.call('POST', '/pillars', { tgt_type: 'collection', collection_id: 'web', ...secret });
+  const tree = path.join(dir.path, 'tree');
+  await mkdir(tree);
+  await save('tree/top.sls', "base: {'*': [db]}");
+  await save('tree/db.sls', "db: {{ salt['colonnade.secret']('db') | yaml_encode }}");
+  const config = {
+    module_dirs: [MODULES],
+    pillar_roots: { base: [tree] },
+    ext_pillar: [{ colonnade: options }],
+  };
   const compile = () => compilePillar(path.join(dir.path, 'salt'), config, 'web-1');
 
   const { colonnade, ...pillar } = await compile();
-  assert.deepEqual(pillar, { motd: 'from web', password: 'pässword' });
+  assert.deepEqual(pillar, { db: 'a "b"\n#c', motd: 'from web', password: 'pässword' });
 
   await world.stack.kms.kill('SIGKILL');
+  const withoutLookup = await compile();
+  assert.match(String(withoutLookup._errors), /Rendering SLS 'db' failed.*COLONNADE_KMS_UNAVAILABLE/u);
+  await save('tree/db.sls', 'db: none');
   const refused = await compile();
   assert.match(String(refused._errors), /COLONNADE_KMS_UNAVAILABLE/u);
   assert.equal(refused.motd, undefined);

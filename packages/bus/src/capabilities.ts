@@ -12,6 +12,8 @@ export const CAPABILITIES = {
   matching: '1',
   /** The service understands the stops of an export, and rules on a list's positions and length. */
   stops: '1',
+  /** The service knows that pillar trees can look secrets up. */
+  lookups: '1',
 } as const;
 
 export type Capability = keyof typeof CAPABILITIES;

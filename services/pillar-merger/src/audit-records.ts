@@ -1,5 +1,5 @@
 import { type Auditor, buildMergeAuditRequest, MAX_PILLARENV_CHARS } from '@colonnade/audit';
-import type { BridgeErrorCode } from '@colonnade/contracts';
+import { type BridgeErrorCode, LOOKUP_ANNOTATION } from '@colonnade/contracts';
 import { createRateLimiter } from '@colonnade/service-kit/rate-limiter';
 
 /** A request that was refused or failed. */
@@ -9,6 +9,8 @@ export type MergeRefusal = {
   master: string;
   minionId: string | undefined;
   pillarenv: string | undefined;
+  /** The name that a lookup asked for. */
+  secret?: string | undefined;
   /** When this merger received the request, in milliseconds since the epoch. Absent if no request was read. */
   receivedAtMs?: number;
 };
@@ -130,11 +132,12 @@ async function writeRecord(
 
 /** Includes the requested pillarenv, which is not a secret and is what an auditor looks for. */
 function buildAnnotations(
-  { reason, pillarenv }: MergeRefusal,
+  { reason, pillarenv, secret }: MergeRefusal,
   suppressed: SuppressedRefusals,
 ): Record<string, string> {
   return {
     'colonnade/reason': reason,
+    ...(secret === undefined ? {} : { [LOOKUP_ANNOTATION]: secret }),
     ...(pillarenv === undefined
       ? {}
       : { 'colonnade/pillarenv': pillarenv.slice(0, MAX_PILLARENV_CHARS).toWellFormed() }),
@@ -160,6 +163,7 @@ const HTTP_STATUS_BY_CODE: Readonly<Record<BridgeErrorCode, number>> = {
   stale_inventory: 412,
   unknown_master: 404,
   unknown_minion: 404,
+  unknown_secret: 404,
   too_large: 413,
   overloaded: 429,
   internal: 500,

@@ -22,7 +22,6 @@ import {
   type MinionNameFacts,
   mergeValues,
   type PillarenvPolicy,
-  planMerge,
   toLayeredPillarKeys,
   toResolveError,
   withPolicies,
@@ -30,6 +29,8 @@ import {
 import { stringifyCanonical, type Value, type ValueObject } from '@colonnade/value';
 import type { z } from 'zod';
 import type { EstateCache } from './estate-cache.ts';
+import { digestLookupSecrets, LOOKUP_DIGEST_KEY } from './lookups/digest.ts';
+import { planPillar } from './lookups/plan.ts';
 import { readReferencedGrains } from './read-grains.ts';
 import { snapshotSecretLayers } from './serve-generation.ts';
 
@@ -80,13 +81,15 @@ function compileMinion(
 ): SizedItem {
   try {
     const request = { master, minionId, pillarenv: 'auto', tokenId: undefined };
-    const plan = planMerge(view, request, policy);
+    const plan = planPillar(view, request, policy);
     if (plan.kind === 'merged') {
       const context = {
         facts: buildMinionNameFacts(master, minionId),
         grains: readReferencedGrains(view, request, plan.merged),
       };
-      return buildSizedItem(plan, context, view.master(master)?.serve === 'generation');
+      const servesGeneration = view.master(master)?.serve === 'generation';
+      const lookupDigest = servesGeneration ? undefined : digestLookupSecrets(plan.scopes.map(view.scope));
+      return buildSizedItem(plan, context, servesGeneration, lookupDigest);
     }
     throw new ColonnadeError('unknown_minion', 'the minion is not registered with this master');
   } catch (error) {
@@ -107,12 +110,14 @@ function buildSizedItem(
   { merged, collections }: { merged: MergedRecords; collections: string[] },
   context: MinionContext,
   servesGeneration: boolean,
+  lookupDigest: string | undefined,
 ): SizedItem {
   let bytes = ERROR_BYTES;
   const keys = toLayeredPillarKeys(merged);
   const compiled = buildCompiledPillar(merged, keys, context);
   // A generation that is served needs even an empty list, to tell it from one that an earlier release compiled.
   if (servesGeneration || collections.length > 0) compiled.pillar[COLLECTIONS_PILLAR_PATH] = collections;
+  if (lookupDigest !== undefined) compiled.pillar[LOOKUP_DIGEST_KEY] = { secrets: lookupDigest };
   const result = servesGeneration
     ? { ...compiled, sources: snapshotSecretLayers(merged, context.grains) }
     : compiled;

@@ -114,7 +114,7 @@ function listGeneratedNames(record: PillarRecord): readonly string[] {
 }
 
 /** Ignores a damaged outline, so that it only fails the merges that actually use it. */
-function listReferencedNames({ value }: PillarRecord): Iterable<string> {
+export function listReferencedNames({ value }: PillarRecord): Iterable<string> {
   try {
     return readOutline(value)?.refersTo ?? [];
   } catch {

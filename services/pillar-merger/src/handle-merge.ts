@@ -4,6 +4,7 @@ import {
   ColonnadeError,
   type ErrorCode,
   type estateRegisterMinion,
+  LOOKUP_PILLAR_PREFIX,
   toColonnadeError,
 } from '@colonnade/contracts';
 import type { EstateLookup } from '@colonnade/merge';
@@ -13,7 +14,6 @@ import {
   dropUnreferencedHiddenKeys,
   type MergePlan,
   type PillarenvPolicy,
-  planMerge,
   toLayeredPillarKeys,
   withPolicies,
 } from '@colonnade/merge';
@@ -26,6 +26,7 @@ import type { EstateCache } from './estate-cache.ts';
 import { type CachedView, estimateMergeBytes } from './estate-view.ts';
 import { planMergeWithGeneratedValues, type RequestGeneratedValues } from './generated-values.ts';
 import type { KmsBreaker } from './kms-breaker.ts';
+import { assertLookupPossible, planLookup, planPillar } from './lookups/plan.ts';
 import { readReferencedGrains } from './read-grains.ts';
 import {
   type FetchAcceptedPillar,
@@ -45,6 +46,10 @@ export type MergeRequest = {
   inventory?: string | undefined;
   /** See `zBridgeRequest`. */
   grains?: string | undefined;
+  /** The name of the secret to return instead of the pillar. */
+  secret?: string | undefined;
+  /** The names of the secrets to test instead of the pillar. None of them is returned. */
+  probeSecrets?: readonly string[] | undefined;
   /** True if no minion is waiting for this pillar. */
   isProbe?: boolean;
   /** When this merger received the request, in milliseconds since the epoch. Used in the audit record. */
@@ -72,7 +77,7 @@ export type MergeDeps = {
   /** Asks pillar-api to register an unknown minion, or just to report which collections it would join. */
   registerMinion: (request: NewMinion, call: CallContext) => Promise<RegistrationReply>;
   policy: PillarenvPolicy;
-  beginRecord: (request: MergeRequest) => MergeAuditSpan;
+  beginRecord: (request: MergeRequest & { pid?: string | undefined }) => MergeAuditSpan;
   /** Waits until there is room for a merge of about this size. */
   reserve?: (bytes: number) => Promise<void>;
 };
@@ -116,13 +121,18 @@ export async function handleMerge(
   const requiredKeys = dropUnreferencedHiddenKeys(keys);
   const secrets = listSecretRecords(requiredKeys);
   // Don't use bundles when serving from a generation. It may hold secrets that are no longer in the estate, and the
-  // audit record must name it.
-  const isBundled = secrets.length > 0 && !plan.fromGeneration;
+  // audit record must name it. Likewise, a lookup's record must name its secret.
+  const isLookup = listRequestedSecrets(request) !== undefined;
+  const isBundled = secrets.length > 0 && !plan.fromGeneration && !isLookup;
+  const lookedUp =
+    request.secret === undefined ? undefined : plan.merged.get(LOOKUP_PILLAR_PREFIX + request.secret)?.winner;
   const decryptAndAudit = async () => {
     const bundled = isBundled ? await deps.openFromBundles(secrets, { ...request, clock }, call) : undefined;
     if (bundled !== undefined) return bundled;
     const decrypting = decryptSecrets(secrets, request, deps.requestDecryption, call);
-    const recorded = deps.beginRecord(request).store({ clock, secrets: secrets.length, ...served });
+    const recorded = deps
+      .beginRecord({ ...request, pid: lookedUp?.pid })
+      .store({ clock, secrets: secrets.length, ...served });
     // Avoid an unhandled rejection if `decrypting` fails first.
     recorded.catch(() => {});
     const decrypted = await decrypting;
@@ -137,9 +147,22 @@ export async function handleMerge(
     plaintexts,
     grains,
   );
+  if (lookedUp !== undefined) {
+    const { name } = lookedUp;
+    return {
+      clock,
+      pillar: { [name]: pillar[name] as Value },
+      ...(marked.includes(name) && { marked: [name] }),
+    };
+  }
+  if (isLookup) return { clock, pillar: {} };
   const result = { clock, pillar, collections, ...(marked.length > 0 && { marked }) };
   if (plan.fromGeneration) return { ...result, ...served };
   return { ...result, pillar: withPolicies(pillar, plan.merged, plan.envs.includes('base')) };
+}
+
+function listRequestedSecrets({ secret, probeSecrets }: MergeRequest): readonly string[] | undefined {
+  return secret === undefined ? probeSecrets : [secret];
 }
 
 async function planOrRegister(
@@ -148,14 +171,19 @@ async function planOrRegister(
   deps: MergeDeps,
   call: CallContext,
 ): Promise<{ clock: number; plan: MergedPlan }> {
+  const secrets = listRequestedSecrets(request);
   const read = (assumedCollections?: readonly string[]) =>
     deps.estate.read(call, (view) => {
       requireInventory(view, request, tokenId);
-      const planOn = (lookup: EstateLookup) => planMerge(lookup, { ...request, tokenId }, deps.policy);
+      const planOn = (lookup: EstateLookup) =>
+        secrets === undefined
+          ? planPillar(lookup, { ...request, tokenId }, deps.policy)
+          : planLookup(lookup, { ...request, tokenId }, deps.policy, secrets);
       const assumedView = withAssumedMinion(view, request, assumedCollections);
       const plan = planOn(assumedView);
       if (plan.kind !== 'merged') return plan;
       assertPillarMatchesGrains(assumedView, request, plan.merged, planOn);
+      if (secrets !== undefined) assertLookupPossible(view, request.master, plan);
       const fromGeneration = shouldServeGeneration(view, request, plan.scopes);
       const grains = fromGeneration ? undefined : readReferencedGrains(view, request, plan.merged);
       return { ...plan, fromGeneration, grains };

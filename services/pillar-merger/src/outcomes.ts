@@ -141,6 +141,8 @@ export function withBridgeOutcomeRecording<E extends { outcome(outcome: EntryOut
     if (entryOutcome.request?.event === COMPARE_PILLAR_EVENT) return;
     const { entry, request, code, durationMs, error, answer, wasAnswered } = entryOutcome;
     if (request === undefined || wasAnswered) return;
+    // One secret says nothing about the rest of the minion's pillar.
+    if (code === 'ok' && request.secret !== undefined) return;
     // The master sends the inventory and asks again.
     if (code === 'stale_inventory' && request.grains === undefined) return;
     const { minion_id: minionId, pillarenv, register } = request;

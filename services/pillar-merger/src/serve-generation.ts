@@ -22,6 +22,7 @@ import {
 } from '@colonnade/merge';
 import { getDefinitionKind } from '@colonnade/policies';
 import { orderedKeys, type Value, type ValueObject } from '@colonnade/value';
+import { LOOKUP_DIGEST_KEY } from './lookups/digest.ts';
 
 /** Masters with `serve: generation` get the pillar that a minion's hooks accepted. Only task pillars stay live. */
 
@@ -109,6 +110,7 @@ export async function fetchAcceptedPillarKeys(
   // Hidden names appear only in the sources.
   const names = new Set([...orderedKeys(pillar), ...sources.keys()]);
   names.delete(COLLECTIONS_PILLAR_PATH);
+  names.delete(LOOKUP_DIGEST_KEY);
   const keys = [...names].map((name): LayeredPillarKey => {
     const value = pillar[name] ?? null;
     const { strategy = 'whole', layers = [{ value }] } = sources.get(name) ?? {};

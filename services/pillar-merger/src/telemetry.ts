@@ -25,6 +25,7 @@ const REFUSAL_CODES: ReadonlySet<string> = new Set([
   'bad_request',
   'forbidden',
   'unknown_minion',
+  'unknown_secret',
   'stale_inventory',
 ]);
 

@@ -25,7 +25,7 @@ RETRY_PAUSE_S = 0.15
 MERGER_CODES = frozenset(
     [
         *("bad_request", "unauthorized", "forbidden", "unknown_master", "unknown_minion", "overloaded"),
-        *("expired", "too_large", "unavailable", "kms_unavailable", "kms_refused", "internal"),
+        *("expired", "too_large", "unavailable", "kms_unavailable", "kms_refused", "internal", "unknown_secret"),
     ]
 )
 # A merger sends this only if the request has a digest or grains. It never reaches a minion.
@@ -124,8 +124,7 @@ def _encode_request(seal, conf, minion_id, pillarenv, ttl_ms):
         request["register"] = False
     if "inventory_digest" in conf:
         request["inventory"] = conf["inventory_digest"]
-    if "grains" in conf:
-        request["grains"] = conf["grains"]
+    request.update({field: conf[field] for field in ("grains", "secret", "probe_secrets") if field in conf})
     if seal is not None:
         request["sent_at_ms"] = int(time.time() * 1000)
     try:

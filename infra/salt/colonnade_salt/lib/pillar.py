@@ -13,6 +13,7 @@ import time
 
 from colonnade_salt.lib.breaker import Breaker
 from colonnade_salt.lib.bridge import MERGER_CODES, STALE_INVENTORY, ask, seal_of
+from colonnade_salt.lib.compilation import find_compilation
 from colonnade_salt.lib.errors import ColonnadeError
 from colonnade_salt.lib.files import describe_unexpected
 from colonnade_salt.lib.grain_check import GrainCheck
@@ -44,16 +45,42 @@ def pillar_of(opts, minion_id, args, kwargs):
     except Exception as error:  # The message could contain anything, so it must not reach a minion.
         failure = ColonnadeError("internal", f"{describe_unexpected(error)} in the module")
     log.error("Colonnade: no pillar for minion %r: %s: %s", minion_id, failure, failure.detail)
-    _mark(opts, minion_id, failure.cause)
+    leave_mark(opts, minion_id, failure.cause)
     raise ColonnadeError(failure.code) from None
 
 
-def _fetch(given_opts, minion_id, args, kwargs):
-    opts, is_ssh = given_opts, _is_ssh(given_opts)
-    if is_ssh:
-        # salt-ssh mixes in the options that the host reports, which must not configure this module.
-        opts = {**opts["__master_opts__"], "grains": opts.get("grains"), "pillarenv": opts.get("pillarenv")}
-    conf = read_options(opts, args, kwargs)
+def _fetch(opts, minion_id, args, kwargs):
+    compilation = find_compilation()
+    if compilation and compilation.failure:
+        # A successful merge would make Colonnade show the minion as current.
+        raise ColonnadeError(compilation.failure.code, "a secret could not be looked up", compilation.failure.cause)
+    reply, conf = fetch_reply(opts, minion_id, args, kwargs)
+    result = dict(reply["pillar"])
+    if MARKER in result:
+        log.warning("Colonnade: the pillar named %r is hidden by the bridge's marker", MARKER)
+    # An older merger doesn't send the collections, and an empty list would claim that there are none.
+    listed = {"collections": reply["collections"]} if "collections" in reply else {}
+    result[MARKER] = {"bridge": "ok", "clock": reply["clock"], **listed, "master": conf["master"]}
+    return result
+
+
+def get_trusted_opts(opts: dict) -> dict:
+    """salt-ssh mixes in the options that the host reports, which must not configure this module."""
+    if not _is_ssh(opts):
+        return opts
+    return {**opts["__master_opts__"], "grains": opts.get("grains"), "pillarenv": opts.get("pillarenv")}
+
+
+def fetch_reply(
+    given_opts: dict, minion_id: str, args: tuple, kwargs: dict, lookup: dict | None = None
+) -> tuple[dict, dict]:
+    """
+    Send the minion's inventory if necessary, and ask for its pillar, or for a secret with the options in ``lookup``.
+
+    Returns the reply, and the options of the request that got it.
+    """
+    opts, is_ssh = get_trusted_opts(given_opts), _is_ssh(given_opts)
+    conf = {**read_options(opts, args, kwargs), **(lookup or {})}
     # Import both libraries before starting the clock. On a busy host, the first import would use up much of the budget.
     redis = import_redis()
     seal_of(conf)
@@ -62,7 +89,8 @@ def _fetch(given_opts, minion_id, args, kwargs):
     if not breaker.allows():
         raise ColonnadeError("circuit_open", "the bridge failed repeatedly; waiting before trying it again")
     conf["register"] = may_register(opts, minion_id)
-    pillarenv = environments(opts.get("pillarenv"), conf["pillarenv"])
+    pillarenv = conf["pillarenv"] if lookup else environments(opts.get("pillarenv"), conf["pillarenv"])
+    accepted_options = {}
 
     def request(**options: object) -> dict:
         try:
@@ -72,19 +100,14 @@ def _fetch(given_opts, minion_id, args, kwargs):
                 breaker.record(error.code not in _TRIPS)
             raise
         breaker.record(True)
+        accepted_options.update(options)
         return reply
 
     check = GrainCheck(request, conf, minion_id, opts.get("grains") or {})
     reply = (_ask_for_ssh_host if is_ssh else _ask_for_minion)(check, opts, conf, minion_id, deadline) or request()
     if check.unsent_cause:
-        _mark(given_opts, minion_id, check.unsent_cause)
-    result = dict(reply["pillar"])
-    if MARKER in result:
-        log.warning("Colonnade: the pillar named %r is hidden by the bridge's marker", MARKER)
-    # An older merger doesn't send the collections, and an empty list would claim that there are none.
-    listed = {"collections": reply["collections"]} if "collections" in reply else {}
-    result[MARKER] = {"bridge": "ok", "clock": reply["clock"], **listed, "master": conf["master"]}
-    return result
+        leave_mark(given_opts, minion_id, check.unsent_cause)
+    return reply, {**conf, **accepted_options}
 
 
 def _ask_for_ssh_host(check: GrainCheck, opts: dict, conf: dict, host: str, deadline: float) -> dict | None:
@@ -111,14 +134,18 @@ def _ask_for_minion(check: GrainCheck, opts: dict, conf: dict, minion_id: str, d
     return check.ask_or_warn() if has_sent_inventories(opts) else None
 
 
-def _mark(opts: dict, minion_id: str, cause: str) -> None:
+def leave_mark(opts: dict, minion_id: str, cause: str) -> None:
     """Leave a mark for the engine, if an accepted minion asked for the kind of pillar that it keeps in memory."""
     try:
-        is_for_task = any(env.startswith("task:") for env in str(opts.get("pillarenv")).split(","))
-        if _is_from_minion(opts) and not is_for_task and not _is_ssh(opts) and may_register(opts, minion_id):
+        if is_kept_by_minion(opts, minion_id):
             Marks(opts["cachedir"]).write(minion_id, cause)
     except Exception as error:  # The minion must still get the request's own error.
         log.error("Colonnade: minion %r will not be retried: %s", minion_id, describe_unexpected(error))
+
+
+def is_kept_by_minion(opts: dict, minion_id: str) -> bool:
+    is_for_task = any(env.startswith("task:") for env in str(opts.get("pillarenv")).split(","))
+    return _is_from_minion(opts) and not is_for_task and not _is_ssh(opts) and may_register(opts, minion_id)
 
 
 def _is_ssh(opts: dict) -> bool:

@@ -15,6 +15,7 @@ from typing import Any
 from colonnade_salt.lib.breaker import Breaker
 from colonnade_salt.lib.bridge import ask, seal_of
 from colonnade_salt.lib.errors import ColonnadeError
+from colonnade_salt.lib.lookup_notes import LookupNote
 from colonnade_salt.lib.options import MARKER, given_options, read_options
 from colonnade_salt.lib.pillar import environments
 from colonnade_salt.lib.redis_client import import_redis
@@ -26,7 +27,9 @@ THREADS = 8
 # These codes are about one minion's data. Any other one means an outage.
 DATA_CODES = frozenset(
     ["bad_reply", "bad_request", "forbidden", "internal", "kms_refused", "too_large", "unknown_minion"]
-)
+) | {"unknown_secret"}
+# Even the longest names leave room in a request for the token and the seal.
+SECRETS_PER_PROBE = 25
 
 # Runs a Salt function on minions, and returns the results of those that responded.
 RunJob = Callable[[list[str], str], dict[str, object]]
@@ -61,11 +64,16 @@ def _is_whole(names: object) -> bool:
 def _find_failures(opts: dict[str, Any], minions: list[str]) -> dict[str, ColonnadeError]:
     # A probe is not repeated, because the pause before each second attempt would delay the other minions.
     conf = {**read_options(opts, (), given_options(opts)), "register": False, "is_probe": True}
-    conf["pillarenv"] = environments(opts.get("pillarenv"), conf["pillarenv"])
+    merge = {**conf, "pillarenv": environments(opts.get("pillarenv"), conf["pillarenv"])}
+    cachedir = opts["cachedir"]
+
+    def probe(minion: str) -> ColonnadeError | None:
+        return _try_merge(merge, minion) or _try_lookups(conf, minion, LookupNote(cachedir, minion).read())
+
     # Load the library before any budget starts.
     seal_of(conf)
     with concurrent.futures.ThreadPoolExecutor(min(THREADS, conf["max_queue"])) as pool:
-        errors = {minion: pool.submit(_try_merge, conf, minion) for minion in minions}
+        errors = {minion: pool.submit(probe, minion) for minion in minions}
     failures = {minion: error for minion, future in errors.items() if (error := future.result())}
     if len(failures) < len(minions):
         # An open breaker would fail the refreshes, although the outage is over.
@@ -75,6 +83,13 @@ def _find_failures(opts: dict[str, Any], minions: list[str]) -> dict[str, Colonn
         message = "Colonnade: holding the refresh of %d minion(s), such as %r: %s: %s"
         log.warning(message, len(failures), minion, error, error.detail)
     return failures
+
+
+def _try_lookups(conf: dict[str, Any], minion: str, names: list[str]) -> ColonnadeError | None:
+    for begin in range(0, len(names), SECRETS_PER_PROBE):
+        if error := _try_merge({**conf, "probe_secrets": names[begin : begin + SECRETS_PER_PROBE]}, minion):
+            return error
+    return None
 
 
 def _try_merge(conf: dict[str, Any], minion: str, event: str = "master_compare_pillar_data") -> ColonnadeError | None:

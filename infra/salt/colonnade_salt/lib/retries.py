@@ -8,6 +8,7 @@ from collections.abc import Iterable
 from typing import Any
 
 from colonnade_salt.lib.bridge import STALE_INVENTORY
+from colonnade_salt.lib.lookup_notes import LookupNote
 from colonnade_salt.lib.marks import HELD, Mark, Marks
 from colonnade_salt.lib.pillar import may_register
 from colonnade_salt.lib.pillar_cache import clear_cached_pillars
@@ -139,6 +140,9 @@ class Retries:
         # An outage may have begun while Salt waited for the minions.
         codes = probe_bridge(self._opts, sorted(candidates))
         candidates -= {minion for minion, code in codes.items() if minion not in compiled or code not in DATA_CODES}
+        for minion in candidates.intersection(codes):
+            # Its tree may no longer use a secret that the probe tested. The refresh notes the names again.
+            LookupNote(self._opts["cachedir"], minion).remove()
         return [mark for mark in marks if mark.minion in candidates]
 
     def _reload_grains(self, marks: list[Mark]) -> list[str]:

@@ -390,7 +390,7 @@ RETRY_PAUSE_S = 0.15
 MERGER_CODES = frozenset(
     [
         *("bad_request", "unauthorized", "forbidden", "unknown_master", "unknown_minion", "overloaded"),
-        *("expired", "too_large", "unavailable", "kms_unavailable", "kms_refused", "internal"),
+        *("expired", "too_large", "unavailable", "kms_unavailable", "kms_refused", "internal", "unknown_secret"),
     ]
 )
 # A merger sends this only if the request has a digest or grains. It never reaches a minion.
@@ -489,8 +489,7 @@ def _encode_request(seal, conf, minion_id, pillarenv, ttl_ms):
         request["register"] = False
     if "inventory_digest" in conf:
         request["inventory"] = conf["inventory_digest"]
-    if "grains" in conf:
-        request["grains"] = conf["grains"]
+    request.update({field: conf[field] for field in ("grains", "secret", "probe_secrets") if field in conf})
     if seal is not None:
         request["sent_at_ms"] = int(time.time() * 1000)
     try:
@@ -552,6 +551,55 @@ def _refusal(error, entry):
 
 def _refuse_constant(name):
     raise ValueError(f"{name} is not JSON")
+'''
+
+
+# === lib/compilation.py ===============================================================================================
+_COPIES["colonnade_salt.lib.compilation"] = r'''
+"""
+Finds the pillar that Salt is compiling, on the call stack.
+
+Salt offers no other way. An execution module's ``__opts__`` can have the master's ID, a minion chooses its own ``id``
+grain, and a template can redefine ``opts``. git_pillar also has a compiler of its own, with another ``__context__``.
+"""
+
+import dataclasses
+import inspect
+import sys
+from typing import Any
+
+from colonnade_salt.lib.errors import ColonnadeError
+
+
+@dataclasses.dataclass(repr=False)
+class Compilation:
+    """What the lookups for one pillar share with each other, and with the external pillar."""
+
+    minion: str
+    opts: dict[str, Any]
+    secrets: dict[str, object] = dataclasses.field(default_factory=dict)
+    # The options of the last successful request, which reflect what became of the minion's inventory.
+    conf: dict[str, Any] | None = None
+    failure: ColonnadeError | None = None
+
+
+def find_compilation() -> Compilation | None:
+    compiler_class: Any = getattr(sys.modules.get("salt.pillar"), "Pillar", ())
+    frame, outermost = inspect.currentframe(), None
+    while frame := frame and frame.f_back:
+        compiler = frame.f_locals.get("self") if frame.f_globals.get("__name__") == "salt.pillar" else None
+        if compiler is None or not isinstance(compiler, compiler_class):
+            continue
+        # A template can call a runner that compiles another minion's pillar.
+        if outermost and outermost["self"].minion_id != compiler.minion_id:
+            break
+        outermost = frame.f_locals
+    if outermost is None:
+        return None
+    # A compiler can be used again, but an extra key in a frame's locals lasts only as long as that call (PEP 667).
+    fresh = Compilation(outermost["self"].minion_id, outermost["self"].opts)
+    compilation: Compilation = outermost.setdefault("__colonnade__", fresh)
+    return compilation
 '''
 
 
@@ -1584,12 +1632,175 @@ def _list_store(opts: dict[str, Any], driver: str) -> dict[str, str | pathlib.Pa
 '''
 
 
+# === lib/lookup.py ====================================================================================================
+_COPIES["colonnade_salt.lib.lookup"] = r'''
+"""
+The implementation of ``salt['colonnade.secret'](NAME)``.
+
+Like the external pillar, it fails closed, with a fixed code for the minion and the details in the master's log.
+"""
+
+import contextlib
+import copy
+import logging
+import time
+from collections.abc import Callable, Iterator
+from typing import Any
+
+from colonnade_salt.lib.bridge import STALE_INVENTORY, ask, seal_of
+from colonnade_salt.lib.compilation import Compilation, find_compilation
+from colonnade_salt.lib.config_files import list_names
+from colonnade_salt.lib.errors import ColonnadeError
+from colonnade_salt.lib.files import describe_unexpected
+from colonnade_salt.lib.lookup_names import LOOKUP_FUNCTION, LOOKUP_PILLAR_PREFIX
+from colonnade_salt.lib.lookup_notes import LookupNote
+from colonnade_salt.lib.options import MARKER, given_options, is_text, read_options
+from colonnade_salt.lib.pillar import fetch_reply, get_trusted_opts, is_kept_by_minion, leave_mark
+from colonnade_salt.lib.redis_client import import_redis
+
+log = logging.getLogger(__name__)
+
+Fields = dict[str, Any]
+# Takes a minion's ID and a secret's name.
+FindSecret = Callable[[str, str], object]
+
+# Even if it fails, such a request leaves the minion's state in Colonnade alone.
+_STATELESS = {"event": "master_compare_pillar_data"}
+_substitutes: list[FindSecret] = []
+
+
+def look_up_secret(name: str) -> object:
+    """Return a secret for the pillar that Salt is compiling. After one failure, that pillar gets no more secrets."""
+    compilation = find_compilation()
+    if compilation is None:
+        raise RuntimeError(f"{LOOKUP_FUNCTION} works only in pillar files. Look the secret up there, and use pillar.get")
+    if _substitutes:
+        return _substitutes[-1](compilation.minion, name)
+    if compilation.failure is None:
+        try:
+            # A template may change a mapping or a list that it gets.
+            return copy.deepcopy(_look_up(compilation, name))
+        except ColonnadeError as error:
+            failure = ColonnadeError(error.code, _explain(error), error.cause)
+        except Exception as error:  # The message could contain anything, so it must not reach a minion.
+            failure = ColonnadeError("internal", f"{describe_unexpected(error)} in the module")
+        shown = name if is_text(name) else ""
+        log.error("Colonnade: no secret %r for minion %r: %s: %s", shown, compilation.minion, failure, failure.detail)
+        leave_mark(compilation.opts, compilation.minion, failure.cause)
+        compilation.failure = failure
+    raise ColonnadeError(compilation.failure.code)
+
+
+def fetch_secret(opts: Fields, minion: str, name: str) -> object:
+    """Look a secret up for a runner. This is audited, but registers nobody and leaves no mark."""
+    conf = {**read_options(opts, (), given_options(opts)), **_STATELESS, "register": False}
+    return _request_secret(conf, minion, name)
+
+
+@contextlib.contextmanager
+def substitute_lookups(find: FindSecret) -> Iterator[None]:
+    """Have ``find`` answer every lookup in this process, instead of Colonnade."""
+    _substitutes.append(find)
+    try:
+        yield
+    finally:
+        _substitutes.pop()
+
+
+def _look_up(compilation: Compilation, name: str) -> object:
+    if not is_text(name):
+        raise ColonnadeError("bad_request", f"the name that is passed to {LOOKUP_FUNCTION} must be a non-empty string")
+    if name not in compilation.secrets:
+        compilation.secrets[name] = _fetch(compilation, name)
+        if is_kept_by_minion(compilation.opts, compilation.minion):
+            LookupNote(compilation.opts["cachedir"], compilation.minion).add(name)
+    return compilation.secrets[name]
+
+
+def _fetch(compilation: Compilation, name: str) -> object:
+    """Usually only the first lookup deals with the inventory, so a pillar-api that hangs doesn't delay each one."""
+    if compilation.conf is not None:
+        try:
+            return _request_secret(compilation.conf, compilation.minion, name)
+        except ColonnadeError as error:
+            if error.code != STALE_INVENTORY:
+                raise
+    opts = get_trusted_opts(compilation.opts)
+    # Without the external pillar, no later request would clear a failure.
+    has_state = opts.get("__cli") != "salt-run" and MARKER in list_names(opts.get("ext_pillar"))
+    fields = {"secret": name, **({} if has_state else _STATELESS)}
+    reply, compilation.conf = fetch_reply(compilation.opts, compilation.minion, (), given_options(opts), fields)
+    return _get_value(reply, name)
+
+
+def _request_secret(conf: Fields, minion: str, name: str) -> object:
+    # Load both libraries before the budget starts.
+    redis = import_redis()
+    seal_of(conf)
+    deadline = time.monotonic() + conf["budget_ms"] / 1000
+    return _get_value(ask(redis, {**conf, "secret": name}, minion, conf["pillarenv"], deadline), name)
+
+
+def _get_value(reply: Fields, name: str) -> object:
+    try:
+        return reply["pillar"][f"{LOOKUP_PILLAR_PREFIX}{name}"]
+    except KeyError:
+        raise ColonnadeError("bad_reply", "the reply lacks the secret") from None
+
+
+def _explain(error: ColonnadeError) -> str:
+    if error.code == "bad_request" and "unknown field" in error.detail:
+        return "a merger of an earlier release cannot look secrets up. Upgrade all services"
+    return str(error.detail)
+'''
+
+
 # === lib/lookup_names.py ==============================================================================================
 _COPIES["colonnade_salt.lib.lookup_names"] = r'''
 """The names of the secrets that a pillar tree looks up. They match packages/contracts/src/pillars/lookup-names.ts."""
 
 LOOKUP_FUNCTION = "colonnade.secret"
 LOOKUP_PILLAR_PREFIX = "colonnade_secret/"
+'''
+
+
+# === lib/lookup_notes.py ==============================================================================================
+_COPIES["colonnade_salt.lib.lookup_notes"] = r'''
+"""Remembers the names of the secrets that each minion has looked up, so that the engine can test them first."""
+
+import contextlib
+import hashlib
+import json
+import logging
+import pathlib
+
+log = logging.getLogger(__name__)
+
+
+class LookupNote:
+    """A file in Salt's cache with one name on each line. If it is lost, the minion's next request writes it again."""
+
+    def __init__(self, cachedir: str, minion: str) -> None:
+        digest = hashlib.sha256(json.dumps(minion).encode()).hexdigest()
+        self._file = pathlib.Path(cachedir, "colonnade-lookups", digest)
+
+    def read(self) -> list[str]:
+        with contextlib.suppress(OSError):
+            return self._file.read_text(encoding="utf-8", errors="replace").splitlines()
+        return []
+
+    def add(self, name: str) -> None:
+        if name in self.read():
+            return
+        try:
+            self._file.parent.mkdir(mode=0o700, exist_ok=True)
+            with self._file.open("a", encoding="utf-8") as file:
+                file.write(f"{name}\n")
+        except OSError as error:
+            log.warning("Colonnade: the secret %r will not be tested before a refresh: %s", name, error)
+
+    def remove(self) -> None:
+        self._file.unlink(missing_ok=True)
 '''
 
 
@@ -2086,6 +2297,7 @@ import time
 
 from colonnade_salt.lib.breaker import Breaker
 from colonnade_salt.lib.bridge import MERGER_CODES, STALE_INVENTORY, ask, seal_of
+from colonnade_salt.lib.compilation import find_compilation
 from colonnade_salt.lib.errors import ColonnadeError
 from colonnade_salt.lib.files import describe_unexpected
 from colonnade_salt.lib.grain_check import GrainCheck
@@ -2117,16 +2329,42 @@ def pillar_of(opts, minion_id, args, kwargs):
     except Exception as error:  # The message could contain anything, so it must not reach a minion.
         failure = ColonnadeError("internal", f"{describe_unexpected(error)} in the module")
     log.error("Colonnade: no pillar for minion %r: %s: %s", minion_id, failure, failure.detail)
-    _mark(opts, minion_id, failure.cause)
+    leave_mark(opts, minion_id, failure.cause)
     raise ColonnadeError(failure.code) from None
 
 
-def _fetch(given_opts, minion_id, args, kwargs):
-    opts, is_ssh = given_opts, _is_ssh(given_opts)
-    if is_ssh:
-        # salt-ssh mixes in the options that the host reports, which must not configure this module.
-        opts = {**opts["__master_opts__"], "grains": opts.get("grains"), "pillarenv": opts.get("pillarenv")}
-    conf = read_options(opts, args, kwargs)
+def _fetch(opts, minion_id, args, kwargs):
+    compilation = find_compilation()
+    if compilation and compilation.failure:
+        # A successful merge would make Colonnade show the minion as current.
+        raise ColonnadeError(compilation.failure.code, "a secret could not be looked up", compilation.failure.cause)
+    reply, conf = fetch_reply(opts, minion_id, args, kwargs)
+    result = dict(reply["pillar"])
+    if MARKER in result:
+        log.warning("Colonnade: the pillar named %r is hidden by the bridge's marker", MARKER)
+    # An older merger doesn't send the collections, and an empty list would claim that there are none.
+    listed = {"collections": reply["collections"]} if "collections" in reply else {}
+    result[MARKER] = {"bridge": "ok", "clock": reply["clock"], **listed, "master": conf["master"]}
+    return result
+
+
+def get_trusted_opts(opts: dict) -> dict:
+    """salt-ssh mixes in the options that the host reports, which must not configure this module."""
+    if not _is_ssh(opts):
+        return opts
+    return {**opts["__master_opts__"], "grains": opts.get("grains"), "pillarenv": opts.get("pillarenv")}
+
+
+def fetch_reply(
+    given_opts: dict, minion_id: str, args: tuple, kwargs: dict, lookup: dict | None = None
+) -> tuple[dict, dict]:
+    """
+    Send the minion's inventory if necessary, and ask for its pillar, or for a secret with the options in ``lookup``.
+
+    Returns the reply, and the options of the request that got it.
+    """
+    opts, is_ssh = get_trusted_opts(given_opts), _is_ssh(given_opts)
+    conf = {**read_options(opts, args, kwargs), **(lookup or {})}
     # Import both libraries before starting the clock. On a busy host, the first import would use up much of the budget.
     redis = import_redis()
     seal_of(conf)
@@ -2135,7 +2373,8 @@ def _fetch(given_opts, minion_id, args, kwargs):
     if not breaker.allows():
         raise ColonnadeError("circuit_open", "the bridge failed repeatedly; waiting before trying it again")
     conf["register"] = may_register(opts, minion_id)
-    pillarenv = environments(opts.get("pillarenv"), conf["pillarenv"])
+    pillarenv = conf["pillarenv"] if lookup else environments(opts.get("pillarenv"), conf["pillarenv"])
+    accepted_options = {}
 
     def request(**options: object) -> dict:
         try:
@@ -2145,19 +2384,14 @@ def _fetch(given_opts, minion_id, args, kwargs):
                 breaker.record(error.code not in _TRIPS)
             raise
         breaker.record(True)
+        accepted_options.update(options)
         return reply
 
     check = GrainCheck(request, conf, minion_id, opts.get("grains") or {})
     reply = (_ask_for_ssh_host if is_ssh else _ask_for_minion)(check, opts, conf, minion_id, deadline) or request()
     if check.unsent_cause:
-        _mark(given_opts, minion_id, check.unsent_cause)
-    result = dict(reply["pillar"])
-    if MARKER in result:
-        log.warning("Colonnade: the pillar named %r is hidden by the bridge's marker", MARKER)
-    # An older merger doesn't send the collections, and an empty list would claim that there are none.
-    listed = {"collections": reply["collections"]} if "collections" in reply else {}
-    result[MARKER] = {"bridge": "ok", "clock": reply["clock"], **listed, "master": conf["master"]}
-    return result
+        leave_mark(given_opts, minion_id, check.unsent_cause)
+    return reply, {**conf, **accepted_options}
 
 
 def _ask_for_ssh_host(check: GrainCheck, opts: dict, conf: dict, host: str, deadline: float) -> dict | None:
@@ -2184,14 +2418,18 @@ def _ask_for_minion(check: GrainCheck, opts: dict, conf: dict, minion_id: str, d
     return check.ask_or_warn() if has_sent_inventories(opts) else None
 
 
-def _mark(opts: dict, minion_id: str, cause: str) -> None:
+def leave_mark(opts: dict, minion_id: str, cause: str) -> None:
     """Leave a mark for the engine, if an accepted minion asked for the kind of pillar that it keeps in memory."""
     try:
-        is_for_task = any(env.startswith("task:") for env in str(opts.get("pillarenv")).split(","))
-        if _is_from_minion(opts) and not is_for_task and not _is_ssh(opts) and may_register(opts, minion_id):
+        if is_kept_by_minion(opts, minion_id):
             Marks(opts["cachedir"]).write(minion_id, cause)
     except Exception as error:  # The minion must still get the request's own error.
         log.error("Colonnade: minion %r will not be retried: %s", minion_id, describe_unexpected(error))
+
+
+def is_kept_by_minion(opts: dict, minion_id: str) -> bool:
+    is_for_task = any(env.startswith("task:") for env in str(opts.get("pillarenv")).split(","))
+    return _is_from_minion(opts) and not is_for_task and not _is_ssh(opts) and may_register(opts, minion_id)
 
 
 def _is_ssh(opts: dict) -> bool:
@@ -2308,6 +2546,7 @@ from typing import Any
 from colonnade_salt.lib.breaker import Breaker
 from colonnade_salt.lib.bridge import ask, seal_of
 from colonnade_salt.lib.errors import ColonnadeError
+from colonnade_salt.lib.lookup_notes import LookupNote
 from colonnade_salt.lib.options import MARKER, given_options, read_options
 from colonnade_salt.lib.pillar import environments
 from colonnade_salt.lib.redis_client import import_redis
@@ -2319,7 +2558,9 @@ THREADS = 8
 # These codes are about one minion's data. Any other one means an outage.
 DATA_CODES = frozenset(
     ["bad_reply", "bad_request", "forbidden", "internal", "kms_refused", "too_large", "unknown_minion"]
-)
+) | {"unknown_secret"}
+# Even the longest names leave room in a request for the token and the seal.
+SECRETS_PER_PROBE = 25
 
 # Runs a Salt function on minions, and returns the results of those that responded.
 RunJob = Callable[[list[str], str], dict[str, object]]
@@ -2354,11 +2595,16 @@ def _is_whole(names: object) -> bool:
 def _find_failures(opts: dict[str, Any], minions: list[str]) -> dict[str, ColonnadeError]:
     # A probe is not repeated, because the pause before each second attempt would delay the other minions.
     conf = {**read_options(opts, (), given_options(opts)), "register": False, "is_probe": True}
-    conf["pillarenv"] = environments(opts.get("pillarenv"), conf["pillarenv"])
+    merge = {**conf, "pillarenv": environments(opts.get("pillarenv"), conf["pillarenv"])}
+    cachedir = opts["cachedir"]
+
+    def probe(minion: str) -> ColonnadeError | None:
+        return _try_merge(merge, minion) or _try_lookups(conf, minion, LookupNote(cachedir, minion).read())
+
     # Load the library before any budget starts.
     seal_of(conf)
     with concurrent.futures.ThreadPoolExecutor(min(THREADS, conf["max_queue"])) as pool:
-        errors = {minion: pool.submit(_try_merge, conf, minion) for minion in minions}
+        errors = {minion: pool.submit(probe, minion) for minion in minions}
     failures = {minion: error for minion, future in errors.items() if (error := future.result())}
     if len(failures) < len(minions):
         # An open breaker would fail the refreshes, although the outage is over.
@@ -2368,6 +2614,13 @@ def _find_failures(opts: dict[str, Any], minions: list[str]) -> dict[str, Colonn
         message = "Colonnade: holding the refresh of %d minion(s), such as %r: %s: %s"
         log.warning(message, len(failures), minion, error, error.detail)
     return failures
+
+
+def _try_lookups(conf: dict[str, Any], minion: str, names: list[str]) -> ColonnadeError | None:
+    for begin in range(0, len(names), SECRETS_PER_PROBE):
+        if error := _try_merge({**conf, "probe_secrets": names[begin : begin + SECRETS_PER_PROBE]}, minion):
+            return error
+    return None
 
 
 def _try_merge(conf: dict[str, Any], minion: str, event: str = "master_compare_pillar_data") -> ColonnadeError | None:
@@ -3005,6 +3258,7 @@ from collections.abc import Iterable
 from typing import Any
 
 from colonnade_salt.lib.bridge import STALE_INVENTORY
+from colonnade_salt.lib.lookup_notes import LookupNote
 from colonnade_salt.lib.marks import HELD, Mark, Marks
 from colonnade_salt.lib.pillar import may_register
 from colonnade_salt.lib.pillar_cache import clear_cached_pillars
@@ -3136,6 +3390,9 @@ class Retries:
         # An outage may have begun while Salt waited for the minions.
         codes = probe_bridge(self._opts, sorted(candidates))
         candidates -= {minion for minion, code in codes.items() if minion not in compiled or code not in DATA_CODES}
+        for minion in candidates.intersection(codes):
+            # Its tree may no longer use a secret that the probe tested. The refresh notes the names again.
+            LookupNote(self._opts["cachedir"], minion).remove()
         return [mark for mark in marks if mark.minion in candidates]
 
     def _reload_grains(self, marks: list[Mark]) -> list[str]:

@@ -1,19 +1,28 @@
 // pillar-merger records merges without secrets, and crypto-kms records those with secrets. Both write the same record.
+import { LOOKUP_ANNOTATION } from '@colonnade/contracts';
 import type { Auditor } from './auditor.ts';
 import { type AuditRequest, buildMergedPillarObjectRef } from './request.ts';
 
 /** The maximum length of a pillarenv in a record, in characters. */
 export const MAX_PILLARENV_CHARS = 1024;
 
-type Merge = Pick<AuditRequest, 'receivedAtMs'> & { master: string; minionId: string | undefined };
+type Merge = Pick<AuditRequest, 'receivedAtMs'> & {
+  master: string;
+  minionId: string | undefined;
+  /** For a lookup: the name that was asked for, and the pillar that has it. */
+  secret?: string | undefined;
+  pid?: string | undefined;
+};
 
-/** Describes a merge for audit records and policies: the master reads the pillar of one of its minions. */
-export function buildMergeAuditRequest({ master, minionId, receivedAtMs }: Merge) {
+/** Describes a merge for audit records and policies: the master reads the pillar or a secret of one of its minions. */
+export function buildMergeAuditRequest({ master, minionId, receivedAtMs, secret, pid }: Merge) {
+  const uri = `/bridge/${encodeURIComponent(master)}/${encodeURIComponent(minionId ?? '')}`;
+  const objectRef = buildMergedPillarObjectRef(master, minionId);
   return {
     verb: 'get',
-    requestURI: `/bridge/${encodeURIComponent(master)}/${encodeURIComponent(minionId ?? '')}`,
+    requestURI: secret === undefined ? uri : `${uri}/secrets/${encodeURIComponent(secret)}`,
     user: { username: `master:${master}`, groups: ['colonnade:masters'] },
-    objectRef: buildMergedPillarObjectRef(master, minionId),
+    objectRef: secret === undefined ? objectRef : { ...objectRef, subresource: 'secret', uid: pid },
     receivedAtMs,
   } satisfies AuditRequest;
 }
@@ -41,6 +50,7 @@ export function beginMergeAuditSpan(
           'colonnade/pillarenv': request.pillarenv.slice(0, MAX_PILLARENV_CHARS).toWellFormed(),
           'colonnade/clock': String(clock),
           'colonnade/secrets': String(secrets),
+          ...(request.secret === undefined ? {} : { [LOOKUP_ANNOTATION]: request.secret }),
           ...(generation === undefined ? {} : { 'colonnade/generation': generation }),
         },
       }),

@@ -2,7 +2,8 @@ import { createHash } from 'node:crypto';
 import { z } from 'zod';
 import { int, zValue } from '../bus/codec.ts';
 import { LIMITS } from '../limits.ts';
-import { zMasterId, zMinionId } from '../names.ts';
+import { zMasterId, zMinionId, zPillarName } from '../names.ts';
+import { LOOKUP_PILLAR_PREFIX } from '../pillars/lookup-names.ts';
 import { zPillarenvRequest } from '../pillars/merger.ts';
 
 /** Keys, functions, messages and ACL rules of the Redis bridge between Salt masters and pillar-merger. */
@@ -41,6 +42,14 @@ export const zBridgeRefresh = z.strictObject({
   minions: z.array(zMinionId).min(1).max(LIMITS.refreshMinions),
 });
 
+const zLookupName = z
+  .string()
+  .min(1)
+  .refine(
+    (name) => zPillarName.safeParse(LOOKUP_PILLAR_PREFIX + name).success,
+    'is too long, or contains a control character',
+  );
+
 /** A master's request: the fields of Salt.Box's BridgePillarDataRequest, plus our own. */
 export const zBridgeRequest = z.strictObject({
   v: int({ min: 1, max: 1 }),
@@ -55,6 +64,10 @@ export const zBridgeRequest = z.strictObject({
    * stored inventory does, the reply is `stale_inventory`.
    */
   grains: z.string().min(1).max(LIMITS.bridgeRequestBytes).optional(),
+  /** Looks a secret up. The reply's pillar then has only the key `colonnade_secret/NAME`. */
+  secret: zLookupName.optional(),
+  /** Tests whether these secrets could be looked up. The reply's pillar is then empty. */
+  probe_secrets: z.array(zLookupName).min(1).max(100).optional(),
   /** If false, an unknown minion gets the same reply as a new one but is not registered. */
   register: z.boolean().optional(),
   /** The master's Unix time in milliseconds. Required in sealed requests. */
@@ -80,6 +93,7 @@ export const BRIDGE_ERROR_CODES = [
   'kms_refused',
   'internal',
   'stale_inventory',
+  'unknown_secret',
 ] as const;
 export type BridgeErrorCode = (typeof BRIDGE_ERROR_CODES)[number];
 

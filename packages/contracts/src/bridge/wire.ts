@@ -1,5 +1,5 @@
 import { stringifyCanonical, type Value } from '@colonnade/value';
-import { decodeTree, parseMessage } from '../bus/codec.ts';
+import { decodeTree, encodeText, parseMessage } from '../bus/codec.ts';
 import { hasKeyCount, isBoundedString } from '../bus/fast-checks.ts';
 import { LIMITS } from '../limits.ts';
 import { zMasterId, zMinionId } from '../names.ts';
@@ -22,6 +22,8 @@ const REPLY_KEY_COUNT = 6;
 
 /** Serializes a request as canonical JSON. */
 export function encodeBridgeRequest(request: BridgeRequest): string {
+  if (request.secret !== undefined || request.probe_secrets !== undefined)
+    return encodeText(zBridgeRequest, request);
   const { event, master, minion_id, pillarenv, register, sent_at_ms, token, traceparent, ttl_ms, v } =
     request;
   const digest =

@@ -127,8 +127,8 @@ async function sendReply(
   let error: ColonnadeError | undefined;
   try {
     const text = await attempt().catch(async (cause) => {
-      const { minion_id: minionId, pillarenv } = request ?? {};
-      const context = { master: entry.master, minionId, pillarenv, receivedAtMs };
+      const { minion_id: minionId, pillarenv, secret } = request ?? {};
+      const context = { master: entry.master, minionId, pillarenv, receivedAtMs, ...(secret && { secret }) };
       error = await auditRefusal(toColonnadeError(cause), context, deps);
       return serializeErrorReply(entry.id, error);
     });
@@ -156,11 +156,12 @@ async function mergeBeforeDeadline(
   if (remainingMs <= 0) throw new ColonnadeError('expired', "the request's deadline has passed");
   const budgetMs = Math.max(remainingMs / 2, remainingMs - ERROR_MARGIN_MS - TIMEOUT_MARGIN_MS);
   const { token, master, minion_id: minionId, pillarenv, register, inventory, grains } = request;
+  const lookup = { secret: request.secret, probeSecrets: request.probe_secrets };
   const isProbe = request.event === COMPARE_PILLAR_EVENT;
   const call = startCall(budgetMs);
   return await withTimeout(
     deps.merge(
-      { token, master, minionId, pillarenv, register, inventory, grains, isProbe, receivedAtMs },
+      { token, master, minionId, pillarenv, register, inventory, grains, isProbe, receivedAtMs, ...lookup },
       call,
       reservation,
     ),

@@ -15,6 +15,7 @@ import {
 import { getCurrentTraceId } from '@colonnade/service-kit/spans';
 import { listCanonicalMembers, stringifyCanonical, stringifyOrdered, type Value } from '@colonnade/value';
 import type { MergeResult } from '../handle-merge.ts';
+import { UnknownSecretError } from '../lookups/plan.ts';
 
 /** One entry of a master's stream, as read from Redis. */
 export type BridgeEntry = {
@@ -192,7 +193,9 @@ const BRIDGE_CODE_BY_ERROR: Partial<Record<ErrorCode, BridgeErrorCode>> = {
 /** Maps any error to a bridge error. Unknown errors become `internal`, and their message is withheld. */
 export function toBridgeError(error: ColonnadeError): { code: BridgeErrorCode; message: string } {
   const bridgeCode =
-    BRIDGE_ERROR_CODES.find((code) => code === error.code) ?? BRIDGE_CODE_BY_ERROR[error.code];
+    error instanceof UnknownSecretError
+      ? 'unknown_secret'
+      : (BRIDGE_ERROR_CODES.find((code) => code === error.code) ?? BRIDGE_CODE_BY_ERROR[error.code]);
   if (bridgeCode === undefined) return { code: 'internal', message: 'an unexpected error' };
   return { code: bridgeCode, message: error.message.slice(0, MAX_MESSAGE_CHARS).toWellFormed() };
 }

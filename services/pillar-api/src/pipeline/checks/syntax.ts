@@ -4,6 +4,7 @@ import type { Bus } from '@colonnade/bus';
 import {
   findDefaultStrategy,
   isExportStopPillarName,
+  isLookupSecret,
   listRuleConditions,
   MERGE_OPTIONS_PILLAR,
   readOutline,
@@ -39,6 +40,8 @@ export function createSyntaxCompatibilityCheck(
     trustedUntilMs.set(ability, performance.now() + ABILITY_CACHE_MS);
   }
   return async (records) => {
+    if (!isTrusted('lookups')) await requireAbility('lookups', records.map(findLookupSyntax).find(Boolean));
+    if (isTrusted('lookups')) return;
     if (!isTrusted('stops')) await requireAbility('stops', records.map(findStopSyntax).find(Boolean));
     if (isTrusted('stops')) return;
     if (!isTrusted('matching'))
@@ -47,6 +50,11 @@ export function createSyntaxCompatibilityCheck(
     if (!isTrusted('matching') && !isTrusted('markers'))
       await requireAbility('markers', records.map(findMarkerSyntax).find(Boolean));
   };
+}
+
+function findLookupSyntax({ kind, before, after }: RecordChange): string | undefined {
+  const isNew = kind === 'pillar' && after && isLookupSecret(after) && !(before && isLookupSecret(before));
+  return isNew ? 'secrets for colonnade.secret' : undefined;
 }
 
 function findStopSyntax(record: RecordChange): string | undefined {

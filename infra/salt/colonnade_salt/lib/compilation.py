@@ -1,0 +1,44 @@
+"""
+Finds the pillar that Salt is compiling, on the call stack.
+
+Salt offers no other way. An execution module's ``__opts__`` can have the master's ID, a minion chooses its own ``id``
+grain, and a template can redefine ``opts``. git_pillar also has a compiler of its own, with another ``__context__``.
+"""
+
+import dataclasses
+import inspect
+import sys
+from typing import Any
+
+from colonnade_salt.lib.errors import ColonnadeError
+
+
+@dataclasses.dataclass(repr=False)
+class Compilation:
+    """What the lookups for one pillar share with each other, and with the external pillar."""
+
+    minion: str
+    opts: dict[str, Any]
+    secrets: dict[str, object] = dataclasses.field(default_factory=dict)
+    # The options of the last successful request, which reflect what became of the minion's inventory.
+    conf: dict[str, Any] | None = None
+    failure: ColonnadeError | None = None
+
+
+def find_compilation() -> Compilation | None:
+    compiler_class: Any = getattr(sys.modules.get("salt.pillar"), "Pillar", ())
+    frame, outermost = inspect.currentframe(), None
+    while frame := frame and frame.f_back:
+        compiler = frame.f_locals.get("self") if frame.f_globals.get("__name__") == "salt.pillar" else None
+        if compiler is None or not isinstance(compiler, compiler_class):
+            continue
+        # A template can call a runner that compiles another minion's pillar.
+        if outermost and outermost["self"].minion_id != compiler.minion_id:
+            break
+        outermost = frame.f_locals
+    if outermost is None:
+        return None
+    # A compiler can be used again, but an extra key in a frame's locals lasts only as long as that call (PEP 667).
+    fresh = Compilation(outermost["self"].minion_id, outermost["self"].opts)
+    compilation: Compilation = outermost.setdefault("__colonnade__", fresh)
+    return compilation

@@ -1,0 +1,55 @@
+// A scope can hold thousands of lookup secrets. Its index keeps a request from paying for those that it doesn't use.
+import { getLookupName, isLookupSecret } from '@colonnade/contracts';
+import type { PillarRecord } from '@colonnade/estate-store';
+import { listReferencedNames } from '../generated-values.ts';
+
+/** The pillars of one pillarenv. The estate cache replaces the array whenever one of them changes. */
+export type Scope = readonly PillarRecord[];
+
+/** Caches a function of a scope or a stored record, both of which are immutable. */
+export function memoize<K extends object, V>(compute: (key: K) => V): (key: K) => V {
+  const cache = new WeakMap<K, V>();
+  return (key) => {
+    const value = cache.get(key) ?? compute(key);
+    cache.set(key, value);
+    return value;
+  };
+}
+
+export const listLookupSecrets = memoize((scope: Scope) => scope.filter(isReadableLookupSecret));
+
+export const listOrdinaryPillars = memoize((scope: Scope) =>
+  scope.filter((record) => !isReadableLookupSecret(record)),
+);
+
+/** Lists the names of the lookup secrets that a scope's ordinary pillars may refer to, or share a name with. */
+export const listMentionedLookupNames = memoize((scope: Scope) =>
+  listOrdinaryPillars(scope)
+    .flatMap((record) => [record.name, ...listReferencedNames(record)])
+    .filter((name) => getLookupName(name) !== undefined),
+);
+
+const indexByName = memoize((scope: Scope) => Map.groupBy(scope, ({ name }) => name));
+
+export function pickRecords(scope: Scope, names: Iterable<string>): PillarRecord[] {
+  return [...names].flatMap((name) => indexByName(scope).get(name) ?? []);
+}
+
+/** Returns the names, and all those that their pillars refer to, directly or indirectly. */
+export function withReferencedNames(scopes: readonly Scope[], names: Iterable<string>): Set<string> {
+  const found = new Set(names);
+  // The loop also visits the names that it adds.
+  for (const name of found)
+    for (const record of scopes.flatMap((scope) => pickRecords(scope, [name])))
+      for (const referenced of listReferencedNames(record)) found.add(referenced);
+  return found;
+}
+
+/** A damaged outline counts as an ordinary pillar, so that it fails only the requests that use it. */
+function isReadableLookupSecret(record: PillarRecord): boolean {
+  try {
+    return isLookupSecret(record);
+  } catch {
+    return false;
+  }
+}
