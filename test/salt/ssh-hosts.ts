@@ -9,6 +9,7 @@ import { isSoakTest } from '@colonnade/test-support/generated-cases';
 import { copyRedisLibrary } from '@colonnade/test-support/salt';
 import { createEstateWriter, type TestStack } from '@colonnade/test-support/stack';
 import { tempDir } from '@colonnade/test-support/temp';
+import { createLookupSecret } from './lookup-secrets.ts';
 
 const run = promisify(execFile);
 const SSHD = '/usr/sbin/sshd';
@@ -17,7 +18,11 @@ const MODULE = path.join(import.meta.dirname, '..', '..', 'infra', 'salt', 'colo
 export const skipWithoutSshd = existsSync(SSHD) ? false : 'needs sshd';
 
 /** A rule on a grain applies to a new host at once, but not to one that was registered without an inventory. */
-export async function checkSshHosts(world: TestStack, python: string): Promise<void> {
+export async function checkSshHosts(
+  world: TestStack,
+  python: string,
+  source: 'pillar' | 'lookup' = 'pillar',
+): Promise<void> {
   await using dir = await tempDir('salt-ssh');
   const resolvePath = (name: string) => path.join(dir.path, name);
   const salt = await configure(world, python, resolvePath);
@@ -37,9 +42,25 @@ export async function checkSshHosts(world: TestStack, python: string): Promise<v
   });
   assert.ok(response.ok, await response.text());
   await write.minion('ssh', 'old1', []);
+  if (source === 'lookup') {
+    await createLookupSecret(world.api, 'agent', { '!secret': 'unset' });
+    await createLookupSecret(
+      world.api,
+      'agent',
+      { '!secret': 'on' },
+      { tgt_type: 'collection', collection_id: 'by-site' },
+    );
+    await mkdir(resolvePath('tree'));
+    await writeFile(resolvePath('tree/top.sls'), "base: {'*': [agent]}");
+    await writeFile(
+      resolvePath('tree/agent.sls'),
+      "agent: {{ salt['colonnade.secret']('agent') | yaml_encode }}",
+    );
+  }
+  const key = source === 'lookup' ? 'agent' : 'monitoring';
 
   const queryHost = async (host: string) => {
-    const { stdout, stderr } = await salt('salt-ssh', host, 'config.get', 'monitoring', 'unset');
+    const { stdout, stderr } = await salt('salt-ssh', host, 'config.get', key, 'unset');
     return [JSON.parse(stdout)[host], /keeps its pillar.*colonnade\.inventory/u.test(stderr)];
   };
   assert.deepEqual(await queryHost('new1'), ['on', false]);
@@ -110,6 +131,7 @@ async function configure(
     ssh_priv: resolvePath('key'),
     ssh_minion_opts: fastGrains,
     module_dirs: [MODULE],
+    pillar_roots: { base: [resolvePath('tree')] },
     ext_pillar: [{ colonnade }],
   };
   await writeFile(resolvePath('master'), JSON.stringify(config));

@@ -162,11 +162,12 @@ async function installModule(
     return path.join(modules, 'pillar', 'colonnade.py');
   }
   if (install === 'files') {
-    for (const kind of ['pillar', 'engines', 'runners', 'output']) {
-      const file = path.join(infra, 'colonnade_salt', kind, 'colonnade.py');
+    for (const kind of ['pillar', 'engines', 'runners', 'output', 'modules']) {
+      const name = kind === 'modules' ? 'colonnade_secret.py' : 'colonnade.py';
+      const file = path.join(infra, 'colonnade_salt', kind, name);
       // Write to both folders, as if a sync had copied the first to the second.
       for (const folder of [`states/_${kind}`, `extmods/${kind}`])
-        await cp(file, path.join(dir, folder, 'colonnade.py'));
+        await cp(file, path.join(dir, folder, name));
     }
     return path.join(dir, 'extmods', 'pillar', 'colonnade.py');
   }

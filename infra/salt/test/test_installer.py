@@ -77,6 +77,16 @@ class Installer(ConfigCase):
         self.assertIn("Updated.", self.install("first"))
         self.assertRaises(ColonnadeError, self.install, "second")
 
+    def test_removal_waits_until_lookups_have_another_module(self):
+        self.write({"master.d/tree.conf": "pillar_roots: {base: [ROOT/tree]}\nextension_modules: ROOT/own\n"})
+        self.write({"tree/db.sls": "db: {{ salt['colonnade.secret']('db') }}"})
+        self.install()
+        with self.assertRaises(ColonnadeError) as caught:
+            self.remove()
+        self.assertIn("db.sls calls colonnade.secret", caught.exception.detail)
+        self.write({"own/modules/colonnade.py": ""})
+        self.assertIn("Removed.", self.remove())
+
     def test_yes_switches_after_a_clean_comparison(self):
         self.start_trial(0)
         self.assertIn("Joined.", self.install(switch=True))

@@ -9,6 +9,7 @@ from support import MASTER, ModuleCase
 
 from colonnade_salt.lib import retries
 from colonnade_salt.lib.errors import ColonnadeError
+from colonnade_salt.lib.lookup_notes import LookupNote
 from colonnade_salt.lib.marks import HELD, Marks
 
 RELOAD, PROBE, REFRESH = "saltutil.refresh_modules", "pillar.ls", "saltutil.refresh_pillar"
@@ -18,7 +19,7 @@ class Retrying(ModuleCase):
     def setUp(self) -> None:
         super().setUp()
         self.answer = {"$error": "overloaded"}
-        merger = FakeMerger(self.redis.connection(), MASTER, lambda *_: self.answer).__enter__()
+        merger = FakeMerger(self.redis.connection(), MASTER, self.reply).__enter__()
         self.addCleanup(merger.__exit__)
         self.keys = pathlib.Path(self.cachedir, "minions")
         self.keys.mkdir()
@@ -33,6 +34,9 @@ class Retrying(ModuleCase):
         self.addCleanup(mock.patch.stopall)
         self.marks = Marks(self.cachedir)
         self.retries = retries.Retries(self.opts, self.run_job, 2, 0)
+
+    def reply(self, request: dict, entry: str) -> dict:
+        return self.lookup_answer if "probe_secrets" in request else self.answer
 
     def ask(self, minion: str, **opts: object) -> list[str]:
         try:
@@ -68,6 +72,18 @@ class Retrying(ModuleCase):
         self.answer = {}
         self.ask("a")
         self.assertEqual(self.marks.read_all(), [("b", 0, "overloaded"), ("c", 0, "misconfigured")])
+
+    def test_a_failing_lookup_holds_a_refresh_unless_the_tree_has_dropped_it(self) -> None:
+        self.answer, self.lookup_answer = {}, {"$error": "kms_unavailable"}
+        note = LookupNote(self.cachedir, "a")
+        note.add("db")
+        for minion in "ab":
+            Marks(self.cachedir, HELD).write(minion, HELD)
+        self.wait(5)
+        self.assertEqual(self.jobs, [(REFRESH, ["b"])])
+        self.lookup_answer = {"$error": "unknown_secret"}
+        self.wait(10)
+        self.assertEqual((self.jobs[1:], note.read()), ([(PROBE, ["a"]), (REFRESH, ["a"])], []))
 
     def test_a_mark_that_cannot_be_written_changes_no_error(self) -> None:
         pathlib.Path(self.cachedir, "colonnade-marks").touch()

@@ -48,7 +48,14 @@ const runs = [
   {
     title: 'the files of minions and masters with Salt 3008',
     findPython: async () => ensureVenv('salt-3008', await readRequirements(SALT_REQUIREMENTS)),
-    modules: ['test_windows', 'test_key_store', 'test_layouts', 'test_installer', 'test_setup_checks'],
+    modules: [
+      'test_windows',
+      'test_key_store',
+      'test_layouts',
+      'test_installer',
+      'test_setup_checks',
+      'test_lookup',
+    ],
   },
   ...CRYPTOGRAPHY_VERSIONS.map((version) => ({
     title: `the seal with cryptography ${version}`,

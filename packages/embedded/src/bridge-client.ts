@@ -41,6 +41,8 @@ export type RequestPillar = (request: {
   ttlMs?: number;
   /** Set to `false` to get the pillar without registering the minion. */
   register?: boolean;
+  /** Looks this secret up instead. */
+  secret?: string;
 }) => Promise<BridgeReply>;
 
 /** Acts as a Salt master on the bridge, for tests and demos. It uses the same Redis function, stream and reply key. */
@@ -97,7 +99,7 @@ export function connectBridge(options: BridgeClientOptions): BridgeClient {
       const reply = await pop(entryId, waitMs);
       return reply && readReply(reply.toString());
     },
-    async requestPillar({ minionId, pillarenv, ttlMs = DEFAULT_TTL_MS, register }) {
+    async requestPillar({ minionId, pillarenv, ttlMs = DEFAULT_TTL_MS, register, secret }) {
       if (bridgeKey !== undefined) sealPromise ??= setUpSender(bridgeKey, master);
       const seal = sealPromise && (await sealPromise);
       const text = encodeBridgeRequest({
@@ -109,6 +111,7 @@ export function connectBridge(options: BridgeClientOptions): BridgeClient {
         token,
         ttl_ms: ttlMs,
         ...(register === undefined ? {} : { register }),
+        ...(secret === undefined ? {} : { secret }),
         ...(seal === undefined ? {} : { sent_at_ms: Date.now() }),
       });
       const sealed = seal && sealRequest(seal, text);

@@ -7,6 +7,7 @@ from colonnade_salt.installer.config_draft import ConfigDraft
 from colonnade_salt.installer.config_plan import list_own_entries, print_edits
 from colonnade_salt.installer.connection import FILE_NAMES
 from colonnade_salt.installer.host import Host, Receipt
+from colonnade_salt.installer.lookup_use import require_no_lookups
 from colonnade_salt.installer.module_files import read_installed_module
 from colonnade_salt.installer.service import can_restart, restart_master
 from colonnade_salt.installer.terminal import Choices, print_result, print_step, require_confirmation
@@ -25,6 +26,7 @@ def remove(host: Host, choices: Choices) -> None:
     if not (draft.texts or files or folders):
         return print_result(choices, "Colonnade is not installed on this master.", False)
     _require_no_guard(host)
+    require_no_lookups(host)
     print_edits(draft)
     for path in (*files, *folders):
         print_step("delete", path)

@@ -1,6 +1,7 @@
 import { protectedCertificateNameCheck } from './certificate-names.ts';
 import type { ChangeCheck } from './check.ts';
 import { referenceCheck, schemaCheck } from './effects.ts';
+import { lookupCheck } from './lookups.ts';
 import { orchestrationCheck } from './orchestrations.ts';
 import { valueOutlivingMinionCheck } from './outlived-values.ts';
 import { permissionCheck } from './permissions.ts';
@@ -24,4 +25,5 @@ export const CHANGE_CHECKS: readonly ChangeCheck[] = [
   ruleFieldCheck,
   renamedScopeCheck,
   orchestrationCheck,
+  lookupCheck,
 ];

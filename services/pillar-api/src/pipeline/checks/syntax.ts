@@ -4,7 +4,6 @@ import type { Bus } from '@colonnade/bus';
 import {
   findDefaultStrategy,
   isExportStopPillarName,
-  isLookupSecret,
   listRuleConditions,
   MERGE_OPTIONS_PILLAR,
   readOutline,
@@ -14,6 +13,7 @@ import type { RecordChange } from '../../estate/pipeline-types.ts';
 import { requireServicesUpgraded } from '../../estate/upgrade-checks.ts';
 import { parseRule } from '../../minions/membership/rule.ts';
 import type { ChangeCheck, ChangeCheckDeps } from './check.ts';
+import { isNewLookupSecret } from './lookups.ts';
 
 export const syntaxCompatibilityCheck: ChangeCheck = {
   name: 'syntax',
@@ -52,9 +52,8 @@ export function createSyntaxCompatibilityCheck(
   };
 }
 
-function findLookupSyntax({ kind, before, after }: RecordChange): string | undefined {
-  const isNew = kind === 'pillar' && after && isLookupSecret(after) && !(before && isLookupSecret(before));
-  return isNew ? 'secrets for colonnade.secret' : undefined;
+function findLookupSyntax(record: RecordChange): string | undefined {
+  return isNewLookupSecret(record) ? 'secrets for colonnade.secret' : undefined;
 }
 
 function findStopSyntax(record: RecordChange): string | undefined {

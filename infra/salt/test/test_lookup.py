@@ -1,0 +1,99 @@
+"""``colonnade.secret`` in Salt's real compiler. test/salt/lookup-bridge.long.test.ts has the merger's side."""
+
+import logging
+import pathlib
+import tempfile
+import unittest
+from unittest import mock
+
+import salt.config
+import salt.pillar
+
+from colonnade_salt.lib import inventory, lookup, pillar
+from colonnade_salt.lib.errors import ColonnadeError
+from colonnade_salt.lib.lookup_notes import LookupNote
+from colonnade_salt.lib.marks import Marks
+
+MODULE = pathlib.Path(__file__).parents[1] / "colonnade_salt"
+# This does what git_pillar does.
+NESTED_PILLAR = """
+import salt.pillar
+def ext_pillar(minion_id, pillar, root):
+    opts = {**__opts__, "pillar_roots": {"base": [root]}}
+    return salt.pillar.Pillar(opts, __grains__, minion_id, "base").compile_pillar(ext=False)
+"""
+
+
+def build_line(key: str, name: str) -> str:
+    return f"{key}: {{{{ salt['colonnade.secret']('{name}') | yaml_encode }}}}\n"
+
+
+class Lookups(unittest.TestCase):
+    def setUp(self) -> None:
+        self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.write({"master": f"id: master\nroot_dir: {self.root}", "pki/minions/web-1": ""})
+        self.write({"tree/top.sls": "base: {'*': [a, b]}", "tree/a.sls": build_line("a", "db"), "tree/b.sls": ""})
+        self.opts = {
+            **salt.config.master_config(str(self.root / "master")),
+            "cachedir": str(self.root),
+            "pki_dir": str(self.root / "pki"),
+            "extension_modules": str(self.root / "own"),
+            "module_dirs": [str(MODULE)],
+            "pillar_roots": {"base": [str(self.root / "tree")]},
+            "ext_pillar": [{"colonnade": {"master": "m1", "token": "t", "inventory_token_file": "t"}}],
+        }
+        self.requests, self.error = [], None
+        for module in (lookup, pillar):
+            self.enterContext(mock.patch.multiple(module, ask=self.answer, import_redis=lambda: None))
+        self.enterContext(mock.patch.object(inventory, "in_time", return_value="digest"))
+        self.enterContext(mock.patch.object(logging.getLogger("salt.pillar"), "disabled", True))
+
+    def write(self, files: dict[str, str]) -> None:
+        for name, text in files.items():
+            (self.root / name).parent.mkdir(parents=True, exist_ok=True)
+            (self.root / name).write_text(text)
+
+    def answer(self, redis: None, conf: dict, minion: str, pillarenv: str, deadline: float) -> dict:
+        name = conf.get("secret")
+        self.requests.append((name, minion, pillarenv, conf.get("inventory_digest")))
+        if name and self.error:
+            raise self.error
+        return {"clock": 1, "pillar": {f"colonnade_secret/{name}": f"{name} of {minion}"} if name else {}}
+
+    def create_compiler(self, pillarenv: str | None = None, **grains: str) -> salt.pillar.Pillar:
+        return salt.pillar.Pillar(self.opts, {"saltversion": "3008", **grains}, "web-1", "base", pillarenv=pillarenv)
+
+    def test_a_minion_chooses_neither_its_id_nor_its_scopes(self) -> None:
+        self.opts["pillar_roots"]["dev"] = self.opts["pillar_roots"]["base"]
+        text = "{% set opts = grains %}note: {{ grains.note | yaml_encode }}\n" + build_line("b", "mail")
+        self.write({"tree/top.sls": "dev: {'*': [a, b]}", "tree/b.sls": text})
+        note = build_line("c", "root")
+        result = self.create_compiler("dev", id="db-1", note=note).compile_pillar()
+        self.assertEqual((result["a"], result["b"], result["note"]), ("db of web-1", "mail of web-1", note))
+        self.assertEqual(self.requests[:-1], [(name, "web-1", "auto", "digest") for name in ("db", "mail")])
+        self.assertEqual(LookupNote(str(self.root), "web-1").read(), ["db", "mail"])
+
+    def test_a_value_is_cached_for_one_compilation_and_is_unavailable_outside_it(self) -> None:
+        self.write({"tree/b.sls": "{% import_yaml 'a.sls' as other %}b: {{ other.a }}"})
+        compiler = self.create_compiler()
+        for _ in range(2):
+            self.assertEqual(compiler.compile_pillar()["b"], "db of web-1")
+        self.assertEqual([name for name, *_ in self.requests], ["db", None, "db", None])
+        with self.assertRaisesRegex(RuntimeError, "only in pillar files"):
+            compiler.functions["colonnade.secret"]("db")
+
+    def test_a_failure_ends_the_requests_even_in_a_nested_compiler(self) -> None:
+        self.write({"own/pillar/nested.py": NESTED_PILLAR, "tree/b.sls": build_line("b", "mail")})
+        self.opts["ext_pillar"].insert(0, {"nested": self.opts["pillar_roots"]["base"].pop()})
+        self.error = ColonnadeError("bad_request", "request 1-0: 'unknown field \"secret\"'")
+        with self.assertLogs("colonnade_salt") as logs:
+            result = self.create_compiler().compile_pillar()
+        self.assertEqual(result, {"_errors": ["Failed to load ext_pillar colonnade: COLONNADE_BAD_REQUEST"]})
+        self.assertEqual({name for name, *_ in self.requests}, {"db"})
+        self.assertIn("Upgrade all services", logs.output[0])
+        self.assertEqual(Marks(str(self.root)).read("web-1").cause, "bad_request")
+
+    def test_a_sites_own_module_of_the_same_name_keeps_working(self) -> None:
+        self.write({"own/modules/colonnade.py": "def own(): return 1", "tree/b.sls": "b: {{ salt.colonnade.own() }}"})
+        result = self.create_compiler().compile_pillar()
+        self.assertEqual((result["a"], result["b"]), ("db of web-1", 1))

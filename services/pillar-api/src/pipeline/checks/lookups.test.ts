@@ -1,0 +1,53 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { joinOutline } from '@colonnade/contracts';
+import type { Value } from '@colonnade/value';
+import { lookupCheck } from './lookups.ts';
+import { createSyntaxCompatibilityCheck } from './syntax.ts';
+
+const visible = { name: 'colonnade_secret/db', pillarenv: 'base', value: 'text', isSecret: false };
+const hide = (value: Value) => ({
+  ...visible,
+  isSecret: true,
+  value: joinOutline({}, { value, hidden: true }),
+});
+const secret = hide({ '!secret-ref': 'other' });
+
+async function check(record: object, rows: object[] = [], serve = 'live'): Promise<string> {
+  const store = { listOutlines: async () => ({ rows }), listMasters: async () => [{ serve }] };
+  const findings = await lookupCheck.run(
+    { store } as never,
+    { records: [{ kind: 'pillar', ...record }] } as never,
+  );
+  return findings.map(({ error, detail }) => `${error ? 'refused' : 'warning'}: ${detail}`).join('\n');
+}
+
+test('a visible name with the prefix is refused only if it is new and the estate uses lookups', async () => {
+  assert.match(await check({ after: visible }), /^warning: .* is not hidden/u);
+  assert.match(await check({ after: visible }, [secret]), /^refused/u);
+  assert.match(await check({ before: secret, after: visible }, [secret]), /^refused/u);
+  assert.match(await check({ after: visible, isRestored: true }, [secret]), /^warning/u);
+  assert.equal(await check({ before: visible, after: visible }, [secret]), '');
+});
+
+test('a secret that is unencrypted or cannot be looked up gets a warning', async () => {
+  const master = { kind: 'master', after: { serve: 'generation' } };
+  assert.equal(await check({ after: secret }), '');
+  assert.equal(await check(master), '');
+  assert.match(await check({ after: hide('text') }), /^warning: .* not encrypted/u);
+  assert.match(await check({ after: secret }, [], 'generation'), /^warning: .* serve: generation/u);
+  assert.match(await check(master, [secret]), /^warning: .* serve: generation/u);
+});
+
+test('a new lookup secret waits for the last service of 0.6.0', async () => {
+  const abilities = ['markers', 'matching', 'stops'];
+  const checkSyntax = createSyntaxCompatibilityCheck({
+    listServices: async () => [{ name: 'pillar-merger', abilities }] as never,
+  });
+  const write = (change: object) => checkSyntax([{ kind: 'pillar', ...change }] as never);
+  await write({ after: visible });
+  await write({ before: secret, after: secret });
+  await assert.rejects(write({ after: secret }), /Upgrade all services first/u);
+  abilities.push('lookups');
+  await write({ after: secret });
+});

@@ -1,0 +1,90 @@
+// Up to 0.6.0, these names meant nothing special, so an estate that doesn't use lookups only gets warnings.
+import { setImmediate } from 'node:timers/promises';
+import {
+  ColonnadeError,
+  getLookupName,
+  isLookupSecret,
+  LOOKUP_PILLAR_PREFIX,
+  readOutline,
+} from '@colonnade/contracts';
+import type { PillarDraft } from '@colonnade/estate-store';
+import { canYieldSecret } from '@colonnade/value/outline';
+import { iterateRows } from '../../estate/estate.ts';
+import {
+  filterChangesByKind,
+  type PillarRecordChange,
+  type RecordChange,
+} from '../../estate/pipeline-types.ts';
+import { listPerMinionRecipes } from '../../generated-values/slots.ts';
+import type { ChangeCheck, ChangeCheckDeps, ChangeFinding } from './check.ts';
+
+type Store = ChangeCheckDeps['store'];
+
+export const lookupCheck: ChangeCheck = {
+  name: 'lookups',
+  finds: 'a pillar named `colonnade_secret/…` that is visible or unencrypted, or that cannot be looked up',
+  reads: 'minions',
+  async run({ store }, { records }) {
+    const pillars = filterChangesByKind(records, 'pillar');
+    return [
+      ...(await checkVisibility(store, pillars)),
+      ...pillars.flatMap(({ after }) => (after && isLookupSecret(after) ? checkContent(after) : [])),
+      ...(await checkMasters(store, records)),
+    ];
+  },
+};
+
+export function isNewLookupSecret({ kind, before, after }: RecordChange): boolean {
+  return (
+    kind === 'pillar' && after !== undefined && isLookupSecret(after) && !(before && isLookupSecret(before))
+  );
+}
+
+async function checkVisibility(
+  store: Store,
+  pillars: readonly PillarRecordChange[],
+): Promise<ChangeFinding[]> {
+  const newlyVisible = pillars.flatMap(({ before, after, isRestored }) => {
+    if (after === undefined || getLookupName(after.name) === undefined || isLookupSecret(after)) return [];
+    return before?.name === after.name && !isLookupSecret(before) ? [] : { ...after, isRestored };
+  });
+  const usesLookups = newlyVisible.length > 0 && (await hasLookupSecrets(store));
+  return newlyVisible.map(({ pillarenv, name, isRestored }) => {
+    const detail = `${name} is not hidden, so it reaches every minion in its scope, and colonnade.secret cannot look it up. Make it hidden, or use a name that doesn't begin with ${LOOKUP_PILLAR_PREFIX}`;
+    if (!usesLookups || isRestored) return { pillarenv, name, detail };
+    return { pillarenv, name, detail, error: new ColonnadeError('unprocessable', detail) };
+  });
+}
+
+function checkContent(secret: PillarDraft): ChangeFinding[] {
+  const { pillarenv, name, value } = secret;
+  if (listPerMinionRecipes(secret).length > 0)
+    return [
+      {
+        pillarenv,
+        name,
+        detail: `${name} has a recipe with per: minion, so looking it up will fail. Deliver it as an ordinary pillar`,
+      },
+    ];
+  if (canYieldSecret(readOutline(value)?.value ?? null)) return [];
+  return [{ pillarenv, name, detail: `${name} is hidden, but not encrypted. Mark its value with !secret` }];
+}
+
+async function checkMasters(store: Store, records: readonly RecordChange[]): Promise<ChangeFinding[]> {
+  const isSwitching = filterChangesByKind(records, 'master').some(
+    ({ before, after }) => after?.serve === 'generation' && before?.serve !== 'generation',
+  );
+  const conflicts = records.some(isNewLookupSecret)
+    ? isSwitching || (await store.listMasters()).some(({ serve }) => serve === 'generation')
+    : isSwitching && (await hasLookupSecrets(store));
+  const detail =
+    'colonnade.secret fails on a master with serve: generation. If its pillar tree looks secrets up, use serve: live';
+  return conflicts ? [{ detail }] : [];
+}
+
+async function hasLookupSecrets(store: Store): Promise<boolean> {
+  // SQLite reads on this thread, so let other requests run between pages.
+  const readPage: Store['listOutlines'] = (page) => setImmediate().then(() => store.listOutlines(page));
+  for await (const pillar of iterateRows(readPage)) if (isLookupSecret(pillar)) return true;
+  return false;
+}
