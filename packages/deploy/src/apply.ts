@@ -1,7 +1,10 @@
 import { STATE_FOLDER_SERVICES } from './backup/manifest.ts';
+import { assertNoPartialRestore, parseRestoreMark, RESTORE_MARK_KEY } from './backup/restore-mark.ts';
 import { BRIDGE_KEY_FILE } from './bridge-keys.ts';
 import { adviseOnCaRotation } from './ca-rotation.ts';
 import { writeCliAndPrometheusConfigs } from './client-configs.ts';
+import { recordDeployed, wasDeployed } from './history/folder-record.ts';
+import { clearRestoreMarks, recordRevision } from './history/host-records.ts';
 import { dropHost, wasNatsClusterMember } from './hosts/drop.ts';
 import { getHostRuntime, STARTED_DIGESTS_DIR, uninstallInstance } from './hosts/install.ts';
 import { listSurplusInstances } from './hosts/installed.ts';
@@ -27,6 +30,7 @@ import { type DeploymentPlan, isUpToDate } from './plan.ts';
 import { renewSecrets } from './renew.ts';
 import { retryWithProgress } from './retry.ts';
 import { type RolloutContext, rollOut } from './roll-out.ts';
+import { adviseOnSafeCopy } from './root-key/advice.ts';
 import { cleanUpRootKeys, verifyRootKeysOnHosts } from './root-key/hosts.ts';
 import { hasRootKey } from './root-key/keys.ts';
 import { requireExternalMongodbUsers } from './servers/external-mongodb.ts';
@@ -63,7 +67,9 @@ export async function applyPlan(site: Installation, plan: DeploymentPlan): Promi
   const { release, installed, replaced } = plan;
   await installProgramsOrPullImages(site, release);
   renewSecrets(site.secrets, plan.renewed);
+  const isDeployed = wasDeployed(site);
   createMissingSecrets(site);
+  recordDeployed(site, isDeployed);
   await verifyRootKeysOnHosts(site, release);
   await verifyNewIssuers(site, release, installed);
   const cleanupSteps: string[] = [];
@@ -76,6 +82,7 @@ export async function applyPlan(site: Installation, plan: DeploymentPlan): Promi
     cleanupSteps.push(cleanupStep);
   }
   await markHostsAndUploadRelease(site, release);
+  await recordRevision(site, plan.records);
   if (isUpToDate(site, plan))
     site.print('nothing to change on the hosts; checking that every process is ready');
   const surplus = listSurplusInstances(site, installed);
@@ -112,6 +119,7 @@ export async function applyPlan(site: Installation, plan: DeploymentPlan): Promi
     site,
     surplus.filter(({ part }) => !STOP_FIRST.includes(part)),
   );
+  if (plan.records.some(({ restore }) => restore !== undefined)) await clearRestoreMarks(site);
   return [
     ...cleanupSteps,
     ...adviseOnUnreachableHosts(site),
@@ -122,6 +130,7 @@ export async function applyPlan(site: Installation, plan: DeploymentPlan): Promi
       : []),
     ...(await cleanUpRootKeys(site)),
     ...deleteRetiredAdminToken(site),
+    ...adviseOnSafeCopy(site),
     ...(hasRootKey(site, 'old-root-key')
       ? [
           'The old root key can still decrypt the state of crypto-kms. Move secrets/old-root-key* to a safe place, and apply again.',
@@ -149,6 +158,8 @@ export async function applyPlan(site: Installation, plan: DeploymentPlan): Promi
 
 /** Sets up running servers: the replica set, its users, and the streams. @throws ColonnadeError */
 export async function provision(site: Installation, canRemove = false): Promise<void> {
+  const { kubernetes } = site.config;
+  if (kubernetes) assertNoPartialRestore(parseRestoreMark(site.secrets.find(RESTORE_MARK_KEY)), kubernetes);
   await provisionReplicaSet(site);
   await retryWithProgress(site, 'the streams', () => provisionStreams(site, canRemove));
 }
@@ -197,6 +208,7 @@ export async function startServices(
     doctor ??= await signInAsDoctor(site, api);
     await callApi(doctor, `${api}/masters`);
   });
+  recordDeployed(site, true);
   writeCliAndPrometheusConfigs(site);
 }
 

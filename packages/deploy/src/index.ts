@@ -12,6 +12,7 @@ export { signInWithRootKey } from './key-sign-ins.ts';
 export { addMaster, buildModuleOptions } from './masters.ts';
 export { buildConfirmationPrompt, listDeploymentChanges, planDeployment } from './plan.ts';
 export { recoverFilesFromHosts } from './recover.ts';
+export { adviseOnDeletedPlainKey, adviseOnSafeCopy } from './root-key/advice.ts';
 export { deletePlainKeys, listLeftoverPlainKeys } from './root-key/protect.ts';
 export { findApiUrl, getApiToken } from './servers/http.ts';
 export { listNewIssuers } from './sign-in-issuers.ts';

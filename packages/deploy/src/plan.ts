@@ -2,10 +2,13 @@
 
 import { cpSync, existsSync, readdirSync } from 'node:fs';
 import { ColonnadeError } from '@colonnade/contracts';
+import { assertNoPartialRestore } from './backup/restore-mark.ts';
 import { listMastersLosingKey } from './bridge-key-usage.ts';
 import { requirePreviousCaStepApplied } from './ca-rotation.ts';
 import { compareSecrets, listInstalledCredentials } from './compare-secrets.ts';
 import { keepKnownAddresses } from './config/hosts-file.ts';
+import { compareWithHosts } from './history/compare.ts';
+import { type HostRecord, readHostRecords } from './history/host-records.ts';
 import { assertAuditLogHostsNotSwapped } from './hosts/audit-roles.ts';
 import { assertNewRunnersCanTakeOver } from './hosts/hooks.ts';
 import { computeDesiredInstanceState, type DesiredInstanceState } from './hosts/install.ts';
@@ -48,6 +51,9 @@ import { checkBootstrapTokenRetirement, listRetiredAdminTokenFiles } from './tok
 export type DeploymentPlan = {
   release: ReleaseLocation;
   installed: readonly InstalledInstance[];
+  records: readonly HostRecord[];
+  /** Effects that an operator confirms on a terminal. A script gets only their warnings. */
+  doubtfulEffects: readonly string[];
   /** The files in `secrets` to regenerate. */
   renewed: readonly string[];
   /** The files in `secrets` whose value on the hosts will change, including the renewed ones. */
@@ -87,6 +93,8 @@ export async function planDeployment(
   site.print(`checking ${site.hosts.join(', ')}`);
   await recordUnreachableHosts(site);
   const release = await runPreflightChecks(site);
+  const records = await readHostRecords(site);
+  for (const { restore, host } of records) assertNoPartialRestore(restore, host);
   const installed = await readInstalledInstances(site);
   assertNewHostsReachable(site, installed);
   assertMoveTargetsReachable(site, installed);
@@ -128,9 +136,13 @@ export async function planDeployment(
   const abandonedLogs = listSurplusInstances(site, installed).flatMap(({ part, host }) =>
     part === 'audit-sink' ? host : [],
   );
+  const findings = compareWithHosts(site, records, [...lost, ...changed]);
+  for (const { warning } of findings) site.print(`warning: ${warning}`);
   const plan = {
     release,
     installed,
+    records,
+    doubtfulEffects: findings.flatMap(({ effect }) => effect ?? []),
     renewed,
     replaced,
     droppedHosts,

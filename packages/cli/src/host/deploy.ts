@@ -14,7 +14,7 @@ import {
 import type { Session } from '../session.ts';
 import { escapeLine } from '../terminal/escape.ts';
 import { parseOptionalSeconds } from '../terminal/option-values.ts';
-import { confirm, confirmEffect, YES_OPTION } from '../terminal/prompt.ts';
+import { canAsk, confirm, confirmEffect, YES_OPTION } from '../terminal/prompt.ts';
 import { describeRecord, printRecordDescription } from '../terminal/record-description.ts';
 import { resolveApiSettings, resolveProfileToSave, saveProfile } from './profiles.ts';
 import { describeSignIn } from './sign-in-flows.ts';
@@ -36,7 +36,7 @@ export const DEPLOY_COMMANDS = [
     group: 'install or upgrade Colonnade on the hosts in colonnade.yaml',
     summary: 'install, reconfigure or upgrade Colonnade on the hosts in colonnade.yaml',
     details:
-      'Connects over SSH, as root or with sudo. Unless you set "release" or "image", it installs the same version as this CLI. It also installs Node.js and nats-server on hosts that lack them, and prints the commands for any other missing program. The first run creates secrets and certificates in a "secrets" folder next to colonnade.yaml. It restarts only what changed, one process at a time, and stops if one does not become ready. Cluster hosts that are down are skipped. It asks before it replaces a credential, drops a host or a bridge key that may be in use, moves an audit log, restarts a server while another is down, or gives Redis a certificate that a master cannot verify. It is always safe to run again. With --recovery-key, it protects the root key as configured in "root_key" and deletes the unprotected copies. Later runs need the recovery key only for a new host, TPM or HSM.',
+      'Connects over SSH, as root or with sudo. Unless you set "release" or "image", it installs the same version as this CLI. It also installs Node.js and nats-server on hosts that lack them, and prints the commands for any other missing program. The first run creates secrets and certificates in a "secrets" folder next to colonnade.yaml. It restarts only what changed, one process at a time, and stops if one does not become ready. Cluster hosts that are down are skipped. It asks before it replaces a credential, drops a host or a bridge key that may be in use, moves an audit log, restarts a server while another is down, or gives Redis a certificate that a master cannot verify. It warns if the hosts have lost their data or this folder is out of date, and on a terminal it asks first. It is always safe to run again. With --recovery-key, it protects the root key as configured in "root_key" and deletes the unprotected copies. Later runs need the recovery key only for a new host, TPM or HSM.',
     options: {
       ...FILE_OPTION,
       ...RECOVERY_KEY_OPTION,
@@ -83,6 +83,9 @@ export const DEPLOY_COMMANDS = [
         });
       if (lost.length > 0) session.out.note(`no host holds ${lost.join(', ')}`);
       await applyDeployment(session, deployment, lost, options.yes);
+      session.out.note(
+        'Other copies of "secrets" are now outdated, but they can still reveal secrets. See docs/operate/hosts.md#hand-over-an-installation.',
+      );
     },
   }),
   defineCommand({
@@ -118,7 +121,9 @@ export const DEPLOY_COMMANDS = [
       if (shouldDeletePlainKey && deploy.listLeftoverPlainKeys(site).length > 0) {
         deploy.deletePlainKeys(site);
         session.out.note('The plain root key has been deleted from "secrets".');
+        for (const advice of await deploy.adviseOnDeletedPlainKey(site)) session.out.note(advice);
       }
+      for (const advice of deploy.adviseOnSafeCopy(site)) session.out.note(advice);
       if (deploy.listLeftoverPlainKeys(site).length > 0)
         session.out.note(
           'The plain root key is still in "secrets". Once crypto-kms is running with these files, run this again with --delete-plain-key.',
@@ -255,7 +260,7 @@ export const DEPLOY_COMMANDS = [
     path: 'backup restore',
     summary: 'deploy colonnade.yaml with the data from a backup',
     details:
-      'You can restore to one or more hosts, including new ones, or into a new Kubernetes namespace. All you need is the root key in the "secrets" folder, or a recovery key if you use "root_key". If the protector is gone, remove "root_key", and the command offers to store the key as a plain file. It regenerates the other files and lists what each master needs. If there is no "hooks.d" folder, it uses the one in the backup. It checks the backup, key and hosts before changing anything. After an interruption, run it again with --replace; in Kubernetes, delete the namespace first.',
+      'You can restore to one or more hosts, including new ones, or into a new Kubernetes namespace. All you need is the root key in the "secrets" folder, or a recovery key if you use "root_key". If the protector is gone, remove "root_key", and the command offers to store the key as a plain file. It regenerates the other files and lists what each master needs. If there is no "hooks.d" folder, it uses the one in the backup. It checks the backup, key and hosts before changing anything. After an interruption, run it again.',
     args: { dir: { help: 'a folder written by "backup create"' } },
     options: {
       ...FILE_OPTION,
@@ -303,8 +308,10 @@ async function applyDeployment(
   yes: boolean,
 ): Promise<void> {
   const plan = await deploy.planDeployment(site, filesToRenew);
-  const question = deploy.buildConfirmationPrompt(plan);
-  if (question !== undefined) await confirmEffect(`this would ${question}`, yes);
+  const effects = [...(canAsk() ? plan.doubtfulEffects : []), deploy.buildConfirmationPrompt(plan)].filter(
+    Boolean,
+  );
+  if (effects.length > 0) await confirmEffect(`this would ${effects.join(', and ')}`, yes);
   const steps = await deploy.applyPlan(site, plan);
   await printResult(session, 'Colonnade is deployed', {
     url: deploy.getReachableApiUrl(site),

@@ -1,7 +1,7 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import type { Installation } from '../installation.ts';
 import { getErrorMessage } from '../text.ts';
-import { recordTimestampForDoctor, requireMatchingClusterRootKey } from './kubernetes.ts';
+import { recordInOperatorSecret, requireMatchingClusterRootKey } from './kubernetes.ts';
 import { type BackupManifest, LAST_PROVEN_BACKUP_FILE, readManifest, verifyFiles } from './manifest.ts';
 import { requireRootKey } from './root-keys.ts';
 import { runTestRestore, type TestRestoreResult } from './trial-restore.ts';
@@ -58,5 +58,5 @@ async function writeLastProven(site: Installation, timestamp: string): Promise<v
   if (!site.config.kubernetes) return;
   site.print('recording the result for the doctor CronJob');
   await requireMatchingClusterRootKey(site);
-  await recordTimestampForDoctor(site, LAST_PROVEN_BACKUP_FILE, timestamp);
+  await recordInOperatorSecret(site, LAST_PROVEN_BACKUP_FILE, timestamp);
 }

@@ -3,15 +3,21 @@ import { chmod, copyFile, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { formatQuantity } from '@colonnade/contracts';
 import { type CopyReport, copyStore, type EstateLocation, openSqliteSource } from '@colonnade/estate-store';
+import { retry } from '@colonnade/service-kit/retry';
 import { downloadFromHost, runOnHost } from '../hosts/shell.ts';
 import { getStateDir, type Installation, usesSqlite } from '../installation.ts';
+import { hasEstate } from '../servers/external-mongodb.ts';
 import { getMongodbEstateLocation } from '../servers/mongodb.ts';
 import { createTempDir } from '../temp-dir.ts';
+import { getErrorMessage } from '../text.ts';
 import { createDamageError } from './damage.ts';
 import { ESTATE_FILE } from './manifest.ts';
 
 /** Records the number of rows in each table. A backup may lack this file. */
 const ROW_COUNTS_FILE = 'estate-rows.json';
+
+/** A restore that was killed holds its lock on the database for up to 30 seconds. */
+const LOCK_TIMEOUT_MS = 45_000;
 
 const toSqliteLocation = (dir: string) => ({ kind: 'sqlite', path: path.resolve(dir, ESTATE_FILE) }) as const;
 
@@ -55,7 +61,22 @@ export async function restoreEstate(site: Installation, dir: string): Promise<vo
       createReadStream(toSqliteLocation(dir).path),
     ));
   }
-  await copyFromBackup(dir, getMongodbEstateLocation(site));
+  const isTransient = (error: unknown) => getErrorMessage(error).includes('its lock expires');
+  await retry({ timeoutMs: LOCK_TIMEOUT_MS, pause: 2000, signal: site.signal, isTransient }, () =>
+    copyFromBackup(dir, getMongodbEstateLocation(site)),
+  );
+}
+
+/** Whether an outside MongoDB holds exactly the backup's estate, as an interrupted restore may have left it. */
+export async function isEstateRestored(site: Installation, dir: string): Promise<boolean> {
+  if (site.config.mongodb === undefined || !(await hasEstate(site))) return false;
+  await using expected = await createTempDir();
+  await using actual = await createTempDir();
+  const summarize = ({ tables: { answers: _, ...tables } }: CopyReport) => JSON.stringify(tables);
+  return (
+    summarize(await copyFromBackup(dir, toSqliteLocation(expected.dir))) ===
+    summarize(await copyStore(getMongodbEstateLocation(site), toSqliteLocation(actual.dir)))
+  );
 }
 
 /**

@@ -7,11 +7,11 @@ import { listInstances, openInstallation } from '../installation.ts';
 import { retryWithProgress } from '../retry.ts';
 import { BACKUP_HEARTBEAT_FILE, POD_CONFIG_FILE, SERVICE_ACCOUNT_DIR } from '../runtimes/kubernetes/pods.ts';
 import { runProvisioner } from '../runtimes/kubernetes/provisioner.ts';
-import { requireEmptyDatabase } from '../servers/external-mongodb.ts';
+import { requireEmptyDatabase, requireExternalMongodbUsers } from '../servers/external-mongodb.ts';
 import { listAllStreams, provisionStreams, recordBackupTime } from '../servers/nats.ts';
 import { probeInstance } from '../servers/probe.ts';
 import { getErrorMessage } from '../text.ts';
-import { restoreEstate, saveEstate } from './estate.ts';
+import { isEstateRestored, restoreEstate, saveEstate } from './estate.ts';
 import { PAUSE_HEARTBEAT_TIMEOUT_S } from './manifest.ts';
 import { restoreStreams, saveStreams } from './streams.ts';
 
@@ -64,13 +64,20 @@ async function save(dir: string): Promise<void> {
   await saveStreams(site, dir);
 }
 
-async function load(dir: string, verify?: string): Promise<void> {
+async function requireEmpty(): Promise<void> {
+  const site = openSite();
+  await retryWithProgress(site, 'MongoDB', () => requireExternalMongodbUsers(site));
+  await retryWithProgress(site, 'MongoDB', () => requireEmptyDatabase(site));
+}
+
+async function load(dir: string, verify?: string, isRepeated?: string): Promise<void> {
   const site = openSite();
   await provisionReplicaSet(site);
-  await retryWithProgress(site, 'MongoDB', () => requireEmptyDatabase(site));
+  const keepsEstate = isRepeated === 'true' && (await isEstateRestored(site, dir));
+  if (!keepsEstate) await retryWithProgress(site, 'MongoDB', () => requireEmptyDatabase(site));
   for (const instance of listInstances(site, ['nats', 'exchange']))
     await retryWithProgress(site, instance.host, () => probeInstance(site, instance));
-  await restoreEstate(site, dir);
+  if (!keepsEstate) await restoreEstate(site, dir);
   await restoreStreams(site, dir, verify === 'true');
   await retryWithProgress(site, 'the streams', () => provisionStreams(site, false));
 }
@@ -80,6 +87,7 @@ const STEPS: Record<string, (...args: string[]) => Promise<unknown>> = {
   check: () => listAllStreams(openSite()),
   save,
   note: (timestamp) => recordBackupTime(openSite(), timestamp),
+  'require-empty': requireEmpty,
   load,
   provision: runProvisioner,
   'can-provision': () => Promise.resolve(),

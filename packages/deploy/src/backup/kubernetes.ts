@@ -27,9 +27,11 @@ import { TLS_ROTATOR_NAME } from '../runtimes/kubernetes/tls-rotator.ts';
 import { buildVolumeClaim, getWorkloadRef } from '../runtimes/kubernetes/workloads.ts';
 import { computeDigest, getErrorMessage } from '../text.ts';
 import { HOOK_LEADER_METRIC_PATTERN, listFoldersToRestore, type StateFolder } from './folders.ts';
+import { discardPartialRestore, readClusterRestoreMark } from './interrupted-in-cluster.ts';
 import { type BackupManifest, ESTATE_FILE, LAST_BACKUP_FILE, PAUSED_SERVICES } from './manifest.ts';
 import { restoreOperatorFiles } from './operator-files.ts';
 import { type BackupPod, buildLivePodSelector, kubectl, startPod, withoutAbortSignal } from './pods.ts';
+import { computeRestoreId, RESTORE_MARK_KEY, RESUME_NOTICE } from './restore-mark.ts';
 import type { BackupSource } from './source.ts';
 
 /** The estate and streams are staged in this folder inside the pod. */
@@ -91,7 +93,7 @@ export async function openKubernetesBackupSource(site: Installation): Promise<Ba
       // `kubectl exec` can lose the end of a long output, and still succeed.
       await readOutput(startProgram('gzip', ['-t', path.resolve(file)], { signal: site.signal }));
     },
-    recordForDoctor: (timestamp) => recordTimestampForDoctor(site, LAST_BACKUP_FILE, timestamp),
+    recordForDoctor: (timestamp) => recordInOperatorSecret(site, LAST_BACKUP_FILE, timestamp),
     recordForHealth: (timestamp) => readOutput(pod.start(`node ${IN_POD_PROGRAM} note ${timestamp}`)),
     waitUntilReady: (parts) => waitUntilReady(site, parts),
     [Symbol.asyncDispose]: async () => (paused.size > 0 ? pod.detach() : await pod[Symbol.asyncDispose]()),
@@ -115,7 +117,7 @@ async function findLeader(
 }
 
 /**
- * Installs into a namespace that has no volumes yet, using the data of a backup.
+ * Installs into a namespace that has no volumes yet, or only those of an interrupted restore.
  * @throws ColonnadeError `misconfigured`, `unavailable`
  */
 export async function restoreInCluster(
@@ -123,56 +125,83 @@ export async function restoreInCluster(
   dir: string,
   manifest: BackupManifest,
   verify: boolean,
+  replace = false,
 ): Promise<void> {
   assertRootKeysMatchConfig(site);
-  if ((await kubectl(site, ['get', 'persistentvolumeclaims', '--output=name'])) !== '') {
+  const id = computeRestoreId(site, manifest);
+  const claims =
+    (await kubectl(site, ['get', 'persistentvolumeclaims', '--output=name'])).match(/\S+/gu) ?? [];
+  const mark = await readClusterRestoreMark(site);
+  const isLoaded = claims.length > 0 && mark?.phase === 'starting' && mark.id === id;
+  if (claims.length > 0 && !isLoaded && mark?.phase !== 'loading') {
     throw new ColonnadeError(
       'misconfigured',
       `the namespace ${site.config.kubernetes} has volumes already: name a new namespace as "kubernetes", or delete this one`,
     );
   }
+  if (mark?.phase === 'loading') await discardPartialRestore(site, claims, replace);
   createBridgeKeyOnFirstInstall(site.secrets);
   protectRootKeys(site);
   await restoreOperatorFiles(site, dir);
   recordServerLayout(site);
   // A cluster has one tls-rotator, so a trial restore must not take its permissions away.
   const groups = buildManifestGroups(site).filter(([group]) => group !== TLS_ROTATOR_NAME);
-  const apply = (items: readonly object[]) =>
-    kubectl(site, ['apply', '--filename=-'], JSON.stringify({ apiVersion: 'v1', kind: 'List', items }));
-  // Hold back the provisioning pod, which would create empty streams.
-  const isEarly = (group: string) => ['namespace', ...THIRD_PARTY_SERVERS, 'backup'].includes(group);
-  site.print('starting the servers');
-  await apply(groups.flatMap(([group, items]) => (isEarly(group) ? items : [])));
-  site.print(`restoring the backup of ${manifest.created_at}`);
-  await loadServers(site, dir, manifest, verify);
-  for (const folder of listFoldersToRestore(site, manifest)) {
-    await apply([buildVolumeClaim(site, folder)]);
-    await using volume = await startVolumePod(site, folder);
-    // Without an owner, the volume would be taken for one from 0.5.0, whose Secret may still be in the namespace.
-    const unpack = `${folder.unpack}; echo ${getRootKeyId(site)} >${VOLUME_OWNER_FILE}`;
-    await readOutput(volume.start(unpack), createReadStream(path.join(dir, folder.file)));
+  const applyGroups = (names: readonly string[]) =>
+    applyManifests(
+      site,
+      groups.flatMap(([group, items]) => (names.includes(group) ? items : [])),
+    );
+  if (isLoaded) site.print(RESUME_NOTICE);
+  else {
+    await applyGroups(['namespace', 'backup']);
+    await recordInOperatorSecret(site, RESTORE_MARK_KEY, mark?.id === id ? `loading ${id}` : 'loading');
+    site.print('starting the servers');
+    // Hold back the provisioning pod, which would create empty streams.
+    await applyGroups(THIRD_PARTY_SERVERS);
+    site.print(`restoring the backup of ${manifest.created_at}`);
+    await loadServers(site, dir, manifest, { verify, id, isRepeated: mark?.id === id });
+    await loadVolumes(site, dir, manifest);
+    await recordInOperatorSecret(site, LAST_BACKUP_FILE, manifest.created_at);
+    await recordInOperatorSecret(site, RESTORE_MARK_KEY, `starting ${id}`);
   }
-  await recordTimestampForDoctor(site, LAST_BACKUP_FILE, manifest.created_at);
   site.print('starting the services');
-  await apply(groups.flatMap(([group, items]) => (isEarly(group) ? [] : items)));
+  await applyGroups(groups.map(([group]) => group));
   await waitUntilReady(site, SERVICES);
   deletePlainKeys(site);
   if (site.config.tls_rotator)
     site.print('to move tls-rotator here, run "colonnade deploy files out && kubectl apply -k out"');
 }
 
+const applyManifests = (site: Installation, items: readonly object[]) =>
+  kubectl(site, ['apply', '--filename=-'], JSON.stringify({ apiVersion: 'v1', kind: 'List', items }));
+
+async function loadVolumes(site: Installation, dir: string, manifest: BackupManifest): Promise<void> {
+  for (const folder of listFoldersToRestore(site, manifest)) {
+    await applyManifests(site, [buildVolumeClaim(site, folder)]);
+    await using volume = await startVolumePod(site, folder);
+    // Without an owner, the volume would be taken for one from 0.5.0, whose Secret may still be in the namespace.
+    const unpack = `${folder.unpack}; echo ${getRootKeyId(site)} >${VOLUME_OWNER_FILE}`;
+    await readOutput(volume.start(unpack), createReadStream(path.join(dir, folder.file)));
+  }
+}
+
 async function loadServers(
   site: Installation,
   dir: string,
   { streams }: BackupManifest,
-  verify: boolean,
+  { verify, id, isRepeated }: { verify: boolean; id: string; isRepeated: boolean },
 ): Promise<void> {
   await using pod = await startPod(site, 'backup', buildServerBackupPod(site, []));
+  // The ID lets the next run keep the estate in an outside MongoDB, so it must never vouch for one that was there before.
+  // If the check fails, `load` reports why.
+  const check = `if node ${IN_POD_PROGRAM} require-empty 2>/dev/null; then echo empty; fi`;
+  if (site.config.mongodb !== undefined && (await readOutput(pod.start(check))) === 'empty')
+    await recordInOperatorSecret(site, RESTORE_MARK_KEY, `loading ${id}`);
   const files = [ESTATE_FILE, ...streams.flatMap((name) => [`${name}.json`, `${name}.snapshot`])];
   await pipe(
     startTar(site, '-czf', '-', '-C', dir, ...files),
     pod.start(
-      `mkdir ${STAGING_DIR}; tar -xzf - -C ${STAGING_DIR}; node ${IN_POD_PROGRAM} load ${STAGING_DIR} ${verify}`,
+      `mkdir ${STAGING_DIR}; tar -xzf - -C ${STAGING_DIR}; node ${IN_POD_PROGRAM} load ${STAGING_DIR} ${verify} ${isRepeated}`,
     ),
   );
 }
@@ -214,18 +243,14 @@ async function pipe(producer: RunningProgram, consumer: RunningProgram): Promise
 }
 
 /**
- * Writes a timestamp into the Secret of the `doctor` CronJob. A later `kubectl apply` keeps keys that it did not write.
+ * Writes to the Secret that `doctor` and the provisioning pod read. A later `kubectl apply` keeps keys that it did not write.
  */
-export const recordTimestampForDoctor = (
-  site: Installation,
-  key: string,
-  timestamp: string,
-): Promise<string> =>
+export const recordInOperatorSecret = (site: Installation, key: string, value: string): Promise<string> =>
   kubectl(site, [
     'patch',
     'secret',
     'operator',
-    `--patch=${JSON.stringify({ stringData: { [key]: timestamp } })}`,
+    `--patch=${JSON.stringify({ stringData: { [key]: value } })}`,
   ]);
 
 const fetchReplicaCount = async (site: Installation, workload: KubernetesWorkloadName) =>

@@ -9,7 +9,7 @@ import { BACKUP_HEARTBEAT_FILE, buildSelector, NAME_LABEL } from '../runtimes/ku
 import { getErrorMessage } from '../text.ts';
 import { PAUSE_HEARTBEAT_TIMEOUT_S } from './manifest.ts';
 
-const LABEL = 'colonnade/backup';
+export const BACKUP_POD_LABEL = 'colonnade/backup';
 const HEARTBEAT_INTERVAL_MS = 20_000;
 
 export type BackupPod = AsyncDisposable & {
@@ -50,8 +50,8 @@ export const buildLivePodSelector = (part: string): string[] => [
 export async function startPod(site: Installation, name: string, spec: PodSpec): Promise<BackupPod> {
   // Remove pods left behind by a run that crashed.
   const finishedSelector = '--field-selector=status.phase!=Pending,status.phase!=Running';
-  await kubectl(site, ['delete', 'pods', `--selector=${LABEL}`, finishedSelector]);
-  const metadata = { name, labels: { ...buildSelector('operator').matchLabels, [LABEL]: 'true' } };
+  await kubectl(site, ['delete', 'pods', `--selector=${BACKUP_POD_LABEL}`, finishedSelector]);
+  const metadata = { name, labels: { ...buildSelector('operator').matchLabels, [BACKUP_POD_LABEL]: 'true' } };
   const manifest = JSON.stringify({
     apiVersion: 'v1',
     kind: 'Pod',

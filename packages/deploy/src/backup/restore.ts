@@ -2,6 +2,13 @@ import { createReadStream } from 'node:fs';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
 import { startServices, startThirdPartyServers } from '../apply.ts';
+import { checkDowngrade, isNewerThanCli } from '../history/compare.ts';
+import {
+  buildMarkRestoreScript,
+  clearRestoreMarks,
+  readHostRecords,
+  recordRevision,
+} from '../history/host-records.ts';
 import { buildStopAllScript, STARTED_DIGESTS_DIR } from '../hosts/install.ts';
 import { listDroppedHosts, readInstalledInstances } from '../hosts/installed.ts';
 import {
@@ -9,6 +16,7 @@ import {
   installProgramsOrPullImages,
   markHostsAndUploadRelease,
   runPreflightChecks,
+  writeMissingInstallationMarkers,
 } from '../hosts/prepare.ts';
 import { runOnHost } from '../hosts/shell.ts';
 import { type Installation, isBootstrapTokenRetired } from '../installation.ts';
@@ -18,14 +26,15 @@ import { CONFIG_ROOT, PARTS, STATE_ROOT } from '../parts.ts';
 import { requireReferencedFiles } from '../referenced-files.ts';
 import { cleanUpRootKeys, verifyRootKeysOnHosts } from '../root-key/hosts.ts';
 import { LOST_PROTECTOR_ADVICE } from '../root-key/protect.ts';
-import { requireEmptyDatabase } from '../servers/external-mongodb.ts';
+import { hasEstate, requireEmptyDatabase } from '../servers/external-mongodb.ts';
 import { assertBootstrapTokenStaysRetired, deleteRetiredAdminToken } from '../token-retirement.ts';
 import { recordProvenBackup, verifyByTestRestore } from './drill.ts';
-import { readBackupMasters, restoreEstate } from './estate.ts';
+import { isEstateRestored, readBackupMasters, restoreEstate } from './estate.ts';
 import { describeMissingFolders, listFoldersToRestore } from './folders.ts';
-import { restoreInCluster } from './kubernetes.ts';
+import { recordInOperatorSecret, restoreInCluster } from './kubernetes.ts';
 import { type BackupManifest, LAST_BACKUP_FILE, readManifest, verifyFiles } from './manifest.ts';
 import { restoreOperatorFiles } from './operator-files.ts';
+import { computeRestoreId, RESTORE_MARK_KEY, RESUME_NOTICE } from './restore-mark.ts';
 import { requireRootKey } from './root-keys.ts';
 import { isSubscriberInboxStream, restoreStreams } from './streams.ts';
 import type { TestRestoreResult } from './trial-restore.ts';
@@ -33,7 +42,8 @@ import { deleteProtectorFiles, isDroppingRootKeyProtection, writePlainRootKeys }
 
 type RestoreOptions = {
   /**
-   * Whether existing data on the hosts may be moved aside. In Kubernetes, a restore never replaces existing volumes.
+   * Whether existing data on the hosts may be moved aside. In Kubernetes, a restore replaces only the volumes of an
+   * interrupted one.
    */
   replace: boolean;
   /** Whether to run a test restore first, and check the message count of each restored stream. */
@@ -53,6 +63,10 @@ export async function restoreBackup(
   options: RestoreOptions,
 ): Promise<{ restored: string } & Partial<TestRestoreResult>> {
   const manifest = await readManifest(dir);
+  if (isNewerThanCli(originalSite, manifest.version))
+    originalSite.print(
+      `warning: this is a downgrade: version ${manifest.version} made the backup, and this CLI installs ${originalSite.version}`,
+    );
   // Without a protected root key, the bootstrap token cannot stay retired.
   const unprotects = isDroppingRootKeyProtection(originalSite, manifest);
   if (!unprotects) assertBootstrapTokenStaysRetired(originalSite);
@@ -71,7 +85,7 @@ export async function restoreBackup(
   const testResult = options.verify && (await verifyByTestRestore(originalSite, dir, manifest));
   const site = unprotects ? await writePlainRootKeys(originalSite, options.confirm) : originalSite;
   await (site.config.kubernetes
-    ? restoreInCluster(site, dir, manifest, options.verify)
+    ? restoreInCluster(site, dir, manifest, options.verify, options.replace)
     : restoreOnHosts(site, dir, manifest, { ...options, unprotects }));
   if (unprotects) deleteProtectorFiles(site);
   for (const warning of describeMissingFolders(site, listFoldersToRestore(site, manifest)))
@@ -82,6 +96,9 @@ export async function restoreBackup(
     site.print('Sign in with "colonnade login", or with the root key: "colonnade deploy login".');
   for (const step of adviseOnRestoredMasters(site, await readBackupMasters(dir))) site.print(step);
   warnAboutOldCa(site);
+  await (site.config.kubernetes
+    ? recordInOperatorSecret(site, RESTORE_MARK_KEY, '')
+    : clearRestoreMarks(site));
   return { restored: manifest.created_at, ...testResult };
 }
 
@@ -92,9 +109,27 @@ async function restoreOnHosts(
   { replace, verify, unprotects }: RestoreOptions & { unprotects: boolean },
 ) {
   const release = await runPreflightChecks(site, true);
-  await requireEmptyDatabase(site);
-  if (!replace) await Promise.all(site.hosts.map((host) => requireEmpty(site, host)));
-  const installed = replace ? await readInstalledInstances(site) : [];
+  const id = computeRestoreId(site, manifest);
+  const records = await readHostRecords(site);
+  for (const { warning } of checkDowngrade(site, records)) site.print(`warning: ${warning}`);
+  const isPartial = records.some(({ restore }) => restore?.phase === 'loading');
+  const isRepeated = records.some(({ restore }) => restore?.id === id);
+  // --replace starts over, unless the estate is in an outside MongoDB, where it can't be moved aside.
+  const isLoaded =
+    isRepeated &&
+    !isPartial &&
+    records.some(({ hasData }) => hasData) &&
+    (site.config.mongodb === undefined ? !replace : await hasEstate(site));
+  const keepsEstate = isLoaded || (isRepeated && (await isEstateRestored(site, dir)));
+  if (!keepsEstate) await requireEmptyDatabase(site);
+  const hostsToClear = records
+    .filter(({ restore }) => replace || (isPartial && restore))
+    .map(({ host }) => host);
+  if (!isLoaded)
+    await Promise.all(
+      site.hosts.filter((host) => !hostsToClear.includes(host)).map((host) => requireEmpty(site, host)),
+    );
+  const installed = replace || isLoaded ? await readInstalledInstances(site) : [];
   if (!unprotects) assertBootstrapTokenStaysRetired(site, installed);
   await installProgramsOrPullImages(site, release);
   createMissingSecrets(site);
@@ -104,26 +139,48 @@ async function restoreOnHosts(
     release,
     site.recoveryKey === undefined ? undefined : LOST_PROTECTOR_ADVICE,
   );
-  if (replace) {
-    for (const host of listDroppedHosts(site, installed))
-      site.print(
-        `warning: ${host} belonged to this installation, and the restore leaves it as it is. Stop its units, and delete ${CONFIG_ROOT} there`,
-      );
-    await Promise.all(site.hosts.map((host) => moveAside(site, host)));
-  }
+  for (const host of listDroppedHosts(site, installed))
+    site.print(
+      `warning: ${host} belonged to this installation, and the restore leaves it as it is. Stop its units, and delete ${CONFIG_ROOT} there`,
+    );
+  if (isLoaded) site.print(RESUME_NOTICE);
+  else await beginLoading(site, id, hostsToClear);
   await markHostsAndUploadRelease(site, release);
-  const rollout = { release, installed: [], replacesCredentials: false };
+  await recordRevision(site, records);
+  const rollout = { release, installed: isLoaded ? installed : [], replacesCredentials: false };
   await startThirdPartyServers(site, rollout);
+  if (!isLoaded) await loadBackup(site, dir, manifest, { verify, keepsEstate });
+  await startServices(site, rollout);
+  for (const notice of await cleanUpRootKeys(site)) site.print(notice);
+}
+
+/** Marks every host, and moves the data of some aside. */
+async function beginLoading(site: Installation, id: string, hostsToClear: readonly string[]): Promise<void> {
+  await writeMissingInstallationMarkers(site);
+  const markScript = buildMarkRestoreScript({ phase: 'loading', id });
+  await Promise.all(
+    site.hosts.map((host) =>
+      hostsToClear.includes(host) ? moveAside(site, host, markScript) : runOnHost(site, host, markScript),
+    ),
+  );
+}
+
+async function loadBackup(
+  site: Installation,
+  dir: string,
+  manifest: BackupManifest,
+  { verify, keepsEstate }: { verify: boolean; keepsEstate: boolean },
+): Promise<void> {
   site.print(`restoring the backup of ${manifest.created_at}`);
-  await restoreEstate(site, dir);
+  if (!keepsEstate) await restoreEstate(site, dir);
   await restoreStreams(site, dir, verify);
   for (const { host, file, unpack } of listFoldersToRestore(site, manifest))
     await runOnHost(site, host, unpack, createReadStream(path.join(dir, file)));
   // The restored backup is the newest one that this folder knows of, unless it has recorded a later one.
   if ((site.secrets.find(LAST_BACKUP_FILE) ?? '') < manifest.created_at)
     site.secrets.put(LAST_BACKUP_FILE, manifest.created_at);
-  await startServices(site, rollout);
-  for (const notice of await cleanUpRootKeys(site)) site.print(notice);
+  const markScript = buildMarkRestoreScript({ phase: 'starting', id: computeRestoreId(site, manifest) });
+  await Promise.all(site.hosts.map((host) => runOnHost(site, host, `sync -f ${STATE_ROOT}; ${markScript}`)));
 }
 
 async function requireEmpty(site: Installation, host: string): Promise<void> {
@@ -136,15 +193,19 @@ async function requireEmpty(site: Installation, host: string): Promise<void> {
   );
 }
 
-async function moveAside(site: Installation, host: string): Promise<void> {
+async function moveAside(site: Installation, host: string, markScript: string): Promise<void> {
   const asideDir = `${STATE_ROOT}/replaced-${new Date().toISOString().replaceAll(':', '')}`;
   const moves = PARTS.map((part) => `[ ! -e ${STATE_ROOT}/${part} ] || mv ${STATE_ROOT}/${part} ${asideDir}`);
   site.print(`${host}: stopping everything, and moving its data to ${asideDir}`);
   await runOnHost(
     site,
     host,
-    [buildStopAllScript(site, host), `mkdir -p ${asideDir}`, ...moves, `rm -rf ${STARTED_DIGESTS_DIR}`].join(
-      '\n',
-    ),
+    [
+      buildStopAllScript(site, host),
+      markScript,
+      `mkdir -p ${asideDir}`,
+      ...moves,
+      `rm -f ${STARTED_DIGESTS_DIR}/*`,
+    ].join('\n'),
   );
 }

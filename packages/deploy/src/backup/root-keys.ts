@@ -27,12 +27,19 @@ export async function requireRootKey(
   for (const name of ROOT_KEY_NAMES) loadRootKey(site, name);
   const ids = listRootKeyIds(site);
   if (ids.includes(manifest.root_key)) return;
-  const problem = ids.length === 0 ? 'is missing' : 'is not the root key of this backup';
-  const recoveryHint =
-    'root-key.age' in manifest.files ? ', or pass --recovery-key FILE in a folder without secrets' : '';
+  const file = site.secrets.path('root-key');
+  const isRecoverable = 'root-key.age' in manifest.files;
+  if (ids.length === 0)
+    throw new ColonnadeError(
+      'misconfigured',
+      `${file} is missing: use the secrets of the installation that made the backup${isRecoverable ? ', or pass --recovery-key FILE' : ''}`,
+    );
+  const advice = isRecoverable
+    ? 'move only root-key* and old-root-key* from that folder to a safe place, and pass --recovery-key FILE. Keep the other files, so that the masters stay connected'
+    : `use the key that it had at ${manifest.created_at}`;
   throw new ColonnadeError(
     'misconfigured',
-    `${site.secrets.path('root-key')} ${problem}: use the secrets of the installation that made the backup${recoveryHint}`,
+    `${file} is not the root key of this backup: use the secrets of the installation that made it. If its root key was changed, ${advice}`,
   );
 }
 

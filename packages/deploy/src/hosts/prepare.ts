@@ -9,7 +9,12 @@ import { requireExternalMongodbUsers } from '../servers/external-mongodb.ts';
 import { assertShippedProgramsAvailable, uploadShippedPrograms } from '../shipped/upload.ts';
 import { getErrorMessage } from '../text.ts';
 import { pullImages } from './images.ts';
-import { type ReleaseLocation, readRelease, uploadRelease } from './release.ts';
+import {
+  buildInstallCliLauncherScript,
+  type ReleaseLocation,
+  readRelease,
+  uploadRelease,
+} from './release.ts';
 import { inspectHost } from './requirements.ts';
 import { runOnHost } from './shell.ts';
 
@@ -81,10 +86,16 @@ export async function installProgramsOrPullImages(
     await Promise.all(filterReachable(site, site.hosts).map((host) => pullImages(site, host)));
 }
 
-/** Marks the hosts as belonging to this installation, and uploads the release. */
+/** Marks the hosts as belonging to this installation, uploads the release, and points their CLI at it. */
 export async function markHostsAndUploadRelease(site: Installation, release: ReleaseLocation): Promise<void> {
   await writeMarkers(site, WRITE_MARKER_SCRIPT);
   await uploadRelease(site, release);
+  if (site.config.image) return;
+  await Promise.all(
+    filterReachable(site, site.hosts).map((host) =>
+      runOnHost(site, host, buildInstallCliLauncherScript(site, host, release)),
+    ),
+  );
 }
 
 /**
@@ -121,7 +132,7 @@ async function findConflicts(site: Installation, host: string, canChangeLayout: 
     ];
   if (!isOwnInstallationMarker(site, marker))
     return [
-      `${host} was installed with another root key: put the secrets of that installation into ${secrets.path('')}`,
+      `${host} was installed with another root key: put the secrets of that installation into ${secrets.path('')}. If its root key was changed, this copy of them is outdated`,
     ];
   const isSameRuntime = layout.split(' ')[0] === describeLayout(site).split(' ')[0];
   if (layout === describeLayout(site) || (canChangeLayout && isSameRuntime) || isReplacement(site, layout))

@@ -107,7 +107,7 @@ echo '${command}' >${CODE_ROOT}/bin/colonnade
 chmod 755 ${CODE_ROOT}/bin/colonnade`;
 }
 
-/** Unpacks the release on each host alongside earlier ones, and points the host's `colonnade` command at it. */
+/** Unpacks the release on each host alongside earlier ones. */
 export async function uploadRelease(site: Installation, release: ReleaseLocation): Promise<void> {
   const hosts = await listHostsWithoutRelease(site, release);
   if (hosts.length === 0) return;
@@ -119,12 +119,7 @@ tar -xzf - -C ${folder}.partial --strip-components=1 --no-same-owner
 sync -f ${folder}.partial; mv ${folder}.partial ${folder}`;
   const upload = (host: string) => {
     site.print(`${host}: unpacking ${path.basename(archive)}`);
-    return runOnHost(
-      site,
-      host,
-      `${script}\n${buildInstallCliLauncherScript(site, host, release)}`,
-      createReadStream(archive),
-    );
+    return runOnHost(site, host, script, createReadStream(archive));
   };
   await Promise.all(hosts.map(upload));
 }

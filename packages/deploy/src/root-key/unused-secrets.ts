@@ -39,7 +39,7 @@ export async function warnAboutUnusedKeysIfAccepted(
   }
 }
 
-async function isRootKeyRolledOut(site: Installation, secretName: string): Promise<boolean> {
+export async function isRootKeyRolledOut(site: Installation, secretName: string): Promise<boolean> {
   const { metadata, spec, status } = JSON.parse(
     await kubectl(site, ['get', getWorkloadRef('crypto-kms'), '--output=json']),
   );

@@ -169,7 +169,7 @@ export async function checkExternalMongodb(site: Installation): Promise<DoctorFi
 }
 
 /** @throws ColonnadeError `misconfigured` if another program's data is in the estate's place */
-async function hasEstate(site: Installation): Promise<boolean> {
+export async function hasEstate(site: Installation): Promise<boolean> {
   const inspection = await inspect(site, 'admin');
   if (inspection?.foreignUse !== undefined) throw createRefusal(inspection.foreignUse);
   return inspection?.hasEstate === true;
@@ -191,7 +191,9 @@ export async function assertExternalDatabaseMatchesHosts(
     throw createRefusal(
       `--renew cannot replace ${password}. Change the password in MongoDB and in that file, then apply`,
     );
-  if (installed.length === 0 && (await hasEstate(site)))
+  // An interrupted first `apply` leaves only servers.
+  const hasServices = installed.some(({ part }) => part === 'crypto-kms' || part === 'pillar-api');
+  if (!hasServices && site.missing.size === 0 && (await hasEstate(site)))
     throw createRefusal(
       `the database ${getDatabaseName(site)} already has an estate, but the hosts have no keys for it. Name an empty database, and restore a backup if you need the data`,
     );

@@ -8,7 +8,7 @@ import {
 } from '@colonnade/bus';
 import { ColonnadeError, formatQuantity, RESTART_NATS_ADVICE } from '@colonnade/contracts';
 import { jetstreamManager, type StreamInfo } from '@nats-io/jetstream';
-import { connect, type NatsConnection, nkeyAuthenticator } from '@nats-io/transport-node';
+import { AuthorizationError, connect, type NatsConnection, nkeyAuthenticator } from '@nats-io/transport-node';
 import { LAST_BACKUP_FILE } from '../backup/manifest.ts';
 import { DEFAULT_EVENTS_STREAM_MIB, PEER_REMOVAL_USER, REMOVE_PEER_SUBJECT } from '../config/nats.ts';
 import {
@@ -53,6 +53,13 @@ export async function withNats<T>(
     tls: withTlsHostnameCheck({ ca: site.secrets.get('ca.crt') }, SILENT_LOGGER),
     timeout: site.timeoutMs ?? 5000,
     reconnect: false,
+  }).catch((cause: unknown) => {
+    if (!(cause instanceof AuthorizationError)) throw cause;
+    throw new ColonnadeError(
+      'unavailable',
+      `NATS rejects the credentials in ${site.secrets.path('')} (${cause.message}). If they were renewed or recovered in another folder, use that folder's secrets`,
+      { cause },
+    );
   });
   try {
     return await work(nats);

@@ -2,6 +2,7 @@ import { readdirSync } from 'node:fs';
 import { shellQuote } from '@colonnade/contracts/shell-quote';
 import { getBundlePath } from '@colonnade/service-kit/programs';
 import { LAST_BACKUP_FILE, LAST_PROVEN_BACKUP_FILE } from '../../backup/manifest.ts';
+import { RESTORE_MARK_KEY } from '../../backup/restore-mark.ts';
 import { DOCTOR_KEY_FILE } from '../../config/sign-in.ts';
 import {
   getImage,
@@ -241,12 +242,16 @@ export function listCommandPodSecretFiles(site: Installation): string[] {
 
 function buildSiteVolume(site: Installation): Volume {
   const items = [
-    ...[...listCommandPodSecretFiles(site), LAST_BACKUP_FILE, LAST_PROVEN_BACKUP_FILE, 'digest'].map(
-      (key) => ({
-        key,
-        path: `secrets/${key}`,
-      }),
-    ),
+    ...[
+      ...listCommandPodSecretFiles(site),
+      LAST_BACKUP_FILE,
+      LAST_PROVEN_BACKUP_FILE,
+      RESTORE_MARK_KEY,
+      'digest',
+    ].map((key) => ({
+      key,
+      path: `secrets/${key}`,
+    })),
     { key: 'colonnade.yaml', path: 'colonnade.yaml' },
   ];
   // The Secret is optional, because the backup timestamps may be missing, and so may a secret that has not been applied

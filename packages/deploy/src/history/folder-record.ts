@@ -1,0 +1,40 @@
+// What the operator's folder remembers about its deployments. It is kept in `secrets`, so that a safe copy has it too.
+import { existsSync } from 'node:fs';
+import path from 'node:path';
+import { LAST_BACKUP_FILE } from '../backup/manifest.ts';
+import type { Installation } from '../installation.ts';
+import { hasRootKey, ROOT_KEY_NAMES } from '../root-key/keys.ts';
+import { MAX_REVISIONS, type Revision } from './revisions.ts';
+
+const REVISIONS_FILE = '.revisions';
+/** Holds `no` from the start of the first `apply`, and `yes` once the services have run. */
+const DEPLOYED_FILE = '.deployed';
+
+export const readKnownRevisionIds = ({ secrets }: Installation): string[] =>
+  secrets.find(REVISIONS_FILE)?.match(/\S+/gu) ?? [];
+
+export function recordLatestRevision(site: Installation, revisions: readonly Revision[]): void {
+  const ids = new Set([...readKnownRevisionIds(site), ...revisions.slice(-1).map(({ id }) => id)]);
+  writeRecord(site, REVISIONS_FILE, [...ids].slice(-MAX_REVISIONS).join('\n'));
+}
+
+/** Whether an installation has run with these secrets. Up to 0.6.0, only other files show that. */
+export function wasDeployed(site: Installation): boolean {
+  const { secrets, dir } = site;
+  if (!ROOT_KEY_NAMES.some((name) => hasRootKey(site, name))) return false;
+  if ([LAST_BACKUP_FILE, 'masters'].some(secrets.has)) return true;
+  const record = secrets.find(DEPLOYED_FILE);
+  return record === undefined ? existsSync(path.join(dir, 'cli.env')) : record === 'yes';
+}
+
+export const recordDeployed = (site: Installation, isDeployed: boolean): void =>
+  writeRecord(site, DEPLOYED_FILE, isDeployed ? 'yes' : 'no');
+
+function writeRecord({ secrets }: Installation, file: string, text: string): void {
+  try {
+    if (secrets.find(file) !== text) secrets.put(file, text);
+  } catch (error) {
+    // A CI job may mount the folder read-only.
+    if (!['EROFS', 'EACCES', 'EPERM'].includes((error as NodeJS.ErrnoException).code ?? '')) throw error;
+  }
+}

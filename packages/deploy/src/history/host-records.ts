@@ -1,0 +1,73 @@
+// Reads and writes what the hosts remember about deployments and restores.
+import { parseRestoreMark, type RestoreMark } from '../backup/restore-mark.ts';
+import { STARTED_DIGESTS_DIR } from '../hosts/install.ts';
+import { CODE_ROOT } from '../hosts/release.ts';
+import { runOnHost } from '../hosts/shell.ts';
+import { filterReachable, type Installation } from '../installation.ts';
+import { CONFIG_ROOT, STATE_ROOT } from '../parts.ts';
+import { recordLatestRevision } from './folder-record.ts';
+import { appendRevision, parseRevisions, type Revision } from './revisions.ts';
+
+const HISTORY_FILE = `${CONFIG_ROOT}/history.json`;
+/** Earlier releases delete this folder when they restore, so the mark can't outlive the data that it describes. */
+const RESTORE_MARK_FILE = `${STARTED_DIGESTS_DIR}/.restore`;
+
+export type HostRecord = {
+  host: string;
+  /** Whether the host has any file of the estate, the keys or the streams. */
+  hasData: boolean;
+  /** The releases that its systemd units run. */
+  versions: readonly string[];
+  revisions: readonly Revision[];
+  restore: RestoreMark | undefined;
+};
+
+const READ_SCRIPT = [
+  `cd ${STATE_ROOT} && find -L pillar-api mongodb crypto-kms nats -type f | head -n 1`,
+  `sed -n 's|^WorkingDirectory=${CODE_ROOT}/\\([0-9.]*\\)-.*|\\1|p' /etc/systemd/system/colonnade-*.service`,
+  `cat ${HISTORY_FILE}`,
+  `cat ${RESTORE_MARK_FILE}`,
+]
+  .map((command) => `printf :; (${command}) 2>/dev/null | tr '\\n' ' '; echo`)
+  .join('\n');
+
+/** @throws ColonnadeError `unavailable` */
+export const readHostRecords = (site: Installation): Promise<HostRecord[]> =>
+  Promise.all(filterReachable(site, site.hosts).map((host) => readHostRecord(site, host)));
+
+async function readHostRecord(site: Installation, host: string): Promise<HostRecord> {
+  const lines = (await runOnHost(site, host, READ_SCRIPT)).split('\n');
+  const [dataFile, versions = '', history = '', restore] = lines.map((line) => line.slice(1).trim());
+  return {
+    host,
+    hasData: Boolean(dataFile),
+    versions: versions.match(/\S+/gu) ?? [],
+    revisions: parseRevisions(history),
+    restore: parseRestoreMark(restore),
+  };
+}
+
+/** A host that was down or replaced has missed some revisions. */
+export function getNewestHistory(records: readonly HostRecord[]): readonly Revision[] {
+  const getSerial = ({ revisions }: HostRecord) => revisions.at(-1)?.serial ?? 0;
+  return records.toSorted((a, b) => getSerial(b) - getSerial(a))[0]?.revisions ?? [];
+}
+
+/** Writes to the folder first, so that it recognizes its own revision after an interruption. */
+export async function recordRevision(site: Installation, records: readonly HostRecord[]): Promise<void> {
+  const revisions = appendRevision(site, getNewestHistory(records));
+  recordLatestRevision(site, revisions);
+  const script = `umask 077; cat >${HISTORY_FILE}.new; mv ${HISTORY_FILE}.new ${HISTORY_FILE}`;
+  const outdated = records.filter((record) => record.revisions.at(-1)?.id !== revisions.at(-1)?.id);
+  await Promise.all(outdated.map(({ host }) => runOnHost(site, host, script, JSON.stringify(revisions))));
+}
+
+export const buildMarkRestoreScript = ({ phase, id }: RestoreMark): string =>
+  `mkdir -p ${STARTED_DIGESTS_DIR}; echo ${phase} ${id} >${RESTORE_MARK_FILE}.new; sync ${RESTORE_MARK_FILE}.new
+mv ${RESTORE_MARK_FILE}.new ${RESTORE_MARK_FILE}`;
+
+export async function clearRestoreMarks(site: Installation): Promise<void> {
+  await Promise.all(
+    filterReachable(site, site.hosts).map((host) => runOnHost(site, host, `rm -f ${RESTORE_MARK_FILE}`)),
+  );
+}
