@@ -48,11 +48,13 @@ async function runOnAllHosts(hosts: readonly SimulatedHost[], step: 'boot' | 'de
  * docs/operate/install.md requires.
  * @param withheld the programs that the hosts do not get
  * @param controllers the cgroup v1 controllers that the hosts may mount, each with a group of its own
+ * @param bootCount how many of the hosts to boot
  */
 export async function startHosts(
   count = 3,
   withheld: readonly string[] = [],
   controllers: readonly string[] = [],
+  bootCount = count,
 ): Promise<SimulatedHosts> {
   await using setup = new AsyncDisposableStack();
   const dir = setup.use(await tempDir('hosts')).path;
@@ -118,7 +120,7 @@ export async function startHosts(
     ...Array.from({ length: count - 3 }, (_, index) => createHost(4 + index)),
   ] as const;
   setup.defer(() => runOnAllHosts(all, 'destroy'));
-  await runOnAllHosts(all, 'boot');
+  await runOnAllHosts(all.slice(0, bootCount), 'boot');
   const resources = setup.move();
   return { all, ssh, gateway: network.gateway, [Symbol.asyncDispose]: () => resources.disposeAsync() };
 }

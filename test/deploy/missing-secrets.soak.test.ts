@@ -22,7 +22,7 @@ printf first | colonnade pillar create password --root --secret`);
   test('apply names any single missing secrets file, and the installation keeps running', {
     timeout: 1_800_000,
   }, async (t) => {
-    const names = await operator.run('cd secrets; find . -type f ! -name .gitignore | cut -c 3- | sort');
+    const names = await operator.run("cd secrets; find . -type f ! -name '.*' | cut -c 3- | sort");
     // Every host has the same kinds of certificates and keys, so the first host's stand for the others'.
     const isRepeated = (name: string) =>
       site.hosts.all.slice(1).some(({ address }) => name.includes(address));

@@ -35,6 +35,7 @@ export async function createOperator(commandPrefix: readonly string[] = []) {
     resolvePath,
     commandPrefix,
     attempt,
+    terminal: cli.terminal,
     /** Runs a shell command that must succeed, and returns its standard output. */
     async run(line: string) {
       const { code, stdout, stderr } = await attempt(line);

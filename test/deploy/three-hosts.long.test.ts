@@ -203,7 +203,7 @@ case $shown in *second*) ;; *) printf second | colonnade pillar replace password
     assert.match(stdout, /FAULT rights on .*kms-root-key/u);
 
     const applyOutput = await operator.run('colonnade deploy apply 2>&1');
-    assert.doesNotMatch(applyOutput, /restarted/u);
+    assert.doesNotMatch(applyOutput, /restarted|warning: this folder/u);
     await site.retryCommand('colonnade doctor');
     assert.equal(await findLeader([a, b]), b);
     assert.deepEqual((await readRuns()).at(-1), firstRun);

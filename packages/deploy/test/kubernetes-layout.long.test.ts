@@ -1,4 +1,5 @@
 // Tests the folder that `deploy files` writes for Kubernetes, and runs the script that starts each pod.
+
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import dns from 'node:dns';
@@ -18,6 +19,7 @@ import { ESTATE_FILE } from '../src/backup/manifest.ts';
 import { runDoctor } from '../src/doctor.ts';
 import { openInstallation } from '../src/installation.ts';
 import { addMaster } from '../src/masters.ts';
+import { adviseOnDeletedPlainKey } from '../src/root-key/advice.ts';
 import { warnAboutUnusedKeysIfAccepted } from '../src/root-key/unused-secrets.ts';
 import { writePrivateFile } from '../src/secrets.ts';
 import { computeDigest } from '../src/text.ts';
@@ -308,6 +310,58 @@ ${containers[0].command.map(shellQuote).join(' ').replace('/site/secrets/', '')}
     await folder.sh(`mkdir -p ${state}; touch ${state}/key; chmod -R g+rwX ${state}`);
     await createPod(t, folder, 'crypto-kms').restart(folder);
     assert.equal(await folder.sh(`find ${state} -perm /077`), '');
+  });
+});
+
+describe('commands that ask the cluster', { skip: skipWithoutPrograms('openssl') }, () => {
+  test('a restore deletes only volumes that hold part of a backup', async (t) => {
+    const folder = await createFolder(t);
+    fakeProgram(
+      t,
+      folder,
+      'kubectl',
+      `*'get persistentvolumeclaims'*) cat claims ;;
+*'get secret '*) base64 mark ;;
+*'patch '*'"restore"'*) echo "$*" | cut -d '"' -f 6 | tr -d '\\n' >mark ;;
+*'get '*--output=name) cat services ;;
+*'delete pvc'*) echo "$*" >>deleted ;;
+*' load '*) cat >/dev/null; [ -e works ] ;;
+*--output=json) echo '{"spec":{},"status":{"readyReplicas":9}}' ;;
+*) cat >/dev/null ;;`,
+    );
+    const manifest = { created_at: '', streams: [], files: {} };
+    const restore = () => restoreInCluster(folder.open(), folder.getPath(''), manifest as never, false);
+    await folder.sh(`touch ${ESTATE_FILE} claims mark services deleted`);
+    await assert.rejects(restore(), /pod backup/u);
+    await folder.sh('echo pvc/state-nats-0 pvc/theirs >claims; echo pillar-api >services; touch works');
+    await assert.rejects(restore(), /may have new data/u);
+    await folder.sh(': >services');
+    await restore();
+    // The data is complete, so this run must neither load nor delete it.
+    await folder.sh('rm works');
+    await restore();
+    await folder.sh(': >mark');
+    await assert.rejects(restore(), /has volumes already/u);
+    assert.deepEqual(folder.read('deleted').match(/pvc\S+/gu), ['pvc/state-nats-0']);
+  });
+
+  test('--delete-plain-key warns unless crypto-kms runs with the protected key', async (t) => {
+    const folder = await createFolder(t);
+    fakeProgram(t, folder, 'kubectl', `*'get secret '*) cat secret ;;\n*) cat workload ;;`);
+    assert.match(String(await adviseOnDeletedPlainKey(folder.open())), /could not check/u);
+    const workload = folder.readManifests('crypto-kms.yaml').find(({ kind }) => kind === 'StatefulSet');
+    const advise = async (data: object, readyReplicas = 1) => {
+      const status = { updatedReplicas: 1, readyReplicas };
+      writePrivateFile(folder.getPath('workload'), JSON.stringify({ ...workload, status }));
+      writePrivateFile(folder.getPath('secret'), JSON.stringify({ data }));
+      return String(await adviseOnDeletedPlainKey(folder.open()));
+    };
+    const plainData = folder.findSecret('crypto-kms').data;
+    const protectedData = { ...plainData, '0.root-key.id': '' };
+    assert.match(await advise(plainData), /^warning: .*age -d/u);
+    assert.match(await advise(protectedData, 0), /^warning/u);
+    assert.match(await advise({ ...protectedData, digest: btoa('newer') }), /^warning/u);
+    assert.equal(await advise(protectedData), '');
   });
 });
 

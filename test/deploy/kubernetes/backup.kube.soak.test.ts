@@ -197,7 +197,10 @@ printf s3cret | colonnade pillar create first --root --secret; colonnade pillar 
     await site[Symbol.asyncDispose]();
     site = drill;
     await site.writeSiteConfig(SMALL);
-    await site.run('colonnade backup restore monday --verify');
+    // Kill the first attempt once it has loaded the servers.
+    await site.run(`(exec "${process.execPath}" colonnade.cjs backup restore monday >killed.log 2>&1) & pid=$!
+until kubectl -n drill get pvc state-audit-sink-0; do kill -0 $pid; sleep 0.5; done; kill -KILL $pid`);
+    assert.match(await site.run('colonnade backup restore monday --verify 2>&1'), /interrupted restore/u);
     await site.login();
     assert.match(await site.run('colonnade pillar reveal first --root'), /s3cret/u);
     assert.doesNotMatch(await site.run('colonnade pillar list'), /later/u);

@@ -1,0 +1,104 @@
+import assert from 'node:assert/strict';
+import { rmSync } from 'node:fs';
+import path from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { tempDir } from '@colonnade/test-support/temp';
+import { provision } from '../src/apply.ts';
+import { requireRootKey } from '../src/backup/root-keys.ts';
+import { compareWithHosts } from '../src/history/compare.ts';
+import { recordDeployed, recordLatestRevision } from '../src/history/folder-record.ts';
+import type { HostRecord } from '../src/history/host-records.ts';
+import { appendRevision, parseRevisions, type Revision } from '../src/history/revisions.ts';
+import { type Installation, openInstallation } from '../src/installation.ts';
+import { adviseOnSafeCopy } from '../src/root-key/advice.ts';
+import { generateRootKey, writePrivateFile } from '../src/secrets.ts';
+
+const EMPTY: HostRecord = { host: 'a', hasData: false, versions: [], revisions: [], restore: undefined };
+const DEBUG = { settings: { all: { LOG_LEVEL: 'debug' } } };
+
+async function createFolder(t: TestContext) {
+  const dir = await tempDir('history');
+  t.after(() => dir[Symbol.asyncDispose]());
+  return (config: object = {}, version = '0.9.0'): Installation => {
+    const file = path.join(dir.path, 'colonnade.yaml');
+    writePrivateFile(file, JSON.stringify({ hosts: ['a'], ...config }));
+    return openInstallation(file, { version, signal: t.signal, print() {}, createSecrets: true });
+  };
+}
+
+function apply(site: Installation, previous: readonly Revision[] = []): Revision[] {
+  const revisions = appendRevision(site, previous);
+  recordLatestRevision(site, revisions);
+  return parseRevisions(JSON.stringify(revisions));
+}
+
+/** Compares with a cluster whose first host was replaced. */
+const compare = (site: Installation, record: Partial<HostRecord>): string =>
+  compareWithHosts(site, [EMPTY, { ...EMPTY, hasData: true, ...record }], [])
+    .map(({ warning, effect }) => `${effect ? 'asks' : 'warns'}: ${warning}`)
+    .join('\n');
+
+test('empty hosts mean lost data only if the folder has been deployed', async (t) => {
+  const site = (await createFolder(t))();
+  writePrivateFile(path.join(site.dir, 'cli.env'), '');
+  assert.equal(compare(site, EMPTY), '', 'starting over without the secrets');
+  site.secrets.rootKey();
+  assert.match(compare(site, EMPTY), /^asks: .*backup restore/u, 'a folder from 0.6.0');
+  recordDeployed(site, false);
+  assert.equal(compare(site, EMPTY), '', 'an interrupted first apply');
+  recordDeployed(site, true);
+  rmSync(path.join(site.dir, 'cli.env'));
+  assert.match(compare(site, EMPTY), /^asks/u, 'a safe copy');
+  assert.equal(compare(site, {}), '', 'another host has the data');
+});
+
+test("a folder is stale only if it would undo another folder's changes", async (t) => {
+  const mine = await createFolder(t);
+  const theirs = await createFolder(t);
+  const addHook = ({ dir }: Installation) => writePrivateFile(path.join(dir, 'hooks.d/event/hook'), 'true');
+  addHook(theirs());
+  const revisions = apply(theirs(DEBUG), apply(mine()));
+  assert.match(
+    compare(mine({ exchange: true }), { revisions }),
+    /^asks: .*changes to settings\.all\.LOG_LEVEL(,| and) hooks\.d\/event\/hook\. /u,
+  );
+  assert.equal(compare(theirs(), { revisions }), '', 'taking back their own change');
+  const checkout = await createFolder(t);
+  assert.match(compare(checkout(), { revisions }), /out of date/u, 'a copy without a record');
+  addHook(checkout());
+  assert.equal(compare(checkout(DEBUG), { revisions }), '', 'the same files');
+  assert.equal(compare(checkout({ ...DEBUG, exchange: true }), { revisions }), '', 'a later commit');
+  assert.deepEqual(apply(checkout({ ...DEBUG, ssh: ['-4'] }), revisions), revisions);
+  apply(theirs({ exchange: true }), revisions);
+  assert.equal(compare(theirs(), { revisions }), '', 'an apply that never reached the hosts');
+});
+
+test('a damaged history counts as empty', () => {
+  for (const text of ['', '[{', '{}', '[1]']) assert.deepEqual(parseRevisions(text), []);
+});
+
+test('a downgrade gets a warning, but no question', async (t) => {
+  const open = await createFolder(t);
+  assert.match(compare(open(), { versions: ['0.9.0', '0.10.0'] }), /^warns: .*downgrade.*0\.10\.0/u);
+  assert.equal(compare(open(), { versions: ['0.8.0', '0.9.0'] }), '');
+  const config = { image: 'colonnade:latest' };
+  assert.match(compare(open(config), { revisions: apply(open(config, '1.0.0')) }), /downgrade/u);
+  assert.equal(compare(open(config), { revisions: apply(open(config, '0.9.0-rc.1')) }), '');
+});
+
+test('a new root key outdates the safe copy, whose other secrets stay useful', async (t) => {
+  const site = (await createFolder(t))();
+  site.secrets.rootKey();
+  assert.deepEqual(adviseOnSafeCopy(site), []);
+  const manifest = { root_key: 'newer', files: { 'root-key.age': '' } };
+  await assert.rejects(requireRootKey(site, site.dir, manifest as never), /move only root-key\*/u);
+  site.secrets.put('old-root-key', generateRootKey());
+  assert.match(adviseOnSafeCopy(site).join(), /safe copy .* is outdated/u);
+});
+
+test('the provisioning pod does not complete a partial restore', async (t) => {
+  const open = await createFolder(t);
+  const site = open({ hosts: undefined, kubernetes: 'c', image: 'i:1', url: 'https://c.example' });
+  site.secrets.put('restore', 'loading');
+  await assert.rejects(provision(site), /a restore to c has not finished/u);
+});

@@ -1,0 +1,126 @@
+// Follows one host through lost data and outdated folders. Each test builds on the previous one.
+import assert from 'node:assert/strict';
+import { after, before, describe, test } from 'node:test';
+import { installRelease, LAST_RELEASE } from '@colonnade/test-support/releases';
+import { waitFor } from '@colonnade/test-support/wait-for';
+import type { SimulatedHost } from './hosts.ts';
+import { compileInSalt, type Operator } from './operator.ts';
+import { type SingleHost, startSingleHost } from './single-host.ts';
+import { LONG_WAIT, skipWithoutSite } from './site.ts';
+
+const DRY_RUN = 'colonnade deploy apply --dry-run 2>&1';
+const ALARM = /warning: this /u;
+const STORE = 'pillar-api';
+const KEYS = 'crypto-kms nats';
+
+describe('deploy on one host', { skip: await skipWithoutSite(), timeout: 1_800_000 }, () => {
+  let site: SingleHost;
+  let operator: Operator;
+  let host: SimulatedHost;
+
+  async function decline(question: RegExp, ...args: string[]): Promise<void> {
+    const keystrokes = [{ expect: 'Type "yes"', send: 'no\r' }];
+    const { code, output } = await operator.terminal(['deploy', 'apply', ...args], { keystrokes });
+    assert.match(output.replaceAll(/\s+/gu, ' '), question);
+    assert.equal(code, 2);
+  }
+
+  /** Runs a script for each `$part` while everything is stopped. */
+  const changeState = (parts: string, script: string) =>
+    host.sh(`set -e; units=$(cd /etc/systemd/system; ls colonnade-*.service); systemctl stop $units
+cd /var/lib/colonnade; for part in ${parts}; do ${script}; done; systemctl start $units`);
+
+  before(async () => {
+    site = await startSingleHost();
+    ({ operator, host } = site);
+  });
+  after(() => site?.[Symbol.asyncDispose]());
+
+  test("asks before a stale folder undoes a colleague's changes", async () => {
+    await operator.run(`mkdir stale; cp -a colonnade.yaml secrets hooks.d stale
+cp -p hooks.d/pillar-changed/10-note hooks.d/pillar-changed/20-new
+echo 'settings: {hook-runner: {LOG_LEVEL: debug}}' >>colonnade.yaml`);
+    assert.ok(await site.killAfter('colonnade deploy apply', /^sh -e.$/u));
+    assert.doesNotMatch(await operator.run('colonnade deploy apply 2>&1'), ALARM);
+    const stale = `${DRY_RUN} --file stale/colonnade.yaml`;
+    assert.match(await operator.run(stale), /out of date.*LOG_LEVEL.*20-new/u);
+    await decline(/this would undo changes/u, '--file', 'stale/colonnade.yaml');
+    assert.doesNotMatch(await operator.run(`cp -a colonnade.yaml hooks.d stale; ${stale}`), ALARM);
+  });
+
+  test('names a downgrade', async () => {
+    const unit = '/etc/systemd/system/colonnade-pillar-api.service';
+    await host.sh(`sed -i.saved 's|=/opt/colonnade/|&9|' ${unit}`);
+    const output = await operator.run(DRY_RUN);
+    await host.sh(`mv ${unit}.saved ${unit}`);
+    assert.match(output, /warning: this is a downgrade: the hosts have version 9/u);
+  });
+
+  test('asks before it replaces a lost host with an empty estate, and warns a script', async () => {
+    await host.destroy();
+    await host.boot();
+    await decline(/this would replace the lost data/u);
+    await host.sh('[ ! -e /etc/colonnade ]');
+    assert.match(await operator.run('colonnade deploy apply 2>&1'), /deployed before.*backup restore/u);
+    await operator.run('printf foreign | colonnade pillar create password --root --secret');
+  });
+
+  test('refuses to complete a restore that lacks the keys', async () => {
+    assert.ok(await site.killAfter('colonnade backup restore backup --replace --yes', /estate[.]db/u));
+    await host.sh('cd /var/lib/colonnade; mv replaced-* foreign');
+    await operator.assertRefused('colonnade deploy apply --yes', /a restore to .* has not finished/u);
+    await operator.run('colonnade backup restore backup');
+    await site.assertReveals();
+    assert.doesNotMatch(await operator.run(DRY_RUN), ALARM);
+  });
+
+  for (const [name, parts, replacement] of [
+    ['an empty store', STORE, 'cp -a $part.real $part; find $part -mindepth 1 -delete'],
+    ["another installation's store", STORE, 'cp -a foreign/$part .'],
+    ['empty keys and streams', KEYS, 'cp -a $part.real $part; find $part -mindepth 1 -delete'],
+    ["another installation's keys and streams", KEYS, 'cp -a foreign/$part .'],
+  ] as const) {
+    test(`encrypts nothing with ${name}, and recovers with the real data`, async () => {
+      await changeState(parts, `mv $part $part.real; ${replacement}`);
+      try {
+        await operator.assertRefused(
+          'colonnade deploy apply; printf lost | colonnade pillar create meanwhile --root --secret',
+          /lost-data\.md/u,
+        );
+        assert.equal((await compileInSalt(operator, 'salt-east', 'web-1')).password, undefined);
+      } finally {
+        await changeState(parts, 'rm -r $part; mv $part.real $part');
+      }
+      await site.assertReveals();
+    });
+  }
+
+  test('serves the real secret, and stores new ones', async () => {
+    const isServed = async () => (await compileInSalt(operator, 'salt-east', 'web-1')).password === 'first';
+    await waitFor('the secret in Salt', isServed, LONG_WAIT);
+    await operator.run('printf second | colonnade pillar create later --root --secret');
+  });
+
+  test("the last release can roll back, and the host's own CLI follows the next upgrade", async () => {
+    const readLauncher = () => host.sh('cat /opt/colonnade/bin/colonnade');
+    const launcher = await readLauncher();
+    await operator.run(
+      `'${process.execPath}' '${await installRelease(LAST_RELEASE)}/lib/colonnade.cjs' deploy apply`,
+    );
+    assert.notEqual(await readLauncher(), launcher);
+    await site.assertReveals();
+    assert.doesNotMatch(await operator.run('colonnade deploy apply 2>&1'), ALARM);
+    assert.equal(await readLauncher(), launcher);
+  });
+
+  test('says that a new root key outdates the safe copy', async () => {
+    await operator.run('cd secrets; mv root-key old-root-key; openssl rand -base64 32 >root-key');
+    assert.match(await operator.run('colonnade deploy apply --yes 2>&1'), /safe copy .* is outdated/u);
+  });
+
+  test('explains why a folder no longer works after another was recovered', async () => {
+    const recover = 'mkdir other; cp colonnade.yaml other; cd other; colonnade deploy recover --yes 2>&1';
+    assert.doesNotMatch(await operator.run(recover), ALARM);
+    await operator.assertRefused('colonnade backup create refused', /NATS rejects .* recovered in another/u);
+  });
+});
