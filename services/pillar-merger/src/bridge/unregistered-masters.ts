@@ -18,15 +18,15 @@ export function createUnregisteredMasterWatch(
   address: RedisConnectionConfig,
   listMasters: () => Promise<readonly { id: string }[]>,
 ): UnregisteredMasterWatch {
-  const findRepeaters = createRequestTracker();
+  const trackRequests = createAttemptTracker();
+  const trackLogins = createAttemptTracker();
   let masters: UnregisteredMaster[] = [];
   const findMasters = async (redis: Redis): Promise<UnregisteredMaster[]> => {
     const registered = new Set((await listMasters()).map(({ id }) => id));
-    const loggedIn = findRepeaters(await readRequestCounts(redis), registered);
+    const loggedIn = trackRequests(await readRequestCounts(redis), registered);
     // The user of an earlier release may not read the log.
-    const refused = await findRefusedLogins(redis).catch(() => []);
-    return [...new Set([...loggedIn, ...refused]).difference(registered)]
-      .filter((master) => zMasterId.safeParse(master).success)
+    const refused = trackLogins(await countRefusedLogins(redis).catch(() => new Map()), registered);
+    return [...new Set([...loggedIn, ...refused])]
       .slice(0, MAX_LISTED)
       .map((master) => ({ master, has_login: loggedIn.includes(master) }));
   };
@@ -40,15 +40,15 @@ export function createUnregisteredMasterWatch(
   };
 }
 
-/** Counts only the requests that a master made while it wasn't registered, so that a retired one is never named. */
-function createRequestTracker() {
+/** Counts only the attempts that a master made while it wasn't registered, so that a retired one is never named. */
+function createAttemptTracker() {
   const attempts = new Map<string, { count: number; atMs: number }>();
   let previous: { counts: ReadonlyMap<string, number>; registered: ReadonlySet<string> } | undefined;
   return (counts: ReadonlyMap<string, number>, registered: ReadonlySet<string>): string[] => {
     for (const [master, count] of counts) {
       if (previous === undefined || previous.registered.has(master)) continue;
       const added = count - (previous.counts.get(master) ?? 0);
-      if (added > 0)
+      if (added > 0 && zMasterId.safeParse(master).success)
         attempts.set(master, { count: (attempts.get(master)?.count ?? 0) + added, atMs: performance.now() });
     }
     previous = { counts, registered };
@@ -64,14 +64,13 @@ async function readRequestCounts(redis: Redis): Promise<Map<string, number>> {
 }
 
 /** Only a name with a master's prefix is passed on, because a client may have sent a password as its username. */
-async function findRefusedLogins(redis: Redis): Promise<string[]> {
+async function countRefusedLogins(redis: Redis): Promise<Map<string, number>> {
   const prefix = masterRedisUser('');
   const counts = new Map<string, number>();
-  for (const { reason, username, count, 'age-seconds': ageS } of await readAclLog(redis)) {
-    if (reason !== 'auth' || !String(username).startsWith(prefix) || 1000 * Number(ageS) > RECENT_MS)
-      continue;
+  for (const { reason, username, count } of await readAclLog(redis)) {
+    if (reason !== 'auth' || !String(username).startsWith(prefix)) continue;
     const master = String(username).slice(prefix.length);
     counts.set(master, (counts.get(master) ?? 0) + Number(count));
   }
-  return [...counts].filter(([, count]) => count >= MIN_ATTEMPTS).map(([master]) => master);
+  return counts;
 }
