@@ -513,6 +513,13 @@ groups:
         annotations:
           summary: "The token {{ $labels.about }} expires within 14 days."
           runbook: docs/reference/health.md
+      - alert: DataIsLostOrForeign
+        expr: max by (about) (colonnade_health_problem{check="installation"})
+        for: 2m
+        labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
+        annotations:
+          summary: "The data of {{ $labels.about }} is lost, or belongs to another installation."
+          runbook: docs/reference/health.md
       - alert: MasterIsNotRegistered
         expr: max by (about) (colonnade_health_problem{check="unregistered_master"})
         for: 2m

@@ -22,7 +22,7 @@ export type MessageTask = {
 };
 
 export type SlidingWindowOptions = Pick<LaneSchedulerOptions, 'getConcurrency'> &
-  Pick<ConsumeOptions, 'onFailure'> & {
+  Pick<ConsumeOptions, 'onFailure' | 'mayPull'> & {
     /** Returns a task for each message, in the same order. */
     plan(batch: readonly Delivery[]): Promise<readonly MessageTask[]>;
     /** See `PullOptions`. */
@@ -43,7 +43,7 @@ export async function consumeWindow(
   signal: AbortSignal,
   flow: FlowHealthRecorder | undefined,
 ): Promise<void> {
-  await using reader = openPullReader(connection, consumer);
+  await using reader = openPullReader(connection, consumer, options.mayPull);
   const onFailure = (error: unknown, attempt: number, tookMs?: number): number => {
     flow?.recordFailure(error, CONSUMER_BACKOFF.maxMs, tookMs);
     options.onFailure(toColonnadeError(error), attempt);

@@ -38,6 +38,8 @@ export type ConsumerState = {
 };
 
 export type ConsumeOptions = {
+  /** Asked before each pull, which waits until the answer is true. */
+  mayPull?: () => Promise<boolean>;
   /** Returns the limits for the next batch. Called before each pull. */
   pull: () => PullOptions;
   /**
@@ -69,7 +71,7 @@ export async function consume(
   signal: AbortSignal,
   flow: FlowHealthRecorder | undefined,
 ): Promise<void> {
-  await using reader = openPullReader(connection, consumer);
+  await using reader = openPullReader(connection, consumer, options.mayPull);
   let failures = 0;
   const reportAndBackOff = async (error: unknown, tookMs?: number) => {
     failures += 1;

@@ -11,8 +11,10 @@ export type { ExchangeClientIdentity, IncomingPublication } from './exchange/cli
 export { INBOX_STREAM_PREFIX, renderExchangeAccounts } from './exchange/config.ts';
 export { type ConnectedExchange, connectExchange, type Inbox } from './exchange/exchange.ts';
 export type { InboxEvent } from './exchange/inbox.ts';
+export type { InboxOwner } from './exchange/inbox-owner.ts';
 export { deriveExchangeSecret, deriveExchangeUserKey } from './exchange/keys.ts';
 export { HEARTBEAT_MS } from './exchange/peers.ts';
+export { type FolderOwnerWatch, watchFolderOwner } from './folder-owner.ts';
 export {
   type BusSnapshot,
   type ConsumerLag,

@@ -7,6 +7,7 @@ import {
   type TraceContext,
 } from '@colonnade/contracts';
 import { startJob } from '@colonnade/service-kit/jobs';
+import { pause } from '@colonnade/service-kit/scheduling';
 import { PubHeaders } from '@nats-io/jetstream';
 import { createInbox, type Msg, type NatsConnection, nanos } from '@nats-io/transport-node';
 import { createStreamOwnerCheck } from './ownership.ts';
@@ -69,6 +70,7 @@ const MAX_PULL_MS = 5000;
  * avoids competing with it for the CPU.
  */
 const PUBLISHER_GRACE_MS = 3;
+const HELD_PULL_MS = 1000;
 const IN_PROGRESS = Buffer.from('+WPI');
 const NAK = Buffer.from('-NAK');
 
@@ -77,7 +79,11 @@ type HeldDelivery = Delivery & { readonly reply: string };
 /**
  * Opens a reader that reports held messages to the server as in progress. Disposing of it returns them for redelivery.
  */
-export function openPullReader(connection: NatsConnection, consumer: ConsumerDefinition): PullReader {
+export function openPullReader(
+  connection: NatsConnection,
+  consumer: ConsumerDefinition,
+  mayPull?: () => Promise<boolean>,
+): PullReader {
   const heldDeliveries = new Set<HeldDelivery>();
   const requester = openPullRequester(connection, consumer, heldDeliveries);
   const checkOwner = createStreamOwnerCheck(connection, consumer.stream);
@@ -96,6 +102,10 @@ export function openPullReader(connection: NatsConnection, consumer: ConsumerDef
     async pull(options, signal) {
       if (connection.isClosed()) throw new ColonnadeError('bus_unavailable', 'the bus is closed');
       await checkOwner(signal);
+      while (mayPull !== undefined && !(await mayPull())) {
+        if (signal.aborted) return [];
+        await pause(HELD_PULL_MS, signal);
+      }
       return pullBatch(requester, options, signal);
     },
     release,

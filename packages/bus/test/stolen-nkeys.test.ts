@@ -63,6 +63,7 @@ const EXPECTED_ACCESS: Readonly<Record<BusUser, Access>> = {
       'kms.*.api',
       'kms.open.workload',
       'kms.keys-list',
+      'kms.installation',
       'kms.jwks',
       'merger.explain',
       'hooks.*',
@@ -101,7 +102,7 @@ const EXPECTED_ACCESS: Readonly<Record<BusUser, Access>> = {
     streams: ['read which tasks live', 'read the keys', 'write the keys', 'see AUDIT'],
   },
   'audit-sink': {
-    endpoints: [],
+    endpoints: ['kms.installation'],
     events: ['audit.alert'],
     streams: ['read AUDIT as file', 'read AUDIT as webhook', 'let AUDIT go', 'anchor', 'see AUDIT'],
     deadLetters: true,
@@ -109,6 +110,7 @@ const EXPECTED_ACCESS: Readonly<Record<BusUser, Access>> = {
   'tls-rotator': { endpoints: [], events: ['tls.node_rotated'] },
   'hook-runner': {
     endpoints: [
+      'kms.installation',
       'merger.compile',
       'merger.refresh',
       'estate.list-touched',
@@ -129,7 +131,7 @@ const EXPECTED_ACCESS: Readonly<Record<BusUser, Access>> = {
     ],
   },
   operator: {
-    endpoints: ['kms.keys-list', 'kms.jwks', 'merger.explain', 'tls.*'],
+    endpoints: ['kms.keys-list', 'kms.installation', 'kms.jwks', 'merger.explain', 'tls.*'],
     streams: [
       'read anchors',
       'read dead letters',

@@ -46,6 +46,8 @@ export const ERROR_REASONS = {
   exchange_down: {},
   /** A server lacks the user or the keys that a service needs, as it does until an installation is provisioned. */
   not_set_up: {},
+  /** The store, the keyring, the streams or an inbox is lost, outdated or from another installation. `colonnade health` says which. */
+  installation_mismatch: {},
 } as const;
 
 export type ErrorReason = keyof typeof ERROR_REASONS;

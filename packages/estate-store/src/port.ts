@@ -2,6 +2,7 @@ import type { TgtType } from '@colonnade/contracts';
 import type { NeededFile } from '@colonnade/service-kit/restart';
 import type { Value } from '@colonnade/value';
 import type { WriteBatch, WriteBatchResult } from './mutations/batch.ts';
+import type { InstallationMarkSwap } from './mutations/installation-mark.ts';
 import type { MinionEvidence } from './mutations/record-minion-evidence.ts';
 import type { BulkStore } from './port-bulk.ts';
 import type { HistoryStore } from './port-history.ts';
@@ -115,6 +116,10 @@ export interface EstateStore
    * clock nor the token's tick changes.
    */
   recordTokenUse(id: string, atMs: number): Promise<void>;
+  /** Reads the text that says which installation the store belongs to. Copies and backups include it. */
+  readInstallationMark(): Promise<string | undefined>;
+  /** Replaces that text without advancing the clock. Returns false if it is no longer `from`. */
+  swapInstallationMark(swap: InstallationMarkSwap): Promise<boolean>;
   /** Stores evidence about minions, without advancing the clock. */
   recordMinionEvidence(evidence: MinionEvidence): Promise<void>;
   /**

@@ -19,6 +19,7 @@ import {
 } from './checks/hook-problems.ts';
 import { ignoredPillarRefreshesCheck } from './checks/ignored-refreshes.ts';
 import { inboxesCheck } from './checks/inboxes.ts';
+import { installationCheck } from './checks/installation.ts';
 import { issuersCheck } from './checks/issuers.ts';
 import { legacyMergeFailuresCheck } from './checks/legacy-merge-failures.ts';
 import { limitUsageCheck } from './checks/limits.ts';
@@ -68,6 +69,7 @@ import type { BusEvidence } from './evidence.ts';
 const PROCESS_CHECKS = [
   // This comes first, because the advice for other problems may be to restart.
   lostFilesCheck,
+  installationCheck,
   unresponsiveServicesCheck,
   multipleLeadersCheck,
   minimumInstancesCheck,

@@ -15,9 +15,11 @@ type Deps = {
   alerts: Pick<AlertQueue, 'publish'>;
   anchorMs: number;
   telemetry: Telemetry;
+  /** False while the streams are another installation's. */
+  mayPull(): Promise<boolean>;
 };
 
-export function auditSinkJobs({ bus, file, webhook, backlog, alerts, anchorMs, telemetry }: Deps) {
+export function auditSinkJobs({ bus, file, webhook, backlog, alerts, anchorMs, telemetry, mayPull }: Deps) {
   const backendJob = (backend: SinkBackend): Job => ({
     everyMs: 0,
     backoff: { firstMs: 1000 },
@@ -30,6 +32,7 @@ export function auditSinkJobs({ bus, file, webhook, backlog, alerts, anchorMs, t
     anchorChain: {
       everyMs: anchorMs,
       waitsFirst: true,
+      when: mayPull,
       run: () => file.housekeeping?.anchor(),
       logFailure: telemetry.anchorFailed,
     },

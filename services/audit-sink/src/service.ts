@@ -7,7 +7,7 @@ import {
   type StretchCache,
 } from '@colonnade/audit-log';
 import { createReloadingWebhookClient, readKubeconfig } from '@colonnade/audit-webhook';
-import { type Bus, connectService } from '@colonnade/bus';
+import { type Bus, connectService, watchFolderOwner } from '@colonnade/bus';
 import { LIMITS } from '@colonnade/contracts';
 import {
   createMetrics,
@@ -58,7 +58,11 @@ export async function createAuditSink(config: AuditSinkConfig, deps: AuditSinkDe
   const { logger } = deps;
   const metrics = createMetrics('audit-sink');
   await using resources = new AsyncDisposableStack();
-  const bus = resources.use(await connectService('audit-sink', config, logger, metrics));
+  const connected = resources.use(await connectService('audit-sink', config, logger, metrics));
+  const dir = config.logPath === '-' ? undefined : path.dirname(config.logPath);
+  const { bus, mayPull } = resources.use(
+    await watchFolderOwner(connected, { dir, takesOverFolder: true, logger }),
+  );
   const alerts: AlertQueue = createAlertQueue(bus, () => jobs.publishAlerts.wake());
   const telemetry = withAlerts(createTelemetry(logger, metrics), alerts);
   const dateGuard = resources.use(await startLogDateGuard(config.logPath, logger));
@@ -66,7 +70,7 @@ export async function createAuditSink(config: AuditSinkConfig, deps: AuditSinkDe
   const routes = [createSearchBusRoute(config, stretchCache, bus)];
   const health = createReadinessTracker();
   const readHostVitals = createVitalsReader({
-    folders: config.logPath === '-' ? [] : [path.dirname(config.logPath)],
+    folders: dir === undefined ? [] : [dir],
     certificateFiles: [config.ingestCertFile, config.ingestClientCaFile],
   });
   const readVitals = withReadinessVitals(health, async () => ({
@@ -128,7 +132,7 @@ export async function createAuditSink(config: AuditSinkConfig, deps: AuditSinkDe
   const backlog = createBacklogMonitor(bus, { file, webhook }, limits, telemetry);
   const { anchorMs } = config;
   const jobs = resources.use(
-    startJobs(auditSinkJobs({ bus, file, webhook, backlog, alerts, anchorMs, telemetry }), metrics),
+    startJobs(auditSinkJobs({ bus, file, webhook, backlog, alerts, anchorMs, telemetry, mayPull }), metrics),
   );
   const ingest = await startIngestIfConfigured(config, bus, telemetry);
   if (ingest !== undefined) resources.use(ingest);

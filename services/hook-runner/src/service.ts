@@ -7,6 +7,7 @@ import {
   connectService,
   createBusRoute,
   type RunningBusService,
+  watchFolderOwner,
 } from '@colonnade/bus';
 import { hooksGenerationProgress, hooksRequestGeneration, hooksRunVetoEvent } from '@colonnade/contracts';
 import {
@@ -27,6 +28,7 @@ import { startJob, startJobs } from '@colonnade/service-kit/jobs';
 import { VERSION } from '@colonnade/service-kit/version';
 import { withReadinessVitals } from '@colonnade/service-kit/vitals';
 import type { HookRunnerConfig } from './config.ts';
+import { findFolderFault, onlyWithOwnFolder } from './foreign-folder.ts';
 import { type RunningGeneration, viewProgress } from './generation/progress.ts';
 import { createScheduler } from './generation/scheduler.ts';
 import { type LeaderJobDeps, leaderJobs, leaderTermJob, offerHookSlotsJob } from './jobs.ts';
@@ -62,7 +64,11 @@ export async function createHookRunner(
   const metrics = createMetrics('hook-runner');
   const telemetry = createTelemetry(logger, metrics, config.generationLogLevel);
   await using resources = new AsyncDisposableStack();
-  const bus = resources.use(await connectService('hook-runner', config, logger, metrics));
+  const connected = resources.use(await connectService('hook-runner', config, logger, metrics));
+  const owner = resources.use(
+    await watchFolderOwner(connected, { dir: config.stateDir, takesOverFolder: false, logger }),
+  );
+  const { bus } = owner;
   const { auditor } = resources.use(openAuditor({ bus, service: 'hook-runner', config, logger, metrics }));
   const health = createReadinessTracker();
   const { opsHost: host, opsPort: port } = config;
@@ -82,6 +88,7 @@ export async function createHookRunner(
   const readVitals: ReadVitals = async (...role) => ({
     ...(await readRunnerVitals(...role)),
     ...dateGuard.vitals(),
+    installation_fault: findFolderFault(owner),
   });
   let canLead = false;
   const fitness = resources.use(
@@ -99,7 +106,9 @@ export async function createHookRunner(
   let isLeading = false;
   const work: LeadershipDeps['work'] = async ({ store, lost, isHeld }, standDown, term) => {
     isLeading = true;
-    const leader = { store, auditor, telemetry, env, readVitals, isHeld, term, dateGuard };
+    // The streams may get their mark only after the term has begun.
+    const mayAnswer = () => isHeld() && owner.describeForeignFolder() === undefined;
+    const leader = { store, auditor, telemetry, env, readVitals, isHeld: mayAnswer, term, dateGuard };
     await runAsLeader(config, bus, leader, combineStopSignals(stop, lost, standDown)).finally(() => {
       isLeading = false;
     });
@@ -117,17 +126,21 @@ export async function createHookRunner(
     canLead = value;
   };
   const leading = startJob(
-    leaderTermJob({
-      config,
-      bus,
-      telemetry,
-      fitness,
-      dateGuard,
+    onlyWithOwnFolder(
+      leaderTermJob({
+        config,
+        bus,
+        telemetry,
+        fitness,
+        dateGuard,
+        readStandbyVitals,
+        setCanLead,
+        stopHooks: stop.hooks,
+        work,
+      }),
+      owner,
       readStandbyVitals,
-      setCanLead,
-      stopHooks: stop.hooks,
-      work,
-    }),
+    ),
   );
   resources.defer(async () => {
     intake.abort();

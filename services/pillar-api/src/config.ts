@@ -50,6 +50,9 @@ export const settings = {
     default: 'false',
     help: 'Set this for one start after restoring an older store, so that all cached data is discarded',
   }),
+  startOver: optionalSetting('START_OVER', plainText, {
+    help: 'The code that `colonnade health` shows when data is lost. It makes Colonnade carry on with the store, keyring and streams that it has now',
+  }),
   mongodbImportMaxMib: setting('MONGODB_IMPORT_MAX_MIB', wholeNumber({ min: 1 }), {
     default: '256',
     help: "Maximum size in MiB of the changes in one import on MongoDB. Set it to 1/32 of MongoDB's cache",

@@ -25,6 +25,7 @@ import type { HealthExaminer } from './health/examine.ts';
 import { updateTokenExpiryMetric } from './health/token-expiry.ts';
 import type { DenialLimit } from './http/denials.ts';
 import { sweepSignIns } from './identity/sign-ins.ts';
+import type { InstallationMonitor } from './installation/monitor.ts';
 import type { MembershipRepair } from './minions/membership/repair.ts';
 import type { StateReliabilityMonitor } from './minions/states/reliability.ts';
 import type { RewrapWorker } from './secrets/rewrap/worker.ts';
@@ -62,6 +63,7 @@ export type JobDeps = {
   store: EstateStore;
   estate: Estate;
   dateGuard: DateGuard;
+  installation: InstallationMonitor;
   memberships: MembershipRepair;
   relay: OutboxRelay;
   taskStates: TaskStatePublisher;
@@ -219,9 +221,19 @@ export function expiryJobs(
   } satisfies JobTable;
 }
 
-export function identityJobs(deps: PickDeps<'telemetry' | 'registerNewAdmin' | 'recordRetired'>) {
+export function identityJobs(
+  deps: PickDeps<'telemetry' | 'registerNewAdmin' | 'recordRetired' | 'installation'>,
+) {
   const { telemetry } = deps;
   return {
+    // No `logFailure`: the check logs what it finds. It repeats sooner until crypto-kms has answered for the first time.
+    checkInstallation: {
+      everyMs: 5000,
+      async run() {
+        await deps.installation.check();
+        return deps.installation.getStoreMark()?.installation === undefined ? { pauseMs: 1000 } : undefined;
+      },
+    },
     // Runs until the token is registered.
     registerNewAdmin: {
       run: async () => ((await deps.registerNewAdmin()) ? undefined : { pauseMs: 5000 }),

@@ -109,7 +109,7 @@ export async function connectExchange(options: ExchangeOptions) {
         ...createInboxDeadLetterQueue(context, options),
         watch: watchInbox.bind(undefined, service),
         prepare: (subscription: string) => createOrUpdateInbox(context, subscription, options),
-        delete: () => deleteInbox(context),
+        delete: () => deleteInbox(context, options),
       };
     },
     /** The services that have an inbox. */

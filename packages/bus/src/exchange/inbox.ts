@@ -1,4 +1,5 @@
 import { addAbortListener } from 'node:events';
+import { isDeepStrictEqual } from 'node:util';
 import { ColonnadeError, LIMITS } from '@colonnade/contracts';
 import { withTimeout } from '@colonnade/service-kit/scheduling';
 import { AckPolicy, type JetStreamManager, RetentionPolicy, type StreamInfo } from '@nats-io/jetstream';
@@ -8,12 +9,14 @@ import { describeForeignStream } from '../ownership.ts';
 import { supportsBatches } from '../publish-batch.ts';
 import { readStream } from '../read-stream.ts';
 import { getServiceSubjects, INBOX_STREAM_PREFIX } from './config.ts';
+import { buildOwnerMetadata, type InboxOwner, mayDeleteInbox, planInboxReuse } from './inbox-owner.ts';
 import { type OutgoingEvent, publishEvents } from './publish-events.ts';
 
 export type InboxSettings = {
   replicas: number;
   /** The number of seconds that a subscriber has to acknowledge each attempt. */
   attemptsS: readonly number[];
+  getOwner?: () => InboxOwner;
 };
 
 export type InboxEvent = { receipt: string; attempt: number; payload: Uint8Array };
@@ -57,43 +60,52 @@ async function findInbox(manager: JetStreamManager, stream: string): Promise<Str
   throw new ColonnadeError('conflict', `on the exchange, ${describeForeignStream(info.config)}`);
 }
 
-export async function deleteInbox({ manager, stream }: InboxContext): Promise<void> {
-  if (await findInbox(manager, stream)) await manager.streams.delete(stream);
+/** Leaves an inbox alone if another store created it. */
+export async function deleteInbox(
+  { manager, stream }: InboxContext,
+  { getOwner }: InboxSettings,
+): Promise<void> {
+  const existing = await findInbox(manager, stream);
+  if (existing && mayDeleteInbox(existing.config, getOwner?.())) await manager.streams.delete(stream);
 }
 
-/** Creates an inbox or updates its settings. An inbox left by an earlier subscription is deleted first. */
+/** Creates an inbox or updates its settings. An inbox left by an earlier subscription in this store is deleted first. */
 export async function createOrUpdateInbox(
   { connection, manager, service, stream, subjects }: InboxContext,
   subscription: string,
-  { replicas, attemptsS }: InboxSettings,
+  { replicas, attemptsS, getOwner }: InboxSettings,
 ): Promise<void> {
   const existing = await findInbox(manager, stream);
+  const owner = getOwner?.();
+  const metadata = existing && planInboxReuse(existing.config, subscription, owner);
   const updatableConfig = {
+    description: subscription,
     subjects: Object.values(subjects),
     num_replicas: Math.max(replicas, existing?.config.num_replicas ?? 1),
     ...(supportsBatches(connection) ? { allow_atomic: true } : {}),
   };
-  if (existing?.config.description !== subscription) {
+  if (existing === undefined || metadata === undefined) {
     if (existing !== undefined) await manager.streams.delete(stream);
     await manager.streams
       .add({
         name: stream,
-        description: subscription,
         retention: RetentionPolicy.Workqueue,
         allow_direct: true,
         allow_rollup_hdrs: true,
         ...updatableConfig,
-        metadata: { incarnation: crypto.randomUUID() },
+        metadata: { incarnation: crypto.randomUUID(), ...buildOwnerMetadata(owner, subscription) },
       })
       .catch((error) => {
         if (error.code !== NAME_IN_USE) throw error;
       });
   } else if (
+    existing.config.description !== subscription ||
+    !isDeepStrictEqual(metadata, existing.config.metadata ?? {}) ||
     existing.config.num_replicas < replicas ||
     (updatableConfig.allow_atomic && !existing.config.allow_atomic) ||
     !existing.config.subjects.includes(subjects.webhook)
   )
-    await manager.streams.update(stream, updatableConfig);
+    await manager.streams.update(stream, { ...updatableConfig, metadata });
   const backoff = attemptsS.map((seconds) => nanos(seconds * 1000));
   const attempts = { backoff, max_deliver: backoff.length, max_ack_pending: LIMITS.unacknowledgedEvents };
   if (await manager.consumers.info(stream, service).catch(undefinedIfNotFound)) {

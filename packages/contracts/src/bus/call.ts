@@ -6,6 +6,8 @@ export type CallContext = {
   auditID?: string;
   /** The user that the caller claims to act for. It is only recorded, and never used for authorization. */
   user?: string;
+  /** A `zExpectedKeyring` in base64url, which crypto-kms must match. It is empty if any keyring will do. */
+  expectedKeyring?: string;
 };
 
 export function startCall(budgetMs: number): CallContext {

@@ -102,6 +102,8 @@ export function batchSchema<S extends z.ZodType>(item: S) {
 export const HEADER_AUDIT_ID = 'Audit-ID';
 /** The user a call is made for, percent-encoded. */
 export const HEADER_USER = 'Colonnade-User';
+/** See `CallContext`. It is a header because earlier releases reject unknown fields. */
+export const HEADER_EXPECTED_KEYRING = 'Colonnade-Keyring';
 export const HEADER_TIME_BUDGET_MS = 'Colonnade-Budget-Ms';
 /**
  * Used by endpoints with encrypted responses. It carries the caller's public key in the request and the server's in the

@@ -44,6 +44,7 @@ import {
 } from '../hooks/views.ts';
 import { SHARED_FILES_PREFIX, SHARED_FILES_STREAM } from '../http/shared-files.ts';
 import { WORKLOAD_ENDPOINTS } from '../identity/workload.ts';
+import { kmsDescribeInstallation, kmsRecordStore, READ_STREAMS_MARK_SUBJECT } from '../installation.ts';
 import { kmsCreateAuthority, kmsListAuthorities, kmsRotateAuthority } from '../kms/authorities.ts';
 import { kmsBundleSecrets, kmsReleaseBundleKeys } from '../kms/bundles.ts';
 import { kmsChangeSecretFields } from '../kms/fields.ts';
@@ -105,6 +106,8 @@ export const ENDPOINTS: readonly Endpoint[] = [
   kmsCreateAuthority,
   kmsRotateAuthority,
   kms.kmsJwks,
+  kmsDescribeInstallation,
+  kmsRecordStore,
   ...WORKLOAD_ENDPOINTS,
   mergerExplain,
   estateRegisterMinion,
@@ -196,6 +199,7 @@ const EXTRA_PUBLISH_SUBJECTS: Readonly<Record<BusUser, readonly string[]>> = {
   'pillar-api': [
     ...ESTATE_EVENT_TYPES.map(eventSubject),
     auditSubject('pillar-api'),
+    READ_STREAMS_MARK_SUBJECT,
     // `GET /health` needs the running services, stream sizes and reader lag. None of these subjects exposes a message.
     '$SRV.PING',
     '$SRV.INFO',
@@ -230,6 +234,7 @@ const EXTRA_PUBLISH_SUBJECTS: Readonly<Record<BusUser, readonly string[]>> = {
   ],
   'audit-sink': [
     auditSubject('audit-sink'),
+    READ_STREAMS_MARK_SUBJECT,
     auditDeadSubject('file'),
     auditDeadSubject('webhook'),
     auditDeadSubject('ingest'),
@@ -243,6 +248,7 @@ const EXTRA_PUBLISH_SUBJECTS: Readonly<Record<BusUser, readonly string[]>> = {
   // Events whose hooks keep failing become dead letters.
   'hook-runner': [
     auditSubject('hook-runner'),
+    READ_STREAMS_MARK_SUBJECT,
     ...[EVENTS_STREAM, SERVICE_EVENTS_STREAM].map(streamInfoSubject),
     EVENTS_DEAD_SUBJECTS,
     ...GENERATION_EVENT_TYPES.map(eventSubject),

@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { zTimedBridgeKeyUse } from '../bridge/key-use.ts';
 import { int } from '../bus/codec.ts';
+import { zInstallationFault } from '../installation.ts';
 import { zDateJump } from './date-jump.ts';
 import { zFlowState } from './flows.ts';
 
@@ -54,6 +55,8 @@ export const zVitals = z.object({
   missing_audit_files: z.object({ count: zAmount, newest: z.string() }).optional(),
   /** The folders and certificate files that the process could not read. */
   unreadable: z.array(z.object({ path: z.string(), cause: z.string() })).optional(),
+  /** Sent by pillar-api and hook-runner, after 0.6.0. */
+  installation_fault: zInstallationFault.optional(),
   /** The process's clock when it responded. */
   clock_ms: int().optional(),
   /** Sent after 0.5.0, by a process that has paused deletion by age. */

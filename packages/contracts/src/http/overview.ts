@@ -53,6 +53,8 @@ const entryFields = {
 const zHealthReport = z.strictObject({
   at: zTime,
   ...entryFields,
+  /** The installation that the store belongs to. Absent until it has been matched with a keyring, and up to 0.6.0. */
+  installation_id: z.string().optional(),
   /** The same entries for people to read, with one for each cause. Absent if nothing differs, and up to 0.6.0. */
   condensed: z.strictObject(entryFields).optional(),
   /**

@@ -1,5 +1,6 @@
 import { hasOutline, LIMITS, readOutline } from '@colonnade/contracts';
 import { stringifyCanonical } from '@colonnade/value';
+import { readInstallationMark } from '../mutations/installation-mark.ts';
 import type { EstateStore, PillarFilter } from '../port.ts';
 import {
   type BatchLookups,
@@ -31,7 +32,7 @@ type Reads = RecordReads &
     | ('listScopePids' | 'readScopePage' | 'findScopeChange' | 'getBranch' | 'readStates' | 'readReasons')
     | ('findSavedResponse' | 'readOutbox' | 'getVersionBefore' | 'listDeleted' | 'listOutlines' | 'findMoves')
     | ('wasApplied' | 'listNewestChanges' | 'filterEverOutlined')
-    | 'getLease'
+    | ('getLease' | 'readInstallationMark')
   >;
 
 /**
@@ -88,6 +89,7 @@ export function createReads(
     findMoves: (key) => readInSnapshot((rows) => findMoves(rows, key)),
     readReasons: (ticks) => read((rows) => readReasons(rows, ticks)),
     wasApplied: (tick) => read((rows) => rows.has('notes', { id: toAppliedCommitNoteKey(tick) })),
+    readInstallationMark: () => read(readInstallationMark),
     getLease: (name) => read((rows) => rows.get('leases', name)),
     getBranch: (id) => readInSnapshot((rows) => readBranch(rows, id)),
     findSavedResponse: (scope) =>

@@ -1,5 +1,6 @@
 import type { PackedBatch } from '../mutations/batch.ts';
 import type { PackedImportChange } from '../mutations/import.ts';
+import type { InstallationMarkSwap } from '../mutations/installation-mark.ts';
 import type { MinionEvidence } from '../mutations/record-minion-evidence.ts';
 import type { BatchHeader } from '../mutations/transaction.ts';
 import type { RetentionPolicy } from '../port-history.ts';
@@ -36,6 +37,7 @@ export type WriterJobs = {
   swapSealed: { ask: readonly { pid: string; from: string; to: string }[]; answer: number };
   closeKids: { ask: readonly string[]; answer: undefined };
   writeRewrap: { ask: RewrapProgress; answer: undefined };
+  swapInstallationMark: { ask: InstallationMarkSwap; answer: boolean };
   rescue: { ask: undefined; answer: undefined };
   ping: { ask: undefined; answer: undefined };
 };

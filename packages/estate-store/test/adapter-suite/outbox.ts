@@ -66,6 +66,23 @@ export function testOutbox(create: h.CreateHarness): void {
     });
   });
 
+  test('only one of two processes sets the installation mark, and the clock stays', async () => {
+    await h.withStore(create, async (store) => {
+      const marks = ['first', 'second'];
+      const results = await Promise.all(
+        marks.map((to) => store.swapInstallationMark({ from: undefined, to })),
+      );
+      const from = await store.readInstallationMark();
+      assert.deepEqual(
+        marks.filter((_, i) => results[i]),
+        [from],
+      );
+      assert.equal(await store.swapInstallationMark({ from, to: 'third' }), true);
+      assert.equal(await store.readInstallationMark(), 'third');
+      assert.equal((await h.takeSnapshot(store)).clock.tick, 0);
+    });
+  });
+
   test('the last date and the expected services use the same leases as in 0.6.0', async () => {
     await h.withStore(create, async (store) => {
       const dates = createEstateDateStore(store);

@@ -41,6 +41,8 @@ export type EstateImportOptions = {
   replaceSecrets: boolean;
   confirm: string | undefined;
   showsEffects: boolean;
+  /** Called when the file turns out to be the export of a whole estate. */
+  onWholeExport?: () => void;
   /** Aborts the import, unless it is already committing. */
   signal: AbortSignal;
 };
@@ -167,7 +169,7 @@ function withoutEarlierContent(record: RecordChange): RecordChange {
 async function* planRecords(
   { store, checkRecord }: Estate,
   checks: Pick<Deps, 'schemas' | 'subscriptions'>,
-  { stream, format, principal, actor, dryRun, replaceSecrets }: EstateImportOptions,
+  { stream, format, principal, actor, dryRun, replaceSecrets, onWholeExport }: EstateImportOptions,
   { refuse, warn }: Pick<ImportReporter, 'refuse' | 'warn'>,
 ): AsyncGenerator<PlannedRecordWithLine> {
   const lookup = createImportLookup(store);
@@ -210,6 +212,7 @@ async function* planRecords(
       const record = 'fault' in entry ? entry.fault : entry.record;
       if (!(record instanceof ColonnadeError) && record.kind === 'estate') {
         truncationCheck.mark(record);
+        onWholeExport?.();
         continue;
       }
       truncationCheck.count();

@@ -1,6 +1,7 @@
 import { createTotalsBusRoute } from '../estate/totals.ts';
 import { createGenerateValuesBusRoute } from '../generated-values/generate-route.ts';
 import { createIdempotentRequestRunner } from '../http/idempotency.ts';
+import { guardBusRoute } from '../installation/guards.ts';
 import { createAffectedMinionsBusRoute } from '../minions/list-affected.ts';
 import { createRegisterMinionBusRoute } from '../minions/register-minion.ts';
 import { createMinionReportBusRoutes } from '../minions/states/record.ts';
@@ -29,7 +30,7 @@ export function addApiFeature(base: BaseContext, eventsFeature: EventsFeature) {
 }
 
 function listBusRoutes(
-  { config, store, bus, kms, keys, auditor, telemetry }: BaseContext,
+  { config, store, bus, kms, keys, auditor, telemetry, installation }: BaseContext,
   { estate, lifecycle }: EstateFeature,
 ) {
   const { minionsPerMaster, minionsPerMinute } = config;
@@ -39,7 +40,7 @@ function listBusRoutes(
   return [
     register,
     generate,
-    createAffectedMinionsBusRoute(store),
+    guardBusRoute(createAffectedMinionsBusRoute(store), installation),
     createTotalsBusRoute(store),
     ...createMinionReportBusRoutes(store, bus),
   ];

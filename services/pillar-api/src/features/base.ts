@@ -26,6 +26,8 @@ import type { PillarApiConfig } from '../config.ts';
 import { withWriteHealthTracking } from '../health/store-writes.ts';
 import { registerFirstAdmin, registerNewAdmin } from '../identity/bootstrap-token.ts';
 import { auditRetiredTokens, retireBootstrapTokens } from '../identity/retired-token.ts';
+import { guardBus, isJobPaused } from '../installation/guards.ts';
+import { createInstallationMonitor } from '../installation/monitor.ts';
 import { declineLeases, identityJobs } from '../jobs.ts';
 import { createKmsClient } from '../kms/kms.ts';
 import { createTelemetry } from '../telemetry.ts';
@@ -51,7 +53,10 @@ export async function openBaseContext(stack: AsyncDisposableStack, config: Pilla
   const retiredTokenIds = isRetired ? await retireBootstrapTokens(store) : [];
   const bootstrap = { store, file: config.bootstrapTokenFile, telemetry };
   await registerFirstAdmin(bootstrap);
-  const bus = stack.use(await connectService(SERVICE.name, config, logger, metrics));
+  const unguardedBus = stack.use(await connectService(SERVICE.name, config, logger, metrics));
+  const installation = createInstallationMonitor({ config, store, bus: unguardedBus, logger });
+  await installation.check();
+  const bus = guardBus(unguardedBus, installation);
   stack.use(
     monitorFileValidity(metrics, [
       [config.exchangeCaFile, checkCaFile],
@@ -60,17 +65,18 @@ export async function openBaseContext(stack: AsyncDisposableStack, config: Pilla
     ]),
   );
   const { auditor, auditTelemetry } = stack.use(
-    openAuditor({ bus, service: SERVICE.name, config, logger, metrics }),
+    openAuditor({ bus: unguardedBus, service: SERVICE.name, config, logger, metrics }),
   );
   const kms = createKmsClient(bus);
   const health = createReadinessTracker();
   health.addCheck('store', () => store.ping());
   health.addCheck('nats', () => bus.ping());
-  const jobs = createJobList(metrics);
+  const jobs = createJobList(metrics, (name) => isJobPaused(name, installation.getFault()));
   jobs.add(
     identityJobs({
       telemetry,
-      registerNewAdmin: () => registerNewAdmin({ ...bootstrap, kms, auditor }),
+      installation,
+      registerNewAdmin: () => registerNewAdmin({ ...bootstrap, kms, auditor, installation }),
       recordRetired: () => auditRetiredTokens(auditor, retiredTokenIds),
     }),
   );
@@ -91,6 +97,7 @@ export async function openBaseContext(stack: AsyncDisposableStack, config: Pilla
   return {
     ...resources,
     ...watchFitness(resources),
+    installation,
     dateGuard,
     signInSetup,
     isRetired,

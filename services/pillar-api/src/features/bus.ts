@@ -18,6 +18,7 @@ export async function serveBus(base: BaseContext, api: ApiFeature | undefined): 
   const readVitals = async () => ({
     ...(await readOwnVitals()),
     ...base.dateGuard.vitals(),
+    installation_fault: base.installation.getFault(),
     changing_grains: api?.changingGrains.list(),
   });
   busState.served = stack.use(

@@ -24,7 +24,10 @@ export type EstateFeature = ReturnType<typeof addEstateFeature>;
 /** Adds the pipeline that writes the estate, and the jobs that follow each write. */
 export function addEstateFeature(base: BaseContext) {
   const { stack, config, store, jobStore, bus, kms, auditor, telemetry, jobs, signInSetup, oidc } = base;
-  base.health.addCheck('outbox', () => checkOutbox(store, config.outboxMaxAgeMs));
+  // While the relay waits for the real data, the process must stay reachable to say so.
+  base.health.addCheck('outbox', () =>
+    base.installation.getFault() ? undefined : checkOutbox(store, config.outboxMaxAgeMs),
+  );
   const schemas = stack.use(createSchemaEngine());
   const relay = createOutboxRelay({ store, bus, telemetry, lease: defineLeases(jobStore, config).relay });
   // An entry that says "ended" is final, so a jump of the date must not write one. Readers check the expiry themselves.

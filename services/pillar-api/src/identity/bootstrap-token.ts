@@ -4,6 +4,7 @@ import { BOOTSTRAP_SUB, ColonnadeError, parseApiTokenId, startCall } from '@colo
 import type { EstateStore } from '@colonnade/estate-store';
 import { readPrivateText } from '@colonnade/service-kit';
 import { hashToken, isLiveAdmin } from '../auth/api-token.ts';
+import type { InstallationMonitor } from '../installation/monitor.ts';
 import type { KmsClient } from '../kms/kms.ts';
 import type { Telemetry } from '../telemetry.ts';
 import { isRetiredBootstrapToken } from './retired-token.ts';
@@ -41,12 +42,15 @@ export async function registerFirstAdmin(deps: Deps): Promise<void> {
  * @throws ColonnadeError if crypto-kms, the store or the audit stream does not respond
  */
 export async function registerNewAdmin(
-  deps: Deps & { kms: Pick<KmsClient, 'hasBootstrap'>; auditor: Auditor },
+  deps: Deps & { kms: Pick<KmsClient, 'hasBootstrap'>; auditor: Auditor; installation: InstallationMonitor },
 ): Promise<boolean> {
   const bootstrapToken = deps.file === undefined ? undefined : findToken(deps.file);
   if (bootstrapToken === undefined || (await deps.store.getToken(bootstrapToken.id)) !== undefined)
     return true;
   if (!(await deps.kms.hasBootstrap(bootstrapToken.id, startCall(KMS_TIMEOUT_MS)))) return false;
+  // Our admin must not gain access to another installation's store.
+  await deps.installation.check();
+  if (deps.installation.getFault()?.place === 'store') return false;
   const span = deps.auditor.begin({
     verb: 'create',
     requestURI: '/tokens',

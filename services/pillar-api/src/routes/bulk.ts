@@ -37,8 +37,9 @@ export function bulkRoutes(deps: RouteDeps): readonly Route[] {
         throw new ColonnadeError('overloaded', 'another import is under way; try again when it has finished');
       runningImports += 1;
       try {
+        const newStore = deps.installation.watchImport(call);
         const report = await importEstate(
-          { ...buildBulkDeps(deps, call), schemas: { ...schemas, check: checkStoredSchema } },
+          { ...buildBulkDeps(deps, newStore.call), schemas: { ...schemas, check: checkStoredSchema } },
           {
             // Do not destroy the stream if reading stops early, because the response uses the same connection.
             stream: body.stream.iterator({ destroyOnReturn: false }),
@@ -47,12 +48,14 @@ export function bulkRoutes(deps: RouteDeps): readonly Route[] {
             actor,
             confirm: query.confirm,
             signal: body.disconnectSignal,
+            onWholeExport: newStore.onWholeExport,
             showsEffects: query.effects === 'true',
             dryRun: query.dry_run === 'true',
             replaceSecrets: query.replace_secrets === 'true',
           },
         );
         if (query.dry_run !== 'true') recordAuditSummary(describeCounts(report.counts));
+        if (!report.dry_run) await newStore.onImported();
         return { body: report };
       } finally {
         runningImports -= 1;

@@ -12,6 +12,7 @@ import type { HistoryRetention } from '../estate/retention.ts';
 import type { GeneratedValueScheduler } from '../generated-values/generator.ts';
 import type { HealthExaminer } from '../health/examine.ts';
 import type { IdempotentRequestRunner } from '../http/idempotency.ts';
+import type { InstallationMonitor } from '../installation/monitor.ts';
 import type { KmsClient } from '../kms/kms.ts';
 import type { StateReliabilityMonitor } from '../minions/states/reliability.ts';
 import type { SchemaEngine } from '../schemas/schema-engine.ts';
@@ -26,6 +27,7 @@ import type { Telemetry } from '../telemetry.ts';
 export type RouteDeps = SignInSetup & {
   estate: Estate;
   kms: KmsClient;
+  installation: InstallationMonitor;
   dateGuard: ExtendedDateGuard;
   bus: Pick<
     Bus,

@@ -15,7 +15,7 @@ import { toVersionView } from './versions.ts';
 /**
  * Routes that summarize the estate and the installation: the audit log, health, counts and a minion's recent changes.
  */
-export function overviewRoutes({ estate, bus, examine }: RouteDeps): readonly Route[] {
+export function overviewRoutes({ estate, bus, examine, installation }: RouteDeps): readonly Route[] {
   const countMinions = createMinionCounter(estate);
   return [
     implement(
@@ -48,7 +48,9 @@ export function overviewRoutes({ estate, bus, examine }: RouteDeps): readonly Ro
       },
     ),
     implement('GET /health', async ({ principal, call }) => {
-      return { body: buildHealthReport(await examine(call), principal) };
+      const report = buildHealthReport(await examine(call), principal);
+      const id = installation.getStoreMark()?.installation;
+      return { body: { ...report, ...(id && { installation_id: id }) } };
     }),
     implement('DELETE /health/services/:name', async ({ params, call }) => {
       await forgetService(estate.store, params.name, (await examine(call)).survey?.services);

@@ -21,6 +21,7 @@ import type { FitnessMonitor } from '@colonnade/service-kit/fitness';
 import type { RateLimiter } from '@colonnade/service-kit/rate-limiter';
 import { pause } from '@colonnade/service-kit/scheduling';
 import { getHostRateKey, recordAcceptedKey } from '../http/host-rate-keys.ts';
+import type { InstallationMonitor } from '../installation/monitor.ts';
 import type { KmsClient } from '../kms/kms.ts';
 import { createNatsIntakeQueue } from '../service-events/intake.ts';
 import { createNatsIntakeHandlers, type NatsIntakeDeps } from '../service-events/over-nats.ts';
@@ -36,6 +37,7 @@ type ExchangeDeps = NatsIntakeDeps & {
   store: EstateStore;
   bus: Bus;
   kms: KmsClient;
+  installation: InstallationMonitor;
   rates: RateLimiter;
   telemetry: Telemetry;
   health: ReadinessTracker;
@@ -80,6 +82,7 @@ export function createExchangeGateway(config: ExchangeConfig, deps: ExchangeDeps
         logger: deps.logger,
         replicas: config.exchangeReplicas,
         attemptsS: config.deliveryAttemptsS,
+        getOwner: deps.installation.requireStoreMark,
         authenticate: (...login) => authenticateClient(deps, ...login),
         onPublication: config.apiRole === 'api' ? undefined : intake.enqueue,
         fitness: deps.fitness,

@@ -1,0 +1,88 @@
+import { createHmac } from 'node:crypto';
+import { type BusRoute, createBusRoute } from '@colonnade/bus';
+import {
+  ColonnadeError,
+  decode,
+  describeKeyringMismatch,
+  kmsDescribeInstallation,
+  kmsRecordStore,
+  LOST_DATA_PAGE,
+  zExpectedKeyring,
+} from '@colonnade/contracts';
+import type { KekProvider, Keyring, KmsStateStore } from '@colonnade/keyring';
+import { z } from 'zod';
+import type { Mac } from './mac-key.ts';
+
+const FILE = 'installation.json';
+const FORMAT = 'colonnade-installation/1';
+const zInstallationFile = z.object({ format: z.literal(FORMAT), id: z.string() });
+
+type Deps = {
+  shared: KmsStateStore;
+  mac: Mac;
+  keys: KekProvider;
+  keyring: Keyring | undefined;
+  /** The name of the only key, if there is no keyring. */
+  fixedKid: string;
+};
+
+/**
+ * Opens the installation's identity. The ID is derived from a key that every release has created, so a backup from
+ * before there were IDs gives the same one.
+ */
+export async function openInstallation({ shared, mac, keys, keyring, fixedKid }: Deps) {
+  const id =
+    (await shared.read(FILE, zInstallationFile))?.id ?? mac(Buffer.from(FORMAT).toString('hex')).slice(0, 32);
+  const listKids = () => keyring?.versions().map(({ kid }) => kid) ?? (keys.find(fixedKid) ? [fixedKid] : []);
+  const describe = (kids: readonly string[]) => ({
+    installation: id,
+    keys: kids.map((kid) => ({ kid, fingerprint: computeFingerprint(keys, kid) })),
+  });
+  /** A running process never loses a key, so an expectation that it has met needs no second check. */
+  let lastMet: string | undefined;
+
+  async function requireKeyring(expectation: string): Promise<void> {
+    const expected = decode(zExpectedKeyring, Buffer.from(expectation, 'base64url'));
+    const findMismatch = () => describeKeyringMismatch(expected, describe(listKids()));
+    // Another replica may have just created the key.
+    if (findMismatch() !== undefined) await keyring?.refresh();
+    const mismatch = findMismatch();
+    // Without any key, the routes have a more helpful error.
+    if (mismatch !== undefined && listKids().length > 0)
+      throw new ColonnadeError(
+        'conflict',
+        `${mismatch}. Put the real data back: run "colonnade health", and see ${LOST_DATA_PAGE}`,
+        { reason: 'installation_mismatch' },
+      );
+    lastMet = expectation;
+  }
+
+  const routes = [
+    createBusRoute(kmsRecordStore, async ({ installation }) => {
+      if (installation === id) await shared.create(FILE, zInstallationFile, { format: FORMAT, id });
+      return {};
+    }),
+    createBusRoute(kmsDescribeInstallation, async ({ refresh }) => {
+      if (refresh) await keyring?.refresh();
+      return { ...describe(listKids()), has_store: await shared.has(FILE) };
+    }),
+  ];
+  return {
+    routes: routes.map((route) => ({ ...route, isOptional: true })),
+    /** Makes a route refuse a caller that expects another keyring. */
+    guard: (guarded: BusRoute): BusRoute => ({
+      ...guarded,
+      handle: (message, call) =>
+        !call.expectedKeyring || call.expectedKeyring === lastMet
+          ? guarded.handle(message, call)
+          : requireKeyring(call.expectedKeyring).then(() => guarded.handle(message, call)),
+    }),
+  };
+}
+
+function computeFingerprint(keys: KekProvider, kid: string): string | null {
+  const key = keys.find(kid)?.key;
+  return key
+    ? createHmac('sha256', key).update('colonnade key fingerprint').digest('hex').slice(0, 32)
+    : null;
+}

@@ -1,0 +1,118 @@
+import type { Bus } from '@colonnade/bus';
+import {
+  describeKeyringMismatch,
+  encode,
+  type InstallationFault,
+  type KeyringIdentity,
+  kmsDescribeInstallation,
+  kmsRecordStore,
+  STREAMS_MARK_SUBJECT,
+  type StreamsMark,
+  startCall,
+  zStreamsMark,
+} from '@colonnade/contracts';
+import type { EstateStore } from '@colonnade/estate-store';
+import type { Logger } from '@colonnade/service-kit';
+import type { PillarApiConfig } from '../config.ts';
+import { readClockAndChangedKeys } from '../estate/read-snapshot.ts';
+import { createKmsClient } from '../kms/kms.ts';
+import { computeStartOverCode, describeFault, findMismatch, isKekReplaced, type Marks } from './compare.ts';
+import { canDecryptSecrets, readOrCreateMark, type StoreMark, swapMark } from './store-mark.ts';
+
+export type InstallationDeps = {
+  config: Pick<PillarApiConfig, 'startOver' | 'storeRestored'>;
+  store: EstateStore;
+  bus: Bus;
+  logger: Logger;
+};
+
+/** What this process last saw. */
+export type InstallationState = {
+  store?: StoreMark;
+  streams?: StreamsMark | undefined;
+  fault?: InstallationFault | undefined;
+  /** Whether all three places have agreed since the process started. */
+  hasAgreed?: boolean;
+  /** Each test of the secrets is audited, so its result is kept until the store or the keyring changes. */
+  sample?: { of: string; canDecrypt: boolean | undefined };
+};
+
+const KMS_TIMEOUT_MS = 2000;
+
+/**
+ * Compares the store, the keyring and the streams, and marks those that agree. The store is marked first, so that a
+ * crash never leaves an empty store that looks lost.
+ * @param refresh makes crypto-kms look for keys that its replicas have just created
+ * @throws ColonnadeError if the store fails, or a mark cannot be written
+ */
+export async function reconcileMarks(
+  deps: InstallationDeps,
+  state: InstallationState,
+  refresh = false,
+): Promise<void> {
+  const { store, bus, logger } = deps;
+  const marks = await readMarks(deps, state, refresh);
+  const { keyring } = marks;
+  const mismatch = findMismatch(marks);
+  // Another process may have been writing the marks while they were read.
+  if (mismatch !== undefined && !refresh) return await reconcileMarks(deps, state, true);
+  if (keyring === undefined && state.fault !== undefined && state.fault.place !== 'streams') return;
+  if (keyring === undefined || (mismatch !== undefined && !isAccepted(deps, state, marks))) {
+    state.fault = mismatch && describeFault(mismatch, marks);
+    return;
+  }
+  const mark = buildMark(marks, keyring, mismatch !== undefined);
+  const isChanged = JSON.stringify(mark) !== JSON.stringify(marks.store);
+  if (isChanged && !(await swapMark(store, marks.store, mark))) return await reconcileMarks(deps, state);
+  state.store = mark;
+  const streams = { installation: keyring.installation, former_ids: [...(mark.formerIds ?? [])] };
+  if (mismatch !== undefined) {
+    await bus.putEntry(STREAMS_MARK_SUBJECT, encode(zStreamsMark, streams));
+    logger.warn({ cause: mismatch.cause }, `continuing as the installation ${keyring.installation}`);
+  } else if (findMismatch({ ...marks, store: mark })) return await reconcileMarks(deps, state);
+  state.fault = undefined;
+  state.hasAgreed ||= marks.hasReadStreams;
+  if (marks.hasReadStreams && marks.streams === undefined)
+    await bus.putEntry(STREAMS_MARK_SUBJECT, encode(zStreamsMark, streams), { ifAbsent: true });
+  if (marks.hasReadStreams) state.streams = streams;
+  if (!keyring.has_store)
+    await bus.request(kmsRecordStore, { installation: keyring.installation }, startCall(KMS_TIMEOUT_MS));
+}
+
+async function readMarks({ store, bus }: InstallationDeps, state: InstallationState, refresh: boolean) {
+  const mark = await readOrCreateMark(store);
+  state.store = mark;
+  const [identity, streams] = await Promise.allSettled([
+    bus.request(kmsDescribeInstallation, { refresh }, startCall(KMS_TIMEOUT_MS)),
+    bus.readInstallationMark(),
+  ]);
+  const hasReadStreams = streams.status === 'fulfilled';
+  if (hasReadStreams) state.streams = streams.value;
+  const keyring = identity.status === 'fulfilled' ? identity.value : undefined;
+  const marks = { store: mark, keyring, streams: state.streams, hasReadStreams };
+  if (keyring === undefined || (mark.installation !== undefined && !isKekReplaced(marks))) return marks;
+  const of = JSON.stringify([keyring, (await readClockAndChangedKeys(store)).clock]);
+  if (state.sample?.of !== of)
+    state.sample = { of, canDecrypt: await canDecryptSecrets(store, createKmsClient(bus)) };
+  return { ...marks, canDecrypt: state.sample.canDecrypt };
+}
+
+/** A store and a keyring that were restored together take over the streams that they find at that start. */
+function isAccepted({ config }: InstallationDeps, { hasAgreed }: InstallationState, marks: Marks): boolean {
+  if (config.startOver === computeStartOverCode(marks)) return true;
+  const { installation, key } = marks.store;
+  if (!config.storeRestored || hasAgreed || installation === undefined || marks.keyring === undefined)
+    return false;
+  return describeKeyringMismatch({ installation, key }, marks.keyring) === undefined;
+}
+
+function buildMark(
+  { store, streams }: Marks,
+  { installation, keys }: KeyringIdentity,
+  takesOver: boolean,
+): StoreMark {
+  const mark = { ...store, installation, key: keys.at(-1) };
+  if (!takesOver) return mark;
+  const ids = [store.formerIds, store.installation, streams?.installation].flatMap((id) => id ?? []);
+  return { ...mark, formerIds: [...new Set(ids)].filter((id) => id !== installation) };
+}

@@ -1,0 +1,52 @@
+import { randomUUID } from 'node:crypto';
+import type { InboxOwner } from '@colonnade/bus';
+import { type ExpectedKeyring, startCall, TGT_TYPES } from '@colonnade/contracts';
+import type { EstateStore } from '@colonnade/estate-store';
+import type { KmsClient } from '../kms/kms.ts';
+import { findUndecryptable } from '../kms/kms-check.ts';
+
+/** What a store knows about itself. It has no `installation` until it has been matched with a keyring. */
+export type StoreMark = InboxOwner & Pick<ExpectedKeyring, 'key'> & { isImported?: boolean };
+
+const SAMPLES_PER_KEY = 20;
+const SAMPLE_TIMEOUT_MS = 5000;
+
+/** Reads the mark, and gives the store its ID if it has none. */
+export async function readOrCreateMark(store: EstateStore): Promise<StoreMark> {
+  const text = await store.readInstallationMark();
+  if (text !== undefined) return JSON.parse(text);
+  await swapMark(store, undefined, { storeId: randomUUID(), wasEmpty: await isEmpty(store) });
+  return await readOrCreateMark(store);
+}
+
+/** @returns false if another process has changed the mark */
+export function swapMark(store: EstateStore, from: StoreMark | undefined, to: StoreMark): Promise<boolean> {
+  return store.swapInstallationMark({ from: from && JSON.stringify(from), to: JSON.stringify(to) });
+}
+
+async function isEmpty(store: EstateStore): Promise<boolean> {
+  const page = { after: undefined, limit: 1 };
+  return (
+    (await store.listMasters()).length === 0 &&
+    (await store.listServices(page)).rows.length === 0 &&
+    (await store.listPillars({ tgtTypes: TGT_TYPES }, page)).rows.length === 0
+  );
+}
+
+/**
+ * Whether crypto-kms can decrypt the store's secrets, or undefined if there are none. One is proof enough, so a few
+ * damaged values don't matter.
+ */
+export async function canDecryptSecrets(
+  store: EstateStore,
+  kms: Pick<KmsClient, 'check'>,
+): Promise<boolean | undefined> {
+  let hasSecrets = false;
+  for (const kid of (await store.countKeyUse()).keys()) {
+    const { rows } = await store.listSealed(kid, { after: undefined, limit: SAMPLES_PER_KEY });
+    const samples = rows.map((row) => ({ context: row, value: row.value }));
+    if ((await findUndecryptable(kms, samples, startCall(SAMPLE_TIMEOUT_MS))).size < rows.length) return true;
+    hasSecrets ||= rows.length > 0;
+  }
+  return hasSecrets ? false : undefined;
+}
