@@ -102,6 +102,21 @@ test('a merge has no lookup secret unless it refers to one, and a visible pillar
   await assert.rejects(write.pillar(WEB, 'colonnade_secret/new', 'text', true), /is not hidden/u);
 });
 
+test('an import takes a hidden secret without a warning, and refuses a visible one', async () => {
+  const send = (record: object) =>
+    fetch(`${world.stack.api.url}/import`, {
+      method: 'POST',
+      headers: {
+        authorization: `Bearer ${world.stack.secrets.adminToken}`,
+        'content-type': 'application/x-ndjson',
+      },
+      body: JSON.stringify({ kind: 'pillar', ...WEB, name: 'colonnade_secret/imported', ...record }),
+    }).then((response) => response.text());
+  assert.match(await send({ value: 'text' }), /is not hidden.*nothing was imported/u);
+  assert.doesNotMatch(await send({ outline: { '!secret': 'text' }, hidden: true }), /detail/u);
+  assert.deepEqual(await ask({ secret: 'imported' }), { 'colonnade_secret/imported': 'text' });
+});
+
 test("a lookup stays within the minion's scopes, where the nearest secret wins", async () => {
   await write.minion('m1', 'web-2', ['web']);
   const bytes = { '!binary': '/wA=' };

@@ -46,7 +46,8 @@ class Lookups(unittest.TestCase):
         for module in (lookup, pillar):
             self.enterContext(mock.patch.multiple(module, ask=self.answer, import_redis=lambda: None))
         self.enterContext(mock.patch.object(inventory, "in_time", return_value="digest"))
-        self.enterContext(mock.patch.object(logging.getLogger("salt.pillar"), "disabled", True))
+        for name in ("salt.pillar", "salt.utils.templates"):
+            self.enterContext(mock.patch.object(logging.getLogger(name), "disabled", True))
 
     def write(self, files: dict[str, str]) -> None:
         for name, text in files.items():

@@ -3,6 +3,7 @@ import {
   type BulkFormat,
   type CallContext,
   ColonnadeError,
+  getLookupName,
   hasOutline,
   type ImportReport,
   MERGE_OPTIONS_PILLAR,
@@ -79,6 +80,7 @@ export async function importEstate(
   const isKept = ({ kind, before, after }: RecordChange) =>
     keepsPillars ||
     kind !== 'pillar' ||
+    getLookupName(after?.name ?? '') !== undefined ||
     listPerMinionRecipes(before).length + listPerMinionRecipes(after).length > 0;
   const mutations: ImportChange[] = [];
   const records: RecordChange[] = [];
