@@ -49,6 +49,11 @@ test('writing an installer again creates no credentials, and max_token_days appl
     return await readFile(path.join(cli.dir, 'join'));
   };
   assert.ok((await write()).equals(await write()));
+  const { installation_id } = await api.call('GET /health', {});
+  assert.ok(installation_id);
+  assert.partialDeepStrictEqual(await prepareInstallerFile(path.join(cli.dir, 'join'), 'east'), {
+    installation_id,
+  });
   const lifetimes = (await listTokens('east')).map(
     (token) => Date.parse(String(token.expires_at)) - Date.parse(token.created_at),
   );

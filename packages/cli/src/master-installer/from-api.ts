@@ -7,6 +7,7 @@ import type { Session } from '../session.ts';
 import { escapeLine } from '../terminal/escape.ts';
 import { readTextFile } from '../terminal/input.ts';
 import { getAllFields, showResult } from '../terminal/results.ts';
+import { fetchInstallationId } from './installation-id.ts';
 import {
   describeInstaller,
   type ModuleSettings,
@@ -60,7 +61,11 @@ export async function createMasterWithInstaller(
   const rules = buildMasterAclRules(id, files['redis-password']);
   if (local) await addLocalRedisPassword(local, user, rules);
   const connection = await addTokens({ api, out }, id, { options, files }, body.token_lifetime_s);
-  await writeInstaller(session, file, { ...connection, redis_wait_s: local ? LOCAL_WAIT_S : 0 });
+  await writeInstaller(session, file, {
+    ...connection,
+    installation_id: await fetchInstallationId(api, session),
+    redis_wait_s: local ? LOCAL_WAIT_S : 0,
+  });
   const created = Object.entries({ token: 'a new master token', 'inventory-token': 'a new inventory token' })
     .filter(([name]) => connection.files[name] !== files[name])
     .map(([, description]) => description);

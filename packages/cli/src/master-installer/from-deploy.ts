@@ -2,6 +2,7 @@ import { getCACertificates } from 'node:tls';
 import { createTypedApiClient } from '@colonnade/api-client';
 import type { Installation } from '@colonnade/deploy';
 import { type Session, trustCaFile } from '../session.ts';
+import { fetchInstallationId } from './installation-id.ts';
 import { writeInstaller } from './installer-file.ts';
 import { addTokens } from './tokens.ts';
 
@@ -40,6 +41,7 @@ export async function writeDeployedInstaller(
   }
   await writeInstaller(session, file, {
     ...connection,
+    installation_id: await fetchInstallationId(api, session),
     redis_wait_s: config.kubernetes ? KUBERNETES_WAIT_S : 0,
   });
 }

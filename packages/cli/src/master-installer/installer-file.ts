@@ -18,6 +18,7 @@ export type MasterConnection = ModuleSettings & {
   expiring_token_ids: string[];
   inventory_warnings: string[];
   redis_wait_s: number;
+  installation_id?: string | undefined;
 };
 
 export const INSTALLER_OPTION = {
