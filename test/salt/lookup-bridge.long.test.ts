@@ -9,6 +9,7 @@ import {
   COMPARE_PILLAR_EVENT,
   encodeBridgeRequest,
   GET_PILLAR_EVENT,
+  type MinionStatus,
 } from '@colonnade/contracts';
 import type { BridgeClient } from '@colonnade/embedded';
 import { soakTest } from '@colonnade/test-support/soak-test';
@@ -54,8 +55,7 @@ async function ask(fields: Partial<BridgeRequest>): Promise<unknown> {
 const assertRefused = async (fields: Partial<BridgeRequest>, error: RegExp) =>
   assert.match(String(await ask(fields)), error);
 const get = async <T>(url: string) => toPlain((await world.api.call('GET', url)).value ?? null) as T;
-const fetchState = async (id: string) =>
-  (await get<{ status: { state: string; last_request_at?: string } }>(`/masters/m1/minions/${id}`)).status;
+const fetchState = (id: string) => get<MinionStatus>(`/masters/m1/minions/${id}`);
 
 /** Returns a minion's digest of its secrets, from a generation that includes every write so far. */
 async function readDigest(minion: string): Promise<string | undefined> {
@@ -88,7 +88,7 @@ test('a lookup is audited by minion and secret, and only a failure changes the s
       ['web-1', '/bridge/m1/web-1/secrets/db%2Fpassword', password.pid, 200],
     ],
   );
-  await waitFor('the failure', async () => (await fetchState('db-1')).state === 'failing', WAIT);
+  await waitFor('the failure', async () => (await fetchState('db-1')).state === 'failed', WAIT);
   assert.equal((await fetchState('web-1')).last_request_at, undefined);
 });
 

@@ -37,7 +37,7 @@ def look_up_secret(name: str) -> object:
     """Return a secret for the pillar that Salt is compiling. After one failure, that pillar gets no more secrets."""
     compilation = find_compilation()
     if compilation is None:
-        raise RuntimeError(f"{LOOKUP_FUNCTION} works only in pillar files. Look the secret up there, and use pillar.get")
+        raise RuntimeError(f"{LOOKUP_FUNCTION} works only in pillar files. Elsewhere, use pillar.get")
     if _substitutes:
         return _substitutes[-1](compilation.minion, name)
     if compilation.failure is None:
