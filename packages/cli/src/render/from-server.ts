@@ -8,6 +8,7 @@ import { listMastersWithMinion } from '../find-master.ts';
 import type { Session } from '../session.ts';
 import { createProgress } from '../terminal/output.ts';
 import { createGpgEncryptor } from './gpg.ts';
+import { type LookupSource, renderLookups } from './lookups.ts';
 import { describeMergeFailures, formatDidYouMean, type MergeFailure } from './merge-failures.ts';
 import { prepareMinionMerge } from './merge-minion.ts';
 import { revealPillar } from './reveal.ts';
@@ -42,6 +43,7 @@ export async function renderFromServer(session: Session, options: Options): Prom
   const plaintexts = new Map<PillarRecord, Value>();
   const failures: MergeFailure[] = [];
   let revealedCount = 0;
+  let lookupSource: LookupSource | undefined;
 
   async function* renderMinions(): AsyncGenerator<RenderedMinion> {
     using progress = createProgress();
@@ -57,14 +59,30 @@ export async function renderFromServer(session: Session, options: Options): Prom
     progress.update('Reading the estate');
     const estate = await readServerEstate(api, master.id);
     const minions = chooseMinions(estate.minions, master.id, options.minion);
+    const getScopePillars = (scope: string) => estate.scopes.get(scope) ?? [];
+    const decrypt = async (record: PillarRecord) => {
+      if (!plaintexts.has(record)) plaintexts.set(record, await revealPillar(api, record, revealOptions));
+      return plaintexts.get(record) ?? null;
+    };
+    if (estate.hasLookups)
+      lookupSource = {
+        master: master.id,
+        minions: minions.map((minion) => ({ ...minion, grains: estate.grains.get(minion.id) })),
+        // The minions that --minion leaves out would pass for new ones, and miss their overrides.
+        servesNewMinions: options.minion.length === 0 && master.on_unknown_minion === 'register',
+        envs: options.env,
+        tree: estate.tree,
+        rules: estate.rules,
+        getScopePillars,
+        decrypt,
+      };
     for (const [index, minion] of minions.entries()) {
       progress.update(`Rendered ${index} of ${formatQuantity(minions.length, 'minion')}`);
       const { id } = minion;
       try {
-        const getScopePillars = (scope: string) => estate.scopes.get(scope) ?? [];
         const { keys, build } = prepareMinionMerge(minion, options.env, estate.tree, getScopePillars);
         for (const record of keys.flatMap(({ layers }) => layers).filter(needsDecryption))
-          if (!plaintexts.has(record)) plaintexts.set(record, await revealPillar(api, record, revealOptions));
+          await decrypt(record);
         const { collections, ...built } = build(plaintexts, estate.grains.get(id));
         // Top files may still target collections after Colonnade is gone.
         yield { id, ...built, ...(options.listsCollections && { status: { collections } }) };
@@ -80,6 +98,7 @@ export async function renderFromServer(session: Session, options: Options): Prom
     signal,
     note: out.note,
     secrets: { master: master.id, encrypt },
+    renderLookups: () => lookupSource && renderLookups(lookupSource, out.note),
   });
   const envs = master.envs.filter((env) => env !== 'base' && !options.env.includes(env));
   if (envs.length > 0) out.note(`These environments were left out: ${envs.join(', ')}. Add them with --env.`);

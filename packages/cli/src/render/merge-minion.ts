@@ -25,7 +25,8 @@ export function prepareMinionMerge(
 ) {
   const { scopes } = resolveScopes([AUTO_ENV, ...envs].join(), minion, tree);
   const merged = mergeScopes(scopes, getScopePillars);
-  const keys = dropUnreferencedHiddenKeys(toLayeredPillarKeys(merged));
+  const allKeys = toLayeredPillarKeys(merged);
+  const keys = dropUnreferencedHiddenKeys(allKeys);
   const build = (plaintexts: ReadonlyMap<PillarRecord, Value>, grains: ValueObject | undefined) => {
     const { pillar, marked } = buildPillar(
       keys,
@@ -39,5 +40,5 @@ export function prepareMinionMerge(
       collections: withAncestors(minion.collections, tree),
     };
   };
-  return { keys, build };
+  return { scopes, allKeys, keys, build };
 }

@@ -1,5 +1,5 @@
 import type { ListResponseItem, TypedApiClient } from '@colonnade/api-client';
-import { joinOutline, LIMITS } from '@colonnade/contracts';
+import { type CollectionRule, isLookupSecret, joinOutline, LIMITS } from '@colonnade/contracts';
 import { joinMemberships, type PillarRecord } from '@colonnade/estate-store';
 import { createCollectionTree, getInventoryGrains, listPillarGrainPaths } from '@colonnade/merge';
 import type { Value } from '@colonnade/value';
@@ -28,6 +28,10 @@ export async function readServerEstate(api: TypedApiClient, master: string) {
       id,
       ...joinMemberships(collections, rule_collections),
     })),
+    rules: collections.flatMap(({ id, rule }) =>
+      rule === undefined ? [] : { id, rule: rule as CollectionRule },
+    ),
+    hasLookups: pillars.some(isLookupSecret),
     scopes: Map.groupBy(pillars, ({ pillarenv }) => pillarenv),
     grains: new Map(
       inventories.map(({ minion_id, facts }) => [minion_id, getInventoryGrains({ facts: facts as Value })]),

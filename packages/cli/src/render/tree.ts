@@ -12,6 +12,8 @@ import { rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { formatQuantity } from '@colonnade/contracts';
 import { createFileErrorHandler, usageErrorWithoutHelp } from '../errors.ts';
+import { formatLookupFiles } from './lookup-files.ts';
+import type { RenderedLookups } from './lookups.ts';
 import { formatNameList } from './merge-failures.ts';
 import { createSlsFormatter, type RenderedMinion, TOP_FILE_CONTENT, toSlsName } from './sls.ts';
 
@@ -20,10 +22,16 @@ type Options = {
   note?: (text: string) => void;
   /** Set for a tree with a master's real secrets. `encrypt` turns a file's text into an armored PGP message. */
   secrets?: { master: string; encrypt: (text: string) => Promise<string> };
+  /** Called after the last minion. Returns undefined if the estate has no lookup secrets. */
+  renderLookups?: () => Promise<RenderedLookups> | undefined;
 };
 
 const TOP_FILE_NAME = 'top.sls';
 const MINIONS_DIR = 'minions';
+const LOOKUPS_DIR = 'colonnade_lookups';
+const LOOKUP_DIRS = [LOOKUPS_DIR, `${LOOKUPS_DIR}/modules`, `${LOOKUPS_DIR}/secrets`];
+const RENDERED_DIRS = [MINIONS_DIR, ...LOOKUP_DIRS];
+const IGNORED_NAMES = new Set(['.DS_Store', '__pycache__']);
 /** Lists the files of the last run in the format of `sha256sum`. It is inside `minions`, so both change together. */
 const CHECKSUMS_FILE = `${MINIONS_DIR}/.rendered`;
 /** Starts the first line of the checksums of an encrypted tree, and is followed by the master's ID. */
@@ -54,10 +62,18 @@ export async function writePillarTree(
     const count = await writeDraft(draft, minions, options);
     const newFiles = new Set(listMinionFiles(draft));
     const removedFiles = listMinionFiles(folder).filter((name) => !newFiles.has(name));
-    if (existsSync(path.join(folder, MINIONS_DIR)))
-      renameSync(path.join(folder, MINIONS_DIR), path.join(draft, 'old'));
-    for (const name of [MINIONS_DIR, TOP_FILE_NAME])
-      renameSync(path.join(draft, name), path.join(folder, name));
+    for (const name of [LOOKUPS_DIR, MINIONS_DIR]) {
+      if (existsSync(path.join(folder, name)))
+        renameSync(path.join(folder, name), path.join(draft, `old-${name}`));
+      // Only the lookups are optional. If the minions are missing, another run has taken the draft away.
+      if (name === MINIONS_DIR || existsSync(path.join(draft, name)))
+        renameSync(path.join(draft, name), path.join(folder, name));
+    }
+    renameSync(path.join(draft, TOP_FILE_NAME), path.join(folder, TOP_FILE_NAME));
+    if (existsSync(path.join(folder, LOOKUPS_DIR)))
+      options.note?.(
+        `For pillar files that call colonnade.secret, add ${path.resolve(folder, LOOKUPS_DIR)} to Salt's module_dirs.`,
+      );
     if (removedFiles.length > 0)
       options.note?.(
         `Removed ${formatQuantity(removedFiles.length, 'minion')} that only the previous tree had: ${formatNameList(removedFiles)}.`,
@@ -78,7 +94,7 @@ export async function writePillarTree(
 async function writeDraft(
   draft: string,
   minions: Iterable<RenderedMinion> | AsyncIterable<RenderedMinion>,
-  { signal, secrets }: Options,
+  { signal, secrets, renderLookups }: Options,
 ): Promise<number> {
   const checksums: string[] = [];
   const add = (file: string, text: string): Promise<void> => {
@@ -95,6 +111,14 @@ async function writeDraft(
     signal.throwIfAborted();
   }
   const count = checksums.length;
+  const lookups = await renderLookups?.();
+  if (lookups !== undefined) {
+    for (const dir of LOOKUP_DIRS) mkdirSync(path.join(draft, dir));
+    for await (const { file, text } of formatLookupFiles(lookups, secrets?.encrypt)) {
+      await add(`${LOOKUPS_DIR}/${file}`, text);
+      signal.throwIfAborted();
+    }
+  }
   await add(TOP_FILE_NAME, TOP_FILE_CONTENT);
   if (secrets !== undefined) checksums.unshift(`${SECRETS_HEADER_PREFIX}${secrets.master}`);
   await writeFile(path.join(draft, CHECKSUMS_FILE), `${checksums.join('\n')}\n`);
@@ -121,14 +145,13 @@ function assertNoForeignFiles(folder: string): void {
     );
   if (has(TOP_FILE_NAME) && !knownChecksums.has(formatChecksumLine(TOP_FILE_NAME, read(TOP_FILE_NAME))))
     throw editedFileError(TOP_FILE_NAME);
-  for (const entry of has(MINIONS_DIR)
-    ? readdirSync(path.join(folder, MINIONS_DIR), { withFileTypes: true })
-    : []) {
-    const file = `${MINIONS_DIR}/${entry.name}`;
-    if (file === CHECKSUMS_FILE || entry.name === '.DS_Store') continue;
-    if (!entry.isFile() || !knownChecksums.has(formatChecksumLine(file, read(file))))
-      throw editedFileError(file);
-  }
+  for (const dir of RENDERED_DIRS.filter(has))
+    for (const entry of readdirSync(path.join(folder, dir), { withFileTypes: true })) {
+      const file = `${dir}/${entry.name}`;
+      if (file === CHECKSUMS_FILE || RENDERED_DIRS.includes(file) || IGNORED_NAMES.has(entry.name)) continue;
+      if (!entry.isFile() || !knownChecksums.has(formatChecksumLine(file, read(file))))
+        throw editedFileError(file);
+    }
 }
 
 /** An encrypted tree may be the only copy of a master's secrets, and the master may be serving it. */

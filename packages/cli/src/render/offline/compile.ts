@@ -9,10 +9,11 @@ import {
 } from '@colonnade/merge';
 import type { Value, ValueObject } from '@colonnade/value';
 import { formatReference } from '@colonnade/value/outline';
+import type { LookupSource } from '../lookups.ts';
 import { prepareMinionMerge } from '../merge-minion.ts';
 import type { FileEstate, FilePillar } from './estate.ts';
 import { buildInventory } from './grains.ts';
-import type { MinionToRender } from './render-targets.ts';
+import type { MinionToRender, RenderTargets } from './render-targets.ts';
 import { type SimulatedStoredPillar, simulateStoredPillar } from './stored-pillar.ts';
 import type { TestSecretLookup } from './test-secrets.ts';
 import { fakeWholeSecret } from './whole-secret.ts';
@@ -20,6 +21,7 @@ import { fakeWholeSecret } from './whole-secret.ts';
 export type PillarCompiler = {
   /** @throws ColonnadeError `value_invalid` */
   compile(minion: MinionToRender): { pillar: ValueObject; marked: string[]; collections: string[] };
+  toLookupSource(fleet: RenderTargets): LookupSource;
   /** The paths of the secrets that got a stand-in although their shape is unknown. */
   guessedPaths: { wholePillars: ReadonlySet<string>; fields: ReadonlySet<string> };
 };
@@ -38,15 +40,17 @@ export function createPillarCompiler(
     return stored;
   }
 
-  function compile({ master, id, explicitCollections, grains }: MinionToRender) {
+  function listCollections({ master, id, explicitCollections, grains }: MinionToRender): string[] {
     const candidate = { master, id, facts: grains && rules.length > 0 ? buildInventory(grains) : undefined };
     const ruleCollections = rules
       .filter(({ rule }) => matchesRule(rule, candidate))
       .map((collection) => collection.id);
-    const collections = [
-      ...limitRuleMemberships(explicitCollections, ruleCollections),
-      ...explicitCollections,
-    ];
+    return [...limitRuleMemberships(explicitCollections, ruleCollections), ...explicitCollections];
+  }
+
+  function compile(minion: MinionToRender) {
+    const { master, id, grains } = minion;
+    const collections = listCollections(minion);
     const facts = buildMinionNameFacts(master, id);
     const { keys, build } = prepareMinionMerge({ master, id, collections }, envs, tree, (scope) =>
       (byScope.get(scope) ?? []).map((pillar) => getStoredPillar(facts, pillar)),
@@ -67,5 +71,28 @@ export function createPillarCompiler(
     return build(plaintexts, getInventoryGrains(inventory));
   }
 
-  return { compile, guessedPaths };
+  function toLookupSource({ master, minions }: RenderTargets): LookupSource {
+    return {
+      master,
+      minions: minions.map((minion) => ({
+        id: minion.id,
+        collections: listCollections(minion),
+        grains: getInventoryGrains(minion.grains && { facts: { properties: { grains: minion.grains } } }),
+      })),
+      servesNewMinions: true,
+      envs,
+      tree,
+      rules,
+      getScopePillars(scope, id) {
+        const facts = buildMinionNameFacts(master, id);
+        return (byScope.get(scope) ?? []).map((pillar) => getStoredPillar(facts, pillar));
+      },
+      decrypt(record, key, keys) {
+        const layer = record as SimulatedStoredPillar;
+        return layer.plaintext === undefined ? fakeWholeSecret(layer, key, keys) : layer.plaintext;
+      },
+    };
+  }
+
+  return { compile, toLookupSource, guessedPaths };
 }

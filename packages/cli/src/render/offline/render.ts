@@ -1,10 +1,12 @@
 import path from 'node:path';
+import { isLookupPillar } from '@colonnade/api-client/lookups';
 import { ColonnadeError, formatQuantity } from '@colonnade/contracts';
 import type { FileProblem } from '@colonnade/estate-files';
 import { fromPlain } from '@colonnade/value';
 import { EXIT, usageErrorWithoutHelp } from '../../errors.ts';
 import type { Session } from '../../session.ts';
 import { createProgress } from '../../terminal/output.ts';
+import { renderLookups } from '../lookups.ts';
 import {
   describeMergeFailures,
   formatNameList,
@@ -63,6 +65,10 @@ export async function renderOffline(
   const count = await writePillarTree(options.out, compileAll(fleet, compiler, options, out.note), {
     signal,
     note: out.note,
+    renderLookups: () =>
+      estate.pillars.some(isLookupPillar)
+        ? renderLookups(compiler.toLookupSource(fleet), out.note)
+        : undefined,
   });
   const wholePillars = [...compiler.guessedPaths.wholePillars].sort();
   const fields = [...compiler.guessedPaths.fields].sort();

@@ -1,0 +1,182 @@
+import { randomUUID } from 'node:crypto';
+import {
+  type CollectionRule,
+  ColonnadeError,
+  collectionEnv,
+  getLookupName,
+  listRuleConditions,
+  minionEnv,
+  readOutline,
+} from '@colonnade/contracts';
+import type { PillarRecord } from '@colonnade/estate-store';
+import {
+  buildMinionNameFacts,
+  type CollectionTree,
+  createOutlineResolver,
+  isHiddenKey,
+  type LayeredPillarKey,
+  matchesRule,
+  needsDecryption,
+  toResolveError,
+  withAncestors,
+} from '@colonnade/merge';
+import { outlineToYaml, toOrderedObject, type Value, type ValueObject } from '@colonnade/value';
+import { getRecipe, listMarkers, valueToOutline } from '@colonnade/value/outline';
+import { describeMergeFailures, type MergeFailure } from './merge-failures.ts';
+import { prepareMinionMerge } from './merge-minion.ts';
+
+type Minion = { id: string; collections: readonly string[]; grains?: ValueObject | undefined };
+
+export type LookupSource = {
+  master: string;
+  minions: readonly Minion[];
+  /** Whether a minion that isn't listed gets the secrets that every new minion would. */
+  servesNewMinions: boolean;
+  envs: readonly string[];
+  tree: CollectionTree;
+  rules: readonly { id: string; rule: CollectionRule }[];
+  getScopePillars(scope: string, minionId: string): readonly PillarRecord[];
+  decrypt(
+    record: PillarRecord,
+    key: LayeredPillarKey,
+    keys: readonly LayeredPillarKey[],
+  ): Value | Promise<Value>;
+};
+
+/** A secret as YAML. Null makes its lookup fail instead of falling back to a broader scope. */
+type SecretText = string | null;
+
+/** What the standalone module reads. A minion's scopes start with the most specific one. */
+export type RenderedLookups = {
+  scopes: Map<string, Map<string, SecretText>>;
+  minions: Map<string, string[]>;
+  newMinions: string[];
+};
+
+const NEW_MINIONS_SCOPE = 'only for new minions';
+
+/**
+ * Resolves the secrets that each minion may look up. A secret stays in its scope if it is the same for everyone there.
+ * One with references or several layers can differ, so it goes into an extra scope for that minion alone.
+ */
+export async function renderLookups(
+  source: LookupSource,
+  note: (text: string) => void,
+): Promise<RenderedLookups> {
+  const { master, envs, tree } = source;
+  const lookups: RenderedLookups = { scopes: new Map(), minions: new Map(), newMinions: [] };
+  const failures: MergeFailure[] = [];
+  const getScope = (scope: string) => {
+    const secrets = lookups.scopes.get(scope) ?? new Map<string, SecretText>();
+    lookups.scopes.set(scope, secrets);
+    return secrets;
+  };
+  const recordFailure = (id: string) => (error: unknown) => {
+    if (!(error instanceof ColonnadeError) || error.code !== 'value_invalid') throw error;
+    failures.push({ id, why: error.message });
+    return null;
+  };
+
+  async function addMinion(minion: Minion, ownScope: string): Promise<string[]> {
+    const { scopes, allKeys } = prepareMinionMerge({ ...minion, master }, envs, tree, (scope) =>
+      source.getScopePillars(scope, minion.id),
+    );
+    const keysByName = new Map(allKeys.map((key) => [key.name, key]));
+    const usedScopes = new Set<string>();
+    for (const key of allKeys) {
+      const name = getLookupName(key.name);
+      if (name === undefined) continue;
+      const scope = findSharedScope(key) ?? ownScope;
+      usedScopes.add(scope);
+      if (getScope(scope).has(name)) continue;
+      const text = isHiddenKey(key)
+        ? await resolveSecret(source, minion, key, keysByName).catch(recordFailure(minion.id))
+        : null;
+      getScope(scope).set(name, text);
+    }
+    return [ownScope, ...scopes.toReversed()].filter((scope) => usedScopes.has(scope));
+  }
+
+  for (const minion of source.minions) {
+    const scopes = await addMinion(minion, `only for ${minionEnv(minion.id, master)}`).catch(
+      recordFailure(minion.id),
+    );
+    lookups.minions.set(minion.id, scopes ?? []);
+  }
+  if (failures.length > 0) note('warning: these lookups fail, as they do on the server:');
+  for (const line of describeMergeFailures(failures)) note(line);
+  if (!source.servesNewMinions) return lookups;
+
+  const id = randomUUID();
+  const { collections, overriddenNames } = predictNewMinion(source, id);
+  const scopes = (await addMinion({ id, collections }, NEW_MINIONS_SCOPE).catch(recordFailure(id))) ?? [];
+  const ownSecrets = getScope(NEW_MINIONS_SCOPE);
+  for (const [name, text] of ownSecrets) if (text?.includes(id)) ownSecrets.set(name, null);
+  for (const name of overriddenNames) ownSecrets.set(name, null);
+  return { ...lookups, newMinions: [...new Set([NEW_MINIONS_SCOPE, ...scopes])] };
+}
+
+function findSharedScope({ layers }: LayeredPillarKey): string | undefined {
+  const [layer] = layers;
+  if (layer === undefined || layers.length > 1) return undefined;
+  const markers = listMarkers(readOutline(layer.value)?.value ?? null);
+  return markers.every(({ tag }) => tag === '!sealed' || tag === '!generate') ? layer.pillarenv : undefined;
+}
+
+/**
+ * Finds the collections that every new minion of the master joins. The standalone module evaluates no rules, so it must
+ * refuse the names that another rule could override.
+ */
+function predictNewMinion({ master, rules, tree, getScopePillars }: LookupSource, id: string) {
+  const { certain = [], possible = [] } = Object.groupBy(rules, ({ rule }) => {
+    if (listRuleConditions(rule).some(({ field }) => field !== 'master')) return 'possible';
+    return matchesRule(rule, { master, id, facts: undefined }) ? 'certain' : 'excluded';
+  });
+  const collections = certain.map((collection) => collection.id);
+  const otherCollections = new Set(
+    withAncestors(
+      possible.map((collection) => collection.id),
+      tree,
+    ),
+  ).difference(new Set(withAncestors(collections, tree)));
+  const overriddenNames = [...otherCollections]
+    .flatMap((other) => [collectionEnv(other), collectionEnv(other, tree.get(other)?.owner)])
+    .flatMap((scope) => getScopePillars(scope, id))
+    .flatMap(({ name }) => getLookupName(name) ?? []);
+  return { collections, overriddenNames };
+}
+
+/** @throws ColonnadeError `value_invalid` */
+async function resolveSecret(
+  source: LookupSource,
+  { id, grains }: Minion,
+  secret: LayeredPillarKey,
+  keysByName: ReadonlyMap<string, LayeredPillarKey>,
+): Promise<string> {
+  const neededKeys = new Set([secret]);
+  const plaintexts = new Map<PillarRecord, Value>();
+  // The loop also visits the keys that it adds.
+  for (const key of neededKeys) {
+    for (const layer of key.layers) {
+      const { value = null, refersTo = [] } = readOutline(layer.value) ?? {};
+      if (
+        listMarkers(value).some(
+          ({ tag, marker }) => tag === '!generate' && getRecipe(marker).per === 'minion',
+        )
+      )
+        throw new ColonnadeError(
+          'value_invalid',
+          `${secret.name}: a recipe with "per: minion" cannot be looked up`,
+        );
+      for (const target of [...refersTo].flatMap((name) => keysByName.get(name) ?? []))
+        neededKeys.add(target);
+      if (needsDecryption(layer)) plaintexts.set(layer, await source.decrypt(layer, key, [...neededKeys]));
+    }
+  }
+  const facts = buildMinionNameFacts(source.master, id);
+  const resolver = createOutlineResolver((name) => keysByName.get(name), { facts, grains, plaintexts });
+  const { value, isMarked } = resolver.resolve(secret.name);
+  if (resolver.problems[0] !== undefined) throw toResolveError(resolver.problems[0]);
+  const document = toOrderedObject([['value', isMarked ? value : valueToOutline(value)]]);
+  return outlineToYaml(document, { maxDepth: Number.POSITIVE_INFINITY });
+}
