@@ -76,6 +76,30 @@ export function testPillars(getContext: () => { world: TestStack; tab: ConsoleTa
         LONG_WAIT,
       );
 
+    test('a lookup secret shows the line to paste, and warns before it is taken away', async () => {
+      const body = {
+        ...SITES,
+        name: 'colonnade_secret/db/password',
+        outline: { '!secret': 'x' },
+        hidden: true,
+      };
+      const { pid } = await callApi('POST', '/pillars', body);
+      await tab.goTo(`pillars/${pid}`);
+      await tab.waitForText('May be looked up by');
+      assert.equal(
+        await copy('Copy the lookup'),
+        "{{ salt['colonnade.secret']('db/password') | yaml_encode }}",
+      );
+      for (const action of ['Rename', 'Move', 'Delete']) {
+        await tab.button(action).click();
+        await form()
+          .getByText(/may look up db\/password.*No lookup was found/u)
+          .waitFor();
+        if (action !== 'Delete') await tab.button('Cancel').click();
+      }
+      await confirm('Delete', '', 'was deleted');
+    });
+
     test('a pillar is renamed, moved, deleted and restored, each with a reason, and Undo reverses it', async () => {
       const { pid } = await write.pillar(SITES, 'banner', 'hello');
       await write.pillar(SITES, 'taken', 'x');

@@ -11,6 +11,7 @@ import { createEstateWriter, startTestStack } from '@colonnade/test-support/stac
 import { fromPlain } from '@colonnade/value';
 import { findSaltSkipReason } from '../salt/full-stack.ts';
 import { createKeyring } from './keyring.ts';
+import { testLookupSecrets } from './lookups-suite.ts';
 
 test('rendering from the server', { skip: await findSaltSkipReason(), timeout: 600_000 }, async (t) => {
   await using world = await startTestStack();
@@ -109,4 +110,6 @@ test('rendering from the server', { skip: await findSaltSkipReason(), timeout: 6
       assert.notEqual(salt.status, 0);
     },
   );
+
+  await testLookupSecrets(t, world, cli, keyring.env);
 });

@@ -108,6 +108,7 @@ const PHRASES = new Map(
     'create masters/enrolments': 'create an enrollment for master *',
     'create masters/tokens': 'create a token for master *',
     'delete masters/tokens': 'delete a token of master *',
+    'get minions/secret': 'look up a secret for minion *',
     'list pillars/deleted': 'list deleted pillars',
     'list pillars/for-target': 'list pillars',
     'update pillars/outline': 'change *',
@@ -183,7 +184,7 @@ export function describeAuditAction(rawRecord: AuditAction): AuditSentence {
   const phrase = buildActionPhrase(record);
   const [verb = '', ...words] = phrase.split(' ').filter((word) => word !== '*');
   const action = [conjugateVerb(verb, record), ...words].join(' ');
-  const summary = resource === 'review' ? '' : (notes?.summary ?? '');
+  const summary = resource === 'review' ? '' : (getLookedUpName(record) ?? notes?.summary ?? '');
   // After a bare verb, the summary is the object: "put back 1 pillar of collection web".
   const detail = summary && (phrase === getActionVerb(record) ? ` ${summary}` : ` (${summary})`);
   const rest = `${detail}${describeObstacle(record)}`;
@@ -191,6 +192,13 @@ export function describeAuditAction(rawRecord: AuditAction): AuditSentence {
   const object = phrase.endsWith('*') ? (resource === '' ? uri : name) : '';
   const location = describeLocation(record);
   return { action, object, where: location && ` in ${location}`, rest };
+}
+
+function getLookedUpName({ resource, uri }: AuditAction): string | undefined {
+  if (resource !== 'minions/secret') return undefined;
+  // Unlike `decodeURIComponent`, this accepts a long URI that was clipped in the middle of an escape.
+  const name = new URLSearchParams(`name=${uri.split('/')[5] ?? ''}`).get('name');
+  return name ? formatName(name) : undefined;
 }
 
 type PillarLocation = { name: string; pillarenv: string };

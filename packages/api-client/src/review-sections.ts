@@ -1,5 +1,6 @@
 // Arranges everything that a plan or a proposal knows for its reviewer, worst news first. The terminal, Markdown and
 // the console all render these sections, and only escape and style them. Also runs in the browser.
+
 import type {
   ChangeRow,
   EffectCollectionCoverage,
@@ -9,6 +10,7 @@ import type {
   ProposalPlan,
   ProposalView,
 } from '@colonnade/contracts';
+import { LOOKUP_EFFECT_PREFIX, LOOKUP_PILLAR_PREFIX } from '@colonnade/contracts/lookup-names';
 import { formatQuantity } from '@colonnade/contracts/plural';
 import {
   type BeforeAfterOutlines,
@@ -30,6 +32,8 @@ export type MinionEffectRow = {
   affected: AffectedMinions;
   sides?: BeforeAfterOutlines;
   remark?: string | undefined;
+  /** The path is that of a secret that the minions may look up, and is not in their pillars. */
+  isLookup?: boolean;
 };
 /** A pillar whose proposed secrets a reviewer can reveal. */
 type SecretRow = { kind: 'secret'; secret: NonNullable<ProposalPlan['secrets']>[number] };
@@ -232,7 +236,9 @@ function buildValueSections(id: 'effects' | 'entering', effects: Effects | undef
       const sides = { before: effectValueToOutline(before), after: effectValueToOutline(after) };
       // A newly protected minion's pillar has no earlier side, so its secrets are not necessarily new.
       const remark = secret && (id === 'entering' ? 'secret' : describeSecret(secret, after));
-      return { kind: 'effect', path, env, affected: affectedMinions, sides, remark };
+      const row: MinionEffectRow = { kind: 'effect', path, env, affected: affectedMinions, sides, remark };
+      if (!path.startsWith(LOOKUP_EFFECT_PREFIX + LOOKUP_PILLAR_PREFIX)) return row;
+      return { ...row, path: path.slice(LOOKUP_EFFECT_PREFIX.length), isLookup: true };
     });
   const title =
     id === 'effects'

@@ -33,6 +33,10 @@ export const IF_MATCH_OPTION = {
   },
 } satisfies Record<string, OptionSpec>;
 
+const ACCEPT_RISK_OPTION = {
+  yes: { short: 'y', help: 'do not ask for confirmation after a warning' },
+} satisfies Record<string, OptionSpec>;
+
 /** The record whose ETag an operation takes in If-Match. */
 type EtagRecord<Name extends OperationName> = OperationResponse<
   Extract<OperationName, `GET ${NonNullable<OperationByName<Name>['ifMatch']>}`>
@@ -55,7 +59,11 @@ type ApiCommand<
    * Builds the request body before anything is sent.
    * @throws ColonnadeError `misconfigured` for invalid options
    */
-  body?: (input: Input, out: Session['out']) => OperationBody<Name> | Promise<OperationBody<Name>>;
+  body?: (
+    input: Input,
+    out: Session['out'],
+    session: Session,
+  ) => OperationBody<Name> | Promise<OperationBody<Name>>;
   /** Describes the action that the user must confirm. `id` is the last path parameter. */
   confirmation?: (args: ParsedArguments<A>, id: string, options: ParsedOptions<O>) => string;
   /**
@@ -67,6 +75,8 @@ type ApiCommand<
     input: Input,
     body: OperationBody<Name>,
   ) => SideEffect | undefined;
+  /** Describes a risk. A person sees it before being asked to confirm, while a script is only warned. */
+  warning?: (session: Session, before: EtagRecord<Name>, input: Input) => Promise<string | undefined>;
   /** Allows the resource to be missing, in which case the request succeeds only if it is still missing. */
   allowMissing?: true;
   /** The field name under which to show the ID when the response is empty. Default: `id`. */
@@ -75,6 +85,8 @@ type ApiCommand<
   createsToken?: true;
   /** Makes this a list command, which prints these columns page by page. */
   columns?: Columns<ListResponseItem<Name>>;
+  /** Returns a note that precedes the list on a terminal. `id` is the first path parameter. */
+  listNote?: (api: TypedApiClient, id: string) => Promise<string | undefined>;
   /** Replaces `columns` on a terminal. Scripts rely on `columns`, but these can change freely. */
   terminalColumns?: Columns<ListResponseItem<Name>>;
   /**
@@ -106,11 +118,13 @@ export function defineApiCommand<
   const O extends Record<string, OptionSpec> = Record<never, never>,
   Name extends OperationName = OperationName,
 >(path: string, command: ApiCommand<A, O, Name>): Command {
-  const { args, options, calls, findId, body, confirmation, effect, allowMissing, ...rest } = command;
+  const { args, options, calls, findId, body, confirmation, effect, warning, allowMissing, ...rest } =
+    command;
   const {
     idField = 'id',
     createsToken,
     columns,
+    listNote,
     terminalColumns,
     query,
     fields,
@@ -128,6 +142,7 @@ export function defineApiCommand<
       ...options,
       ...(columns === undefined ? {} : LIMIT_OPTION),
       ...(ifMatch === undefined ? {} : IF_MATCH_OPTION),
+      ...(warning === undefined ? {} : ACCEPT_RISK_OPTION),
       ...(confirmation === undefined ? {} : YES_OPTION),
       ...(effect === undefined ? {} : ACCEPT_LOSS_OPTION),
       ...(createsToken === undefined ? {} : SAVE_OPTION),
@@ -135,7 +150,7 @@ export function defineApiCommand<
     async run(session, untypedInput) {
       const input = untypedInput as { args: ParsedArguments<A>; options: ParsedOptions<O> };
       const { limit, 'if-match': etag, yes, save, ...filters } = untypedInput.options as ImpliedOptions;
-      const requestBody = await body?.(input, session.out);
+      const requestBody = await body?.(input, session.out, session);
       const api = session.api();
       const ids = (
         findId === undefined ? Object.values(untypedInput.args) : [await findId(api, input)]
@@ -145,6 +160,8 @@ export function defineApiCommand<
         paramNames.map((name, index) => [name, ids[index]]),
       ) as OperationParams<Name>;
       const requestQuery = query?.(input);
+      const note = session.isHumanReadable ? await listNote?.(api, ids[0] ?? '') : undefined;
+      if (note !== undefined) session.out.note(note);
       if (columns !== undefined)
         return await fetchAndShowList(
           session,
@@ -153,10 +170,16 @@ export function defineApiCommand<
           (session.isHumanReadable && terminalColumns) || columns,
         );
       const id = ids[paramNames.length - 1] ?? '';
-      if (confirmation !== undefined)
-        await confirm(confirmation(input.args, id, input.options), yes === true);
-      const needsRecord = etag === undefined || effect !== undefined;
+      const question = confirmation?.(input.args, id, input.options);
+      const warnsFirst = warning !== undefined && canAsk();
+      if (question !== undefined && !warnsFirst) await confirm(question, yes === true);
+      const needsRecord = etag === undefined || effect !== undefined || warnsFirst;
       const before = needsRecord ? await fetchEtagRecord(api, calls, params, allowMissing) : undefined;
+      const risk = before && (await warning?.(session, before, input));
+      if (risk !== undefined) session.out.note(`warning: ${risk}`);
+      // A command with an `effect` asks its own question below.
+      if (warnsFirst && effect === undefined && (question ?? risk) !== undefined)
+        await confirm(question ?? 'continue', yes === true);
       const headers =
         ifMatch === undefined && etag === undefined ? {} : buildConditionalHeaders(etag ?? before?.etag);
       const confirmSideEffect = () =>

@@ -96,6 +96,7 @@ export async function searchLog(
     kind,
     audit_id: auditID,
     name,
+    uid,
     with_revealed: withRevealed,
     with_notes: withNotes,
     with_outcome: withOutcome,
@@ -111,6 +112,7 @@ export async function searchLog(
     const entry = summarizeEvent(event);
     const isWanted = kind === 'notable' ? entry.kind !== 'read' : (kind ?? entry.kind) === entry.kind;
     if (!isWanted || (name ?? entry.name) !== entry.name) return undefined;
+    if ((uid ?? entry.uid) !== entry.uid) return undefined;
     if (omitsRecurring && isRecurringWrite(event)) return undefined;
     return {
       ...entry,

@@ -130,7 +130,7 @@ function formatRecordRow(
 }
 
 function formatEffectRow(
-  { path, env, affected, sides, remark }: MinionEffectRow,
+  { path, env, affected, sides, remark, isLookup }: MinionEffectRow,
   formatSides: ChangeFormatter,
 ): Row {
   const location = `${escapeName(path)}${env === undefined ? '' : ` (in ${escapeName(env)})`}`;
@@ -142,7 +142,8 @@ function formatEffectRow(
   const sign = sides.before === undefined ? '+' : sides.after === undefined ? '-' : '~';
   const { text, diff } = formatSides(sides, path);
   const description = `${text} ${remark === undefined ? '' : `(${remark})`}`.trim();
-  return { cells: [`${sign} ${location}`, description, describeAffectedMinions(affected)], diff };
+  const minions = `${isLookup ? 'may be looked up by ' : ''}${describeAffectedMinions(affected)}`;
+  return { cells: [`${sign} ${location}`, description, minions], diff };
 }
 
 function summarizePlan(

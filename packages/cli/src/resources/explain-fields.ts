@@ -1,4 +1,5 @@
 import type { OperationResponse } from '@colonnade/api-client';
+import { isLookupPillar } from '@colonnade/api-client/lookups';
 import { type ExplainedField, isExportStopPillarName, SECRET_MASK } from '@colonnade/contracts';
 import { isClearlyNotJson, isMapping, orderedEntries, type Value } from '@colonnade/value';
 import {
@@ -56,7 +57,8 @@ function buildRows(key: ExplainedKey, omitsValues: boolean): Record<'path' | 'va
       .join(' and ');
   const notes: string[] = [];
   if (overriddenOrigins.length > 0) notes.push(`, over ${overriddenOrigins.map(formatOrigin).join(' and ')}`);
-  if (hidden) {
+  if (isLookupPillar(key)) notes.push(' (hidden: may be looked up by this minion)');
+  else if (hidden) {
     const effect = isExportStopPillarName(name)
       ? 'the minion gets a partial pillar'
       : 'available only through references';

@@ -41,7 +41,7 @@ export const FIELD_OPTION = {
 } satisfies Record<string, OptionSpec>;
 
 type MarkerName = keyof typeof MARKER_OPTIONS;
-type ContentOptions = ValueOptions & ParsedOptions<typeof MARKER_OPTIONS> & { secret: boolean };
+export type ContentOptions = ValueOptions & ParsedOptions<typeof MARKER_OPTIONS> & { secret: boolean };
 
 const MARKER_NAMES = Object.keys(MARKER_OPTIONS) as MarkerName[];
 const VALUE_NAMES = ['value', 'value-file', 'as', 'secret'] as const;

@@ -1,3 +1,4 @@
+import { formatLookupExpression, isLookupPillar } from '@colonnade/api-client/lookups';
 import { ColonnadeError, hasEncMarker } from '@colonnade/contracts';
 import { describeValueShape, stringifyOrdered, type Value } from '@colonnade/value';
 import {
@@ -14,7 +15,6 @@ import {
 } from '@colonnade/value/outline';
 import { defineApiCommand, IF_MATCH_OPTION } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
-import { describePillar } from '../descriptions/pillars.ts';
 import { usageError } from '../errors.ts';
 import { escapeLine } from '../terminal/escape.ts';
 import {
@@ -25,6 +25,7 @@ import {
 } from '../terminal/input.ts';
 import { YES_OPTION } from '../terminal/prompt.ts';
 import { getPillarFields, isWholeSecret, type Pillar, showResult } from '../terminal/results.ts';
+import { describePillarWithLookups, withLookupDefaults } from './lookup-secrets.ts';
 import {
   asSecretFields,
   buildNewPillarContent,
@@ -54,7 +55,7 @@ const HIDDEN_OPTION = { hidden: { help: 'minions get the pillar only through ref
 export const PILLAR_VALUE_COMMANDS = [
   defineApiCommand('pillar create', {
     summary: 'create a pillar, plain or secret',
-    details: `${VALUE_INPUT_HELP} ${TAG_DETAILS}`,
+    details: `${VALUE_INPUT_HELP} ${TAG_DETAILS} A hidden pillar named colonnade_secret/NAME is a secret that a pillar tree can look up. Once the estate has one, such a name implies --hidden and --secret.`,
     args: { name: { help: 'the key under which minions receive it' } },
     options: {
       ...TARGET_OPTIONS,
@@ -79,8 +80,9 @@ export const PILLAR_VALUE_COMMANDS = [
       ['pillar create greeting --base --ref motd', 'a reference to each minion’s motd'],
     ],
     calls: 'POST /pillars',
-    async body({ args: { name }, options }, out) {
-      const target = requireTarget(options);
+    async body({ args: { name }, options: givenOptions }, out, session) {
+      const target = requireTarget(givenOptions);
+      const options = await withLookupDefaults(session, name, givenOptions);
       warnIfConfusableName(out, name);
       const content = await readPillarContent(out, options, !options.secret);
       return { ...target, name, ...(await buildNewPillarContent(out, content, options)) };
@@ -91,6 +93,9 @@ export const PILLAR_VALUE_COMMANDS = [
         session.out.note(`the secret is saved: ${describeValueShape(value)}`);
       printSecretFieldNotes(session.out, outline, null);
       warnAboutLongLivedCertificates(session.out, pillar);
+      if (!session.isHumanReadable || !isLookupPillar(pillar)) return;
+      await session.out.line('Paste this after its key in a pillar file:');
+      await session.out.line(`  ${escapeLine(formatLookupExpression(pillar.name, outline))}`);
     },
   }),
   defineApiCommand('pillar get', {
@@ -108,7 +113,7 @@ export const PILLAR_VALUE_COMMANDS = [
     calls: 'GET /pillars/:pid',
     async print(session, pillar, { options: { field, 'value-only': isValueOnly } }) {
       if (field === undefined && !isValueOnly)
-        return await showResult(session, pillar, getPillarFields, describePillar);
+        return await showResult(session, pillar, getPillarFields, describePillarWithLookups);
       const text =
         field === undefined
           ? stringifyOrdered(

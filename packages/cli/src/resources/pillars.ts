@@ -1,4 +1,5 @@
 import type { OperationBody, TypedApiClient } from '@colonnade/api-client';
+import { isLookupPillar } from '@colonnade/api-client/lookups';
 import { formatQuantity, TGT_TYPES } from '@colonnade/contracts';
 import { GENERATED_PILLAR_PREFIX } from '@colonnade/value/outline';
 import { defineApiCommand } from '../api-command.ts';
@@ -17,6 +18,7 @@ import {
   showTable,
   TARGET_COLUMN,
 } from '../terminal/results.ts';
+import { describePillarLookupRisk } from './lookup-secrets.ts';
 import {
   DESTINATION_OPTION_NAMES,
   describeTarget,
@@ -42,6 +44,7 @@ export const PILLAR_COMMANDS = [
       return `delete pillar ${pillar}${target === undefined ? '' : ` from ${describeTarget(target)}`}`;
     },
     calls: 'DELETE /pillars/:pid',
+    warning: describePillarLookupRisk,
   }),
   defineApiCommand('pillar for-target', {
     summary: 'list the pillars in exactly one environment of a target',
@@ -117,6 +120,7 @@ export const PILLAR_COMMANDS = [
       ],
     ],
     calls: 'POST /pillars/:pid/move',
+    warning: describePillarLookupRisk,
     body({ options }) {
       const { 'to-base': base, 'to-env': env, 'to-collection': collection, 'to-minion': minion } = options;
       return requireTarget(
@@ -137,6 +141,11 @@ export const PILLAR_COMMANDS = [
     ],
     calls: 'GET /pillars/:pid/reach',
     query: () => ({}),
+    async listNote(api, pid) {
+      const pillar = await api.tryCall('GET /pillars/:pid', { params: { pid } });
+      if (pillar === undefined || !isLookupPillar(pillar)) return undefined;
+      return 'This secret may be looked up by these minions. "colonnade pillar get" shows which of them did.';
+    },
     columns: { MASTER: 'master', MINION: 'minion_id', THROUGH: 'collection' },
   }),
   defineApiCommand('pillar rename', {
@@ -145,6 +154,7 @@ export const PILLAR_COMMANDS = [
     args: { ...PILLAR_ARGUMENT, name: { help: 'the new name' } },
     examples: [['pillar rename motd banner --base', 'by name and target']],
     calls: 'POST /pillars/:pid/rename',
+    warning: describePillarLookupRisk,
     body({ args: { name } }, out) {
       warnIfConfusableName(out, name);
       return { name };

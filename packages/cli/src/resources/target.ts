@@ -4,6 +4,7 @@ import { ColonnadeError, parseEnv } from '@colonnade/contracts';
 import { isGeneratedPillarName } from '@colonnade/value/outline';
 import type { OptionSpec } from '../command.ts';
 import { NotFoundWithHint, usageError } from '../errors.ts';
+import { searchPillars } from '../search-pillars.ts';
 import type { PillarTargetFields } from '../terminal/results.ts';
 
 export const TARGET_OPTIONS = {
@@ -211,10 +212,9 @@ async function findInCollection(api: TypedApiClient, id: string, name: string): 
   const { pillars, pillars_more } = await api.call('GET /collections/:id', { params: { id } });
   const match = pillars.find((pillar) => pillar.name === name);
   if (match !== undefined || !pillars_more) return match?.pid;
-  throw new ColonnadeError(
-    'conflict',
-    'the collection has too many pillars to look up by name: specify the pid',
-  );
+  for await (const pillar of searchPillars(api, { name, tgt_type: 'collection' }))
+    if (pillar.tgt_id === id) return pillar.pid;
+  return undefined;
 }
 
 export function describeTarget(target: Target): string {

@@ -1,4 +1,5 @@
 // Tells a person what a write did, in a line or two.
+import { isLookupPillar } from '@colonnade/api-client/lookups';
 import {
   decodeTree,
   formatQuantity,
@@ -67,7 +68,12 @@ function describeAction(outcome: WriteOutcome): string {
   if (outcome.former !== undefined)
     return `${verb === 'restored' ? 'Restored: ' : ''}${describeChanges(outcome, previous)} in ${location}`;
   const value = changes[0] && buildValueChangeDisplay(changes[0]).inline?.after;
-  const kind = pillar.is_whole_secret ? 'the secret ' : pillar.hidden ? 'the hidden pillar ' : '';
+  const kind =
+    pillar.is_whole_secret || isLookupPillar(pillar)
+      ? 'the secret '
+      : pillar.hidden
+        ? 'the hidden pillar '
+        : '';
   return `${verb === 'restored' ? 'Restored' : 'Created'} ${kind}${name}${value ? ` = ${value}` : ''} in ${location}`;
 }
 
@@ -115,7 +121,10 @@ function describeAffected({ affected, pillar, verb }: WriteOutcome): string {
     isOwnCollection || affected.others
       ? undefined
       : describeMinionsByCollection({ ...affected, minions: [], new_minion: false });
-  return `, for ${covered ?? formatQuantity(affected.count, 'minion')}`;
+  const minions = covered ?? formatQuantity(affected.count, 'minion');
+  // The count for a move or a deletion includes the minions that lose the secret.
+  const isLookup = isLookupPillar(pillar) && verb !== 'moved' && verb !== 'deleted';
+  return isLookup ? `; it may be looked up by ${minions}` : `, for ${minions}`;
 }
 
 function listWarnings({ warnings, repository, pillar }: WriteOutcome): string[] {

@@ -1,3 +1,4 @@
+import { getLookupName } from '@colonnade/contracts/lookup-names';
 import { describeValueShape, formatName, type Value } from '@colonnade/value/json';
 import {
   createMarker,
@@ -60,7 +61,10 @@ export function CreatePillarForm({
   const [draft, update] = useDraft(requestedTask, () => createDraft(requestedTask));
   // Compare a saved draft with the value it started from, or it would undo changes that others have made since.
   const task = draft.task as CreatePillarTask;
-  const { name, pillarenv, entry, hidden, choices = DEFAULT_CHOICES } = draft;
+  const { name, pillarenv, entry, choices = DEFAULT_CHOICES } = draft;
+  // An override of a visible pillar stays an ordinary one, whatever its name.
+  const isLookup = getLookupName(name) !== undefined && (task.name === undefined || task.hidden === true);
+  const hidden = draft.hidden || isLookup;
   const initialValue = useMemo(() => getInitialValue(task), []);
   const isSecret = choices.sort === 'secret';
   const parsed = useMemo(() => parseEditorContent(entry, isSecret), [entry, isSecret]);
@@ -74,7 +78,10 @@ export function CreatePillarForm({
   const problems = isSecret ? checkHiddenSecret(value, hidden) : findMissingSecrets(value ?? null);
   const body = value === undefined || problems.length > 0 ? undefined : toBody(value, isSecret, hidden);
   const creation = body && { pillarenv, name, body, merges: merge.isOn };
-  const nameProblem = findNameProblem(draft, task);
+  const isPlainLookup = isLookup && choices.sort === 'plain' && listMarkers(value ?? null).length === 0;
+  const nameProblem = isPlainLookup
+    ? 'A pillar with this name is a lookup secret, so choose “Secret” or “Generated”.'
+    : findNameProblem(draft, task);
   const typeWarning = useSecretTypeConfirmation({ pid: undefined, clock: 0, is_secret: isSecret }, value);
   const plaintextWarning = usePlaintextSecretWarning(entry, choices.sort === 'plain', initialValue);
   const keptPaths =
@@ -126,7 +133,11 @@ export function CreatePillarForm({
             </>
           )}
           {choices.sort === 'plain' && <MarkerHint draft={draft} />}
-          <HidePillarCheckbox draft={draft} update={update} />
+          {isLookup ? (
+            <p>Minions get this secret only if their pillar tree looks it up.</p>
+          ) : (
+            <HidePillarCheckbox draft={draft} update={update} />
+          )}
         </>
       }
     >

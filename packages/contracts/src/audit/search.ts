@@ -16,6 +16,7 @@ export const zAuditFilter = z.strictObject({
   resource: zText.optional(),
   namespace: zText.optional(),
   name: zText.optional(),
+  uid: zText.optional(),
   cluster: zText.optional(),
   audit_id: zText.optional(),
   kind: z

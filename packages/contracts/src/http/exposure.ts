@@ -11,7 +11,9 @@ const zExposedSecret = z.strictObject({
   name: z.string(),
   /** The path of a secret field. Empty for the whole value. */
   field: z.string(),
-  why: z.array(z.enum(['wrote', 'revealed', 'was-plain', 'purged', 'scope', 'former-scope', 'referred'])),
+  why: z.array(
+    z.enum(['wrote', 'revealed', 'was-plain', 'purged', 'scope', 'former-scope', 'referred', 'looked-up']),
+  ),
   /** The command that rotates or replaces the secret, quoted for a POSIX shell. */
   command: z.string(),
   /** Set if the secret exists only in this open proposal. The command then closes the proposal. */

@@ -126,6 +126,7 @@ export const OVERVIEW_OPERATIONS = [
       resource: 'Only this kind of object, such as `pillars` or `pillars/reveal`.',
       namespace: 'Only objects in this namespace, such as `collection:web`.',
       name: 'Only objects with this name.',
+      uid: "Only objects with this UID. With `resource=minions/secret`, a secret's pid finds its lookups.",
       cluster: 'Only records from this Kubernetes cluster.',
       audit_id: 'Only the request with this Audit-ID.',
       kind: 'Only requests with this outcome. `notable`: all but `read`.',

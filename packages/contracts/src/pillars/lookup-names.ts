@@ -9,3 +9,6 @@ export function getLookupName(pillarName: string): string | undefined {
   if (!pillarName.startsWith(LOOKUP_PILLAR_PREFIX)) return undefined;
   return pillarName.slice(LOOKUP_PILLAR_PREFIX.length) || undefined;
 }
+
+/** Starts the path of an effect on a lookup secret, which has no path in any minion's pillar. */
+export const LOOKUP_EFFECT_PREFIX = 'lookup of ';

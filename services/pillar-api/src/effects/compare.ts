@@ -1,5 +1,11 @@
+import { getLookupName, LOOKUP_EFFECT_PREFIX } from '@colonnade/contracts';
 import type { SchemaDraft } from '@colonnade/estate-store';
-import { isCycleOrOverLimit, type LayeredPillarKey, type OutlineResolution } from '@colonnade/merge';
+import {
+  isCycleOrOverLimit,
+  isHiddenKey,
+  type LayeredPillarKey,
+  type OutlineResolution,
+} from '@colonnade/merge';
 import type { ValueObject } from '@colonnade/value';
 import { describeFieldPath } from '@colonnade/value/outline';
 import { type BeforeAfter, mapBeforeAfter } from './before-after.ts';
@@ -243,11 +249,12 @@ function compareName(
   const result = { name, fails, broken, schemaChecks };
   // Stored approvals cover a failing name only by its broken references.
   if (onlyBroken || (fails && isExact)) return { ...result, rows: [], more: false };
-  if (!fails) return { ...result, ...diffMergedPillar(name, before.value, after.value, isExact) };
+  if (!fails) return { ...result, ...diffName(name, merges, [before.value, after.value], isExact) };
   // Show a failing name too, because the minion gets it without another review once the missing grain arrives.
-  const { rows, more } = diffMergedPillar(
+  const { rows, more } = diffName(
     name,
-    ...mapBeforeAfter(merges, (merge) => merge.resolveWithPlaceholders(name)),
+    merges,
+    mapBeforeAfter(merges, (merge) => merge.resolveWithPlaceholders(name)),
   );
   const paths = new Set(broken.map(({ path }) => path));
   return {
@@ -255,6 +262,24 @@ function compareName(
     rows: rows.filter(({ shown }) => shown.after !== null || !paths.has(shown.path)),
     more,
   };
+}
+
+/** A lookup secret gets a path of its own, so making it visible shows as a change even if its value stays. */
+function diffName(
+  name: string,
+  merges: BeforeAfter<LazyMergedPillar>,
+  values: BeforeAfter<OutlineResolution | undefined>,
+  isExact = false,
+): ReturnType<typeof diffMergedPillar> {
+  if (getLookupName(name) === undefined) return diffMergedPillar(name, ...values, isExact);
+  const pickValues = (isHidden: boolean) =>
+    mapBeforeAfter(merges, (merge, i) => {
+      const key = merge.find(name);
+      return key !== undefined && isHiddenKey(key) === isHidden ? values[i] : undefined;
+    });
+  const visible = diffMergedPillar(name, ...pickValues(false), isExact);
+  const hidden = diffMergedPillar(LOOKUP_EFFECT_PREFIX + name, ...pickValues(true), isExact);
+  return { rows: [...visible.rows, ...hidden.rows], more: visible.more || hidden.more };
 }
 
 function hasSameLayers(before: LayeredPillarKey | undefined, after: LayeredPillarKey | undefined): boolean {

@@ -1,4 +1,4 @@
-import { ColonnadeError, MERGE_OPTIONS_PILLAR } from '@colonnade/contracts';
+import { ColonnadeError, getLookupName, MERGE_OPTIONS_PILLAR } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
 import {
   createOutlineResolver,
@@ -18,7 +18,7 @@ export type LayerConverter = (layer: PillarRecord) => PillarRecord;
 /** The pillar of one minion, merged name by name and without decrypting. */
 export type LazyMergedPillar = {
   find(name: string): LayeredPillarKey | undefined;
-  /** `value` is undefined if the minion does not get the name. */
+  /** `value` is undefined if the minion neither gets the name nor may look it up. */
   resolve(
     name: string,
     includeHidden: boolean,
@@ -71,7 +71,8 @@ export function createMerger(
     });
     const resolve: LazyMergedPillar['resolve'] = (name, includeHidden) => {
       const key = find(name);
-      if (key === undefined || (!includeHidden && isHiddenKey(key))) return { value: undefined, faults: [] };
+      if (key === undefined || (!includeHidden && isHiddenKey(key) && getLookupName(name) === undefined))
+        return { value: undefined, faults: [] };
       if (!key.layers.some(({ isSecret }) => isSecret))
         return { value: { value: mergePlain(key), isSecret: false, isMarked: false }, faults: [] };
       const previousCount = resolver.problems.length;

@@ -3,6 +3,7 @@ import {
   type CallContext,
   ColonnadeError,
   collectionEnv,
+  getLookupName,
   minionEnv,
   missingRecordErrorOptions,
   parseEnv,
@@ -24,6 +25,7 @@ import { createMovedFieldFinder } from './moved-fields.ts';
 import { type PastVersions, readPastVersions } from './past-versions.ts';
 import { readRequestedEnvs } from './requested-envs.ts';
 import {
+  type ExposureFinding,
   type ExposureReason,
   type ExposureResults,
   listPillarSecrets,
@@ -140,12 +142,14 @@ export async function findMinionExposure(
   );
   const exposed = withPreviouslyDelivered(pillars, everDelivered, past);
   const moved = await createMovedFieldFinder(store)(findRemovedFields(everDelivered, past));
-  const findings = [
+  const findings: ExposureFinding[] = [
     ...[...exposed.values()].flatMap(([pillar, reason]) =>
       listPillarSecrets(pillar).map((secret) => ({ pillar, secret, reasons: [reason] })),
     ),
     ...mergeFindings(moved.filter(({ pillar }) => !exposed.has(pillar.pid))),
   ];
+  for (const finding of findings)
+    if (requested.lookedUpPids.has(finding.pillar.pid)) finding.reasons = [...finding.reasons, 'looked-up'];
   const limits = [...describeHistories(histories), ...ancestors.gaps, ...requested.limits];
   return { findings, limits: [...new Set(limits)], next: requested.next };
 }
@@ -276,12 +280,14 @@ function createAncestorCollector(store: Store) {
   return { reached, gaps, readStates, addWithAncestors };
 }
 
-/** Drops hidden pillars that no visible pillar refers to. Per-minion generated values are kept. */
+/** Drops hidden pillars that no delivered pillar refers to. Lookup secrets and per-minion generated values are kept. */
 function filterDelivered(
   pillars: ReadonlyMap<PillarRecord, ExposureReason>,
 ): Map<PillarRecord, ExposureReason> {
-  const isHidden = ({ value }: PillarRecord) =>
-    readOutline(value)?.hidden === true && !readOutline(value)?.generated;
+  const isHidden = ({ name, value }: PillarRecord) =>
+    readOutline(value)?.hidden === true &&
+    !readOutline(value)?.generated &&
+    getLookupName(name) === undefined;
   const hidden = Map.groupBy([...pillars.keys()].filter(isHidden), ({ name }) => name);
   const delivered = new Map([...pillars].filter(([pillar]) => !isHidden(pillar)));
   // The loop also visits the entries that it adds.

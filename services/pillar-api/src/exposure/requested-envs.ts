@@ -6,11 +6,17 @@ import type { MinionKey } from '../minions/reach.ts';
 import { describeAuditGaps } from './secrets.ts';
 
 /** The environments that a minion was served, which can be any of them if a merger has `PILLARENV_POLICY=trust`. */
-type RequestedEnvs = { envs: Set<string>; limits: string[]; next: string | undefined };
+type RequestedEnvs = {
+  envs: Set<string>;
+  /** The pids of the secrets that the minion's pillar tree looked up. */
+  lookedUpPids: Set<string>;
+  limits: string[];
+  next: string | undefined;
+};
 
 /**
- * Reads one page of a minion's merges from the audit log. If the log cannot be searched, the result says so, because
- * the rest of a compromised minion's list is too urgent to withhold.
+ * Reads one page of a minion's merges and lookups from the audit log. If the log cannot be searched, the result says
+ * so, because the rest of a compromised minion's list is too urgent to withhold.
  * @param keys all of the minion's names
  * @throws ColonnadeError `unprocessable` for an invalid cursor
  */
@@ -23,17 +29,25 @@ export async function readRequestedEnvs(
   if (index === undefined)
     throw new ColonnadeError('unprocessable', 'cursor: does not belong to this list', { field: 'cursor' });
   const reservedMs = remainingMs(call) / 2;
-  const result: RequestedEnvs = { envs: new Set(), limits: [], next: undefined };
+  const result: RequestedEnvs = { envs: new Set(), lookedUpPids: new Set(), limits: [], next: undefined };
   let keyIndex = Number(index);
   let after = auditCursor || undefined;
   for (let key = keys[keyIndex]; key !== undefined; key = keys[keyIndex]) {
     if (remainingMs(call) < reservedMs) return { ...result, next: `${keyIndex}:${after ?? ''}` };
-    const merges = { resource: 'minions/pillar', namespace: key.master, name: key.id, with_pillarenv: true };
-    const search = { ...merges, limit: LIMITS.pageRows, ...(after && { after }) };
+    const filter = {
+      resource: 'minions',
+      verb: 'get',
+      namespace: key.master,
+      name: key.id,
+      with_pillarenv: true,
+    };
+    const search = { ...filter, limit: LIMITS.pageRows, ...(after && { after }) };
     try {
       const page = await searchAudit(bus, search, withNewDeadline(remainingMs(call) * 0.8, call));
-      for (const { status, pillarenv = '' } of page.items) {
+      for (const { resource, uid, status, pillarenv = '' } of page.items) {
         if (status !== 200) continue;
+        if (resource === 'minions/secret') result.lookedUpPids.add(uid);
+        else if (resource !== 'minions/pillar') continue;
         for (const env of pillarenv.split(',')) result.envs.add(env.trim());
         if (pillarenv.length >= MAX_PILLARENV_CHARS) result.limits.push(TRUNCATED_NOTE);
       }

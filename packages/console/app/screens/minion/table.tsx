@@ -1,3 +1,4 @@
+import { getLookupName } from '@colonnade/contracts/lookup-names';
 import { useMemo } from 'preact/hooks';
 import type { LoadState } from '../../api/load.ts';
 import { PillarNameLabel, Time } from '../../components/controls.tsx';
@@ -131,7 +132,9 @@ function KeyLine({ row, scopes }: { row: MinionPillarRow; scopes: string[] }) {
           <PillarNameLabel name={name} definition={definition} />
         </span>
         {shown?.is_secret && <Icon name="lock" />}
-        {shown?.hidden && <small>hidden</small>}
+        {shown?.hidden && (
+          <small>{getLookupName(row.name) === undefined ? 'hidden' : 'may be looked up'}</small>
+        )}
         {row.isWaiting && <small>waiting</small>}
       </span>
       <span class="layers" role="img" aria-label={`from ${origin || 'no scope'}`}>

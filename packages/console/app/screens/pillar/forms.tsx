@@ -1,4 +1,5 @@
 // Forms for renaming, moving, sealing and deleting a pillar.
+import { isLookupPillar } from '@colonnade/api-client/lookups';
 import { parseEnv } from '@colonnade/contracts/pillarenv';
 import { formatName, getNameWarning } from '@colonnade/value/json';
 import { useState } from 'preact/hooks';
@@ -17,6 +18,7 @@ import { markDraftsAsSecret } from '../../editor/drafts.ts';
 import { formatCount } from '../../lib/format.ts';
 import { linkTo } from '../../lib/router.ts';
 import { describeScope } from '../../lib/scopes.ts';
+import { LookupWarning } from './lookups.tsx';
 
 type FormProps = { pillar: PillarVersionView & { pid: string }; onClose: () => void };
 type Destination = Pick<PillarVersionView, 'pillarenv' | 'name'>;
@@ -53,7 +55,7 @@ export function Rename({ pillar: opened, onClose }: FormProps) {
       </label>
       {warning && <p class="alarm">Warning: {warning}.</p>}
       {isNew && !isCovered && <p class="alarm">Your role does not cover this name.</p>}
-      <ImpactSummary pid={pillar.pid} text="Their states must read the new name." />
+      <ImpactSummary pillar={pillar} text="Their states must read the new name." />
     </ConfirmForm>
   );
 }
@@ -80,12 +82,12 @@ export function Move({ pillar: opened, onClose }: FormProps) {
       {destination && !isCovered && <p class="alarm">Your role does not cover this scope.</p>}
       {destination && (
         <p class={pillar.is_secret ? 'alarm' : undefined} role="status">
-          {describeReach(destination.pillarenv)} will get this {pillar.is_secret ? 'secret' : 'value'}, unless
-          a later scope overrides it.
+          {describeReach(destination.pillarenv)} {isLookupPillar(pillar) ? 'may look up' : 'will get'} this{' '}
+          {pillar.is_secret ? 'secret' : 'value'}, unless a later scope overrides it.
         </p>
       )}
       <ImpactSummary
-        pid={pillar.pid}
+        pillar={pillar}
         text={pillarenv === 'base' ? '' : 'Those outside the new scope lose it.'}
       />
     </ConfirmForm>
@@ -146,7 +148,7 @@ export function Delete({ pillar: opened, onClose }: FormProps) {
       onConfirm={save}
       onCancel={onClose}
     >
-      <ImpactSummary pid={pillar.pid} text="They will get the value from a broader scope, if there is one." />
+      <ImpactSummary pillar={pillar} text="They will get the value from a broader scope, if there is one." />
       <p>Its history is kept, so you can restore it.</p>
     </ConfirmForm>
   );
@@ -155,17 +157,22 @@ export function Delete({ pillar: opened, onClose }: FormProps) {
 const MAX_REFERRERS_SHOWN = 10;
 
 /** Shows how many minions get the pillar, how they would be affected, and which pillars refer to its name. */
-function ImpactSummary({ pid, text }: { pid: string; text: string }) {
-  const { data } = usePillarMinionCounts(pid);
-  if (data === undefined) return null;
-  const { reached, overridden, used_by: referrers = [] } = data;
+function ImpactSummary({ pillar, text }: { pillar: FormProps['pillar']; text: string }) {
+  const { data } = usePillarMinionCounts(pillar.pid);
+  const isLookup = isLookupPillar(pillar);
+  if (data === undefined && !isLookup) return null;
+  const { reached = 0, overridden = 0, used_by: referrers = [] } = data ?? {};
   return (
     <>
-      <p>
-        {reached === overridden
-          ? 'No minion gets this value.'
-          : `It is in force on ${formatCount(reached - overridden, 'minion')}. ${text}`}
-      </p>
+      {isLookup ? (
+        <LookupWarning pid={pillar.pid} pillar={pillar} />
+      ) : (
+        <p>
+          {reached === overridden
+            ? 'No minion gets this value.'
+            : `It is in force on ${formatCount(reached - overridden, 'minion')}. ${text}`}
+        </p>
+      )}
       {referrers.length > 0 && (
         <p class="alarm">
           These pillars refer to its name:{' '}

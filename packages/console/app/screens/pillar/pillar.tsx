@@ -1,3 +1,4 @@
+import { isLookupPillar } from '@colonnade/api-client/lookups';
 import { formatName } from '@colonnade/value/json';
 import { useEffect } from 'preact/hooks';
 import { callApi } from '../../api/client.ts';
@@ -17,6 +18,7 @@ import { linkTo, route, setQuery } from '../../lib/router.ts';
 import { describeScope } from '../../lib/scopes.ts';
 import { isWholeSecret } from '../../lib/values.ts';
 import { Actions } from './actions.tsx';
+import { LookupDetails } from './lookups.tsx';
 import { ReachedMinionList } from './reached-minions.tsx';
 
 const OPERATION_LABELS = {
@@ -72,7 +74,9 @@ export function PillarScreen({ pid }: { pid: string }) {
                 selected={selected}
                 before={versions[index + 1]}
               />
-              {current.op !== 'delete' && <ReachedMinionList pid={pid} name={current.name} />}
+              {current.op !== 'delete' && (
+                <ReachedMinionList pid={pid} name={current.name} isLookup={isLookupPillar(current)} />
+              )}
             </div>
           )
         }
@@ -161,11 +165,13 @@ function VersionDetail({
           linkTarget={(target) => <ReferenceTargets {...target} />}
         />
       )}
+      {isInForce && isLookupPillar(current) && <LookupDetails key={pid} pid={pid} pillar={current} />}
     </section>
   );
 }
 
 function describeKind(version: PillarVersionView): string {
+  if (isLookupPillar(version)) return 'lookup secret';
   if (version.outline === undefined) return version.is_secret ? 'secret' : 'plain value';
   return version.hidden ? 'hidden value' : 'value with markers';
 }

@@ -8,7 +8,7 @@ import { linkTo, navigate } from '../../lib/router.ts';
 import { describeScope } from '../../lib/scopes.ts';
 
 /** Lists the minions that a pillar reaches, and marks those for which another scope wins. */
-export function ReachedMinionList({ pid, name }: { pid: string; name: string }) {
+export function ReachedMinionList({ pid, name, isLookup }: { pid: string; name: string; isLookup: boolean }) {
   const impact = usePillarMinionCounts(pid).data;
   const loaded = usePages(
     (cursor, signal) =>
@@ -30,18 +30,19 @@ export function ReachedMinionList({ pid, name }: { pid: string; name: string }) 
   return (
     <section class="reach">
       <h2>
-        Reaches <small>{impact && formatCount(impact.reached, 'minion')}</small>
+        {isLookup ? 'May be looked up by' : 'Reaches'}{' '}
+        <small>{impact && formatCount(impact.reached, 'minion')}</small>
       </h2>
       {impact && (
         <dl class="parts">
           <dt>
             <i class="won" />
-            Get this value
+            {isLookup ? 'Would get' : 'Get'} this value
           </dt>
           <dd>{formatNumber(impact.reached - impact.overridden)}</dd>
           <dt>
             <i />
-            Get another scope's value
+            {isLookup ? 'Would get' : 'Get'} another scope's value
           </dt>
           <dd>{formatNumber(impact.overridden)}</dd>
         </dl>

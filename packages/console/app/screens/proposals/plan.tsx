@@ -100,6 +100,7 @@ function Effect({
   affected,
   sides,
   remark,
+  isLookup,
   isUncertain,
 }: MinionEffectRow & { isUncertain?: boolean }) {
   return (
@@ -110,7 +111,7 @@ function Effect({
         {remark && (sides ? ` (${remark})` : ` ${escapeInvisible(remark)}`)}
       </p>
       {sides && !isSameValue(sides.before, sides.after) && <Values {...sides} />}
-      <Minions {...affected} />
+      <Minions affected={affected} isLookup={isLookup} />
     </>
   );
 }
@@ -156,12 +157,13 @@ function FilteredEffects({ rows }: { rows: readonly MinionEffectRow[] }) {
   );
 }
 
-function Minions(affected: MinionEffectRow['affected']) {
+function Minions({ affected, isLookup }: Pick<MinionEffectRow, 'affected' | 'isLookup'>) {
   const { count, minions, new_minion } = affected;
   const coverage = describeMinionsByCollection(affected);
   return (
     <p class="faint">
-      {coverage === undefined ? formatCount(count, 'minion') : `For ${coverage}`}
+      {isLookup ? 'May be looked up by ' : coverage !== undefined && 'For '}
+      {coverage ?? formatCount(count, 'minion')}
       {minions.map((minion, index) => {
         const [master = '', ...id] = minion.split('/');
         return (

@@ -1,0 +1,86 @@
+// Describes the secrets that pillar trees look up, for the CLI and the console. This file also runs in the browser.
+import type { AuditEntry } from '@colonnade/contracts';
+import { getLookupName } from '@colonnade/contracts/lookup-names';
+import { formatShortList } from '@colonnade/contracts/short-list';
+import { formatName, type Value } from '@colonnade/value/json';
+import { getMarkerContent, getMarkerTag, getRecipe, isMarker } from '@colonnade/value/outline';
+
+type NamedPillar = { name: string; hidden?: boolean | undefined };
+type AuditPage = {
+  items: Pick<AuditEntry, 'namespace' | 'name' | 'at'>[];
+  next_cursor: string | null;
+  unverified: number | bigint;
+  complete_until?: unknown;
+  missing_files?: unknown;
+};
+type LookupQuery = Record<'resource' | 'uid' | 'limit', string> & { cursor: string | undefined };
+
+export type RecentLookups = {
+  /** Each minion's latest lookup, newest first. */
+  minions: { master: string; id: string; at: string }[];
+  /** Whether some of the audit log was not searched. */
+  isPartial: boolean;
+};
+
+/** A page can take a second, and someone is waiting. */
+const MAX_AUDIT_PAGES = 3;
+const MAX_NAMES_SHOWN = 5;
+
+export const LOOKUPS_NEED_AUDITOR = 'Only an auditor or an admin can see who looked it up.';
+
+export function isLookupPillar({ name, hidden }: NamedPillar): boolean {
+  return hidden === true && getLookupName(name) !== undefined;
+}
+
+/** Returns the Jinja that puts a lookup secret into a YAML file. */
+export function formatLookupExpression(pillarName: string, outline: Value = null): string {
+  const call = `salt['colonnade.secret']('${getLookupName(pillarName)?.replaceAll(/['\\]/gu, '\\$&')}')`;
+  if (isMarker(outline) && getMarkerTag(getMarkerContent(outline)) === '!binary')
+    return `!!binary {{ ${call} | base64_encode }}`;
+  return `{{ ${call} | ${isScalar(outline) ? 'yaml_encode' : 'json'} }}`;
+}
+
+function isScalar(outline: Value): boolean {
+  if (typeof outline !== 'object' || outline === null) return true;
+  if (!isMarker(outline)) return false;
+  if (getMarkerTag(outline) !== '!generate') return true;
+  const { type, previous } = getRecipe(outline);
+  return type === 'password' && previous !== true;
+}
+
+/** @param fetchPage calls `GET /audit` */
+export async function fetchRecentLookups(
+  pid: string,
+  fetchPage: (query: LookupQuery) => Promise<AuditPage>,
+): Promise<RecentLookups> {
+  const minions = new Map<string, RecentLookups['minions'][number]>();
+  let hasGaps = false;
+  let cursor: string | undefined;
+  for (let count = 0; count < MAX_AUDIT_PAGES; count++) {
+    const page = await fetchPage({ resource: 'minions/secret', uid: pid, limit: '500', cursor });
+    for (const { namespace: master, name: id, at } of page.items)
+      if (!minions.has(`${master}/${id}`)) minions.set(`${master}/${id}`, { master, id, at });
+    hasGaps ||= page.unverified > 0 || (page.complete_until ?? page.missing_files) !== undefined;
+    cursor = page.next_cursor ?? undefined;
+    if (cursor === undefined) break;
+  }
+  return { minions: [...minions.values()], isPartial: hasGaps || cursor !== undefined };
+}
+
+export function describeRecentLookups({ minions, isPartial }: RecentLookups): string {
+  const names = minions.map(({ master, id }) => formatName(`${master}/${id}`));
+  const sentence =
+    names.length === 0
+      ? 'No lookup was found in the audit log, but a tree may still need it.'
+      : `It was looked up by ${formatShortList(names, MAX_NAMES_SHOWN)}.`;
+  return isPartial ? `${sentence} Only part of the audit log was searched.` : sentence;
+}
+
+/** Warns before a change that can take these pillars away from minions. Undefined if none is a lookup secret. */
+export function describeLookupRisk(pillars: readonly NamedPillar[]): string | undefined {
+  const names = new Set(
+    pillars.filter(isLookupPillar).map(({ name }) => formatName(getLookupName(name) ?? '')),
+  );
+  if (names.size === 0) return undefined;
+  return `A pillar tree may look up ${formatShortList([...names], MAX_NAMES_SHOWN)}, and a minion whose lookup fails cannot run states.`;
+}

@@ -1,0 +1,121 @@
+// What the commands for pillars and collections do differently for the secrets that a pillar tree looks up.
+import type { OperationResponse, TypedApiClient } from '@colonnade/api-client';
+import {
+  describeLookupRisk,
+  describeRecentLookups,
+  fetchRecentLookups,
+  formatLookupExpression,
+  isLookupPillar,
+  LOOKUPS_NEED_AUDITOR,
+} from '@colonnade/api-client/lookups';
+import { getLookupName, getRolePermissions, LOOKUP_PILLAR_PREFIX } from '@colonnade/contracts';
+import { describePillar } from '../descriptions/pillars.ts';
+import { searchPillars } from '../search-pillars.ts';
+import type { Session } from '../session.ts';
+import { canAsk } from '../terminal/prompt.ts';
+import { awaitOptionalDetails, type RecordDescription } from '../terminal/record-description.ts';
+import type { Pillar } from '../terminal/results.ts';
+import { formatAgeAndTime } from '../terminal/times.ts';
+import { type ContentOptions, listContentOptions, MARKER_OPTIONS } from './outline-input.ts';
+
+type CreateOptions = ContentOptions & { hidden: boolean };
+
+const MAX_LOOKUPS_SHOWN = 20;
+
+/**
+ * Adds --hidden and --secret for a new lookup secret, so that forgetting them can't expose it. The prefix was an
+ * ordinary name before lookups existed, so a script keeps that meaning until the estate has its first lookup secret.
+ */
+export async function withLookupDefaults(
+  session: Session,
+  name: string,
+  options: CreateOptions,
+): Promise<CreateOptions> {
+  if (getLookupName(name) === undefined) return options;
+  const contentOptions = listContentOptions(options);
+  const isPrompted = canAsk() && contentOptions.every((option) => option === 'secret' || option === 'as');
+  if (options.hidden || isPrompted || (await hasLookupSecrets(session.api()))) {
+    const isMarker = contentOptions.some((option) => option in MARKER_OPTIONS);
+    return { ...options, hidden: true, secret: options.secret || !isMarker };
+  }
+  if (process.stderr.isTTY)
+    session.out.note(
+      `warning: ${name} will be an ordinary pillar, which every minion in its scope receives. The estate's first lookup secret needs --hidden.`,
+    );
+  return options;
+}
+
+async function hasLookupSecrets(api: TypedApiClient): Promise<boolean> {
+  for await (const pillar of searchPillars(api, { name_prefix: LOOKUP_PILLAR_PREFIX }))
+    if (isLookupPillar(pillar)) return true;
+  return false;
+}
+
+export async function describePillarWithLookups(
+  pillar: Pillar,
+  session: Session,
+): Promise<RecordDescription> {
+  const description = describePillar(pillar);
+  if (!isLookupPillar(pillar)) return description;
+  const { summary, minions } = await readLookups(session, pillar.pid);
+  const rows = minions
+    .slice(0, MAX_LOOKUPS_SHOWN)
+    .map(({ master, id, at }) => ({ MASTER: master, MINION: id, 'LAST LOOKUP': formatAgeAndTime(at) }));
+  return {
+    fields: { ...description.fields, lookups: summary },
+    blocks: {
+      ...description.blocks,
+      'in a pillar file': formatLookupExpression(pillar.name, pillar.outline),
+    },
+    tables: [rows],
+  };
+}
+
+export async function describePillarLookupRisk(
+  session: Session,
+  pillar: Pillar,
+): Promise<string | undefined> {
+  const risk = describeLookupRisk([pillar]);
+  return risk && `${risk} ${(await readLookups(session, pillar.pid)).summary}`;
+}
+
+/** Describes the lookup secrets that minions get through a collection, including those of its ancestors. */
+export async function describeCollectionLookupRisk(
+  session: Session,
+  { id, ancestors, pillars, pillars_more }: OperationResponse<'GET /collections/:id'>,
+): Promise<string | undefined> {
+  if (!canAsk()) return undefined;
+  const mayHaveOwn = pillars_more || pillars.some(({ name }) => getLookupName(name) !== undefined);
+  return await describeRiskInCollections(session, [...(mayHaveOwn ? [{ id }] : []), ...ancestors]);
+}
+
+/** A collection takes its own secrets along when it moves, but leaves those of its former ancestors behind. */
+export async function describeMoveLookupRisk(
+  session: Session,
+  { ancestors }: OperationResponse<'GET /collections/:id'>,
+  parent: string | undefined,
+): Promise<string | undefined> {
+  if (!canAsk()) return undefined;
+  return await describeRiskInCollections(
+    session,
+    ancestors.slice(ancestors.findIndex(({ id }) => id === parent) + 1),
+  );
+}
+
+async function describeRiskInCollections(session: Session, collections: readonly { id: string }[]) {
+  if (collections.length === 0) return undefined;
+  const search = searchPillars(session.api(), { name_prefix: LOOKUP_PILLAR_PREFIX, tgt_type: 'collection' });
+  const pillars = (await awaitOptionalDetails(session.out, 'lookup secrets', Array.fromAsync(search))) ?? [];
+  return describeLookupRisk(pillars.filter(({ tgt_id }) => collections.some(({ id }) => id === tgt_id)));
+}
+
+async function readLookups(session: Session, pid: string) {
+  const api = session.api();
+  // Check the role first, because a refused search would show up in the audit log as a denial.
+  const { roles } = await api.call('GET /whoami');
+  if (!getRolePermissions(roles).has('audit:read')) return { summary: LOOKUPS_NEED_AUDITOR, minions: [] };
+  const search = fetchRecentLookups(pid, (query) => api.call('GET /audit', { query }));
+  const lookups = await awaitOptionalDetails(session.out, 'who looked it up', search);
+  if (lookups === undefined) return { summary: 'The audit log could not be searched.', minions: [] };
+  return { summary: describeRecentLookups(lookups), minions: lookups.minions };
+}

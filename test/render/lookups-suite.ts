@@ -1,0 +1,247 @@
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { appendFileSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import type { TestContext } from 'node:test';
+import { promisify } from 'node:util';
+import { LIMITS } from '@colonnade/contracts';
+import type { TestCli } from '@colonnade/test-support/cli/harness';
+import { runAsOnTerminal } from '@colonnade/test-support/cli/in-process';
+import { prepareSalt } from '@colonnade/test-support/compile-pillar';
+import { createEstateWriter, type TestStack } from '@colonnade/test-support/stack';
+import { waitFor } from '@colonnade/test-support/wait-for';
+
+const MODULE_DIR = path.join(import.meta.dirname, '../../infra/salt/colonnade_salt');
+const SCOPE = '--collection north.secrets';
+const DB = `colonnade_secret/db ${SCOPE}`;
+const ROTATED = 'it\'s "new" #1\n{{ ä }}\n';
+/** Every minion claims to be app-1 in its grains. */
+const COMPILE = `import json, sys, salt.config, salt.pillar
+options = salt.config.master_config('master')
+pillars = {id: salt.pillar.Pillar(options, {'id': 'app-1'}, id, 'base').compile_pillar() for id in sys.argv[1:]}
+for pillar in pillars.values():
+    pillar.pop('colonnade', None)
+    pillar['failed'] = bool(pillar.pop('_errors', None))
+print(json.dumps(pillars, default=list))`;
+
+/** Follows lookup secrets from their creation to leaving Colonnade. It ends by stopping crypto-kms. */
+export async function testLookupSecrets(
+  t: TestContext,
+  world: TestStack,
+  cli: TestCli,
+  gpgEnv: { GNUPGHOME: string },
+): Promise<void> {
+  const resolvePath = (file: string) => path.join(cli.dir, file);
+  const save = (file: string, content: string | Buffer) => writeFileSync(resolvePath(file), content);
+  const run = async (line: string, { stdin = '', expected = 0 } = {}) => {
+    const { code, stdout, stderr } = await cli.pipe(line.split(' '), { env: gpgEnv, stdin });
+    assert.equal(code, expected, `${line}\n${stdout}${stderr}`);
+    return stdout + stderr;
+  };
+  const runOnTerminal = async (line: string, typed?: string, env = {}) => {
+    const options = { env: { ...cli.env, ...env }, cwd: cli.dir, columns: 400, typed };
+    return (await runAsOnTerminal(line.split(' '), options)).output;
+  };
+  const compile = async (config: object, minions: string[]) => {
+    const { python, options } = await prepareSalt(resolvePath('salt'), {
+      pillar_roots: { base: [resolvePath('tree')] },
+      gpg_keydir: gpgEnv.GNUPGHOME,
+      ...config,
+    });
+    return JSON.parse((await promisify(execFile)(python, ['-c', COMPILE, ...minions], options)).stdout);
+  };
+
+  const { redisUser: username, redisPassword: password, token } = await world.addMaster('north');
+  const bridge = {
+    master: 'north',
+    port: world.stack.redis.port,
+    username,
+    password,
+    token,
+    bridge_key: world.stack.secrets.bridgeKey?.publicKey,
+    budget_ms: 10_000,
+  };
+  const connected = { module_dirs: [MODULE_DIR], ext_pillar: [{ colonnade: bridge }] };
+  const write = createEstateWriter(world.api);
+  await write.collection('north.secrets');
+  await write.collection('apps');
+  await run('collection rule set north.secrets --file -', { stdin: '{field: master, op: eq, value: north}' });
+  await write.minion('north', 'app-1', ['apps']);
+  await write.minion('north', 'mail-1', []);
+  mkdirSync(resolvePath('tree'));
+  save('tree/top.sls', "base: {'*': [common, app]}");
+  let served: Record<string, object> = {};
+
+  await t.test(
+    'a script still creates a visible pillar with the prefix, until there is a lookup secret',
+    async () => {
+      const pillar = JSON.parse(await run('pillar create colonnade_secret/old --base --value x --json'));
+      assert.deepEqual([pillar.value, pillar.hidden], ['x', undefined]);
+      assert.doesNotMatch(await run('pillar delete colonnade_secret/old --base --yes'), /warning/u);
+    },
+  );
+
+  await t.test(
+    'a new secret is hidden and encrypted without flags, and comes with the line to paste',
+    async () => {
+      save('word.txt', 'first');
+      save('bytes', Buffer.from([255, 0, 10]));
+      for (const [file, key, args] of [
+        ['common', 'db', `${DB} --hidden --value-file word.txt`],
+        ['common', 'bytes', `colonnade_secret/it's ${SCOPE} --value-file bytes --as binary`],
+        ['common', 'ssh', `colonnade_secret/ssh ${SCOPE} --generate ssh-key`],
+        [
+          'app',
+          'url',
+          `colonnade_secret/url --collection apps --secret-text \${colonnade:minion}:\${colonnade_secret/db}`,
+        ],
+      ]) {
+        const output = await runOnTerminal(`pillar create ${args}`);
+        assert.match(output, /Created the secret .*may be looked up by.*Paste this/su);
+        appendFileSync(resolvePath(`tree/${file}.sls`), `${key}:${output.trimEnd().split('\n').at(-1)}\n`);
+      }
+      const piped = await run('pillar create colonnade_secret/db --minion mail-1 --master north', {
+        stdin: 'mine',
+      });
+      assert.match(piped, /\(hidden\) !sealed/u);
+      assert.doesNotMatch(piped, /Paste/u);
+      assert.match(
+        await run(`pillar create colonnade_secret/x ${SCOPE} --value y`, { expected: 2 }),
+        /command line/u,
+      );
+    },
+  );
+
+  await t.test('one command rotates a secret, and the pasted lines deliver it exactly', async () => {
+    await run(`pillar replace ${DB}`, { stdin: ROTATED });
+    served = await compile(connected, ['app-1', 'mail-1']);
+    assert.partialDeepStrictEqual(served, {
+      'app-1': { db: ROTATED, bytes: [255, 0, 10], url: `app-1:${ROTATED}`, failed: false },
+      'mail-1': { db: 'mine', failed: true },
+    });
+  });
+
+  await t.test('reports say who may look a secret up, and tell auditors who did', async () => {
+    const showsLookup = async () =>
+      /looked up by north\/mail-1, north\/app-1\./u.test(
+        await runOnTerminal(`pillar get colonnade_secret/ssh ${SCOPE}`),
+      );
+    await waitFor('the lookups in the audit log', showsLookup, { limitMs: 45_000, everyMs: 500 });
+    assert.match(await runOnTerminal(`pillar get ${DB}`), /It was looked up by north\/app-1\./u);
+    await run('token create reader --role viewer --save reader');
+    const asViewer = await runOnTerminal(`pillar get ${DB}`, undefined, {
+      COLONNADE_TOKEN_FILE: resolvePath('reader/token'),
+    });
+    assert.match(asViewer, /Only an auditor/u);
+    assert.doesNotMatch(asViewer, /app-1/u);
+    assert.match(await runOnTerminal(`pillar reach ${DB}`), /may be looked up by.*app-1/su);
+    assert.match(await run('explain app-1'), /colonnade_secret\/db .*may be looked up by/u);
+    assert.match(
+      await runOnTerminal('audit search --resource minions/secret'),
+      /looked up a secret for minion app-1.*\(db\)/u,
+    );
+    const exposed: { name: string; tgt_id: string; why: string[] }[] = JSON.parse(
+      await run('exposure --minion north/mail-1 --json'),
+    ).items;
+    assert.deepEqual(
+      exposed
+        .filter(({ name }) => name === 'colonnade_secret/db')
+        .map(({ tgt_id, why }) => `${tgt_id} ${why}`),
+      ['north.secrets scope', 'mail-1 scope,looked-up'],
+    );
+  });
+
+  await t.test('a person is warned before a secret can be taken away', async () => {
+    for (const line of [`delete ${DB}`, `rename ${DB} other`, `move ${DB} --to-collection apps`])
+      assert.match(
+        await runOnTerminal(`pillar ${line}`, 'no\n'),
+        /may look up db,.*north\/app-1.*nothing was done/su,
+      );
+    await write.collection('child', 'apps');
+    for (const line of ['rule delete north.secrets', 'delete apps', 'set child --top'])
+      assert.match(await runOnTerminal(`collection ${line}`, 'no\n'), /may look up .*nothing was done/su);
+    assert.match(
+      await run(`pillar rename colonnade_secret/ssh colonnade_secret/key ${SCOPE}`),
+      /warning: .*may look up ssh/u,
+    );
+    await run(`pillar rename colonnade_secret/key colonnade_secret/ssh ${SCOPE}`);
+  });
+
+  await t.test('CI gets stand-ins from the files, and a plan shows who gains a secret', async () => {
+    await run('pull files');
+    save('test-secrets.yaml', 'colonnade_secret/db: 1234');
+    await run('render files --out stand-ins --master north --secrets test-secrets.yaml');
+    const { python } = await prepareSalt(resolvePath('salt'), {});
+    save('salt/minion', JSON.stringify({ root_dir: resolvePath('salt'), enable_fqdns_grains: false }));
+    const args =
+      '--local -c salt --id app-1 --pillar-root tree --module-dirs stand-ins/colonnade_lookups --out json pillar.items unmask=True';
+    const { stdout } = await promisify(execFile)(
+      path.join(path.dirname(python), 'salt-call'),
+      args.split(' '),
+      { cwd: cli.dir },
+    );
+    assert.partialDeepStrictEqual(JSON.parse(stdout).local, { db: 1234, url: 'app-1:1234' });
+    assert.match(JSON.parse(stdout).local.ssh.private, /STANDIN/u);
+
+    save('files/minions/north/app-2.yaml', 'collections: [apps]\n');
+    const { stdout: plan, stderr } = await cli.pipe(['plan', 'files']);
+    assert.match(plan + stderr, /\+ colonnade_secret\/url .*may be looked up by north\/app-2/u);
+  });
+
+  await t.test('a secret is found by name in a collection of any size', async () => {
+    await write.collection('large');
+    const records = Array.from({ length: LIMITS.pageRows }, (_, i) =>
+      JSON.stringify({
+        kind: 'pillar',
+        tgt_type: 'collection',
+        collection_id: 'large',
+        name: `p${i}`,
+        value: 1,
+      }),
+    );
+    save('large.ndjson', records.join('\n'));
+    await run('import large.ndjson --yes');
+    await run('pillar create colonnade_secret/last --collection large', { stdin: 'x' });
+    const { pillars } = JSON.parse(await run('collection get large --json'));
+    const listed = new Set(pillars.map(({ name }: { name: string }) => name));
+    const unlisted = ['colonnade_secret/last', ...records.map((_, i) => `p${i}`)].find(
+      (name) => !listed.has(name),
+    );
+    await run(`pillar get ${unlisted} --collection large`);
+  });
+
+  await t.test('rotating a protected secret needs approval, and the reviewer sees who gets it', async () => {
+    await run('protection set prod --collection apps --approver lead');
+    const refused = await cli.pipe(`pillar replace ${DB}`.split(' '), { stdin: 'next' });
+    assert.notEqual(refused.code, 0);
+    assert.match(refused.stderr, /--propose/u);
+    await cli.pipe(`pillar replace ${DB} --propose --reason leak`.split(' '), { stdin: 'next' });
+    const [{ id }] = JSON.parse(await run('proposal list --json')).items;
+    assert.match(
+      await run(`proposal get ${id}`),
+      /~ colonnade_secret\/db .*secret changed.*may be looked up by north\/app-1/u,
+    );
+  });
+
+  await t.test(
+    'after leaving, the unchanged tree gives the same pillars, within the same scopes',
+    async () => {
+      const render = 'render --out left --master north --gpg master';
+      await run(render);
+      const folder = resolvePath('left/colonnade_lookups');
+      for (const file of readdirSync(path.join(folder, 'secrets')))
+        assert.match(readFileSync(path.join(folder, 'secrets', file), 'utf8'), /^-----BEGIN PGP MESSAGE/u);
+      await run(render);
+      await world.stack.kms.kill('SIGKILL');
+      const { 'new-1': newMinion, ...existing } = await compile({ module_dirs: [folder, MODULE_DIR] }, [
+        'app-1',
+        'mail-1',
+        'new-1',
+      ]);
+      assert.deepEqual(existing, served);
+      assert.deepEqual(newMinion, { ...served['mail-1'], db: ROTATED });
+      appendFileSync(path.join(folder, 'index.json'), '\n');
+      assert.match(await run(render, { expected: 2 }), /index\.json was added or edited/u);
+    },
+  );
+}
