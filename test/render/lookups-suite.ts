@@ -137,7 +137,7 @@ export async function testLookupSecrets(
     assert.match(await runOnTerminal(`pillar reach ${DB}`), /may be looked up by.*app-1/su);
     assert.match(await run('explain app-1'), /colonnade_secret\/db .*may be looked up by/u);
     assert.match(
-      await runOnTerminal('audit search --resource minions/secret'),
+      await runOnTerminal('audit list --resource minions/secret'),
       /looked up a secret for minion app-1.*\(db\)/u,
     );
     const exposed: { name: string; tgt_id: string; why: string[] }[] = JSON.parse(

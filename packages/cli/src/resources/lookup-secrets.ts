@@ -82,7 +82,7 @@ export async function describePillarLookupRisk(
 /** Describes the lookup secrets that minions get through a collection, including those of its ancestors. */
 export async function describeCollectionLookupRisk(
   session: Session,
-  { id, ancestors, pillars, pillars_more }: OperationResponse<'GET /collections/:id'>,
+  { id, ancestors = [], pillars = [], pillars_more }: OperationResponse<'GET /collections/:id'>,
 ): Promise<string | undefined> {
   if (!canAsk()) return undefined;
   const mayHaveOwn = pillars_more || pillars.some(({ name }) => getLookupName(name) !== undefined);
