@@ -77,14 +77,17 @@ export function testPillars(getContext: () => { world: TestStack; tab: ConsoleTa
       );
 
     test('a lookup secret shows the line to paste, and warns before it is taken away', async () => {
-      const body = {
-        ...SITES,
-        name: 'colonnade_secret/db/password',
-        outline: { '!secret': 'x' },
-        hidden: true,
-      };
-      const { pid } = await callApi('POST', '/pillars', body);
-      await tab.goTo(`pillars/${pid}`);
+      const name = 'colonnade_secret/db/password';
+      await tab.goTo('collections/sites');
+      await tab.button('New pillar').click();
+      await tab.page.getByLabel('Name', { exact: true }).fill(name);
+      await tab.waitForText('is a lookup secret, so choose');
+      await tab.page.getByLabel('Secret', { exact: true }).check();
+      await getEditorField(tab.page).fill('hunter2');
+      await tab.button(/^Save/u).click();
+      await tab.waitForText('was created');
+      const [pillar] = (await callApi('POST', '/pillars/search', { name })).items as Row[];
+      await tab.goTo(`pillars/${pillar?.pid}`);
       await tab.waitForText('May be looked up by');
       assert.equal(
         await copy('Copy the lookup'),

@@ -761,3 +761,21 @@ test('effects are described by the collections that they cover completely', asyn
   assert.deepEqual(await coverage(create('web', 'port', 2)), [{}]);
   assert.deepEqual(await coverage(create('a', 'motd', 1)), [{}]);
 });
+
+test('a lookup secret counts as delivered, but under a path of its own', async () => {
+  const name = 'colonnade_secret/db';
+  await using estate = await openEstate(
+    create('base', 'word', 'old', true),
+    create('web', name, ref('word'), true),
+  );
+  const listRows = async (mutation: Mutation) =>
+    (await estate.effects(mutation)).changes
+      .map(({ path, after, minions }) => `${path} ${after} ${minions}`)
+      .sort();
+  assert.deepEqual(await listRows(update('base', 'word', 'new', true)), [`lookup of ${name} new m/a,m/b`]);
+  assert.deepEqual(await listRows(update('web', name, ref('word'))), [
+    `${name} old m/a,m/b`,
+    `lookup of ${name} undefined m/a,m/b`,
+  ]);
+  await assert.rejects(estate.check(remove('base/word')), /colonnade_secret\/db/u);
+});

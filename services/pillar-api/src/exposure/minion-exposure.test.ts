@@ -54,6 +54,7 @@ test('a minion may know secrets that were later moved, hidden or no longer refer
   await update('stays', WHOLE_SECRET);
   await create('unused', buildOutline(SEALED, true));
   await update('unused', buildOutline({ key: SEALED }, true));
+  await create('colonnade_secret/db', buildOutline(SEALED, true));
   await create('foreign', WHOLE_SECRET, 'other');
   await create('deleted', WHOLE_SECRET);
   await remove('deleted');
@@ -69,6 +70,7 @@ test('a minion may know secrets that were later moved, hidden or no longer refer
   assert.deepEqual(
     findings.map(({ pillar, reasons }) => `${pillar.pillarenv} ${pillar.name} ${reasons}`).sort(),
     [
+      'base colonnade_secret/db scope',
       'base hid former-scope',
       'base stays scope',
       'base target referred',
