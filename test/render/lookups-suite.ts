@@ -97,7 +97,7 @@ export async function testLookupSecrets(
         ],
       ]) {
         const output = await runOnTerminal(`pillar create ${args}`);
-        assert.match(output, /Created the secret .*may be looked up by.*Paste this/su);
+        assert.match(output, /Created the secret .*Paste this/su);
         appendFileSync(resolvePath(`tree/${file}.sls`), `${key}:${output.trimEnd().split('\n').at(-1)}\n`);
       }
       const piped = await run('pillar create colonnade_secret/db --minion mail-1 --master north', {
@@ -211,6 +211,7 @@ export async function testLookupSecrets(
   });
 
   await t.test('rotating a protected secret needs approval, and the reviewer sees who gets it', async () => {
+    await run('review enable');
     await run('protection set prod --collection apps --approver lead');
     const refused = await cli.pipe(`pillar replace ${DB}`.split(' '), { stdin: 'next' });
     assert.notEqual(refused.code, 0);

@@ -111,5 +111,6 @@ test('rendering from the server', { skip: await findSaltSkipReason(), timeout: 6
     },
   );
 
+  await run('pillar delete word --base --yes');
   await testLookupSecrets(t, world, cli, keyring.env);
 });

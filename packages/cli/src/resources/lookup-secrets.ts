@@ -38,10 +38,6 @@ export async function withLookupDefaults(
     const isMarker = contentOptions.some((option) => option in MARKER_OPTIONS);
     return { ...options, hidden: true, secret: options.secret || !isMarker };
   }
-  if (process.stderr.isTTY)
-    session.out.note(
-      `warning: ${name} will be an ordinary pillar, which every minion in its scope receives. The estate's first lookup secret needs --hidden.`,
-    );
   return options;
 }
 
