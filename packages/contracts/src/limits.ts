@@ -265,3 +265,5 @@ export const MIN_CLUSTER_NATS_VERSION = '2.15.3';
 
 /** Changes in a row that a minion's grains can make to its pillar before they stop causing refreshes. */
 export const MAX_GRAIN_REFRESHES = 3;
+/** Grains stay volatile this long after a change, so that the minion's next request doesn't restart the loop. */
+export const VOLATILE_GRAIN_MS = 3_600_000;

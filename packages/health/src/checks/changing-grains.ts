@@ -1,8 +1,6 @@
-import { clipText, MAX_GRAIN_REFRESHES } from '@colonnade/contracts';
+import { clipText, MAX_GRAIN_REFRESHES, VOLATILE_GRAIN_MS } from '@colonnade/contracts';
 import type { HealthCheck } from '../check.ts';
 
-/** Matches the time for which hook-runner treats a grain as volatile. */
-const RECENT_MS = 3_600_000;
 const MAX_EXAMPLES = 3;
 const MAX_NAME_CHARS = 200;
 
@@ -32,5 +30,5 @@ export const changingGrainsCheck: HealthCheck = {
 /** Each pillar-api counts only the inventories that it received. */
 function keepsChanging(reports: readonly { count: number; age_ms: number }[]): boolean {
   const total = reports.reduce((sum, { count }) => sum + count, 0);
-  return total > MAX_GRAIN_REFRESHES && reports.some(({ age_ms }) => age_ms < RECENT_MS);
+  return total > MAX_GRAIN_REFRESHES && reports.some(({ age_ms }) => age_ms < VOLATILE_GRAIN_MS);
 }

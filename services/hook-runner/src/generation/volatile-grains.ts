@@ -1,7 +1,7 @@
 // A refresh makes a minion reload its grains. If one of them is different each time, and the pillar depends on it, each
 // refresh would cause the next. The first changes do need a refresh, because a request such as `state.apply` doesn't
 // replace the pillar in the minion's memory.
-import { type CloudEvent, cloudEventType, MAX_GRAIN_REFRESHES } from '@colonnade/contracts';
+import { type CloudEvent, cloudEventType, MAX_GRAIN_REFRESHES, VOLATILE_GRAIN_MS } from '@colonnade/contracts';
 import { z } from 'zod';
 
 const RECEIVED = cloudEventType('minion.inventory-received');
@@ -11,8 +11,6 @@ const zMemberships = z.object({ collections: z.array(z.string()) });
 
 /** Changes are in a row if they are at most this far apart. */
 const STREAK_MS = 10 * 60_000;
-/** Grains stay volatile this long after a change, so that the minion's next request doesn't restart the loop. */
-const VOLATILE_MS = 3_600_000;
 
 type Streak = { count: number; clock: CloudEvent['clock']; endMs: number };
 
@@ -42,13 +40,13 @@ export function createVolatileGrainDetector(nowMs: () => number = () => performa
     // Events have no grains, so a change is known by the two sets of collections that it moves between.
     const collections = String(zMemberships.safeParse(data).data?.collections);
     const previous = memberships.get(subject)?.collections ?? collections;
-    memberships.set(subject, { collections, endMs: atMs + VOLATILE_MS });
+    memberships.set(subject, { collections, endMs: atMs + VOLATILE_GRAIN_MS });
     const key = JSON.stringify([subject, ...[previous, collections].sort()]);
     const streak = findStreak(key, atMs);
     // One write can have two events.
     const count = (streak?.count ?? 0) + (streak?.clock === clock ? 0 : 1);
     const isVolatile = count > MAX_GRAIN_REFRESHES;
-    streaks.set(key, { count, clock, endMs: atMs + (isVolatile ? VOLATILE_MS : STREAK_MS) });
+    streaks.set(key, { count, clock, endMs: atMs + (isVolatile ? VOLATILE_GRAIN_MS : STREAK_MS) });
     return isVolatile;
   };
 }
