@@ -26,6 +26,7 @@ import { hooksFigure } from './figures/hooks.ts';
 import { identityFigure } from './figures/identity.ts';
 import { importFigure } from './figures/import.ts';
 import { largeEstateFigure } from './figures/large-estate.ts';
+import { lookupsFigure } from './figures/lookups.ts';
 import { mergeFigure } from './figures/merge.ts';
 import { openFigure } from './figures/open.ts';
 import { outlinesFigure } from './figures/outlines.ts';
@@ -56,6 +57,7 @@ const figures: readonly BenchFigure[] = [
   scaleFigure,
   realShapeFigure,
   peersFigure,
+  lookupsFigure,
   saltExportFigure,
   openFigure,
   sizeFigure,

@@ -17,6 +17,7 @@ import {
   warmUpMerges,
 } from '../support/bench-stack.ts';
 import { type PeerModule, type PeerModules, startPeerModules } from '../support/peer-modules.ts';
+import { SALTEXT_VAULT } from '../support/vault.ts';
 
 const run = promisify(execFile);
 const saltDir = path.join(import.meta.dirname, '..', '..', 'salt');
@@ -26,7 +27,7 @@ const LIBRARIES = [
   'redis==8.1.0',
   // redis needs this before Python 3.11.3.
   'async-timeout==5.0.1',
-  'saltext-vault==1.8.0',
+  SALTEXT_VAULT,
   'pymongo==4.20.0',
 ];
 const ROUNDS = 5;

@@ -1,26 +1,19 @@
-import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
 import { mkdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { createInterface } from 'node:readline';
 import { tempDir } from '@colonnade/test-support/temp';
 import { type BenchFigure, type BenchRow, withRatioGoal } from '../figure.ts';
 import { computeSpread, type Spread } from '../measure.ts';
 import { startBenchStack, warmUpMerges } from '../support/bench-stack.ts';
+import { type Pillars, startWorker, timeInterleaved } from '../support/compile-workers.ts';
 import { createGpgKey } from '../support/gpg.ts';
 import { buildTreeMinions, SECRET_COUNTS, writePillarTree } from '../support/pillar-tree.ts';
-import { type SaltMaster, setUpSaltMaster } from '../support/salt-master.ts';
+import { setUpSaltMaster } from '../support/salt-master.ts';
 
 const SEED = 1;
 const MINIONS = buildTreeMinions(8);
 /** The number of times each minion is compiled per round. */
 const PASSES = 5;
 const WARM_UP_MERGES = 2000;
-const SCRIPT = path.join(import.meta.dirname, '..', 'support', 'compile_pillars.py');
-
-type CompileResult = { ms: number; pillar: Record<string, unknown> };
-type Worker = Disposable & { compile(minion: string): Promise<CompileResult> };
-type Pillars = ReadonlyMap<string, CompileResult['pillar']>;
 
 /** Shows what a master gains or loses by migrating, including all of Salt's own work on a pillar. */
 export const realShapeFigure: BenchFigure = {
@@ -42,7 +35,7 @@ export const realShapeFigure: BenchFigure = {
 
     report('compiling from the files');
     using files = await startWorker(master, path.join(dir, 'files'), {});
-    const pillars = new Map<string, CompileResult['pillar']>();
+    const pillars = new Map<string, Record<string, unknown>>();
     for (const minion of Object.keys(MINIONS)) pillars.set(minion, (await files.compile(minion)).pillar);
     const slowTimings = await timeInterleaved({ files }, pillars, { repeats, passes: 1 });
 
@@ -101,59 +94,4 @@ async function writeStaticPillars(dir: string, pillars: Pillars): Promise<string
   }
   await writeFile(path.join(dir, 'top.sls'), `#!json\n${JSON.stringify({ base: top })}`);
   return dir;
-}
-
-/** Each source gets its own process, so that it does not pay for another source's garbage collection. */
-async function startWorker(
-  { python, env, config }: SaltMaster,
-  file: string,
-  overrides: object,
-): Promise<Worker> {
-  await writeFile(file, JSON.stringify({ ...config, ...overrides }));
-  const child = spawn(python, [SCRIPT, file], { env, stdio: ['pipe', 'pipe', 'inherit'] });
-  const lines = createInterface(child.stdout)[Symbol.asyncIterator]();
-  return {
-    async compile(minion) {
-      child.stdin.write(`${JSON.stringify([minion, MINIONS[minion]])}\n`);
-      const { done, value } = await lines.next();
-      if (done) throw new Error(`the Salt worker for ${file} exited`);
-      return JSON.parse(value) as CompileResult;
-    },
-    [Symbol.dispose]: () => void child.stdin.end(),
-  };
-}
-
-/**
- * Times the workers in turn, taking the median milliseconds of each round.
- * @throws if a pillar differs from the expected one
- */
-async function timeInterleaved<Name extends string>(
-  workers: Readonly<Record<Name, Worker>>,
-  pillars: Pillars,
-  { repeats, passes }: { repeats: number; passes: number },
-): Promise<Record<Name, Spread>> {
-  const sources = Object.entries<Worker>(workers).map(([name, worker]) => ({
-    name,
-    worker,
-    rounds: Array.from({ length: repeats + 1 }, (): number[] => []),
-  }));
-  for (let pass = 0; pass < (repeats + 1) * passes; pass++) {
-    for (const [minion, expected] of pillars) {
-      for (const { name, worker, rounds } of sources) {
-        const { ms, pillar } = await worker.compile(minion);
-        // Ignore the marker that Colonnade's module adds.
-        const { colonnade: _, ...actual } = pillar;
-        assert.deepEqual(
-          actual,
-          expected,
-          `${name} returned the wrong pillar for ${minion}: ${pillar._errors}`,
-        );
-        rounds[Math.floor(pass / passes)]?.push(ms);
-      }
-    }
-  }
-  // Discard the warm-up round.
-  const computeMedians = (rounds: number[][]) => rounds.slice(1).map((times) => computeSpread(times).median);
-  const spreads = sources.map(({ name, rounds }) => [name, computeSpread(computeMedians(rounds))]);
-  return Object.fromEntries(spreads) as Record<Name, Spread>;
 }

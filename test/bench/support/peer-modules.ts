@@ -9,6 +9,7 @@ import { startTestRedis } from '@colonnade/test-support/servers';
 import { Redis } from 'ioredis';
 import { MongoClient } from 'mongodb';
 import { createGpgKey } from './gpg.ts';
+import { configureVault } from './vault.ts';
 
 const run = promisify(execFile);
 const SECRETS = 5;
@@ -145,30 +146,12 @@ const setUpGpg: Setup = async (resources, dir, _, pillars) => {
 };
 
 const setUpVault: Setup = async (resources, dir, _, pillars) => {
-  // The module signs its requests with the master's key, and verifies the signature itself.
-  await mkdir(path.join(dir, 'pki'), { recursive: true });
-  await mkdir(path.join(dir, 'cache', 'proc'), { recursive: true });
-  const pem = path.join(dir, 'pki', 'master.pem');
-  const pub = path.join(dir, 'pki', 'master.pub');
-  await run('openssl', ['genrsa', '-out', pem, '2048']);
-  await run('openssl', ['rsa', '-in', pem, '-pubout', '-out', pub]);
   const bao = resources.use(await startOpenBao());
   await bao.call('secret/data/salt', { data: pillars });
-  // The master issues each minion a token with this policy, and caches it.
-  await bao.call('sys/policies/acl/bench', { policy: 'path "secret/*" { capabilities = ["read"] }' });
   return {
     entries: [{ vault: 'secret/salt' }],
     is: 'vault (saltext-vault): one read from OpenBao, with a cached token',
-    config: {
-      vault: {
-        auth: { method: 'token', token: bao.token },
-        server: { url: bao.url },
-        policies: { assign: ['bench'] },
-        // By default, a token allows one read and is not cached, so every compile would wait two seconds for a new one.
-        cache: { backend: 'disk' },
-        issue: { token: { params: { num_uses: 0 } } },
-      },
-    },
+    config: await configureVault(bao, dir),
   };
 };
 

@@ -26,6 +26,7 @@ export type SaltMaster = {
   python: string;
   env: NodeJS.ProcessEnv;
   config: object;
+  minions: SaltMasterOptions['minions'];
   /**
    * Runs `salt-run colonnade.export`.
    * @throws if any minion then gets a different pillar than it did from the files
@@ -86,6 +87,7 @@ export async function setUpSaltMaster(
     python,
     env,
     config,
+    minions,
     async exportPillars() {
       const args = ['-c', dir, 'colonnade.export', file('admin'), 'apply=True', 'cached=True'];
       const { stdout } = await run(path.join(path.dirname(python), 'salt-run'), args, { env });
