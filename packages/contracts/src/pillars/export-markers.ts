@@ -12,6 +12,10 @@ export const STOPS_COLLECTION_SUFFIX = '.00-stops';
 export const TOP_FILE_LABEL = 'top';
 /** Follows the master's ID in the ID of a file's collection. */
 export const FILE_COLLECTION_INFIX = '.sls.';
+/** Marks a collection with the values that several minions need on top of their files' collections. */
+export const SAME_COLLECTION_INFIX = '.same.';
+/** Marks a collection whose placeholders put the keys of some minions in Salt's order. */
+export const ORDER_COLLECTION_INFIX = '.order.';
 /** Ends the name of a collection that holds a single host's file. `minion add --like` leaves these out. */
 export const SINGLE_HOST_SUFFIX = ' (one host)';
 /** Ends the name of a collection that lists its members, because the export could not prove a rule. */

@@ -40,6 +40,7 @@ import {
 import { checkDeletionLimit, checkSecretLoss, checkUnpulledSecrets } from './data-loss.ts';
 import { findDrift, getDriftBaseline } from './drift.ts';
 import type { FileRecordByKind } from './file-form.ts';
+import { addMissedMinionNotes } from './missed-minions.ts';
 import { describeCollectionRename, indexFiles, resolveMoves } from './moves.ts';
 import { type OwnedEstate, readOwnedEstate, toMinionScope, toScopedPillarKey } from './owned-estate.ts';
 import { ALL_SCOPES, assertNoOverlap } from './ownership.ts';
@@ -120,6 +121,7 @@ export async function planFiles(deps: FilesPlanDeps, options: FilesPlanOptions):
   if (problems.some(({ code }) => code === 'drift'))
     comparison.notes.push('To keep the manual changes, run "colonnade pull" and commit.');
   addUnlistedEnvNotes(comparison);
+  addMissedMinionNotes(comparison);
 
   if (!isValid) return { report: buildPlanReport(comparison), estate, steps };
   const mutations = steps.map(({ planned }) => planned.change as ImportChange);
