@@ -104,8 +104,14 @@ export type UnknownStatesReason =
   | { kind: 'absent' | 'failed' | 'nats' | 'role' }
   | { kind: 'overdue' | 'unreported'; forMs: number };
 
-/** `isPartial` means that the stop is hidden, so the minion gets the rest of its pillar. */
-export type ExportStoppedMinion = { minion: string; reason: string; isPartial: boolean };
+export type ExportStoppedMinion = {
+  minion: string;
+  reason: string;
+  /** The stop is hidden or lifted, so the minion still gets a pillar. */
+  isPartial: boolean;
+  /** The membership that lifted its stop no longer fits its grains. */
+  isMisplaced?: boolean;
+};
 
 /** Dates a reader's oldest unhandled message. */
 export type ReaderBacklogAge = Pick<ConsumerLag, 'stream' | 'name'> & { ageMs: number };

@@ -9,7 +9,7 @@ export const incompletelyExportedMinionsCheck: HealthCheck = {
   name: 'unplaced',
   skipWithout: ['store'],
   warnsWhen:
-    'the export has [stopped](export.md#stops) a minion, or an older export may have left it without some files',
+    'the export has [stopped](export.md#stops) a minion, its grains have changed since it was placed, or an older export may have left it without some files',
   async run({ findUnplacedMinions, findStoppedMinions }) {
     const { warnings = [] } = await findUnplacedMinions();
     const stopped = await findStoppedMinions();
@@ -42,7 +42,8 @@ function toScope({ minion }: ExportStoppedMinion): string {
   return minionEnv(minion.slice(slash + 1), minion.slice(0, slash));
 }
 
-function describeStop({ reason, isPartial }: ExportStoppedMinion): string {
+function describeStop({ reason, isPartial, isMisplaced }: ExportStoppedMinion): string {
+  if (isMisplaced) return `${reason}. Until then, these minions keep the old values and secrets`;
   return `${reason}. Until then, these minions get ${isPartial ? 'a partial' : 'no'} pillar`;
 }
 

@@ -33,6 +33,7 @@ import { memoizeByCollections } from '../estate/collection-index.ts';
 import { readClockAndChangedKeys } from '../estate/read-snapshot.ts';
 import { formatMinionKey } from '../minions/reach.ts';
 import { findMastersWithExportStops } from '../minions/unplaced.ts';
+import { findOutdatedPlacements } from './outdated-placements.ts';
 
 type SharedStops = Awaited<ReturnType<typeof readSharedStops>>;
 
@@ -96,7 +97,7 @@ async function findStopped(
   const pillarenv = minions.map(({ master, id }) => minionEnv(id, master));
   const ownPillars = groupByScope(await view.pickPillars({ pillarenv, name: names }));
   const tree = getTree(await view.listCollections());
-  return minions.flatMap((minion) => {
+  const stopped = minions.flatMap((minion) => {
     const { scopes } = resolveScopes(AUTO_ENV, minion, tree);
     const mergedKeys = toLayeredPillarKeys(
       mergeScopes(scopes, (scope) => shared.get(scope) ?? ownPillars.get(scope) ?? []),
@@ -118,6 +119,7 @@ async function findStopped(
         }));
     });
   });
+  return [...stopped, ...(await findOutdatedPlacements(view, [...shared.values()].flat(), minions))];
 }
 
 function groupByScope(pillars: readonly PillarRecord[]): Map<string, PillarRecord[]> {
