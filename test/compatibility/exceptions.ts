@@ -31,6 +31,25 @@ export const EXCEPTIONS: readonly CompatibilityException[] = [
     nearestCase: 'history that expired during the weekend',
   },
   {
+    step: 'salt-run colonnade.export',
+    differences: [/records > (?:collections|pillars): changed/u, /new_hosts: changed/u],
+    wasWrongBecause:
+      "It left the master's own ID stopped, and advised copying values that Salt wouldn't give.",
+    nearestCase: 'Salt compiles web-1, after the export',
+  },
+  {
+    step: 'collection list, after the export',
+    differences: [/gained .*north\.stop\.orchestrations/u],
+    wasWrongBecause: "No collection held the pillar of the master's own ID.",
+    nearestCase: 'salt-run colonnade.compare',
+  },
+  {
+    step: 'an orchestration, after the export',
+    differences: [/exit: changed from 1 to 0/u],
+    wasWrongBecause: "The master's own ID counted as an unplaced host, so every orchestration failed.",
+    nearestCase: 'Salt compiles web-9, which is unplaced',
+  },
+  {
     step: 'Salt compiles web-1, with an added property',
     differences: [/pillar: gained "switch"/u],
     wasWrongBecause: "The master's next inventory erased the property before the pillar was merged.",

@@ -69,12 +69,14 @@ class _Missing(typing.NamedTuple):
     parents: int
 
 
-def survey_grains(all_grains: Collection[dict], sent: Iterable[str]) -> dict:
+def survey_grains(all_grains: Collection[dict], sent: Iterable[str], has_stops: bool = True) -> dict:
     """Find the types that today's minions have in each grain that inventories include, by path."""
     types = collections.defaultdict(set)
 
     def add(path: str, value: object) -> None:
         is_digits = isinstance(value, str) and re.fullmatch(r"[\d.]+", value)
+        # YAML reads an IPv4 address as a string, but an estate without stops keeps the structure of release 0.5.
+        is_digits = is_digits and not (has_stops and re.fullmatch(r"\d+(\.\d+){3}", value))
         types[path].add(DIGITS if is_digits else "dict" if isinstance(value, dict) else type(value).__name__)
         for key, item in value.items() if isinstance(value, dict) else ():
             add(f"{path}:{key}", item)

@@ -13,6 +13,7 @@ import salt.loader.lazy
 import salt.pillar
 import salt.utils.entrypoints
 
+from ..lookup_names import LOOKUP_FUNCTION
 from ..masking import MASK
 from ..options import MARKER
 from ..outline import INTEGERS, NoOutline, from_outline, read_key, to_outline, write_key, write_path
@@ -203,6 +204,8 @@ class Compiler(salt.pillar.Pillar):
         for label, (functions, keys) in self._callers.items():
             # An include with `key` puts the keys of its file below another name.
             names = [name for name in state if name in keys] or [name for name in state if _has_key(state[name], keys)]
+            if LOOKUP_FUNCTION in functions and label != label_of((self.tagged(env), sls)):
+                names = [name for name in state if _has_key({name: state[name]}, keys)]
             moving = [name for name in names if not matches_any(name, self._order["keep"])]
             if moving or not names:
                 self._note_calls(label, functions, moving)
@@ -297,7 +300,9 @@ class Compiler(salt.pillar.Pillar):
         self.including.update([path] * ("include" in _as_mapping(rendering.state)))
         own = {key: item for key, item in _as_mapping(rendering.state).items() if key != "include"}
         if functions := rendering.calls | calls_in(rendering.texts):
-            self._callers[label_of(file)] = functions, set(own or _as_mapping(state))
+            includes = repr(_as_mapping(rendering.state).get("include"))
+            passes_secret = LOOKUP_FUNCTION in functions and "'defaults':" in includes
+            self._callers[label_of(file)] = functions, set(_as_mapping(state) if passes_secret or not own else own)
         if isinstance(state, dict):
             # An included file comes before the one that includes it.
             self._sources[path] = state

@@ -80,6 +80,10 @@ class Earlier:
         found = {read_key(path[-1]) for stored in options for path, how in stored.plain.items() if how == "whole"}
         return set() if self._restructure else found
 
+    def is_placed(self, minion: str) -> bool:
+        """Whether the minion is listed by name in an exported collection."""
+        return any(one in self.collections for one in self._named.get(minion, ()))
+
     def named(self, plan, minion):
         """Return the minion's explicit memberships. Those added by hand are kept and take precedence."""
         added = [one for one in self._named.get(minion, ()) if self.of_targets or one not in self.collections]
@@ -166,11 +170,12 @@ class Earlier:
 
     def _leaving(self, plan):
         """Return, by name, the stored pillars that the plan moves elsewhere. Names added by hand are ignored."""
-        if self._leaving_of[0] is not plan:
+        # A finished plan can still gain the collection for orchestrations.
+        if self._leaving_of[0] != (version := (plan, len(plan.collections))):
             planned = {("collection", one.id): {*one.pillars, *one.untouched} for one in plan.collections.values()}
             planned.update({("minion", minion): own for minion, own in plan.own.items()})
             planned.update({("collection", one["id"]): {} for one in self._retired(plan)})
-            self._leaving_of = plan, {}
+            self._leaving_of = version, {}
             for (scope, name), stored in self.pillars.items():
                 if name in self._given and name not in planned.get(scope, [name]):
                     self._leaving_of[1].setdefault(name, []).append((scope, stored))

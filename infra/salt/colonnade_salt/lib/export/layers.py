@@ -79,6 +79,12 @@ class Layer:
         return self.divisions is None or bool(self.grains & IDENTIFYING) or is_named
 
     @property
+    def is_unconditional(self) -> bool:
+        """Whether the proof shows that all minions get the same values, apart from references."""
+        shares = (share for some in (self.divisions or {}).values() for one in some for share in one.shares)
+        return self.divisions is not None and not any(share.conditions for share in shares)
+
+    @property
     def label(self):
         return label_of(self.file)
 
@@ -269,6 +275,9 @@ def _find_rule(layer, estate, proof, nodegroups, sent):
         rule = rules.joined("all", [rules.joined("any", options), *guards])
         if options and estate.samples and not _fits(rule):
             rule = rules.joined("all", [rules.factored(options), *guards])
+        # An estate without stops has no samples, and keeps the members that release 0.5 listed by name.
+        if options and not estate.samples and rules.matches_item_with_colon(rule, estate.grains.values()):
+            raise rules.NoRule
         # If the file has members, the missing grain stops the export instead.
         if not layer.members and (unsent := rules.grains_in(rule) - set(sent)):
             return layer.distrust(f"its target needs {min(unsent)} in inventory_grains")

@@ -30,6 +30,9 @@ from .estate import Estate
 from .facts import grains_used
 from .known_secrets import KnownSecrets
 from .layers import add_proof, doubt_long_stops, find_layers, follow_top, task_of
+from .lookups import check_lookups
+from .markers import ORDER_INFIX
+from .master_id import add_master, is_stopped, with_secrets_of
 from .notices import (
     advise_on_new_hosts,
     advise_on_stops,
@@ -38,12 +41,13 @@ from .notices import (
     find_notices,
     find_unproved,
     list_frozen,
+    summarize_stops,
 )
 from .own_files import rule_own_files
 from .own_secrets import find_personal, require_own_secrets
 from .plain import find_random, plain_records, remembered_plain
 from .plan import Limits, Plan, is_shared_by_name
-from .render import find_minions, render_master, render_minions, run_proofs, without_key
+from .render import find_minions, render_master, render_minions, render_own_id, run_proofs, without_key
 from .rules import grains_in, rule_to_store
 from .secrecy import Secrecy
 from .secret_fields import Pillar
@@ -61,6 +65,7 @@ IMPORT_LIMIT_S = 1800
 COMPARE_LIMIT_MS = 10_000
 _NO_FILES = "this master has no pillar files in pillar_roots or git_pillar"
 _TOO_OLD = "stops need every pillar-api and merger to have the release of this module: upgrade them, then export again"
+_NO_OWN_ID = "the master's own ID is stopped and cannot be exported"
 _REFUSALS = {
     401: "the token is wrong or has expired",
     403: "the export needs a token with the role admin",
@@ -131,22 +136,34 @@ def export_estate(opts, token_file, **arguments):
     choices.partial = earlier.is_partial if choices.partial is None else choices.partial
     estate.samples = _samples_of(estate, options) if earlier.names.has_stops else {}
     layers, top_proof = ([], None) if estate.errors else _prove(opts, sources, estate, choices, sent_grains(options))
-    if problems := listed(estate.errors) or _find_unsteady(layers):
+    if problems := listed(estate.errors) or check_lookups(estate, choices.keep) or _find_unsteady(layers):
         return _secrecy_of(estate, choices).known.masked(failed("Nothing was imported.", problems))
     secrecy = _secrecy_of(estate, choices, layers, earlier.sealed, remembered)
     plan, pillars, doubts = _plan(opts, options, estate, layers, top_proof, earlier, secrecy, choices)
+    stops = Stops(plan, estate, earlier.names, choices.partial)
+    if earlier.names.has_stops:
+        require_own_secrets(stops, layers, plan, pillars.values(), earlier.names)
+        stops.add(layers, top_proof, choices.keep)
+        if "inventory_token_file" not in options:
+            stops.require_inventory(opts["id"])
+        stops.require_room()
+        stops.require_order(layers)
+    is_stopping = earlier.names.has_stops and not choices.partial
+    needs_master = is_stopping and not earlier.is_placed(opts["id"])
+    own_id = _render_stopped_master(opts, sources, plan, choices) if needs_master else Estate()
+    if own_id.pillars:
+        added = add_master(plan, opts["id"], own_id.pillars[opts["id"]])
+        secrecy = _secrecy_of(with_secrets_of(estate, own_id), choices, layers, earlier.sealed, remembered)
+        of_master = (one for one in _records(estate, plan, options, earlier) if one.get("collection_id") == added.id)
+        pillars.update(_mark_pillars(of_master, plan, earlier, secrecy, choices))
+    # This comes after the plan, because such a weak guess must not freeze a file or stop a host.
+    for one in pillars.values():
+        one.mark_doubtful_paths(secrecy, plan.strategies.get(one.name) == "deep_unique")
     # Omit the report, because collection ids repeat the name in a form that masking would miss.
     if names := {one.name for one in pillars.values() if secrecy.known.is_in_key(one.name)}:
         problem = f"{some_of(names)}: the name contains a secret: rename it, or leave it in its file with keep="
         return secrecy.known.masked(failed("Nothing was imported.", [problem]))
-    stops, stop_records = Stops(plan, estate, earlier.names, choices.partial), []
-    if earlier.names.has_stops:
-        require_own_secrets(stops, layers, plan, pillars.values(), earlier.names)
-        stops.add(layers, top_proof)
-        if "inventory_token_file" not in options:
-            stops.require_inventory(opts["id"])
-        stops.require_room()
-        stop_records = list(stops.records())
+    stop_records = list(stops.records()) if earlier.names.has_stops else []
     records = list(_records(estate, plan, options, earlier))
     lines = ((line, one) for line, one in enumerate(records, 1) if one["kind"] == "pillar")
     pillars = {line: pillars[scope_of(one), one["name"]] for line, one in lines}
@@ -163,7 +180,6 @@ def export_estate(opts, token_file, **arguments):
     say(f"checking {quantity(len(records), 'record')}")
     preview = send(records, dry_run="true")
     is_brief = sys.stdout.isatty() and opts.get("output") in (None, "nested")
-    is_stopping = earlier.names.has_stops and not choices.partial
     found = {**doubts, **find_notices(layers, top_proof, plan, pillars.values(), is_stopping)}
     found.update(find_frozen(estate, plan, is_brief))
     found.update(_risks(plan, pillars.values(), secrecy, options))
@@ -173,7 +189,10 @@ def export_estate(opts, token_file, **arguments):
     warnings = format_warnings(found, is_brief)
     warnings.extend(sources.warnings(estate.minions.values(), estate.kept_in, choices.skip))
     warnings.extend([f"new hosts may get partial pillars, because {_TOO_OLD} with restructure=True"] * is_too_old)
-    report = {**_report(plan, preview, estate), **_report_secrets(pillars.values(), shared), "warnings": warnings}
+    warnings.extend(f"orchestrations will fail, because {_NO_OWN_ID}: {reason}" for reason in own_id.errors)
+    # Salt prints the fields in alphabetical order, and this one must come first.
+    report = {"about_new_hosts": summarize_stops(stops.unproved)} if is_stopping else {}
+    report.update(_report(plan, preview, estate), **_report_secrets(pillars.values(), shared), warnings=warnings)
     report.update({"looks_random": paths} if (paths := find_random(pillars.values())) else {})
     report["not_proved"] = unproved = find_unproved(layers, top_proof)
     unknown = {"frozen": list_frozen(layers, top_proof), "stops": stops.lines}
@@ -249,7 +268,8 @@ def _samples_of(estate: Estate, options: dict) -> dict[str, str]:
 def _prove(opts, sources, estate, choices, sent):
     """Return the layers with their proofs, and the proof of the top file."""
     strategy = _strategy_of(opts)
-    how = {"survey": survey_grains(list(estate.grains.values()), sent), "strategy": strategy}, choices
+    survey = survey_grains(list(estate.grains.values()), sent, has_stops=bool(estate.samples))
+    how = {"survey": survey, "strategy": strategy}, choices
     [top_proof] = _run_proofs(estate, opts, [task_of(estate)], *how)
     if estate.errors:
         return [], None
@@ -320,13 +340,7 @@ def _plan(opts, options, estate, layers, top_proof, earlier, secrecy, choices):
         else:
             plan.add_layers(layers, is_top_proved="doubt" not in top_proof)
         plan.add_merge_options(earlier.default_strategy)
-        pillars = {}
-        for record in _records(estate, plan, options, earlier):
-            if record["kind"] == "pillar":
-                place = scope_of(record), record["name"]
-                pillars[place] = pillar = Pillar(record, earlier.stored(plan, *place))
-                joins_lists = plan.strategies.get(pillar.name) == "deep_unique"
-                pillar.mark(secrecy, joins_lists, choices.restructure)
+        pillars = _mark_pillars(_records(estate, plan, options, earlier), plan, earlier, secrecy, choices)
         clashes = {path for pillar in pillars.values() for path in pillar.secret_references()}
         stricter = Limits(
             limits.unreferred | clashes,
@@ -338,6 +352,27 @@ def _plan(opts, options, estate, layers, top_proof, earlier, secrecy, choices):
         if stricter == limits and not is_outdated:
             return plan, pillars, doubts
         limits = stricter
+
+
+def _mark_pillars(records, plan, earlier, secrecy, choices):
+    """Return the pillars among the records, by scope and name, with their secrets marked."""
+    pillars = {}
+    for record in (one for one in records if one["kind"] == "pillar"):
+        place = scope_of(record), record["name"]
+        pillars[place] = pillar = Pillar(record, earlier.stored(plan, *place))
+        pillar.mark(secrecy, plan.strategies.get(pillar.name) == "deep_unique", choices.restructure)
+        is_order = record.get("collection_id", "").startswith(plan.master + ORDER_INFIX)
+        pillar.is_placeholder = is_order and earlier.names.has_stops
+    return pillars
+
+
+def _render_stopped_master(opts, sources, plan, choices):
+    """Return an estate with only the master's own ID, or its error. It is empty unless a stop applies to that ID."""
+    master_id, rendered = opts["id"], Estate()
+    if master_id not in plan.own and not matches_any(master_id, choices.skip) and is_stopped(plan, master_id):
+        rendered.add(*render_own_id(opts, sources, choices))
+    problems = check_lookups(rendered, choices.keep)
+    return Estate(errors={problem: [master_id] for problem in problems}) if problems else rendered
 
 
 def _keep_named_members(layers, names, master):

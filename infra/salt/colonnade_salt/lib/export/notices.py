@@ -8,6 +8,7 @@ from .estate import Estate
 from .layers import Layer
 from .plan import Plan
 from .secret_fields import Pillar
+from .wording import some_of
 
 
 def find_unproved(layers: list[Layer], top_proof: dict) -> list[dict]:
@@ -30,7 +31,20 @@ def list_frozen(layers: list[Layer], top_proof: dict) -> list[str]:
 def advise_on_stops(master: str, is_partial: bool) -> str:
     result = "gets nothing from that file" if is_partial else "gets an error instead of a pillar"
     step = f"colonnade minion add {master} NEW --like EXISTING"
-    return f"A new host of a frozen file, or one that is described under stops, {result}. To place it, run {step}."
+    advice = f"To place it, run {step}" if is_partial else f"Export again, or run {step} if the error offers that"
+    return f"A new host of a frozen file, or one that is described under stops, {result}. {advice}."
+
+
+def summarize_stops(unproved: dict[str, bool]) -> str:
+    """``unproved`` says, for each file that stops hosts which Salt would serve, whether it stops them all."""
+    if not unproved:
+        return "No new host will be stopped because of an unproved file."
+    stopping_all = [file for file, stops_all in unproved.items() if stops_all]
+    who = "Every new host" if stopping_all else "Some new hosts"
+    return (
+        f"{who} will be stopped with an error, because of {some_of(stopping_all or unproved)}. To avoid that, keep "
+        "the tree in Salt and have it look up its secrets: run salt-run colonnade.move_secrets instead."
+    )
 
 
 def advise_on_new_hosts(unproved: list[dict], master: str, keeps_rules: bool) -> str:

@@ -15,9 +15,10 @@ from . import rules
 from .carried import carry_over, is_same_shape, kept, selected
 from .collection import LIFT, Collection, stop_name
 from .combinations import Combination
+from .estate import Estate
 from .facts import filled, generalise, without_placeholders
 from .layers import Layer
-from .markers import FILE_INFIX, MERGE_OPTIONS, NOT_PROVED, OF_ONE_HOST
+from .markers import FILE_INFIX, MERGE_OPTIONS, NOT_PROVED, OF_ONE_HOST, ORDER_INFIX, SAME_INFIX
 from .naming import MAX_ID, MAX_TITLE, Names
 from .numbering import find_numbers, number
 from .sharing import Share, with_base, with_default
@@ -110,6 +111,14 @@ class Plan:
             self._joined[minion].append(one)
         return one
 
+    def find_missing(self, host: str, joined: list[Collection], pillar: dict[str, str]) -> dict:
+        """Return the pillars that a host without an inventory needs on top of these collections."""
+        estate = Estate(grains={host: None}, pillars={host: pillar})
+        plan = Plan(estate, self.master, self.strategy, Limits(without_exceptions=set(pillar)))
+        plan.strategies, plan._joined[host] = self.strategies, joined
+        plan.complete()
+        return plan.own[host]
+
     def sort_memberships(self):
         """Put each minion's collections in the order in which Colonnade applies them."""
         for minion, joined in self._joined.items():
@@ -177,7 +186,7 @@ class Plan:
             if len(members) == 1:
                 pillars = without(pillars, {path for file, path in self._limits.personal if file == layer.file})
             # A rule cannot test membership, so if the file lists its members by name, its variants must too.
-            if layer.rule or members:
+            if layer.rule or members or (self._names.has_stops and layer.is_unconditional):
                 title = _title(", ".join([layer.label, *labels])) + NOT_PROVED * (not layer.rule)
                 new_id = self._names.of_variant(layer_id, labels)
                 found.append(Collection(new_id, title, members, layer.rule and rule, pillars))
@@ -294,7 +303,7 @@ class Plan:
             # A placeholder must leave together with the value that replaces it.
             narrow = rules.rule_to_store(rules.for_master(self.master, rule, *(one.rule for one in varying)), None)
             rule = narrow if varying and rules.fits(narrow) else rule
-            new_id = self._names.of_group(f"{self.master}.order.{slug(min(pillars))}", minions, rule)
+            new_id = self._names.of_group(f"{self.master}{ORDER_INFIX}{slug(min(pillars))}", minions, rule)
             self.add(new_id, f"Order of keys in {', '.join(pillars)}", minions, rule).pillars = pillars
 
     def _varying(self, minion: str, name: str) -> tuple[Collection, ...]:
@@ -311,7 +320,7 @@ class Plan:
         made, of_hosts = {}, [layer for layer in layers if layer.is_own]
         together = {(minion, name) for one in of_hosts for minion, values in one.members.items() for name in values}
         for name in {name for _, name in together}:
-            holding = self._names.holding(name, f"{self.master}.same.")
+            holding = self._names.holding(name, self.master + SAME_INFIX)
             together -= {(minion, name) for one in holding for minion in self._names.members.get(one, ())}
         for likeness in (text_of, _keys_of):
             groups = {}
@@ -337,7 +346,7 @@ class Plan:
         if None in orders.values():
             return
         if minions not in made:
-            new_id = self._names.of_group(f"{self.master}.same.{slug(name)}", minions)
+            new_id = self._names.of_group(f"{self.master}{SAME_INFIX}{slug(name)}", minions)
             made[minions] = self.add(new_id, f"Same for {', '.join(map(host_of, minions))}", minions)
         pillars = made[minions].pillars
         pillars[name] = value
@@ -373,7 +382,7 @@ class Plan:
 
 def is_shared_by_name(layer, names, master):
     """Whether an earlier export gave the file's values to groups of minions, instead of to a collection of the file."""
-    return any(names.holding(name, f"{master}.same.") for name in layer.texts)
+    return any(names.holding(name, master + SAME_INFIX) for name in layer.texts)
 
 
 def _title(name):

@@ -86,14 +86,20 @@ def render_master(estate, opts, sources, choices):
     """Add the master's own id if a target matches nothing else. Runners and orchestrations use its pillar."""
     unmatched = [text for (_, text, _), members in estate.targets.items() if not members]
     if opts["id"] not in estate.minions and matches_any(opts["id"], unmatched):
-        master = without_key(opts["id"], opts.get("grains") or salt.loader.grains(opts))
-        master = sources.place({**master, "pillarenv": None})
-        [result] = run_all(_order(opts, choices), [master], 1, "rendered", "master")
+        master, result = render_own_id(opts, sources, choices)
         if "error" in result:
             # Salt has no pillar for it either, so the minions can move without it.
             say(f"leaving out {opts['id']}: {result['error']}")
         else:
             estate.add(master, result)
+
+
+def render_own_id(opts, sources, choices):
+    """Return the master as a minion, and the worker's result for it."""
+    master = without_key(opts["id"], opts.get("grains") or salt.loader.grains(opts))
+    master = sources.place({**master, "pillarenv": None})
+    [result] = run_all(_order(opts, choices), [master], 1, "rendered", "master")
+    return master, result
 
 
 def _order(opts, choices):

@@ -3,6 +3,7 @@
 import fnmatch
 import operator
 import re
+from collections.abc import Collection
 
 from ..inventory import as_list
 
@@ -172,6 +173,12 @@ def is_understood(rule: dict) -> bool:
     )
 
 
+def matches_item_with_colon(rule: dict, all_grains: Collection[dict]) -> bool:
+    """Whether the rule comes from a target such as ``G@roles:mail:mx``, where the grain is a list."""
+    fields = (one["field"] for one in _conditions(rule) if one["op"] == "like" and ":" in one["pattern"])
+    return any(isinstance(grain_at(grains, field.split(".")[2:]), list) for field in fields for grains in all_grains)
+
+
 def operators_in(rule: dict) -> set[str]:
     """The rule's operators, including ``not``."""
     if "field" in rule:
@@ -264,7 +271,9 @@ def _grain_rule(text, is_regex, all_grains):
     # Salt's releases differ in how they look into mappings and lists.
     if any(isinstance(item, dict) for value in values for item in as_list(value)):
         raise NoRule
-    if ":" in pattern and {type(value) for value in values} != {str}:
+    # Salt would take a number before the colon for a position in the list.
+    types = (str, list) if re.match(r"[a-z]", pattern) else (str,)
+    if ":" in pattern and not (values and all(type(value) in types for value in values)):
         raise NoRule
     field = "minion_id" if path == ["id"] else GRAINS + ".".join(path)
     globs = _globs_of_regex(pattern) if is_regex else [pattern]

@@ -6,9 +6,9 @@ from ..outline import from_outline, write_key, write_path
 from .facts import is_reference
 from .markers import MERGE_OPTIONS
 from .secrecy import CONTAINS_SECRET
-from .secret_guess import looks_random, looks_secret, readable
+from .secret_guess import is_doubtful_path, looks_random, looks_secret, readable
 from .stored import scope_of
-from .values import all_keys, field_id, is_plain, keys_of, leaves, replaced
+from .values import all_keys, as_removals, field_id, is_plain, keys_of, leaves, replaced
 
 
 class Pillar:
@@ -29,6 +29,8 @@ class Pillar:
         self.exempted = set()
         # The paths that stay readable although they look random, and that plain= does not name.
         self.random = set()
+        # The pillar has only nulls, which put the keys of later collections in order.
+        self.is_placeholder = False
         self._record, self._outline, self._root = record, record["value"], (write_key(self.name),)
 
     def mark(self, secrecy, joins_lists, restructure=False):
@@ -57,6 +59,18 @@ class Pillar:
         self.is_opening = may_open and not (self.is_whole or self.is_one_secret)
         self.problems.extend(self._find_exposed())
 
+    def mark_doubtful_paths(self, secrecy, joins_lists):
+        """Encrypt the passwords that may only be paths in a secret store. Those that must stay readable are listed."""
+        for path, scalar in leaves(self._outline, self._root):
+            keys = keys_of(path)
+            if path in self.fields or not is_doubtful_path(keys, readable(scalar)) or secrecy.is_plain(path):
+                continue
+            if keys in map(keys_of, self.stored.plain) or (joins_lists and path != keys):
+                self.random.add(keys)
+            else:
+                self.reasons.add(f"{write_path(keys)} looks like a secret, unless it is the path of one")
+                self.fields[path] = scalar
+
     @property
     def is_one_secret(self):
         """Whether the whole pillar is a single secret field, with nothing readable next to it."""
@@ -72,6 +86,8 @@ class Pillar:
         is_whole = self.is_whole or self.is_opening or (self.is_one_secret and not self.references)
         if is_plain(self._outline) and is_whole and not self.stored.has_outline:
             return {**record, "value": from_outline(self._outline), "is_secret": True}
+        if self.is_placeholder:
+            return {**record, "outline": as_removals(self._outline)}
         if is_plain(self._outline) and not self.fields:
             return {**record, "value": from_outline(self._outline)}
         return {**record, "outline": self.outline()}

@@ -40,7 +40,7 @@ _PUBLIC_TEXT = re.compile(
 # or four segments with a folder such as `users`. A very long word may be the secret itself.
 _POINTER = re.compile(
     r"(?!.*[A-Za-z0-9]{16})((kv|kv-?v?[12]|secrets?)(/[a-z0-9_.-]+){2,}([#:?]\w+)?"
-    r"|(?=(.*/)?(users|accounts|roles|creds|credentials|passwords|secrets)/)[a-z][\w.-]*(/[a-z][\w.-]*){3,}"
+    r"|(?P<bare>(?=(.*/)?(users|accounts|roles|creds|credentials|passwords|secrets)/)[a-z][\w.-]*(/[a-z][\w.-]*){3,})"
     r"|((ref\+)?vault:(?=.*/)|(sdb|op)://|arn:aws:(secretsmanager|ssm):)[\w./:#?-]+)",
     re.A,
 )
@@ -100,6 +100,12 @@ def looks_secret(keys: Sequence[str], text: str) -> bool:
     # A weak hint, such as the mapping `private-a` or the key `token_name`, counts only for random-looking text.
     has_hint = last.endswith("salt") or any(_HINTS_AT_SECRET.search(word) or "private" in word for word in words)
     return has_hint and bool(_RANDOM.fullmatch(text))
+
+
+def is_doubtful_path(keys: Sequence[str], text: str) -> bool:
+    """Whether ``looks_secret`` passes the text only for a shape such as ``a/users/b/c``, which a password can have."""
+    match = _POINTER.fullmatch(text)
+    return bool(match and match["bare"]) and looks_secret(keys, text.replace("/", " "))
 
 
 def looks_random(key: str, text: str) -> bool:

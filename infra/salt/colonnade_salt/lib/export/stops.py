@@ -15,14 +15,17 @@ from .combinations import Combinations
 from .crowding import LIMIT, ROOM
 from .estate import Estate
 from .layers import Layer
-from .markers import FILE_INFIX, NOT_PROVED, STOP, STOPS_SUFFIX, TOP_LABEL
+from .markers import FILE_INFIX, MERGE_OPTIONS, NOT_PROVED, STOP, STOPS_SUFFIX, TOP_LABEL
 from .naming import Names
+from .placing import Conflict, can_copy, can_use_rule, find_conflicts
 from .plan import MAX_COLLECTIONS, Plan
-from .values import slug
+from .values import matches_any, slug
 
 # Colonnade recognizes an export that has stops by an empty collection, whose name remembers ``partial``.
 TITLES = {False: "Stops", True: "Stops (off)"}
 _TOP = "top.sls"
+_UNPLACED = "is not proved, and nobody has placed this minion"
+_EXPORT = "Export again"
 
 
 def stop_of(message: str, unless: str = "") -> dict[str, Any]:
@@ -38,21 +41,25 @@ class Stops:
         # Past the limit, a minion loses the collections with the last ids. A hidden stop must not displace a file.
         self._prefix = "stop" if is_partial and len(plan.collections) > MAX_COLLECTIONS else "00-stop"
         self._by_rule: dict[str, Collection] = {}
+        self._unaffected: dict[str, Collection] = {}
         self._like = f"colonnade minion add {plan.master} MINION --like OTHER"
         self.lines: list[str] = []
+        # For each file that stops new hosts which Salt would serve, whether it stops all of them.
+        self.unproved: dict[str, bool] = {}
+        # The stops that apply after the collection that lifts them.
+        self._lifted_early: list[str] = []
 
-    def add(self, layers: list[Layer], top_proof: dict[str, Any]) -> None:
+    def add(self, layers: list[Layer], top_proof: dict[str, Any], keep: list[str]) -> None:
         if "doubt" in top_proof:
-            self._stop_unplaced(_TOP, TOP_LABEL, None, [self._placed()])
+            steps = [] if any(self._plan.own.values()) else [f"run {self._like}"]
+            self._stop_unplaced(_TOP, TOP_LABEL, None, [self._placed()], f"{_TOP} {_UNPLACED}. {_advise(steps)}")
         elif "followed" in top_proof:
             self._follow_top(top_proof["followed"])
         else:
             self._stop_top(top_proof["failures"])
         for layer in () if "doubt" in top_proof else layers:
             if layer.doubt:
-                lifting = [] if layer.is_own else [self.base_of(layer)]
-                lifting += [] if layer.target else [self._placed()]
-                self._stop_unplaced(layer.name, layer.label, layer.target, lifting, layer.grains)
+                self._stop_frozen(layer, layers, keep)
             elif layer.followed:
                 self._stop_others(layer.name, layer.label, layer.target, layer.followed)
             elif layer.target and not (layer.proof["path"] or layer.members):
@@ -110,6 +117,10 @@ class Stops:
             for name, outline in one.stops.items():
                 content = {"name": name, "outline": outline, "hidden": is_partial or outline is LIFT}
                 yield {"kind": "pillar", "tgt_type": "collection", "collection_id": one.id, **content}
+        if self._lifted_early and self._plan.strategy == "whole":
+            # Only in a merged pillar does an earlier hidden layer count.
+            options = {"name": MERGE_OPTIONS, "value": dict.fromkeys(self._lifted_early, "deep")}
+            yield {"kind": "pillar", "tgt_type": "collection", "collection_id": f"{master}.00-merge", **options}
         # Salt has just rendered today's minions, so no stop applies to them.
         for minion in self._plan.own:
             stops = [pair for one in self._plan.joined(minion) for pair in one.stops.items()]
@@ -135,20 +146,64 @@ class Stops:
             self._by_rule[key] = self._plan.add(wanted, f"Stop for {label}", self._estate.selected(rule), rule)
         return self._by_rule[key]
 
+    def _stop_frozen(self, layer: Layer, layers: list[Layer], keep: list[str]) -> None:
+        base = None if layer.is_own else self.base_of(layer)
+        reads = f" reads {_grains(layer.grains)} and" if layer.grains else ""
+        if base and layer.target and self._lacks_values(layer, base, keep):
+            why = f"{layer.name}{reads} is not proved, and no exported minion gets it, so {base.id} is empty"
+            base.stops[stop_name(layer.label)] = stop_of(f"{why}. {_EXPORT}")
+            return self._stop_unplaced(layer.name, layer.label, layer.target, [], f"{why}. {_EXPORT}")
+        steps = [f"run {self._like}"] * can_copy(layer, layers, self._plan)
+        if base and can_use_rule(layer, layers, self._plan, self._estate):
+            steps.append(f"give {base.id} a membership rule")
+        lifting = ([base] if base else []) + ([] if layer.target else [self._placed()])
+        message = f"{layer.name}{reads} {_UNPLACED}. {_advise(steps)}"
+        return self._stop_unplaced(layer.name, layer.label, layer.target, lifting, message)
+
+    def _lacks_values(self, layer: Layer, base: Collection, keep: list[str]) -> bool:
+        """An empty collection can be right if somebody has filled or used it, or if its pillars stay in Salt."""
+        is_in_use = base.rule or self._names.pillars.get(base.id)
+        is_kept = any(matches_any(word, keep) for word in layer.proof["words"])
+        return not (layer.members or layer.is_unconditional or is_in_use or is_kept or self._is_partial)
+
     def _stop_unplaced(
-        self,
-        file: str,
-        label: str,
-        target: dict[str, Any] | None,
-        lifting: list[Collection],
-        grains: Iterable[str] = (),
+        self, file: str, label: str, target: dict[str, Any] | None, lifting: list[Collection], message: str
     ) -> None:
-        reads = f" reads {_grains(grains)} and" if grains else ""
-        why = f"{file}{reads} is not proved, and nobody has placed this minion"
-        step = f"Run {self._like}, or give {lifting[-1].id} a membership rule"
-        self._collection(label, target).stops[stop_name(label)] = stop_of(f"{why}. {step}")
+        stopping = self._collection(label, target)
+        stopping.stops[stop_name(label)] = stop_of(message)
+        self.unproved[file] = stopping.rule == self._plan.of_master
         for one in lifting:
             one.stops[stop_name(label)] = LIFT
+
+    def require_order(self, layers: list[Layer]) -> None:
+        """Stop a host that joins a frozen file, if that would override a file which Salt applies later."""
+        for layer in (one for one in layers if one.doubt and not self._is_partial):
+            for number, conflict in enumerate(find_conflicts(layer, layers, self._plan, self._estate), 1):
+                if not (unaffected := self._collect_unaffected(conflict)):
+                    continue
+                name = f"{stop_name(layer.label)}/order-{number}"
+                why = f"{layer.name} would override {conflict.later.name}, which Salt applies later"
+                step = f"{_EXPORT}, or give this minion its own value at this path"
+                conflict.frozen.stops[name] = [stop_of(f"{why}. {step}", path) for path in conflict.paths]
+                for one in (*unaffected, *conflict.corrections):
+                    one.stops[name] = LIFT
+                self._lifted_early.append(name)
+
+    def _collect_unaffected(self, conflict: Conflict) -> list[Collection]:
+        """Return the collections that lift the stop of a conflict, or none if they would exceed a limit."""
+        plan, label = self._plan, conflict.later.label
+        options = [rules.joined("any", conflict.unaffected), *conflict.unaffected]
+        combined, *separate = (rules.rule_to_store(rules.for_master(plan.master, one), None) for one in options)
+        needed = {repr(rule): rule for rule in ([combined] if rules.fits(combined) else separate)}
+        new = {key: rule for key, rule in needed.items() if key not in self._unaffected}
+        is_crowded = any(len(plan.joined(minion)) + len(new) > MAX_COLLECTIONS for minion in plan.own)
+        if is_crowded or not all(rules.fits(rule) and rules.is_understood(rule) for rule in new.values() if rule):
+            return []
+        # This sorts after stop.room, so it never displaces that collection.
+        wanted = f"{plan.master}.stop.without.{slug(label, '.', 48)}"
+        for key, rule in new.items():
+            self._unaffected[key] = plan.add(wanted, f"No conflict with {label}", self._estate.selected(rule), rule)
+        return [self._unaffected[key] for key in needed]
 
     def _follow_top(self, followed: Combinations) -> None:
         for one in followed.found if followed.grains else ():
@@ -160,7 +215,9 @@ class Stops:
     def _stop_others(self, file: str, label: str, target: dict[str, Any] | None, followed: Combinations) -> None:
         if followed.grains:
             why = f"{file} reads {_grains(followed.grains)}, and no exported minion had the same values"
-            step = f"Run {self._like}, extend the rule of a collection of that file, or export again"
+            # If no two minions share their values, a new host is unlikely to.
+            step = _advise([f"run {self._like}"] * any(one.members[1:] for one in followed.found))
+            self.unproved[file] = False
             self._collection(label, target).stops[stop_name(label)] = stop_of(f"{why}. {step}")
             self.lines.append(f"{file}: new values of {', '.join(followed.grains)}")
 
@@ -173,7 +230,7 @@ class Stops:
         known = self._plan.add(f"{self._plan.master}{FILE_INFIX}top.known", "top, known ids", self._plan.own, rule)
         known.stops[stop_name(TOP_LABEL)] = LIFT
         for conditions in by_id:
-            why = f"{_TOP} fails in Salt for this id. Run {self._like}, or add the host to the files and export again"
+            why = f"{_TOP} fails in Salt for this id. Add it to the files and export again, or run {self._like}"
             self._collection(TOP_LABEL, *conditions).stops[stop_name(TOP_LABEL)] = stop_of(why)
         self.lines.append(f"{_TOP}: fails in Salt for new ids")
         return self._stop_failures(_TOP, TOP_LABEL, None, [one for one in failures if one not in by_id], [])
@@ -211,6 +268,12 @@ class Stops:
         for one in self._by_rule.values():
             if spared := [minion for minion in crowded if minion in one.members and one.stops.keys() <= lifted[minion]]:
                 one.rule = rules.joined("all", [one.rule, {"not": rules.one_of("minion_id", spared)}])
+
+
+def _advise(shortcuts: list[str]) -> str:
+    """Only an export asks Salt. The shortcuts give a host the values of others."""
+    condition = "If Salt would give it the same values as another minion"
+    return f"{_EXPORT}. {condition}, {', or '.join(shortcuts)}" if shortcuts else _EXPORT
 
 
 def _grains(names: Iterable[str]) -> str:

@@ -144,6 +144,11 @@ def keys_to_order(given, wanted):
     return None
 
 
+def as_removals(placeholders: dict) -> dict:
+    """A ``!remove`` holds a key's position just as null does, but disappears if no later collection sets the key."""
+    return {key: REMOVE if inner is None else as_removals(inner) for key, inner in placeholders.items()}
+
+
 def words_in(text: str) -> set[str]:
     return set(re.findall(r"\w+", text))
 

@@ -11,8 +11,10 @@ import threading
 import salt.config
 import salt.utils.dictupdate
 
+from ..lookup import substitute_lookups
 from ..outline import NoOutline
 from .compiler import Compiler, Given, prepare_salt
+from .lookups import LookupWatcher
 from .proving import Proving
 from .values import text_of
 
@@ -23,6 +25,7 @@ _MOST_COMPILERS = 12
 def work(order):
     """Yield a result for each of the order's ``tasks``. With a ``survey`` they are proofs, otherwise minions."""
     opts = salt.config.master_config(order["config"])
+    lookups = LookupWatcher(opts)
     # Other external pillars are not exported, but with ext_pillar_first the files may read them.
     others = [entry for entry in opts["ext_pillar"] or [] if "colonnade" not in entry]
     opts["ext_pillar"] = others if opts.get("ext_pillar_first") else []
@@ -45,7 +48,9 @@ def work(order):
     try:
         for task in order["tasks"]:
             signal.alarm(MINION_LIMIT_S)
-            yield Proving(task, order, compiler_of).result() if "survey" in order else _render(opts, task, order)
+            with substitute_lookups(lookups.look_up):
+                result = Proving(task, order, compiler_of).result() if "survey" in order else _render(opts, task, order)
+            yield lookups.note_copies(result)
     finally:
         signal.alarm(0)
 
