@@ -196,7 +196,16 @@ test('while records flow, the log is rotated every few milliseconds', async () =
     const backlog = { async measure() {} };
     const alerts = { async publish() {} };
     await using jobs = startJobs(
-      auditSinkJobs({ bus, file, webhook: undefined, backlog, alerts, anchorMs: 200, telemetry }),
+      auditSinkJobs({
+        bus,
+        file,
+        webhook: undefined,
+        backlog,
+        alerts,
+        anchorMs: 200,
+        telemetry,
+        mayPull: async () => true,
+      }),
     );
     wakePruning = jobs.pruneLogs.wake;
     for (let i = 0; i < 60; i += 1) {

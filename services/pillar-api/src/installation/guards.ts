@@ -99,7 +99,11 @@ export function guardBus(bus: Bus, monitor: InstallationMonitor): Bus {
 }
 
 /** The crypto-kms that gets the request does the comparing, because it may have restarted since the last check. */
-async function expectKeyring(bus: Bus, monitor: InstallationMonitor, call: CallContext): Promise<CallContext> {
+async function expectKeyring(
+  bus: Bus,
+  monitor: InstallationMonitor,
+  call: CallContext,
+): Promise<CallContext> {
   if (monitor.getStoreMark()?.installation === undefined) {
     // The check gives up sooner than the request would, so wait for a slow crypto-kms first.
     const keyring = await bus.request(kmsDescribeInstallation, {}, call).catch(() => undefined);
