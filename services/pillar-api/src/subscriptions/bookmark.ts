@@ -1,11 +1,17 @@
 import type { Inbox } from '@colonnade/bus';
-import { type BacklogRange, type InboxProgress, parseInboxProgress } from './position.ts';
+import {
+  type BacklogRange,
+  type FormerPosition,
+  type InboxProgress,
+  parseInboxProgress,
+} from './position.ts';
 import type { SourceStream, Subscriber } from './subscriber.ts';
 
 type BookmarkMove = {
   seq: number;
   atMs: number;
   ranges?: BacklogRange[];
+  former?: FormerPosition[];
   /** The part of the stream's capacity that the move passes. Without it, the move is due to be stored at once. */
   share?: number | undefined;
   hasDelivered?: boolean;
@@ -52,9 +58,10 @@ export async function openBookmark(
   return {
     progress,
     isFarAhead,
-    move(source, { seq, atMs, ranges = [], share = 1, hasDelivered = false }) {
+    move(source, { seq, atMs, ranges = [], former, share = 1, hasDelivered = false }) {
       progress.position[source] = { seq, atMs: Math.max(atMs, progress.position[source].atMs) };
       progress.backlog[source] = ranges;
+      if (former !== undefined) progress.former = former;
       unstored ??= { share: 0, hasDelivered };
       unstored.share += share;
       unstored.hasDelivered ||= hasDelivered;

@@ -11,6 +11,7 @@ import {
   CLUSTER_SKEW_MS,
   getLastScannedSeq,
   isStreamLikelyReplaced,
+  planRestart,
   subtractPageFromBacklog,
 } from './position.ts';
 import {
@@ -139,7 +140,7 @@ export async function openInboxFeed(
     const bounds = await bus.readStreamBounds(source);
     if (!isStreamLikelyReplaced(bounds, progress, source)) return false;
     if (isWanted(source)) await enqueue(source, null, []);
-    bookmark.move(source, { seq: Math.max(0, bounds.firstSeq - 1), atMs: bounds.createdMs });
+    bookmark.move(source, { ...planRestart(bounds, progress, source), atMs: bounds.createdMs });
     return true;
   };
   /** Returns whether the feed has moved. */

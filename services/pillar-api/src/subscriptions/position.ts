@@ -18,14 +18,20 @@ export type BacklogRange = {
   isBegun?: true;
 };
 
+/** How far an inbox had read a stream that a newer one replaced, in case its volume was only missing for a while. */
+export type FormerPosition = { source: SourceStream; seq: number; replacedAtMs: number };
+
 /** An inbox's progress. Each stream's backlog ranges are contiguous and start at its position. */
 export type InboxProgress = {
   position: StreamPositions;
   backlog: Partial<Record<SourceStream, BacklogRange[]>>;
+  /** Oldest first. */
+  former?: FormerPosition[];
 };
 
 /** Servers in a cluster may disagree by this much about when a stream was created. */
 export const CLUSTER_SKEW_MS = 2000;
+const MAX_FORMER_POSITIONS = 16;
 
 /**
  * Reads an inbox's progress. A position is valid only for the inbox that recorded it, so a new inbox is filled from the
@@ -45,8 +51,8 @@ export function parseInboxProgress(
   incarnation: string | undefined,
 ): InboxProgress {
   const saved = JSON.parse(text ?? '{}');
-  const { position, backlog = {} } = saved.incarnation === incarnation ? saved : { position: {} };
-  return { position: { ...start, ...position }, backlog };
+  const { position, backlog = {}, former } = saved.incarnation === incarnation ? saved : { position: {} };
+  return { position: { ...start, ...position }, backlog, ...(former && { former }) };
 }
 
 /** Returns the sequence number of the last event that was copied, skipped or counted. */
@@ -62,8 +68,33 @@ export function isStreamLikelyReplaced(
 ): boolean {
   return (
     lastSeq < getLastScannedSeq(progress, source) ||
-    createdMs > progress.position[source].atMs + CLUSTER_SKEW_MS
+    createdMs > progress.position[source].atMs + CLUSTER_SKEW_MS ||
+    listFormerPositions(createdMs, progress, source).length > 0
   );
+}
+
+/** If this stream has come back, returns the position in it, followed by those in the streams that stood in for it. */
+function listFormerPositions(createdMs: number, { former = [] }: InboxProgress, source: SourceStream) {
+  return former.filter(
+    (entry) => entry.source === source && createdMs < entry.replacedAtMs - CLUSTER_SKEW_MS,
+  );
+}
+
+/** Decides where to continue in a replaced stream: at its start, or where the inbox left it if it has come back. */
+export function planRestart(
+  { firstSeq, lastSeq, createdMs }: Pick<StreamBounds, 'firstSeq' | 'lastSeq' | 'createdMs'>,
+  progress: InboxProgress,
+  source: SourceStream,
+): { seq: number; former: FormerPosition[] } {
+  const { seq, atMs } = progress.position[source];
+  const obsolete = listFormerPositions(createdMs, progress, source);
+  const former = (progress.former ?? []).filter((entry) => !obsolete.includes(entry));
+  if (createdMs > atMs) former.push({ source, seq, replacedAtMs: createdMs });
+  const leftAtSeq = obsolete[0]?.seq ?? 0;
+  return {
+    seq: Math.max(firstSeq - 1, leftAtSeq <= lastSeq ? leftAtSeq : 0),
+    former: former.slice(-MAX_FORMER_POSITIONS),
+  };
 }
 
 /**
