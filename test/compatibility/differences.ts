@@ -19,4 +19,15 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
       },
     ],
   },
+  {
+    reason:
+      'The test registers a master in an empty store beside a keyring that is in use. That is how a lost store looks, and the master would get empty pillars. Importing an export into such a store still works.',
+    tests: [
+      {
+        file: 'services/pillar-api/test/fields.long.test.ts',
+        name: 'a pull and an apply keep every field',
+        error: /already had a store/u,
+      },
+    ],
+  },
 ];

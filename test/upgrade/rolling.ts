@@ -1,5 +1,5 @@
 import { test } from 'node:test';
-import { LIMITS } from '@colonnade/contracts';
+import { type HealthReport, LIMITS } from '@colonnade/contracts';
 import { skipWithoutGo } from '@colonnade/test-support/go';
 import { skipWithoutMongod } from '@colonnade/test-support/mongo';
 import { installRelease } from '@colonnade/test-support/releases';
@@ -15,6 +15,7 @@ import { startClients } from '../faults/run.ts';
 import type { StoreKind } from '../faults/system.ts';
 import { buildCanary } from '../faults/workload/estate.ts';
 import { startInstallation } from './installation.ts';
+import { waitForInstallationId } from './installation-id.ts';
 import { exerciseApis, pollDuringHandover, runGeneration, runTask } from './smoke-checks.ts';
 
 const skip = skipWithoutGo() || (await skipWithout('nats', 'redis'));
@@ -56,6 +57,8 @@ async function upgradeAndRollBack(commit: string, store: StoreKind): Promise<voi
     await runTask(system.directApi, bridge, 'm3');
     await runGeneration(system.directApi);
   };
+  const fetchHealth = async () =>
+    (await (await system.directApi.stream('GET', '/health')).json()) as HealthReport;
   await exerciseServices();
   await upgradeNats();
   const directions = [
@@ -80,6 +83,7 @@ async function upgradeAndRollBack(commit: string, store: StoreKind): Promise<voi
       // Exercise everything once both processes of a service have been replaced.
       if (version === REPO_ROOT && id.endsWith('-2')) await exerciseServices();
     }
+    if (version === REPO_ROOT) await waitForInstallationId(fetchHealth);
   }
   await exerciseServices();
   await clients.stop();

@@ -8,10 +8,12 @@ import { getCliPath } from '@colonnade/test-support/bundles';
 import { type OidcIssuer, startOidcIssuer } from '@colonnade/test-support/oidc/issuer';
 import { installRelease, RELEASES } from '@colonnade/test-support/releases';
 import { skipWithout } from '@colonnade/test-support/servers';
+import { soakTest } from '@colonnade/test-support/soak-test';
 import { tempDir } from '@colonnade/test-support/temp';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import { buildPeopleConfig, signInAs } from '../deploy/oidc-sign-in.ts';
 import { startAsUser } from '../newcomer/start-as-user.ts';
+import { waitForInstallationId } from './installation-id.ts';
 import { requestPillar } from './request-pillar.ts';
 
 /** `as_lead` and `as_master` run a command with an API token, and `as_ann` with the approver's sign-in. */
@@ -136,6 +138,7 @@ function addTests(commit: string): void {
   let dir: Awaited<ReturnType<typeof tempDir>>;
   let issuer: OidcIssuer;
   let storedData: string;
+  let installationId: string;
   const resolvePath = (name: string) => path.join(dir.path, name);
   const storeFile = () => ({ path: resolvePath('.colonnade/data/estate/estate.sqlite') });
 
@@ -146,6 +149,9 @@ function addTests(commit: string): void {
     const old = `old() { '${process.execPath}' '${releasedCli}' "$@"; }`;
     return { ...installation, shell: (lines: string) => installation.shell(`${old}\n${PRELUDE}\n${lines}`) };
   }
+
+  const readInstallationId = ({ shell }: Awaited<ReturnType<typeof start>>) =>
+    waitForInstallationId(async () => JSON.parse(await shell('colonnade health --json')));
 
   /** A minion gets both limits only if the `like` rule matches it and the default strategy merges them. */
   async function assertMerges({ redisPort }: { redisPort: number }, minion: string): Promise<void> {
@@ -202,6 +208,7 @@ function addTests(commit: string): void {
   test('opens intact in this version, and the released CLI still works with it', async () => {
     await using current = await start(getCliPath());
     assert.equal(await current.shell(readAll('colonnade')), storedData);
+    installationId = await readInstallationId(current);
     await current.shell('colonnade plan estate --check; old health --json');
     if (isSince04) {
       assertListens(await current.shell(readListen('colonnade', 'edge-1')), 'north');
@@ -260,6 +267,19 @@ commit 'Add workers'; old plan estate; old apply estate`);
       // Release 0.3 cannot decrypt at apply, so it must not accept the proposal.
       assert.match(output, /412 the estate has changed.*propose again/su);
     }
+  });
+
+  soakTest('keeps its ID when it is upgraded again, after the release has rotated the key', async () => {
+    {
+      await using previous = await start(releasedCli);
+      await previous.shell('old key rotate pillars');
+    }
+    await using current = await start(getCliPath());
+    assert.equal(await readInstallationId(current), installationId);
+    assert.equal(await current.shell(readAll('colonnade')), storedData);
+    await current.shell(
+      'colonnade collection create late; echo -n x | colonnade pillar create pin --collection late --secret',
+    );
   });
 }
 

@@ -43,9 +43,7 @@ const source = { url: world.api.url, token: world.adminToken };
 const store = stack.use(await openSqliteStore({ path: world.storePath }));
 await writeFullRecords(store);
 
-async function startEmpty(name: string) {
-  const file = path.join(world.dir, `${name}.sqlite`);
-  const { url } = await world.startApi({ STORE_PATH: file });
+async function openEmpty(file: string, user: ApiUser) {
   const emptyStore = stack.use(await openSqliteStore({ path: file }));
   await emptyStore.write({
     by: 'ada',
@@ -53,7 +51,7 @@ async function startEmpty(name: string) {
     mutations: [{ kind: 'reviews.switch', isOn: true }],
     events: [],
   });
-  return { user: { url, token: world.adminToken }, store: emptyStore };
+  return { user, store: emptyStore };
 }
 
 async function transfer({ url, token }: ApiUser, route: string, body?: string): Promise<string> {
@@ -73,7 +71,9 @@ function assertFieldsPreserved(actual: FullRecords, omittedFields: Fields): void
 }
 
 test('an export and an import keep every field', async () => {
-  const empty = await startEmpty('imported');
+  const file = path.join(world.dir, 'imported.sqlite');
+  const { url } = await world.startApi({ STORE_PATH: file });
+  const empty = await openEmpty(file, { url, token: world.adminToken });
   const exported = await transfer(source, '/export?format=json');
   const subscription = '"subscription":{"events":["pillar.created"]},';
   assert.ok(exported.includes(subscription));
@@ -82,7 +82,9 @@ test('an export and an import keep every field', async () => {
 });
 
 test('a pull and an apply keep every field', async () => {
-  const empty = await startEmpty('applied');
+  // An empty store beside the source's keys would count as lost data, so this is a separate installation.
+  const other = stack.use(await startApiWorld());
+  const empty = await openEmpty(other.storePath, { url: other.api.url, token: other.adminToken });
   await sendOk(empty.user, 'POST /masters', { id: 'east' });
   await sendOk(empty.user, 'POST /inventories', { master: 'east', minion_id: 'web-1', hostname: 'web-1' });
   await sendOk(empty.user, 'POST /repositories', { id: 'main', owns: [{ kind: 'all' }] });
