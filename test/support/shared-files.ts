@@ -15,7 +15,10 @@ export async function provisionSharedFiles({ stack }: TestStack, mib: number): P
 }
 
 /** Enrolls a master and returns the token of its new identity. */
-export async function enrollMaster({ api, stack }: TestStack, master: string): Promise<string> {
+export async function enrollMaster(
+  { api, stack }: Pick<TestStack, 'api' | 'stack'>,
+  master: string,
+): Promise<string> {
   const getToken = ({ value }: { value: unknown }) => (value as { token: string }).token;
   const enrollmentToken = getToken(await api.call('POST', `/masters/${master}/enrolments`, {}));
   return getToken(await createApiClient(stack.api.url, enrollmentToken).call('POST', '/identity/enrol'));

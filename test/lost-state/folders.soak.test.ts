@@ -1,0 +1,2 @@
+// Runs every row of the table.
+import './folders.long.test.ts';

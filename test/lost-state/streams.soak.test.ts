@@ -1,0 +1,3 @@
+import { testLostState } from './suite.ts';
+
+testLostState('streams');
