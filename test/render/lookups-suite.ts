@@ -211,6 +211,7 @@ export async function testLookupSecrets(
   });
 
   await t.test('rotating a protected secret needs approval, and the reviewer sees who gets it', async () => {
+    await run('token create lead --role viewer --save lead');
     await run('review enable');
     await run('protection set prod --collection apps --approver lead');
     const refused = await cli.pipe(`pillar replace ${DB}`.split(' '), { stdin: 'next' });
