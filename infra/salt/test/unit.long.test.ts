@@ -55,6 +55,7 @@ const runs = [
       'test_installer',
       'test_setup_checks',
       'test_lookup',
+      'test_move_secrets',
     ],
   },
   ...CRYPTOGRAPHY_VERSIONS.map((version) => ({

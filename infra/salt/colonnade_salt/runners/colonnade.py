@@ -16,7 +16,7 @@ from colonnade_salt.lib.files import describe_unexpected
 from colonnade_salt.lib.fleet import send_inventories
 
 # Without this list, Salt may expose imported functions as commands too.
-__load__ = ["check", "compare", "explain", "export", "inventory"]
+__load__ = ["check", "compare", "explain", "export", "inventory", "move_secrets"]
 
 _checked = checking_arguments(lambda problem: _finished(_stopped(problem)))
 
@@ -57,6 +57,41 @@ def explain(minion, pillarenv=None, saltenv="base", key=None):
         salt-run colonnade.explain web-1 pillarenv=base --out=json
     """
     return _report(explain_pillar, minion, pillarenv, saltenv, key)
+
+
+@_checked
+def move_secrets(
+    token_file,
+    patch=None,
+    apply=False,
+    secrets=None,
+    plain=None,
+    secret_files=None,
+    skip=None,
+    hosts=None,
+    pillarenv=None,
+    cached=False,
+    workers=None,
+):
+    """
+    Import the secrets of this master's pillar files, and write a patch that replaces them with lookups.
+
+    Without ``apply=True``, nothing is imported. It never edits the files or overwrites a stored secret. See ``export``
+    for the other arguments.
+
+    patch
+        Where to write the patch for ``git apply``. It contains the old values, so it gets mode 0600.
+
+    CLI Example:
+
+    .. code-block:: bash
+
+        salt-run colonnade.move_secrets /etc/salt/colonnade/api-token
+        salt-run colonnade.move_secrets /etc/salt/colonnade/api-token patch=/tmp/secrets.patch apply=True
+    """
+    rendering = {"skip": skip, "cached": cached, "workers": workers, "hosts": hosts, "pillarenv": pillarenv}
+    marking = {"secrets": secrets, "plain": plain, "secret_files": secret_files}
+    return _report(_of_move("move_secrets", "move_secrets"), token_file, patch, apply=apply, **rendering, **marking)
 
 
 @_checked
@@ -159,13 +194,14 @@ def inventory(tgt="*", hosts=None, cached=False):
     return _report(send_inventories, tgt, hosts, cached)
 
 
-def _of_move(name):
-    """Return a function of the export, which is imported only when it is called."""
+def _of_move(name, package="export"):
+    """Return a function of a package, which is imported only when it is called."""
 
     def work(*args, **kwargs):
-        if importlib.util.find_spec("colonnade_salt.lib.export") is None:
-            raise misconfigured("single files cannot export: install the whole colonnade_salt folder, or use pip")
-        return getattr(importlib.import_module("colonnade_salt.lib.export.move"), name)(*args, **kwargs)
+        if importlib.util.find_spec(f"colonnade_salt.lib.{package}") is None:
+            verb = package.replace("_", " ")
+            raise misconfigured(f"single files cannot {verb}: install the whole colonnade_salt folder, or use pip")
+        return getattr(importlib.import_module(f"colonnade_salt.lib.{package}.move"), name)(*args, **kwargs)
 
     return work
 

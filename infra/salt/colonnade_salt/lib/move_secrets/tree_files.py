@@ -1,0 +1,102 @@
+"""Reads the text files below the master's pillar roots and git_pillar checkouts."""
+
+import dataclasses
+import functools
+import os
+import pathlib
+import re
+from collections.abc import Iterator
+
+from .scalars import blank_jinja
+
+SHEBANG = re.compile(r"#!(?!/)([^\r\n]*)")
+_IMPORT = re.compile(r"\{%[-+]?\s*(?:import_yaml|import|from|include)\s(.*?)%\}", re.S)
+_MAX_FILE_BYTES = 16 * 1024 * 1024
+
+
+@dataclasses.dataclass(eq=False)
+class TreeFile:
+    """``path`` has no symbolic links, and ``name`` is relative to ``root``."""
+
+    path: str
+    root: str
+    env: str
+    name: str
+    text: str
+    default_renderer: str = "jinja|yaml"
+    is_imported: bool = False
+    # How reports name the file.
+    label: str = ""
+
+    @functools.cached_property
+    def renderers(self) -> list[str]:
+        """Empty for a file that Salt isn't known to render, which another program may read as it is."""
+        if not self.name.endswith(".sls"):
+            return ["jinja", "yaml"] if self.is_imported else []
+        shebang = SHEBANG.match(self.text)
+        pipe = (shebang[1] if shebang else self.default_renderer).replace("yaml_jinja", "jinja|yaml")
+        return [renderer.strip() for renderer in pipe.split("|")]
+
+    @property
+    def is_patchable(self) -> bool:
+        return [name for name in self.renderers if name not in ("gpg", "nacl")] in (["yaml"], ["jinja", "yaml"])
+
+    @functools.cached_property
+    def blanked(self) -> str:
+        return blank_jinja(self.text) if "jinja" in self.renderers else self.text
+
+    @property
+    def is_template(self) -> bool:
+        return self.blanked != self.text
+
+    @property
+    def stem(self) -> str:
+        return os.path.splitext(self.name)[0].removesuffix("/init")
+
+    @functools.cached_property
+    def _import_suffixes(self) -> tuple[str, ...]:
+        literals = (re.findall(r"""["']([^"']*)["']""", statement) for statement in _IMPORT.findall(self.text))
+        return tuple("/" + re.sub(r"^(\.*/)+", "", strings[-1]) for strings in literals if strings)
+
+    def imports(self, other: "TreeFile") -> bool:
+        """Whether a Jinja statement names the other file. Only rendering reveals a fully computed name."""
+        return f"/{other.name}".endswith(self._import_suffixes)
+
+    def locate(self, offset: int) -> str:
+        line = self.text.count("\n", 0, offset) + 1
+        return f"{self.label}:{line}"
+
+
+def read_tree_files(roots: list[tuple[str, str]], default_renderer: str) -> list[TreeFile]:
+    """``roots`` are pairs of an environment and a folder. A file that several of them contain is read once."""
+    by_path: dict[str, TreeFile] = {}
+    for env, root in roots:
+        for path in _walk(root):
+            if (real_path := os.path.realpath(path)) not in by_path and (text := _read_text(path)):
+                name = os.path.relpath(path, root)
+                by_path[real_path] = TreeFile(real_path, os.path.realpath(root), env, name, text, default_renderer)
+    files, labels = list(by_path.values()), set()
+    importers = [file for file in files if _IMPORT.search(file.text)]
+    for file in files:
+        file.is_imported = any(importer.imports(file) for importer in importers)
+        label = file.name if file.env == "base" else f"{file.env}/{file.name}"
+        file.label = file.path if label in labels else label
+        labels.add(label)
+    return files
+
+
+def _walk(root: str) -> Iterator[pathlib.Path]:
+    visited = set()
+    for folder, subfolders, names in os.walk(root, followlinks=True):
+        visited.add(os.path.realpath(folder))
+        visible = sorted(name for name in subfolders if not name.startswith("."))
+        subfolders[:] = [name for name in visible if os.path.realpath(f"{folder}/{name}") not in visited]
+        yield from (pathlib.Path(folder, name) for name in sorted(names))
+
+
+def _read_text(path: pathlib.Path) -> str:
+    try:
+        return path.read_bytes().decode() if path.is_file() and path.stat().st_size <= _MAX_FILE_BYTES else ""
+    except (UnicodeDecodeError, PermissionError):
+        # Salt can't render such a file either.
+        return ""

@@ -1,0 +1,173 @@
+"""How ``colonnade.move_secrets`` finds, names and replaces secrets. Hex digits stand in for gpg's ciphertext."""
+
+import json
+import pathlib
+import re
+import subprocess
+import tempfile
+import textwrap
+import unittest
+
+import salt.utils.templates
+import salt.utils.yaml
+
+from colonnade_salt.lib.errors import ColonnadeError
+from colonnade_salt.lib.move_secrets.finder import SecretFinder, Selection
+from colonnade_salt.lib.move_secrets.lint import find_lookups, find_unquoted
+from colonnade_salt.lib.move_secrets.names import assign_names
+from colonnade_salt.lib.move_secrets.patches import require_patch_path, write_patches
+from colonnade_salt.lib.move_secrets.rewrite import group_by_file, keeps_values, rewrite
+from colonnade_salt.lib.move_secrets.tree_files import read_tree_files
+
+MESSAGE = re.compile(r"-----BEGIN PGP MESSAGE-----\s+([0-9a-f]+)\s+-----END PGP MESSAGE-----")
+
+
+def encrypt(text, indent=0):
+    message = f"-----BEGIN PGP MESSAGE-----\n\n{text.encode().hex()}\n-----END PGP MESSAGE-----"
+    return textwrap.indent(message, " " * indent)
+
+
+def decrypt(value):
+    if isinstance(value, dict):
+        return {key: decrypt(item) for key, item in value.items()}
+    if isinstance(value, list):
+        return list(map(decrypt, value))
+    if isinstance(value, str) and MESSAGE.search(value):
+        return MESSAGE.sub(lambda match: bytes.fromhex(match[1]).decode(), value).rstrip("\n")
+    return value
+
+
+def render(text, values, site):
+    context = {"opts": {}, "saltenv": None, "salt": {"colonnade.secret": values.get}, "site": site}
+    renderers = {
+        "jinja": lambda source: salt.utils.templates.render_jinja_tmpl(source, context),
+        "yaml": salt.utils.yaml.safe_load,
+        "gpg": decrypt,
+    }
+    result = text
+    for name in text[2:].split()[0].split("|") if text.startswith("#!") else ("jinja", "yaml"):
+        result = renderers[name](result)
+    return repr(result)
+
+
+class MoveSecrets(unittest.TestCase):
+    def setUp(self):
+        folder = tempfile.TemporaryDirectory()
+        self.addCleanup(folder.cleanup)
+        self.folder = pathlib.Path(folder.name)
+        self.root, self.patch = self.folder / "pillar", self.folder / "patch"
+
+    def find(self, texts, roots=(("base", ""),), taken=(), secrets=(), plain=(), secret_files=(), decrypted_keys=()):
+        for name, text in texts.items():
+            (self.root / name).parent.mkdir(parents=True, exist_ok=True)
+            (self.root / name).write_bytes(text.encode())
+        self.files = read_tree_files([(env, str(self.root / folder)) for env, folder in roots], "jinja|yaml")
+        self.finder = SecretFinder(Selection(secrets, plain, secret_files, decrypted_keys), decrypt)
+        self.secrets = self.finder.find(self.files)
+        assign_names(self.secrets, self.finder.known, lambda name, _: name in taken)
+        return {secret.name: secret.value for secret in self.secrets}
+
+    def write_patches(self):
+        texts = {file: rewrite(file, secrets) for file, secrets in group_by_file(self.secrets).items()}
+        return write_patches(str(self.patch), texts, str(self.folder / "cache"))
+
+    def git(self, *args, folder=""):
+        subprocess.run(["git", *args], cwd=self.root / folder, check=True, capture_output=True)
+
+    def assert_moves(self, text, expected):
+        """Apply the patch with git, compare the renderings, and return the patched text."""
+        self.assertEqual(self.find({"my app.sls": text}), expected)
+        self.assertEqual(self.finder.not_moved, {})
+        self.assertTrue(self.files[0].is_template or keeps_values(self.files[0], self.secrets, decrypt))
+        self.write_patches()
+        self.git("apply", self.patch)
+        patched = (self.root / "my app.sls").read_bytes().decode()
+        for site in ("ams", "ber", "new"):
+            self.assertEqual(render(patched, expected, site), render(text, {}, site))
+        self.assertEqual((self.find({}), self.finder.not_moved), ({}, {}))
+        return patched
+
+    def test_a_gpg_file_gains_jinja_and_keeps_its_comments(self):
+        text = f"#!yaml|gpg\n# Shop\ndb:\n  login: | # from Ann\n{encrypt('a #b', 4)}\n\n  # Usual\n  port: 1\n"
+        lookup = "{{ salt['colonnade.secret']('db/login') | yaml_encode }}"
+        patched = self.assert_moves(text, {"db/login": "a #b"})
+        self.assertEqual(patched, f"#!jinja|yaml\n# Shop\ndb:\n  login: {lookup} # from Ann\n\n  # Usual\n  port: 1\n")
+        self.assertEqual(self.patch.stat().st_mode & 0o777, 0o600)
+
+    def test_text_that_looks_like_jinja_stays_text(self):
+        self.assert_moves("#!yaml\nalert: '{{{ $a }} {% b ${#c}'\npassword: 'x{{y'\n", {"password": "x{{y"})
+        self.assert_moves("{% raw %}\nalert: '{{ a }}'\npassword: abc\nb: 1\n{% endraw %}\n", {"password": "abc"})
+
+    def test_lists_anchors_and_longer_strings(self):
+        url = json.dumps(f"db://ann:{encrypt('three')}@host")
+        text = f"#!yaml|gpg\ncodes:\n- &first |\n{encrypt('one', 2)}\n- |-\n{encrypt('two', 2)}\ncopy: *first\n"
+        self.assert_moves(f"{text}url: {url}\n", {"codes": "one", "codes-2": "two", "url": "db://ann:three@host"})
+
+    def test_plain_values_keep_their_types(self):
+        text = "a: {password: &p 123456, b: [{token: 'it''s'}]}\nc:\n  secret:\n    two\n    words # why\n  token: no\n"
+        self.assert_moves(text, {"a/password": 123456, "a/b/token": "it's", "c/secret": "two words"})
+
+    def test_a_multiline_key_in_files_as_people_save_them(self):
+        text = "tls:\n  private_key: |\n    a: b\n\n     c\n  password: last"
+        for variant in (text, f"\ufeff{text}", f"#!yaml\n{text}\n".replace("\n", "\r\n")):
+            with self.subTest(variant):
+                patched = self.assert_moves(variant, {"tls/private_key": "a: b\n\n c\n", "tls/password": "last"})
+                self.assertIn(patched.count("\r\n"), (0, patched.count("\n")))
+
+    def test_bytes_that_are_decrypted_before_yaml(self):
+        self.assert_moves(f"#!gpg|yaml\nblob: !!binary |\n{encrypt('////' * 40, 2)}\n", {"blob": b"\xff" * 120})
+
+    def test_branches_inside_a_block_scalar(self):
+        branches = ["{%- if site == 'ams' %}", encrypt("one", 2), "{%- elif site == 'ber' %}", encrypt("two", 2)]
+        text = "\n".join(["#!jinja|yaml|gpg", "login: |", *branches, "{% endif %}", "port: 1"])
+        self.assert_moves(text, {"ams/login": "one", "ber/login": "two"})
+
+    def test_a_jinja_variable_moves_and_its_unquoted_use_is_named(self):
+        text = "{% set password = 'abc' %}\na: {{ password }}\nb: {{ password | yaml_encode }}\n"
+        self.assert_moves(text, {"password": "abc"})
+        self.assertEqual(list(find_unquoted(self.files[0], [])), ["my app.sls:2"])
+
+    def test_names_tell_only_different_values_apart(self):
+        users = "users:\n  - name: ann\n    password: a\n  - name: bob\n    password: b\n"
+        texts = {"a/web.sls": "token: x", "a/db/init.sls": "token: y", "a/www.sls": "token: x", "b/web.sls": "token: x"}
+        found = self.find({**texts, "a/u.sls": f"{users}psk: z"}, (("base", "a"), ("dev", "b")), taken=["psk"])
+        expected = {"users/ann/password", "users/bob/password", "u/psk", "web/token", "db/token", "dev/token"}
+        self.assertEqual(set(found), expected)
+
+    def test_arguments_correct_the_guess(self):
+        texts = {"a.sls": "a: {license: x, token: y}", "private/b.sls": "include: [a]\nb: z"}
+        found = self.find(texts, secrets=["a:lic*", "typo"], plain=["a:token"], secret_files=["private.*"])
+        self.assertEqual(found, {"a/license": "x", "b": "z"})
+        self.assertEqual(self.finder.unmatched_globs, {"typo"})
+
+    def test_each_line_that_stays_is_named(self):
+        texts = {
+            "a.sls": "password: Xy7-kq29zz\n# It is Xy7-kq29zz.\nurl: db://ann:abc@{{ site }}\ncopy: -pXy7-kq29zz",
+            "b.sls": f"vault: |\n{encrypt('one', 2)}\nfor_minion: |\n{encrypt('two', 2)}",
+            "c.sls": "#!yaml|gpg\na: |\n" + encrypt("a", 2).replace("61", "other key"),
+            "d.sls": f"#!gpg|yaml\n{encrypt('a: b')}",
+            "e.sls": "{% import_yaml 'used.yaml' as used %}",
+            "unused.yaml": "token: x",
+            "used.yaml": "psk: x",
+        }
+        self.assertEqual(set(self.find(texts, decrypted_keys=["vault"])), {"password", "copy", "vault", "psk"})
+        expected = {"a.sls:2", "a.sls:3", "b.sls:6", "c.sls:2", "d.sls:2", "unused.yaml:1"}
+        self.assertEqual(set(self.finder.not_moved), expected)
+
+    def test_a_computed_name_is_recognized(self):
+        self.find({"a.sls": "a: {{ salt['colonnade.secret']('a/' ~ site) }}\nb: {{ salt.colonnade.secret('b') }}"})
+        self.assertEqual(list(find_lookups(self.files[0])), [("a.sls:1", None), ("a.sls:2", "b")])
+
+    def test_each_repository_gets_a_patch_that_applies_in_a_subfolder(self):
+        self.find({"a/sub/x.sls": "token: x\n", "b/y.sls": "psk: y\n"}, (("base", "a/sub"), ("base", "b")))
+        for folder in ("a", "b"):
+            self.git("init", folder=folder)
+        self.assertEqual(len(self.write_patches()), 2)
+        self.git("apply", self.patch, folder="a/sub")
+        self.git("apply", f"{self.patch}.2", folder="b")
+        self.assertEqual(self.find({}), {})
+
+    def test_a_patch_never_replaces_another_file(self):
+        self.patch.write_text("a token")
+        for path in (self.patch, self.folder, self.folder / "missing" / "patch"):
+            self.assertRaises(ColonnadeError, require_patch_path, str(path))
