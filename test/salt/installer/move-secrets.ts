@@ -93,7 +93,7 @@ git -c user.name=Ann -c user.email=ann@example.com commit -qm Change; chown -R n
       const args = ['--static', '--out=json', 'web-1', read, ...(version === '3008' ? ['unmask=True'] : [])];
       const hasPillar = async () => {
         const { value, text } = await master.run('salt', ...args);
-        const { colonnade: _, ...pillar } = Object(Object(value)['web-1']);
+        const { colonnade: _marker, schedule: _schedule, ...pillar } = Object(Object(value)['web-1']);
         assert.deepEqual(pillar, expected, text + (await master.read('salt-master.out')));
         return true;
       };

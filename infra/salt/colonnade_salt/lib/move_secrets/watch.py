@@ -5,6 +5,7 @@ import dataclasses
 import io
 import os
 import sys
+from types import FrameType
 from typing import Any
 
 import jinja2
@@ -33,7 +34,9 @@ class Watch:
 
         def initialize_watched(environment: Any, *args: Any, **kwargs: Any) -> None:
             initialize(environment, *args, **kwargs)
-            environment.finalize = environment.finalize or self._record_print
+            # Salt has a finalizer of its own.
+            finalize = environment.finalize or (lambda value: value)
+            environment.finalize = lambda value: self._record_print(finalize(value), sys._getframe(1))
 
         for module in (builtins, io):
             vars(module)["open"] = open_copy
@@ -47,8 +50,7 @@ class Watch:
 
         jinja2.Environment.get_template = get_watched_template
 
-    def _record_print(self, value: object) -> object:
-        frame = sys._getframe(1)
+    def _record_print(self, value: object, frame: FrameType) -> object:
         if (template := frame.f_globals.get("__jinja_template__")) and ROTATED in str(value):
             # Salt compiles an SLS from a string, so only imported templates have a name.
             path = template.filename if template.name else template.globals.get("tplpath", "")
