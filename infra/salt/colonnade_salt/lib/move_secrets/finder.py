@@ -11,7 +11,7 @@ import salt.utils.yaml
 import yaml
 
 from ..export.known_secrets import KnownSecrets
-from ..export.secret_guess import embedded_secrets, looks_random, looks_secret
+from ..export.secret_guess import embedded_secrets, is_doubtful_path, looks_random, looks_secret
 from ..export.values import ENCRYPTED, matches_any
 from ..outline import NoOutline, to_outline
 from .scalars import EXPRESSION, JINJA_TAG, Scalar, find_jinja_strings, find_scalars
@@ -159,7 +159,7 @@ class SecretFinder:
         for name in (file.name, file.stem, file.stem.replace("/", ".")) if not scalar.is_jinja_string else ():
             globs.update(glob for glob in self._selection.secret_files if matches_any(name, [glob]))
         self.unmatched_globs -= globs
-        return bool(globs) or looks_secret(scalar.keys, str(value))
+        return bool(globs) or looks_secret(scalar.keys, str(value)) or is_doubtful_path(scalar.keys, str(value))
 
     def _report_leftovers(self, file: TreeFile) -> None:
         """Report secrets outside any scalar, as in a comment, a key or a file of another format."""
