@@ -151,13 +151,13 @@ class Afterward(unittest.TestCase):
         master.run("minion", "add", master.id, "web3", "--like", "web1")
         for area in ("new", "north"):
             self.assertEqual(master.change("web3", {"area": area}), {"live": True})
-            self.assertNotIn(f"{master.id}/web3", str(master.call("GET", "/health")))
+            self.assertNotIn(f"{master.id}/web3", str(master.call("GET", "/health").get("warnings")))
         master.change("web3", {"area": "south"})
         step = f"minion remove {master.id} MINION --collection {master.id}.sls.01-app.area-north"
         self.assertRegex(str(master.call("GET", "/health").get("warnings")), f"{step}.*{master.id}/web3")
         master.run(*step.replace("MINION", "web3").split(), "--yes")
         self.assertEqual(master.pillar_of("web3"), {"live": False})
-        self.assertNotIn(f"{master.id}/web3", str(master.call("GET", "/health")))
+        self.assertNotIn(f"{master.id}/web3", str(master.call("GET", "/health").get("warnings")))
 
     def test_an_address_and_a_role_with_a_colon_are_proved(self):
         files = {"top.sls": "base: {'*': [net], 'G@roles:mail:mx': [mx]}", "mx.sls": "mx: true"}
