@@ -9,7 +9,7 @@ import { type SingleHost, startSingleHost } from './single-host.ts';
 import { LONG_WAIT, skipWithoutSite } from './site.ts';
 
 const DRY_RUN = 'colonnade deploy apply --dry-run 2>&1';
-const ALARM = /warning: this /u;
+const ALARM = /warning: this |lost-data\.md/u;
 const STORE = 'pillar-api';
 const KEYS = 'crypto-kms nats';
 
@@ -83,9 +83,10 @@ echo 'settings: {hook-runner: {LOG_LEVEL: debug}}' >>colonnade.yaml`);
     test(`encrypts nothing with ${name}, and recovers with the real data`, async () => {
       await changeState(parts, `mv $part $part.real; ${replacement}`);
       try {
+        assert.match(await operator.run('colonnade deploy apply 2>&1'), /^warning: .*lost-data\.md/mu);
         await operator.assertRefused(
-          'colonnade deploy apply; printf lost | colonnade pillar create meanwhile --root --secret',
-          /lost-data\.md/u,
+          'printf lost | colonnade pillar create meanwhile --root --secret',
+          /lost-data\.md|unknown, deleted or expired/u,
         );
         assert.equal((await compileInSalt(operator, 'salt-east', 'web-1')).password, undefined);
       } finally {

@@ -28,7 +28,7 @@ export async function startSingleHost() {
 echo '#!/bin/sh' >hooks.d/pillar-changed/10-note; chmod +x hooks.d/pillar-changed/10-note
 colonnade deploy apply; . ./cli.env; colonnade deploy master salt-east
 printf first | colonnade pillar create password --root --secret`);
-  assert.doesNotMatch(output, /warning: this /u);
+  assert.doesNotMatch(output, /warning: this |lost-data\.md/u);
   const assertAudited = () => host.sh('zgrep -l password /var/lib/colonnade/audit-sink/audit*.log*');
   await waitFor('the audit record', assertAudited, LONG_WAIT);
   await operator.run('colonnade backup create backup');

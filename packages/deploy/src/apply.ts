@@ -36,7 +36,7 @@ import { hasRootKey } from './root-key/keys.ts';
 import { requireExternalMongodbUsers } from './servers/external-mongodb.ts';
 import { callApi, findApiUrl } from './servers/http.ts';
 import { initiateReplicaSet, provisionMongodb } from './servers/mongodb.ts';
-import { provisionStreams } from './servers/nats.ts';
+import { fetchInstallationFaults, provisionStreams } from './servers/nats.ts';
 import { syncRedisUsers, syncSentinelClientAcl } from './servers/redis.ts';
 import { replaceLostHostWithSpare } from './servers/spare.ts';
 import { verifyNewIssuers } from './sign-in-issuers.ts';
@@ -200,16 +200,31 @@ export async function startServices(
 ): Promise<void> {
   await retryWithProgress(site, 'the streams', () => provisionStreams(site, false));
   await rollOut(site, excludeInstances(listInstances(site, SERVICES), postponed), rollout);
-  // Reuse one sign-in across retries, because doctor-key is limited to a hundred at a time.
-  let doctor: Installation | undefined;
-  await retryWithProgress(site, 'the API', async () => {
-    const api = await findApiUrl(site);
-    // Avoid the operator's sign-in, which may have expired by now.
-    doctor ??= await signInAsDoctor(site, api);
-    await callApi(doctor, `${api}/masters`);
-  });
+  await waitForApi(site);
   recordDeployed(site, true);
   writeCliAndPrometheusConfigs(site);
+}
+
+/** Also warns about lost or foreign data, because the services become ready in spite of it. */
+async function waitForApi(site: Installation): Promise<void> {
+  const listFaults = () => fetchInstallationFaults(site).catch(() => []);
+  // Reuse one sign-in across retries, because doctor-key is limited to a hundred at a time.
+  let doctor: Installation | undefined;
+  const faults = await retryWithProgress(site, 'the API', async () => {
+    try {
+      const api = await findApiUrl(site);
+      // Avoid the operator's sign-in, which may have expired by now.
+      doctor ??= await signInAsDoctor(site, api);
+      await callApi(doctor, `${api}/masters`);
+      return await listFaults();
+    } catch (error) {
+      // With the wrong store or keyring, the API may never accept our token.
+      const causes = await listFaults();
+      if (!causes.some(({ place }) => place === 'store' || place === 'keyring')) throw error;
+      return causes;
+    }
+  });
+  for (const detail of new Set(faults.map((fault) => fault.detail))) site.print(`warning: ${detail}`);
 }
 
 const excludeInstances = (instances: readonly Instance[], excluded: readonly Instance[]): Instance[] =>

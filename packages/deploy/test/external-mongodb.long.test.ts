@@ -1,15 +1,19 @@
 // Runs the checks that precede `apply` and `restore` against a replica set that the operator runs.
+
 import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
+import { openMongoStore } from '@colonnade/estate-store';
 import { skipWithoutMongod } from '@colonnade/test-support/mongo';
 import { startReplicaSet } from '@colonnade/test-support/replica-set';
 import { tempDir } from '@colonnade/test-support/temp';
 import { MongoClient } from 'mongodb';
+import { isEstateRestored, restoreEstate, saveEstate } from '../src/backup/estate.ts';
 import { getExternalMongodbLocation, MONGODB_ACCOUNTS } from '../src/config/external-mongodb.ts';
 import { openInstallation } from '../src/installation.ts';
 import {
+  assertDatabaseBelongsTo,
   assertExternalDatabaseMatchesHosts,
   requireEmptyDatabase,
   requireExternalMongodbUsers,
@@ -55,5 +59,25 @@ test('a shared replica set', { skip: await skipWithoutMongod() }, async (t) => {
     await assert.rejects(requireEmptyDatabase(site), { code: 'misconfigured', message });
     assert.equal((await db.collections()).length, 2);
     assert.equal(await db.collection('pillars').countDocuments({ height: 3 }), 1);
+  });
+
+  await t.test("is refused if it holds another installation's estate", async () => {
+    await db.dropDatabase();
+    await using store = await openMongoStore(getExternalMongodbLocation(site, 'admin'));
+    await assert.rejects(assertExternalDatabaseMatchesHosts(site, [], []), /already has an estate/u);
+    await assertDatabaseBelongsTo(site, 'ours');
+    await store.swapInstallationMark({ from: undefined, to: JSON.stringify({ installation: 'theirs' }) });
+    await assert.rejects(assertDatabaseBelongsTo(site, 'ours'), /belongs to the installation theirs/u);
+    await assertDatabaseBelongsTo(site, 'theirs');
+    await assertDatabaseBelongsTo(site, undefined);
+  });
+
+  await t.test('keeps its ID in a restore, and a second run recognizes the estate', async () => {
+    await saveEstate(site, dir.path);
+    await db.collection('colonnade_notes').deleteMany();
+    assert.equal(await isEstateRestored(site, dir.path), false);
+    await restoreEstate(site, dir.path);
+    assert.equal(await isEstateRestored(site, dir.path), true);
+    await assert.rejects(assertDatabaseBelongsTo(site, 'ours'), /theirs/u);
   });
 });

@@ -4,7 +4,12 @@ export { type CopyOptions, type CopyReport, copyStore } from './copy/copy-store.
 export { createEstateDateStore, createExpectedServiceStore } from './lease-backed.ts';
 export { type EstateLocation, openEstateReader, openEstateStore, parseEstateLocation } from './location.ts';
 export type { MongoAccessReport } from './mongo/inspect.ts';
-export { inspectMongoAccess, openMongoReader, openMongoStore } from './mongo/on-demand.ts';
+export {
+  inspectMongoAccess,
+  openMongoReader,
+  openMongoStore,
+  readMongoInstallationId,
+} from './mongo/on-demand.ts';
 export { buildClientOptions as assertValidMongoOptions } from './mongo/options.ts';
 export { buildApiRole, buildMergerRole, type CreateRoleCommand } from './mongo/roles.ts';
 export type { MongoStoreOptions } from './mongo/store.ts';

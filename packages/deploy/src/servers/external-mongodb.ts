@@ -1,4 +1,5 @@
 // Checks a replica set that the operator runs. `deploy` never creates users there, because managed services often forbid it.
+
 import { ColonnadeError, formatShortList, shellQuote } from '@colonnade/contracts';
 import {
   buildApiRole,
@@ -6,6 +7,7 @@ import {
   type CreateRoleCommand,
   inspectMongoAccess,
   type MongoAccessReport,
+  readMongoInstallationId,
 } from '@colonnade/estate-store';
 import {
   EXTERNAL_MONGODB_CA_FILE,
@@ -20,6 +22,7 @@ import type { InstalledInstance } from '../hosts/installed.ts';
 import type { Installation } from '../installation.ts';
 import { parseMongoUrl } from '../mongodb-url.ts';
 import { getErrorMessage } from '../text.ts';
+import { fetchInstallationId } from './nats.ts';
 
 const TIMEOUT_MS = 10_000;
 
@@ -191,9 +194,7 @@ export async function assertExternalDatabaseMatchesHosts(
     throw createRefusal(
       `--renew cannot replace ${password}. Change the password in MongoDB and in that file, then apply`,
     );
-  // An interrupted first `apply` leaves only servers.
-  const hasServices = installed.some(({ part }) => part === 'crypto-kms' || part === 'pillar-api');
-  if (!hasServices && site.missing.size === 0 && (await hasEstate(site)))
+  if (installed.length === 0 && (await hasEstate(site)))
     throw createRefusal(
       `the database ${getDatabaseName(site)} already has an estate, but the hosts have no keys for it. Name an empty database, and restore a backup if you need the data`,
     );
@@ -204,6 +205,26 @@ export async function assertExternalDatabaseMatchesHosts(
     throw createRefusal(
       `"mongodb" has changed, and the database ${getDatabaseName(site)} has no estate. To move the data there, restore a backup`,
     );
+  // If crypto-kms can't tell us, pillar-api still notices a foreign store when it starts.
+  if (isMoved) await assertDatabaseBelongsTo(site, await fetchInstallationId(site).catch(() => undefined));
+}
+
+const readDatabaseOwner = (site: Installation) =>
+  readMongoInstallationId({
+    ...getExternalMongodbLocation(site, 'admin'),
+    selectTimeoutMs: site.timeoutMs ?? TIMEOUT_MS,
+  });
+
+/** @throws ColonnadeError `misconfigured` if both IDs are known, and differ */
+export async function assertDatabaseBelongsTo(
+  site: Installation,
+  expected: string | undefined,
+): Promise<void> {
+  const actual = await readDatabaseOwner(site);
+  if (expected === undefined || actual === undefined || actual === expected) return;
+  throw createRefusal(
+    `the database ${getDatabaseName(site)} belongs to the installation ${actual}, but the hosts' keys belong to ${expected}. Correct "mongodb" in colonnade.yaml`,
+  );
 }
 
 /**

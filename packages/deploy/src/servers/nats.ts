@@ -6,7 +6,14 @@ import {
   INBOX_STREAM_PREFIX,
   withTlsHostnameCheck,
 } from '@colonnade/bus';
-import { ColonnadeError, formatQuantity, RESTART_NATS_ADVICE } from '@colonnade/contracts';
+import {
+  ColonnadeError,
+  formatQuantity,
+  type InstallationFault,
+  kmsDescribeInstallation,
+  RESTART_NATS_ADVICE,
+  startCall,
+} from '@colonnade/contracts';
 import { jetstreamManager, type StreamInfo } from '@nats-io/jetstream';
 import { AuthorizationError, connect, type NatsConnection, nkeyAuthenticator } from '@nats-io/transport-node';
 import { LAST_BACKUP_FILE } from '../backup/manifest.ts';
@@ -141,6 +148,19 @@ export async function removePeer(
 export async function listRunningProcesses(site: Installation): Promise<{ name: string; version: string }[]> {
   await using inspector = await connectInspector(buildConnectionOptions(site, 'operator'));
   return await inspector.listServices(1000);
+}
+
+/** Asks crypto-kms which installation its keys belong to. @throws Error if it is down, or from 0.6.0 or earlier */
+export async function fetchInstallationId(site: Installation): Promise<string> {
+  await using inspector = await connectInspector(buildConnectionOptions(site, 'operator'));
+  return (await inspector.request(kmsDescribeInstallation, {}, startCall(site.timeoutMs ?? 5000)))
+    .installation;
+}
+
+/** Asks the services about lost or foreign data. @throws Error if NATS does not answer */
+export async function fetchInstallationFaults(site: Installation): Promise<InstallationFault[]> {
+  await using inspector = await connectInspector(buildConnectionOptions(site, 'operator'));
+  return (await inspector.survey()).vitals.flatMap(({ installation_fault }) => installation_fault ?? []);
 }
 
 /** @throws Error if this server is too old for a cluster */

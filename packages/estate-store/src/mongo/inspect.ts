@@ -1,9 +1,11 @@
+import { readInstallationMark } from '../mutations/installation-mark.ts';
 import { openConnection } from './connection.ts';
 import { ignoreServerError, isLoginRefused, waitForLogin } from './errors.ts';
 import type { MongoOptions } from './options.ts';
 import { describeForeignPillarsUse } from './ownership.ts';
 import { comparePrivileges } from './privileges.ts';
 import type { CreateRoleCommand } from './roles.ts';
+import { createRowStore } from './rows.ts';
 
 export type MongoAccessReport = {
   /** The user's roles, as `DATABASE.ROLE`. */
@@ -42,4 +44,17 @@ export async function inspectMongoAccess(
       : await describeForeignPillarsUse(connection).catch(ignoreServerError);
     return { roles, lacks: missingPrivileges, hasEstate, foreignUse };
   });
+}
+
+/**
+ * Reads the ID of the installation that a database belongs to, without writing anything.
+ * @returns undefined if the database is not marked yet
+ * @throws ColonnadeError `misconfigured` | `unavailable`
+ */
+export async function readMongoInstallationId(options: MongoOptions): Promise<string | undefined> {
+  await using connection = openConnection(options);
+  const mark = await connection.use(() =>
+    readInstallationMark(createRowStore(connection.tables, connection.limit)),
+  );
+  return JSON.parse(mark ?? '{}').installation;
 }

@@ -17,3 +17,6 @@ export const openMongoTarget: typeof Archive.openMongoTarget = async (...args) =
 
 export const inspectMongoAccess: typeof Inspect.inspectMongoAccess = async (...args) =>
   (await import('./inspect.ts')).inspectMongoAccess(...args);
+
+export const readMongoInstallationId: typeof Inspect.readMongoInstallationId = async (...args) =>
+  (await import('./inspect.ts')).readMongoInstallationId(...args);

@@ -6,7 +6,7 @@ const NOTE_ID = 'installation';
 /** `from` is undefined for a store without a mark. */
 export type InstallationMarkSwap = { from: string | undefined; to: string };
 
-export async function readInstallationMark(rows: RowStore): Promise<string | undefined> {
+export async function readInstallationMark(rows: Pick<RowStore, 'get'>): Promise<string | undefined> {
   return (await rows.get('notes', NOTE_ID))?.reason;
 }
 
