@@ -14,6 +14,7 @@ import {
   RESTART_NATS_ADVICE,
   startCall,
 } from '@colonnade/contracts';
+import { poll } from '@colonnade/service-kit/retry';
 import { jetstreamManager, type StreamInfo } from '@nats-io/jetstream';
 import { AuthorizationError, connect, type NatsConnection, nkeyAuthenticator } from '@nats-io/transport-node';
 import { LAST_BACKUP_FILE } from '../backup/manifest.ts';
@@ -157,10 +158,19 @@ export async function fetchInstallationId(site: Installation): Promise<string> {
     .installation;
 }
 
+/** pillar-api takes a few seconds to accept or reject a keyring that crypto-kms has just created. */
+const NEW_KEYRING_TIMEOUT_MS = 15_000;
+
 /** Asks the services about lost or foreign data. @throws Error if NATS does not answer */
 export async function fetchInstallationFaults(site: Installation): Promise<InstallationFault[]> {
   await using inspector = await connectInspector(buildConnectionOptions(site, 'operator'));
-  return (await inspector.survey()).vitals.flatMap(({ installation_fault }) => installation_fault ?? []);
+  let faults: InstallationFault[] = [];
+  await poll({ timeoutMs: NEW_KEYRING_TIMEOUT_MS, pause: 500, signal: site.signal }, async () => {
+    faults = (await inspector.survey()).vitals.flatMap(({ installation_fault }) => installation_fault ?? []);
+    if (faults.length > 0) return true;
+    return (await inspector.request(kmsDescribeInstallation, {}, startCall(5000))).has_store;
+  });
+  return faults;
 }
 
 /** @throws Error if this server is too old for a cluster */
