@@ -26,7 +26,7 @@ import type { PillarApiConfig } from '../config.ts';
 import { withWriteHealthTracking } from '../health/store-writes.ts';
 import { registerFirstAdmin, registerNewAdmin } from '../identity/bootstrap-token.ts';
 import { auditRetiredTokens, retireBootstrapTokens } from '../identity/retired-token.ts';
-import { guardBus, isJobPaused } from '../installation/guards.ts';
+import { guardBus } from '../installation/guards.ts';
 import { createInstallationMonitor } from '../installation/monitor.ts';
 import { declineLeases, identityJobs } from '../jobs.ts';
 import { createKmsClient } from '../kms/kms.ts';
@@ -71,7 +71,7 @@ export async function openBaseContext(stack: AsyncDisposableStack, config: Pilla
   const health = createReadinessTracker();
   health.addCheck('store', () => store.ping());
   health.addCheck('nats', () => bus.ping());
-  const jobs = createJobList(metrics, (name) => isJobPaused(name, installation.getFault()));
+  const jobs = createJobList(metrics, installation.getFault);
   jobs.add(
     identityJobs({
       telemetry,

@@ -22,7 +22,6 @@ import {
   kmsSetMinVersion,
   zExpectedKeyring,
 } from '@colonnade/contracts';
-import type { JobName } from '../jobs.ts';
 import type { InstallationMonitor } from './monitor.ts';
 
 /** The requests whose results would be useless or harmful once the real data is back. */
@@ -39,22 +38,6 @@ const NEEDS_OWN_KEYRING: ReadonlySet<Endpoint> = new Set<Endpoint>([
   kmsIssueMasterToken,
   kmsCreateEnrollment,
 ]);
-
-const STREAM_JOBS: readonly JobName[] = ['relayOutbox', 'publishTaskStates', 'makeRoom', 'deliverEvents'];
-const DELETING_JOBS: readonly JobName[] = [
-  'trimHistory',
-  'sweepSignIns',
-  'closeExpiredProposals',
-  'sweepImports',
-  'deleteOldTasks',
-  'deleteOldTokens',
-  'deleteOldPendingMinions',
-];
-
-export function isJobPaused(name: JobName, fault: InstallationFault | undefined): boolean {
-  if (fault === undefined) return false;
-  return DELETING_JOBS.includes(name) || (fault.place !== 'keyring' && STREAM_JOBS.includes(name));
-}
 
 function toRefusal(code: ErrorCode, { detail }: InstallationFault): ColonnadeError {
   return new ColonnadeError(code, detail, { reason: 'installation_mismatch' });

@@ -13,14 +13,13 @@ import {
 } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 import type { Logger } from '@colonnade/service-kit';
-import type { PillarApiConfig } from '../config.ts';
 import { readClockAndChangedKeys } from '../estate/read-snapshot.ts';
 import { createKmsClient } from '../kms/kms.ts';
 import { computeStartOverCode, describeFault, findMismatch, isKekReplaced, type Marks } from './compare.ts';
 import { canDecryptSecrets, readOrCreateMark, type StoreMark, swapMark } from './store-mark.ts';
 
 export type InstallationDeps = {
-  config: Pick<PillarApiConfig, 'startOver' | 'storeRestored'>;
+  config: { startOver: string | undefined; storeRestored: boolean };
   store: EstateStore;
   bus: Bus;
   logger: Logger;
