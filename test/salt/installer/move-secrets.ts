@@ -181,6 +181,7 @@ colonnade protection set prod --base --approver lead`);
         assert.deepEqual(held.secrets, ['legacy/db/password: legacy.sls:1']);
         assert.deepEqual(listLocations(held.not_moved), ['legacy.sls:2', 'verbatim.sls:2']);
         const approve = /colonnade proposal approve .*/u.exec(String(held.problems));
+        assert.ok(approve, String(held.problems));
         await colonnade.shell(`export COLONNADE_TOKEN_FILE=lead/token; ${approve} --yes`);
         assert.match((await moveSecrets(args)).summary, /^Imported 0 new/u);
         const reveal = 'colonnade pillar reveal colonnade_secret/db/password --collection salt-north.secrets';

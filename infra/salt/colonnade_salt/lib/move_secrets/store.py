@@ -46,7 +46,7 @@ class SecretStore:
         try:
             self._import(values)
         except ApiError as error:
-            if error.code != "held":
+            if error.problem.get("reason") != "held":
                 raise
             return str(self._import(values, propose="true")["id"])
         return None
