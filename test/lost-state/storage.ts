@@ -42,19 +42,22 @@ export async function clearStorage(installation: Installation, storage: Storage)
   await client.db(database.name).dropDatabase();
 }
 
-/** Copies only the documents, because pillar-api creates the indexes when it starts. */
 async function copyDatabase(source: Installation): Promise<WriteCopy> {
   await using reader = connectMongo(source);
   const collections = await Promise.all(
     (await reader.db(source.database?.name).collections()).map(async (collection) => ({
       name: collection.collectionName,
+      indexes: await collection.listIndexes().toArray(),
       documents: await collection.find({}, { promoteValues: false }).toArray(),
     })),
   );
   return async (target) => {
     await using writer = connectMongo(target);
-    for (const { name, documents } of collections)
-      if (documents.length > 0) await writer.db(target.database?.name).collection(name).insertMany(documents);
+    const db = writer.db(target.database?.name);
+    for (const { name, indexes, documents } of collections) {
+      await db.command({ createIndexes: name, indexes });
+      if (documents.length > 0) await db.collection(name).insertMany(documents);
+    }
   };
 }
 
