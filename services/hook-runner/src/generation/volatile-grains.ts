@@ -1,7 +1,12 @@
 // A refresh makes a minion reload its grains. If one of them is different each time, and the pillar depends on it, each
 // refresh would cause the next. The first changes do need a refresh, because a request such as `state.apply` doesn't
 // replace the pillar in the minion's memory.
-import { type CloudEvent, cloudEventType, MAX_GRAIN_REFRESHES, VOLATILE_GRAIN_MS } from '@colonnade/contracts';
+import {
+  type CloudEvent,
+  cloudEventType,
+  MAX_GRAIN_REFRESHES,
+  VOLATILE_GRAIN_MS,
+} from '@colonnade/contracts';
 import { z } from 'zod';
 
 const RECEIVED = cloudEventType('minion.inventory-received');
