@@ -6,6 +6,7 @@ import re
 import subprocess
 import tempfile
 import textwrap
+import types
 import unittest
 
 import salt.utils.templates
@@ -16,6 +17,7 @@ from colonnade_salt.lib.move_secrets.finder import SecretFinder, Selection
 from colonnade_salt.lib.move_secrets.lint import find_lookups, find_unquoted
 from colonnade_salt.lib.move_secrets.names import assign_names
 from colonnade_salt.lib.move_secrets.patches import require_patch_path, write_patches
+from colonnade_salt.lib.move_secrets.plan import _find_secrets
 from colonnade_salt.lib.move_secrets.rewrite import group_by_file, keeps_values, rewrite
 from colonnade_salt.lib.move_secrets.tree_files import read_tree_files
 
@@ -153,6 +155,53 @@ class MoveSecrets(unittest.TestCase):
         self.assertEqual(set(self.find(texts, decrypted_keys=["vault"])), {"password", "copy", "vault", "psk"})
         expected = {"a.sls:2", "a.sls:3", "b.sls:6", "c.sls:2", "d.sls:2", "unused.yaml:1"}
         self.assertEqual(set(self.finder.not_moved), expected)
+
+    def test_jinja_at_the_margin_does_not_end_a_block_scalar(self):
+        for line in ("{{ site | indent(2, true) }}", "{% if site == 'new' %}  a\n{% endif %}"):
+            with self.subTest(line):
+                self.assert_moves(f"conf: |\n{line}\n  token: text\n{{{{ site }}}}:\n  psk: abc\n", {"psk": "abc"})
+
+    def test_a_statement_before_a_key_does_not_indent_it(self):
+        self.assert_moves("db:\n  port: 1\n  {% if site == 'new' %}password: abc{% endif %}\n", {"db/password": "abc"})
+
+    def test_a_secret_that_depends_on_jinja_is_named(self):
+        for text in (
+            "password: {% if site %}'abc'{% else %}'def'{% endif %}\n",
+            "password: {{ 'abc' if site else 'def' }}\n",
+            "{% set password = 'abc' if site else 'def' %}\n",
+            "{% set db = dict(password='abc') %}\n",
+            "{% if site %}private_key: |\n  abc\n{%- endif %}",
+            "{% if site %}private_key: |+\n  abc\n{% endif %}\n",
+        ):
+            with self.subTest(text):
+                self.assertEqual((self.find({"a.sls": text}), list(self.finder.not_moved)), ({}, ["a.sls:1"]))
+                self.assertEqual((self.find({}, plain=["p*"]), self.finder.not_moved), ({}, {}))
+
+    def test_jinja_without_a_secret_is_not_named(self):
+        text = "{% set token = 'a/' ~ site %}\npassword: {{ token if site == 'ams' else '' }}\n"
+        self.assert_moves(text + "{% if site %}\nprivate_key: |\n  abc\n{%- endif %}\n", {"private_key": "abc\n"})
+
+    def test_a_file_without_jinja_is_compared_with_its_patch(self):
+        self.find({"a.sls": "password: abc\n"})
+        self.secrets[0].value = "other"
+        self.assertFalse(keeps_values(self.files[0], self.secrets, decrypt))
+
+    def test_gpg_stays_while_a_file_may_need_it(self):
+        for rest in ("a: {{ site }}", "a: |\n" + encrypt("a", 2).replace("61", "other key")):
+            self.find({"a.sls": f"#!jinja|yaml|gpg\npassword: abc\n{rest}\n"})
+            self.assertRegex(rewrite(self.files[0], self.secrets), r"^#!jinja\|yaml\|gpg\npassword: \{\{")
+
+    def test_a_secret_never_becomes_part_of_a_name(self):
+        self.assertEqual(set(self.find({"a.sls": "token: Xy7-kq29zz\nXy7-kq29zz: {psk: abc}"})), {"token", "psk"})
+
+    def test_a_stored_secret_is_reused_but_never_overwritten(self):
+        text = "psk: same\ntoken: old\npassword: old\nb: {{ salt['colonnade.secret']('password') }}\n"
+        self.find({"a.sls": text})
+        stored = {"psk": "same", "token": "rotated", "password": "rotated"}
+        store = types.SimpleNamespace(pids=stored, has_value=lambda name, value: stored.get(name) == value)
+        plan = _find_secrets(self.files, Selection([], [], [], []), decrypt, store)
+        self.assertEqual([secret.name for secret in plan.secrets], ["psk", "a/password"])
+        self.assertEqual(list(plan.finder.not_moved), ["a.sls:2"])
 
     def test_a_computed_name_is_recognized(self):
         self.find({"a.sls": "a: {{ salt['colonnade.secret']('a/' ~ site) }}\nb: {{ salt.colonnade.secret('b') }}"})

@@ -14,12 +14,22 @@ from ..export.known_secrets import KnownSecrets
 from ..export.secret_guess import embedded_secrets, is_doubtful_path, looks_random, looks_secret
 from ..export.values import ENCRYPTED, matches_any
 from ..outline import NoOutline, to_outline
-from .scalars import EXPRESSION, JINJA_TAG, Scalar, find_jinja_strings, find_scalars
+from .scalars import (
+    EXPRESSION,
+    JINJA_TAG,
+    Scalar,
+    find_jinja_strings,
+    find_named_literals,
+    find_scalars,
+    has_computed_ending,
+)
 from .tree_files import TreeFile
 
 _MESSAGE = re.compile(r"-----BEGIN PGP MESSAGE-----.*?-----END PGP MESSAGE-----", re.S)
 _OTHER_BRANCH = re.compile(r"\{%[-+]?\s*(elif|else)\b")
-_DEFAULT_VALUE = re.compile(r"""(?:default\(|get\W*\([^(),]*,)\s*["'][^"']+["']""")
+_PRINTED_LITERAL = re.compile(
+    r"""(?:default\(|get\W*\([^(),]*,|\belse|\bor)\s*["'][^"']+["']|\{\{\s*["'][^"']+["']\s*(?:if\b|\}\})"""
+)
 _PRIVATE_KEY = re.compile(r"-----BEGIN [A-Z ]*PRIVATE KEY")
 
 
@@ -107,12 +117,14 @@ class SecretFinder:
         is_encrypted = bool(ENCRYPTED.search(source))
         if is_encrypted:
             self._require_decryption(file, scalar, source)
-        if source == blanked or scalar.is_jinja_string:
+        # Decryption drops the final line breaks.
+        is_constant = source == blanked and (is_encrypted or not has_computed_ending(file.text, file.blanked, scalar))
+        if is_constant or scalar.is_jinja_string:
             value = self._read_encrypted(file, scalar, source) if is_encrypted else _parse(file, scalar, source)
             return [] if value is None else [Occurrence(file, scalar, value, is_encrypted)]
         if is_encrypted and (branches := self._read_branches(file, scalar)):
             return branches
-        has_literal = EXPRESSION not in blanked or _DEFAULT_VALUE.search(source)
+        has_literal = EXPRESSION not in blanked or _PRINTED_LITERAL.search(source)
         has_password = any(EXPRESSION not in password for password in embedded_secrets(blanked))
         if is_encrypted or has_password or (self._is_secret(file, scalar, blanked) and has_literal):
             raise _Unmovable("the value contains Jinja: create the secret, and write its lookup by hand")
@@ -149,7 +161,7 @@ class SecretFinder:
         branches = []
         for message in _MESSAGE.finditer(file.text, scalar.start, scalar.end):
             branch = dataclasses.replace(scalar, start=message.start(), end=message.end())
-            indentation = file.blanked[file.text.rfind("\n", 0, branch.start) : branch.start]
+            indentation = file.blanked[file.blanked.rfind("\n", 0, branch.start) : branch.start]
             value = self._read_encrypted(file, branch, header + indentation + message[0])
             branches.append(Occurrence(file, branch, value, True, (scalar.start, scalar.start + len(header))))
         return branches
@@ -166,6 +178,11 @@ class SecretFinder:
         text = file.text
         for scalar in self._handled[file]:
             text = text[: scalar.start] + " " * (scalar.end - scalar.start) + text[scalar.end :]
+        for scalar in find_named_literals(text) if file.is_template else ():
+            is_plain = _match_keys(scalar, self._selection.plain)
+            if not is_plain and looks_secret(scalar.keys, text[scalar.start : scalar.end]):
+                reason = "the value is part of a Jinja expression: create the secret, and write its lookup by hand"
+                self.not_moved.setdefault(file.locate(scalar.start), reason)
         for line in re.finditer(r".+", text):
             if ENCRYPTED.search(line[0]) or _PRIVATE_KEY.search(line[0]) or self.known.is_in_key(line[0]):
                 reason = "a secret appears outside a YAML value: remove it, or write its lookup by hand"

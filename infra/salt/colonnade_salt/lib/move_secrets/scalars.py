@@ -25,6 +25,7 @@ _PROPERTIES = re.compile(r"(?:&\S+ *)?((?:!\S* *)?)")
 _PLAIN = re.compile(r".*?(?=[ \t]+#|[ \t]*$)", re.M)
 _FLOW_TOKEN = re.compile(rf"(?<!\w)(?:{_QUOTED})|\s#.*|[\[\]{{}}]")
 _JINJA_ASSIGNMENT = re.compile(rf"""(?:\bset\s+(\w+)\s*=|["']([\w.-]+)["']\s*:)\s*({_QUOTED})(?=\s*(?:[,}}]|-?%}}))""")
+_NAMED_LITERAL = re.compile(r"""\b(\w+)(?:\s*=|["']\s*:)\s*(["'])((?:(?!\2).)+)\2(?=\s*(?:[,)}]|if\b))""")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -44,7 +45,13 @@ def blank_jinja(text: str) -> str:
     def blank(tag: re.Match[str]) -> str:
         if tag["open"]:
             return " " * len(tag["open"]) + tag["raw"] + " " * len(tag["close"])
-        return EXPRESSION * len(tag[0]) if tag[0].startswith("{{") else re.sub(r".", " ", tag[0])
+        if tag[0].startswith("{{"):
+            return EXPRESSION * len(tag[0])
+        before = text[text.rfind("\n", 0, tag.start()) + 1 : tag.start()]
+        if not before.strip() and len(before) < len(tag[0]) and "-" not in (tag[0][2], tag[0][-3]):
+            # A statement prints nothing, so it must not add to the indentation of the text after it.
+            return f"\n{before}".rjust(len(tag[0]))
+        return re.sub(r".", " ", tag[0])
 
     return JINJA_TAG.sub(blank, text)
 
@@ -55,6 +62,22 @@ def find_jinja_strings(text: str) -> Iterator[Scalar]:
         if tag[0].startswith("{%") and not tag["open"]:
             for match in _JINJA_ASSIGNMENT.finditer(text, *tag.span()):
                 yield Scalar((match[1] or match[2],), *match.span(3), is_jinja_string=True)
+
+
+def find_named_literals(text: str) -> Iterator[Scalar]:
+    """Yield the contents of the strings that follow a name anywhere in Jinja, as in ``dict(password='…')``."""
+    for tag in JINJA_TAG.finditer(text):
+        for match in _NAMED_LITERAL.finditer(text, *tag.span()) if not tag["open"] else ():
+            yield Scalar((match[1],), *match.span(3), is_jinja_string=True)
+
+
+def has_computed_ending(text: str, blanked: str, scalar: Scalar) -> bool:
+    """Whether the Jinja after a block scalar decides how many line breaks end its value."""
+    header = re.compile(r"[|>]\d?([-+]?)").match(text, scalar.start)
+    gap = text[scalar.end : _match(re.compile(r"\s*"), blanked, scalar.end).end()]
+    if not header or header[1] == "-" or not gap.strip():
+        return False
+    return header[1] == "+" or "\n" not in re.sub(r"\s*\{[%#]-|-[%#]\}\s*", "", gap)
 
 
 def find_scalars(blanked: str) -> Iterator[Scalar]:
@@ -102,7 +125,8 @@ def _find_value_end(text: str, start: int, indent: int) -> int:
     if text[start] in "|>":
         return _find_block_end(text, start, indent)
     if quoted := re.compile(_QUOTED).match(text, start):
-        return quoted.end()
+        # Another branch may follow on the same line.
+        return _match(_PLAIN, text, quoted.end()).end()
     end = _match(_PLAIN, text, start).end()
     for line in _find_next_lines(text, start):
         if len(line[1]) <= indent or line[2].startswith(("#", "- ")) or _KEY.match(line[2]):
@@ -115,6 +139,9 @@ def _find_block_end(text: str, start: int, indent: int) -> int:
     end, least_indent = start, indent + 1
     has_indicator = re.match(r".[-+]?\d", text[start : start + 3])
     for line in _find_next_lines(text, start):
+        # An expression may print its own indentation.
+        if len(line[1]) < least_indent and not line[2].strip(f" {EXPRESSION}"):
+            continue
         if len(line[1]) < least_indent:
             break
         if end == start and not has_indicator:
