@@ -95,7 +95,7 @@ class Installer(ConfigCase):
         self.start_trial(1)
         with self.assertRaises(ColonnadeError) as caught:
             self.install(switch=True)
-        self.assertIn("without --yes", caught.exception.detail)
+        self.assertRegex(caught.exception.detail, "move only its secrets.*without --yes")
         self.assertEqual(self.load()["ext_pillar"], [])
         with mock.patch("sys.stdin", mock.Mock(readline=lambda: "y\n")):
             self.assertIn("Joined.", self.install(switch=True, yes=False))

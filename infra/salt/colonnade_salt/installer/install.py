@@ -145,7 +145,10 @@ def _compare_pillars(host: Host, choices: Choices) -> None:
         raise misconfigured("There is no trial to end. Start one with --trial, or join without --switch.")
     if subprocess.run(["salt-run", "-c", str(host.config_dir), "colonnade.compare"], cwd="/").returncode == 0:
         return
-    risk = "colonnade.compare did not pass, so switching may change your minions' pillars."
+    risk = (
+        "colonnade.compare did not pass, so switching may change your minions' pillars. "
+        "If you keep your tree and move only its secrets, it is normal for Colonnade to lack the tree's pillars."
+    )
     if choices.yes and not choices.no_config:
         raise misconfigured(f"{risk} If you expect the differences, run this on a terminal without --yes.")
     print(f"warning: {risk}", flush=True)

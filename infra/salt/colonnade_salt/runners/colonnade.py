@@ -87,7 +87,7 @@ def move_secrets(
     .. code-block:: bash
 
         salt-run colonnade.move_secrets /etc/salt/colonnade/api-token
-        salt-run colonnade.move_secrets /etc/salt/colonnade/api-token patch=/tmp/secrets.patch apply=True
+        salt-run colonnade.move_secrets /etc/salt/colonnade/api-token patch=FILE apply=True
     """
     rendering = {"skip": skip, "cached": cached, "workers": workers, "hosts": hosts, "pillarenv": pillarenv}
     marking = {"secrets": secrets, "plain": plain, "secret_files": secret_files}

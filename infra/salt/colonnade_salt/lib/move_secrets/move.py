@@ -34,7 +34,7 @@ def move_secrets(opts: dict[str, Any], token_file: str, patch: object, **argumen
     """Raises ``ApiError`` and ``ColonnadeError``."""
     choices = Choices(keep=[], **arguments)
     if (patch is not None or choices.apply) and not (isinstance(patch, str) and patch):
-        raise misconfigured("name the file to write the patch to, such as patch=/tmp/secrets.patch")
+        raise misconfigured("name the file to write the patch to, such as patch=/var/cache/salt/master/secrets.patch")
     if patch_path := os.path.abspath(os.path.expanduser(str(patch))) if patch else None:
         require_patch_path(patch_path)
     store = _open_store(opts, token_file)
@@ -55,7 +55,7 @@ def move_secrets(opts: dict[str, Any], token_file: str, patch: object, **argumen
         return known.masked(failed(_NOTHING_IMPORTED, problems))
     report = describe_move(plan, proof, store.pids)
     if not any("colonnade" in entry for entry in opts["ext_pillar"] or []):
-        report["warnings"].append("this master hasn't joined Colonnade yet: end its trial before you apply the patch")
+        report["warnings"].append("this master hasn't joined yet: run join --switch before you apply the patch")
     try:
         report.update(_carry_out(opts, plan, proof, store, patch_path, choices.apply))
     except ApiError as error:
