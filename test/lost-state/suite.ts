@@ -135,7 +135,7 @@ async function assertRecovered({ pillars, subscribers, file, health }: World, pl
   const isHealthy = async () => {
     const { problems } = await health.fetchReport();
     assert.deepEqual(
-      problems.filter(({ check }) => ['installation', 'restart', 'service'].includes(check)),
+      problems.filter(({ check = '' }) => ['installation', 'restart', 'service'].includes(check)),
       [],
     );
     return true;
