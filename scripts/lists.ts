@@ -1,6 +1,7 @@
 // Generates the lists of operations, routes, commands and settings from their folders, so that new files don't have to
-// be registered by hand.
+// be registered by hand. It also embeds the Salt module that `render` writes.
 import { readdirSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import type { Command } from '../packages/cli/src/command.ts';
 import type { Operation } from '../packages/contracts/src/index.ts';
@@ -114,6 +115,14 @@ const WRITERS: Readonly<Record<string, (folder: string) => Promise<string>>> = {
       'export const COMMAND_SOURCES: readonly Source[] = [',
       ...rows,
       '];',
+    ]);
+  },
+  async 'packages/cli/src/render/lookup-module.generated.ts'() {
+    const file = 'infra/salt/standalone/colonnade.py';
+    const source = await readFile(path.join(root, file), 'utf8');
+    return formatFile([
+      `/** A copy of ${file}, which the single-file CLI cannot read from disk. */`,
+      `export const LOOKUP_MODULE_SOURCE = \`${source.replaceAll(/[\\`$]/gu, '\\$&')}\`;`,
     ]);
   },
   async 'packages/embedded/src/setting-names.generated.ts'() {

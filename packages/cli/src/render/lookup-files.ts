@@ -1,4 +1,4 @@
-import { LOOKUP_MODULE_SOURCE } from './lookup-module.ts';
+import { LOOKUP_MODULE_SOURCE } from './lookup-module.generated.ts';
 import type { RenderedLookups } from './lookups.ts';
 
 const MAX_NAME_LENGTH = 100;

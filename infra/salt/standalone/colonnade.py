@@ -1,5 +1,4 @@
-/** The source of a `colonnade.secret` that needs no server. It is a string so that the single-file CLI has it too. */
-export const LOOKUP_MODULE_SOURCE = `"""Looks secrets up in the files that "colonnade render" wrote, without Colonnade.
+"""Looks secrets up in the files that "colonnade render" wrote, without Colonnade.
 
 index.json lists each minion's scopes, most specific first, and the file of each secret in a scope.
 A file is YAML with the single key "value". If its name ends in .asc, it is encrypted with gpg.
@@ -10,18 +9,21 @@ import json
 import os
 import subprocess
 from pathlib import Path
+from typing import Any
 
 import salt.pillar
 import salt.utils.yaml
 from salt.exceptions import SaltRenderError
 
+__opts__: dict[str, Any]
+
 FOLDER = Path(__file__).resolve().parent.parent
 
 
-def secret(name):
+def secret(name: str) -> object:
     """Return a secret from the scopes of the minion whose pillar is being rendered."""
     minion = _find_minion()
-    index = json.loads((FOLDER / "index.json").read_text(encoding="utf-8"))
+    index = json.loads((FOLDER / "index.json").read_text(encoding="utf-8-sig"))
     scopes = [index["scopes"][scope] for scope in index["minions"].get(minion, index["new_minions"])]
     file = next((scope[name] for scope in scopes if name in scope), None)
     if file is None:
@@ -35,17 +37,17 @@ def secret(name):
         raise SaltRenderError(f"{path} must hold YAML with the key 'value'.") from None
 
 
-def _find_minion():
+def _find_minion() -> str:
     # Ask the pillar compiler, because __opts__ can have the master's ID, and a minion can forge its id grain.
     frame = inspect.currentframe()
-    while frame := frame.f_back:
+    while frame := frame and frame.f_back:
         compiler = frame.f_locals.get("self") if frame.f_globals.get("__name__") == "salt.pillar" else None
         if isinstance(compiler, salt.pillar.Pillar):
             return str(compiler.minion_id)
     raise SaltRenderError("colonnade.secret works only in pillar files.")
 
 
-def _decrypt(path):
+def _decrypt(path: Path) -> bytes:
     config_dir = __opts__.get("config_dir") or os.path.dirname(__opts__["conf_file"])
     key_dir = __opts__.get("gpg_keydir") or os.path.join(config_dir, "gpgkeys")
     command = ["gpg", "--homedir", key_dir, "--batch", "--no-tty", "--decrypt", str(path)]
@@ -54,4 +56,3 @@ def _decrypt(path):
         reason = result.stderr.decode(errors="replace").strip()
         raise SaltRenderError(f"{path} cannot be decrypted with the keys in {key_dir}: {reason}")
     return result.stdout
-`;
