@@ -10,6 +10,7 @@ import { runAsOnTerminal } from '@colonnade/test-support/cli/in-process';
 import { prepareSalt } from '@colonnade/test-support/compile-pillar';
 import { createEstateWriter, type TestStack } from '@colonnade/test-support/stack';
 import { waitFor } from '@colonnade/test-support/wait-for';
+import { parse } from 'yaml';
 
 const MODULE_DIR = path.join(import.meta.dirname, '../../infra/salt/colonnade_salt');
 const SCOPE = '--collection north.secrets';
@@ -23,6 +24,17 @@ for pillar in pillars.values():
     pillar.pop('colonnade', None)
     pillar['failed'] = bool(pillar.pop('_errors', None))
 print(json.dumps(pillars, default=list))`;
+
+function readExamples(page: string, language: string): string[] {
+  const text = readFileSync(path.join(import.meta.dirname, '../../docs/salt', page), 'utf8')
+    .replaceAll('salt-east', 'north')
+    .replace('--pillar-root pillar', '--pillar-root tree')
+    .replaceAll('web-1.example', 'app-1')
+    .replaceAll(/\\\n +/gu, '');
+  return [...text.matchAll(/^```(\w+)\n(.*?)\n```$/gmsu)].flatMap(([, name, code = '']) =>
+    name === language ? code : [],
+  );
+}
 
 /** Follows lookup secrets from their creation to leaving Colonnade. It ends by stopping crypto-kms. */
 export async function testLookupSecrets(
@@ -70,6 +82,10 @@ export async function testLookupSecrets(
   await write.minion('north', 'mail-1', []);
   mkdirSync(resolvePath('tree'));
   save('tree/top.sls', "base: {'*': [common, app]}");
+  const examples = readExamples('lookups.md', 'text').flatMap((block) => block.split('\n'));
+  const getExample = (start: string) =>
+    examples.find((line) => line.startsWith(start))?.replace(/^\S+ /u, '') ??
+    assert.fail(`no example of ${start}`);
   let served: Record<string, object> = {};
 
   await t.test(
@@ -81,13 +97,23 @@ export async function testLookupSecrets(
     },
   );
 
+  await t.test('a script still creates plain hidden pillars with the prefix', async () => {
+    for (const args of ['inline --value 5', 'piped']) {
+      const line = `pillar create colonnade_secret/${args} --base --hidden --json`;
+      const { code, stdout, stderr } = await cli.pipe(line.split(' '), { stdin: '5' });
+      assert.equal(code, 0, stderr);
+      assert.equal(JSON.parse(stdout).outline, 5);
+    }
+    for (const name of ['inline', 'piped']) await run(`pillar delete colonnade_secret/${name} --base --yes`);
+  });
+
   await t.test(
     'a new secret is hidden and encrypted without flags, and comes with the line to paste',
     async () => {
       save('word.txt', 'first');
       save('bytes', Buffer.from([255, 0, 10]));
       for (const [file, key, args] of [
-        ['common', 'db', `${DB} --hidden --value-file word.txt`],
+        ['common', 'db', `${DB} --hidden --secret --value-file word.txt`],
         ['common', 'bytes', `colonnade_secret/it's ${SCOPE} --value-file bytes --as binary`],
         ['common', 'ssh', `colonnade_secret/ssh ${SCOPE} --generate ssh-key`],
         [
@@ -111,6 +137,28 @@ export async function testLookupSecrets(
       );
     },
   );
+
+  await t.test("the manual's commands add, rotate and show a secret", async () => {
+    await run(getExample('colonnade pillar create'), { stdin: 'first' });
+    await run(getExample('colonnade pillar replace'), { stdin: 'second' });
+    assert.match(
+      await runOnTerminal(getExample('colonnade pillar get')),
+      /\('mail\/password'\) \| yaml_encode.*!!binary .*base64_encode/su,
+    );
+  });
+
+  await t.test('an unencrypted secret gets a warning, and so does undoing its creation', async () => {
+    const pillar = 'colonnade_secret/plain --collection spare';
+    const { clock } = JSON.parse(await run('collection create spare --json'));
+    assert.match(
+      await runOnTerminal(`pillar create ${pillar} --hidden --value 5`),
+      /warning: .*not encrypted/u,
+    );
+    for (const line of [`pillar undo ${pillar}`, `scope restore collection:spare --at ${clock}`])
+      assert.match(await runOnTerminal(line, 'no\n'), /may look up plain,.*nothing was done/su);
+    await run(`pillar set ${pillar} --value 6`);
+    assert.doesNotMatch(await run(`pillar undo ${pillar} --yes`), /may look up/u);
+  });
 
   await t.test('one command rotates a secret, and the pasted lines deliver it exactly', async () => {
     await run(`pillar replace ${DB}`, { stdin: ROTATED });
@@ -152,14 +200,27 @@ export async function testLookupSecrets(
   });
 
   await t.test('a person is warned before a secret can be taken away', async () => {
-    for (const line of [`delete ${DB}`, `rename ${DB} other`, `move ${DB} --to-collection apps`])
+    assert.match(
+      await runOnTerminal(`pillar delete ${DB}`, 'no\n'),
+      /may look up db,.*north\/app-1.*nothing was done/su,
+    );
+    for (const command of ['rule delete', 'delete'])
       assert.match(
-        await runOnTerminal(`pillar ${line}`, 'no\n'),
-        /may look up db,.*north\/app-1.*nothing was done/su,
+        await runOnTerminal(`collection ${command} north.secrets`, 'no\n'),
+        /may look up .*nothing was done/su,
       );
+  });
+
+  await t.test('a rename or a move warns without asking, because scripts run on terminals too', async () => {
     await write.collection('child', 'apps');
-    for (const line of ['rule delete north.secrets', 'delete apps', 'set child --top'])
-      assert.match(await runOnTerminal(`collection ${line}`, 'no\n'), /may look up .*nothing was done/su);
+    for (const line of [
+      'collection set child --top',
+      `pillar move colonnade_secret/mail/password ${SCOPE} --to-collection child`,
+    ]) {
+      const { code, output } = await runAsOnTerminal(line.split(' '), { env: cli.env, cwd: cli.dir });
+      assert.equal(code, 0, output);
+      assert.match(output, /warning: .*may look up/u);
+    }
     assert.match(
       await run(`pillar rename colonnade_secret/ssh colonnade_secret/key ${SCOPE}`),
       /warning: .*may look up ssh/u,
@@ -168,23 +229,30 @@ export async function testLookupSecrets(
   });
 
   await t.test('CI gets stand-ins from the files, and a plan shows who gains a secret', async () => {
-    await run('pull files');
+    await run('pull estate');
     save('test-secrets.yaml', 'colonnade_secret/db: 1234');
-    await run('render files --out stand-ins --master north --secrets test-secrets.yaml');
+    await run(`${getExample('colonnade render')} --secrets test-secrets.yaml`);
     const { python } = await prepareSalt(resolvePath('salt'), {});
     save('salt/minion', JSON.stringify({ root_dir: resolvePath('salt'), enable_fqdns_grains: false }));
-    const args =
-      '--local -c salt --id app-1 --pillar-root tree --module-dirs stand-ins/colonnade_lookups --out json pillar.items unmask=True';
-    const { stdout } = await promisify(execFile)(
-      path.join(path.dirname(python), 'salt-call'),
-      args.split(' '),
-      { cwd: cli.dir },
+    mkdirSync(resolvePath('states'));
+    save('states/top.sls', "base: {'*': [app]}");
+    save(
+      'states/app.sls',
+      "app: {test.nop: [{% for key in ['db', 'url', 'ssh'] %}{{ {key: pillar.get(key)} | json }},{% endfor %}]}",
     );
-    assert.partialDeepStrictEqual(JSON.parse(stdout).local, { db: 1234, url: 'app-1:1234' });
-    assert.match(JSON.parse(stdout).local.ssh.private, /STANDIN/u);
+    const callSalt = (minion: string) =>
+      promisify(execFile)(
+        path.join(path.dirname(python), 'salt-call'),
+        `-c salt --out json ${getExample('salt-call').replace('app-1', minion)}`.split(' '),
+        { cwd: cli.dir },
+      );
+    const [state] = JSON.parse((await callSalt('app-1')).stdout).local;
+    assert.partialDeepStrictEqual(state, { db: 1234, url: 'app-1:1234' });
+    assert.match(state.ssh.private, /STANDIN/u);
+    await assert.rejects(callSalt('new-1'), /new-1 has no secret url/u);
 
-    save('files/minions/north/app-2.yaml', 'collections: [apps]\n');
-    const { stdout: plan, stderr } = await cli.pipe(['plan', 'files']);
+    save('estate/minions/north/app-2.yaml', 'collections: [apps]\n');
+    const { stdout: plan, stderr } = await cli.pipe(['plan', 'estate']);
     assert.match(plan + stderr, /\+ colonnade_secret\/url .*may be looked up by north\/app-2/u);
   });
 
@@ -234,15 +302,16 @@ export async function testLookupSecrets(
       for (const file of readdirSync(path.join(folder, 'secrets')))
         assert.match(readFileSync(path.join(folder, 'secrets', file), 'utf8'), /^-----BEGIN PGP MESSAGE/u);
       await run(render);
+      const index = path.join(folder, 'index.json');
+      writeFileSync(index, `\uFEFF${readFileSync(index, 'utf8')}`);
       await world.stack.kms.kill('SIGKILL');
-      const { 'new-1': newMinion, ...existing } = await compile({ module_dirs: [folder, MODULE_DIR] }, [
-        'app-1',
-        'mail-1',
-        'new-1',
-      ]);
+      const [config = ''] = readExamples('leave.md', 'yaml');
+      const left = parse(
+        config.replace('/opt/colonnade_salt', MODULE_DIR).replace('/srv/pillar-north', resolvePath('left')),
+      );
+      const { 'new-1': newMinion, ...existing } = await compile(left, ['app-1', 'mail-1', 'new-1']);
       assert.deepEqual(existing, served);
       assert.deepEqual(newMinion, { ...served['mail-1'], db: ROTATED });
-      appendFileSync(path.join(folder, 'index.json'), '\n');
       assert.match(await run(render, { expected: 2 }), /index\.json was added or edited/u);
     },
   );

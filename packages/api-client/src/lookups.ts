@@ -3,7 +3,7 @@ import type { AuditEntry } from '@colonnade/contracts';
 import { getLookupName } from '@colonnade/contracts/lookup-names';
 import { formatShortList } from '@colonnade/contracts/short-list';
 import { formatName, type Value } from '@colonnade/value/json';
-import { getMarkerContent, getMarkerTag, getRecipe, isMarker } from '@colonnade/value/outline';
+import { createMarker, getMarkerContent, getMarkerTag, getRecipe, isMarker } from '@colonnade/value/outline';
 
 type NamedPillar = { name: string; hidden?: boolean | undefined };
 type AuditPage = {
@@ -35,9 +35,18 @@ export function isLookupPillar({ name, hidden }: NamedPillar): boolean {
 /** Returns the Jinja that puts a lookup secret into a YAML file. */
 export function formatLookupExpression(pillarName: string, outline: Value = null): string {
   const call = `salt['colonnade.secret']('${getLookupName(pillarName)?.replaceAll(/['\\]/gu, '\\$&')}')`;
-  if (isMarker(outline) && getMarkerTag(getMarkerContent(outline)) === '!binary')
+  if (
+    isMarker(outline) &&
+    [outline, getMarkerContent(outline)].some((part) => getMarkerTag(part) === '!binary')
+  )
     return `!!binary {{ ${call} | base64_encode }}`;
   return `{{ ${call} | ${isScalar(outline) ? 'yaml_encode' : 'json'} }}`;
+}
+
+/** Returns the Jinja for bytes if the secret may be binary. Encryption hides its type. */
+export function formatBinaryAlternative(pillarName: string, outline: Value = null): string | undefined {
+  if (getMarkerTag(outline) !== '!sealed') return undefined;
+  return formatLookupExpression(pillarName, createMarker('!binary', ''));
 }
 
 function isScalar(outline: Value): boolean {

@@ -33,10 +33,6 @@ export const IF_MATCH_OPTION = {
   },
 } satisfies Record<string, OptionSpec>;
 
-const ACCEPT_RISK_OPTION = {
-  yes: { short: 'y', help: 'do not ask for confirmation after a warning' },
-} satisfies Record<string, OptionSpec>;
-
 /** The record whose ETag an operation takes in If-Match. */
 type EtagRecord<Name extends OperationName> = OperationResponse<
   Extract<OperationName, `GET ${NonNullable<OperationByName<Name>['ifMatch']>}`>
@@ -75,7 +71,7 @@ type ApiCommand<
     input: Input,
     body: OperationBody<Name>,
   ) => SideEffect | undefined;
-  /** Describes a risk. A person sees it before being asked to confirm, while a script is only warned. */
+  /** Describes a risk, which a person sees before any question. It never adds a question of its own. */
   warning?: (session: Session, before: EtagRecord<Name>, input: Input) => Promise<string | undefined>;
   /** Allows the resource to be missing, in which case the request succeeds only if it is still missing. */
   allowMissing?: true;
@@ -142,7 +138,6 @@ export function defineApiCommand<
       ...options,
       ...(columns === undefined ? {} : LIMIT_OPTION),
       ...(ifMatch === undefined ? {} : IF_MATCH_OPTION),
-      ...(warning === undefined ? {} : ACCEPT_RISK_OPTION),
       ...(confirmation === undefined ? {} : YES_OPTION),
       ...(effect === undefined ? {} : ACCEPT_LOSS_OPTION),
       ...(createsToken === undefined ? {} : SAVE_OPTION),
@@ -177,9 +172,7 @@ export function defineApiCommand<
       const before = needsRecord ? await fetchEtagRecord(api, calls, params, allowMissing) : undefined;
       const risk = before && (await warning?.(session, before, input));
       if (risk !== undefined) session.out.note(`warning: ${risk}`);
-      // A command with an `effect` asks its own question below.
-      if (warnsFirst && effect === undefined && (question ?? risk) !== undefined)
-        await confirm(question ?? 'continue', yes === true);
+      if (question !== undefined && warnsFirst) await confirm(question, yes === true);
       const headers =
         ifMatch === undefined && etag === undefined ? {} : buildConditionalHeaders(etag ?? before?.etag);
       const confirmSideEffect = () =>

@@ -4,11 +4,13 @@ import {
   describeLookupRisk,
   describeRecentLookups,
   fetchRecentLookups,
+  formatBinaryAlternative,
   formatLookupExpression,
   isLookupPillar,
   LOOKUPS_NEED_AUDITOR,
 } from '@colonnade/api-client/lookups';
 import { getLookupName, getRolePermissions, LOOKUP_PILLAR_PREFIX } from '@colonnade/contracts';
+import { canYieldSecret } from '@colonnade/value/outline';
 import { describePillar } from '../descriptions/pillars.ts';
 import { searchPillars } from '../search-pillars.ts';
 import type { Session } from '../session.ts';
@@ -24,7 +26,7 @@ const MAX_LOOKUPS_SHOWN = 20;
 
 /**
  * Adds --hidden and --secret for a new lookup secret, so that forgetting them can't expose it. The prefix was an
- * ordinary name before lookups existed, so a script keeps that meaning until the estate has its first lookup secret.
+ * ordinary name before lookups existed, so a script keeps that meaning until the estate has its first encrypted one.
  */
 export async function withLookupDefaults(
   session: Session,
@@ -32,18 +34,20 @@ export async function withLookupDefaults(
   options: CreateOptions,
 ): Promise<CreateOptions> {
   if (getLookupName(name) === undefined) return options;
+  // A value on the command line is never a secret. pillar-api warns that it isn't encrypted.
+  if (options.hidden && options.value !== undefined) return options;
   const contentOptions = listContentOptions(options);
   const isPrompted = canAsk() && contentOptions.every((option) => option === 'secret' || option === 'as');
-  if (options.hidden || isPrompted || (await hasLookupSecrets(session.api()))) {
+  if (isPrompted || (await hasEncryptedLookupSecrets(session.api()))) {
     const isMarker = contentOptions.some((option) => option in MARKER_OPTIONS);
     return { ...options, hidden: true, secret: options.secret || !isMarker };
   }
   return options;
 }
 
-async function hasLookupSecrets(api: TypedApiClient): Promise<boolean> {
+async function hasEncryptedLookupSecrets(api: TypedApiClient): Promise<boolean> {
   for await (const pillar of searchPillars(api, { name_prefix: LOOKUP_PILLAR_PREFIX }))
-    if (isLookupPillar(pillar)) return true;
+    if (isLookupPillar(pillar) && canYieldSecret(pillar.outline ?? null)) return true;
   return false;
 }
 
@@ -57,11 +61,13 @@ export async function describePillarWithLookups(
   const rows = minions
     .slice(0, MAX_LOOKUPS_SHOWN)
     .map(({ master, id, at }) => ({ MASTER: master, MINION: id, 'LAST LOOKUP': formatAgeAndTime(at) }));
+  const binaryExpression = formatBinaryAlternative(pillar.name, pillar.outline);
   return {
     fields: { ...description.fields, lookups: summary },
     blocks: {
       ...description.blocks,
       'in a pillar file': formatLookupExpression(pillar.name, pillar.outline),
+      ...(binaryExpression && { 'if it is binary': binaryExpression }),
     },
     tables: [rows],
   };
@@ -75,12 +81,12 @@ export async function describePillarLookupRisk(
   return risk && `${risk} ${(await readLookups(session, pillar.pid)).summary}`;
 }
 
-/** Describes the lookup secrets that minions get through a collection, including those of its ancestors. */
+/** Describes the lookup secrets that minions get through a collection's rule, including those of its ancestors. */
 export async function describeCollectionLookupRisk(
   session: Session,
-  { id, ancestors = [], pillars = [], pillars_more }: OperationResponse<'GET /collections/:id'>,
+  { id, rule, ancestors = [], pillars = [], pillars_more }: OperationResponse<'GET /collections/:id'>,
 ): Promise<string | undefined> {
-  if (!canAsk()) return undefined;
+  if (rule === undefined || !canAsk()) return undefined;
   const mayHaveOwn = pillars_more || pillars.some(({ name }) => getLookupName(name) !== undefined);
   return await describeRiskInCollections(session, [...(mayHaveOwn ? [{ id }] : []), ...ancestors]);
 }
@@ -98,10 +104,24 @@ export async function describeMoveLookupRisk(
   );
 }
 
+/** A restore's preview doesn't say which of the pillars that it deletes are hidden, so this looks them up. */
+export async function describeRestoreLookupRisk(
+  session: Session,
+  deleted: readonly { pid: string; name: string }[],
+): Promise<string | undefined> {
+  const pids = new Set(deleted.flatMap(({ pid, name }) => (getLookupName(name) === undefined ? [] : pid)));
+  if (pids.size === 0) return undefined;
+  return describeLookupRisk((await listPrefixedPillars(session)).filter(({ pid }) => pids.has(pid)));
+}
+
+async function listPrefixedPillars(session: Session, filter: { tgt_type?: 'collection' } = {}) {
+  const search = searchPillars(session.api(), { ...filter, name_prefix: LOOKUP_PILLAR_PREFIX });
+  return (await awaitOptionalDetails(session.out, 'lookup secrets', Array.fromAsync(search))) ?? [];
+}
+
 async function describeRiskInCollections(session: Session, collections: readonly { id: string }[]) {
   if (collections.length === 0) return undefined;
-  const search = searchPillars(session.api(), { name_prefix: LOOKUP_PILLAR_PREFIX, tgt_type: 'collection' });
-  const pillars = (await awaitOptionalDetails(session.out, 'lookup secrets', Array.fromAsync(search))) ?? [];
+  const pillars = await listPrefixedPillars(session, { tgt_type: 'collection' });
   return describeLookupRisk(pillars.filter(({ tgt_id }) => collections.some(({ id }) => id === tgt_id)));
 }
 

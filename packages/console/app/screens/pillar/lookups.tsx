@@ -2,6 +2,7 @@ import {
   describeLookupRisk,
   describeRecentLookups,
   fetchRecentLookups,
+  formatBinaryAlternative,
   formatLookupExpression,
   LOOKUPS_NEED_AUDITOR,
 } from '@colonnade/api-client/lookups';
@@ -22,6 +23,7 @@ type Props = { pid: string; pillar: PillarVersionView };
 export function LookupDetails({ pid, pillar }: Props) {
   const { summary, minions = [] } = useRecentLookups(pid);
   const expression = formatLookupExpression(pillar.name, pillar.outline);
+  const binaryExpression = formatBinaryAlternative(pillar.name, pillar.outline);
   return (
     <>
       <h3>In a pillar file</h3>
@@ -29,6 +31,11 @@ export function LookupDetails({ pid, pillar }: Props) {
         <span class="mono">{expression}</span>
         <CopyButton label="Copy the lookup" text={() => expression} />
       </div>
+      {binaryExpression && (
+        <p class="lookup-line faint">
+          If the secret is binary: <span class="mono">{binaryExpression}</span>
+        </p>
+      )}
       <h3>Lookups</h3>
       <p>{summary}</p>
       <div>
