@@ -1,5 +1,4 @@
 // Runs the checks that precede `apply` and `restore` against a replica set that the operator runs.
-
 import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';

@@ -7,13 +7,20 @@ import { provision } from '../src/apply.ts';
 import { requireRootKey } from '../src/backup/root-keys.ts';
 import { compareWithHosts } from '../src/history/compare.ts';
 import { recordDeployed, recordLatestRevision } from '../src/history/folder-record.ts';
-import type { HostRecord } from '../src/history/host-records.ts';
+import { type HostRecord, listPartlyRestoredHosts, readHostRecords } from '../src/history/host-records.ts';
 import { appendRevision, parseRevisions, type Revision } from '../src/history/revisions.ts';
 import { type Installation, openInstallation } from '../src/installation.ts';
 import { adviseOnSafeCopy } from '../src/root-key/advice.ts';
 import { generateRootKey, writePrivateFile } from '../src/secrets.ts';
 
-const EMPTY: HostRecord = { host: 'a', hasData: false, versions: [], revisions: [], restore: undefined };
+const EMPTY: HostRecord = {
+  host: 'a',
+  hasData: false,
+  hasServices: false,
+  versions: [],
+  revisions: [],
+  restore: undefined,
+};
 const DEBUG = { settings: { all: { LOG_LEVEL: 'debug' } } };
 
 async function createFolder(t: TestContext) {
@@ -94,6 +101,30 @@ test('a new root key outdates the safe copy, whose other secrets stay useful', a
   await assert.rejects(requireRootKey(site, site.dir, manifest as never), /move only root-key\*/u);
   site.secrets.put('old-root-key', generateRootKey());
   assert.match(adviseOnSafeCopy(site).join(), /safe copy .* is outdated/u);
+});
+
+test('a leftover mark never gives up data that the services have used', async (t) => {
+  const site = (await createFolder(t))({ hosts: ['a', 'b', 'c'] });
+  // Runs each host's script here, with a folder in place of its root.
+  const ssh = `#!/bin/sh
+shift $(($# - 2))
+sh -c "$(printf %s "$2" | sed -E "s#sudo -n##; s# /(etc|var)/# $PWD/$1/\\1/#g")"`;
+  writePrivateFile(path.join(site.dir, 'bin/ssh'), ssh, 0o700);
+  const { PATH } = process.env;
+  process.env.PATH = `${site.dir}/bin:${PATH}`;
+  t.after(() => {
+    process.env.PATH = PATH;
+  });
+  const listAfterWriting = async (host: string, file: string, text = '') => {
+    writePrivateFile(path.join(site.dir, host, 'etc/colonnade/started', file), text);
+    return listPartlyRestoredHosts(await readHostRecords(site));
+  };
+  assert.deepEqual(await listAfterWriting('a', '.restore', 'starting 1'), []);
+  assert.deepEqual(await listAfterWriting('b', '.restore', 'loading 1'), ['a', 'b']);
+  assert.deepEqual(await listAfterWriting('b', 'nats'), ['a', 'b']);
+  assert.deepEqual(await listAfterWriting('a', 'pillar-api'), ['b']);
+  assert.deepEqual(await listAfterWriting('c', '.restore', 'loading 1'), ['b', 'c']);
+  assert.deepEqual(await listAfterWriting('b', 'audit-sink'), [], 'completed by an earlier release');
 });
 
 test('the provisioning pod does not complete a partial restore', async (t) => {

@@ -1,5 +1,4 @@
 // Tests the folder that `deploy files` writes for Kubernetes, and runs the script that starts each pod.
-
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import dns from 'node:dns';
@@ -323,7 +322,7 @@ describe('commands that ask the cluster', { skip: skipWithoutPrograms('openssl')
       `*'get persistentvolumeclaims'*) cat claims ;;
 *'get secret '*) base64 mark ;;
 *'patch '*'"restore"'*) echo "$*" | cut -d '"' -f 6 | tr -d '\\n' >mark ;;
-*'get '*--output=name) cat services ;;
+*'get '*--output=name) echo "$*" | grep -oFf services || true ;;
 *'delete pvc'*) echo "$*" >>deleted ;;
 *' load '*) cat >/dev/null; [ -e works ] ;;
 *--output=json) echo '{"spec":{},"status":{"readyReplicas":9}}' ;;
@@ -333,8 +332,11 @@ describe('commands that ask the cluster', { skip: skipWithoutPrograms('openssl')
     const restore = () => restoreInCluster(folder.open(), folder.getPath(''), manifest as never, false);
     await folder.sh(`touch ${ESTATE_FILE} claims mark services deleted`);
     await assert.rejects(restore(), /pod backup/u);
-    await folder.sh('echo pvc/state-nats-0 pvc/theirs >claims; echo pillar-api >services; touch works');
-    await assert.rejects(restore(), /may have new data/u);
+    await folder.sh('echo pvc/state-nats-0 pvc/theirs >claims; touch works');
+    for (const trace of ['deployments/pillar-api', 'secrets/pillar-api']) {
+      await folder.sh(`echo ${trace} >services`);
+      await assert.rejects(restore(), /may have new data/u);
+    }
     await folder.sh(': >services');
     await restore();
     // The data is complete, so this run must neither load nor delete it.

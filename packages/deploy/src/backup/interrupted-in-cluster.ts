@@ -1,8 +1,8 @@
 // Finds and removes what an interrupted restore has left in a namespace.
 import { ColonnadeError } from '@colonnade/contracts';
 import type { Installation } from '../installation.ts';
-import { EVENTS_WORKLOAD, PARTS, SERVICES, THIRD_PARTY_SERVERS } from '../parts.ts';
-import { PROVISIONER_NAME } from '../runtimes/kubernetes/upgrade-order.ts';
+import { PARTS, SERVICES, THIRD_PARTY_SERVERS } from '../parts.ts';
+import { getSecretName } from '../runtimes/kubernetes/root-key.ts';
 import { getWorkloadRef } from '../runtimes/kubernetes/workloads.ts';
 import { BACKUP_POD_LABEL, kubectl } from './pods.ts';
 import { parseRestoreMark, RESTORE_MARK_KEY, type RestoreMark } from './restore-mark.ts';
@@ -17,24 +17,27 @@ export async function readClusterRestoreMark(site: Installation): Promise<Restor
 /**
  * Deletes the workloads and volumes that hold part of a backup.
  * @param claims the namespace's volume claims, as `KIND/NAME`
- * @throws ColonnadeError `misconfigured` if the services were added since, unless `replace` is set
+ * @throws ColonnadeError `misconfigured` if the services may have used the volumes since
  */
-export async function discardPartialRestore(
-  site: Installation,
-  claims: readonly string[],
-  replace: boolean,
-): Promise<void> {
-  const services = [...SERVICES.map(getWorkloadRef), getWorkloadRef(EVENTS_WORKLOAD)];
-  if (!replace && (await kubectl(site, ['get', ...services, '--ignore-not-found', '--output=name'])) !== '')
+export async function discardPartialRestore(site: Installation, claims: readonly string[]): Promise<void> {
+  // A restore adds the services last. Their Secrets remain even if a GitOps tool has removed the workloads again.
+  const traces = SERVICES.flatMap((service) => [
+    getWorkloadRef(service),
+    `secrets/${getSecretName(site, service)}`,
+  ]);
+  if (
+    claims.length > 0 &&
+    (await kubectl(site, ['get', ...traces, '--ignore-not-found', '--output=name'])) !== ''
+  )
     throw new ColonnadeError(
       'misconfigured',
-      `the manifests were applied to ${site.config.kubernetes} after a restore was interrupted, so its volumes may have new data. Stop any tool that applies them, and add --replace to delete the volumes and start over`,
+      `a restore to ${site.config.kubernetes} was interrupted, but the services' manifests have been applied there, so its volumes may have new data: name a new namespace as "kubernetes", or delete this one`,
     );
   site.print('deleting the volumes of the interrupted restore');
   const remove = (...targets: string[]) =>
     kubectl(site, ['delete', ...targets, '--ignore-not-found', '--cascade=foreground', '--timeout=180s']);
   await remove('pods', `--selector=${BACKUP_POD_LABEL}`);
-  await remove(`deployments/${PROVISIONER_NAME}`, ...services, ...THIRD_PARTY_SERVERS.map(getWorkloadRef));
+  await remove(...THIRD_PARTY_SERVERS.map(getWorkloadRef));
   const ownClaimPattern = new RegExp(`/state-(?:${PARTS.join('|')})-\\d+$`, 'u');
   const ownClaims = claims.filter((claim) => ownClaimPattern.test(claim));
   if (ownClaims.length > 0) await remove(...ownClaims);

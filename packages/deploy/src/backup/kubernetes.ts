@@ -125,7 +125,6 @@ export async function restoreInCluster(
   dir: string,
   manifest: BackupManifest,
   verify: boolean,
-  replace = false,
 ): Promise<void> {
   assertRootKeysMatchConfig(site);
   const id = computeRestoreId(site, manifest);
@@ -139,7 +138,7 @@ export async function restoreInCluster(
       `the namespace ${site.config.kubernetes} has volumes already: name a new namespace as "kubernetes", or delete this one`,
     );
   }
-  if (mark?.phase === 'loading') await discardPartialRestore(site, claims, replace);
+  if (mark?.phase === 'loading') await discardPartialRestore(site, claims);
   createBridgeKeyOnFirstInstall(site.secrets);
   protectRootKeys(site);
   await restoreOperatorFiles(site, dir);

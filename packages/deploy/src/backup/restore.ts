@@ -6,6 +6,7 @@ import { checkDowngrade, isNewerThanCli } from '../history/compare.ts';
 import {
   buildMarkRestoreScript,
   clearRestoreMarks,
+  listPartlyRestoredHosts,
   readHostRecords,
   recordRevision,
 } from '../history/host-records.ts';
@@ -42,8 +43,7 @@ import { deleteProtectorFiles, isDroppingRootKeyProtection, writePlainRootKeys }
 
 type RestoreOptions = {
   /**
-   * Whether existing data on the hosts may be moved aside. In Kubernetes, a restore replaces only the volumes of an
-   * interrupted one.
+   * Whether existing data on the hosts may be moved aside. It has no effect in Kubernetes.
    */
   replace: boolean;
   /** Whether to run a test restore first, and check the message count of each restored stream. */
@@ -85,7 +85,7 @@ export async function restoreBackup(
   const testResult = options.verify && (await verifyByTestRestore(originalSite, dir, manifest));
   const site = unprotects ? await writePlainRootKeys(originalSite, options.confirm) : originalSite;
   await (site.config.kubernetes
-    ? restoreInCluster(site, dir, manifest, options.verify, options.replace)
+    ? restoreInCluster(site, dir, manifest, options.verify)
     : restoreOnHosts(site, dir, manifest, { ...options, unprotects }));
   if (unprotects) deleteProtectorFiles(site);
   for (const warning of describeMissingFolders(site, listFoldersToRestore(site, manifest)))
@@ -112,19 +112,17 @@ async function restoreOnHosts(
   const id = computeRestoreId(site, manifest);
   const records = await readHostRecords(site);
   for (const { warning } of checkDowngrade(site, records)) site.print(`warning: ${warning}`);
-  const isPartial = records.some(({ restore }) => restore?.phase === 'loading');
+  const partialHosts = listPartlyRestoredHosts(records);
   const isRepeated = records.some(({ restore }) => restore?.id === id);
   // --replace starts over, unless the estate is in an outside MongoDB, where it can't be moved aside.
   const isLoaded =
     isRepeated &&
-    !isPartial &&
+    partialHosts.length === 0 &&
     records.some(({ hasData }) => hasData) &&
     (site.config.mongodb === undefined ? !replace : await hasEstate(site));
   const keepsEstate = isLoaded || (isRepeated && (await isEstateRestored(site, dir)));
   if (!keepsEstate) await requireEmptyDatabase(site);
-  const hostsToClear = records
-    .filter(({ restore }) => replace || (isPartial && restore))
-    .map(({ host }) => host);
+  const hostsToClear = replace ? site.hosts : partialHosts;
   if (!isLoaded)
     await Promise.all(
       site.hosts.filter((host) => !hostsToClear.includes(host)).map((host) => requireEmpty(site, host)),
@@ -202,10 +200,10 @@ async function moveAside(site: Installation, host: string, markScript: string): 
     host,
     [
       buildStopAllScript(site, host),
+      `rm -f ${STARTED_DIGESTS_DIR}/*`,
       markScript,
       `mkdir -p ${asideDir}`,
       ...moves,
-      `rm -f ${STARTED_DIGESTS_DIR}/*`,
     ].join('\n'),
   );
 }

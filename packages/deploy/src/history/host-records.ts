@@ -4,7 +4,7 @@ import { STARTED_DIGESTS_DIR } from '../hosts/install.ts';
 import { CODE_ROOT } from '../hosts/release.ts';
 import { runOnHost } from '../hosts/shell.ts';
 import { filterReachable, type Installation } from '../installation.ts';
-import { CONFIG_ROOT, STATE_ROOT } from '../parts.ts';
+import { CONFIG_ROOT, SERVICES, STATE_ROOT } from '../parts.ts';
 import { recordLatestRevision } from './folder-record.ts';
 import { appendRevision, parseRevisions, type Revision } from './revisions.ts';
 
@@ -16,6 +16,8 @@ export type HostRecord = {
   host: string;
   /** Whether the host has any file of the estate, the keys or the streams. */
   hasData: boolean;
+  /** Whether a service has been started. A restore resets this before it marks the host. */
+  hasServices: boolean;
   /** The releases that its systemd units run. */
   versions: readonly string[];
   revisions: readonly Revision[];
@@ -27,20 +29,37 @@ const READ_SCRIPT = [
   `sed -n 's|^WorkingDirectory=${CODE_ROOT}/\\([0-9.]*\\)-.*|\\1|p' /etc/systemd/system/colonnade-*.service`,
   `cat ${HISTORY_FILE}`,
   `cat ${RESTORE_MARK_FILE}`,
+  `ls ${STARTED_DIGESTS_DIR}`,
 ]
   .map((command) => `printf :; (${command}) 2>/dev/null | tr '\\n' ' '; echo`)
   .join('\n');
 
 /** @throws ColonnadeError `unavailable` */
-export const readHostRecords = (site: Installation): Promise<HostRecord[]> =>
-  Promise.all(filterReachable(site, site.hosts).map((host) => readHostRecord(site, host)));
+export async function readHostRecords(site: Installation): Promise<HostRecord[]> {
+  const records = await Promise.all(
+    filterReachable(site, site.hosts).map((host) => readHostRecord(site, host)),
+  );
+  if (!records.some(({ restore, hasServices }) => restore?.phase === 'loading' && hasServices))
+    return records;
+  // The `apply` of 0.6.0 ignores the mark and starts the services. That data is in use, and matches no backup.
+  return records.map((record) => ({ ...record, restore: { phase: 'starting', id: '' } }));
+}
+
+/** Lists the hosts whose data is only part of a backup, and has never been used. */
+export function listPartlyRestoredHosts(records: readonly HostRecord[]): string[] {
+  if (!records.some(({ restore }) => restore?.phase === 'loading')) return [];
+  return records.filter(({ restore, hasServices }) => restore && !hasServices).map(({ host }) => host);
+}
 
 async function readHostRecord(site: Installation, host: string): Promise<HostRecord> {
   const lines = (await runOnHost(site, host, READ_SCRIPT)).split('\n');
-  const [dataFile, versions = '', history = '', restore] = lines.map((line) => line.slice(1).trim());
+  const [dataFile, versions = '', history = '', restore, started = ''] = lines.map((line) =>
+    line.slice(1).trim(),
+  );
   return {
     host,
     hasData: Boolean(dataFile),
+    hasServices: SERVICES.some((service) => started.includes(service)),
     versions: versions.match(/\S+/gu) ?? [],
     revisions: parseRevisions(history),
     restore: parseRestoreMark(restore),

@@ -1,5 +1,4 @@
 // Checks a replica set that the operator runs. `deploy` never creates users there, because managed services often forbid it.
-
 import { ColonnadeError, formatShortList, shellQuote } from '@colonnade/contracts';
 import {
   buildApiRole,
