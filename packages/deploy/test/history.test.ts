@@ -7,7 +7,12 @@ import { provision } from '../src/apply.ts';
 import { requireRootKey } from '../src/backup/root-keys.ts';
 import { compareWithHosts } from '../src/history/compare.ts';
 import { recordDeployed, recordLatestRevision } from '../src/history/folder-record.ts';
-import { type HostRecord, listPartlyRestoredHosts, readHostRecords } from '../src/history/host-records.ts';
+import {
+  type HostRecord,
+  listPartlyRestoredHosts,
+  markRestoreLoaded,
+  readHostRecords,
+} from '../src/history/host-records.ts';
 import { appendRevision, parseRevisions, type Revision } from '../src/history/revisions.ts';
 import { type Installation, openInstallation } from '../src/installation.ts';
 import { adviseOnSafeCopy } from '../src/root-key/advice.ts';
@@ -108,7 +113,7 @@ test('a leftover mark never gives up data that the services have used', async (t
   // Runs each host's script here, with a folder in place of its root.
   const ssh = `#!/bin/sh
 shift $(($# - 2))
-sh -c "$(printf %s "$2" | sed -E "s#sudo -n##; s# /(etc|var)/# $PWD/$1/\\1/#g")"`;
+sh -c "$(printf %s "$2" | sed -E "s#sudo -n##; s#([ >])/(etc|var)/#\\1$PWD/$1/\\2/#g")"`;
   writePrivateFile(path.join(site.dir, 'bin/ssh'), ssh, 0o700);
   const { PATH } = process.env;
   process.env.PATH = `${site.dir}/bin:${PATH}`;
@@ -121,6 +126,8 @@ sh -c "$(printf %s "$2" | sed -E "s#sudo -n##; s# /(etc|var)/# $PWD/$1/\\1/#g")"
   };
   assert.deepEqual(await listAfterWriting('a', '.restore', 'starting 1'), []);
   assert.deepEqual(await listAfterWriting('b', '.restore', 'loading 1'), ['a', 'b']);
+  writePrivateFile(path.join(site.dir, 'b/var/lib/colonnade/file'), '');
+  await assert.rejects(markRestoreLoaded({ ...site, hosts: ['b'] }, '1'), /another restore has taken over/u);
   assert.deepEqual(await listAfterWriting('b', 'nats'), ['a', 'b']);
   assert.deepEqual(await listAfterWriting('a', 'pillar-api'), ['b']);
   assert.deepEqual(await listAfterWriting('c', '.restore', 'loading 1'), ['b', 'c']);

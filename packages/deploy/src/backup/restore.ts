@@ -7,6 +7,7 @@ import {
   buildMarkRestoreScript,
   clearRestoreMarks,
   listPartlyRestoredHosts,
+  markRestoreLoaded,
   readHostRecords,
   recordRevision,
 } from '../history/host-records.ts';
@@ -177,8 +178,7 @@ async function loadBackup(
   // The restored backup is the newest one that this folder knows of, unless it has recorded a later one.
   if ((site.secrets.find(LAST_BACKUP_FILE) ?? '') < manifest.created_at)
     site.secrets.put(LAST_BACKUP_FILE, manifest.created_at);
-  const markScript = buildMarkRestoreScript({ phase: 'starting', id: computeRestoreId(site, manifest) });
-  await Promise.all(site.hosts.map((host) => runOnHost(site, host, `sync -f ${STATE_ROOT}; ${markScript}`)));
+  await markRestoreLoaded(site, computeRestoreId(site, manifest));
 }
 
 async function requireEmpty(site: Installation, host: string): Promise<void> {

@@ -1,4 +1,5 @@
 // Reads and writes what the hosts remember about deployments and restores.
+import { randomUUID } from 'node:crypto';
 import { parseRestoreMark, type RestoreMark } from '../backup/restore-mark.ts';
 import { STARTED_DIGESTS_DIR } from '../hosts/install.ts';
 import { CODE_ROOT } from '../hosts/release.ts';
@@ -11,6 +12,8 @@ import { appendRevision, parseRevisions, type Revision } from './revisions.ts';
 const HISTORY_FILE = `${CONFIG_ROOT}/history.json`;
 /** Earlier releases delete this folder when they restore, so the mark can't outlive the data that it describes. */
 const RESTORE_MARK_FILE = `${STARTED_DIGESTS_DIR}/.restore`;
+/** Tells this process's marks from those of a second restore, which takes the first for interrupted. */
+const RUN_ID = randomUUID();
 
 export type HostRecord = {
   host: string;
@@ -82,8 +85,18 @@ export async function recordRevision(site: Installation, records: readonly HostR
 }
 
 export const buildMarkRestoreScript = ({ phase, id }: RestoreMark): string =>
-  `mkdir -p ${STARTED_DIGESTS_DIR}; echo ${phase} ${id} >${RESTORE_MARK_FILE}.new; sync ${RESTORE_MARK_FILE}.new
+  `mkdir -p ${STARTED_DIGESTS_DIR}; echo ${phase} ${id} ${RUN_ID} >${RESTORE_MARK_FILE}.new; sync ${RESTORE_MARK_FILE}.new
 mv ${RESTORE_MARK_FILE}.new ${RESTORE_MARK_FILE}`;
+
+/** @throws ColonnadeError `unavailable` if another restore has started over in the meantime */
+export async function markRestoreLoaded(site: Installation, id: string): Promise<void> {
+  const script = [
+    `sync -f ${STATE_ROOT}`,
+    `grep -q ${RUN_ID} ${RESTORE_MARK_FILE} || { echo another restore has taken over this host >&2; exit 1; }`,
+    buildMarkRestoreScript({ phase: 'starting', id }),
+  ].join('\n');
+  await Promise.all(site.hosts.map((host) => runOnHost(site, host, script)));
+}
 
 export async function clearRestoreMarks(site: Installation): Promise<void> {
   await Promise.all(
