@@ -95,8 +95,9 @@ export async function openTokenRegistry(state: KmsStateStore): Promise<TokenRegi
     },
     async remove(tokenId) {
       const existing = await read(tokenId);
-      if (existing === undefined || existing.deleted) return false;
-      if (existing.origin === 'api') return state.remove(getFilePath(tokenId));
+      if (!zTokenId.safeParse(tokenId).success || existing?.deleted) return false;
+      // A missing file may only be lost, and removing it keeps it from being written back.
+      if (existing === undefined || existing.origin === 'api') return state.remove(getFilePath(tokenId));
       await state.replace(getFilePath(tokenId), zRegisteredToken, { ...existing, deleted: true });
       return true;
     },

@@ -3,11 +3,12 @@ import { createSecretKey, randomBytes } from 'node:crypto';
 import { rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
-import { int } from '@colonnade/contracts';
+import { BOOTSTRAP_SUB, int } from '@colonnade/contracts';
 import { openKeyring, toRootKey } from '@colonnade/keyring';
 import { trackInMemoryFileCopies } from '@colonnade/service-kit/restart';
 import { tempDir } from '@colonnade/test-support/temp';
 import { z } from 'zod';
+import { openTokenRegistry } from '../api-tokens.ts';
 import { openFolderUsedGrantTracker } from '../spent-tokens.ts';
 import { listKeyFiles, openStateFolderWithCopies } from './needed-files.ts';
 
@@ -109,4 +110,40 @@ test('a single lost entry is reported, unlike one that another replica has remov
   for (const file of findLost()) await file.writeBack();
   assert.deepEqual(findLost(), []);
   assert.deepEqual(state.list('readers'), ['ann.json']);
+});
+
+async function registerToken(dir: string, origin: 'api' | 'bootstrap') {
+  const { state, listFiles } = openStateFolderWithCopies(dir, makeRoot());
+  const registry = await openTokenRegistry(state);
+  const token = {
+    token_id: 'abcdefgh',
+    sub: origin === 'api' ? 'ann' : BOOTSTRAP_SUB,
+    rights: ['admin' as const],
+    grant_key_hex: 'a'.repeat(64),
+    expires_at_ms: null,
+    origin,
+  };
+  await registry.put(token);
+  const writeBack = async () => {
+    for (const file of listFiles()) if (file.findProblem() !== undefined) await file.writeBack();
+  };
+  return { registry, token, writeBack };
+}
+
+test('a retired bootstrap token stays retired after the folder is written back', async () => {
+  await using dir = await tempDir('needed');
+  const { registry, token, writeBack } = await registerToken(dir.path, 'bootstrap');
+  await registry.retireBootstrap();
+  rmSync(dir.path, { recursive: true });
+  await writeBack();
+  await assert.rejects(registry.put(token, true), { code: 'conflict' });
+});
+
+test('a token that is deleted while its file is lost is not written back', async () => {
+  await using dir = await tempDir('needed');
+  const { registry, token, writeBack } = await registerToken(dir.path, 'api');
+  rmSync(path.join(dir.path, `readers/${token.token_id}.json`));
+  await registry.remove(token.token_id);
+  await writeBack();
+  assert.equal(await registry.find(token.token_id), undefined);
 });

@@ -28,18 +28,21 @@ export function trackRemovedEntries(dir: string) {
     wasRemoved(file: string, lastContent: Buffer): boolean {
       const group = path.basename(path.dirname(file));
       if (group === 'host-keys') return existsSync(path.join(dir, 'revoked', path.basename(file, '.json')));
-      if (hasExpired(lastContent)) return true;
+      const { isTombstone, expiresAtMs } = parseEntry(lastContent);
+      if (isTombstone) return false;
+      if (expiresAtMs < Date.now()) return true;
       return unmarkedNames.has(path.basename(file)) || existsSync(getMarkerPath(file));
     },
   };
 }
 
-function hasExpired(content: Buffer): boolean {
+/** A tombstone keeps a bootstrap token from returning, so it is never removed, even though it may have expired. */
+function parseEntry(content: Buffer): { isTombstone: boolean; expiresAtMs: number } {
   try {
-    const { expires_at_ms, until_s = Infinity } = JSON.parse(String(content));
-    return (expires_at_ms ?? 1000 * until_s) < Date.now();
+    const { deleted, expires_at_ms, until_s = Infinity } = JSON.parse(String(content));
+    return { isTombstone: deleted === true, expiresAtMs: expires_at_ms ?? 1000 * until_s };
   } catch {
     // A damaged entry isn't worth writing back.
-    return true;
+    return { isTombstone: false, expiresAtMs: 0 };
   }
 }
