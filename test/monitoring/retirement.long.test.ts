@@ -6,10 +6,12 @@ import { after, test } from 'node:test';
 import { runAsOnTerminal, runInProcess } from '@colonnade/test-support/cli/in-process';
 import { seedFleetHistory } from '@colonnade/test-support/fleet-history';
 import {
+  assertRefused,
   createToken,
   IF_ABSENT,
   IF_MATCH_ANY,
   type JsonRow,
+  sendAs,
   sendOk,
 } from '@colonnade/test-support/pillar-api/review-requests';
 import { createEstateWriter, startTestStack } from '@colonnade/test-support/stack';
@@ -155,10 +157,15 @@ test('a host that comes back during its deletion hooks is kept', async () => {
 
 test('a proposed deletion keeps its condition until it is applied', async () => {
   const bringBack = await addRetiredHost('held');
-  const propose = (span: string) =>
-    runPiped(`minion delete held web --unseen ${span} --gone --yes --propose --reason retired --json`);
-  assert.match((await propose('45d')).stderr, /its Salt key/u);
-  const apply = `proposal apply ${JSON.parse((await propose('30d')).stdout).id} --yes`;
+  const propose = (days: number) =>
+    sendAs(
+      admin,
+      `DELETE /masters/held/minions/web?propose=true&gone_s=${days * 86_400}`,
+      undefined,
+      IF_MATCH_ANY,
+    );
+  assertRefused(await propose(45), 409, /its Salt key/u);
+  const apply = `proposal apply ${(await propose(30)).id} --yes`;
   await bringBack();
   assert.match((await runPiped(apply)).stderr, /its Salt key/u);
   await sendOk(admin, 'GET /masters/held/minions/web');

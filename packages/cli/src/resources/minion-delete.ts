@@ -49,7 +49,7 @@ export const MINION_DELETE_COMMANDS = [
     group: 'register minions, and put them into collections',
     summary: 'delete a minion that has no pillars, or all that are retired',
     details:
-      'With --unseen, the command lists the minions, asks, and deletes them one by one, along with their generated values. --yes deletes only those whose Salt key has been gone for the whole span; the others need confirmation on a terminal. Minions of a silent master are kept. If a hook, a protection or its own pillars keep a minion, the command continues with the rest, and then fails. The server checks each minion again after its hooks. For a protected minion, name it and add --propose, and the span is checked when the proposal is applied.',
+      'With --unseen, the command lists the minions, asks, and deletes them one by one, along with their generated values. --yes deletes only those whose Salt key has been gone for the whole span; the others need confirmation on a terminal. Minions of a silent master are kept. If a hook, a protection or its own pillars keep a minion, the command continues with the rest, and then fails. The server checks each minion again after its hooks.',
     args: {
       master: { help: 'logical master (with --unseen, the default is all masters)', optional: true },
       id: { help: 'minion', optional: true },
@@ -65,8 +65,7 @@ export const MINION_DELETE_COMMANDS = [
       const { unseen } = options;
       if (unseen !== undefined && id === undefined)
         return await deleteUnseen(session, master, unseen, options);
-      const hasStraySpan = unseen !== undefined && session.review !== 'propose';
-      if (hasStraySpan || master === undefined || id === undefined)
+      if (unseen !== undefined || master === undefined || id === undefined)
         throw usageError('name either a master and a minion, or a span such as --unseen 30d');
       await deleteNamed(session, { master, id }, options);
       return EXIT.ok;
@@ -79,14 +78,12 @@ async function deleteNamed(
   params: { master: string; id: string },
   options: DeleteOptions,
 ): Promise<void> {
-  const { unseen, gone, yes } = options;
-  if ((gone && unseen === undefined) || options['dry-run'])
+  if (options.gone || options['dry-run'])
     throw usageError('--gone and --dry-run need --unseen instead of a minion');
   const api = session.api();
-  const query = unseen === undefined ? {} : buildCondition(unseen, gone);
-  await confirm(`delete minion ${params.id}`, yes);
+  await confirm(`delete minion ${params.id}`, options.yes);
   const etag = options['if-match'] ?? (await api.call(GET_MINION, { params })).etag;
-  await api.call(DELETE_MINION, { params, query, headers: buildConditionalHeaders(etag) });
+  await api.call(DELETE_MINION, { params, headers: buildConditionalHeaders(etag) });
   await showResult(session, { id: params.id }, getAllFields);
 }
 
