@@ -65,6 +65,15 @@ tests:
           - { labels: '{alertname="IssuerIsUnusable"}', value: 1 }
           - { labels: '{alertname="BridgeKeyIsOutdated"}', value: 1 }
           - { labels: '{alertname="HostLacksServices"}', value: 1 }
+  - name: an unregistered master alerts until it is registered
+    interval: 1m
+    input_series:
+      - { series: 'colonnade_health_problem{check="unregistered_master",about="east"}', values: 2+0x10 stale }
+    promql_expr_test:
+      - expr: count by (about) (ALERTS{alertname="MasterIsNotRegistered",alertstate="firing"})
+        eval_time: 10m
+        exp_samples: [{ labels: '{about="east"}', value: 1 }]
+      - { expr: 'ALERTS{alertname="MasterIsNotRegistered"}', eval_time: 30m, exp_samples: [] }
   - name: a short-lived certificate is quiet, then warns when its renewal is overdue, and pages near its end
     interval: 1m
     input_series:

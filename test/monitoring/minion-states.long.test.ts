@@ -28,6 +28,8 @@ import {
 import { installRelease, RELEASES } from '@colonnade/test-support/releases';
 import { createEstateWriter, startTestStack } from '@colonnade/test-support/stack';
 import { waitFor } from '@colonnade/test-support/wait-for';
+import { fetchHealthAsDoctorWarnings } from '../../packages/deploy/src/health-problems.ts';
+import type { Installation } from '../../packages/deploy/src/installation.ts';
 
 const LONG_WAIT = { limitMs: 120_000, everyMs: 250 };
 
@@ -332,6 +334,13 @@ test('a master that keeps asking is named until it is registered', async () => {
     await assert.rejects(client.requestPillar({ minionId: 'app-1', pillarenv: 'auto', ttlMs: 1000 }));
     assert.match(await fetchProblemText(), /master lost keeps asking.*backup restore/su);
   });
+  const site = Promise.resolve({ apiToken: admin.token } as Installation);
+  await waitUntilPasses("doctor's warning", async () =>
+    assert.match(
+      JSON.stringify(await fetchHealthAsDoctorWarnings(admin.url, site)),
+      /master lost keeps asking/u,
+    ),
+  );
   await world.addMaster('lost');
   await waitUntilCleared(/master lost keeps asking/u);
 });
