@@ -109,6 +109,13 @@ class MoveSecrets(unittest.TestCase):
         text = "a: {password: &p 123456, b: [{token: 'it''s'}]}\nc:\n  secret:\n    two\n    words # why\n  token: no\n"
         self.assert_moves(text, {"a/password": 123456, "a/b/token": "it's", "c/secret": "two words"})
 
+    def test_a_plain_value_can_continue_with_a_dash(self):
+        self.assert_moves("password: a\n  - b\n", {"password": "a - b"})
+
+    def test_a_secret_whose_anchor_follows_its_tag_is_named(self):
+        found = self.find({"a.sls": "password: !!str &p abc\ncopy: *p\n"})
+        self.assertEqual((found, list(self.finder.not_moved)), ({}, ["a.sls:1"]))
+
     def test_a_multiline_key_in_files_as_people_save_them(self):
         text = "tls:\n  private_key: |\n    a: b\n\n     c\n  password: last"
         for variant in (text, f"\ufeff{text}", f"#!yaml\n{text}\n".replace("\n", "\r\n")):

@@ -117,6 +117,10 @@ class SecretFinder:
         is_encrypted = bool(ENCRYPTED.search(source))
         if is_encrypted:
             self._require_decryption(file, scalar, source)
+        if re.match(r"!\S* +&", source):
+            if is_encrypted or self._is_secret(file, scalar, source):
+                raise _Unmovable("the anchor would be lost: put it before the tag, and run this again")
+            return []
         # Decryption drops the final line breaks.
         is_constant = source == blanked and (is_encrypted or not has_computed_ending(file.text, file.blanked, scalar))
         if is_constant or scalar.is_jinja_string:

@@ -128,8 +128,10 @@ def _find_value_end(text: str, start: int, indent: int) -> int:
         # Another branch may follow on the same line.
         return _match(_PLAIN, text, quoted.end()).end()
     end = _match(_PLAIN, text, start).end()
+    # An expression may print nothing, or the start of a list.
+    endings = ("#", "- ") if text[start] == EXPRESSION else ("#",)
     for line in _find_next_lines(text, start):
-        if len(line[1]) <= indent or line[2].startswith(("#", "- ")) or _KEY.match(line[2]):
+        if len(line[1]) <= indent or line[2].startswith(endings) or _KEY.match(line[2]):
             break
         end = _match(_PLAIN, text, line.start(2)).end()
     return end
