@@ -2,8 +2,10 @@
 
 import json
 import logging
+import re
 import sys
 import unittest
+from unittest import mock
 
 from master import Master
 
@@ -22,8 +24,8 @@ LISTED_TWICE = {
 MAIL = {
     "top.sls": "base: {'*': [users], 'mx*': [mx], '*-prod': [prod]}",
     "users.sls": "users: {bob: {sudo: true}, eve: {sudo: false}}\ndb: {password: a/users/b/c, home: a/users/b/d}",
-    "mx.sls": "users: {postfix: {sudo: {{ opts.id == 'other' }} } }\nrelay: mx.test",
-    "prod.sls": "users: {oncall: {sudo: true}}\nrelay: smtp.prod",
+    "mx.sls": "users: {postfix: {sudo: {{ opts.id == 'other' }} } }\nrelay: mx.test\ntls: {smtp: {a: 1}}",
+    "prod.sls": "users: {oncall: {sudo: true}}\nrelay: smtp.prod\ntls: {smtp: {b: 1}}",
 }
 MAIL_HOSTS = dict.fromkeys(["mx1-prod", "mx2-prod", "mx1-test", "mx2-test", "web1-prod"], DEBIAN)
 
@@ -37,6 +39,16 @@ def set_rule(master, collection, glob):
 def set_value(master, collection, name, outline):
     pid = master.stored()[collection, name]["pid"]
     master.call("PUT", f"/pillars/{pid}/outline", {"outline": outline}, headers=ANY_VERSION)
+
+
+def plan_misses(master, replacements):
+    """Edit the collections of the files in a pulled estate, and return the plan's notes about missed minions."""
+    folder = master.folder / "estate"
+    master.run("pull", str(folder))
+    for file in (path for path in folder.rglob("*") if path.is_file() and f"/{master.id}.sls." in str(path)):
+        for old, new in replacements.items():
+            file.write_text(file.read_text().replace(old, new))
+    return "\n".join(line for line in master.run("plan", str(folder)).splitlines() if "misses" in line)
 
 
 class Afterward(unittest.TestCase):
@@ -63,7 +75,7 @@ class Afterward(unittest.TestCase):
         with self.subTest("a later file"):
             self.assertRegex(self.read_stop(master.pillar_of, "web2-prod"), "web.sls would override prod.sls")
         with self.subTest("a file without members"):
-            self.assertRegex(self.read_stop(master.pillar_of, "db1"), "db.sls .*no exported minion")
+            self.assertRegex(self.read_stop(master.pillar_of, "db1"), "lacks the values of db.sls")
         self.assertEqual(master.add("web3-test", DEBIAN), {"app": {"debug": True}})
         self.assertEqual(master.add("mail1-prod", DEBIAN), {"app": {"debug": False}})
         self.assertNotRegex(str(advice), "--like|membership rule")
@@ -86,6 +98,34 @@ class Afterward(unittest.TestCase):
     def test_it_does_so_without_deep_merge_too(self):
         self.check_order(pillar_source_merging_strategy="overwrite")
 
+    def test_a_file_without_members_stops_its_hosts_until_somebody_fills_it(self):
+        master = Master(SETTINGS, {**LISTED_TWICE, "top.sls": "base: {'web*': [web], 'db*': [db]}"}, {"web1": DEBIAN})
+        self.export(master)
+        set_rule(master, "sls.db", "db*")
+        self.export(master)
+        [command] = re.findall(r"pillar delete \S+ --collection [\w.]+", self.read_stop(master.add, "db1", DEBIAN))
+        target = {"tgt_type": "collection", "collection_id": f"{master.id}.sls.db"}
+        master.call("POST", "/pillars", {**target, "name": "db", "value": {"slot": 3}})
+        master.run(*command.split(), "--yes")
+        self.assertEqual(master.pillar_of("db1"), master.from_files("db1", DEBIAN))
+
+    def test_no_stop_advises_a_copy_that_would_have_the_wrong_address_or_none(self):
+        files = {
+            "top.sls": "base: {'web* or mx*': [common], 'web*': [net], 'db*': [solo]}",
+            "common.sls": "named: {{ opts.id | length > 0 }}",
+            "net.sls": "bind: {{ grains.lan }}",
+            "solo.sls": "listen: {{ grains.lan }}",
+        }
+        hosts = {minion: {"lan": f"10.0.0.{at}"} for at, minion in enumerate(["web1", "web2", "db1"])}
+        master = Master(SETTINGS, files, hosts)
+        # No stop applies to the master's own ID, so it needs neither its grains nor a collection.
+        with mock.patch("salt.loader.grains") as load_grains:
+            self.assertNotIn("stop.orchestrations", self.export(master)["collections"])
+        load_grains.assert_not_called()
+        for minion, wrong_advice in (("web3", "--like"), ("mx1", "--like"), ("db2", "--like|membership rule")):
+            with self.subTest(minion):
+                self.assertNotRegex(self.read_stop(master.add, minion, {"lan": "10.0.0.9"}), wrong_advice)
+
     def test_an_edit_leaves_no_placeholder_and_the_plan_names_the_hosts_that_it_misses(self):
         master = Master(SETTINGS, MAIL, MAIL_HOSTS)
         self.export(master)
@@ -98,17 +138,17 @@ class Afterward(unittest.TestCase):
             set_value(master, "sls.01-users", "users", {"eve": {"sudo": False}})
             self.assertEqual(list(master.pillar_of("mx1-prod")["users"]), ["eve", "postfix", "oncall"])
 
-        folder = master.folder / "estate"
-        master.run("pull", str(folder))
-        [file] = (path for path in folder.rglob("*") if path.is_file() and f"{master.id}.sls.02-prod" in str(path))
-        file.write_text(file.read_text().replace("smtp.prod", "smtp.new").replace("sudo: true", "sudo: false"))
-        [note] = (line for line in master.run("plan", str(folder)).splitlines() if "misses" in line)
-        self.assertRegex(note, r"relay in \S+02-prod misses 3 minions \(mx1-prod, mx2-prod, mx3-prod\).*same\.relay")
+        notes = plan_misses(master, {"smtp.prod": "smtp.new", "sudo: true": "sudo: false", "smtp:": "imap:"})
+        self.assertNotIn("to users", notes)
+        # The placeholders inside the renamed key would keep it as an empty mapping.
+        self.assertRegex(notes, r"tls:smtp in \S+02-prod misses 2 minions \(mx1-prod, mx2-prod\).*\.order\.")
+        self.assertRegex(notes, r"relay in \S+02-prod misses 3 minions \(mx1-prod, mx2-prod, mx3-prod\).*same\.relay")
 
     @soak_test
     def test_an_estate_of_release_0_6_can_be_exported_again(self):
         master = Master(SETTINGS, MAIL, MAIL_HOSTS)
         master.export_with_release("0.6")
+        self.assertRegex(plan_misses(master, {"bob:": "rob:"}), r"users:bob in \S+ misses 2 minions.*\.order\.")
         master.run("minion", "add", master.id, "mx3-prod", "--like", "mx1-prod")
         master.run("minion", "add", master.id, "mx3-test", "--like", "mx1-test")
         self.assertEqual(self.export(master).get("looks_random"), ["db:password"])
@@ -125,7 +165,8 @@ class Afterward(unittest.TestCase):
             "tuning.sls": "workers: {{ grains.num_cpus * 2 }}",
             "login.sls": "login: {port: 22, password: Of-{{ opts.id }}-Secret7}",
         }
-        master = Master(SETTINGS, files, {"web1": {"num_cpus": 1}, "web2": {"num_cpus": 2}}, sent=["num_cpus"])
+        hosts, static_grains = {"web1": {"num_cpus": 1}, "web2": {"num_cpus": 2}}, {"rack": 4}
+        master = Master(SETTINGS, files, hosts, sent=["num_cpus"], grains=static_grains)
         runner = master.opts["id"]
         master.opts["grains"] = DEBIAN
         with self.subTest("Salt cannot render it"):
@@ -139,8 +180,9 @@ class Afterward(unittest.TestCase):
         self.assertEqual([minion["id"] for minion in master.minions()], ["web1", "web2"])
         self.assertRegex(report["about_new_hosts"], "^Every new host")
         self.assertNotIn("--like", self.read_stop(master.add, "web3", {"num_cpus": 4}))
-        master.opts["grains"] = {"num_cpus": 6}
-        self.export(master, replace_secrets=True)
+        master.opts["grains"] = static_grains
+        with mock.patch("salt.loader.grains", return_value={**static_grains, "num_cpus": 6}):
+            self.export(master, replace_secrets=True)
         self.assertEqual(master.pillar_of(runner)["workers"], 12)
 
     def test_health_names_a_host_whose_grains_have_outgrown_its_placement(self):

@@ -36,6 +36,11 @@ class Combinations:
     def choices(self) -> tuple[Any, ...]:
         return (*range(len(self.found)), OTHER)
 
+    @property
+    def is_shared(self) -> bool:
+        """If no two minions share their values, a new host is unlikely to."""
+        return any(len(one.members) > 1 for one in self.found)
+
     def condition(self, chosen: Collection[Any]) -> tuple[str, dict[str, Any]]:
         some = [self.found[at] for at in chosen if at != OTHER]
         return "", rules.joined("any", [rules.joined("all", one.conditions) for one in some])

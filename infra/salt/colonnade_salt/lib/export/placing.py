@@ -37,23 +37,37 @@ class Conflict:
     corrections: tuple[Collection, ...]
 
 
-def can_copy(layer: Layer, layers: list[Layer], plan: Plan) -> bool:
-    """Whether ``--like`` copies all that the members of a frozen file need. It leaves out their own pillars."""
+def find_poor_models(layers: list[Layer], plan: Plan, estate: Estate) -> set[str]:
+    """Return the minions that ``--like`` should not copy. It lifts the stops of all their files at once."""
+    unfit = (one for one in layers if not one.is_own and not _can_copy(one, layers, plan, estate))
+    return {minion for one in unfit for minion in one.members}
+
+
+def _can_copy(layer: Layer, layers: list[Layer], plan: Plan, estate: Estate) -> bool:
+    if not layer.doubt:
+        return not (layer.followed and layer.followed.grains) or layer.followed.is_shared
     has_own = any(plan.own[minion].keys() & values.keys() for minion, values in layer.members.items())
     # A host that differs from the model in a later file would need other corrections.
-    return bool(layer.members) and not has_own and not _overlaps(layer, [one for one in layers if one.rule], plan)
+    is_overridden = _overlaps(layer, [one for one in layers if one.rule], plan)
+    return not has_own and not is_overridden and _is_uniform(layer, plan, estate)
 
 
 def can_use_rule(layer: Layer, layers: list[Layer], plan: Plan, estate: Estate) -> bool:
     """Whether a single collection holds the whole file, and its place in the order makes no difference."""
+    return bool(layer.target) and _is_uniform(layer, plan, estate) and not _overlaps(layer, layers, plan)
+
+
+def _is_uniform(layer: Layer, plan: Plan, estate: Estate) -> bool:
+    """Whether one collection holds the file for all members. Without a proof, a lone member's values may be its own."""
     collections = plan.of_file[layer.file]
-    if len(collections) != 1 or not layer.target or (layer.divisions and not layer.is_unconditional):
+    if len(collections) > 1 or not (layer.is_unconditional or (layer.divisions is None and len(layer.members) > 1)):
         return False
+    pillars = collections[0].pillars if collections else {}
     for minion, values in layer.members.items():
-        given = {name: filled(value, minion, estate.grains[minion]) for name, value in collections[0].pillars.items()}
+        given = {name: filled(value, minion, estate.grains[minion]) for name, value in pillars.items()}
         if list(differing(given, {name: json.loads(text) for name, text in values.items()})):
             return False
-    return not _overlaps(layer, layers, plan)
+    return True
 
 
 def _overlaps(layer: Layer, others: list[Layer], plan: Plan) -> bool:

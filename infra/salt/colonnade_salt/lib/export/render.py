@@ -13,6 +13,7 @@ import subprocess
 import sys
 import threading
 
+import salt.config
 import salt.loader
 import salt.utils.minions
 
@@ -96,7 +97,11 @@ def render_master(estate, opts, sources, choices):
 
 def render_own_id(opts, sources, choices):
     """Return the master as a minion, and the worker's result for it."""
-    master = without_key(opts["id"], opts.get("grains") or salt.loader.grains(opts))
+    grains = opts.get("grains")
+    # Static grains in the master's configuration are only a part of those that an orchestration has.
+    if not grains or grains == salt.config.master_config(opts["conf_file"]).get("grains"):
+        grains = salt.loader.grains(dict(opts))
+    master = without_key(opts["id"], grains)
     master = sources.place({**master, "pillarenv": None})
     [result] = run_all(_order(opts, choices), [master], 1, "rendered", "master")
     return master, result

@@ -17,7 +17,7 @@ from .estate import Estate
 from .layers import Layer
 from .markers import FILE_INFIX, MERGE_OPTIONS, NOT_PROVED, STOP, STOPS_SUFFIX, TOP_LABEL
 from .naming import Names
-from .placing import Conflict, can_copy, can_use_rule, find_conflicts
+from .placing import Conflict, can_use_rule, find_conflicts, find_poor_models
 from .plan import MAX_COLLECTIONS, Plan
 from .values import matches_any, slug
 
@@ -26,6 +26,7 @@ TITLES = {False: "Stops", True: "Stops (off)"}
 _TOP = "top.sls"
 _UNPLACED = "is not proved, and nobody has placed this minion"
 _EXPORT = "Export again"
+_EMPTY_SUFFIX = "/empty"
 
 
 def stop_of(message: str, unless: str = "") -> dict[str, Any]:
@@ -43,6 +44,7 @@ class Stops:
         self._by_rule: dict[str, Collection] = {}
         self._unaffected: dict[str, Collection] = {}
         self._like = f"colonnade minion add {plan.master} MINION --like OTHER"
+        self._poor_models: set[str] = set()
         self.lines: list[str] = []
         # For each file that stops new hosts which Salt would serve, whether it stops all of them.
         self.unproved: dict[str, bool] = {}
@@ -50,8 +52,9 @@ class Stops:
         self._lifted_early: list[str] = []
 
     def add(self, layers: list[Layer], top_proof: dict[str, Any], keep: list[str]) -> None:
+        self._poor_models = find_poor_models(layers, self._plan, self._estate)
         if "doubt" in top_proof:
-            steps = [] if any(self._plan.own.values()) else [f"run {self._like}"]
+            steps = [] if any(self._plan.own.values()) else self._offer_like(list(self._plan.own))
             self._stop_unplaced(_TOP, TOP_LABEL, None, [self._placed()], f"{_TOP} {_UNPLACED}. {_advise(steps)}")
         elif "followed" in top_proof:
             self._follow_top(top_proof["followed"])
@@ -151,18 +154,24 @@ class Stops:
         reads = f" reads {_grains(layer.grains)} and" if layer.grains else ""
         if base and layer.target and self._lacks_values(layer, base, keep):
             why = f"{layer.name}{reads} is not proved, and no exported minion gets it, so {base.id} is empty"
-            base.stops[stop_name(layer.label)] = stop_of(f"{why}. {_EXPORT}")
-            return self._stop_unplaced(layer.name, layer.label, layer.target, [], f"{why}. {_EXPORT}")
-        steps = [f"run {self._like}"] * can_copy(layer, layers, self._plan)
+            name = stop_name(layer.label) + _EMPTY_SUFFIX
+            step = f"add the values yourself and run colonnade pillar delete {name} --collection {base.id}"
+            base.stops[name] = stop_of(f"{base.id} lacks the values of {layer.name}. {_EXPORT}, or {step}")
+            return self._stop_unplaced(layer.name, layer.label, layer.target, [base], f"{why}. {_EXPORT}")
+        steps = self._offer_like(list(layer.members)) if base else []
         if base and can_use_rule(layer, layers, self._plan, self._estate):
             steps.append(f"give {base.id} a membership rule")
         lifting = ([base] if base else []) + ([] if layer.target else [self._placed()])
         message = f"{layer.name}{reads} {_UNPLACED}. {_advise(steps)}"
         return self._stop_unplaced(layer.name, layer.label, layer.target, lifting, message)
 
+    def _offer_like(self, models: list[str]) -> list[str]:
+        return [f"run {self._like}"] if models and self._poor_models.isdisjoint(models) else []
+
     def _lacks_values(self, layer: Layer, base: Collection, keep: list[str]) -> bool:
         """An empty collection can be right if somebody has filled or used it, or if its pillars stay in Salt."""
-        is_in_use = base.rule or self._names.pillars.get(base.id)
+        was_stopped = stop_name(layer.label) + _EMPTY_SUFFIX in self._names.stops
+        is_in_use = (base.rule and not was_stopped) or self._names.pillars.get(base.id)
         is_kept = any(matches_any(word, keep) for word in layer.proof["words"])
         return not (layer.members or layer.is_unconditional or is_in_use or is_kept or self._is_partial)
 
@@ -215,8 +224,8 @@ class Stops:
     def _stop_others(self, file: str, label: str, target: dict[str, Any] | None, followed: Combinations) -> None:
         if followed.grains:
             why = f"{file} reads {_grains(followed.grains)}, and no exported minion had the same values"
-            # If no two minions share their values, a new host is unlikely to.
-            step = _advise([f"run {self._like}"] * any(one.members[1:] for one in followed.found))
+            models = [minion for one in followed.found for minion in one.members]
+            step = _advise(self._offer_like(models) if followed.is_shared else [])
             self.unproved[file] = False
             self._collection(label, target).stops[stop_name(label)] = stop_of(f"{why}. {step}")
             self.lines.append(f"{file}: new values of {', '.join(followed.grains)}")
