@@ -434,6 +434,31 @@ export function testPillars(getContext: () => { world: TestStack; tab: ConsoleTa
         await callApi('DELETE', `/masters/stated${path}`, undefined, { 'if-match': '*' });
     });
 
+    test('a lookup secret lists the minions that looked it up', async () => {
+      const bridge = world.bridge(await world.addMaster('asking'));
+      const secret = { name: 'colonnade_secret/mail', outline: { '!secret': 'x' }, hidden: true };
+      const { pid } = await callApi('POST', '/pillars', { ...ROOT, ...secret });
+      await waitFor(
+        'a record of the lookup',
+        async () => {
+          await bridge.requestPillar({ minionId: 'mail-1', pillarenv: 'auto', secret: 'mail' });
+          return (
+            ((await callApi('GET', `/audit?resource=minions/secret&uid=${pid}`)).items as Row[]).length > 0
+          );
+        },
+        LONG_WAIT,
+      );
+      await tab.goTo(`pillars/${pid}`);
+      await tab.waitForText('It was looked up by asking/mail-1.');
+      await tab.page.locator('.version').getByRole('link', { name: 'mail-1' }).waitFor();
+      await tab.waitForText("!!binary {{ salt['colonnade.secret']('mail') | base64_encode }}");
+      await tab.button('Delete').click();
+      await form().getByText('It was looked up by asking/mail-1.').waitFor();
+      await confirm('Delete', '', 'was deleted');
+      for (const path of ['/minions/mail-1', ''])
+        await callApi('DELETE', `/masters/asking${path}`, undefined, { 'if-match': '*' });
+    });
+
     test('a narrow role starts at its collections, and gets only buttons that work', async () => {
       const { page } = tab;
       const { pid } = await write.pillar(SITES, 'pin', '1234', true);
