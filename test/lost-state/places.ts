@@ -3,13 +3,13 @@ import type { Installation, Layout, Part } from './installation.ts';
 import type { Masters } from './pillars.ts';
 import type { Storage } from './storage.ts';
 
-/** What a place holds instead of its real data. An outdated copy predates the last key rotation. */
+/** The data that replaces the real data in a place. An outdated copy predates the last key rotation. */
 export type Fault = 'empty' | 'foreign' | 'outdated';
 
 export type Expectation = {
-  /** What the operator must be told, by `health` or by a service that refuses to start. */
+  /** The message that the operator must get, from `health` or from a service that refuses to start. */
   message?: RegExp;
-  /** What a restarted part must log instead. */
+  /** The line that a restarted part must log instead. */
   logLine?: RegExp;
   /** The masters that must keep getting pillars. */
   keepsPillars?: Masters;
@@ -26,7 +26,7 @@ export type Place = Storage & {
   faults: Partial<Record<Fault, Expectation>>;
   /** Any restart of the exchange can repeat the events since an inbox last stored its position. */
   mayRepeatEvents?: true;
-  /** What the operator must still do once the real data is back. */
+  /** Takes the steps that remain once the real data is back. */
   followAdvice?(installation: Installation): Promise<void>;
 };
 

@@ -46,7 +46,7 @@ export type LookupSource = {
 /** A secret as YAML. Null makes its lookup fail instead of falling back to a broader scope. */
 type SecretText = string | null;
 
-/** What the standalone module reads. A minion's scopes start with the most specific one. */
+/** The standalone module reads this index. A minion's scopes start with the most specific one. */
 export type RenderedLookups = {
   scopes: Map<string, Map<string, SecretText>>;
   minions: Map<string, string[]>;

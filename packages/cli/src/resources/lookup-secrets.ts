@@ -1,4 +1,4 @@
-// What the commands for pillars and collections do differently for the secrets that a pillar tree looks up.
+// Adapts the commands for pillars and collections to the secrets that a pillar tree looks up.
 import type { OperationResponse, TypedApiClient } from '@colonnade/api-client';
 import {
   describeLookupRisk,

@@ -1,4 +1,4 @@
-// What the operator's folder remembers about its deployments. It is kept in `secrets`, so that a safe copy has it too.
+// The folder's record of its deployments. It is kept in `secrets`, so that a safe copy has it too.
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { LAST_BACKUP_FILE } from '../backup/manifest.ts';
