@@ -82,7 +82,9 @@ async function compareMarks(
   if (owner === installation) return 'agreed';
   if (!streams.former_ids.includes(owner)) {
     const keyring = await bus.request(kmsDescribeInstallation, {}, startCall(KMS_TIMEOUT_MS)).then(
-      (identity) => identity.installation,
+      // A keyring that no store has used may be a stand-in for a lost one, so it can't speak against the streams.
+      (identity) =>
+        identity.has_store || identity.installation === installation ? identity.installation : undefined,
       () => undefined,
     );
     const expected = owner || keyring;

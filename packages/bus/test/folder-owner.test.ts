@@ -16,8 +16,9 @@ const file = path.join(dir, '.installation');
 const api = await nats.connectAs('pillar-api');
 const reader = await nats.connectAs('hook-runner');
 const kms = await nats.connectAs('crypto-kms');
+let keyring = { installation: 'ours', has_store: true, keys: [] };
 await kms.serve({ name: 'crypto-kms', version: '1.0.0', description: 'Names the installation.' }, [
-  createBusRoute(kmsDescribeInstallation, async () => ({ installation: 'ours', has_store: true, keys: [] })),
+  createBusRoute(kmsDescribeInstallation, async () => keyring),
 ]);
 const logger = { info() {}, warn() {}, error() {} };
 const markStreams = (installation: string, former_ids: string[] = []) =>
@@ -50,4 +51,21 @@ test('a log carries on in a foreign folder', async () => {
   await using owner = await watch('theirs', 'ours', true);
   await eventually('the mark', isFolderOurs);
   await eventually('reading to resume', owner.mayPull);
+});
+
+test('a lost keyring does not stop a reader with a new folder', async () => {
+  keyring = { installation: 'new', has_store: false, keys: [] };
+  await using owner = await watch('', 'ours');
+  assert.equal(await owner.mayPull(), true);
+});
+
+test('a read that NATS denies is not sent again at once', async (t) => {
+  const denied = await nats.connectAs('tls-rotator');
+  t.mock.method(performance, 'now', () => 0);
+  const read = () =>
+    denied.readInstallationMark().then(
+      () => assert.fail('the read was permitted'),
+      (error: unknown) => error,
+    );
+  await eventually('the same error twice', async () => Object.is(await read(), await read()));
 });

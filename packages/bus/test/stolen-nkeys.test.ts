@@ -91,6 +91,7 @@ const EXPECTED_ACCESS: Readonly<Record<BusUser, Access>> = {
       'kms.jwks',
       'estate.register-minion',
       'estate.generate',
+      'estate.incarnation',
       'estate.note-outcomes',
       'policies.accepted',
     ],

@@ -1,5 +1,6 @@
 // An installation's ID ties its store, keyring, streams and inboxes together. See docs/operate/lost-data.md.
 import { z } from 'zod';
+import { int } from './bus/codec.ts';
 import { buildSubject, defineEndpoint } from './bus/endpoints.ts';
 import { TASK_STATES_BUCKET, TASK_STATES_STREAM } from './pillars/task-states.ts';
 
@@ -14,6 +15,7 @@ export const zStreamsMark = z.object({
   installation: z.string(),
   /** The installations whose data this one has taken over on purpose. */
   former_ids: z.array(z.string()),
+  keyring_created_ms: int().optional(),
 });
 export type StreamsMark = z.infer<typeof zStreamsMark>;
 
@@ -21,6 +23,8 @@ const zKeyringIdentity = z.object({
   installation: z.string(),
   /** Whether a store has used this keyring. If so, an empty store is not a new installation. */
   has_store: z.boolean(),
+  /** Unknown without a root key. */
+  created_ms: int().optional(),
   /** The versions of the pillars key, oldest first. One that may no longer decrypt has no fingerprint. */
   keys: z.array(z.object({ kid: z.string(), fingerprint: z.string().nullable() })),
 });
@@ -47,6 +51,15 @@ export const kmsRecordStore = defineEndpoint({
   response: z.object({}),
 });
 
+/** Says which store pillar-api uses. Every new, copied or restored store has an incarnation of its own. */
+export const estateGetIncarnation = defineEndpoint({
+  subject: buildSubject('estate', 'incarnation'),
+  server: 'pillar-api',
+  callers: ['pillar-merger'],
+  request: z.object({}),
+  response: z.object({ incarnation: z.string() }),
+});
+
 /** The keyring that a store needs. `key` is the newest version that the store has seen. */
 export const zExpectedKeyring = z.object({
   installation: z.string(),
@@ -68,6 +81,22 @@ export function describeKeyringMismatch(
   return `the store expects the key ${key.kid}, but the keyring has a different key with that name`;
 }
 
-/** Data that doesn't belong with the rest. `place` is `store`, `keyring`, `streams` or `hook-runner`. */
-export const zInstallationFault = z.object({ place: z.string(), title: z.string(), detail: z.string() });
+/** Whether a keyring encrypts with the store's own key, as it does if its folder is lost but the KEK file is not. */
+export function hasSameKey(
+  { key }: Pick<ExpectedKeyring, 'key'>,
+  { keys }: Pick<KeyringIdentity, 'keys'>,
+): boolean {
+  const newest = keys.at(-1);
+  if (key === undefined || key.fingerprint === null) return false;
+  return newest?.kid === key.kid && newest.fingerprint === key.fingerprint;
+}
+
+/** Data that doesn't belong with the rest. `place` is `store`, `keyring`, `streams`, `pillar-merger` or `hook-runner`. */
+export const zInstallationFault = z.object({
+  place: z.string(),
+  title: z.string(),
+  detail: z.string(),
+  /** Set for a wrong keyring that has the right key, so that secrets are safe. */
+  has_same_key: z.boolean().optional(),
+});
 export type InstallationFault = z.infer<typeof zInstallationFault>;

@@ -1,13 +1,23 @@
 import { createHmac } from 'node:crypto';
-import { type BusRoute, createBusRoute } from '@colonnade/bus';
+import { type Bus, type BusRoute, createBusRoute } from '@colonnade/bus';
 import {
   ColonnadeError,
   decode,
   describeKeyringMismatch,
+  type Endpoint,
+  hasSameKey,
+  kmsCreateAuthority,
   kmsDescribeInstallation,
+  kmsDestroyKey,
   kmsRecordStore,
+  kmsRotateAuthority,
+  kmsRotateKey,
+  kmsSetMinVersion,
   LOST_DATA_PAGE,
+  STREAMS_MARK_SUBJECT,
+  TASK_STATES_STREAM,
   zExpectedKeyring,
+  zStreamsMark,
 } from '@colonnade/contracts';
 import type { KekProvider, Keyring, KmsStateStore } from '@colonnade/keyring';
 import { z } from 'zod';
@@ -16,6 +26,15 @@ import type { Mac } from './mac-key.ts';
 const FILE = 'installation.json';
 const FORMAT = 'colonnade-installation/1';
 const zInstallationFile = z.object({ format: z.literal(FORMAT), id: z.string() });
+
+/** These would change only a stand-in for the real state, so the right key is not enough for them. */
+const KEY_CHANGES: ReadonlySet<Endpoint> = new Set<Endpoint>([
+  kmsRotateKey,
+  kmsSetMinVersion,
+  kmsDestroyKey,
+  kmsCreateAuthority,
+  kmsRotateAuthority,
+]);
 
 type Deps = {
   shared: KmsStateStore;
@@ -40,13 +59,17 @@ export async function openInstallation({ shared, mac, keys, keyring, fixedKid }:
   });
   /** A running process never loses a key, so an expectation that it has met needs no second check. */
   let lastMet: string | undefined;
+  /** Remembered, so that a folder that goes missing later is not marked again. */
+  let hasStore = false;
 
-  async function requireKeyring(expectation: string): Promise<void> {
+  async function requireKeyring(expectation: string, endpoint: Endpoint): Promise<void> {
     const expected = decode(zExpectedKeyring, Buffer.from(expectation, 'base64url'));
     const findMismatch = () => describeKeyringMismatch(expected, describe(listKids()));
     // Another replica may have just created the key.
     if (findMismatch() !== undefined) await keyring?.refresh();
     const mismatch = findMismatch();
+    if (mismatch !== undefined && !KEY_CHANGES.has(endpoint) && hasSameKey(expected, describe(listKids())))
+      return;
     // Without any key, the routes have a more helpful error.
     if (mismatch !== undefined && listKids().length > 0)
       throw new ColonnadeError(
@@ -64,18 +87,30 @@ export async function openInstallation({ shared, mac, keys, keyring, fixedKid }:
     }),
     createBusRoute(kmsDescribeInstallation, async ({ refresh }) => {
       if (refresh) await keyring?.refresh();
-      return { ...describe(listKids()), has_store: await shared.has(FILE) };
+      hasStore ||= await shared.has(FILE);
+      return {
+        ...describe(listKids()),
+        has_store: hasStore,
+        created_ms: keyring?.versions()[0]?.created_at_ms,
+      };
     }),
   ];
   return {
     routes: routes.map((route) => ({ ...route, isOptional: true })),
+    /** Whether the streams name another installation. A mark that can't be read stops nothing. */
+    async isForeign(bus: Pick<Bus, 'readStream'>): Promise<boolean> {
+      // Unlike `readInstallationMark`, this needs no permission that crypto-kms doesn't already have.
+      const range = { from: { afterSeq: 0 }, limit: 100, subject: STREAMS_MARK_SUBJECT };
+      const mark = (await bus.readStream(TASK_STATES_STREAM, range).catch(() => [])).at(-1);
+      return mark !== undefined && decode(zStreamsMark, mark.payload).installation !== id;
+    },
     /** Makes a route refuse a caller that expects another keyring. */
     guard: (guarded: BusRoute): BusRoute => ({
       ...guarded,
       handle: (message, call) =>
         !call.expectedKeyring || call.expectedKeyring === lastMet
           ? guarded.handle(message, call)
-          : requireKeyring(call.expectedKeyring).then(() => guarded.handle(message, call)),
+          : requireKeyring(call.expectedKeyring, guarded.endpoint).then(() => guarded.handle(message, call)),
     }),
   };
 }

@@ -27,7 +27,11 @@ export function kmsJobs(tasks: Pick<LiveTaskCache, 'refresh'>, telemetry: Teleme
 /** pillar-api can't delete these entries along with its own, because that takes an admin's grant. */
 export function tokenCleanupJobs(
   { tokensKeepDays: days }: KmsConfig,
-  { tokenRegistry, dateGuard }: { tokenRegistry: TokenRegistry; dateGuard: DateGuard },
+  {
+    tokenRegistry,
+    dateGuard,
+    isForeign,
+  }: { tokenRegistry: TokenRegistry; dateGuard: DateGuard; isForeign(): Promise<boolean> },
   telemetry: Telemetry,
 ) {
   return {
@@ -35,7 +39,7 @@ export function tokenCleanupJobs(
       everyMs: 3_600_000,
       async run() {
         const nowMs = dateGuard.trustedNowMs();
-        if (days !== undefined && nowMs !== undefined)
+        if (days !== undefined && nowMs !== undefined && !(await isForeign()))
           await tokenRegistry.removeExpired(nowMs - days * DAY_MS);
       },
       backoff: { firstMs: 1000, maxMs: 600_000 },

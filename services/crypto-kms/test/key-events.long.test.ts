@@ -3,18 +3,23 @@ import { randomBytes } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, test } from 'node:test';
+import { setTimeout as delay } from 'node:timers/promises';
 import type { Bus } from '@colonnade/bus';
 import {
   type CloudEvent,
   decode,
   EVENTS_STREAM,
+  encode,
   getExpectedEventSubject,
+  kmsDescribeInstallation,
   kmsDestroyKey,
   kmsListKeys,
   kmsRotateKey,
   kmsSetMinVersion,
   kmsUndestroyKey,
+  STREAMS_MARK_SUBJECT,
   zCloudEvent,
+  zStreamsMark,
 } from '@colonnade/contracts';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import { call, type PreparedKms, prepareKms } from './support.ts';
@@ -114,9 +119,17 @@ test("two replicas publish each event in a version's lifecycle exactly once", as
   );
 });
 
-test('publishes nothing twice after a restart, and publishes automatic rotations', async () => {
+test('publishes nothing twice after a restart, and rotates automatically unless the keyring is foreign', async () => {
   const before = await readSummaries();
+  const markStreams = (installation: string) =>
+    api.putEntry(STREAMS_MARK_SUBJECT, encode(zStreamsMark, { installation, former_ids: [] }));
+  await markStreams('theirs');
   await using _service = await kms.start({ ...ROOT, KMS_KEY_MAX_AGE_S: '1' });
+  // Nothing signals that a rotation was skipped.
+  await delay(2500);
+  const { installation, keys } = await api.request(kmsDescribeInstallation, {}, call());
+  assert.equal(keys.length, 3);
+  await markStreams(installation);
   await waitForEvent('rotated 4');
   assert.deepEqual((await readSummaries()).slice(0, before.length + 1), [...before, 'rotated 4']);
 });

@@ -1,11 +1,13 @@
 import assert from 'node:assert/strict';
-import { rename } from 'node:fs/promises';
+import { rename, rm } from 'node:fs/promises';
 import path from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
 import { test } from 'node:test';
-import type { HealthReport } from '@colonnade/contracts';
+import { estateGetIncarnation, type HealthReport, startCall, TASK_STATES_STREAM } from '@colonnade/contracts';
 import { createApiClient } from '@colonnade/embedded';
 import { eventually } from '@colonnade/test-support/eventually';
 import { sendPlain, startApiWorld, toPlainBody } from '@colonnade/test-support/pillar-api/harness';
+import { soakTest } from '@colonnade/test-support/soak-test';
 
 test('an import replaces a lost store, and START_OVER a lost keyring', async () => {
   await using world = await startApiWorld();
@@ -37,6 +39,9 @@ test('an import replaces a lost store, and START_OVER a lost keyring', async () 
       200,
     );
 
+  const merger = await world.bus.connectAs('pillar-merger');
+  assert.ok((await merger.request(estateGetIncarnation, {}, startCall(30_000))).incarnation);
+
   await restartOnNewStore();
   assert.match((await eventually('the lost store', findProblem)).title, /store is empty/u);
   await importExport('?dry_run=true');
@@ -48,12 +53,62 @@ test('an import replaces a lost store, and START_OVER a lost keyring', async () 
   await world.kms.kill('SIGTERM');
   await rename(path.join(world.dir, 'kms'), path.join(world.dir, 'kms-away'));
   await world.kms.restart();
-  assert.equal(await writeSecret('third'), 'installation_mismatch');
+  assert.equal(await writeSecret('same-kek'), 201);
+  assert.equal(
+    toPlainBody(await sendPlain(admin, 'POST', '/keys/pillars/rotate')).reason,
+    'installation_mismatch',
+  );
   const { detail } = await eventually('the lost keyring', async () =>
     (await readHealth()).problems.find(({ title }) => title.includes('keyring is lost')),
   );
+  assert.match(detail, /^Secrets still work/u);
   await restartOnNewStore({ START_OVER: /START_OVER=(\w+)/u.exec(detail)?.[1] });
   await eventually('the new ID', async () => (await readHealth()).installation_id !== id);
   assert.equal(await writeSecret('third'), 201);
   assert.equal(await findProblem(), undefined);
 });
+
+for (const isStoreLost of [false, true])
+  soakTest(
+    `the keyring returns ${isStoreLost ? 'with the store ' : ''}after it was missing during the upgrade`,
+    async () => {
+      await using world = await startApiWorld({ kmsEnv: { PILLARS_KEK_B64: '' } });
+      const { kms, api, admin } = world;
+      const reader = await world.bus.connectAs('hook-runner');
+      const readId = async () => (await reader.readInstallationMark())?.installation;
+      const write = async (name: string, is_secret: boolean) =>
+        (await sendPlain(admin, 'POST', '/pillars', { tgt_type: 'root', name, value: name, is_secret }))
+          .status;
+      const folder = path.join(world.dir, 'kms');
+      assert.equal(await write('before', isStoreLost), 201);
+      const id = await eventually('the ID', readId);
+
+      // Without its marks, the data is what 0.6.0 leaves.
+      await api.kill('SIGTERM');
+      await kms.kill('SIGTERM');
+      await rm(path.join(folder, 'installation.json'), { force: true });
+      const db = new DatabaseSync(world.storePath);
+      db.exec("DELETE FROM notes WHERE id = 'installation'");
+      db.close();
+      await (await world.bus.connectObserver()).request(`$JS.API.STREAM.PURGE.${TASK_STATES_STREAM}`, '', {
+        timeout: 30_000,
+      });
+      assert.equal(await readId(), undefined);
+
+      await rename(folder, `${folder}-away`);
+      await kms.restart();
+      const standIn = await world.startApi(
+        isStoreLost ? { STORE_PATH: path.join(world.dir, 'new.sqlite') } : {},
+      );
+      assert.notEqual(await eventually("the stand-in's ID", readId), id);
+      await standIn.kill('SIGTERM');
+      await kms.kill('SIGTERM');
+
+      await rm(folder, { recursive: true });
+      await rename(`${folder}-away`, folder);
+      await kms.restart();
+      await api.restart();
+      await eventually('the real ID', async () => (await readId()) === id);
+      assert.equal(await write('after', true), 201);
+    },
+  );

@@ -26,7 +26,11 @@ function reportFailure() {
 test("under 0.4.0's NATS configuration, pillar-api serves the rest, and takes reports after a reload", async () => {
   const { nats } = world.bus;
   const file = path.join(path.dirname(nats.logFile), 'nats.conf');
-  const current = await readFile(file, 'utf8');
+  // 0.6.0's configuration is enough for reports, although it lacks this subject.
+  const current = (await readFile(file, 'utf8')).replaceAll(
+    /"colonnade\.estate\.v1\.incarnation[^"]*"/gu,
+    '',
+  );
   await world.api.kill('SIGTERM');
   await writeFile(file, current.replaceAll(/"colonnade\.estate\.v1\.note-[^"]*"/gu, ''));
   await nats.kill('SIGTERM');

@@ -10,6 +10,7 @@ import { claimAbandoned, removeDeadConsumers, renewClaims, repairStreams } from 
 import type { RefusedMasterWatch } from './bridge/redis-refusals.ts';
 import type { UnregisteredMasterWatch } from './bridge/unregistered-masters.ts';
 import type { EstateCache, MasterListWatch } from './estate-cache.ts';
+import type { ForeignStoreWatch } from './foreign-store.ts';
 import { OUTCOME_SEND_INTERVAL_MS, type OutcomeReporter } from './outcomes.ts';
 import type { SaltBoxListener } from './salt-box/listener.ts';
 import type { Telemetry } from './telemetry.ts';
@@ -20,6 +21,7 @@ type Deps = {
   redisRefusals: RefusedMasterWatch;
   unregisteredMasters: UnregisteredMasterWatch;
   estate: EstateCache;
+  storeWatch: ForeignStoreWatch;
   masters: MasterListWatch;
   refusals: RefusalRecorder;
   outcomes: OutcomeReporter;
@@ -89,6 +91,12 @@ export function mergerJobs(deps: Deps) {
       when: isPrepared,
       run: deps.unregisteredMasters.poll,
       logFailure: (error) => telemetry.jobFailed('watchUnregisteredMasters', error),
+    },
+    compareStores: {
+      everyMs: 10_000,
+      waitsFirst: true,
+      run: deps.storeWatch.poll,
+      logFailure: (error) => telemetry.jobFailed('compareStores', error),
     },
     reportOutcomes: {
       everyMs: OUTCOME_SEND_INTERVAL_MS,

@@ -41,6 +41,7 @@ import { compilePillars } from './compile.ts';
 import { listConfigWarnings, type MergerConfig } from './config.ts';
 import { createEstateCache, createMasterListWatch, type EstateCache } from './estate-cache.ts';
 import { explainMerge } from './explain.ts';
+import { createForeignStoreWatch, type ForeignStoreWatch } from './foreign-store.ts';
 import { createMasterStatusForwarder, type ForwardMasterStatus } from './forward-status.ts';
 import { handleMergeWithRetry, type MergeDeps, registerMinion } from './handle-merge.ts';
 import { withHedgedRequests } from './hedged-requests.ts';
@@ -108,6 +109,7 @@ export async function createMerger(config: MergerConfig, deps: { logger: Logger 
   const unregisteredMasters = createUnregisteredMasterWatch(toRedisAddress(config), () =>
     reader.listMasters(),
   );
+  const storeWatch = createForeignStoreWatch(bus, estate);
   const outcomes = createOutcomeReporter({
     sendReport: (report, call) => bus.request(estateRecordRequestOutcomes, report, call),
     onDropped: telemetry.outcomeDropped,
@@ -144,6 +146,7 @@ export async function createMerger(config: MergerConfig, deps: { logger: Logger 
     members,
     redisRefusals,
     unregisteredMasters,
+    storeWatch,
     estate,
     masters,
     refusals,
@@ -156,8 +159,9 @@ export async function createMerger(config: MergerConfig, deps: { logger: Logger 
   const readVitals = withReadinessVitals(health, async () => ({
     ...(await vitals.read()),
     requests: await telemetry.countRequests(),
+    installation_fault: storeWatch.getFault(),
   }));
-  resources.use(await serveBus(config, { bus, estate, telemetry, readVitals, fitness }, bridge));
+  resources.use(await serveBus(config, { bus, estate, telemetry, readVitals, fitness, storeWatch }, bridge));
   health.addCheck('nats', () => bus.ping());
   health.addCheck('store', () => reader.ping());
   health.addCheck('bridge', () => bridge.check());
@@ -326,9 +330,11 @@ function serveBus(
     telemetry,
     readVitals,
     fitness,
+    storeWatch,
   }: Pick<BridgeDeps, 'bus' | 'estate' | 'telemetry'> & {
     readVitals(): Promise<ServiceVitals>;
     fitness: FitnessMonitor;
+    storeWatch: ForeignStoreWatch;
   },
   bridge: Pick<Bridge, 'addRefresh'>,
 ) {
@@ -349,7 +355,7 @@ function serveBus(
         queueExplanation(call, () => explainMerge(request, deps, call)),
       ),
       createBusRoute(mergerCompile, (request, call) =>
-        queueCompile(call, () => compilePillars(request, deps, call)),
+        queueCompile(call, () => compilePillars(request, { ...deps, estate: storeWatch }, call)),
       ),
       createBusRoute(mergerRequestMinionRefresh, async (request) => ({
         entry: await bridge.addRefresh(request),

@@ -4,13 +4,16 @@ import { type Bus, createBusRoute } from '@colonnade/bus';
 import {
   ColonnadeError,
   type Explanation,
+  estateGetIncarnation,
   estateRegisterMinion,
+  mergerCompile,
   mergerExplain,
   type PillarOrigin,
   type ResolvedTarget,
   SECRET_MASK,
 } from '@colonnade/contracts';
 import type { ServiceProcess } from '@colonnade/embedded';
+import { eventually } from '@colonnade/test-support/eventually';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import { toPlain } from '@colonnade/value';
 import {
@@ -297,4 +300,25 @@ test('the merger is ready, and its metrics count replies by result', async () =>
   const metrics = await (await fetch(`${merger.url}/metrics`)).text();
   assert.match(metrics, /colonnade_merger_requests_total\{code="ok",service="pillar-merger"\} \d+/u);
   assert.match(metrics, /colonnade_merger_redis_usable\{service="pillar-merger"\} 1/u);
+});
+
+test('compiles nothing while pillar-api uses another store', async () => {
+  const api = await world.bus.connectAs('pillar-api');
+  const runner = await world.bus.connectAs('hook-runner');
+  let incarnation = 'another';
+  await using _serving = await api.serve(
+    { name: 'pillar-api', version: '1.0.0', description: 'Names its store.' },
+    [createBusRoute(estateGetIncarnation, async () => ({ incarnation }))],
+  );
+  const compile = () =>
+    runner.request(mergerCompile, { minions: [{ master: 'salt-1', minion_id: 'web-1' }] }, startTestCall());
+  await eventually('the refusal', () =>
+    assert.rejects(compile(), { code: 'unavailable', reason: 'installation_mismatch' }).then(() => true),
+  );
+  await eventually('the report', async () =>
+    (await api.survey()).vitals.some(({ installation_fault: fault }) => fault?.place === 'pillar-merger'),
+  );
+  await using view = await world.store.openView();
+  incarnation = view.clock.incarnation;
+  assert.equal((await eventually('a pillar', compile)).items[0]?.ok, true);
 });

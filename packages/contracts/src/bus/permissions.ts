@@ -44,7 +44,12 @@ import {
 } from '../hooks/views.ts';
 import { SHARED_FILES_PREFIX, SHARED_FILES_STREAM } from '../http/shared-files.ts';
 import { WORKLOAD_ENDPOINTS } from '../identity/workload.ts';
-import { kmsDescribeInstallation, kmsRecordStore, READ_STREAMS_MARK_SUBJECT } from '../installation.ts';
+import {
+  estateGetIncarnation,
+  kmsDescribeInstallation,
+  kmsRecordStore,
+  READ_STREAMS_MARK_SUBJECT,
+} from '../installation.ts';
 import { kmsCreateAuthority, kmsListAuthorities, kmsRotateAuthority } from '../kms/authorities.ts';
 import { kmsBundleSecrets, kmsReleaseBundleKeys } from '../kms/bundles.ts';
 import { kmsChangeSecretFields } from '../kms/fields.ts';
@@ -108,6 +113,7 @@ export const ENDPOINTS: readonly Endpoint[] = [
   kms.kmsJwks,
   kmsDescribeInstallation,
   kmsRecordStore,
+  estateGetIncarnation,
   ...WORKLOAD_ENDPOINTS,
   mergerExplain,
   estateRegisterMinion,

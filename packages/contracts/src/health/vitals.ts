@@ -55,7 +55,7 @@ export const zVitals = z.object({
   missing_audit_files: z.object({ count: zAmount, newest: z.string() }).optional(),
   /** The folders and certificate files that the process could not read. */
   unreadable: z.array(z.object({ path: z.string(), cause: z.string() })).optional(),
-  /** Sent by pillar-api and hook-runner, after 0.6.0. */
+  /** Sent by pillar-api, pillar-merger and hook-runner, after 0.6.0. */
   installation_fault: zInstallationFault.optional(),
   /** The process's clock when it responded. */
   clock_ms: int().optional(),

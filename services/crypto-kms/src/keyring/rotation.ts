@@ -1,5 +1,5 @@
 import type { Auditor } from '@colonnade/audit';
-import { isFromFuture, toColonnadeError } from '@colonnade/contracts';
+import { ColonnadeError, isFromFuture, toColonnadeError } from '@colonnade/contracts';
 import type { Keyring, KeyVersion } from '@colonnade/keyring';
 import { formatVersionRef, MAX_ROTATION_NOTICE_MS } from '@colonnade/keyring';
 import type { DateGuard } from '@colonnade/service-kit/date-guard';
@@ -19,6 +19,8 @@ export type RotationOptions = {
   maxAgeMs: number | undefined;
   /** Whether other systems cache the key's public part, and so need an hour's notice of the next version. */
   isPublic?: boolean;
+  /** Whether the keyring is another installation's, and so must be left as it is. */
+  isForeign?: () => Promise<boolean>;
   /** Audits each action. An action that can't be audited doesn't run. */
   record: KeyActionAuditor;
   onRotated: (version: KeyVersion) => void;
@@ -34,7 +36,12 @@ export type RotationOptions = {
  * @throws ColonnadeError `unavailable`, `bus_unavailable`
  */
 export async function maintainKey(options: RotationOptions): Promise<void> {
-  const { keyring, maxAgeMs, record, onRotated, onRefreshed, onErased, onUsed } = options;
+  const { keyring, maxAgeMs, onRotated, onRefreshed, onErased, onUsed } = options;
+  const record: KeyActionAuditor = async (...args) => {
+    if (await options.isForeign?.())
+      throw new ColonnadeError('conflict', 'the keyring belongs to another installation');
+    return await options.record(...args);
+  };
   try {
     if (await keyring.refresh()) onRefreshed(keyring.versions());
     onUsed(keyring.versions());
@@ -50,7 +57,7 @@ export async function maintainKey(options: RotationOptions): Promise<void> {
     onRotated(await record('rotate', undefined, () => keyring.rotate(noticeMs)));
   } catch (cause) {
     const error = toColonnadeError(cause);
-    // A conflict means that another replica got there first. The next round loads its version.
+    // The next round loads the version of a replica that got there first, and `health` reports a foreign keyring.
     if (error.code !== 'conflict') throw error;
   }
 }

@@ -2,6 +2,7 @@ import { createTotalsBusRoute } from '../estate/totals.ts';
 import { createGenerateValuesBusRoute } from '../generated-values/generate-route.ts';
 import { createIdempotentRequestRunner } from '../http/idempotency.ts';
 import { guardBusRoute } from '../installation/guards.ts';
+import { createIncarnationBusRoute } from '../installation/incarnation-route.ts';
 import { createAffectedMinionsBusRoute } from '../minions/list-affected.ts';
 import { createRegisterMinionBusRoute } from '../minions/register-minion.ts';
 import { createMinionReportBusRoutes } from '../minions/states/record.ts';
@@ -42,6 +43,7 @@ function listBusRoutes(
     generate,
     guardBusRoute(createAffectedMinionsBusRoute(store), installation),
     createTotalsBusRoute(store),
+    guardBusRoute(createIncarnationBusRoute(store), installation),
     ...createMinionReportBusRoutes(store, bus),
   ];
 }

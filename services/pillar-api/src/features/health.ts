@@ -1,3 +1,4 @@
+import { estateRecordGenerationVerdicts, estateRecordRequestOutcomes } from '@colonnade/contracts';
 import { findStuckProtections } from '../approvals/approvers.ts';
 import { createUnacknowledgedEmergencyCheck } from '../approvals/emergencies.ts';
 import { createHealthExaminer } from '../health/examine.ts';
@@ -17,7 +18,10 @@ export function addHealthFeature(
   const evidence = createStateReliabilityMonitor({
     store,
     bus,
-    isRefused: () => busState.served?.isRefused() ?? false,
+    isRefused: () =>
+      [estateRecordRequestOutcomes, estateRecordGenerationVerdicts].some((endpoint) =>
+        busState.served?.isRefused(endpoint),
+      ),
   });
   const examine = createHealthExaminer({
     evidence,

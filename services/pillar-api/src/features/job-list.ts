@@ -16,7 +16,7 @@ const DELETING_JOBS: readonly JobName[] = [
 ];
 
 function isJobPaused(name: JobName, fault: InstallationFault | undefined): boolean {
-  if (fault === undefined) return false;
+  if (fault === undefined || fault.has_same_key) return false;
   return DELETING_JOBS.includes(name) || (fault.place !== 'keyring' && STREAM_JOBS.includes(name));
 }
 

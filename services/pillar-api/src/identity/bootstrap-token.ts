@@ -50,7 +50,8 @@ export async function registerNewAdmin(
   if (!(await deps.kms.hasBootstrap(bootstrapToken.id, startCall(KMS_TIMEOUT_MS)))) return false;
   // Our admin must not gain access to another installation's store.
   await deps.installation.check();
-  if (deps.installation.getFault() !== undefined) return false;
+  const fault = deps.installation.getFault();
+  if (fault !== undefined && !fault.has_same_key) return false;
   const span = deps.auditor.begin({
     verb: 'create',
     requestURI: '/tokens',

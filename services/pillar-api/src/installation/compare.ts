@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import {
   describeKeyringMismatch,
+  hasSameKey,
   type InstallationFault,
   type KeyringIdentity,
   LOST_DATA_PAGE,
@@ -14,8 +15,10 @@ export type Marks = {
   /** Undefined while crypto-kms doesn't say. */
   keyring: KeyringIdentity | undefined;
   streams: StreamsMark | undefined;
-  /** Set only for a store that has secrets, and either no installation yet or a replaced KEK. */
+  /** Set only for a store that has secrets, if it has no installation yet or its keys may have been replaced. */
   canDecrypt?: boolean | undefined;
+  /** See `isOriginalKeyring`. */
+  isOriginal?: boolean;
 };
 
 const PLACES = {
@@ -32,10 +35,13 @@ const PLACES = {
   },
   streams: {
     title: 'The streams belong to another installation',
-    effect: 'Pillars are served, but events and audit records wait',
-    advice: 'Check NATS_URL and the volume of NATS, and put its real data back',
+    effect: 'Events and audit records are piling up',
+    advice:
+      'Check NATS_URL and the volume of NATS, and put its real data back soon: pillars stop once the audit stream is full',
   },
 };
+
+const SAME_KEY_EFFECT = 'Secrets still work, but keys and CAs cannot change';
 
 type Mismatch = { place: keyof typeof PLACES; cause: string };
 
@@ -92,12 +98,15 @@ export function computeStartOverCode({ store, keyring, streams }: Marks): string
 
 export function describeFault({ place, cause }: Mismatch, marks: Marks): InstallationFault {
   const { title, effect, advice } = PLACES[place];
+  const isKeySafe =
+    place === 'keyring' && marks.keyring !== undefined && hasSameKey(marks.store, marks.keyring);
   const startOver = marks.keyring
     ? ` If it is gone for good, restore a backup, or accept the loss by starting pillar-api with START_OVER=${computeStartOverCode(marks)}.`
     : '';
   return {
     place,
     title,
-    detail: `${effect}, because ${cause}. ${advice}.${startOver} See ${LOST_DATA_PAGE}.`,
+    ...(isKeySafe && { has_same_key: true }),
+    detail: `${isKeySafe ? SAME_KEY_EFFECT : effect}, because ${cause}. ${advice}.${startOver} See ${LOST_DATA_PAGE}.`,
   };
 }

@@ -10,7 +10,6 @@ import {
   kmsChangeSecretFields,
   kmsCreateAuthority,
   kmsCreateEnrollment,
-  kmsDescribeInstallation,
   kmsDestroyKey,
   kmsIssueMasterToken,
   kmsResealMovedSecrets,
@@ -60,7 +59,7 @@ export function guardBus(bus: Bus, monitor: InstallationMonitor): Bus {
         const reply = await bus.request(
           endpoint,
           message,
-          isGuarded ? await expectKeyring(bus, monitor, call) : call,
+          isGuarded ? await expectKeyring(monitor, call) : call,
         );
         // From now on, a copy of the keyring without the new version is outdated.
         if (endpoint.subject === kmsRotateKey.subject) await monitor.check({ refresh: true });
@@ -82,25 +81,22 @@ export function guardBus(bus: Bus, monitor: InstallationMonitor): Bus {
 }
 
 /** The crypto-kms that gets the request does the comparing, because it may have restarted since the last check. */
-async function expectKeyring(
-  bus: Bus,
-  monitor: InstallationMonitor,
-  call: CallContext,
-): Promise<CallContext> {
-  if (monitor.getStoreMark()?.installation === undefined) {
+async function expectKeyring(monitor: InstallationMonitor, call: CallContext): Promise<CallContext> {
+  if (monitor.getStoreMark()?.installation === undefined || monitor.getFault()?.place === 'store') {
     // The check gives up sooner than the request would, so wait for a slow crypto-kms first.
-    const keyring = await bus.request(kmsDescribeInstallation, {}, call).catch(() => undefined);
+    const keyring = await monitor.describeKeyring({}, call).catch(() => undefined);
     if (keyring !== undefined) await monitor.check();
   }
   const { installation, key } = monitor.getStoreMark() ?? {};
-  if (installation !== undefined)
+  const fault = monitor.getFault();
+  // crypto-kms would accept a foreign store that has the same KEK.
+  if (installation !== undefined && fault?.place !== 'store')
     return {
       ...call,
       expectedKeyring: Buffer.from(encode(zExpectedKeyring, { installation, ...(key && { key }) })).toString(
         'base64url',
       ),
     };
-  const fault = monitor.getFault();
   if (fault !== undefined) throw toRefusal('conflict', fault);
   return call;
 }

@@ -1,4 +1,10 @@
-import { type CallContext, ColonnadeError, type InstallationFault } from '@colonnade/contracts';
+import { backOffWhileDenied } from '@colonnade/bus';
+import {
+  type CallContext,
+  ColonnadeError,
+  type InstallationFault,
+  kmsDescribeInstallation,
+} from '@colonnade/contracts';
 import { coalesceCalls } from '@colonnade/service-kit/scheduling';
 import { type InstallationDeps, type InstallationState, reconcileMarks } from './reconcile.ts';
 import { readOrCreateMark, type StoreMark, swapMark } from './store-mark.ts';
@@ -6,8 +12,11 @@ import { readOrCreateMark, type StoreMark, swapMark } from './store-mark.ts';
 export type InstallationMonitor = ReturnType<typeof createInstallationMonitor>;
 
 /** Keeps track of whether the store, the keyring and the streams belong together. A part that is down is no fault. */
-export function createInstallationMonitor(deps: InstallationDeps) {
+export function createInstallationMonitor(deps: Omit<InstallationDeps, 'describeKeyring'>) {
   const { store, bus, logger } = deps;
+  const describeKeyring = backOffWhileDenied((request: { refresh?: boolean }, call: CallContext) =>
+    bus.request(kmsDescribeInstallation, request, call),
+  );
   const state: InstallationState = {};
   let checkedConnection = bus.getConnectionId();
   let running: Promise<void> = Promise.resolve();
@@ -20,7 +29,7 @@ export function createInstallationMonitor(deps: InstallationDeps) {
     queued = undefined;
     needsRefresh = false;
     if (!bus.isConnected()) return;
-    await reconcileMarks(deps, state, refresh).catch((err: unknown) => {
+    await reconcileMarks({ ...deps, describeKeyring }, state, refresh).catch((err: unknown) => {
       // Outages have health checks of their own.
       logger[err instanceof ColonnadeError ? 'debug' : 'error']({ err }, 'the installation was not checked');
     });
@@ -47,6 +56,7 @@ export function createInstallationMonitor(deps: InstallationDeps) {
 
   return {
     check,
+    describeKeyring,
     getFault: () => state.fault,
     getStoreMark: () => state.store,
     requireStoreMark(): StoreMark {

@@ -1,10 +1,11 @@
 import type { Bus } from '@colonnade/bus';
 import {
+  type CallContext,
   describeKeyringMismatch,
+  EVENTS_STREAM,
   encode,
   type InstallationFault,
   type KeyringIdentity,
-  kmsDescribeInstallation,
   kmsRecordStore,
   STREAMS_MARK_SUBJECT,
   type StreamsMark,
@@ -23,6 +24,7 @@ export type InstallationDeps = {
   store: EstateStore;
   bus: Bus;
   logger: Logger;
+  describeKeyring(request: { refresh: boolean }, call: CallContext): Promise<KeyringIdentity>;
 };
 
 /** What this process last saw. */
@@ -64,7 +66,11 @@ export async function reconcileMarks(
   const isChanged = JSON.stringify(mark) !== JSON.stringify(marks.store);
   if (isChanged && !(await swapMark(store, marks.store, mark))) return await reconcileMarks(deps, state);
   state.store = mark;
-  const streams = { installation: keyring.installation, former_ids: [...(mark.formerIds ?? [])] };
+  const streams = {
+    installation: keyring.installation,
+    former_ids: [...(mark.formerIds ?? [])],
+    keyring_created_ms: keyring.created_ms,
+  };
   if (mismatch !== undefined) {
     await bus.putEntry(STREAMS_MARK_SUBJECT, encode(zStreamsMark, streams));
     logger.warn({ cause: mismatch.cause }, `continuing as the installation ${keyring.installation}`);
@@ -78,27 +84,46 @@ export async function reconcileMarks(
     await bus.request(kmsRecordStore, { installation: keyring.installation }, startCall(KMS_TIMEOUT_MS));
 }
 
-async function readMarks({ store, bus }: InstallationDeps, state: InstallationState, refresh: boolean) {
+async function readMarks(
+  { store, bus, describeKeyring }: InstallationDeps,
+  state: InstallationState,
+  refresh: boolean,
+) {
   const mark = await readOrCreateMark(store);
   state.store = mark;
   const [identity, streams] = await Promise.allSettled([
-    bus.request(kmsDescribeInstallation, { refresh }, startCall(KMS_TIMEOUT_MS)),
+    describeKeyring({ refresh }, startCall(KMS_TIMEOUT_MS)),
     bus.readInstallationMark(),
   ]);
   const hasReadStreams = streams.status === 'fulfilled';
   if (hasReadStreams) state.streams = streams.value;
   const keyring = identity.status === 'fulfilled' ? identity.value : undefined;
   const marks = { store: mark, keyring, streams: state.streams, hasReadStreams };
-  if (keyring === undefined || (mark.installation !== undefined && !isKekReplaced(marks))) return marks;
+  const isOriginal = await isOriginalKeyring(bus, marks);
+  if (keyring === undefined || (mark.installation !== undefined && !isKekReplaced(marks) && !isOriginal))
+    return marks;
   const of = JSON.stringify([keyring, (await readClockAndChangedKeys(store)).clock]);
   if (state.sample?.of !== of)
     state.sample = { of, canDecrypt: await canDecryptSecrets(store, createKmsClient(bus)) };
-  return { ...marks, canDecrypt: state.sample.canDecrypt };
+  return { ...marks, isOriginal, canDecrypt: state.sample.canDecrypt };
+}
+
+/**
+ * Whether the real keyring has returned after it was missing at the first start with IDs, when a stand-in marked the
+ * streams. The real one has never been marked, is older, and was created closer in time to the streams.
+ */
+async function isOriginalKeyring(bus: Bus, { store, keyring, streams }: Marks): Promise<boolean> {
+  const markedMs = streams?.keyring_created_ms;
+  if (store.wasEmpty || markedMs === undefined || keyring?.created_ms === undefined) return false;
+  if (keyring.has_store || keyring.created_ms >= markedMs) return false;
+  const { createdMs } = await bus.readStreamBounds(EVENTS_STREAM);
+  return Math.abs(keyring.created_ms - createdMs) < Math.abs(markedMs - createdMs);
 }
 
 /** A store and a keyring that were restored together take over the streams that they find at that start. */
 function isAccepted({ config }: InstallationDeps, { hasAgreed }: InstallationState, marks: Marks): boolean {
   if (config.startOver === computeStartOverCode(marks)) return true;
+  if (marks.isOriginal && marks.canDecrypt !== false) return true;
   const { installation, key } = marks.store;
   if (!config.storeRestored || hasAgreed || installation === undefined || marks.keyring === undefined)
     return false;
