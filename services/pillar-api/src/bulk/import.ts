@@ -6,6 +6,7 @@ import {
   getLookupName,
   hasOutline,
   type ImportReport,
+  isExportStopPillarName,
   MERGE_OPTIONS_PILLAR,
   zBulkRecord,
 } from '@colonnade/contracts';
@@ -81,6 +82,7 @@ export async function importEstate(
     keepsPillars ||
     kind !== 'pillar' ||
     getLookupName(after?.name ?? '') !== undefined ||
+    isExportStopPillarName(after?.name ?? '') ||
     listPerMinionRecipes(before).length + listPerMinionRecipes(after).length > 0;
   const mutations: ImportChange[] = [];
   const records: RecordChange[] = [];

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { Readable } from 'node:stream';
 import { after, test } from 'node:test';
-import { ColonnadeError, rootTarget, startCall } from '@colonnade/contracts';
+import { ColonnadeError, EXPORT_STOP_PILLAR, rootTarget, startCall } from '@colonnade/contracts';
 import { type Mutation, openSqliteStore } from '@colonnade/estate-store';
 import { tempDir } from '@colonnade/test-support/temp';
 import { computeRights, type Principal } from '../../auth/authenticate.ts';
@@ -19,6 +19,7 @@ import { ENTRY_POINT_RULES } from '../entry-points.ts';
 import { createEstate } from '../submit.ts';
 import { CHANGE_CHECKS } from './all-checks.ts';
 import type { ChangeCheck } from './check.ts';
+import { createSyntaxCompatibilityCheck } from './syntax.ts';
 
 // This is the new check's file...
 const nameCheck: ChangeCheck = {
@@ -47,7 +48,9 @@ const estateDeps = {
   store,
   references: createReferenceCache(store),
   newCall: () => startCall(60_000),
-  checkSyntax: async () => {},
+  checkSyntax: createSyntaxCompatibilityCheck({
+    listServices: async () => [{ name: 'pillar-merger', abilities: ['markers', 'matching'] }] as never,
+  }),
   listSignInRoles: () => [],
   createGate: () => (attempt: { commit(clearance: object): unknown }) => attempt.commit({}),
   schemas: { async check() {} },
@@ -93,12 +96,18 @@ test('a new check applies to previews', async () => {
   ]);
 });
 
+function importRecord(record: object) {
+  const stream = Readable.from([Buffer.from(`${JSON.stringify(record)}\n`)]);
+  const flags = { dryRun: false, replaceSecrets: false, showsEffects: false, confirm: undefined };
+  return importEstate(deps, { stream, format: 'json', principal, actor, signal, ...flags });
+}
+
+test('an import with the stop of an export waits for the last service of 0.6.0', async () => {
+  const stop = { kind: 'pillar', tgt_type: 'root', name: `${EXPORT_STOP_PILLAR}/web`, value: 1 };
+  await assert.rejects(importRecord(stop), /the stops of an export.*Upgrade all services first/u);
+});
+
 test('a new check sees the pillars and the other records of an import', async () => {
-  const send = (record: object) => {
-    const stream = Readable.from([Buffer.from(`${JSON.stringify(record)}\n`)]);
-    const flags = { dryRun: false, replaceSecrets: false, showsEffects: false, confirm: undefined };
-    return importEstate(deps, { stream, format: 'json', principal, actor, signal, ...flags });
-  };
   for (const buildRecord of [
     (name: string) => ({ kind: 'pillar', tgt_type: 'root', name, value: 1 }),
     (name: string) => ({ kind: 'collection', id: 'imported', name }),
@@ -107,8 +116,8 @@ test('a new check sees the pillars and the other records of an import', async ()
     (id: string) => ({ kind: 'task', id, tpl_id: 'template', state: 'created', collections: ['imported'] }),
     (id: string) => ({ kind: 'service', id, types: [] }),
   ]) {
-    await assert.rejects(send(buildRecord('forbidden')), /line 1: forbidden is a bad name/u);
-    const { warnings } = await send(buildRecord('unwise'));
+    await assert.rejects(importRecord(buildRecord('forbidden')), /line 1: forbidden is a bad name/u);
+    const { warnings } = await importRecord(buildRecord('unwise'));
     assert.deepEqual(warnings, [{ line: 1, detail: 'unwise is a bad name' }]);
   }
 });
