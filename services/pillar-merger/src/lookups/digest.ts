@@ -3,7 +3,14 @@ import { ENC_MARKER, MERGE_OPTIONS_PILLAR, readOutline } from '@colonnade/contra
 import type { PillarRecord } from '@colonnade/estate-store';
 import { stringifyOrdered, type Value, type ValueObject } from '@colonnade/value';
 import { listReferencedNames } from '../generated-values.ts';
-import { listLookupSecrets, memoize, pickRecords, type Scope, withReferencedNames } from './scope-index.ts';
+import {
+  listLookupSecrets,
+  listMentionedLookupNames,
+  memoize,
+  pickRecords,
+  type Scope,
+  withReferencedNames,
+} from './scope-index.ts';
 
 /** The key of a minion's policies that holds the digest. No pillar can have this name. */
 export const LOOKUP_DIGEST_KEY = 'colonnade';
@@ -16,7 +23,9 @@ export function digestLookupSecrets(scopes: readonly Scope[]): string | undefine
   const summaries = scopes.filter((scope) => listLookupSecrets(scope).length > 0).map(summarizeScope);
   if (summaries.length === 0) return undefined;
   const references = summaries.flatMap((summary) => summary.references);
-  const names = withReferencedNames(scopes, [MERGE_OPTIONS_PILLAR, ...references]);
+  // A visible pillar can be merged into a secret of the same name.
+  const mentioned = scopes.flatMap(listMentionedLookupNames);
+  const names = withReferencedNames(scopes, [MERGE_OPTIONS_PILLAR, ...references, ...mentioned]);
   return digestValue([
     summaries.map(({ digest }) => digest),
     scopes.flatMap((scope) => pickRecords(scope, names).map(digestRecord).sort()),
