@@ -7,6 +7,7 @@ import { compilePillar } from '@colonnade/test-support/compile-pillar';
 import { skipWithoutSalt } from '@colonnade/test-support/python';
 import { createEstateWriter, startTestStack } from '@colonnade/test-support/stack';
 import { tempDir } from '@colonnade/test-support/temp';
+import { createLookupSecret } from './lookup-secrets.ts';
 
 const MODULES = path.join(import.meta.dirname, '../../infra/salt/colonnade_salt');
 
@@ -14,7 +15,7 @@ test('Salt compiles a merged pillar with its secret, and gets an error without c
   skip: await skipWithoutSalt(),
 }, async () => {
   await using dir = await tempDir('salt');
-  await using world = await startTestStack();
+  await using world = await startTestStack({ env: { BRIDGE_REQUIRE_SEALED: 'true' } });
   const { redisUser, redisPassword, token } = await world.addMaster('m1');
   const write = createEstateWriter(world.api);
   await write.collection('web');
@@ -37,12 +38,20 @@ test('Salt compiles a merged pillar with its secret, and gets an error without c
     bridge_key: world.stack.secrets.bridgeKey?.publicKey,
     budget_ms: 10_000,
   };
-  const secret = { name: 'colonnade_secret/db', outline: { '!secret': 'a "b"\n#c' }, hidden: true };
-  await world.api.call('POST', '/pillars', { tgt_type: 'collection', collection_id: 'web', ...secret });
+  await createLookupSecret(
+    world.api,
+    'db',
+    { '!secret': 'a "b"\n#c' },
+    { tgt_type: 'collection', collection_id: 'web' },
+  );
+  await createLookupSecret(world.api, 'pin', { '!secret': 7n });
   const tree = path.join(dir.path, 'tree');
   await mkdir(tree);
   await save('tree/top.sls', "base: {'*': [db]}");
-  await save('tree/db.sls', "db: {{ salt['colonnade.secret']('db') | yaml_encode }}");
+  const lines = ['db', 'pin'].map(
+    (name) => `${name}: {{ salt['colonnade.secret']('${name}') | yaml_encode }}`,
+  );
+  await save('tree/db.sls', lines.join('\n'));
   const config = {
     module_dirs: [MODULES],
     pillar_roots: { base: [tree] },
@@ -51,7 +60,7 @@ test('Salt compiles a merged pillar with its secret, and gets an error without c
   const compile = () => compilePillar(path.join(dir.path, 'salt'), config, 'web-1');
 
   const { colonnade, ...pillar } = await compile();
-  assert.deepEqual(pillar, { db: 'a "b"\n#c', motd: 'from web', password: 'pässword' });
+  assert.deepEqual(pillar, { db: 'a "b"\n#c', pin: 7, motd: 'from web', password: 'pässword' });
 
   await world.stack.kms.kill('SIGKILL');
   const withoutLookup = await compile();

@@ -138,12 +138,15 @@ test('a rotation changes the policies in its scope, and a rewrap changes none', 
   const user = await write.pillar(WEB, 'user', 'ann');
   await createLookupSecret(world.api, 'login', { user: { '!ref': 'user' }, pin: { '!secret': 7n } }, WEB);
   assert.deepEqual(await ask({ secret: 'login' }), { 'colonnade_secret/login': { user: 'ann', pin: 7n } });
+  const generated = await createLookupSecret(world.api, 'key', { '!generate': { type: 'password' } }, WEB);
   const first = await readDigest('web-1');
   await write.update(user.pid, 'bob');
   const second = await readDigest('web-1');
   await password.rotate('second');
   const third = await readDigest('web-1');
-  assert.equal(new Set([first, second, third]).size, 3);
+  await world.api.call('POST', `/pillars/${generated.pid}/rotate`, {});
+  const fourth = await readDigest('web-1');
+  assert.equal(new Set([first, second, third, fourth]).size, 4);
   assert.equal(await readDigest('db-1'), undefined);
 
   await world.api.call('POST', '/keys/pillars/rotate');
@@ -158,7 +161,7 @@ test('a rotation changes the policies in its scope, and a rewrap changes none', 
     },
     WAIT,
   );
-  assert.equal(await readDigest('web-1'), third);
+  assert.equal(await readDigest('web-1'), fourth);
   assert.deepEqual(await ask({ secret: 'db/password' }), { 'colonnade_secret/db/password': 'second' });
 });
 

@@ -22,6 +22,12 @@ def ext_pillar(minion_id, pillar, root):
     opts = {**__opts__, "pillar_roots": {"base": [root]}}
     return salt.pillar.Pillar(opts, __grains__, minion_id, "base").compile_pillar(ext=False)
 """
+# A runner can compile another minion's pillar in the middle of this one.
+OTHER_MINION = """#!py
+from salt.pillar import Pillar
+def run():
+    return {"other": Pillar(dict(__opts__), {}, "db-1", "base").compile_pillar(ext=False)["a"]}
+"""
 
 
 def build_line(key: str, name: str) -> str:
@@ -93,6 +99,11 @@ class Lookups(unittest.TestCase):
         self.assertEqual({name for name, *_ in self.requests}, {"db"})
         self.assertIn("Upgrade all services", logs.output[0])
         self.assertEqual(Marks(str(self.root)).read("web-1").cause, "bad_request")
+
+    def test_a_nested_compiler_for_another_minion_gets_that_minions_secret(self) -> None:
+        self.write({"tree/top.sls": "base: {'*': [a], web-1: [b]}", "tree/b.sls": OTHER_MINION})
+        result = self.create_compiler().compile_pillar()
+        self.assertEqual((result["a"], result["other"]), ("db of web-1", "db of db-1"))
 
     def test_a_sites_own_module_of_the_same_name_keeps_working(self) -> None:
         self.write({"own/modules/colonnade.py": "def own(): return 1", "tree/b.sls": "b: {{ salt.colonnade.own() }}"})
