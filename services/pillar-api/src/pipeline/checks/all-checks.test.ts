@@ -102,7 +102,7 @@ function importRecord(record: object) {
   return importEstate(deps, { stream, format: 'json', principal, actor, signal, ...flags });
 }
 
-test('an import with the stop of an export waits for the last service of 0.6.0', async () => {
+test('an import with the stop of an export waits for the last service of 0.5.0', async () => {
   const stop = { kind: 'pillar', tgt_type: 'root', name: `${EXPORT_STOP_PILLAR}/web`, value: 1 };
   await assert.rejects(importRecord(stop), /the stops of an export.*Upgrade all services first/u);
 });
