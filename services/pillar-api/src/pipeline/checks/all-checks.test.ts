@@ -96,15 +96,15 @@ test('a new check applies to previews', async () => {
   ]);
 });
 
-function importRecord(record: object) {
+function importRecord(record: object, dryRun = false) {
   const stream = Readable.from([Buffer.from(`${JSON.stringify(record)}\n`)]);
-  const flags = { dryRun: false, replaceSecrets: false, showsEffects: false, confirm: undefined };
+  const flags = { dryRun, replaceSecrets: false, showsEffects: false, confirm: undefined };
   return importEstate(deps, { stream, format: 'json', principal, actor, signal, ...flags });
 }
 
-test('an import with the stop of an export waits for the last service of 0.5.0', async () => {
+test('even a dry run refuses a stop while a service of 0.5.0 is running', async () => {
   const stop = { kind: 'pillar', tgt_type: 'root', name: `${EXPORT_STOP_PILLAR}/web`, value: 1 };
-  await assert.rejects(importRecord(stop), /the stops of an export.*Upgrade all services first/u);
+  await assert.rejects(importRecord(stop, true), /the stops of an export.*Upgrade all services first/u);
 });
 
 test('a new check sees the pillars and the other records of an import', async () => {
