@@ -101,7 +101,7 @@ export function describeFault({ place, cause }: Mismatch, marks: Marks): Install
   const isKeySafe =
     place === 'keyring' && marks.keyring !== undefined && hasSameKey(marks.store, marks.keyring);
   const startOver = marks.keyring
-    ? ` If it is gone for good, restore a backup, or accept the loss by starting pillar-api with START_OVER=${computeStartOverCode(marks)}.`
+    ? ` If it is permanently lost, restore a backup, or accept the loss by starting pillar-api with START_OVER=${computeStartOverCode(marks)}.`
     : '';
   return {
     place,

@@ -1,4 +1,4 @@
-// What pillar-api stops doing while its store, the keyring and the streams don't belong together.
+// Holds back pillar-api's work while its store, the keyring and the streams don't belong together.
 import type { Bus, BusRoute } from '@colonnade/bus';
 import {
   type CallContext,

@@ -27,7 +27,7 @@ export type InstallationDeps = {
   describeKeyring(request: { refresh: boolean }, call: CallContext): Promise<KeyringIdentity>;
 };
 
-/** What this process last saw. */
+/** This process's latest findings. */
 export type InstallationState = {
   store?: StoreMark;
   streams?: StreamsMark | undefined;

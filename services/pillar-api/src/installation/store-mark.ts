@@ -5,7 +5,7 @@ import type { EstateStore } from '@colonnade/estate-store';
 import type { KmsClient } from '../kms/kms.ts';
 import { findUndecryptable } from '../kms/kms-check.ts';
 
-/** What a store knows about itself. It has no `installation` until it has been matched with a keyring. */
+/** A store's own identity. It has no `installation` until it has been matched with a keyring. */
 export type StoreMark = InboxOwner & Pick<ExpectedKeyring, 'key'> & { isImported?: boolean };
 
 const SAMPLES_PER_KEY = 20;
