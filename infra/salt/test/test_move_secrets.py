@@ -18,6 +18,7 @@ from colonnade_salt.lib.move_secrets.lint import find_lookups, find_unquoted
 from colonnade_salt.lib.move_secrets.names import assign_names
 from colonnade_salt.lib.move_secrets.patches import require_patch_path, write_patches
 from colonnade_salt.lib.move_secrets.plan import _find_secrets
+from colonnade_salt.lib.move_secrets.report import _list_warnings
 from colonnade_salt.lib.move_secrets.rewrite import group_by_file, keeps_values, rewrite
 from colonnade_salt.lib.move_secrets.tree_files import read_tree_files
 
@@ -147,7 +148,26 @@ class MoveSecrets(unittest.TestCase):
         texts = {"a.sls": "a: {license: x, token: y}", "private/b.sls": "include: [a]\nb: z"}
         found = self.find(texts, secrets=["a:lic*", "typo"], plain=["a:token"], secret_files=["private.*"])
         self.assertEqual(found, {"a/license": "x", "b": "z"})
-        self.assertEqual(self.finder.unmatched_globs, {"typo"})
+        [problem] = self.finder.describe_unmatched()
+        self.assertRegex(problem, "^secrets=typo matches nothing")
+
+    def test_an_argument_that_matches_nothing_gets_the_right_form(self):
+        for argument, glob, advice in (
+            ("secrets", "license", "did you mean app:license?"),
+            ("plain", "win/pin_password", "did you mean win:pin_password?"),
+            ("plain", "prod/win/pin_password", "did you mean win:pin_password?"),
+            ("plain", "nosuch", "such as db:password"),
+            ("secret_files", "nosuch", "such as private.db"),
+        ):
+            self.find({"a.sls": "app: {license: x}\nwin: {pin_password: y}"}, **{argument: [glob]})
+            [problem] = self.finder.describe_unmatched()
+            self.assertRegex(problem, f"^{argument}={glob} matches nothing: .*{re.escape(advice)}$")
+
+    def test_every_secret_to_rotate_is_named(self):
+        names = self.find({"a.sls": "".join(f"app{index}: {{password: abc}}\n" for index in range(30))})
+        plan = types.SimpleNamespace(files=self.files, secrets=self.secrets)
+        warnings = _list_warnings(plan, types.SimpleNamespace(collect=lambda _: []), [])
+        self.assertEqual([warning.split(": ")[1].split(", ") for warning in warnings], [sorted(names)] * 2)
 
     def test_each_line_that_stays_is_named(self):
         texts = {

@@ -13,6 +13,7 @@ import yaml
 from ..export.known_secrets import KnownSecrets
 from ..export.secret_guess import embedded_secrets, is_doubtful_path, looks_random, looks_secret
 from ..export.values import ENCRYPTED, matches_any
+from ..export.wording import some_of
 from ..outline import NoOutline, to_outline
 from .scalars import (
     EXPRESSION,
@@ -70,7 +71,9 @@ class SecretFinder:
     def __init__(self, selection: Selection, decrypt: Callable[[Any], Any]) -> None:
         self._selection, self._decrypt = selection, decrypt
         self.known = KnownSecrets()
-        self.unmatched_globs = {*selection.secrets, *selection.secret_files}
+        self._unmatched_globs = {*selection.secrets, *selection.secret_files}
+        self._unmatched_plain = set(selection.plain)
+        self._paths: set[tuple[str, ...]] = set()
         # The reason for each location.
         self.not_moved: dict[str, str] = {}
         self.looks_random: list[str] = []
@@ -96,13 +99,37 @@ class SecretFinder:
             self._report_leftovers(file)
         return movable
 
+    def describe_unmatched(self) -> Iterator[str]:
+        for glob in sorted(self._unmatched_globs):
+            if glob in self._selection.secrets:
+                yield f"secrets={glob} matches nothing: {self._suggest_paths(glob)}"
+            else:
+                yield f"secret_files={glob} matches nothing: name a file as the top file does, such as private.db"
+        for glob in sorted(self._unmatched_plain):
+            yield f"plain={glob} matches nothing: {self._suggest_paths(glob)}"
+
+    def _suggest_paths(self, glob: str) -> str:
+        """Recognize a nested key without its parents, and a secret's name, which has slashes and may have a prefix."""
+        wanted = glob.replace("/", ":")
+        paths = {":".join(keys).replace(EXPRESSION, "*") for keys in self._paths}
+        similar = {path for path in paths if matches_any(f":{path}", [f"*:{wanted}"])}
+        if similar := (similar or {path for path in paths if wanted.endswith(f":{path}")}) - {glob}:
+            return f"did you mean {some_of(similar)}?"
+        return "give the value's whole path, with colons between the keys, such as db:password"
+
+    def _is_named_plain(self, scalar: Scalar) -> bool:
+        globs = _match_keys(scalar, self._selection.plain)
+        self._unmatched_plain -= globs
+        return bool(globs)
+
     def _read_file(self, file: TreeFile) -> Iterator[Occurrence]:
         self._handled[file] = []
         if file.name == "top.sls" or not (file.is_patchable or file.name.endswith((".yaml", ".yml", ".json", ".sls"))):
             return
         strings = find_jinja_strings(file.text) if file.is_template else ()
         for scalar in sorted([*find_scalars(file.blanked), *strings], key=lambda scalar: scalar.start):
-            is_plain = _match_keys(scalar, self._selection.plain) and not _match_keys(scalar, self._selection.secrets)
+            self._paths.update(scalar.keys[: index + 1] for index in range(len(scalar.keys)))
+            is_plain = self._is_named_plain(scalar) and not _match_keys(scalar, self._selection.secrets)
             if is_plain and not ENCRYPTED.search(file.text, scalar.start, scalar.end):
                 self._handled[file].append(scalar)
             elif scalar.keys != ("include",):
@@ -174,7 +201,7 @@ class SecretFinder:
         globs = _match_keys(scalar, self._selection.secrets)
         for name in (file.name, file.stem, file.stem.replace("/", ".")) if not scalar.is_jinja_string else ():
             globs.update(glob for glob in self._selection.secret_files if matches_any(name, [glob]))
-        self.unmatched_globs -= globs
+        self._unmatched_globs -= globs
         return bool(globs) or looks_secret(scalar.keys, str(value)) or is_doubtful_path(scalar.keys, str(value))
 
     def _report_leftovers(self, file: TreeFile) -> None:
@@ -183,7 +210,7 @@ class SecretFinder:
         for scalar in self._handled[file]:
             text = text[: scalar.start] + " " * (scalar.end - scalar.start) + text[scalar.end :]
         for scalar in find_named_literals(text) if file.is_template else ():
-            is_plain = _match_keys(scalar, self._selection.plain)
+            is_plain = self._is_named_plain(scalar)
             if not is_plain and looks_secret(scalar.keys, text[scalar.start : scalar.end]):
                 reason = "the value is part of a Jinja expression: create the secret, and write its lookup by hand"
                 self.not_moved.setdefault(file.locate(scalar.start), reason)

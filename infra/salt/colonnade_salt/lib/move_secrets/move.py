@@ -49,9 +49,7 @@ def move_secrets(opts: dict[str, Any], token_file: str, patch: object, **argumen
     trees = [tree for minion in (any_minion, *minions) for tree in minion["trees"]]
     plan, proof = plan_move(opts, choices, minions, trees, store)
     known = plan.finder.known
-    unmatched = sorted(plan.finder.unmatched_globs)
-    problems = [f"secrets= or secret_files= matches nothing: {glob}" for glob in unmatched]
-    if problems := [*listed(proof.group_errors()), *problems]:
+    if problems := [*listed(proof.group_errors()), *plan.finder.describe_unmatched()]:
         return known.masked(failed(_NOTHING_IMPORTED, problems))
     report = describe_move(plan, proof, store.pids)
     if not any("colonnade" in entry for entry in opts["ext_pillar"] or []):

@@ -51,8 +51,12 @@ def _list_warnings(plan: Plan, proof: Proof, stored: Collection[str]) -> Iterato
     for secret in plan.secrets:
         by_value.setdefault((secret.file.env, repr(secret.value)), set()).add(secret.name)
     for names in (names for names in by_value.values() if len(names) > 1):
-        yield f"these secrets have the same value, so you may have to rotate them together: {some_of(names)}"
+        yield f"these secrets have the same value, so you may have to rotate them together: {_join(names)}"
     if readable := {secret.name for secret in plan.secrets if not secret.was_encrypted}:
-        yield f"these secrets stay readable in the patch and in git's history, so rotate them: {some_of(readable)}"
+        yield f"these secrets stay readable in the patch and in git's history, so rotate them: {_join(readable)}"
     if unsteady := set(proof.collect("unsteady")):
         yield f"values that change with each rendering were not compared, in: {some_of(unsteady)}"
+
+
+def _join(names: Collection[str]) -> str:
+    return ", ".join(sorted(names))
