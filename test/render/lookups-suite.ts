@@ -132,6 +132,14 @@ export async function testLookupSecrets(
       assert.match(piped, /\(hidden\) !sealed/u);
       assert.doesNotMatch(piped, /Paste/u);
       assert.match(
+        await run(`pillar create smtp ${SCOPE}`, { stdin: 'x', expected: 7 }),
+        /Name it colonnade_secret\/smtp,/u,
+      );
+      assert.match(
+        await run(`pillar replace db ${SCOPE}`, { stdin: 'x', expected: 3 }),
+        /did you mean "colonnade_secret\/db"/u,
+      );
+      assert.match(
         await run(`pillar create colonnade_secret/x ${SCOPE} --value y`, { expected: 2 }),
         /command line/u,
       );

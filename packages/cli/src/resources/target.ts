@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { ListResponseItem, TypedApiClient } from '@colonnade/api-client';
-import { ColonnadeError, parseEnv } from '@colonnade/contracts';
+import { ColonnadeError, LOOKUP_PILLAR_PREFIX, parseEnv } from '@colonnade/contracts';
 import { isGeneratedPillarName } from '@colonnade/value/outline';
 import type { OptionSpec } from '../command.ts';
 import { NotFoundWithHint, usageError } from '../errors.ts';
@@ -115,21 +115,20 @@ export async function resolvePid(
     if (!PID_PATTERN.test(pillar)) await rejectBareName(api, pillar);
     return pillar;
   }
-  const pid =
-    target.tgt_type === 'collection'
-      ? await findInCollection(api, target.collection_id, pillar)
-      : await findInList(api, target, pillar).catch((error: ColonnadeError) => {
-          // The history keeps the generated values of a deleted minion.
-          if (error.code === 'unknown_minion' && isGeneratedPillarName(pillar)) return undefined;
-          throw error;
-        });
+  const pid = await findInTarget(api, target, pillar);
   if (pid !== undefined) return pid;
   const lastDeleted = (await findDeleted(api, pillar)).find((candidate) =>
     isDeepStrictEqual(getPillarTarget(candidate), target),
   );
   if (lastDeleted !== undefined && orDeleted) return lastDeleted.pid;
   const reason = `${describeTarget(target)} has no pillar "${pillar}"`;
-  if (lastDeleted === undefined) throw new ColonnadeError('not_found', reason);
+  if (lastDeleted === undefined) {
+    const prefixed = LOOKUP_PILLAR_PREFIX + pillar;
+    // A failed search for a hint must not hide the real error.
+    if (await findInTarget(api, target, prefixed).catch(() => undefined))
+      throw new NotFoundWithHint(`${reason}; did you mean "${prefixed}"?`);
+    throw new ColonnadeError('not_found', reason);
+  }
   const deletionText = `${lastDeleted.by} deleted it at ${lastDeleted.at} (pid ${lastDeleted.pid})`;
   const advice = isGeneratedPillarName(pillar)
     ? `an admin can read it with "colonnade pillar reveal ${lastDeleted.pid}"`
@@ -195,6 +194,15 @@ function formatTargetOptions(pillar: PillarTargetFields & { pid: string }): stri
   if (target.tgt_type === 'minion') return `--minion ${target.minion_id} --master ${target.master}`;
   if ('env' in target) return `--env ${target.env}`;
   return target.tgt_type === 'root' ? '--base' : `--collection ${target.collection_id}`;
+}
+
+async function findInTarget(api: TypedApiClient, target: Target, name: string): Promise<string | undefined> {
+  if (target.tgt_type === 'collection') return await findInCollection(api, target.collection_id, name);
+  return await findInList(api, target, name).catch((error: ColonnadeError) => {
+    // The history keeps the generated values of a deleted minion.
+    if (error.code === 'unknown_minion' && isGeneratedPillarName(name)) return undefined;
+    throw error;
+  });
 }
 
 async function findInList(

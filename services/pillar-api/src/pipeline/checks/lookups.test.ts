@@ -13,11 +13,15 @@ const hide = (value: Value) => ({
 });
 const secret = hide({ '!secret-ref': 'other' });
 
-async function check(record: object, rows: object[] = [], serve = 'live'): Promise<string> {
-  const store = { listOutlines: async () => ({ rows }), listMasters: async () => [{ serve }] };
+async function check(record: object, rows: object[] = [], serve = 'live', door = 'pillar'): Promise<string> {
+  const store = {
+    listOutlines: async () => ({ rows }),
+    listPillars: async () => ({ rows }),
+    listMasters: async () => [{ serve }],
+  };
   const findings = await lookupCheck.run(
     { store } as never,
-    { records: [{ kind: 'pillar', ...record }] } as never,
+    { door, records: [{ kind: 'pillar', ...record }] } as never,
   );
   return findings.map(({ error, detail }) => `${error ? 'refused' : 'warning'}: ${detail}`).join('\n');
 }
@@ -28,6 +32,21 @@ test('a visible name with the prefix is refused only if it is new and the estate
   assert.match(await check({ before: secret, after: visible }, [secret]), /^refused/u);
   assert.match(await check({ after: visible, isRestored: true }, [secret]), /^warning/u);
   assert.equal(await check({ before: visible, after: visible }, [secret]), '');
+});
+
+test('a collection of lookup secrets refuses its first visible pillar', async () => {
+  const stray = { ...visible, name: 'smtp/password', tgtType: 'collection', tgtId: 'north.secrets' };
+  const hidden = { ...stray, ...secret, name: 'other' };
+  for (const name of ['smtp/password', 'colonnade_secrets/smtp/password'])
+    assert.match(
+      await check({ after: { ...stray, name } }, [secret, hidden]),
+      /^refused: .* colonnade_secret\/smtp\/password,/u,
+    );
+  assert.match(await check({ after: stray, isRestored: true }, [secret]), /^warning/u);
+  assert.match(await check({ after: stray }, [secret], 'live', 'import'), /^warning/u);
+  for (const rows of [[], [hidden], [secret, stray]]) assert.equal(await check({ after: stray }, rows), '');
+  for (const after of [hidden, { ...stray, tgtId: 'web' }, { ...stray, tgtType: 'minion' }])
+    assert.equal(await check({ after }, [secret]), '');
 });
 
 test('a secret that is unencrypted or cannot be looked up gets a warning', async () => {

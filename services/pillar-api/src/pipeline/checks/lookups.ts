@@ -22,12 +22,14 @@ type Store = ChangeCheckDeps['store'];
 
 export const lookupCheck: ChangeCheck = {
   name: 'lookups',
-  finds: 'a pillar named `colonnade_secret/…` that is visible or unencrypted, or that cannot be looked up',
+  finds:
+    'a pillar named `colonnade_secret/…` that is visible or unencrypted, or that cannot be looked up, and the first visible pillar in `MASTER.secrets`',
   reads: 'minions',
-  async run({ store }, { records }) {
+  async run({ store }, { door, records }) {
     const pillars = filterChangesByKind(records, 'pillar');
     return [
       ...(await checkVisibility(store, pillars)),
+      ...(await checkSecretCollections(store, pillars, door === 'import')),
       ...pillars.flatMap(({ after }) => (after && isLookupSecret(after) ? checkContent(after) : [])),
       ...(await checkMasters(store, records)),
     ];
@@ -54,6 +56,44 @@ async function checkVisibility(
     if (!usesLookups || isRestored) return { pillarenv, name, detail };
     return { pillarenv, name, detail, error: new ColonnadeError('unprocessable', detail) };
   });
+}
+
+/** Catches a forgotten or misspelled prefix in `MASTER.secrets`, which contains all of a master's minions. */
+async function checkSecretCollections(
+  store: Store,
+  pillars: readonly PillarRecordChange[],
+  isImport: boolean,
+): Promise<ChangeFinding[]> {
+  const candidates = pillars.flatMap(({ after, isRestored }) => {
+    if (after?.tgtType !== 'collection' || !after.tgtId.endsWith('.secrets')) return [];
+    return isHidden(after) || getLookupName(after.name) !== undefined ? [] : { ...after, isRestored };
+  });
+  const findings: ChangeFinding[] = [];
+  for (const [collection, visible] of Map.groupBy(candidates, ({ tgtId }) => tgtId)) {
+    if (!(await isOnlyForLookups(store, collection))) continue;
+    for (const { pillarenv, name, isRestored } of visible) {
+      const suggestion = LOOKUP_PILLAR_PREFIX + name.replace(/^colonnade[^/]*\//iu, '');
+      const detail = `${collection} holds lookup secrets, but ${name} is an ordinary pillar, which every minion in the collection receives. Name it ${suggestion}, or put it in another collection`;
+      if (isImport || isRestored) findings.push({ pillarenv, name, detail });
+      else findings.push({ pillarenv, name, detail, error: new ColonnadeError('unprocessable', detail) });
+    }
+  }
+  return findings;
+}
+
+async function isOnlyForLookups(store: Store, tgtId: string): Promise<boolean> {
+  const readPage: Store['listOutlines'] = (page) =>
+    setImmediate().then(() => store.listPillars({ tgtTypes: ['collection'], tgtId }, page));
+  let hasSecrets = false;
+  for await (const pillar of iterateRows(readPage)) {
+    if (!isHidden(pillar)) return false;
+    hasSecrets ||= isLookupSecret(pillar);
+  }
+  return hasSecrets;
+}
+
+function isHidden({ isSecret, value }: Pick<PillarDraft, 'isSecret' | 'value'>): boolean {
+  return isSecret && readOutline(value)?.hidden === true;
 }
 
 function checkContent(secret: PillarDraft): ChangeFinding[] {
