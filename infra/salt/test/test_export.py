@@ -96,7 +96,7 @@ def given_by_rules(plan, minion, grains):
 
 def import_without_salt(module, *others):
     """Import a module of the export with mocks for Salt and for some of our ``others``."""
-    names = ["salt", "salt.loader", "salt.utils", "salt.utils.minions"]
+    names = ["salt", "salt.config", "salt.loader", "salt.utils", "salt.utils.minions"]
     names += [f"colonnade_salt.lib.{one}" for one in others]
     with mock.patch.dict(sys.modules, {name: mock.Mock() for name in names}):
         return importlib.import_module(f"colonnade_salt.lib.export.{module}")
