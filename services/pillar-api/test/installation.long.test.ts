@@ -42,8 +42,11 @@ test('an import replaces a lost store, and START_OVER a lost keyring', async () 
   const merger = await world.bus.connectAs('pillar-merger');
   assert.ok((await merger.request(estateGetIncarnation, {}, startCall(30_000))).incarnation);
 
-  await restartOnNewStore();
+  await restartOnNewStore({ START_OVER: 'typo' });
   assert.match((await eventually('the lost store', findProblem)).title, /store is empty/u);
+  await eventually('the wrong code', async () =>
+    (await findProblem())?.detail.includes('not the one for this loss'),
+  );
   await importExport('?dry_run=true');
   assert.equal(await writeSecret('second'), 'installation_mismatch');
   await importExport();

@@ -24,13 +24,13 @@ export type Marks = {
 const PLACES = {
   store: {
     title: 'The store is empty or belongs to another installation',
-    effect: 'Nothing is encrypted, delivered or deleted',
+    effect: 'New secrets are refused, and nothing is delivered or deleted',
     advice:
       'Check STORE_URL and its volume, put the real store back, and restart pillar-api and pillar-merger',
   },
   keyring: {
     title: 'The keyring is lost, outdated or belongs to another installation',
-    effect: 'Nothing is encrypted',
+    effect: 'New secrets are refused',
     advice: 'Check KMS_STATE_DIR and its volume, put the real keyring back, and restart crypto-kms',
   },
   streams: {
@@ -96,12 +96,17 @@ export function computeStartOverCode({ store, keyring, streams }: Marks): string
   return createHash('sha256').update(JSON.stringify(found)).digest('hex').slice(0, 12);
 }
 
-export function describeFault({ place, cause }: Mismatch, marks: Marks): InstallationFault {
+export function describeFault(
+  { place, cause }: Mismatch,
+  marks: Marks,
+  givenCode?: string,
+): InstallationFault {
   const { title, effect, advice } = PLACES[place];
   const isKeySafe =
     place === 'keyring' && marks.keyring !== undefined && hasSameKey(marks.store, marks.keyring);
+  const wrongCode = givenCode === undefined ? '' : ' The code that is set now is not the one for this loss.';
   const startOver = marks.keyring
-    ? ` If it is permanently lost, restore a backup, or accept the loss by starting pillar-api with START_OVER=${computeStartOverCode(marks)}.`
+    ? ` If it is permanently lost, restore a backup, or accept the loss by starting pillar-api with START_OVER=${computeStartOverCode(marks)}.${wrongCode}`
     : '';
   return {
     place,

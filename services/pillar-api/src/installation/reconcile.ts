@@ -59,7 +59,7 @@ export async function reconcileMarks(
   if (mismatch !== undefined && !refresh) return await reconcileMarks(deps, state, true);
   if (keyring === undefined && state.fault !== undefined && state.fault.place !== 'streams') return;
   if (keyring === undefined || (mismatch !== undefined && !isAccepted(deps, state, marks))) {
-    state.fault = mismatch && describeFault(mismatch, marks);
+    state.fault = mismatch && describeFault(mismatch, marks, deps.config.startOver);
     return;
   }
   const mark = buildMark(marks, keyring, mismatch !== undefined);
