@@ -8,7 +8,7 @@ export async function fetchInstallationId(
   { out }: Session,
 ): Promise<string | undefined> {
   try {
-    return (await api.tryCall('GET /health', {}))?.installation_id;
+    return (await api.call('GET /health', {})).installation_id;
   } catch (error) {
     if (!(error instanceof ColonnadeError)) throw error;
     out.note(
