@@ -80,6 +80,8 @@ async function advanceMinutes(minutes: number): Promise<void> {
   await waitUntilPasses('the new date', async () =>
     assert.ok(Date.parse((await health.fetchReport()).at) >= dueMs),
   );
+  // A listing makes the date guard see this step. Otherwise, two steps can look like one jump, which ages no minion.
+  await list('unseen_s=1');
 }
 
 for (const host of ['a', 'b']) {
@@ -212,6 +214,8 @@ test('a lost refresh is handed back after ten minutes, and is a warning after an
   assert.doesNotMatch(await health.fetchWarningText(), /followed/u);
   await advanceMinutes(50);
   await waitForWarning(/No minion of the master lab has followed the refresh/u);
+  // The merger dates the next requests, and accepts a sealed report only once it has the new date too.
+  await runUntilSuccess('a');
   await refreshAll();
   assert.doesNotMatch(await health.fetchWarningText(), /followed/u);
   assert.deepEqual(await list('master=lab&unseen_s=3000'), ['ssh-host']);

@@ -8,7 +8,10 @@ import { waitFor } from './wait-for.ts';
 export type FaultyHost = AsyncDisposable & {
   /** The variables that put a service on this host. */
   env: Record<string, string>;
-  /** Makes the date wrong by this much, until it is set to 0. Processes notice within a quarter of a second. */
+  /**
+   * Makes the date wrong by this much, until it is set to 0. Each process notices by itself, within a quarter of a
+   * second. Its date guard may look only every five seconds, and takes all the steps in between for one.
+   */
   setClockAhead(ms: number): Promise<void>;
   /** Advances both the date and the monotonic clock, and runs the jobs that become due. Calls in flight may time out. */
   advanceTime(ms: number): Promise<void>;
