@@ -19,6 +19,14 @@ const skip = await skipWithoutCluster();
 const SMALL = { size: 'small', exchange: true };
 const IN_NINE_DAYS = '--import=data:text/javascript,Date.now=(now=>()=>now()+9*864e5)(Date.now)';
 const COUNT_HOOK_RUNS = 'kubectl exec hook-runner-0 -- grep -c ran /var/lib/colonnade/hook-runner/ran';
+const TRACES_OF_SERVICES = [
+  { kind: 'Secret', metadata: { name: 'pillar-api' } },
+  {
+    kind: 'PersistentVolumeClaim',
+    metadata: { name: 'state-crypto-kms-0' },
+    spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } },
+  },
+];
 
 describe('an installation in Kubernetes', { skip, timeout: 1_800_000 }, () => {
   const resources = new AsyncDisposableStack();
@@ -173,6 +181,19 @@ printf s3cret | colonnade pillar create first --root --secret; colonnade pillar 
     assert.partialDeepStrictEqual(await master.compilePillar('web-9', { roles: ['web'] }), {
       db_password: 'hunter2',
     });
+    await t.test('health and doctor name it if it keeps asking after it was deleted', async () => {
+      // Whether the minion is registered by now makes no difference.
+      await site.run(
+        'colonnade minion delete north web-9 --yes || true; colonnade master delete north --yes',
+      );
+      const isNamed = async () => {
+        await master.compilePillar('web-9', {}).catch(() => {});
+        assert.match((await site.attempt('colonnade health --json')).stdout, /master north keeps asking/u);
+        return true;
+      };
+      await waitFor('the problem', isNamed, { limitMs: 180_000 });
+      assert.match(await runDoctor(site), /master north keeps asking/u);
+    });
   });
 
   test('the services restart on their own if the CLI is killed', async () => {
@@ -199,8 +220,22 @@ printf s3cret | colonnade pillar create first --root --secret; colonnade pillar 
     await site.writeSiteConfig(SMALL);
     // Kill the first attempt once it has loaded the servers.
     await site.run(`(exec "${process.execPath}" colonnade.cjs backup restore monday >killed.log 2>&1) & pid=$!
-until kubectl -n drill get pvc state-audit-sink-0; do kill -0 $pid; sleep 0.5; done; kill -KILL $pid`);
-    assert.match(await site.run('colonnade backup restore monday --verify 2>&1'), /interrupted restore/u);
+until kubectl -n drill get pvc state-audit-sink-0; do kill -0 $pid || { cat killed.log; exit 1; }; sleep 0.5; done
+kill -KILL $pid`);
+    for (const trace of TRACES_OF_SERVICES) {
+      await site.run(
+        `echo '${JSON.stringify({ apiVersion: 'v1', ...trace })}' >trace.json; kubectl create -f trace.json`,
+      );
+      await site.assertRefused('colonnade backup restore monday', /its volumes may have new data/u);
+      await site.run('kubectl delete -f trace.json');
+    }
+    await site.run('kubectl exec nats-0 -- sh -c "echo kept >/var/lib/colonnade/nats/written-since"');
+    assert.match(
+      await site.run('colonnade backup restore monday --verify 2>&1'),
+      /moving the data of the interrupted restore/u,
+    );
+    await site.run(`grep kept ${await cluster.findVolumeDir('drill', 'state-nats-0')}/replaced-*/nats/written-since
+ls ${await cluster.findVolumeDir('drill', 'state-mongodb-0')}/replaced-*/mongodb`);
     await site.login();
     assert.match(await site.run('colonnade pillar reveal first --root'), /s3cret/u);
     assert.doesNotMatch(await site.run('colonnade pillar list'), /later/u);

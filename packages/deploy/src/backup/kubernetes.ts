@@ -20,17 +20,24 @@ import { getRootKeyId } from '../root-key/keys.ts';
 import { assertRootKeysMatchConfig, deletePlainKeys, protectRootKeys } from '../root-key/protect.ts';
 import { warnAboutUnusedKeys } from '../root-key/unused-secrets.ts';
 import { buildManifestGroups } from '../runtimes/kubernetes/files.ts';
-import { buildServerBackupPod, buildVolumeBackupPod, IN_POD_PROGRAM } from '../runtimes/kubernetes/pods.ts';
+import { buildServerBackupPod, IN_POD_PROGRAM } from '../runtimes/kubernetes/pods.ts';
 import { recordServerLayout } from '../runtimes/kubernetes/server-layout.ts';
 import { VOLUME_OWNER_FILE } from '../runtimes/kubernetes/start.ts';
 import { TLS_ROTATOR_NAME } from '../runtimes/kubernetes/tls-rotator.ts';
 import { buildVolumeClaim, getWorkloadRef } from '../runtimes/kubernetes/workloads.ts';
 import { computeDigest, getErrorMessage } from '../text.ts';
-import { HOOK_LEADER_METRIC_PATTERN, listFoldersToRestore, type StateFolder } from './folders.ts';
-import { discardPartialRestore, readClusterRestoreMark } from './interrupted-in-cluster.ts';
+import { HOOK_LEADER_METRIC_PATTERN, listFoldersToRestore } from './folders.ts';
+import { readClusterRestoreMark, setAsidePartialRestore } from './interrupted-in-cluster.ts';
 import { type BackupManifest, ESTATE_FILE, LAST_BACKUP_FILE, PAUSED_SERVICES } from './manifest.ts';
 import { restoreOperatorFiles } from './operator-files.ts';
-import { type BackupPod, buildLivePodSelector, kubectl, startPod, withoutAbortSignal } from './pods.ts';
+import {
+  type BackupPod,
+  buildLivePodSelector,
+  kubectl,
+  startPod,
+  startVolumePod,
+  withoutAbortSignal,
+} from './pods.ts';
 import { computeRestoreId, RESTORE_MARK_KEY, RESUME_NOTICE } from './restore-mark.ts';
 import type { BackupSource } from './source.ts';
 
@@ -88,7 +95,7 @@ export async function openKubernetesBackupSource(site: Installation): Promise<Ba
         startTar(site, '-xzf', '-', '--no-same-owner', '--no-overwrite-dir', '-C', dir),
       ),
     async saveFolder(folder, file) {
-      await using volume = await startVolumePod(site, folder);
+      await using volume = await startVolumePod(site, buildVolumeClaim(site, folder).metadata.name);
       await saveOutput(volume.start(folder.pack), file);
       // `kubectl exec` can lose the end of a long output, and still succeed.
       await readOutput(startProgram('gzip', ['-t', path.resolve(file)], { signal: site.signal }));
@@ -138,7 +145,7 @@ export async function restoreInCluster(
       `the namespace ${site.config.kubernetes} has volumes already: name a new namespace as "kubernetes", or delete this one`,
     );
   }
-  if (mark?.phase === 'loading') await discardPartialRestore(site, claims);
+  if (mark?.phase === 'loading') await setAsidePartialRestore(site, claims);
   createBridgeKeyOnFirstInstall(site.secrets);
   protectRootKeys(site);
   await restoreOperatorFiles(site, dir);
@@ -176,8 +183,9 @@ const applyManifests = (site: Installation, items: readonly object[]) =>
 
 async function loadVolumes(site: Installation, dir: string, manifest: BackupManifest): Promise<void> {
   for (const folder of listFoldersToRestore(site, manifest)) {
-    await applyManifests(site, [buildVolumeClaim(site, folder)]);
-    await using volume = await startVolumePod(site, folder);
+    const claim = buildVolumeClaim(site, folder);
+    await applyManifests(site, [claim]);
+    await using volume = await startVolumePod(site, claim.metadata.name);
     // Without an owner, the volume would be taken for one from 0.5.0, whose Secret may still be in the namespace.
     const unpack = `${folder.unpack}; echo ${getRootKeyId(site)} >${VOLUME_OWNER_FILE}`;
     await readOutput(volume.start(unpack), createReadStream(path.join(dir, folder.file)));
@@ -220,11 +228,6 @@ export async function requireMatchingClusterRootKey(site: Installation): Promise
     'misconfigured',
     `the namespace ${site.config.kubernetes} has another root key than ${site.secrets.path('root-key')}: check "kubectl config current-context"`,
   );
-}
-
-function startVolumePod(site: Installation, folder: StateFolder) {
-  const { name } = buildVolumeClaim(site, folder).metadata;
-  return startPod(site, `backup-${name}`, buildVolumeBackupPod(site, name));
 }
 
 /**

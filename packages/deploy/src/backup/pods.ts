@@ -5,7 +5,12 @@ import type { Installation } from '../installation.ts';
 import { readOutput } from '../program.ts';
 import { retryWithProgress } from '../retry.ts';
 import { buildPodTemplate, type PodSpec } from '../runtimes/kubernetes/pod-settings.ts';
-import { BACKUP_HEARTBEAT_FILE, buildSelector, NAME_LABEL } from '../runtimes/kubernetes/pods.ts';
+import {
+  BACKUP_HEARTBEAT_FILE,
+  buildSelector,
+  buildVolumeBackupPod,
+  NAME_LABEL,
+} from '../runtimes/kubernetes/pods.ts';
 import { getErrorMessage } from '../text.ts';
 import { PAUSE_HEARTBEAT_TIMEOUT_S } from './manifest.ts';
 
@@ -88,3 +93,7 @@ export async function startPod(site: Installation, name: string, spec: PodSpec):
   );
   return { start, detach, [Symbol.asyncDispose]: remove };
 }
+
+/** Starts a pod that mounts the volume of a stopped part. @throws ColonnadeError `unavailable` */
+export const startVolumePod = (site: Installation, claimName: string): Promise<BackupPod> =>
+  startPod(site, `backup-${claimName}`, buildVolumeBackupPod(site, claimName));
