@@ -313,7 +313,7 @@ ${containers[0].command.map(shellQuote).join(' ').replace('/site/secrets/', '')}
 });
 
 describe('commands that ask the cluster', { skip: skipWithoutPrograms('openssl') }, () => {
-  test('a restore deletes only volumes that hold part of a backup', async (t) => {
+  test('a repeated restore moves the partial data aside, and deletes only pending claims', async (t) => {
     const folder = await createFolder(t);
     fakeProgram(
       t,
@@ -324,6 +324,9 @@ describe('commands that ask the cluster', { skip: skipWithoutPrograms('openssl')
 *'patch '*'"restore"'*) echo "$*" | cut -d '"' -f 6 | tr -d '\\n' >mark ;;
 *'get '*--output=name) echo "$*" | grep -oFf services || true ;;
 *'delete pvc'*) echo "$*" >>deleted ;;
+*'get pvc/state-redis-0 '*) echo Pending ;;
+*'get pvc/'*) echo Bound ;;
+*/var/lib/*) shift $(($# - 1)); sh -ec "$(echo "$1" | sed 's|/var/lib/colonnade|volume|g')" ;;
 *' load '*) cat >/dev/null; [ -e works ] ;;
 *--output=json) echo '{"spec":{},"status":{"readyReplicas":9}}' ;;
 *) cat >/dev/null ;;`,
@@ -332,19 +335,25 @@ describe('commands that ask the cluster', { skip: skipWithoutPrograms('openssl')
     const restore = () => restoreInCluster(folder.open(), folder.getPath(''), manifest as never, false);
     await folder.sh(`touch ${ESTATE_FILE} claims mark services deleted`);
     await assert.rejects(restore(), /pod backup/u);
-    await folder.sh('echo pvc/state-nats-0 pvc/theirs >claims; touch works');
+    await folder.sh(`echo pvc/state-nats-0 pvc/state-redis-0 pvc/theirs >claims
+mkdir -p volume/nats; touch works volume/nats/data volume/.owner`);
     for (const trace of ['deployments/pillar-api', 'secrets/pillar-api']) {
       await folder.sh(`echo ${trace} >services`);
       await assert.rejects(restore(), /may have new data/u);
     }
     await folder.sh(': >services');
     await restore();
-    // The data is complete, so this run must neither load nor delete it.
-    await folder.sh('rm works');
+    assert.deepEqual(folder.read('deleted').match(/pvc\S+/gu), ['pvc/state-redis-0']);
+    await folder.sh('cd volume && ls replaced-*/nats/data replaced-*/.owner && mkdir nats');
+    // The data is complete, so this run must neither load nor move it.
+    await folder.sh('rm works; : >deleted');
     await restore();
     await folder.sh(': >mark');
     await assert.rejects(restore(), /has volumes already/u);
-    assert.deepEqual(folder.read('deleted').match(/pvc\S+/gu), ['pvc/state-nats-0']);
+    await folder.sh('printf loading >mark; echo pvc/state-crypto-kms-0 >>claims');
+    await assert.rejects(restore(), /may have new data/u);
+    assert.equal(folder.read('deleted'), '');
+    assert.ok(existsSync(folder.getPath('volume/nats')));
   });
 
   test('--delete-plain-key warns unless crypto-kms runs with the protected key', async (t) => {
