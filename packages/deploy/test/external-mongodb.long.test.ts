@@ -75,6 +75,11 @@ test('a shared replica set', { skip: await skipWithoutMongod() }, async (t) => {
     await saveEstate(site, dir.path);
     await db.collection('colonnade_notes').deleteMany();
     assert.equal(await isEstateRestored(site, dir.path), false);
+    // The restore has to wait for the lock of a run that was killed.
+    const { matchedCount } = await db
+      .collection<{ _id: string }>('colonnade_leases')
+      .updateOne({ _id: 'colonnade:migration' }, { $set: { expires_at: new Date(Date.now() + 3000) } });
+    assert.equal(matchedCount, 1);
     await restoreEstate(site, dir.path);
     assert.equal(await isEstateRestored(site, dir.path), true);
     await assert.rejects(assertDatabaseBelongsTo(site, 'ours'), /theirs/u);

@@ -1,5 +1,5 @@
 export { checkTaskTransition, isEndState, isLiveTask } from '@colonnade/contracts/basics';
-export type { ArchiveTable } from './copy/archive.ts';
+export { type ArchiveTable, TargetLockedError } from './copy/archive.ts';
 export { type CopyOptions, type CopyReport, copyStore } from './copy/copy-store.ts';
 export { createEstateDateStore, createExpectedServiceStore } from './lease-backed.ts';
 export { type EstateLocation, openEstateReader, openEstateStore, parseEstateLocation } from './location.ts';

@@ -2,14 +2,19 @@ import { createReadStream, existsSync, statSync } from 'node:fs';
 import { chmod, copyFile, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { formatQuantity } from '@colonnade/contracts';
-import { type CopyReport, copyStore, type EstateLocation, openSqliteSource } from '@colonnade/estate-store';
+import {
+  type CopyReport,
+  copyStore,
+  type EstateLocation,
+  openSqliteSource,
+  TargetLockedError,
+} from '@colonnade/estate-store';
 import { retry } from '@colonnade/service-kit/retry';
 import { downloadFromHost, runOnHost } from '../hosts/shell.ts';
 import { getStateDir, type Installation, usesSqlite } from '../installation.ts';
 import { hasEstate } from '../servers/external-mongodb.ts';
 import { getMongodbEstateLocation } from '../servers/mongodb.ts';
 import { createTempDir } from '../temp-dir.ts';
-import { getErrorMessage } from '../text.ts';
 import { createDamageError } from './damage.ts';
 import { ESTATE_FILE } from './manifest.ts';
 
@@ -61,7 +66,7 @@ export async function restoreEstate(site: Installation, dir: string): Promise<vo
       createReadStream(toSqliteLocation(dir).path),
     ));
   }
-  const isTransient = (error: unknown) => getErrorMessage(error).includes('its lock expires');
+  const isTransient = (error: unknown) => error instanceof TargetLockedError;
   await retry({ timeoutMs: LOCK_TIMEOUT_MS, pause: 2000, signal: site.signal, isTransient }, () =>
     copyFromBackup(dir, getMongodbEstateLocation(site)),
   );
