@@ -65,6 +65,17 @@ echo 'settings: {hook-runner: {LOG_LEVEL: debug}}' >>colonnade.yaml`);
     await operator.run('printf foreign | colonnade pillar create password --root --secret');
   });
 
+  test('doctor names the master that keeps asking the empty estate', async () => {
+    const problem = /master salt-east keeps asking.*backup restore/su;
+    const isNamed = async () => {
+      await compileInSalt(operator, 'salt-east', 'web-1');
+      assert.match((await operator.attempt('colonnade health --json')).stdout, problem);
+      return true;
+    };
+    await waitFor("health's problem", isNamed, LONG_WAIT);
+    assert.match((await operator.attempt('colonnade doctor 2>&1')).stdout, problem);
+  });
+
   test('refuses to complete a restore that lacks the keys', async () => {
     assert.ok(await site.killAfter('colonnade backup restore backup --replace --yes', /estate[.]db/u));
     await host.sh('cd /var/lib/colonnade; mv replaced-* foreign');
