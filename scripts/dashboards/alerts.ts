@@ -17,6 +17,6 @@ function formatAlertRule({ name, alert, summary, rule }: ProblemDefinition): str
         labels: { severity: ${rule?.severity ?? "'{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}'"} }
         annotations:
           summary: ${JSON.stringify(summary.replace('@', `{{ $labels.${rule?.label ?? 'about'} }}`))}
-          runbook: ${rule?.runbook ?? 'docs/reference/health.md'}
+          runbook: docs/reference/health.md#${alert.toLowerCase()}
 `;
 }

@@ -1,5 +1,10 @@
 import { formatQuantity } from '../../packages/contracts/src/index.ts';
-import { ALL_CHECKS, EVIDENCE_SOURCES, listProblemDefinitions } from '../../packages/health/src/index.ts';
+import {
+  ALL_CHECKS,
+  EVIDENCE_SOURCES,
+  listProblemDefinitions,
+  type ProblemDefinition,
+} from '../../packages/health/src/index.ts';
 import { inlineCode, renderPage, renderTable } from './markdown.ts';
 
 const TIME_UNITS = [
@@ -10,22 +15,31 @@ const TIME_UNITS = [
 ] as const;
 
 export function renderHealthPage(): string {
-  const rows = listProblemDefinitions().map(({ name, alert, when, needs, limits }) => [
-    inlineCode(name),
-    inlineCode(alert),
-    when.replaceAll(/\{(\w+)\}/gu, (_, limit: string) => describeLimit(limit, limits?.[limit])),
-    needs.map((evidence) => EVIDENCE_SOURCES[evidence]).join(', '),
-  ]);
   const warnings = ALL_CHECKS.flatMap(({ name, warnsWhen }) =>
     warnsWhen ? [[inlineCode(name), warnsWhen]] : [],
   );
   return renderPage(
     'Health checks',
     '[`colonnade health`](../operate/monitoring.md) runs these checks, and each one has an alert. If a check cannot get the evidence that it needs, a problem says so and lists the check as `unknown`.',
-    renderTable(['check', 'alert', 'reports a problem when', 'needs'], rows),
-    'These checks add to `warnings` instead, and share the alert `HealthWarns`.',
+    'When an alert fires, start with `colonnade health`, which names what is affected. Troubleshooting says [where the logs are](../operate/troubleshooting.md#where-the-logs-are).',
+    ...listProblemDefinitions().flatMap(renderProblem),
+    '## HealthWarns',
+    'These checks add to `warnings` instead, and share one alert. Run `colonnade health` to read the warning, which says what to do.',
     renderTable(['check', 'warns when'], warnings),
   );
+}
+
+function renderProblem({ name, alert, when, needs, limits, remedy }: ProblemDefinition): string[] {
+  const condition = when.replaceAll(/\{(\w+)\}/gu, (_, limit: string) =>
+    describeLimit(limit, limits?.[limit]),
+  );
+  const evidence = new Intl.ListFormat('en-US').format(needs.map((source) => EVIDENCE_SOURCES[source]));
+  const check = evidence === '' ? inlineCode(name) : `${inlineCode(name)}, which needs ${evidence},`;
+  return [
+    `## ${alert}`,
+    `The check ${check} reports a problem when ${condition}.`,
+    `**What to do:** ${remedy}`,
+  ];
 }
 
 function describeLimit(name: string, value: number | undefined): string {

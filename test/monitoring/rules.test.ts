@@ -39,14 +39,14 @@ test('each alert names a section of the manual', () => {
   assert.ok(alerts.length > 0);
   for (const alert of alerts) {
     const [, page, anchor] = /runbook: ([^#\s]+)(?:#(\S+))?/u.exec(alert) ?? [];
-    assert.ok(page, alert);
+    assert.ok(page && anchor, alert);
     const anchors = findCaptures(read(page), /^#+ (.+)$/gmu).map((title) =>
       title
         .toLowerCase()
         .replace(/[^\w -]/gu, '')
         .replaceAll(' ', '-'),
     );
-    assert.ok(anchor === undefined || anchors.includes(anchor), `${page} has no #${anchor}`);
+    assert.ok(anchors.includes(anchor), `${page} has no #${anchor}`);
   }
 });
 
@@ -72,11 +72,16 @@ test('the dashboards match the output of npm run generate', () => {
   }
 });
 
-test('each health check has an alert and a row in the manual', () => {
+test('each health check has an alert that links to its own remedy', () => {
   const rules = read('infra/monitoring/alerts.yaml');
   assert.equal(rules, withHealthAlerts(rules), 'run npm run generate');
-  for (const { name: check, alert } of listProblemDefinitions())
-    assert.ok(read('docs/reference/health.md').includes(`| \`${check}\` | \`${alert}\` |`), check);
+  const sections = read('docs/reference/health.md').split('\n## ');
+  for (const { name: check, alert, remedy } of listProblemDefinitions()) {
+    const isAboutAlert = (text: string) => text.startsWith(`${alert}\n`);
+    assert.ok(alerts.find(isAboutAlert)?.includes(`health.md#${alert.toLowerCase()}\n`), alert);
+    const section = sections.find(isAboutAlert) ?? '';
+    assert.ok(section.includes(`The check \`${check}\``) && section.includes(remedy), check);
+  }
 });
 
 const skip =

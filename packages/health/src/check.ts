@@ -21,8 +21,10 @@ export type ProblemDefinition = {
   alert: string;
   /** The alert's summary. `@` is a placeholder for the affected object. */
   summary: string;
+  /** What to do about it, in Markdown. The alert's `runbook` links to this text in docs/reference/health.md. */
+  remedy: string;
   /** For an alert that reads a service's own metric instead of `health_problem`. `label` names the affected object. */
-  rule?: { expr: string; label?: string; severity: 'warning' | 'critical'; runbook: string };
+  rule?: { expr: string; label?: string; severity: 'warning' | 'critical' };
 };
 
 /** A finding gets its check's name and part, unless it has its own. */

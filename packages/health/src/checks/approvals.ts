@@ -10,6 +10,8 @@ const EMERGENCY_PROBLEM = {
   when: 'someone made an [emergency write](../pillars/protection.md#in-an-emergency) that no other approver has acknowledged',
   alert: 'EmergencyIsUnacknowledged',
   summary: 'Emergency write @ has not been acknowledged.',
+  remedy:
+    'Have another approver review the change with `colonnade proposal get ID`, and then run `colonnade proposal acknowledge ID`.',
 } as const satisfies ProblemDefinition;
 
 export const emergenciesCheck: HealthCheck = {
@@ -26,6 +28,8 @@ const APPROVERS_PROBLEM = {
   when: 'a protection has too few [usable approvers](../pillars/protection.md#who-is-a-second-person)',
   alert: 'ProtectionLacksApprovers',
   summary: 'Protection @ has too few usable approvers.',
+  remedy:
+    "Restore the approvers' access. If they are gone, an admin can protect the same minions under another name, and then run `colonnade protection delete ID --emergency`.",
 } as const satisfies ProblemDefinition;
 
 export const approversCheck: HealthCheck = {

@@ -11,6 +11,8 @@ export const BACKUP_PROBLEM = {
   when: 'the last `backup create` was at least {ageMs} ago. This check applies only if you installed with `colonnade deploy`',
   alert: 'BackupIsOld',
   summary: 'The last backup of the @ is over a week old.',
+  remedy:
+    'Take [a backup](../operate/backup.md) now. Then [schedule backups](../operate/backup.md#schedule-backups), or find out why your schedule has stopped.',
 } as const satisfies ProblemDefinition;
 
 export const backupAgeCheck: HealthCheck = {

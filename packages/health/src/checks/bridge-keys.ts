@@ -9,6 +9,8 @@ const BRIDGE_KEY_PROBLEM = {
   when: "a master uses an [old bridge key](../salt/sealed-bridge.md#rotate-the-key). This is urgent if a merger doesn't have the key, because the master then gets no pillars",
   alert: 'BridgeKeyIsOutdated',
   summary: 'Master @ uses an old or unknown bridge key.',
+  remedy:
+    "[Update the master's connection](../salt/salt-master.md#update-the-connection), so that it uses the current key.",
 } as const satisfies ProblemDefinition;
 
 export const bridgeKeysCheck: HealthCheck = {

@@ -11,6 +11,8 @@ export const DISK_PROBLEM = {
   when: "the disk used by the SQLite store, MongoDB's primary, the audit log, crypto-kms or hook-runner is {usedShare} full and has less than {freeBytes} free",
   alert: 'DiskFills',
   summary: 'The disk used by @ is nearly full.',
+  remedy:
+    'Free up space or enlarge the disk, and then [limit what grows over time](../operate/capacity.md#what-grows-over-time).',
 } as const satisfies ProblemDefinition;
 
 export const disksCheck: HealthCheck = {

@@ -12,6 +12,8 @@ const EXPIRED_TOKEN_PROBLEM = {
   when: "an expired API token was presented within {pastMs}, and hasn't been deleted. Sign-ins don't count",
   alert: 'ExpiredTokenIsInUse',
   summary: 'The token @ has expired, but is still in use.',
+  remedy:
+    "Give the token's user a new one, and then run `colonnade token delete ID`. For a master's inventory token, [run a new installer](../salt/salt-master.md#renew-a-token).",
 } as const satisfies ProblemDefinition;
 
 export const expiredTokenUseCheck: HealthCheck = {

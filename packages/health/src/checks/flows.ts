@@ -23,6 +23,8 @@ const FAILING_PROBLEM = {
   when: "something has failed at least {failures} times over {spanMs} or more: a master's merges, HTTP requests with a 5xx response, writes to the store, a reader, an audit backend, a background job, or reloading a file such as a policy or a certificate. The problem shows the last error. It ends 20 to 50 seconds after the last failure, or when retried work succeeds. Requests that are rightly refused don't count",
   alert: 'WorkKeepsFailing',
   summary: 'Work keeps failing: @.',
+  remedy:
+    "Fix the error that `colonnade health` shows. The service's log has the earlier ones, and [Troubleshooting](../operate/troubleshooting.md) explains the common codes.",
 } as const satisfies ProblemDefinition;
 
 const WAITING_PROBLEM = {
@@ -33,6 +35,8 @@ const WAITING_PROBLEM = {
   when: "a queue's oldest item has waited more than {ageMs}. Changes may wait an hour for a generation, and events may wait three days in a subscriber's inbox. A hook that runs for a minute past its warning timeout raises the alert too, but is listed under `warnings`",
   alert: 'QueueIsStuck',
   summary: 'Items have waited too long: @.',
+  remedy:
+    '`colonnade health` names the queue. Check whether the service, hook or subscriber that works on it has stopped or hangs. If it is only slow, see [which service to scale](../operate/scaling.md#which-service-to-scale).',
 } as const satisfies ProblemDefinition;
 
 const DROPPING_PROBLEM = {
@@ -42,6 +46,8 @@ const DROPPING_PROBLEM = {
   when: 'something was lost in the past hour, such as a plain NATS publish, a refresh or an audit record. Only audit records are urgent. Each process counts until an hour passes without a loss, or until it restarts',
   alert: 'ItemsWereDropped',
   summary: 'Items were dropped: @.',
+  remedy:
+    "`colonnade health` says what was lost, and the service's log says why. Fix the cause, and then publish lost events again or refresh the affected minions. For lost audit records, [check NATS](../operate/troubleshooting.md#nats).",
 } as const satisfies ProblemDefinition;
 
 export const flowsCheck: HealthCheck<BusEvidence> = {

@@ -11,6 +11,8 @@ const GENERATED_PROBLEM = {
   when: "a [generated value](../pillars/generated.md#overdue-values) is due but can't be generated. This is urgent if a minion has no value, or its certificate has expired",
   alert: 'GeneratedValueIsOverdue',
   summary: 'A generated value of @ is overdue.',
+  remedy:
+    "Fix the cause that `colonnade health` shows. Colonnade keeps trying, so you don't have to generate the value yourself.",
 } as const satisfies ProblemDefinition;
 
 export const generatedValuesCheck: HealthCheck = {

@@ -22,6 +22,8 @@ const FAILED_EVENTS_PROBLEM = {
   when: "the hooks for a service's event failed, and no retry has succeeded. An abandoned event is reported for `HOOKS_HISTORY_DAYS`",
   alert: 'EventHooksFail',
   summary: 'Hooks failed for some events (status: @).',
+  remedy:
+    'Run `colonnade hooks history external-event` to see why, and fix the hook. If hook-runner has given up on the event, find it with `colonnade events dead`, and run `colonnade events retry-hooks NUMBER`.',
 } as const satisfies ProblemDefinition;
 
 export const failedEventHooksCheck: HealthCheck = {
@@ -38,6 +40,8 @@ const SKIPPED_HOOK_PROBLEM = {
   when: "an event's folder has a program that hook-runner may not execute, or a link to nothing, or a folder with hooks is named like an event but misspelled. If the event's hooks can't veto, this raises the alert but is listed under `warnings`, unless `COMPATIBILITY` includes `0.5`",
   alert: 'HookIsSkipped',
   summary: 'The hook @ is skipped, because it is not executable or its folder is misspelled.',
+  remedy:
+    'Make the program executable, repair the link, or name the folder after an event in `colonnade hooks list`. With `deploy`, do that in your own `hooks.d` and apply again. To turn a hook off, add `.disabled` to its name.',
 } as const satisfies ProblemDefinition;
 
 export const skippedHooksCheck: HealthCheck = {
@@ -55,11 +59,12 @@ export const HOOK_PROBLEM = {
   when: "a hook failed within the last {pastMs} and hasn't succeeded since, or an event's folder is unreadable. A deletion hook counts only if it can't be started, or exits with 126 or 127",
   alert: 'HookFails',
   summary: 'A hook of @ failed.',
+  remedy:
+    'Find the failed run with `colonnade hooks history --event EVENT`, and fix the hook. Its next successful run clears the problem. [Troubleshooting](../operate/troubleshooting.md#hook-runner) covers errors in hook-runner itself.',
   rule: {
     expr: buildIncreaseExpr('colonnade_hooks_total{status=~"error|killed|unknown"}'),
     label: 'event',
     severity: 'warning',
-    runbook: 'docs/operate/troubleshooting.md#hook-runner',
   },
 } as const satisfies ProblemDefinition;
 
@@ -77,10 +82,11 @@ const GENERATION_PROBLEM = {
   when: 'the last generation failed. If `rejected` already names its minions, only the metric and the alert report it',
   alert: 'GenerationFails',
   summary: 'A generation failed.',
+  remedy:
+    'Run `colonnade generation get ID` to see [why it failed](../automation/generations.md#failures). Fix the cause, and then run `colonnade generation run`.',
   rule: {
     expr: buildIncreaseExpr('colonnade_generations_total{status="failed"}'),
     severity: 'warning',
-    runbook: 'docs/automation/generations.md#failures',
   },
 } as const satisfies ProblemDefinition;
 

@@ -13,6 +13,8 @@ const INBOX_PROBLEM = {
   when: "a subscriber's inbox is {usedShare} full",
   alert: 'InboxFills',
   summary: 'The inbox of @ is nearly full.',
+  remedy:
+    'Run `colonnade subscription get SERVICE` to see what fills the inbox, and get the subscriber running again. If it is gone, run `colonnade subscription delete SERVICE`.',
 } as const satisfies ProblemDefinition;
 
 const DEAD_LETTERS_PROBLEM = {
@@ -22,6 +24,8 @@ const DEAD_LETTERS_PROBLEM = {
   when: 'a subscriber has dead letters',
   alert: 'SubscriberHasDeadLetters',
   summary: '@ has dead letters.',
+  remedy:
+    'List them with `colonnade events dead --subscriber SERVICE`. Fix the subscriber, and then [replay or discard them](../automation/events.md#retries-dead-letters-and-gaps).',
 } as const satisfies ProblemDefinition;
 
 export const inboxesCheck: HealthCheck = {

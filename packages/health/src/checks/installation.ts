@@ -8,6 +8,8 @@ const INSTALLATION_PROBLEM = {
   when: "the store or the keyring is unexpectedly empty, the keyring is outdated, or a part has another installation's data. [Put the real data back](../operate/lost-data.md)",
   alert: 'DataIsLostOrForeign',
   summary: 'The data of @ is lost, or belongs to another installation.',
+  remedy:
+    "Check for a volume that isn't mounted, or a setting that points to the wrong folder or database. If the data is really gone, [restore a backup](../operate/lost-data.md#if-the-data-is-gone).",
 } as const satisfies ProblemDefinition;
 
 export const installationCheck: HealthCheck<BusEvidence> = {

@@ -14,6 +14,8 @@ const ISSUER_PROBLEM = {
   when: "pillar-api or crypto-kms can't read the configuration or keys of a [sign-in issuer](../security/sign-in.md#reach-the-issuer), or the issuer reports a different address than the one in `sign_in`",
   alert: 'IssuerIsUnusable',
   summary: 'Sign-in through @ fails.',
+  remedy:
+    "Check the issuer's address in `sign_in`, and that both services can reach it. Existing sign-ins and API tokens keep working in the meantime.",
 } as const satisfies ProblemDefinition;
 
 export const issuersCheck: HealthCheck = {

@@ -13,6 +13,8 @@ const LOCKED_OUT_PROBLEM = {
   when: "Redis has refused a master's user within {pastMs}, and the master has received no pillar since then or in the last {servedMs}. A missing permission is urgent. A wrong password, or a missing or disabled user, is only a warning, because anyone who can reach Redis can cause the same refusal",
   alert: 'MasterIsLockedOut',
   summary: 'Redis refuses the user of master @.',
+  remedy:
+    "Run `ACL LOG` in Redis to see what it refused, and from where. Check the master's `username` and `password_file`, and that every Redis server has the master's line in `users.acl`.",
 } as const satisfies ProblemDefinition;
 
 export const lockedOutMastersCheck: HealthCheck = {

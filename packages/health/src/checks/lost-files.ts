@@ -11,6 +11,8 @@ const RESTART_PROBLEM = {
   when: 'a key, a certificate, a credentials file or the SQLite store is missing, damaged or replaced. [Recover it](../operate/troubleshooting.md#lost-files) before you restart the service',
   alert: 'FilesAreLost',
   summary: 'Do not restart @ before you check its health, because its files were lost or replaced.',
+  remedy:
+    "Don't restart the service yet, because it may hold the only copy. [Have it write the files back](../operate/troubleshooting.md#lost-files), unless you have just put the real ones in place yourself.",
 } as const satisfies ProblemDefinition;
 
 const TOKEN_FILE_PATTERN = /\/readers\/\w+\.json$/u;

@@ -18,6 +18,8 @@ const MASTER_FAULT_PROBLEM = {
   when: "a host's latest report, within {recentMs}, shows a fault in a master's options, token, identity, inventory token or clock",
   alert: 'MasterReportsFault',
   summary: 'Master @ reports a fault in its options, credentials or clock.',
+  remedy:
+    'Run `salt-run colonnade.check` on that host. Depending on what it finds, correct the option or the clock, [renew the token](../salt/salt-master.md#renew-a-token), or enroll the host again with `colonnade master enrol MASTER`.',
 } as const satisfies ProblemDefinition;
 
 export const masterFaultsCheck: HealthCheck = {

@@ -13,6 +13,8 @@ export const MASTER_REPORTS_PROBLEM = {
   when: 'a master that used to [report](bridge.md#reports) has not done so for {silentMs}, while Colonnade could listen. This is urgent if it receives no pillars either. If the master otherwise works, a silent host is forgotten after {forgottenMs}',
   alert: 'MasterStoppedReporting',
   summary: 'Master @ has stopped reporting.',
+  remedy:
+    'Check that salt-master is running on that host, with `colonnade` under `engines`. Then look in its log for an error about the Redis password, TLS or `bridge_key`.',
 } as const satisfies ProblemDefinition;
 
 export const masterReportsCheck: HealthCheck = {

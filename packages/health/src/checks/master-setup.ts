@@ -12,6 +12,8 @@ const MASTER_SETUP_PROBLEM = {
   when: 'a host that has [reported](bridge.md#reports) within {recentMs} finds that Salt ignores one of its external pillars, or that its inventory token is unusable. Other mistakes, such as a pending restart or hosts with different `inventory_grains`, are warnings',
   alert: 'MasterSetupIsBroken',
   summary: 'Master @ is set up incorrectly.',
+  remedy:
+    'Run `salt-run colonnade.check` on that host. If [one `ext_pillar` list hides another](../salt/salt-master.md#your-other-settings), combine them and restart salt-master. If the inventory token is unusable, [renew it](../salt/salt-master.md#renew-a-token).',
 } as const satisfies ProblemDefinition;
 
 export const masterSetupCheck: HealthCheck = {

@@ -11,6 +11,8 @@ const MEMBER_PROBLEM = {
   when: "a MongoDB member, a Redis server or a Sentinel doesn't work, or some host can't reach it. This is urgent if no Redis server works, or if no more than {workingShare} of the MongoDB members or of the Sentinels do",
   alert: 'MemberIsDown',
   summary: 'The member @ does not work.',
+  remedy:
+    "Check the server's log and disk, then start it, or restart it if it is frozen. If only some hosts can't reach it, check the network between them. If you removed a Redis server or a Sentinel permanently, run `SENTINEL RESET *` on each Sentinel.",
 } as const satisfies ProblemDefinition;
 
 export const storeMembersCheck: HealthCheck<BusEvidence> = {

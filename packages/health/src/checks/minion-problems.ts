@@ -21,6 +21,8 @@ const REJECTED_PROBLEM = {
   when: "a minion's latest policies were vetoed, didn't compile or timed out, however long ago",
   alert: 'PoliciesAreRejected',
   summary: 'Some @ keep their old policies.',
+  remedy:
+    'Run the `colonnade generation get` command that `health` shows for the minion. Fix its data or the hook that vetoed it, and then run `colonnade generation run`.',
 } as const satisfies ProblemDefinition;
 
 export const rejectedPoliciesCheck: HealthCheck = {
@@ -38,6 +40,8 @@ const FAILED_MINIONS_PROBLEM = {
   when: "a [minion's last request](../pillars/minions.md#does-every-minion-have-its-current-pillar) or inventory was refused within {failedMs}. If it failed in an outage, or the data has changed since, this is only a warning to refresh the minion. The first `forbidden` for a new pillarenv counts as a typo, and is reported only if the minion asks for it again",
   alert: 'MinionsGotNoPillar',
   summary: 'Some minions got no pillar at their last request (@).',
+  remedy:
+    'Look up [the error code](../operate/troubleshooting.md#salt-shows-colonnade_) and fix its cause. Then run `salt MINION saltutil.refresh_pillar`.',
 } as const satisfies ProblemDefinition;
 
 const MERGES_PROBLEM = {
@@ -47,6 +51,8 @@ const MERGES_PROBLEM = {
   when: "a minion's [merge failed](../pillars/effects.md#find-merges-that-fail) because of its data",
   alert: 'MergesFailOnData',
   summary: 'Some @ get no pillar because their merges fail.',
+  remedy:
+    "Find the value at fault with `colonnade health` and `colonnade explain MINION`. Correct it, and then refresh the minion's pillar.",
 } as const satisfies ProblemDefinition;
 
 export const failedMinionsCheck: HealthCheck = {
@@ -64,6 +70,8 @@ export const MINION_STATES_PROBLEM = {
   when: "the states of minions are unknown, because pillar-merger, hook-runner, NATS's configuration or MongoDB's role is from an earlier release, changes have waited {overdueMs} for a generation to start, or hook-runner's reports have been missing for {unreportedMs}",
   alert: 'MinionStatesAreUnknown',
   summary: 'The states of @ are unknown.',
+  remedy:
+    "Finish [the upgrade](../operate/upgrade.md), including NATS's configuration and MongoDB's role. If you aren't upgrading, read hook-runner's log.",
 } as const satisfies ProblemDefinition;
 
 export const unknownMinionStatesCheck: HealthCheck = {

@@ -9,10 +9,11 @@ const OUTBOX_PROBLEM = {
   when: 'an event has been waiting for NATS longer than `OUTBOX_MAX_AGE_MS`',
   alert: 'EventsWait',
   summary: 'NATS is not accepting events. Changes still work, but hooks and generations are delayed.',
+  remedy:
+    "Read pillar-api's log to see why [NATS refuses the event](../operate/troubleshooting.md#nats). Waiting events are kept in the store, and go out once NATS accepts them.",
   rule: {
     expr: 'max(colonnade_api_outbox_oldest_age_seconds) > 60',
     severity: 'warning',
-    runbook: 'docs/operate/troubleshooting.md#nats',
   },
 } as const satisfies ProblemDefinition;
 

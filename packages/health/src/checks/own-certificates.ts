@@ -18,6 +18,8 @@ export const OWN_CERTIFICATE_PROBLEM = {
   when: 'a CA, or the certificate of NATS, the exchange, MongoDB, Redis, the proxy or the audit ingest, has {leftMs} or {leftShare} of its lifetime left, whichever is less. This is urgent at {urgentMs} or {urgentShare}. `doctor` fails at {doctorMs} or {leftShare}, and always at {doctorMs} for a CA. The CA of `deploy` is listed under `warnings` from {noticeMs}',
   alert: 'OwnCertificateExpires',
   summary: 'The certificate @ expires within 14 days.',
+  remedy:
+    "Renew the certificate and restart its server. `colonnade deploy apply` does both for those that it issued. In Kubernetes, run `colonnade deploy files` and apply its output. For a CA, [replace the installation's CA](../operate/routine.md#replace-the-ca), or run `colonnade ca rotate NAME` if it signs generated values.",
 } as const satisfies ProblemDefinition;
 
 export const ownCertificatesCheck: HealthCheck = {

@@ -16,6 +16,8 @@ const INSTANCES_PROBLEM = {
   when: 'a service has fewer pods than `colonnade deploy` asked Kubernetes for. Scaling down to that number is fine',
   alert: 'TooFewInstances',
   summary: '@ has too few processes.',
+  remedy:
+    'Run `kubectl describe pods -l app.kubernetes.io/name=SERVICE` to see why. If you want fewer pods, lower `instances` in `colonnade.yaml`.',
 } as const satisfies ProblemDefinition;
 
 export const minimumInstancesCheck: HealthCheck<BusEvidence> = {
@@ -31,6 +33,8 @@ const UNKNOWN_PROBLEM = {
   when: 'a check lacks the evidence that it needs, and no other problem explains why',
   alert: 'EvidenceIsMissing',
   summary: 'Some health checks cannot read @.',
+  remedy:
+    'Run `colonnade status`, and check the load, disk and log of the part that sent no report. After an upgrade, make sure that NATS has loaded the new configuration.',
 } as const satisfies ProblemDefinition;
 
 export const missingVitalsCheck: HealthCheck<BusEvidence> = {
@@ -47,6 +51,7 @@ const READY_PROBLEM = {
   when: 'a process is running, but has not been ready for {forMs}. This is urgent if no other process of the service is ready',
   alert: 'ServiceIsNotReady',
   summary: '@ is running but not ready.',
+  remedy: "The process's `/readyz` says what it is waiting for, such as NATS or the store. Fix that first.",
 } as const satisfies ProblemDefinition;
 
 export const readinessCheck: HealthCheck<BusEvidence> = {
@@ -63,6 +68,7 @@ export const CLOCK_PROBLEM = {
   when: "a host's clock differs from the others by more than {skewMs}. This is urgent above {urgentMs}",
   alert: 'ClockIsWrong',
   summary: 'The clock of @ disagrees with the other hosts.',
+  remedy: "Synchronize every host's clock with NTP.",
 } as const satisfies ProblemDefinition;
 
 export const clockSkewCheck: HealthCheck<BusEvidence> = {

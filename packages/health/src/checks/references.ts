@@ -9,6 +9,8 @@ const REFERENCES_PROBLEM = {
   when: 'a [reference is broken](../pillars/effects.md#find-broken-references) for a minion, or would be for a new one',
   alert: 'ReferencesAreBroken',
   summary: 'Some @ get no pillar because of broken references.',
+  remedy:
+    'Correct the reference that `colonnade health` names, or [restore the value](../pillars/history.md) that it refers to. Until then, the affected minions get no pillar.',
 } as const satisfies ProblemDefinition;
 
 export const brokenReferencesCheck: HealthCheck = {

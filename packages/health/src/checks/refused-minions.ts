@@ -13,6 +13,8 @@ const UNREGISTERED_PROBLEM = {
   when: 'a new minion got no pillar within {recentMs}, and either its master is full or it has kept failing for {failingMs}. Other failures, and minions that their master is set to refuse, are listed under `warnings` for {pastMs}',
   alert: 'NewMinionsGetNoPillar',
   summary: 'New minions of master @ get no pillar.',
+  remedy:
+    "If the master is full, [delete its retired minions](../pillars/minions.md#retire-a-host) or raise `MINIONS_PER_MASTER`. Otherwise, fix the cause that `colonnade health` shows. Then refresh the new minions' pillars.",
 } as const satisfies ProblemDefinition;
 
 const { failingMs, recentMs, pastMs } = UNREGISTERED_PROBLEM.limits;

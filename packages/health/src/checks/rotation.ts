@@ -15,11 +15,12 @@ const ROTATION_PROBLEM = {
   when: 'an IngressTLS is [`Degraded`](../automation/tls-rotation.md#status), or has been unfinished for {unfinishedMs}, which raises `TlsRotationStuck` instead. `health` ignores one that is paused or waiting for its certificate to become valid. If `Degraded` has the reason `ExpiresSoon`, `health` reports it under `ingress_certificate` instead, and this alert waits until that is urgent',
   alert: 'TlsRotationNeedsYou',
   summary: 'The rotation of @ waits for a person.',
+  remedy:
+    'Run `colonnade tls status NAME` to see why. Fix the cause, and [restart the rollout](../automation/tls-rotation.md#if-a-rollout-stops) if it has stopped.',
   rule: {
     expr: 'colonnade_tls_condition{type="Degraded"} == 1 unless ignoring (type) colonnade_tls_certificate_urgent_seconds > time()',
     label: 'ingresstls',
     severity: 'critical',
-    runbook: 'docs/operate/troubleshooting.md#tls-rotation',
   },
 } as const satisfies ProblemDefinition;
 
@@ -31,11 +32,12 @@ export const INGRESS_CERTIFICATE_PROBLEM = {
   when: 'a certificate in the source that tls-rotator last accepted has {leftMs} or {leftShare} of its lifetime left, whichever is less. This is urgent at {urgentMs} or {urgentShare}',
   alert: 'CertificateExpires',
   summary: 'The certificate of @ expires within 21 days.',
+  remedy:
+    'Put a newer certificate into the source Secret, and tls-rotator [rolls it out](../automation/tls-rotation.md).',
   rule: {
     expr: `colonnade_tls_certificate_expiry_seconds - time() < ${INGRESS_WARNING_MS / 1000} unless colonnade_tls_certificate_warning_seconds > time()`,
     label: 'ingresstls',
     severity: 'warning',
-    runbook: 'docs/automation/tls-rotation.md',
   },
 } as const satisfies ProblemDefinition;
 

@@ -15,6 +15,8 @@ const SALT_BOX_PROBLEM = {
   when: "[Salt.Box's channel](../salt/salt-box.md#answer-a-saltbox-master) has more subscribers than there are mergers, so minions can get Salt.Box's old pillars",
   alert: 'SaltBoxStillAnswers',
   summary: 'Something other than pillar-merger is listening on @.',
+  remedy:
+    'Set the replicas of `saltbox-core-faststream-redis` to 0 in a Compose override, because a stopped container comes back after a reboot. If you already have, look for a merger that hangs.',
 } as const satisfies ProblemDefinition;
 
 export const saltBoxListenersCheck: HealthCheck = {

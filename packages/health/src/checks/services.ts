@@ -10,9 +10,11 @@ export const SERVICE_PROBLEM = {
   kind: 'service',
   needs: ['nats'],
   limits: { inboxMissingMs: 30_000 },
-  when: "any of these is true:<br>• a required service, [an optional one that has run before](../operate/monitoring.md#what-should-be-running), NATS, the exchange, an inbox or the store isn't responding<br>• there are subscriptions but no exchange<br>• an inbox has been missing for {inboxMissingMs}<br>• a merger can't use [Salt.Box's Redis](../salt/salt-box.md#if-the-master-times-out)<br>• a merger has been unable to use the bridge's Redis for 15 seconds, which is urgent if no other merger can",
+  when: "any of these is true:\n\n- a required service, [an optional one that has run before](../operate/monitoring.md#what-should-be-running), NATS, the exchange, an inbox or the store isn't responding\n- there are subscriptions but no exchange\n- an inbox has been missing for {inboxMissingMs}\n- a merger can't use [Salt.Box's Redis](../salt/salt-box.md#if-the-master-times-out)\n- a merger has been unable to use the bridge's Redis for 15 seconds, which is urgent if no other merger can",
   alert: 'PartDoesNotAnswer',
   summary: '@ is not responding.',
+  remedy:
+    'Run `colonnade status` to see which part is down. Start it if it has stopped. Otherwise it is frozen or cut off, so read its log and restart it. If you removed tls-rotator on purpose, run `colonnade health --forget tls-rotator`. [High availability](../operate/outages.md#what-stops-and-what-keeps-working) says what stops in the meantime.',
 } as const satisfies ProblemDefinition;
 
 const HOST_PROBLEM = {
@@ -22,6 +24,8 @@ const HOST_PROBLEM = {
   when: "a host or one of its services isn't responding. `health` lists what has stopped, and marks it urgent if no other host does that work. This check covers only hosts managed by `colonnade deploy`",
   alert: 'HostLacksServices',
   summary: 'Services on host @ are not responding.',
+  remedy:
+    'If the host is up, `colonnade doctor` says why its services stopped, and `colonnade deploy apply` starts them again. Otherwise, bring the host back or [replace it](../operate/hosts.md#replace-a-lost-host).',
 } as const satisfies ProblemDefinition;
 
 export const unresponsiveServicesCheck: HealthCheck<BusEvidence> = {
@@ -38,6 +42,8 @@ const LEADERS_PROBLEM = {
   when: 'more than one hook-runner is acting as leader, so minions can miss refreshes or get outdated pillars',
   alert: 'SeveralLeaders',
   summary: 'More than one @ is acting as leader.',
+  remedy:
+    'Stop all but one of them. If you wanted a second hook-runner, [set it up as a standby](../automation/hooks.md#standbys-on-other-hosts).',
 } as const satisfies ProblemDefinition;
 
 export const multipleLeadersCheck: HealthCheck<BusEvidence> = {

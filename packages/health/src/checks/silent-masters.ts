@@ -10,6 +10,8 @@ const SILENT_MASTER_PROBLEM = {
   when: "a master with minions hasn't received a pillar for `MASTER_SILENCE_S` (a day by default), because it has stopped asking or is being refused",
   alert: 'MasterIsSilent',
   summary: 'Master @ has stopped requesting pillars.',
+  remedy:
+    "Run `salt-run colonnade.check` on the master, and read pillar-merger's log. If Salt has lost the module, [install it again](../salt/salt-master.md#2-install-the-module). If the master is just idle, raise `MASTER_SILENCE_S`.",
 } as const satisfies ProblemDefinition;
 
 export const silentMastersCheck: HealthCheck = {

@@ -31,6 +31,8 @@ const PROVISIONED_PROBLEM = {
   when: 'a NATS stream or reader is missing',
   alert: 'StreamIsMissing',
   summary: '@ is missing from NATS.',
+  remedy:
+    'Run `colonnade deploy apply`. If you installed by hand, [provision the streams](../operate/install-by-hand.md#1-nats) again.',
 } as const satisfies ProblemDefinition;
 
 export const provisionedStreamsCheck: HealthCheck<BusEvidence> = {
@@ -48,6 +50,8 @@ const STORING_PROBLEM = {
   when: "a stream isn't acknowledging messages. After its disk fills up, nats-server stays in this state until you restart it",
   alert: 'NatsStoresNothing',
   summary: 'NATS cannot store messages in @.',
+  remedy:
+    "Free up space on nats-server's disk, and then restart it. With `deploy` and systemd, run `systemctl restart colonnade-nats`.",
 } as const satisfies ProblemDefinition;
 
 export const stalledStreamsCheck: HealthCheck<BusEvidence> = {
@@ -64,6 +68,8 @@ const COPIES_PROBLEM = {
   when: 'a NATS or exchange server is missing its copies of streams',
   alert: 'CopiesAreLost',
   summary: 'Stream replicas are missing from the @.',
+  remedy:
+    "If the server's host is down, bring it back or [replace it](../operate/hosts.md#replace-a-lost-host) before another one fails. Otherwise, check the server's disk and restart it, because it doesn't recover from a full disk by itself.",
 } as const satisfies ProblemDefinition;
 
 export const streamReplicasCheck: HealthCheck<BusEvidence> = {
@@ -81,6 +87,8 @@ export const STREAM_PROBLEM = {
   when: 'a stream that refuses messages when full has reached {usedShare}. For `AUDIT`, which is normally almost empty, the threshold is {auditShare}, and `health` estimates when it will be full. For `EVENTS_EXTERNAL`, only unhandled events count. The problem becomes urgent near 80%, because that is the most that one service can use. `doctor` fails above {doctorShare}',
   alert: 'StreamFills',
   summary: 'The stream @ is filling up.',
+  remedy:
+    'Follow the advice in `colonnade health`, which depends on the stream. For `AUDIT`, check that every audit-sink is running. For `EVENTS_EXTERNAL`, let the slowest subscriber catch up, or delete its subscription if it is gone. To gain time, [make the stream larger](../operate/monitoring.md#make-a-stream-larger).',
 } as const satisfies ProblemDefinition;
 
 export const streamUsageCheck: HealthCheck = {
@@ -103,6 +111,8 @@ const READER_PROBLEM = {
   when: 'a reader has a backlog and nothing is consuming it, or its oldest message is over the limit of `waiting`',
   alert: 'ReaderIsBehind',
   summary: 'The reader @ has stopped, or is far behind.',
+  remedy:
+    'Start the service that `colonnade health` names, or read its log if it is already running. It catches up by itself.',
 } as const satisfies ProblemDefinition;
 
 export const absentReadersCheck: HealthCheck = {

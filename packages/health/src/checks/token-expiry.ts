@@ -12,11 +12,12 @@ export const TOKEN_PROBLEM = {
   when: 'an API token expires within {leftMs}. Tokens issued for {leftMs} or less are ignored. `doctor` fails at {doctorMs}',
   alert: 'TokenExpires',
   summary: 'The token @ expires within 14 days.',
+  remedy:
+    "Find the token's user with `colonnade token list`. [Create a new token](../security/access.md#create-and-revoke-a-token) for that user, and then delete the old one.",
   rule: {
     expr: 'max by (token) (colonnade_api_token_expiry_seconds)',
     label: 'token',
     severity: 'warning',
-    runbook: 'docs/security/access.md#create-and-revoke-a-token',
   },
 } as const satisfies ProblemDefinition;
 
@@ -35,6 +36,8 @@ const MASTER_TOKEN_PROBLEM = {
   when: 'a token that a Salt master used in the last day expires within {leftMs}',
   alert: 'MasterTokenExpires',
   summary: 'The token @ expires within 14 days.',
+  remedy:
+    "[Renew the token](../salt/salt-master.md#renew-a-token) on each of the master's hosts, because its minions get no pillars once it expires.",
 } as const satisfies ProblemDefinition;
 
 export const masterTokenExpiryCheck: HealthCheck = {

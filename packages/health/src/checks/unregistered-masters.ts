@@ -7,6 +7,8 @@ const UNREGISTERED_MASTER_PROBLEM = {
   when: "a master that isn't registered keeps asking for pillars, as it does after the estate was lost. The problem ends an hour after its last request. If Redis refuses its login too, this is only a warning, because anyone can try a name",
   alert: 'MasterIsNotRegistered',
   summary: 'Master @ keeps asking for pillars, but is not registered.',
+  remedy:
+    'If the master used to work, [recover the lost data](../operate/lost-data.md), because registering it again would give its minions empty pillars. Otherwise, [register it](../salt/salt-master.md#1-register-the-master) if it is new, or [remove it](../salt/salt-master.md#remove-a-master) if it is retired.',
 } as const satisfies ProblemDefinition;
 
 const ADVICE =

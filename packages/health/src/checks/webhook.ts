@@ -10,6 +10,8 @@ export const WEBHOOK_PROBLEM = {
   when: "a subscriber's webhook isn't in `WEBHOOK_ORIGINS`, has been failing for {failingMs}, or is paused for {failingMs} or more. It is also reported, but not as urgent, if it fails while an event has been waiting for {waitMs}",
   alert: 'WebhookFails',
   summary: 'The webhook of @ is not receiving events.',
+  remedy:
+    "Run `colonnade subscription get SERVICE` to see why. Fix the receiver, or add its origin to pillar-api's `WEBHOOK_ORIGINS`. Waiting events are then sent within minutes, and `colonnade subscription set` resumes a paused webhook.",
 } as const satisfies ProblemDefinition;
 
 export type WebhookStatus = {
