@@ -8,7 +8,7 @@ const AFTER_EVERY_UPDATE = [
 /** Extra paragraphs for hook authors, shown after the table of variables. */
 const NOTES: Partial<Record<HookEventName, readonly string[]>> = {
   'node-inventory-received-failed': [
-    'This includes inventories that are not valid JSON. Failures are reported only for callers with estate-wide permission to write minions, and at most 60 per minute for each caller. The newest 1,000 files are kept for `HOOKS_HISTORY_DAYS`.',
+    'This includes inventories that are not valid JSON. Failures are reported only for callers that may send inventories for the whole estate, and for an inventory token if the text is JSON that names its master. Each caller is limited to 60 reports per minute. The newest 1,000 files are kept for `HOOKS_HISTORY_DAYS`.',
   ],
   'node-pre-deletion': [
     'If the hooks take more than 60 seconds, the deletion fails with 503. Repeating the request right away waits for the same run.',
