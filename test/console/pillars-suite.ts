@@ -64,6 +64,10 @@ export function testPillars(getContext: () => { world: TestStack; tab: ConsoleTa
       await tab.button('Undo').click();
       await tab.waitForText('Undone');
     }
+    async function startRiskyUndo(warning: RegExp): Promise<void> {
+      await tab.button('Undo').click();
+      await tab.page.locator('.toast', { hasText: warning }).waitFor();
+    }
     async function copy(label: string): Promise<string> {
       await tab.button(label).click();
       await tab.button(label).getByText('Copied').waitFor({ state: 'attached' });
@@ -86,6 +90,8 @@ export function testPillars(getContext: () => { world: TestStack; tab: ConsoleTa
       await getEditorField(tab.page).fill('hunter2');
       await tab.button(/^Save/u).click();
       await tab.waitForText('was created');
+      await startRiskyUndo(/may look up db\/password/u);
+      await tab.button('Cancel').click();
       const [pillar] = (await callApi('POST', '/pillars/search', { name })).items as Row[];
       await tab.goTo(`pillars/${pillar?.pid}`);
       await tab.waitForText('May be looked up by');
@@ -101,6 +107,25 @@ export function testPillars(getContext: () => { world: TestStack; tab: ConsoleTa
         if (action !== 'Delete') await tab.button('Cancel').click();
       }
       await confirm('Delete', '', 'was deleted');
+      await undo();
+
+      await tab.goTo(`pillars/${pillar?.pid}`);
+      await tab.button('Rename').click();
+      await tab.page.getByLabel('New name').fill('colonnade_secret/db/login');
+      await confirm('Rename', '', 'was renamed');
+      await startRiskyUndo(/may look up db\/login/u);
+      await tab.button('Undo anyway').click();
+      await tab.waitForText('Undone');
+      assert.deepEqual(await fetchNewestFields(String(pillar?.pid), 'name'), [name]);
+
+      await tab.goTo('collections/sites');
+      await tab.button('Put all pillars back…').click();
+      const yesterday = new Date(Date.now() - 86_400_000).toISOString().slice(0, 16);
+      await tab.page.getByLabel('As they were at').fill(yesterday);
+      await form()
+        .getByText(/may look up db\/password/u)
+        .waitFor();
+      await confirm('Save 1 change', '', '1 pillar put back');
     });
 
     test('a pillar is renamed, moved, deleted and restored, each with a reason, and Undo reverses it', async () => {

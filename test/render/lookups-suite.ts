@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { appendFileSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { appendFileSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import type { TestContext } from 'node:test';
 import { promisify } from 'node:util';
@@ -166,6 +166,26 @@ export async function testLookupSecrets(
       assert.match(await runOnTerminal(line, 'no\n'), /may look up plain,.*nothing was done/su);
     await run(`pillar set ${pillar} --value 6`);
     assert.doesNotMatch(await run(`pillar undo ${pillar} --yes`), /may look up/u);
+  });
+
+  await t.test("restoring a scope warns before it takes back a secret's name", async () => {
+    const { clock } = JSON.parse(
+      await run('pillar create draft --collection spare --hidden --value 5 --json'),
+    );
+    const restore = () => runOnTerminal(`scope restore collection:spare --at ${clock}`, 'no\n');
+    await run('pillar set colonnade_secret/plain --collection spare --value 7');
+    assert.doesNotMatch(await restore(), /may look up/u);
+    await run('pillar rename draft colonnade_secret/pin --collection spare');
+    assert.match(await restore(), /may look up pin, and.*nothing was done/su);
+  });
+
+  await t.test('render warns of a misspelled master, even if only a rule names the right one', async () => {
+    await run('pull rules-only');
+    rmSync(resolvePath('rules-only/minions'), { recursive: true });
+    const render = (master: string) =>
+      run(`render rules-only --out for-${master} --master ${master} --minion app-1`);
+    assert.match(await render('nroth'), /warning: .*the master nroth; did you mean north\?/u);
+    assert.doesNotMatch(await render('north'), /the master north/u);
   });
 
   await t.test('one command rotates a secret, and the pasted lines deliver it exactly', async () => {

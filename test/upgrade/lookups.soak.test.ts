@@ -30,5 +30,9 @@ echo 'ext_pillar: [colonnade: {}]' >> salt-root/master`);
   assert.match(String((await compile())._errors), /Rendering SLS 'tuning' failed.*COLONNADE_BAD_REQUEST/u);
   assert.match(await run('cat salt.log'), /cannot look secrets up\. Upgrade all services/u);
   await run("echo 'db: reverted' > pillars/tuning.sls");
+  // That release takes the same write, so today's must not refuse it during an upgrade.
+  await run(
+    'printf hunter3 | colonnade pillar create colonnade_secret/mail --minion web-1 --secret --hidden',
+  );
   assert.deepEqual(await compile(), { db: 'reverted' });
 });

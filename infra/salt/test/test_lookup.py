@@ -9,7 +9,7 @@ from unittest import mock
 import salt.config
 import salt.pillar
 
-from colonnade_salt.lib import inventory, lookup, pillar
+from colonnade_salt.lib import inventory, lookup, pillar, request_checks
 from colonnade_salt.lib.errors import ColonnadeError
 from colonnade_salt.lib.lookup_notes import LookupNote
 from colonnade_salt.lib.marks import Marks
@@ -69,6 +69,42 @@ class Lookups(unittest.TestCase):
 
     def create_compiler(self, pillarenv: str | None = None, **grains: str) -> salt.pillar.Pillar:
         return salt.pillar.Pillar(self.opts, {"saltversion": "3008", **grains}, "web-1", "base", pillarenv=pillarenv)
+
+    def check_tree(self, secrets: dict[str, list[str]]) -> str:
+        def answer(redis: None, conf: dict, minion: str, *_: object) -> dict:
+            if not set(conf.get("probe_secrets", ())) <= set(secrets.get(minion, ())):
+                raise self.error or ColonnadeError("unknown_secret")
+            return {"pillar": {}}
+
+        self.write({f"pki/minions/{minion}": "" for minion in secrets})
+        self.opts["ext_pillar"] = [{"colonnade": {"master": "m1", "token": "t"}}]
+        with mock.patch.multiple(request_checks, ask=answer, import_redis=lambda: None, check_setup=lambda _: []):
+            findings = request_checks.check_master({**self.opts, "engines": ["colonnade"]}, "web-1")["findings"]
+        return "\n".join(f"{finding['level']}: {finding['message']}" for finding in findings)
+
+    def test_the_check_names_a_secret_that_no_minion_can_look_up(self) -> None:
+        secrets = {"mail-1": ["mail"], "web-1": ["db"]}
+        text = build_line("b", "mail") + "{# " + build_line("c", "old") + "#}{{ salt['colonnade.secret'](name) }}\n"
+        self.write({"tree/b.sls": text})
+        self.assertEqual(self.check_tree(secrets), "")
+        self.write({"tree/b.sls": "\ufeff" + (text + build_line("d", "mial")).replace("\n", "\r\n")})
+        self.assertRegex(self.check_tree(secrets), r"^warning: b\.sls:4 looks up 'mial'.*$")
+        self.error = ColonnadeError("timeout")
+        self.assertRegex(self.check_tree(secrets), "^advice: Could not check.*$")
+
+    def test_the_check_limits_its_requests_in_a_large_fleet(self) -> None:
+        secrets = {f"app-{number}": [] for number in range(150)} | {"web-1": ["db"]}
+        self.assertRegex(self.check_tree(secrets), "^warning: .* 100 of 151 minions")
+        LookupNote(str(self.root), "web-1").add("db")
+        self.assertEqual(self.check_tree(secrets), "")
+
+    def test_a_switch_is_compared_unless_every_pillar_in_colonnade_is_empty(self) -> None:
+        self.write({"pki/minions/web-2": ""})
+        empty = {"pillar": {}}
+        for last, expected in ((empty, True), ({"pillar": {"a": 1}}, False), (ColonnadeError("bad_request"), False)):
+            ask = mock.Mock(side_effect=[empty, last])
+            with mock.patch.multiple(request_checks, ask=ask, import_redis=lambda: None):
+                self.assertEqual(request_checks.has_only_empty_pillars(self.opts), expected)
 
     def test_a_minion_chooses_neither_its_id_nor_its_scopes(self) -> None:
         self.opts["pillar_roots"]["dev"] = self.opts["pillar_roots"]["base"]

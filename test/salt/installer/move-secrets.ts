@@ -114,11 +114,18 @@ git -c user.name=Ann -c user.email=ann@example.com commit -qm Change; chown -R n
       resources.defer(async () => void (await master.shell(REMOVE_GPG_KEY)));
       await master.shell(WRITE_GPG_FILES, tree);
       await publishTree();
-      await master.install(path.join(adminDir, 'join-north'), '--no-restart');
+      await master.install(path.join(adminDir, 'join-north'), isSoakTest ? '--trial' : '--no-restart');
       resources.use(await startDaemons(master));
       await waitForPillar('pillar.items', WEB_PILLAR);
     });
     after(() => resources.disposeAsync());
+
+    if (isSoakTest)
+      test('--yes ends the trial, although the tree stays in Salt', async () => {
+        const output = await master.install(master.resolvePath('opt/colonnade_salt/join'), '--switch');
+        assert.match(output, /nothing to compare.*^Joined\.$/msu);
+        await waitForPillar('pillar.items', WEB_PILLAR);
+      });
 
     if (isSoakTest)
       test('a preview imports nothing', async () => {
@@ -162,6 +169,18 @@ colonnade pillar move colonnade_secret/api_token --collection salt-north.secrets
       await colonnade.shell(`${await readGuideCommand('colonnade pillar replace')} <new`);
       await waitForPillar('pillar.raw', { ...WEB_PILLAR, db: { ...WEB_PILLAR.db, password: ROTATED } });
     });
+
+    if (isSoakTest)
+      test('colonnade.check names a misspelled lookup, and no other', async () => {
+        await master.write(
+          `${tree}/typo.sls`,
+          "db: {{ salt['colonnade.secret']('db/pasword') | yaml_encode }}",
+        );
+        await publishTree();
+        const { text } = await master.run('salt-run', 'colonnade.check');
+        assert.deepEqual(text.match(/\S+ looks up '.*?'/gu), ["typo.sls:1 looks up 'db/pasword'"], text);
+        await master.shell(`rm ${tree}/typo.sls`);
+      });
 
     if (isSoakTest)
       test('a later run keeps rotations and pillars as they are, and proposes a protected import', async () => {

@@ -107,6 +107,12 @@ test('even a dry run refuses a stop while a service of 0.5.0 is running', async 
   await assert.rejects(importRecord(stop, true), /the stops of an export.*Upgrade all services first/u);
 });
 
+test("an import's preview warns that an older service cannot look its secret up", async () => {
+  const secret = { kind: 'pillar', tgt_type: 'root', name: 'colonnade_secret/db', hidden: true };
+  const { warnings } = await importRecord({ ...secret, outline: { '!secret': 'text' } }, true);
+  assert.match(warnings.map(({ detail }) => detail).join(), /cannot look secrets up/u);
+});
+
 test('a new check sees the pillars and the other records of an import', async () => {
   for (const buildRecord of [
     (name: string) => ({ kind: 'pillar', tgt_type: 'root', name, value: 1 }),

@@ -58,15 +58,25 @@ test('a secret that is unencrypted or cannot be looked up gets a warning', async
   assert.match(await check(master, [secret]), /^warning: .* serve: generation/u);
 });
 
-test('a new lookup secret waits for the last service of 0.6.0', async () => {
+test('a new lookup secret gets a warning while a service of 0.6.0 runs', async (t) => {
   const abilities = ['markers', 'matching', 'stops'];
-  const checkSyntax = createSyntaxCompatibilityCheck({
-    listServices: async () => [{ name: 'pillar-merger', abilities }] as never,
-  });
+  const listServices = t.mock.fn(async () => [{ name: 'pillar-merger', abilities }] as never);
+  const now = t.mock.method(performance, 'now', () => 0);
+  const checkSyntax = createSyntaxCompatibilityCheck({ listServices });
   const write = (change: object) => checkSyntax([{ kind: 'pillar', ...change }] as never);
-  await write({ after: visible });
-  await write({ before: secret, after: secret });
-  await assert.rejects(write({ after: secret }), /Upgrade all services first/u);
+  assert.equal(await write({ after: visible }), undefined);
+  assert.equal(await write({ before: secret, after: secret }), undefined);
+  for (let batch = 0; batch < 2; batch++)
+    assert.match(String(await write({ after: secret })), /cannot look secrets up: pillar-merger/u);
+  assert.equal(listServices.mock.callCount(), 1);
   abilities.push('lookups');
-  await write({ after: secret });
+  now.mock.mockImplementation(() => 60_000);
+  assert.equal(await write({ after: secret }), undefined);
+});
+
+test('a new lookup secret does not depend on the bus', async () => {
+  const checkSyntax = createSyntaxCompatibilityCheck({
+    listServices: () => Promise.reject(new Error('no connection')),
+  });
+  assert.equal(await checkSyntax([{ kind: 'pillar', after: secret }] as never), undefined);
 });
