@@ -33,12 +33,21 @@ export async function requireServicesUpgraded(
   ability: Ability,
   consequence: string,
 ): Promise<void> {
+  const reason = await describeOlderServices(bus, ability, consequence);
+  if (reason !== undefined) throw new ColonnadeError('conflict', `${reason}. Upgrade all services first`);
+}
+
+/** @throws ColonnadeError `bus_unavailable` */
+export async function describeOlderServices(
+  bus: Pick<Bus, 'listServices'>,
+  ability: Ability,
+  consequence: string,
+): Promise<string | undefined> {
   const services = await bus.listServices();
   const olderServices = services.filter(
     ({ name, abilities }) => STORE_READERS.includes(name) && !abilities.includes(ability),
   );
-  if (olderServices.length === 0) return;
+  if (olderServices.length === 0) return undefined;
   const names = [...new Set(olderServices.map(({ name }) => name))].join(' and ');
-  const reason = `${formatQuantity(olderServices.length, 'process', 'processes')} of an earlier release ${consequence}: ${names}`;
-  throw new ColonnadeError('conflict', `${reason}. Upgrade all services first`);
+  return `${formatQuantity(olderServices.length, 'process', 'processes')} of an earlier release ${consequence}: ${names}`;
 }

@@ -92,7 +92,7 @@ async function openEstate(...changes: ChangeRequest[]) {
   const stubs = {
     kms: { listAuthorities: async () => [] },
     lifecycle,
-    checkSyntax: async () => {},
+    checkSyntax: async () => undefined,
     onWritten() {},
     onReconcileFailed() {},
   };

@@ -37,8 +37,11 @@ class SecretStore:
         return text_of(to_outline(value)) in self._revealed[name]
 
     def check_import(self, values: dict[str, object]) -> list[str]:
-        """Return pillar-api's reasons to refuse these secrets."""
-        problems = self._import(values, dry_run="true")["problems"]
+        """Return the reasons not to import these secrets."""
+        preview = self._import(values, dry_run="true")
+        # Older services can store the secrets, but the patched tree would fail whenever one of them answers.
+        outdated = [warning for warning in preview["warnings"] if "cannot look secrets up" in warning["detail"]]
+        problems = [*preview["problems"], *outdated]
         return list(dict.fromkeys(problem["detail"] for problem in problems))
 
     def add(self, values: dict[str, object]) -> str | None:

@@ -31,7 +31,8 @@ export type ChangeCheckDeps = {
   references: ReferenceCache;
   schemas: Pick<SchemaEngine, 'check' | 'findViolations'>;
   kms: Pick<KmsClient, 'listAuthorities'>;
-  checkSyntax(records: ChangeEvaluation['records']): Promise<void>;
+  /** Resolves to a warning if an older service can read the records, but cannot serve them. */
+  checkSyntax(records: ChangeEvaluation['records']): Promise<string | undefined>;
   /** The roles that the settings give to groups and CI jobs. */
   listSignInRoles(): readonly (RoleScope & { holder: string })[];
 };

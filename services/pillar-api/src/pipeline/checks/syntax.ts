@@ -10,7 +10,7 @@ import {
   usesNewerOperators,
 } from '@colonnade/contracts';
 import type { RecordChange } from '../../estate/pipeline-types.ts';
-import { requireServicesUpgraded } from '../../estate/upgrade-checks.ts';
+import { describeOlderServices, requireServicesUpgraded } from '../../estate/upgrade-checks.ts';
 import { parseRule } from '../../minions/membership/rule.ts';
 import type { ChangeCheck, ChangeCheckDeps } from './check.ts';
 import { isNewLookupSecret } from './lookups.ts';
@@ -20,7 +20,7 @@ export const syntaxCompatibilityCheck: ChangeCheck = {
   finds: 'syntax that a running service of an earlier release cannot read',
   // The cause is not in any one record, so this must end an import or a plan instead of rejecting a line.
   reads: 'minions',
-  run: ({ checkSyntax }, { records }) => checkSyntax(records).then(() => []),
+  run: ({ checkSyntax }, { records }) => checkSyntax(records).then((detail) => (detail ? [{ detail }] : [])),
 };
 
 type Ability = Parameters<typeof requireServicesUpgraded>[1];
@@ -39,9 +39,7 @@ export function createSyntaxCompatibilityCheck(
     await requireServicesUpgraded(bus, ability, `cannot read ${usedSyntax}`);
     trustedUntilMs.set(ability, performance.now() + ABILITY_CACHE_MS);
   }
-  return async (records) => {
-    if (!isTrusted('lookups')) await requireAbility('lookups', records.map(findLookupSyntax).find(Boolean));
-    if (isTrusted('lookups')) return;
+  async function requireReadable(records: readonly RecordChange[]): Promise<void> {
     if (!isTrusted('stops')) await requireAbility('stops', records.map(findStopSyntax).find(Boolean));
     if (isTrusted('stops')) return;
     if (!isTrusted('matching'))
@@ -49,11 +47,26 @@ export function createSyntaxCompatibilityCheck(
     // A service that has the later ability has the earlier one too.
     if (!isTrusted('matching') && !isTrusted('markers'))
       await requireAbility('markers', records.map(findMarkerSyntax).find(Boolean));
+  }
+  const findLookupWarning = createLookupSupportCheck(bus);
+  return async (records) => {
+    await requireReadable(records);
+    return records.some(isNewLookupSecret) ? await findLookupWarning() : undefined;
   };
 }
 
-function findLookupSyntax(record: RecordChange): string | undefined {
-  return isNewLookupSecret(record) ? 'secrets for colonnade.secret' : undefined;
+/** 0.6.0 stores a lookup secret like any hidden pillar, and rejects its lookups, so the write itself is safe. */
+function createLookupSupportCheck(bus: Pick<Bus, 'listServices'>): () => Promise<string | undefined> {
+  let reason: string | undefined;
+  let expiryMs = 0;
+  return async () => {
+    if (performance.now() >= expiryMs) {
+      // colonnade.move_secrets matches these words.
+      reason = await describeOlderServices(bus, 'lookups', 'cannot look secrets up').catch(() => undefined);
+      expiryMs = performance.now() + ABILITY_CACHE_MS;
+    }
+    return reason && `${reason}. Upgrade all services before your pillar tree calls colonnade.secret`;
+  };
 }
 
 function findStopSyntax(record: RecordChange): string | undefined {
