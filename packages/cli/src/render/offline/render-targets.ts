@@ -1,4 +1,11 @@
-import { type CollectionRule, type RuleCondition, zMasterId, zMinionId } from '@colonnade/contracts';
+import { isLookupPillar } from '@colonnade/api-client/lookups';
+import {
+  type CollectionRule,
+  listRuleConditions,
+  type RuleCondition,
+  zMasterId,
+  zMinionId,
+} from '@colonnade/contracts';
 import { BASE_ENV, matchesRule } from '@colonnade/merge';
 import { compareCodePoints, stringifyOrdered, type ValueObject } from '@colonnade/value';
 import type { z } from 'zod';
@@ -47,6 +54,7 @@ export function chooseRenderTargets(
       ? undefined
       : `The files have no minions for the master ${master}${formatDidYouMean(master, masters)}`;
   if (unknownMasterWarning !== undefined) warnings.push(unknownMasterWarning);
+  if (masters.length === 0) warnings.push(...listRuleMasterWarnings(estate, master));
   for (const id of selection.collection)
     if (!estate.collections.includes(id))
       throw usageErrorWithoutHelp(
@@ -134,6 +142,22 @@ function findMaster(
   throw usageErrorWithoutHelp(
     "A rule or a reference depends on the master's ID, but the files name no master. Pass --master.",
   );
+}
+
+/** If a tree keeps only its secrets in Colonnade, no minion has a file, and only rules name the master. */
+function listRuleMasterWarnings({ rules, pillars }: FileEstate, master: string): string[] {
+  if (!pillars.some(isLookupPillar)) return [];
+  const conditions = rules
+    .flatMap(({ rule }) => listRuleConditions(rule))
+    .filter(({ field }) => field === 'master');
+  if (conditions.some((condition) => matchesRule(condition, { master, id: '', facts: undefined }))) return [];
+  const names = conditions.flatMap((condition) => {
+    if (condition.op === 'in') return condition.values.map(String);
+    return condition.op === 'eq' ? String(condition.value) : [];
+  });
+  return names.length === 0
+    ? []
+    : [`No rule in the files names the master ${master}${formatDidYouMean(master, names)}`];
 }
 
 function assertValidId(schema: z.ZodType, id: string, option: string): void {
