@@ -15,6 +15,8 @@ type AuditPage = {
 };
 type LookupQuery = Record<'resource' | 'uid' | 'limit', string> & { cursor: string | undefined };
 
+export type ScopeRestorePreview = Record<'update' | 'delete', readonly { pid: string; name: string }[]>;
+
 export type RecentLookups = {
   /** Each minion's latest lookup, newest first. */
   minions: { master: string; id: string; at: string }[];
@@ -83,6 +85,17 @@ export function describeRecentLookups({ minions, isPartial }: RecentLookups): st
       ? 'No lookup was found in the audit log, but a tree may still need it.'
       : `It was looked up by ${formatShortList(names, MAX_NAMES_SHOWN)}.`;
   return isPartial ? `${sentence} Only part of the audit log was searched.` : sentence;
+}
+
+/** Whether a scope's restore deletes this pillar, or gives it an earlier name. */
+export function isLostInRestore(
+  pillar: { pid: string; name: string },
+  preview: ScopeRestorePreview,
+): boolean {
+  return (
+    preview.delete.some(({ pid }) => pid === pillar.pid) ||
+    preview.update.some(({ pid, name }) => pid === pillar.pid && name !== pillar.name)
+  );
 }
 
 /** Warns before a change that can take these pillars away from minions. Undefined if none is a lookup secret. */

@@ -7,7 +7,9 @@ import {
   formatBinaryAlternative,
   formatLookupExpression,
   isLookupPillar,
+  isLostInRestore,
   LOOKUPS_NEED_AUDITOR,
+  type ScopeRestorePreview,
 } from '@colonnade/api-client/lookups';
 import { getLookupName, getRolePermissions, LOOKUP_PILLAR_PREFIX } from '@colonnade/contracts';
 import { canYieldSecret } from '@colonnade/value/outline';
@@ -104,14 +106,15 @@ export async function describeMoveLookupRisk(
   );
 }
 
-/** A restore's preview doesn't say which of the pillars that it deletes are hidden, so this looks them up. */
+/** A restore's preview doesn't say which pillars are hidden, or what they are named now, so this looks them up. */
 export async function describeRestoreLookupRisk(
   session: Session,
-  deleted: readonly { pid: string; name: string }[],
+  preview: ScopeRestorePreview,
 ): Promise<string | undefined> {
-  const pids = new Set(deleted.flatMap(({ pid, name }) => (getLookupName(name) === undefined ? [] : pid)));
-  if (pids.size === 0) return undefined;
-  return describeLookupRisk((await listPrefixedPillars(session)).filter(({ pid }) => pids.has(pid)));
+  const mayDelete = preview.delete.some(({ name }) => getLookupName(name) !== undefined);
+  if (!mayDelete && (preview.update.length === 0 || !canAsk())) return undefined;
+  const pillars = await listPrefixedPillars(session);
+  return describeLookupRisk(pillars.filter((pillar) => isLostInRestore(pillar, preview)));
 }
 
 async function listPrefixedPillars(session: Session, filter: { tgt_type?: 'collection' } = {}) {

@@ -45,7 +45,7 @@ export const scopeRestoreCommand = defineCommand({
     const isBlocked = preview.conflicts.length > 0;
     if (!session.json || options['dry-run'] || isBlocked) await showPlan(session, preview);
     for (const warning of preview.warnings ?? []) session.out.note(`warning: ${warning}`);
-    const risk = await describeRestoreLookupRisk(session, preview.delete);
+    const risk = await describeRestoreLookupRisk(session, preview);
     if (risk !== undefined) session.out.note(`warning: ${risk}`);
     if (preview.refusal !== undefined)
       session.out.note(`warning: this restore would be refused: ${preview.refusal}`);

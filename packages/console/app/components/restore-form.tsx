@@ -1,3 +1,4 @@
+import { describeLookupRisk } from '@colonnade/api-client/lookups';
 import { formatName } from '@colonnade/value/json';
 import { listSealedFields } from '@colonnade/value/outline';
 import { useState } from 'preact/hooks';
@@ -45,11 +46,16 @@ export function RestoreForm({
   const name = formatName(current.name);
   const scope = describeScope(current.pillarenv).name;
   const action = useMinionCountSaveLabel(from === 'deleted' ? undefined : pid);
+  const risk = to === 'deleted' && describeLookupRisk([current]);
+  const undoRisk =
+    from === 'deleted' && desired ? describeLookupRisk([{ ...desired, name: current.name }]) : undefined;
   const save = async (reason: string) => {
     const pillar = { pid, name: current.name, pillarenv: current.pillarenv };
     const newState = await restorePillar(pillar, from, to, reason);
-    showToast(`${name} was ${to === 'deleted' ? 'removed from' : 'put back for'} ${scope}.`, () =>
-      restorePillar(pillar, newState, from),
+    showToast(
+      `${name} was ${to === 'deleted' ? 'removed from' : 'put back for'} ${scope}.`,
+      () => restorePillar(pillar, newState, from),
+      undoRisk,
     );
     onClose(true);
   };
@@ -60,6 +66,7 @@ export function RestoreForm({
         before={from === 'deleted' ? inherited : current}
         after={to === 'deleted' ? inherited : desired}
       />
+      {risk && <p class="alarm">{risk}</p>}
       {restoresOldSecrets(current, desired) && (
         <p class="alarm">
           This restores an earlier secret, which may have been exposed or be overdue for rotation.

@@ -1,3 +1,4 @@
+import { describeLookupRisk } from '@colonnade/api-client/lookups';
 import { getLookupName } from '@colonnade/contracts/lookup-names';
 import { describeValueShape, formatName, type Value } from '@colonnade/value/json';
 import {
@@ -99,7 +100,12 @@ export function CreatePillarForm({
   const save = async (newPillar: PillarCreation, reason: string) => {
     const undo = await createPillar(newPillar, reason);
     const valueSuffix = isSecret ? `: ${describeValueShape(value ?? null)}` : '';
-    showToast(`${formatName(name)} was created for ${describeScope(pillarenv).name}${valueSuffix}.`, undo);
+    const undoRisk = describeLookupRisk([{ name, ...newPillar.body }]);
+    showToast(
+      `${formatName(name)} was created for ${describeScope(pillarenv).name}${valueSuffix}.`,
+      undo,
+      undoRisk,
+    );
     dropDraftAndCloseEditor(task);
   };
   return (

@@ -1,15 +1,21 @@
-import { describeLookupRisk } from '@colonnade/api-client/lookups';
+import { describeLookupRisk, isLostInRestore, type ScopeRestorePreview } from '@colonnade/api-client/lookups';
 import { LOOKUP_PILLAR_PREFIX } from '@colonnade/contracts/lookup-names';
-import { callApi } from '../../api/client.ts';
+import { callApi, type ListItem } from '../../api/client.ts';
 import { PAGE_SIZE, readPages, useLoad } from '../../api/load.ts';
 
 /** Warns if the collections that minions are about to lose hold lookup secrets. */
 export function LostLookupsWarning({ collections }: { collections: readonly string[] }) {
-  const filter = {
-    name_prefix: LOOKUP_PILLAR_PREFIX,
-    tgt_type: 'collection',
-    limit: BigInt(PAGE_SIZE),
-  } as const;
+  return useLookupWarning(
+    ({ tgt_type, tgt_id }) => tgt_type === 'collection' && collections.includes(tgt_id),
+  );
+}
+
+export function RestoreLookupsWarning({ preview }: { preview: ScopeRestorePreview }) {
+  return useLookupWarning((pillar) => isLostInRestore(pillar, preview));
+}
+
+function useLookupWarning(isLost: (pillar: ListItem<'POST /pillars/search'>) => boolean) {
+  const filter = { name_prefix: LOOKUP_PILLAR_PREFIX, limit: BigInt(PAGE_SIZE) };
   const { data = [] } = useLoad(
     (signal) =>
       readPages((cursor) =>
@@ -17,6 +23,6 @@ export function LostLookupsWarning({ collections }: { collections: readonly stri
       ),
     [],
   );
-  const risk = describeLookupRisk(data.filter(({ tgt_id }) => collections.includes(tgt_id)));
+  const risk = describeLookupRisk(data.filter(isLost));
   return risk === undefined ? null : <p class="alarm">{risk}</p>;
 }

@@ -1,5 +1,5 @@
 // Forms for renaming, moving, sealing and deleting a pillar.
-import { isLookupPillar } from '@colonnade/api-client/lookups';
+import { describeLookupRisk, isLookupPillar } from '@colonnade/api-client/lookups';
 import { parseEnv } from '@colonnade/contracts/pillarenv';
 import { formatName, getNameWarning } from '@colonnade/value/json';
 import { useState } from 'preact/hooks';
@@ -107,7 +107,7 @@ async function relocateWithUndo(
   successMessage: string,
 ): Promise<void> {
   const moved = await relocatePillar(pillar, destination, reason);
-  showToast(successMessage, () => relocatePillar(moved, pillar));
+  showToast(successMessage, () => relocatePillar(moved, pillar), describeLookupRisk([moved]));
 }
 
 export function Seal({ pillar: opened, onClose }: FormProps) {
