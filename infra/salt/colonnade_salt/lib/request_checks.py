@@ -6,12 +6,15 @@ Nothing is registered or stored, and neither marks nor the breaker are touched. 
 
 import contextlib
 import dataclasses
+import functools
+import importlib.util
 import itertools
 import time
 
 from colonnade_salt.lib.bridge import ask, seal_of
 from colonnade_salt.lib.config_files import list_names
 from colonnade_salt.lib.errors import ColonnadeError, misconfigured
+from colonnade_salt.lib.files import describe_unexpected
 from colonnade_salt.lib.inventory import Inventory
 from colonnade_salt.lib.keys import AcceptedKeys
 from colonnade_salt.lib.options import MARKER, given_options, read_options
@@ -49,6 +52,8 @@ def check_master(opts: Opts, minion: object) -> Opts:
     """Implement ``colonnade.check``."""
     result = check_request(opts, None if minion is None else str(minion))
     findings = [*result.findings, *check_setup(opts)]
+    if "Redis" in result.passed:
+        findings += _check_lookups(opts)
     if MARKER not in list_names(opts.get("ext_pillar")):
         findings.append(Finding("not_joined", "advice", "Minions get no pillars from Colonnade: ext_pillar omits it."))
     elif MARKER not in list_names(opts.get("engines")):
@@ -86,6 +91,48 @@ def check_request(opts: Opts, minion: str | None = None) -> CheckResult:
     return result
 
 
+def has_only_empty_pillars(opts: Opts) -> bool:
+    """Whether Colonnade answers for every accepted minion, and adds nothing to its pillar."""
+    try:
+        conf = read_options(opts, (), given_options(opts))
+        return not any(_fetch_pillar(opts, conf, minion) for minion in AcceptedKeys(opts).ids)
+    except ColonnadeError:
+        return False
+
+
+def _check_lookups(opts: Opts) -> list[Finding]:
+    # Single files lack the code that reads a tree.
+    if importlib.util.find_spec("colonnade_salt.lib.move_secrets") is None:
+        return []
+    try:
+        from colonnade_salt.lib.move_secrets.unknown_names import check_names
+
+        conf = read_options(opts, (), given_options(opts))
+        return list(check_names(opts, functools.partial(_can_look_up, conf)))
+    except Exception as error:
+        reason = error.detail if isinstance(error, ColonnadeError) else describe_unexpected(error)
+        return [Finding("undetermined", "advice", f"Could not check the pillar tree's lookups: {reason}.")]
+
+
+def _can_look_up(conf: Opts, minion: str, name: str) -> bool:
+    try:
+        _send_probe({**conf, "probe_secrets": [name]}, minion, conf["pillarenv"])
+    except ColonnadeError as error:
+        if error.code not in (*_OF_ONE_MINION, "unknown_secret"):
+            raise
+        return False
+    return True
+
+
+def _fetch_pillar(opts: Opts, conf: Opts, minion: str) -> object:
+    return _send_probe(conf, minion, environments(opts.get("pillarenv"), conf["pillarenv"]))
+
+
+def _send_probe(conf: Opts, minion: str, pillarenv: str) -> object:
+    request = {**conf, "budget_ms": _BUDGET_MS, "register": False, "event": "master_compare_pillar_data"}
+    return ask(import_redis(), request, minion, pillarenv, time.monotonic() + _BUDGET_MS / 1000)["pillar"]
+
+
 def _choose_minion(opts: Opts, requested: str | None) -> str:
     accepted: list[str] = []
     with contextlib.suppress(ColonnadeError):
@@ -99,13 +146,10 @@ def _choose_minion(opts: Opts, requested: str | None) -> str:
 
 
 def _check_pillar(opts: Opts, conf: Opts, minion: str, result: CheckResult) -> None:
-    redis = import_redis()
     bridge = ["Redis", "sealed bridge" if seal_of(conf) else "plain bridge"]
     is_new = minion == _STAND_IN_MINION or _awaits_first_inventory(opts, conf, minion)
-    request = {**conf, "budget_ms": _BUDGET_MS, "register": False, "event": "master_compare_pillar_data"}
-    pillarenv = environments(opts.get("pillarenv"), conf["pillarenv"])
     try:
-        ask(redis, request, minion, pillarenv, time.monotonic() + _BUDGET_MS / 1000)
+        _fetch_pillar(opts, conf, minion)
     except ColonnadeError as error:
         if error.code not in _OF_ONE_MINION:
             raise

@@ -2,8 +2,6 @@
 
 import dataclasses
 import functools
-import glob
-import re
 from collections.abc import Callable
 from typing import Any
 
@@ -17,7 +15,7 @@ from .names import assign_names
 from .proof import Proof, prove
 from .rewrite import group_by_file, keeps_values
 from .store import SecretStore
-from .tree_files import TreeFile, read_tree_files
+from .tree_files import TreeFile, list_roots, read_tree_files
 
 
 @dataclasses.dataclass
@@ -38,7 +36,7 @@ class Plan:
 def plan_move(
     opts: dict[str, Any], choices: Choices, minions: list[dict[str, Any]], trees: list[Any], store: SecretStore
 ) -> tuple[Plan, Proof]:
-    files = read_tree_files(_list_roots(opts, trees), opts["renderer"])
+    files = read_tree_files(list_roots(opts, trees), opts["renderer"])
     selection = Selection(choices.secrets, choices.plain, choices.secret_files, _list_decrypted_keys(opts, trees))
     decrypt = _load_gpg(opts)
     plan = _find_secrets(files, selection, decrypt, store)
@@ -77,18 +75,6 @@ def _find_secrets(
         if not file.is_template and not keeps_values(file, secrets, decrypt):
             plan.leave(dict.fromkeys(secrets, "the patched file wouldn't give the same values: check its YAML"))
     return plan
-
-
-def _list_roots(opts: dict[str, Any], trees: list[Any]) -> list[tuple[str, str]]:
-    roots = []
-    for by_env in (opts["pillar_roots"], *(tree["roots"] for tree in trees)):
-        for env, folder in ((env, folder) for env, folders in by_env.items() for folder in folders):
-            if env != "__env__" or env not in folder:
-                roots.append(("base" if env == "__env__" else env, folder))
-                continue
-            for path in sorted(glob.glob(glob.escape(folder).replace(env, "*"))):
-                roots.append((re.sub(re.escape(folder).replace(env, "([^/]*)"), r"\1", path), path))
-    return list(dict.fromkeys(roots))
 
 
 def _list_decrypted_keys(opts: dict[str, Any], trees: list[Any]) -> list[str]:

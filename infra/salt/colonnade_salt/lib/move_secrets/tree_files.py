@@ -2,10 +2,12 @@
 
 import dataclasses
 import functools
+import glob
 import os
 import pathlib
 import re
 from collections.abc import Iterator
+from typing import Any
 
 from .scalars import blank_jinja
 
@@ -65,6 +67,18 @@ class TreeFile:
     def locate(self, offset: int) -> str:
         line = self.text.count("\n", 0, offset) + 1
         return f"{self.label}:{line}"
+
+
+def list_roots(opts: dict[str, Any], trees: list[Any]) -> list[tuple[str, str]]:
+    roots = []
+    for by_env in (opts["pillar_roots"], *(tree["roots"] for tree in trees)):
+        for env, folder in ((env, folder) for env, folders in by_env.items() for folder in folders):
+            if env != "__env__" or env not in folder:
+                roots.append(("base" if env == "__env__" else env, folder))
+                continue
+            for path in sorted(glob.glob(glob.escape(folder).replace(env, "*"))):
+                roots.append((re.sub(re.escape(folder).replace(env, "([^/]*)"), r"\1", path), path))
+    return list(dict.fromkeys(roots))
 
 
 def read_tree_files(roots: list[tuple[str, str]], default_renderer: str) -> list[TreeFile]:
