@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { mkdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
-import { encodeBridgeRequest, GET_PILLAR_EVENT } from '@colonnade/contracts';
 import { compilePillar } from '@colonnade/test-support/compile-pillar';
 import { skipWithoutSalt } from '@colonnade/test-support/python';
 import { createEstateWriter, startTestStack } from '@colonnade/test-support/stack';
@@ -64,20 +63,11 @@ test('Salt compiles a merged pillar with its secret, and gets an error without c
   const { colonnade, ...pillar } = await compile();
   assert.deepEqual(pillar, { db: 'a "b"\n#c', pin: 7, motd: 'from web', password: 'pässword' });
 
-  const plainBridge = world.bridge(credentials);
-  const lookup = {
-    v: 1,
-    master: 'm1',
-    minion_id: 'web-1',
-    pillarenv: 'auto',
-    token,
-    ttl_ms: 10_000,
-    secret: 'db',
-  };
-  const id = await plainBridge.sendRaw(encodeBridgeRequest({ event: GET_PILLAR_EVENT, ...lookup }));
-  const reply = await plainBridge.receive(id, 10_000);
-  assert.ok(reply?.ok === false);
-  assert.match(reply.error.message, /sealed/u);
+  const plainReply = await world
+    .bridge(credentials)
+    .requestPillar({ minionId: 'web-1', pillarenv: 'auto', secret: 'db' });
+  assert.ok(!plainReply.ok);
+  assert.match(plainReply.error.message, /sealed/u);
 
   await world.stack.kms.kill('SIGKILL');
   const withoutLookup = await compile();
