@@ -21,7 +21,6 @@ from colonnade_salt.installer.terminal import Choices
 from colonnade_salt.installer.transaction import Transaction
 from colonnade_salt.lib.errors import ColonnadeError
 from colonnade_salt.lib.request_checks import CheckResult
-from colonnade_salt.lib.setup_checks import Finding
 
 MODULE = {"join": b"", "pillar/colonnade.py": b"", "lib/options.py": b""}
 OPTIONS = {"master": "north", "password_file": "./redis-password", "tls": {"ca": "./ca.crt"}, "bridge_key": "new"}
@@ -90,11 +89,6 @@ class Installer(ConfigCase):
 
     def test_yes_switches_after_a_clean_comparison(self):
         self.start_trial(0)
-        self.assertIn("Joined.", self.install(switch=True))
-
-    def test_yes_switches_if_the_whole_tree_stays_in_salt(self):
-        self.start_trial(1)
-        install.rehearse.return_value = CheckResult([], [Finding("no_pillars", "advice", "")])
         self.assertIn("Joined.", self.install(switch=True))
 
     def test_only_a_person_can_accept_a_failed_comparison(self):

@@ -98,14 +98,6 @@ class Lookups(unittest.TestCase):
         LookupNote(str(self.root), "web-1").add("db")
         self.assertEqual(self.check_tree(secrets), "")
 
-    def test_a_switch_is_compared_unless_every_pillar_in_colonnade_is_empty(self) -> None:
-        self.write({"pki/minions/web-2": ""})
-        empty = {"pillar": {}}
-        for last, expected in ((empty, True), ({"pillar": {"a": 1}}, False), (ColonnadeError("bad_request"), False)):
-            ask = mock.Mock(side_effect=[empty, last])
-            with mock.patch.multiple(request_checks, ask=ask, import_redis=lambda: None):
-                self.assertEqual(request_checks.has_only_empty_pillars(self.opts), expected)
-
     def test_a_minion_chooses_neither_its_id_nor_its_scopes(self) -> None:
         self.opts["pillar_roots"]["dev"] = self.opts["pillar_roots"]["base"]
         text = "{% set opts = grains %}note: {{ grains.note | yaml_encode }}\n" + build_line("b", "mail")

@@ -60,7 +60,6 @@ export async function describeMovingSecrets(
   describe(`moving the secrets in ${source} on Salt ${version}`, { skip, timeout: 1_500_000 }, () => {
     const resources = new AsyncDisposableStack();
     const tree = source === 'git_pillar' ? 'var/repo' : 'srv/pillar';
-    const startsWithTrial = source === 'git_pillar';
     let colonnade: Awaited<ReturnType<typeof startAsUser>>;
     let master: MasterRoot;
     let adminDir: string;
@@ -115,18 +114,11 @@ git -c user.name=Ann -c user.email=ann@example.com commit -qm Change; chown -R n
       resources.defer(async () => void (await master.shell(REMOVE_GPG_KEY)));
       await master.shell(WRITE_GPG_FILES, tree);
       await publishTree();
-      await master.install(path.join(adminDir, 'join-north'), startsWithTrial ? '--trial' : '--no-restart');
+      await master.install(path.join(adminDir, 'join-north'), '--no-restart');
       resources.use(await startDaemons(master));
       await waitForPillar('pillar.items', WEB_PILLAR);
     });
     after(() => resources.disposeAsync());
-
-    if (startsWithTrial)
-      test('--yes ends the trial, although the tree stays in Salt', async () => {
-        const output = await master.install(master.resolvePath('opt/colonnade_salt/join'), '--switch');
-        assert.match(output, /nothing to compare.*^Joined\.$/msu);
-        await waitForPillar('pillar.items', WEB_PILLAR);
-      });
 
     if (isSoakTest)
       test('a preview imports nothing', async () => {

@@ -44,7 +44,7 @@ def install(host: Host, connection: Connection, choices: Choices) -> None:
         reminder = f" Restart salt-master, because {path} has changed since it started." if path else ""
         return print_result(choices, f"Already up to date.{reminder}", False)
     if choices.switch and not _is_joined(host.config.settings):
-        _compare_pillars(host, choices, changes.test)
+        _compare_pillars(host, choices)
     if choices.dry_run:
         return print_result(choices, "Dry run: nothing was changed.", True)
     # Credentials are read for each request.
@@ -80,7 +80,7 @@ def _plan_and_test(host: Host, connection: Connection, choices: Choices) -> _Cha
     installed = read_installed_module(host.module_dir)
     module = build_module(installed, choices.wheels)
     credentials = list_credentials(host, connection, options)
-    test = rehearse(host, module, options, credentials, connection.redis_wait_s, choices.switch)
+    test = rehearse(host, module, options, credentials, connection.redis_wait_s)
     _warn_about_kept_options(options, proposed)
     require_success(test, should_join)
     digest = compute_digest(module)
@@ -140,11 +140,9 @@ def _print_preview(host: Host, connection: Connection, choices: Choices, changes
         print_findings(Finding("protection", "warning", warning) for warning in connection.inventory_warnings)
 
 
-def _compare_pillars(host: Host, choices: Choices, test: CheckResult) -> None:
+def _compare_pillars(host: Host, choices: Choices) -> None:
     if "master" not in given_options(host.config.settings):
         raise misconfigured("There is no trial to end. Start one with --trial, or join without --switch.")
-    if any(finding.code == "no_pillars" for finding in test.findings):
-        return
     if subprocess.run(["salt-run", "-c", str(host.config_dir), "colonnade.compare"], cwd="/").returncode == 0:
         return
     risk = (

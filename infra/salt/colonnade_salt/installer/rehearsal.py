@@ -21,7 +21,7 @@ _REFUSED_FILES = {"redis_password": "redis-password", "master_token": "token", "
 
 
 def rehearse(
-    host: Host, module: Tree, options: Settings, credentials: dict[str, Credential], wait_s: int, is_switching: bool
+    host: Host, module: Tree, options: Settings, credentials: dict[str, Credential], wait_s: int
 ) -> CheckResult:
     """Drops a refused candidate from ``credentials`` if there is another. Waits ``wait_s`` for a new Redis user."""
     deadline = time.monotonic() + wait_s
@@ -37,7 +37,7 @@ def rehearse(
         while True:
             for name, credential in credentials.items():
                 replace_file(folder / name, credential.candidates[0], host.owner)
-            result = run_probe(host, folder / "module", overrides, is_switching)
+            result = run_probe(host, folder / "module", overrides)
             refused = [_REFUSED_FILES.get(finding.code) for finding in result.findings]
             replaceable = [file for name, file in credentials.items() if name in refused and file.candidates[1:]]
             if "redis-password" in refused and time.monotonic() < deadline:
@@ -49,10 +49,8 @@ def rehearse(
                 return result
 
 
-def run_probe(host: Host, module_dir: pathlib.Path, overrides: Settings, is_switching: bool = False) -> CheckResult:
+def run_probe(host: Host, module_dir: pathlib.Path, overrides: Settings) -> CheckResult:
     command = [sys.executable, "-B", str(module_dir / "installer" / "probe.py"), host.main_file]
-    if is_switching:
-        command.append("--switch")
     process = subprocess.run(command, input=json.dumps(overrides), cwd="/", capture_output=True, text=True)
     if process.returncode != 0:
         raise misconfigured(f"The test could not run as the user {host.opts['user']}:\n{process.stderr.strip()}")

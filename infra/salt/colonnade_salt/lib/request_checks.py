@@ -91,15 +91,6 @@ def check_request(opts: Opts, minion: str | None = None) -> CheckResult:
     return result
 
 
-def has_only_empty_pillars(opts: Opts) -> bool:
-    """Whether Colonnade answers for every accepted minion, and adds nothing to its pillar."""
-    try:
-        conf = read_options(opts, (), given_options(opts))
-        return not any(_fetch_pillar(opts, conf, minion) for minion in AcceptedKeys(opts).ids)
-    except ColonnadeError:
-        return False
-
-
 def _check_lookups(opts: Opts) -> list[Finding]:
     # Single files lack the code that reads a tree.
     if importlib.util.find_spec("colonnade_salt.lib.move_secrets") is None:
@@ -124,13 +115,9 @@ def _can_look_up(conf: Opts, minion: str, name: str) -> bool:
     return True
 
 
-def _fetch_pillar(opts: Opts, conf: Opts, minion: str) -> object:
-    return _send_probe(conf, minion, environments(opts.get("pillarenv"), conf["pillarenv"]))
-
-
-def _send_probe(conf: Opts, minion: str, pillarenv: str) -> object:
+def _send_probe(conf: Opts, minion: str, pillarenv: str) -> None:
     request = {**conf, "budget_ms": _BUDGET_MS, "register": False, "event": "master_compare_pillar_data"}
-    return ask(import_redis(), request, minion, pillarenv, time.monotonic() + _BUDGET_MS / 1000)["pillar"]
+    ask(import_redis(), request, minion, pillarenv, time.monotonic() + _BUDGET_MS / 1000)
 
 
 def _choose_minion(opts: Opts, requested: str | None) -> str:
@@ -149,7 +136,7 @@ def _check_pillar(opts: Opts, conf: Opts, minion: str, result: CheckResult) -> N
     bridge = ["Redis", "sealed bridge" if seal_of(conf) else "plain bridge"]
     is_new = minion == _STAND_IN_MINION or _awaits_first_inventory(opts, conf, minion)
     try:
-        _fetch_pillar(opts, conf, minion)
+        _send_probe(conf, minion, environments(opts.get("pillarenv"), conf["pillarenv"]))
     except ColonnadeError as error:
         if error.code not in _OF_ONE_MINION:
             raise
