@@ -72,6 +72,7 @@ class Lookups(unittest.TestCase):
 
     def check_tree(self, secrets: dict[str, list[str]]) -> str:
         def answer(redis: None, conf: dict, minion: str, *_: object) -> dict:
+            self.requests.append(minion)
             if not set(conf.get("probe_secrets", ())) <= set(secrets.get(minion, ())):
                 raise self.error or ColonnadeError("unknown_secret")
             return {"pillar": {}}
@@ -97,6 +98,27 @@ class Lookups(unittest.TestCase):
         self.assertRegex(self.check_tree(secrets), "^warning: .* 100 of 151 minions")
         LookupNote(str(self.root), "web-1").add("db")
         self.assertEqual(self.check_tree(secrets), "")
+
+    def test_the_check_tests_names_that_are_in_use_together(self) -> None:
+        names = ["db", *(f"name-{number}" for number in range(150))]
+        self.write({"tree/b.sls": "".join(build_line(name, name) for name in names)})
+        for name in names:
+            LookupNote(str(self.root), "web-1").add(name)
+        self.assertEqual(self.check_tree({"web-1": names}), "")
+        self.assertLess(len(self.requests), 10)
+        self.assertRegex(self.check_tree({"web-1": names[1:]}), "^warning: .* looks up 'db'.*$")
+
+    def test_the_check_gives_up_after_many_refusals(self) -> None:
+        names = ["db", *(f"name-{number}" for number in range(50))]
+        self.write({"tree/b.sls": "".join(build_line(name, name) for name in names)})
+        secrets = {f"app-{number}": [] for number in range(90)} | {"web-1": names}
+        self.assertRegex(self.check_tree(secrets), "^advice: .*not tested.*$")
+        self.assertLess(len(self.requests), 1200)
+
+    def test_the_check_does_not_blame_a_name_for_another_error(self) -> None:
+        self.write({"tree/b.sls": build_line("b", "mail")})
+        self.error = ColonnadeError("bad_request", "Change it to serve: live")
+        self.assertRegex(self.check_tree({"web-1": []}), r"^warning: .*'db'.*serve: live\.\nwarning: .*serve: live\.$")
 
     def test_a_minion_chooses_neither_its_id_nor_its_scopes(self) -> None:
         self.opts["pillar_roots"]["dev"] = self.opts["pillar_roots"]["base"]

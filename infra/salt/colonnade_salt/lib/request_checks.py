@@ -99,20 +99,20 @@ def _check_lookups(opts: Opts) -> list[Finding]:
         from colonnade_salt.lib.move_secrets.unknown_names import check_names
 
         conf = read_options(opts, (), given_options(opts))
-        return list(check_names(opts, functools.partial(_can_look_up, conf)))
+        return list(check_names(opts, functools.partial(_try_lookups, conf)))
     except Exception as error:
         reason = error.detail if isinstance(error, ColonnadeError) else describe_unexpected(error)
         return [Finding("undetermined", "advice", f"Could not check the pillar tree's lookups: {reason}.")]
 
 
-def _can_look_up(conf: Opts, minion: str, name: str) -> bool:
+def _try_lookups(conf: Opts, minion: str, names: list[str]) -> ColonnadeError | None:
     try:
-        _send_probe({**conf, "probe_secrets": [name]}, minion, conf["pillarenv"])
+        _send_probe({**conf, "probe_secrets": names}, minion, conf["pillarenv"])
     except ColonnadeError as error:
-        if error.code not in (*_OF_ONE_MINION, "unknown_secret"):
+        if error.code not in (*_DEPENDS_ON_INVENTORY, "unknown_secret"):
             raise
-        return False
-    return True
+        return error
+    return None
 
 
 def _send_probe(conf: Opts, minion: str, pillarenv: str) -> None:
