@@ -2,7 +2,6 @@
 
 import json
 import logging
-import re
 import sys
 import unittest
 from unittest import mock
@@ -71,11 +70,10 @@ class Afterward(unittest.TestCase):
         report = self.export(master)
         advice = [self.read_stop(master.add, minion, DEBIAN) for minion in ("web2-prod", "db1")]
         set_rule(master, "sls.web", "web*")
-        set_rule(master, "sls.db", "db*")
         with self.subTest("a later file"):
             self.assertRegex(self.read_stop(master.pillar_of, "web2-prod"), "web.sls would override prod.sls")
         with self.subTest("a file without members"):
-            self.assertRegex(self.read_stop(master.pillar_of, "db1"), "lacks the values of db.sls")
+            self.assertRegex(advice[1], "sls.db is empty. Export again")
         self.assertEqual(master.add("web3-test", DEBIAN), {"app": {"debug": True}})
         self.assertEqual(master.add("mail1-prod", DEBIAN), {"app": {"debug": False}})
         self.assertNotRegex(str(advice), "--like|membership rule")
@@ -98,15 +96,13 @@ class Afterward(unittest.TestCase):
     def test_it_does_so_without_deep_merge_too(self):
         self.check_order(pillar_source_merging_strategy="overwrite")
 
-    def test_a_file_without_members_stops_its_hosts_until_somebody_fills_it(self):
+    def test_a_file_without_members_can_be_filled_by_hand(self):
         master = Master(SETTINGS, {**LISTED_TWICE, "top.sls": "base: {'web*': [web], 'db*': [db]}"}, {"web1": DEBIAN})
         self.export(master)
-        set_rule(master, "sls.db", "db*")
-        self.export(master)
-        [command] = re.findall(r"pillar delete \S+ --collection [\w.]+", self.read_stop(master.add, "db1", DEBIAN))
+        self.read_stop(master.add, "db1", DEBIAN)
         target = {"tgt_type": "collection", "collection_id": f"{master.id}.sls.db"}
         master.call("POST", "/pillars", {**target, "name": "db", "value": {"slot": 3}})
-        master.run(*command.split(), "--yes")
+        set_rule(master, "sls.db", "db*")
         self.assertEqual(master.pillar_of("db1"), master.from_files("db1", DEBIAN))
 
     def test_no_stop_advises_a_copy_that_would_have_the_wrong_address_or_none(self):

@@ -708,8 +708,7 @@ def lease(*words):
         ):
             self.assertIn(warning, report["warnings"])
         self.assertEqual(unproved_of(report)["net.sls"], "1: needs net in inventory_grains")
-        stops = "colonnade_stop/unused/empty, colonnade_stop/unused"
-        self.assertEqual(report["collections"]["sls.unused"], f"minions: 0; pillars: {stops}")
+        self.assertEqual(report["collections"]["sls.unused"], "minions: 0; pillars: colonnade_stop/unused")
 
     def test_sigterm_ends_the_export_and_its_workers(self):
         module = (

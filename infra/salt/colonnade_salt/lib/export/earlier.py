@@ -46,7 +46,6 @@ class Earlier:
         pillars = read_stored(options, token, {*own, *losing}, pillars_of_files)
         stops = [place for place in pillars if place[1].startswith(stop_name("")) and place[0][1] not in losing]
         self._stops = {place: pillars.pop(place) for place in stops}
-        self.names.stops = {name for _, name in stops}
         others = [(scope, name) for scope, name in pillars if scope[0] == "collection" and scope[1] in losing]
         self.pillars = {place: pillars[place] for place in pillars if place not in others}
         options = self.pillars.pop((("collection", merging), MERGE_OPTIONS), Stored()).outline or {}

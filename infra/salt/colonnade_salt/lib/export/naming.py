@@ -35,8 +35,6 @@ class Names:
     pillars: dict[str, dict] = dataclasses.field(default_factory=dict)
     # The `Stored` pillars of each minion, by name.
     own: dict[str, dict] = dataclasses.field(default_factory=dict)
-    # The names of the stored stops.
-    stops: set[str] = dataclasses.field(default_factory=set)
 
     def of_file(self, master: str, label: str) -> list[str]:
         """The earlier collections of an SLS that must be kept, in the order in which they apply."""

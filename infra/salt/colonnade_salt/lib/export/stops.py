@@ -26,7 +26,6 @@ TITLES = {False: "Stops", True: "Stops (off)"}
 _TOP = "top.sls"
 _UNPLACED = "is not proved, and nobody has placed this minion"
 _EXPORT = "Export again"
-_EMPTY_SUFFIX = "/empty"
 
 
 def stop_of(message: str, unless: str = "") -> dict[str, Any]:
@@ -154,9 +153,7 @@ class Stops:
         reads = f" reads {_grains(layer.grains)} and" if layer.grains else ""
         if base and layer.target and self._lacks_values(layer, base, keep):
             why = f"{layer.name}{reads} is not proved, and no exported minion gets it, so {base.id} is empty"
-            name = stop_name(layer.label) + _EMPTY_SUFFIX
-            step = f"add the values yourself and run colonnade pillar delete {name} --collection {base.id}"
-            base.stops[name] = stop_of(f"{base.id} lacks the values of {layer.name}. {_EXPORT}, or {step}")
+            # Joining still lifts the stop, because users may supply the values by hand, in any scope.
             return self._stop_unplaced(layer.name, layer.label, layer.target, [base], f"{why}. {_EXPORT}")
         steps = self._offer_like(list(layer.members)) if base else []
         if base and can_use_rule(layer, layers, self._plan, self._estate):
@@ -170,8 +167,7 @@ class Stops:
 
     def _lacks_values(self, layer: Layer, base: Collection, keep: list[str]) -> bool:
         """An empty collection can be right if somebody has filled or used it, or if its pillars stay in Salt."""
-        was_stopped = stop_name(layer.label) + _EMPTY_SUFFIX in self._names.stops
-        is_in_use = (base.rule and not was_stopped) or self._names.pillars.get(base.id)
+        is_in_use = base.rule or self._names.pillars.get(base.id)
         is_kept = any(matches_any(word, keep) for word in layer.proof["words"])
         return not (layer.members or layer.is_unconditional or is_in_use or is_kept or self._is_partial)
 
