@@ -141,6 +141,17 @@ class Afterward(unittest.TestCase):
         self.assertRegex(notes, r"relay in \S+02-prod misses 3 minions \(mx1-prod, mx2-prod, mx3-prod\).*same\.relay")
 
     @soak_test
+    def test_a_whole_secret_keeps_null_placeholders_only_with_a_warning(self):
+        master = Master(SETTINGS, MAIL, MAIL_HOSTS)
+        report = self.export(master, secrets="users")
+        with self.subTest("the warning"):
+            self.assertRegex(str(report["warnings"]), r"arrives as null.*: users in order\.")
+        report = self.export(master, restructure=True, replace_secrets=True)
+        self.assertNotIn("arrives as null", str(report["warnings"]))
+        set_value(master, "sls.01-users", "users", {"eve": {"sudo": False}})
+        self.assertNotIn("bob", master.pillar_of("mx1-prod")["users"])
+
+    @soak_test
     def test_an_estate_of_release_0_6_can_be_exported_again(self):
         master = Master(SETTINGS, MAIL, MAIL_HOSTS)
         master.export_with_release("0.6")

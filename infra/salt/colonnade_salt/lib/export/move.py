@@ -39,6 +39,7 @@ from .notices import (
     find_frozen,
     find_kept_rules,
     find_notices,
+    find_null_placeholders,
     find_unproved,
     list_frozen,
     summarize_stops,
@@ -181,6 +182,7 @@ def export_estate(opts, token_file, **arguments):
     preview = send(records, dry_run="true")
     is_brief = sys.stdout.isatty() and opts.get("output") in (None, "nested")
     found = {**doubts, **find_notices(layers, top_proof, plan, pillars.values(), is_stopping)}
+    found.update(find_null_placeholders(pillars.values()))
     found.update(find_frozen(estate, plan, is_brief))
     found.update(_risks(plan, pillars.values(), secrecy, options))
     found.update(find_copies(pillars.values(), secrecy.known))

@@ -28,6 +28,13 @@ def list_frozen(layers: list[Layer], top_proof: dict) -> list[str]:
     return [one.name for one in layers if one.doubt or one.is_frozen]
 
 
+def find_null_placeholders(pillars: Iterable[Pillar]) -> dict[str, list[str]]:
+    """A whole secret cannot hold ``!remove``, and a plan cannot see its keys, so only the export can warn."""
+    whole = (one for one in pillars if one.is_placeholder and one.is_whole and "value" in one.record())
+    warning = "a key that you later remove from a whole secret arrives as null, unless you also remove it from"
+    return {warning: [f"{one.name} in {one.scope[1]}" for one in whole]}
+
+
 def advise_on_stops(master: str, is_partial: bool) -> str:
     result = "gets nothing from that file" if is_partial else "gets an error instead of a pillar"
     step = f"colonnade minion add {master} NEW --like EXISTING"

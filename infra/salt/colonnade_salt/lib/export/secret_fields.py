@@ -86,14 +86,14 @@ class Pillar:
         is_whole = self.is_whole or self.is_opening or (self.is_one_secret and not self.references)
         if is_plain(self._outline) and is_whole and not self.stored.has_outline:
             return {**record, "value": from_outline(self._outline), "is_secret": True}
-        if self.is_placeholder:
-            return {**record, "outline": as_removals(self._outline)}
-        if is_plain(self._outline) and not self.fields:
+        if is_plain(self._outline) and not (self.fields or self.is_placeholder):
             return {**record, "value": from_outline(self._outline)}
         return {**record, "outline": self.outline()}
 
     def outline(self):
         """The value with its secrets marked."""
+        if self.is_placeholder:
+            return as_removals(self._outline)
         markers = {path: {"!secret": scalar} for path, scalar in self.fields.items()}
         markers.update({path: {"!secret-ref": name} for path, name in self.references.items()})
         return replaced(self._outline, markers, self._root)
