@@ -9,5 +9,5 @@ test('after an export, placing a host or editing a value goes right, or says why
   timeout: 3_600_000,
 }, async () => {
   const release = isSoakTest ? await unpackRelease(RELEASES['0.6']) : null;
-  await runTrees('test_afterward.py', 12, { '0.6': release });
+  await runTrees('test_afterward.py', 14, { '0.6': release });
 });

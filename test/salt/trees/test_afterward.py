@@ -122,6 +122,15 @@ class Afterward(unittest.TestCase):
             with self.subTest(minion):
                 self.assertNotRegex(self.read_stop(master.add, minion, {"lan": "10.0.0.9"}), wrong_advice)
 
+    def test_the_advice_to_copy_ends_with_a_check_that_finds_a_wrong_value(self):
+        files = {"top.sls": "base: {'web*': [app]}", "app.sls": "size: {{ opts.id | length }}"}
+        master = Master(SETTINGS, files, {"web1": DEBIAN, "web2": DEBIAN})
+        self.export(master)
+        master.accept({"web10": DEBIAN})
+        self.assertRegex(self.read_stop(master.add, "web10", DEBIAN), "--like.*salt-run colonnade.compare")
+        master.run("minion", "add", master.id, "web10", "--like", "web1")
+        self.assertEqual(master.compare()["problems"], ["web10: size differs"])
+
     def test_an_edit_leaves_no_placeholder_and_the_plan_names_the_hosts_that_it_misses(self):
         master = Master(SETTINGS, MAIL, MAIL_HOSTS)
         self.export(master)

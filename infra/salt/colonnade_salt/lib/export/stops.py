@@ -276,9 +276,10 @@ class Stops:
 
 
 def _advise(shortcuts: list[str]) -> str:
-    """Only an export asks Salt. The shortcuts give a host the values of others."""
+    """The shortcuts give a host the values of others, and only Salt can tell whether those are right."""
     condition = "If Salt would give it the same values as another minion"
-    return f"{_EXPORT}. {condition}, {', or '.join(shortcuts)}" if shortcuts else _EXPORT
+    check = "Then check it with salt-run colonnade.compare"
+    return f"{_EXPORT}. {condition}, {', or '.join(shortcuts)}. {check}" if shortcuts else _EXPORT
 
 
 def _grains(names: Iterable[str]) -> str:
