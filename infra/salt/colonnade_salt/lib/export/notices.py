@@ -1,4 +1,4 @@
-"""What the preview says about new minions."""
+"""What the preview says about new minions and later edits."""
 
 import re
 from collections.abc import Iterable
