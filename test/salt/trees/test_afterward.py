@@ -151,14 +151,15 @@ class Afterward(unittest.TestCase):
 
     @soak_test
     def test_a_whole_secret_keeps_null_placeholders_only_with_a_warning(self):
-        master = Master(SETTINGS, MAIL, MAIL_HOSTS)
+        files = {"top.sls": "base: {'web*': [users]}", "users.sls": "users: {bob: 1, me: {{ opts.id[-1] }}, eve: 3}"}
+        master = Master(SETTINGS, files, {"web1": DEBIAN, "web2": DEBIAN})
         report = self.export(master, secrets="users")
         with self.subTest("the warning"):
             self.assertRegex(str(report["warnings"]), r"arrives as null.*: users in order\.")
         report = self.export(master, restructure=True, replace_secrets=True)
         self.assertNotIn("arrives as null", str(report["warnings"]))
-        set_value(master, "sls.01-users", "users", {"eve": {"sudo": False}})
-        self.assertNotIn("bob", master.pillar_of("mx1-prod")["users"])
+        set_value(master, "sls.users", "users", {"eve": 3})
+        self.assertEqual(master.pillar_of("web1"), {"users": {"me": 1, "eve": 3}})
 
     @soak_test
     def test_an_estate_of_release_0_6_can_be_exported_again(self):
