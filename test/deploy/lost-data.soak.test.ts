@@ -70,10 +70,10 @@ echo 'settings: {hook-runner: {LOG_LEVEL: debug}}' >>colonnade.yaml`);
     const isNamed = async () => {
       await compileInSalt(operator, 'salt-east', 'web-1');
       assert.match((await operator.attempt('colonnade health --json')).stdout, problem);
+      assert.match((await operator.attempt('colonnade doctor 2>&1')).stdout, problem);
       return true;
     };
-    await waitFor("health's problem", isNamed, LONG_WAIT);
-    assert.match((await operator.attempt('colonnade doctor 2>&1')).stdout, problem);
+    await waitFor('the problem', isNamed, LONG_WAIT);
   });
 
   test('refuses to complete a restore that lacks the keys', async () => {

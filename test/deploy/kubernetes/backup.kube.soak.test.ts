@@ -189,10 +189,10 @@ printf s3cret | colonnade pillar create first --root --secret; colonnade pillar 
       const isNamed = async () => {
         await master.compilePillar('web-9', {}).catch(() => {});
         assert.match((await site.attempt('colonnade health --json')).stdout, /master north keeps asking/u);
+        assert.match(await runDoctor(site), /master north keeps asking/u);
         return true;
       };
       await waitFor('the problem', isNamed, { limitMs: 180_000 });
-      assert.match(await runDoctor(site), /master north keeps asking/u);
     });
   });
 
