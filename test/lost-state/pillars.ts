@@ -22,6 +22,7 @@ const generateName = (prefix: string) => `${prefix}-${randomBytes(4).toString('h
 export async function startPillarClients({ api, stack, resources }: Installation, owner: string) {
   const estate = createEstateWriter(api);
   const acknowledged: Record<string, string> = {};
+  const rootNames: string[] = [];
 
   async function addMaster(id: string): Promise<BridgeClient> {
     const credentials = await registerMaster(api, id, []);
@@ -59,7 +60,12 @@ export async function startPillarClients({ api, stack, resources }: Installation
     if (!reply.ok) return reply.error.message;
     const pillar = Object(toPlain(reply.pillar));
     assert.partialDeepStrictEqual({ ...pillar }, { owner, ...(minionId === 'db' && acknowledged) });
-    return undefined;
+    const isForeign = (value: unknown) => typeof value === 'string' && !value.startsWith(owner);
+    assert.deepEqual(Object.values(pillar).filter(isForeign), []);
+    const missing = rootNames.filter((name) => !(name in pillar));
+    // Only a generation may lag behind.
+    if (bridge !== gated) assert.deepEqual(missing, []);
+    return missing.length > 0 ? `the generation lacks ${missing}` : undefined;
   }
 
   await estate.collection('vault');
@@ -97,6 +103,11 @@ export async function startPillarClients({ api, stack, resources }: Installation
       };
       await waitFor('every pillar', hasEnded, LONG_WAIT);
       await merging;
+    },
+    async changeEveryPillar(): Promise<void> {
+      const name = generateName('plain');
+      await estate.pillar({ tgt_type: 'root' }, name, owner);
+      rootNames.push(name);
     },
     waitForWrite: () => waitFor('a secret to be stored', () => writeSecret().then(() => true), LONG_WAIT),
     /** Waits until the audit log has both the oldest and the newest write. */

@@ -2,6 +2,7 @@ import { acceptAuditGap } from './audit-gap.ts';
 import type { Installation, Layout, Part } from './installation.ts';
 import type { Masters } from './pillars.ts';
 import type { Storage } from './storage.ts';
+import { spoolEvent } from './tls-spool.ts';
 
 /** The data that replaces the real data in a place. An outdated copy predates the last key rotation. */
 export type Fault = 'empty' | 'foreign' | 'outdated';
@@ -9,6 +10,8 @@ export type Fault = 'empty' | 'foreign' | 'outdated';
 export type Expectation = {
   /** The message that the operator must get, from `health` or from a service that refuses to start. */
   message?: RegExp;
+  /** The warning that `health` must give instead, until the real data is back. */
+  warning?: RegExp;
   /** The line that a restarted part must log instead. */
   logLine?: RegExp;
   /** The masters that must keep getting pillars. */
@@ -26,6 +29,8 @@ export type Place = Storage & {
   faults: Partial<Record<Fault, Expectation>>;
   /** Any restart of the exchange can repeat the events since an inbox last stored its position. */
   mayRepeatEvents?: true;
+  /** Leaves work waiting in the place, and returns a function that asserts that it gets done. */
+  leaveWork?(installation: Installation): Promise<() => Promise<void>>;
   /** Takes the steps that remain once the real data is back. */
   followAdvice?(installation: Installation): Promise<void>;
 };
@@ -39,7 +44,6 @@ const WRONG_INBOX = /INBOX_shop belongs to the installation [0-9a-f]{32}/u;
 const WRONG_HOOKS = /hook-runner's folder belongs to another.* [0-9a-f]{32}.*real folder back/u;
 const NO_GENERATION = /gated\/web.*no generation has been accepted/u;
 
-/** tls-rotator's spool is left out, because it fills only while a cluster's certificates rotate without NATS. */
 export const PLACES: readonly Place[] = [
   {
     name: 'the keyring folder',
@@ -115,7 +119,7 @@ export const PLACES: readonly Place[] = [
     parts: ['exchange'],
     mayRepeatEvents: true,
     faults: {
-      empty: { keepsPillars: 'all' },
+      empty: { keepsPillars: 'all', warning: /exchange has lost the inbox.*shop.*real data back/u },
       foreign: { keepsPillars: 'all', message: WRONG_INBOX },
     },
   },
@@ -170,6 +174,14 @@ export const PLACES: readonly Place[] = [
       foreign: { keepsPillars: 'all', logLine: /belongs to the installation/u },
     },
     followAdvice: acceptAuditGap,
+  },
+  {
+    // A spool is normally empty and has no ID, so there is nothing to report.
+    name: "tls-rotator's spool",
+    files: ['tls-spool'],
+    parts: [],
+    faults: { empty: { keepsPillars: 'all' }, foreign: { keepsPillars: 'all' } },
+    leaveWork: spoolEvent,
   },
   {
     // Redis writes only its users to disk, so any restart empties the rest.

@@ -74,7 +74,10 @@ async function startWorld(layout: Layout, owner: string, secretsDir?: string) {
 
 async function prepareFault(world: World, other: World, place: Place, fault: Fault) {
   if (fault === 'empty') return undefined;
-  if (fault === 'foreign') return await takeCopy(other, place);
+  if (fault === 'foreign') {
+    await place.leaveWork?.(other);
+    return await takeCopy(other, place);
+  }
   await world.stop(place.parts);
   const writeCopy = await takeCopy(world, place);
   assert.deepEqual(await world.start(place.parts), []);
@@ -88,10 +91,12 @@ async function runRow(
   world: World,
   place: Place,
   writeWrongData: WriteCopy | undefined,
-  { message, logLine, keepsPillars }: Expectation,
+  { message, warning, logLine, keepsPillars }: Expectation,
 ): Promise<void> {
   const { pillars, subscribers } = world;
   await Promise.all(subscribers.map((subscriber) => subscriber.leaveEventWaiting()));
+  const assertWorkDone = await place.leaveWork?.(world);
+  if (warning) assert.doesNotMatch(await world.health.fetchWarningText(), warning);
   await world.stop(place.parts);
   const writeRealData = await takeCopy(world, place);
   await clearStorage(world, place);
@@ -110,12 +115,21 @@ async function runRow(
     };
     await waitFor('the operator to be told', isReported, LONG_WAIT);
   }
+  const isWarned = async () => warning?.test(await world.health.fetchWarningText());
+  if (warning) await waitFor(String(warning), isWarned, LONG_WAIT);
   if (logLine !== undefined) {
     const isLogged = () =>
       place.parts.some((name) => logLine.test(readFileSync(world.parts[name].logFile, 'utf8')));
     await waitFor(String(logLine), isLogged, LONG_WAIT);
   }
   await Promise.all(subscribers.map((subscriber) => subscriber.assertNothingForeign()));
+  await (await place.leaveWork?.(world))?.();
+  if (keepsPillars) await pillars.waitForPillars(keepsPillars);
+  if (place.parts.includes('hooks')) {
+    // An empty stand-in consumes this change, and the real folder must still catch up with it.
+    await pillars.changeEveryPillar();
+    if (writeWrongData === undefined) await pillars.waitForPillars();
+  }
 
   await world.stop(place.parts);
   assert.deepEqual(inboxes.difference(listInboxIncarnations(world)), new Set(), 'an inbox was deleted');
@@ -125,6 +139,8 @@ async function runRow(
   await pillars.waitForWrite();
   await place.followAdvice?.(world);
   await assertRecovered(world, place);
+  await assertWorkDone?.();
+  await waitFor('the warning to clear', async () => !(await isWarned()), LONG_WAIT);
 }
 
 async function assertRecovered({ pillars, subscribers, file, health }: World, place: Place): Promise<void> {

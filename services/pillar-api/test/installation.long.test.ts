@@ -3,9 +3,17 @@ import { rename, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { test } from 'node:test';
-import { estateGetIncarnation, type HealthReport, startCall, TASK_STATES_STREAM } from '@colonnade/contracts';
+import {
+  EVENTS_STREAM,
+  estateGetIncarnation,
+  eventSubject,
+  type HealthReport,
+  startCall,
+  TASK_STATES_STREAM,
+} from '@colonnade/contracts';
 import { createApiClient } from '@colonnade/embedded';
 import { eventually } from '@colonnade/test-support/eventually';
+import { createHealthClient } from '@colonnade/test-support/health';
 import { sendPlain, startApiWorld, toPlainBody } from '@colonnade/test-support/pillar-api/harness';
 import { soakTest } from '@colonnade/test-support/soak-test';
 
@@ -71,6 +79,49 @@ test('an import replaces a lost store, and START_OVER a lost keyring', async () 
   assert.equal(await findProblem(), undefined);
 });
 
+test('after START_OVER, health lists unreadable secrets until they are replaced or deleted', async () => {
+  await using world = await startApiWorld({ kmsEnv: { PILLARS_KEK_B64: '' } });
+  let { api } = world;
+  const waitForProblem = (pattern: RegExp) =>
+    eventually(
+      String(pattern),
+      async () => pattern.exec(await createHealthClient(api.url, world.adminToken).fetchProblemText())?.[0],
+    );
+  const write = async (name: string) =>
+    toPlainBody(
+      await sendPlain(world.admin, 'POST', '/pillars', {
+        tgt_type: 'root',
+        name,
+        value: 'x',
+        is_secret: true,
+      }),
+    );
+  const first = await write('first');
+  const second = await write('second');
+  await world.admin.call('POST', '/keys/pillars/rotate');
+  const reader = await world.bus.connectAs('hook-runner');
+
+  await world.kms.kill('SIGTERM');
+  await rm(path.join(world.dir, 'kms'), { recursive: true });
+  await world.kms.restart();
+  const code = await waitForProblem(/(?<=START_OVER=)\w+/u);
+  const streams = await reader.readInstallationMark();
+  await api.kill('SIGTERM');
+  api = await world.startApi({ START_OVER: code });
+  await waitForProblem(/2 secrets cannot be decrypted.*first/u);
+  assert.equal(streams?.key?.kid, 'pillars-v2');
+
+  const admin = createApiClient(api.url, world.adminToken);
+  await admin.call('POST', `/pillars/${first.pid}/replace`, { value: 'new' }, { 'if-match': '*' });
+  await waitForProblem(/1 secret cannot be decrypted.*second/u);
+  await admin.call('DELETE', `/pillars/${second.pid}`, undefined, { 'if-match': '*' });
+  const health = createHealthClient(api.url, world.adminToken);
+  await eventually(
+    'the problem to clear',
+    async () => !/be decrypted/u.test(await health.fetchProblemText()),
+  );
+});
+
 for (const isStoreLost of [false, true])
   soakTest(
     `the keyring returns ${isStoreLost ? 'with the store ' : ''}after it was missing during the upgrade`,
@@ -85,6 +136,10 @@ for (const isStoreLost of [false, true])
       const folder = path.join(world.dir, 'kms');
       assert.equal(await write('before', isStoreLost), 201);
       const id = await eventually('the ID', readId);
+
+      const events = await world.bus.connectAs('pillar-api');
+      const range = { from: { afterSeq: 0 }, limit: 1, subject: eventSubject('pillar.created') };
+      await eventually('the event', async () => (await events.readStream(EVENTS_STREAM, range))[0]);
 
       // Without its marks, the data is what 0.6.0 leaves.
       await api.kill('SIGTERM');
@@ -103,7 +158,13 @@ for (const isStoreLost of [false, true])
       const standIn = await world.startApi(
         isStoreLost ? { STORE_PATH: path.join(world.dir, 'new.sqlite') } : {},
       );
-      assert.notEqual(await eventually("the stand-in's ID", readId), id);
+      if (isStoreLost) {
+        const health = createHealthClient(standIn.url, world.adminToken);
+        await eventually('the lost store', async () =>
+          /store is empty/u.test(await health.fetchProblemText()),
+        );
+        assert.equal(await readId(), undefined);
+      } else assert.notEqual(await eventually("the stand-in's ID", readId), id);
       await standIn.kill('SIGTERM');
       await kms.kill('SIGTERM');
 

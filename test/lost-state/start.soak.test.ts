@@ -1,0 +1,21 @@
+import assert from 'node:assert/strict';
+import { rm } from 'node:fs/promises';
+import path from 'node:path';
+import { test } from 'node:test';
+import { getCliPath } from '@colonnade/test-support/bundles';
+import { tempDir } from '@colonnade/test-support/temp';
+import { runInPipe } from '@colonnade/test-support/terminal';
+
+test('colonnade start warns about a lost store', async () => {
+  await using dir = await tempDir('lost-start');
+  const command = [process.execPath, getCliPath(), 'start', '--once', '--empty', '--data', dir.path];
+  const start = async () => {
+    const env = process.env as Record<string, string>;
+    const { code, stderr } = await runInPipe(command, { env, cwd: dir.path, timeoutMs: 300_000 });
+    assert.equal(code, 0, stderr);
+    return stderr;
+  };
+  assert.doesNotMatch(await start(), /Warning/u);
+  await rm(path.join(dir.path, 'estate'), { recursive: true });
+  assert.match(await start(), /Warning: The store is empty.*START_OVER=/u);
+});
