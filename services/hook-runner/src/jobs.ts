@@ -10,6 +10,7 @@ import { INITIAL_RETRY_MS } from './generation/retry-delays.ts';
 import { type GenerationScheduler, SCHEDULER_POLL_MS } from './generation/scheduler.ts';
 import { type LeadershipDeps, runLeaderTerm } from './leadership/leadership.ts';
 import { LEASE_POLL_MS } from './leadership/leaseless-runners.ts';
+import { watchMissedChanges } from './missed-changes.ts';
 import {
   assertEventMatchesSubject,
   findHookEventForSubject,
@@ -89,6 +90,7 @@ export function leaderJobs(deps: LeaderJobDeps) {
     consumerJob((intake) =>
       consumeEvents(bus, source, executor.runner, executor.getConcurrency, telemetry, { intake, hooks }),
     );
+  const catchUp = () => recordTouched([{ kind: 'all', cause: 'changes that the state folder missed' }]);
   return {
     runEstateHooks: hooksJob({
       consumer: hooksConsumer,
@@ -115,9 +117,9 @@ export function leaderJobs(deps: LeaderJobDeps) {
       backoff: { firstMs: 1000, maxMs: 10_000 },
       logFailure: telemetry.retriesFailed,
     },
-    noteTouches: consumerJob((signal) =>
+    noteTouches: consumerJob(async (signal) =>
       recordMinionsTouchedByEvents(
-        bus,
+        await watchMissedChanges(bus, config.stateDir, catchUp, signal),
         assertEventMatchesSubject,
         recordTouched,
         telemetry,

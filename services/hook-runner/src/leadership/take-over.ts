@@ -5,6 +5,7 @@ import type { HookRunnerConfig } from '../config.ts';
 import { forEachConcurrently } from '../for-each.ts';
 import { packPolicy } from '../generation/packed-policy.ts';
 import { getPolicyFolders, listMinionFolders, repairInterruptedSwap } from '../generation/policy-folders.ts';
+import { forgetPosition } from '../missed-changes.ts';
 import { queueRefresh } from '../refresh-queue.ts';
 import type { RunStore } from '../store/run-store.ts';
 import { formatMinionName } from '../store/touched-targets.ts';
@@ -38,6 +39,7 @@ export async function takeOver(
     while (await replica.advance(replica.hasPolicies)) await lease.renewIfDue();
     if (replica.position() < lease.claimSeq) throw staleReadError();
     await requeueRefreshes(deps);
+    await forgetPosition(config.stateDir);
     store.lineage.promote(claim.folder);
   }
   // The stream is new and contains only the lease, so copy the whole history.
