@@ -1,4 +1,4 @@
-import { rmSync } from 'node:fs';
+import { existsSync, rmSync } from 'node:fs';
 import { mkdir, mkdtemp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -18,6 +18,7 @@ import { fetchDemoPillar, formatDemoPillar } from './demo.ts';
 import { getForwardedSettings, listIgnoredSettings } from './forwarded-settings.ts';
 import { keepRunning } from './keep-running.ts';
 import { lockFolder } from './lock-folder.ts';
+import { listLostDataWarnings } from './lost-data.ts';
 import { waitForReadinessChecks } from './readiness-checks.ts';
 import { readRedisUsers, watchRedisUsers } from './redis-users.ts';
 import { loadSample } from './sample/load.ts';
@@ -74,6 +75,7 @@ export async function start(options: StartOptions): Promise<void> {
   const recordExchangeWarning = ({ message }: Error): undefined => {
     warnings.push(`Warning: the exchange did not start, so services cannot subscribe to events: ${message}`);
   };
+  const isFirstStart = !['estate', 'kms', 'nats'].some((name) => existsSync(path.join(dir, name)));
   const stack = cleanup.use(
     await startStack({
       dir,
@@ -102,6 +104,9 @@ export async function start(options: StartOptions): Promise<void> {
       },
     }),
   );
+  const lostDataWarnings = isFirstStart ? [] : await listLostDataWarnings(stack);
+  // Print these right away, because they explain why the next steps may fail.
+  for (const warning of lostDataWarnings) report(warning);
   const hasSample = await loadAndShowSample(stack, options, report).catch((error: unknown) => {
     // The owner may have changed or removed the sample, which is not a reason to stop.
     if (options.once) throw error;
