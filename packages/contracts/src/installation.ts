@@ -11,11 +11,15 @@ export const STREAMS_MARK_SUBJECT = `$KV.${TASK_STATES_BUCKET}.installation`;
 /** The request that reads this entry and no other. */
 export const READ_STREAMS_MARK_SUBJECT = `$JS.API.DIRECT.GET.${TASK_STATES_STREAM}.${STREAMS_MARK_SUBJECT}`;
 
+const zKeyIdentity = z.object({ kid: z.string(), fingerprint: z.string().nullable() });
+
 export const zStreamsMark = z.object({
   installation: z.string(),
   /** The installations whose data this one has taken over on purpose. */
   former_ids: z.array(z.string()),
   keyring_created_ms: int().optional(),
+  /** The newest key that the store has seen, by which crypto-kms recognizes an outdated keyring. */
+  key: zKeyIdentity.optional(),
 });
 export type StreamsMark = z.infer<typeof zStreamsMark>;
 
@@ -26,7 +30,7 @@ const zKeyringIdentity = z.object({
   /** Unknown without a root key. */
   created_ms: int().optional(),
   /** The versions of the pillars key, oldest first. One that may no longer decrypt has no fingerprint. */
-  keys: z.array(z.object({ kid: z.string(), fingerprint: z.string().nullable() })),
+  keys: z.array(zKeyIdentity),
 });
 export type KeyringIdentity = z.infer<typeof zKeyringIdentity>;
 
@@ -63,7 +67,7 @@ export const estateGetIncarnation = defineEndpoint({
 /** The keyring that a store needs. `key` is the newest version that the store has seen. */
 export const zExpectedKeyring = z.object({
   installation: z.string(),
-  key: zKeyringIdentity.shape.keys.element.optional(),
+  key: zKeyIdentity.optional(),
 });
 export type ExpectedKeyring = z.infer<typeof zExpectedKeyring>;
 

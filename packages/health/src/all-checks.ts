@@ -19,7 +19,7 @@ import {
 } from './checks/hook-problems.ts';
 import { ignoredPillarRefreshesCheck } from './checks/ignored-refreshes.ts';
 import { inboxesCheck } from './checks/inboxes.ts';
-import { installationCheck } from './checks/installation.ts';
+import { installationCheck, replacedInboxesCheck, unreadableSecretsCheck } from './checks/installation.ts';
 import { issuersCheck } from './checks/issuers.ts';
 import { legacyMergeFailuresCheck } from './checks/legacy-merge-failures.ts';
 import { limitUsageCheck } from './checks/limits.ts';
@@ -83,6 +83,7 @@ const PROCESS_CHECKS = [
 /** Every health check. Problems of the same urgency are reported in this order. */
 export const ALL_CHECKS: readonly HealthCheck[] = [
   ...PROCESS_CHECKS,
+  unreadableSecretsCheck,
   dateJumpCheck,
   bridgeCheck,
   saltBoxRedisCheck,
@@ -131,6 +132,7 @@ export const ALL_CHECKS: readonly HealthCheck[] = [
   emergenciesCheck,
   approversCheck,
   inboxesCheck,
+  replacedInboxesCheck,
   eventsRoleCheck,
   subscriberBacklogCheck,
   limitUsageCheck,

@@ -15,6 +15,7 @@ import type {
   MinionStateFilter,
   MinionStateRow,
   OutsideServiceRecord,
+  PillarRecord,
 } from '@colonnade/estate-store';
 import type { z } from 'zod';
 import type { EvidenceSource } from './evidence-sources.ts';
@@ -44,7 +45,9 @@ export type HealthEvidence = BusEvidence &
     fleet: FleetEvidence | undefined;
     hooks: HookEvidence | undefined;
     tls: z.output<typeof tlsStatus.response> | undefined;
-    subscribers: { findings: HealthFinding[]; positions: ReaderPosition[] } | undefined;
+    subscribers:
+      | { findings: HealthFinding[]; positions: ReaderPosition[]; inboxes?: InboxIdentity[] }
+      | undefined;
     unhandled: ServiceEventBacklog | undefined;
     generator: { getLastPass(): Vitals['generated'] };
     findEmergencies(): Promise<EmergencyChange[]>;
@@ -69,6 +72,9 @@ export type HealthQueries = {
   }): Promise<{ rows: readonly MinionStateRow[] }>;
   findUnplacedMinions(): Promise<{ warnings?: string[] }>;
   findStoppedMinions(): Promise<ExportStoppedMinion[]>;
+  findUnreadableSecrets(): Promise<PillarRecord[]>;
+  /** Returns the names of their services. */
+  findReplacedInboxes(inboxes: readonly InboxIdentity[]): Promise<string[]>;
   /** Estimates the size of the events that are kept for a subscriber with these patterns. */
   estimateKeptBytes(stream: StreamStatus, afterSeq: number, patterns: readonly string[]): Promise<number>;
 };
@@ -125,6 +131,9 @@ export type ReaderPosition = {
   handledUntil(): number;
   subscriber?: { service: string; wants: { events: readonly string[] } };
 };
+
+/** `incarnation` is unknown while the inbox is missing or unreadable. */
+export type InboxIdentity = { service: string; subscription: string; incarnation?: string | undefined };
 
 export type HookRun = z.output<typeof zHookRunView>;
 export type HookEvidence = {

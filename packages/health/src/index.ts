@@ -29,6 +29,7 @@ export type {
   HealthQueries,
   HookEvidence,
   HookRun,
+  InboxIdentity,
   MinionSample,
   ReaderBacklogAge,
   ReaderPosition,

@@ -97,12 +97,16 @@ export async function openInstallation({ shared, mac, keys, keyring, fixedKid }:
   ];
   return {
     routes: routes.map((route) => ({ ...route, isOptional: true })),
-    /** Whether the streams name another installation. A mark that can't be read stops nothing. */
+    /**
+     * Whether the keyring may be foreign or outdated. pillar-api marks the streams only if the keyring fits its store,
+     * so a keyring that has had a store waits for that mark.
+     */
     async isForeign(bus: Pick<Bus, 'readStream'>): Promise<boolean> {
       // Unlike `readInstallationMark`, this needs no permission that crypto-kms doesn't already have.
       const range = { from: { afterSeq: 0 }, limit: 100, subject: STREAMS_MARK_SUBJECT };
       const mark = (await bus.readStream(TASK_STATES_STREAM, range).catch(() => [])).at(-1);
-      return mark !== undefined && decode(zStreamsMark, mark.payload).installation !== id;
+      if (mark === undefined) return hasStore || (await shared.has(FILE));
+      return describeKeyringMismatch(decode(zStreamsMark, mark.payload), describe(listKids())) !== undefined;
     },
     /** Makes a route refuse a caller that expects another keyring. */
     guard: (guarded: BusRoute): BusRoute => ({

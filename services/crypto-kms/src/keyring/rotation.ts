@@ -19,7 +19,7 @@ export type RotationOptions = {
   maxAgeMs: number | undefined;
   /** Whether other systems cache the key's public part, and so need an hour's notice of the next version. */
   isPublic?: boolean;
-  /** Whether the keyring is another installation's, and so must be left as it is. */
+  /** Whether the keyring may be outdated or another installation's, and so must be left as it is. */
   isForeign?: () => Promise<boolean>;
   /** Audits each action. An action that can't be audited doesn't run. */
   record: KeyActionAuditor;
@@ -39,7 +39,7 @@ export async function maintainKey(options: RotationOptions): Promise<void> {
   const { keyring, maxAgeMs, onRotated, onRefreshed, onErased, onUsed } = options;
   const record: KeyActionAuditor = async (...args) => {
     if (await options.isForeign?.())
-      throw new ColonnadeError('conflict', 'the keyring belongs to another installation');
+      throw new ColonnadeError('conflict', 'the keyring may be outdated or belong to another installation');
     return await options.record(...args);
   };
   try {

@@ -10,8 +10,10 @@ import { hasPatternForService } from '../subscriptions/readers.ts';
 import { sampleBytesAfter } from './backlogs.ts';
 import { createBrokenReferenceCheck } from './broken-references.ts';
 import type { HealthSources } from './evidence.ts';
+import { findReplacedInboxes } from './replaced-inboxes.ts';
 import { createExportStoppedMinionFinder } from './stopped-minions.ts';
 import { readTokenExpiries } from './token-expiry.ts';
+import { createUnreadableSecretFinder } from './unreadable-secrets.ts';
 
 /** Call this once, because some queries remember their last result. */
 export function createHealthQueries(sources: HealthSources): HealthQueries {
@@ -29,6 +31,8 @@ export function createHealthQueries(sources: HealthSources): HealthQueries {
     findLostRefreshes: createLostRefreshFinder(sources),
     findUnplacedMinions: createUnplacedCheck(sources),
     findStoppedMinions: createExportStoppedMinionFinder(sources),
+    findUnreadableSecrets: createUnreadableSecretFinder(sources),
+    findReplacedInboxes: (inboxes) => findReplacedInboxes(store, inboxes),
     estimateKeptBytes: (stream, afterSeq, patterns) =>
       sampleBytesAfter(bus, stream, afterSeq, (subject) =>
         hasPatternForService(patterns, parseEventSubject(subject).service ?? ''),

@@ -11,6 +11,7 @@ import {
   checkUnreachableReplicas,
   checkWebhookDelivery,
   type HealthFinding,
+  type InboxIdentity,
   type ReaderPosition,
   type WebhookStatus,
 } from '@colonnade/health';
@@ -27,7 +28,8 @@ export type SubscriberCheckDeps = {
   config: Pick<PillarApiConfig, 'exchangeUrl' | 'inboxEvents' | 'webhookOrigins'>;
 };
 
-type SubscriberHealth = { findings: HealthFinding[]; positions: ReaderPosition[] };
+type SubscriberHealth = { findings: HealthFinding[]; positions: ReaderPosition[]; inboxes?: InboxIdentity[] };
+type InboxHealth = Omit<SubscriberHealth, 'inboxes'> & Pick<InboxIdentity, 'incarnation'>;
 
 const NO_EXCHANGE = buildUnresponsiveFinding(
   'The exchange',
@@ -60,7 +62,7 @@ export async function examineSubscribers(
   );
   if (exchange === undefined) return { findings: [UNREACHABLE_EXCHANGE], positions };
   const missing = new Set<string>();
-  const inspections = subscribers.map(async (subscriber): Promise<SubscriberHealth> => {
+  const inspections = subscribers.map(async (subscriber): Promise<InboxHealth> => {
     const positions = [assumeStartPosition(subscriber, `the inbox of ${subscriber.service}`)];
     try {
       const result = await examineInbox(subscriber, exchange.getInbox(subscriber.service), config);
@@ -87,6 +89,11 @@ export async function examineSubscribers(
   return {
     findings: [...results.flatMap(({ findings }) => findings), ...replicaFindings],
     positions: results.flatMap(({ positions }) => positions),
+    inboxes: subscribers.map(({ service, id }, index) => ({
+      service,
+      subscription: id,
+      incarnation: results[index]?.incarnation,
+    })),
   };
 }
 
@@ -106,7 +113,7 @@ async function examineInbox(
   subscriber: Subscriber,
   inbox: Inbox,
   { inboxEvents, webhookOrigins }: SubscriberCheckDeps['config'],
-): Promise<SubscriberHealth | undefined> {
+): Promise<InboxHealth | undefined> {
   const { service, id, wants } = subscriber;
   const usage = await inbox.readUsage();
   if (usage.subscription !== id) return undefined;
@@ -136,6 +143,7 @@ async function examineInbox(
       ...backlogFindings,
     ],
     positions: wants.events.some((pattern) => pattern.includes(':')) ? [readerPosition] : [],
+    incarnation: usage.incarnation,
   };
 }
 

@@ -32,6 +32,11 @@ const CASES: [name: string, marks: Partial<Marks>, place?: string][] = [
   ],
   ['an outdated keyring', withKeys(kek), 'keyring'],
   ['an outdated keyring that has rotated', withKeys(kek, { ...key, fingerprint: 'x' }), 'keyring'],
+  [
+    'a store lost during the upgrade',
+    { store: { ...emptyStore, hasPredecessor: true }, keyring: newKeyring, streams: undefined },
+    'store',
+  ],
   ['a lost store and lost streams', { store: emptyStore, streams: undefined }, 'store'],
   ['a lost store and a lost keyring', { store: emptyStore, keyring: newKeyring }, 'store'],
   ['a lost store without crypto-kms', { store: emptyStore, keyring: undefined }, 'store'],

@@ -66,7 +66,9 @@ export function findMismatch(marks: Marks): Mismatch | undefined {
   const { store, keyring, streams, canDecrypt } = marks;
   const { installation } = store;
   if (installation === undefined) {
-    const known = streams?.installation ?? (keyring?.has_store ? keyring.installation : undefined);
+    const known =
+      streams?.installation ??
+      (keyring?.has_store || store.hasPredecessor ? keyring?.installation : undefined);
     if (canDecrypt === false) {
       const cause = `the keyring of the installation ${keyring?.installation} cannot decrypt the store's secrets`;
       return { place: known === keyring?.installation ? 'store' : 'keyring', cause };

@@ -2,8 +2,10 @@ import type { Bus } from '@colonnade/bus';
 import {
   type CallContext,
   describeKeyringMismatch,
+  ESTATE_EVENT_TYPES,
   EVENTS_STREAM,
   encode,
+  eventSubject,
   type InstallationFault,
   type KeyringIdentity,
   kmsRecordStore,
@@ -54,6 +56,10 @@ export async function reconcileMarks(
   const { store, bus, logger } = deps;
   const marks = await readMarks(deps, state, refresh);
   const { keyring } = marks;
+  if (await isUnnoticedReplacement(deps, marks)) {
+    await swapMark(store, marks.store, { ...marks.store, hasPredecessor: true });
+    return await reconcileMarks(deps, state);
+  }
   const mismatch = findMismatch(marks);
   // Another process may have been writing the marks while they were read.
   if (mismatch !== undefined && !refresh) return await reconcileMarks(deps, state, true);
@@ -63,6 +69,8 @@ export async function reconcileMarks(
     return;
   }
   const mark = buildMark(marks, keyring, mismatch !== undefined);
+  if (mismatch !== undefined && deps.config.startOver !== undefined)
+    mark.acceptedLoss = deps.config.startOver;
   const isChanged = JSON.stringify(mark) !== JSON.stringify(marks.store);
   if (isChanged && !(await swapMark(store, marks.store, mark))) return await reconcileMarks(deps, state);
   state.store = mark;
@@ -70,6 +78,7 @@ export async function reconcileMarks(
     installation: keyring.installation,
     former_ids: [...(mark.formerIds ?? [])],
     keyring_created_ms: keyring.created_ms,
+    key: mark.key,
   };
   if (mismatch !== undefined) {
     await bus.putEntry(STREAMS_MARK_SUBJECT, encode(zStreamsMark, streams));
@@ -77,11 +86,38 @@ export async function reconcileMarks(
   } else if (findMismatch({ ...marks, store: mark })) return await reconcileMarks(deps, state);
   state.fault = undefined;
   state.hasAgreed ||= marks.hasReadStreams;
-  if (marks.hasReadStreams && marks.streams === undefined)
-    await bus.putEntry(STREAMS_MARK_SUBJECT, encode(zStreamsMark, streams), { ifAbsent: true });
-  if (marks.hasReadStreams) state.streams = streams;
+  if (marks.hasReadStreams) {
+    if (mismatch === undefined) await updateStreamsMark(bus, marks.streams, streams);
+    state.streams = streams;
+  }
   if (!keyring.has_store)
     await bus.request(kmsRecordStore, { installation: keyring.installation }, startCall(KMS_TIMEOUT_MS));
+}
+
+async function updateStreamsMark(
+  bus: Bus,
+  found: StreamsMark | undefined,
+  wanted: StreamsMark,
+): Promise<void> {
+  const { key } = wanted;
+  if (found === undefined)
+    await bus.putEntry(STREAMS_MARK_SUBJECT, encode(zStreamsMark, wanted), { ifAbsent: true });
+  else if (found.key?.kid !== key?.kid || found.key?.fingerprint !== key?.fingerprint)
+    await bus.putEntry(STREAMS_MARK_SUBJECT, encode(zStreamsMark, { ...found, key }));
+}
+
+/** Before anything has an ID, only the events of an earlier store show that a new one has taken its place. */
+async function isUnnoticedReplacement({ store, bus }: InstallationDeps, marks: Marks): Promise<boolean> {
+  const { wasEmpty, installation, hasPredecessor } = marks.store;
+  if (!wasEmpty || installation || hasPredecessor || marks.streams || marks.keyring?.has_store !== false)
+    return false;
+  const events = await bus.readStream(EVENTS_STREAM, { from: { afterSeq: 0 }, limit: 100 }).catch(() => []);
+  const subjects = ESTATE_EVENT_TYPES.map(eventSubject);
+  // The clock is read last, because another process may be making this store's first change.
+  return (
+    events.some(({ subject }) => subjects.includes(subject)) &&
+    (await readClockAndChangedKeys(store)).clock.tick === 0
+  );
 }
 
 async function readMarks(

@@ -6,15 +6,29 @@ import type { KmsClient } from '../kms/kms.ts';
 import { findUndecryptable } from '../kms/kms-check.ts';
 
 /** A store's own identity. It has no `installation` until it has been matched with a keyring. */
-export type StoreMark = InboxOwner & Pick<ExpectedKeyring, 'key'> & { isImported?: boolean };
+export type StoreMark = InboxOwner &
+  Pick<ExpectedKeyring, 'key'> & {
+    isImported?: boolean;
+    /** Whether unmarked streams had another store's events when this one was new. */
+    hasPredecessor?: boolean;
+    /** The code of the last `START_OVER`, until every secret is known to be readable. */
+    acceptedLoss?: string | undefined;
+    /** The inbox in which each subscription was seen, and since when another has been in its place. */
+    inboxes?: Record<string, { incarnation: string; replacedAtMs?: number }>;
+  };
 
 const SAMPLES_PER_KEY = 20;
 const SAMPLE_TIMEOUT_MS = 5000;
 
+export async function readMark(store: EstateStore): Promise<StoreMark | undefined> {
+  const text = await store.readInstallationMark();
+  return text === undefined ? undefined : JSON.parse(text);
+}
+
 /** Reads the mark, and gives the store its ID if it has none. */
 export async function readOrCreateMark(store: EstateStore): Promise<StoreMark> {
-  const text = await store.readInstallationMark();
-  if (text !== undefined) return JSON.parse(text);
+  const mark = await readMark(store);
+  if (mark !== undefined) return mark;
   await swapMark(store, undefined, { storeId: randomUUID(), wasEmpty: await isEmpty(store) });
   return await readOrCreateMark(store);
 }
