@@ -1,6 +1,7 @@
 import type { Bus } from '@colonnade/bus';
 import {
   type CallContext,
+  decode,
   describeKeyringMismatch,
   ESTATE_EVENT_TYPES,
   EVENTS_STREAM,
@@ -12,6 +13,7 @@ import {
   STREAMS_MARK_SUBJECT,
   type StreamsMark,
   startCall,
+  zCloudEvent,
   zStreamsMark,
 } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
@@ -107,17 +109,25 @@ async function updateStreamsMark(
 }
 
 /** Before anything has an ID, only the events of an earlier store show that a new one has taken its place. */
-async function isUnnoticedReplacement({ store, bus }: InstallationDeps, marks: Marks): Promise<boolean> {
+async function isUnnoticedReplacement(
+  { config, store, bus }: InstallationDeps,
+  marks: Marks,
+): Promise<boolean> {
   const { wasEmpty, installation, hasPredecessor } = marks.store;
   if (!wasEmpty || installation || hasPredecessor || marks.streams || marks.keyring?.has_store !== false)
     return false;
-  const events = await bus.readStream(EVENTS_STREAM, { from: { afterSeq: 0 }, limit: 100 }).catch(() => []);
+  if (config.storeRestored) return false;
+  const eventTick = await readEventTick(bus).catch(() => 0);
+  // The clock is read last, so that this store's own events are never ahead of it.
+  return eventTick > (await readClockAndChangedKeys(store)).clock.tick;
+}
+
+/** Returns a tick that the estate has reached according to the streams, or 0. */
+async function readEventTick(bus: Bus): Promise<number> {
+  const events = await bus.readStream(EVENTS_STREAM, { from: { afterSeq: 0 }, limit: 100 });
   const subjects = ESTATE_EVENT_TYPES.map(eventSubject);
-  // The clock is read last, because another process may be making this store's first change.
-  return (
-    events.some(({ subject }) => subjects.includes(subject)) &&
-    (await readClockAndChangedKeys(store)).clock.tick === 0
-  );
+  const event = events.findLast(({ subject }) => subjects.includes(subject));
+  return event ? Number(decode(zCloudEvent, event.payload).clock) : 0;
 }
 
 async function readMarks(
