@@ -29,7 +29,7 @@ const APPROVERS_PROBLEM = {
   alert: 'ProtectionLacksApprovers',
   summary: 'Protection @ has too few usable approvers.',
   remedy:
-    "Restore the approvers' access. If they are gone, an admin can protect the same minions under another name, and then run `colonnade protection delete ID --emergency`.",
+    "Restore the approvers' access. If they are gone, an admin can protect the same minions under another name, and then run `colonnade protection delete NAME --emergency --reason TEXT`.",
 } as const satisfies ProblemDefinition;
 
 export const approversCheck: HealthCheck = {

@@ -12,7 +12,7 @@ const MEMBER_PROBLEM = {
   alert: 'MemberIsDown',
   summary: 'The member @ does not work.',
   remedy:
-    "Check the server's log and disk, then start it, or restart it if it is frozen. If only some hosts can't reach it, check the network between them. If you removed a Redis server or a Sentinel permanently, run `SENTINEL RESET *` on each Sentinel.",
+    "Check the server's log and disk, then start it, or restart it if it is frozen. If only some hosts can't reach it, check the network between them. If you removed a Redis server or a Sentinel permanently, run `SENTINEL RESET *` on one Sentinel at a time, 30 seconds apart, while the primary is working.",
 } as const satisfies ProblemDefinition;
 
 export const storeMembersCheck: HealthCheck<BusEvidence> = {

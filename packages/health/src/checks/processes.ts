@@ -17,7 +17,7 @@ const INSTANCES_PROBLEM = {
   alert: 'TooFewInstances',
   summary: '@ has too few processes.',
   remedy:
-    'Run `kubectl describe pods -l app.kubernetes.io/name=SERVICE` to see why. If you want fewer pods, lower `instances` in `colonnade.yaml`.',
+    'Run `kubectl -n NAMESPACE describe pods -l app.kubernetes.io/name=SERVICE` to see why. If you want fewer pods, lower `instances` in `colonnade.yaml`.',
 } as const satisfies ProblemDefinition;
 
 export const minimumInstancesCheck: HealthCheck<BusEvidence> = {

@@ -14,7 +14,7 @@ export const SERVICE_PROBLEM = {
   alert: 'PartDoesNotAnswer',
   summary: '@ is not responding.',
   remedy:
-    'Run `colonnade status` to see which part is down. Start it if it has stopped. Otherwise it is frozen or cut off, so read its log and restart it. If you removed tls-rotator on purpose, run `colonnade health --forget tls-rotator`. [High availability](../operate/outages.md#what-stops-and-what-keeps-working) says what stops in the meantime.',
+    'Run `colonnade status` to see which part is down. Start it if it has stopped. Otherwise it is frozen or cut off, so read its log and restart it, unless it has reported [lost files](#filesarelost) or [a root key at risk](#rootkeyisatrisk). If you removed tls-rotator on purpose, run `colonnade health --forget tls-rotator`. [High availability](../operate/outages.md#what-stops-and-what-keeps-working) says what stops in the meantime.',
 } as const satisfies ProblemDefinition;
 
 const HOST_PROBLEM = {
@@ -43,7 +43,7 @@ const LEADERS_PROBLEM = {
   alert: 'SeveralLeaders',
   summary: 'More than one @ is acting as leader.',
   remedy:
-    'Stop all but one of them. If you wanted a second hook-runner, [set it up as a standby](../automation/hooks.md#standbys-on-other-hosts).',
+    'Keep the one with your hooks and the original state folder, stop the others, and run `colonnade generation run --all`. If you wanted a second hook-runner, [set it up as a standby](../automation/hooks.md#standbys-on-other-hosts).',
 } as const satisfies ProblemDefinition;
 
 export const multipleLeadersCheck: HealthCheck<BusEvidence> = {

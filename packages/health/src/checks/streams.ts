@@ -32,7 +32,7 @@ const PROVISIONED_PROBLEM = {
   alert: 'StreamIsMissing',
   summary: '@ is missing from NATS.',
   remedy:
-    'Run `colonnade deploy apply`. If you installed by hand, [provision the streams](../operate/install-by-hand.md#1-nats) again.',
+    'First check that NATS [still has its volume](../operate/lost-data.md), because a new stream starts empty. Then run `colonnade deploy apply`, or [provision the streams](../operate/install-by-hand.md#1-nats) again if you installed by hand.',
 } as const satisfies ProblemDefinition;
 
 export const provisionedStreamsCheck: HealthCheck<BusEvidence> = {
@@ -51,7 +51,7 @@ const STORING_PROBLEM = {
   alert: 'NatsStoresNothing',
   summary: 'NATS cannot store messages in @.',
   remedy:
-    "Free up space on nats-server's disk, and then restart it. With `deploy` and systemd, run `systemctl restart colonnade-nats`.",
+    "Free up space on nats-server's disk without deleting its own files, and then restart it. With `deploy` and systemd, run `systemctl restart colonnade-nats`.",
 } as const satisfies ProblemDefinition;
 
 export const stalledStreamsCheck: HealthCheck<BusEvidence> = {
@@ -88,7 +88,7 @@ export const STREAM_PROBLEM = {
   alert: 'StreamFills',
   summary: 'The stream @ is filling up.',
   remedy:
-    'Follow the advice in `colonnade health`, which depends on the stream. For `AUDIT`, check that every audit-sink is running. For `EVENTS_EXTERNAL`, let the slowest subscriber catch up, or delete its subscription if it is gone. To gain time, [make the stream larger](../operate/monitoring.md#make-a-stream-larger).',
+    'Follow the advice in `colonnade health`, which depends on the stream. For `AUDIT`, check that every audit-sink is running. For `EVENTS_EXTERNAL`, let the slowest subscriber catch up. If it is gone for good, delete its subscription, which discards its waiting events. To gain time, [make the stream larger](../operate/monitoring.md#make-a-stream-larger).',
 } as const satisfies ProblemDefinition;
 
 export const streamUsageCheck: HealthCheck = {

@@ -13,7 +13,7 @@ export const TOKEN_PROBLEM = {
   alert: 'TokenExpires',
   summary: 'The token @ expires within 14 days.',
   remedy:
-    "Find the token's user with `colonnade token list`. [Create a new token](../security/access.md#create-and-revoke-a-token) for that user, and then delete the old one.",
+    "Find the token's user with `colonnade token list`. [Create a new token](../security/access.md#create-and-revoke-a-token) for that user, and delete the old one once its clients have switched. For a master's inventory token, [run a new installer](../salt/salt-master.md#renew-a-token) instead.",
   rule: {
     expr: 'max by (token) (colonnade_api_token_expiry_seconds)',
     label: 'token',

@@ -8,7 +8,7 @@ const UNREGISTERED_MASTER_PROBLEM = {
   alert: 'MasterIsNotRegistered',
   summary: 'Master @ keeps asking for pillars, but is not registered.',
   remedy:
-    'If the master used to work, [recover the lost data](../operate/lost-data.md), because registering it again would give its minions empty pillars. Otherwise, [register it](../salt/salt-master.md#1-register-the-master) if it is new, or [remove it](../salt/salt-master.md#remove-a-master) if it is retired.',
+    'If the master used to work and nobody deleted it, [check for lost data](../operate/lost-data.md), because registering it again would give its minions empty pillars. If it is retired, [remove the module from it](../salt/salt-master.md#remove-a-master). If it is new, [register it](../salt/salt-master.md#1-register-the-master).',
 } as const satisfies ProblemDefinition;
 
 const ADVICE =
