@@ -91,7 +91,14 @@ export async function testLookupSecrets(
   await t.test(
     'a script still creates a visible pillar with the prefix, until there is a lookup secret',
     async () => {
-      const pillar = JSON.parse(await run('pillar create colonnade_secret/old --base --value x --json'));
+      const line = 'pillar create colonnade_secret/old --base';
+      assert.match(await run(line, { stdin: 'x' }), /warning: .*is not hidden.*--secret --hidden/u);
+      await run('pillar delete colonnade_secret/old --base --yes');
+      assert.equal((await runOnTerminal(`${line} --value x`)).match(/is not hidden/gu)?.length, 1);
+      await run('pillar delete colonnade_secret/old --base --yes');
+      const { stdout, stderr } = await cli.pipe(`${line} --value x --json`.split(' '));
+      assert.match(stderr, /is not hidden/u);
+      const pillar = JSON.parse(stdout);
       assert.deepEqual([pillar.value, pillar.hidden], ['x', undefined]);
       assert.doesNotMatch(await run('pillar delete colonnade_secret/old --base --yes'), /warning/u);
     },
@@ -103,6 +110,7 @@ export async function testLookupSecrets(
       const { code, stdout, stderr } = await cli.pipe(line.split(' '), { stdin: '5' });
       assert.equal(code, 0, stderr);
       assert.equal(JSON.parse(stdout).outline, 5);
+      assert.match(stderr, /warning: .*is not encrypted/u);
     }
     for (const name of ['inline', 'piped']) await run(`pillar delete colonnade_secret/${name} --base --yes`);
   });
@@ -130,7 +138,7 @@ export async function testLookupSecrets(
         stdin: 'mine',
       });
       assert.match(piped, /\(hidden\) !sealed/u);
-      assert.doesNotMatch(piped, /Paste/u);
+      assert.doesNotMatch(piped, /Paste|warning/u);
       assert.match(
         await run(`pillar create smtp ${SCOPE}`, { stdin: 'x', expected: 7 }),
         /Name it colonnade_secret\/smtp,/u,

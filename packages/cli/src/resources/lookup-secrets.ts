@@ -47,6 +47,18 @@ export async function withLookupDefaults(
   return options;
 }
 
+/** For a script, which doesn't request the description of a write that carries pillar-api's own warning. */
+export function warnIfExposedLookupSecret({ out, isHumanReadable }: Session, pillar: Pillar): void {
+  if (isHumanReadable || getLookupName(pillar.name) === undefined) return;
+  if (pillar.hidden && canYieldSecret(pillar.outline ?? null)) return;
+  const exposure = pillar.hidden
+    ? 'is not encrypted'
+    : 'is not hidden, so every minion in its scope receives it';
+  out.note(
+    `warning: ${pillar.name} ${exposure}. If it is a secret for colonnade.secret, delete it, and create it again with --secret --hidden, or with --generate and --hidden`,
+  );
+}
+
 async function hasEncryptedLookupSecrets(api: TypedApiClient): Promise<boolean> {
   for await (const pillar of searchPillars(api, { name_prefix: LOOKUP_PILLAR_PREFIX }))
     if (isLookupPillar(pillar) && canYieldSecret(pillar.outline ?? null)) return true;

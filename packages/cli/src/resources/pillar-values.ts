@@ -25,7 +25,11 @@ import {
 } from '../terminal/input.ts';
 import { YES_OPTION } from '../terminal/prompt.ts';
 import { getPillarFields, isWholeSecret, type Pillar, showResult } from '../terminal/results.ts';
-import { describePillarWithLookups, withLookupDefaults } from './lookup-secrets.ts';
+import {
+  describePillarWithLookups,
+  warnIfExposedLookupSecret,
+  withLookupDefaults,
+} from './lookup-secrets.ts';
 import {
   asSecretFields,
   buildNewPillarContent,
@@ -93,6 +97,7 @@ export const PILLAR_VALUE_COMMANDS = [
         session.out.note(`the secret is saved: ${describeValueShape(value)}`);
       printSecretFieldNotes(session.out, outline, null);
       warnAboutLongLivedCertificates(session.out, pillar);
+      warnIfExposedLookupSecret(session, pillar);
       if (!session.isHumanReadable || !isLookupPillar(pillar)) return;
       await session.out.line('Paste this after its key in a pillar file:');
       await session.out.line(`  ${escapeLine(formatLookupExpression(pillar.name, outline))}`);
