@@ -107,6 +107,21 @@ echo 'settings: {hook-runner: {LOG_LEVEL: debug}}' >>colonnade.yaml`);
     });
   }
 
+  test('a backup of an empty store warns, and one of the real store does not', async () => {
+    const warning = /^warning: this backup may lack your real data.*The store is empty/mu;
+    await changeState(STORE, 'mv $part $part.real; cp -a $part.real $part; find $part -mindepth 1 -delete');
+    try {
+      const isReported = async () =>
+        (await operator.attempt('colonnade health --json')).stdout.includes('The store is empty');
+      await waitFor("health's problem", isReported, LONG_WAIT);
+      assert.match(await operator.run('colonnade backup create of-empty 2>&1'), warning);
+    } finally {
+      await changeState(STORE, 'rm -r $part; mv $part.real $part');
+    }
+    await site.assertReveals();
+    assert.doesNotMatch(await operator.run('colonnade backup create of-real 2>&1'), ALARM);
+  });
+
   test('serves the real secret, and stores new ones', async () => {
     const isServed = async () => (await compileInSalt(operator, 'salt-east', 'web-1')).password === 'first';
     await waitFor('the secret in Salt', isServed, LONG_WAIT);

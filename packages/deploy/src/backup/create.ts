@@ -8,7 +8,7 @@ import { filterReachable, type Installation, listInstances } from '../installati
 import { waitUntilReady } from '../roll-out.ts';
 import { getRootKeyId } from '../root-key/keys.ts';
 import { fetchMetrics } from '../servers/http.ts';
-import { listAllStreams, listRunningProcesses, recordBackupTime } from '../servers/nats.ts';
+import { listRunningProcesses, recordBackupTime } from '../servers/nats.ts';
 import { getErrorMessage } from '../text.ts';
 import { saveEstate } from './estate.ts';
 import { describeMissingFolders, HOOK_LEADER_METRIC_PATTERN, listFoldersToSave } from './folders.ts';
@@ -20,6 +20,7 @@ import {
   STATE_FOLDER_SERVICES,
   writeManifest,
 } from './manifest.ts';
+import { runPreflight } from './preflight.ts';
 import { saveEncryptedRootKeys } from './root-keys.ts';
 import type { BackupSource } from './source.ts';
 import { listSavedStreams, saveStreams } from './streams.ts';
@@ -59,7 +60,7 @@ export async function createBackup(site: Installation, dir: string): Promise<Bac
 /** @returns the backup's timestamp */
 async function saveSnapshot(site: Installation, source: BackupSource, dir: string): Promise<string> {
   // Check first, so that nothing is paused for a backup that cannot succeed.
-  await source.check();
+  for (const warning of await source.check()) site.print(warning);
   const folders = listFoldersToSave(site, await source.findLeader());
   if (!folders.some(({ part }) => part === 'audit-sink'))
     throw new ColonnadeError(
@@ -105,7 +106,7 @@ async function requireAllPaused(site: Installation): Promise<void> {
 
 function createHostsSource(site: Installation): BackupSource {
   return {
-    check: () => listAllStreams(site),
+    check: () => runPreflight(site),
     findLeader: () => findLeader(site),
     pause: (parts) => pauseParts(site, parts),
     async saveServers(dir) {

@@ -8,11 +8,12 @@ import { retryWithProgress } from '../retry.ts';
 import { BACKUP_HEARTBEAT_FILE, POD_CONFIG_FILE, SERVICE_ACCOUNT_DIR } from '../runtimes/kubernetes/pods.ts';
 import { runProvisioner } from '../runtimes/kubernetes/provisioner.ts';
 import { requireEmptyDatabase, requireExternalMongodbUsers } from '../servers/external-mongodb.ts';
-import { listAllStreams, provisionStreams, recordBackupTime } from '../servers/nats.ts';
+import { provisionStreams, recordBackupTime } from '../servers/nats.ts';
 import { probeInstance } from '../servers/probe.ts';
 import { getErrorMessage } from '../text.ts';
 import { isEstateRestored, restoreEstate, saveEstate } from './estate.ts';
 import { PAUSE_HEARTBEAT_TIMEOUT_S } from './manifest.ts';
+import { runPreflight } from './preflight.ts';
 import { restoreStreams, saveStreams } from './streams.ts';
 
 const openSite = () =>
@@ -84,7 +85,7 @@ async function load(dir: string, verify?: string, isRepeated?: string): Promise<
 
 const STEPS: Record<string, (...args: string[]) => Promise<unknown>> = {
   guard: runWatchdog,
-  check: () => listAllStreams(openSite()),
+  check: async () => process.stdout.write((await runPreflight(openSite())).join('\n')),
   save,
   note: (timestamp) => recordBackupTime(openSite(), timestamp),
   'require-empty': requireEmpty,

@@ -71,12 +71,13 @@ export async function openKubernetesBackupSource(site: Installation): Promise<Ba
   };
   return {
     async check() {
-      await readOutput(pod.start(`node ${IN_POD_PROGRAM} check`));
+      const output = await readOutput(pod.start(`node ${IN_POD_PROGRAM} check`));
       // This comes second, because after files from a wrong folder, it is the real key that looks unused.
       // A backup does not need the right to list Secrets.
       await warnAboutUnusedKeys(site, keySecret).catch((error) =>
         site.print(`warning: cannot look for unused root keys: ${getErrorMessage(error)}`),
       );
+      return output.split('\n').filter((line) => line !== '');
     },
     findLeader: () => findLeader(site, pod, replicas.get('hook-runner') ?? 1),
     async pause(parts) {

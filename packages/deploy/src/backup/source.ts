@@ -3,8 +3,8 @@ import type { StateFolder } from './folders.ts';
 
 /** The operations that a backup needs, implemented for hosts and for Kubernetes. Each one throws on failure. */
 export type BackupSource = AsyncDisposable & {
-  /** Checks that every stream responds. */
-  check(): Promise<unknown>;
+  /** Checks that every stream responds. @returns warnings about lost data */
+  check(): Promise<string[]>;
   /** The host of the leading hook-runner, if known. */
   findLeader(): Promise<string | undefined>;
   /** Stops some parts until the result is disposed of, or this process dies. */

@@ -158,15 +158,21 @@ export async function fetchInstallationId(site: Installation): Promise<string> {
     .installation;
 }
 
+/** Asks the services once about lost or foreign data. @throws Error if NATS does not answer */
+export async function surveyInstallationFaults(site: Installation): Promise<InstallationFault[]> {
+  await using inspector = await connectInspector(buildConnectionOptions(site, 'operator'));
+  return (await inspector.survey()).vitals.flatMap(({ installation_fault }) => installation_fault ?? []);
+}
+
 /** pillar-api takes a few seconds to accept or reject a keyring that crypto-kms has just created. */
 const NEW_KEYRING_TIMEOUT_MS = 15_000;
 
-/** Asks the services about lost or foreign data. @throws Error if NATS does not answer */
+/** Asks until the services report a fault, or accept the keyring. @throws Error if NATS does not answer */
 export async function fetchInstallationFaults(site: Installation): Promise<InstallationFault[]> {
   await using inspector = await connectInspector(buildConnectionOptions(site, 'operator'));
   let faults: InstallationFault[] = [];
   await poll({ timeoutMs: NEW_KEYRING_TIMEOUT_MS, pause: 500, signal: site.signal }, async () => {
-    faults = (await inspector.survey()).vitals.flatMap(({ installation_fault }) => installation_fault ?? []);
+    faults = await surveyInstallationFaults(site);
     if (faults.length > 0) return true;
     return (await inspector.request(kmsDescribeInstallation, {}, startCall(5000))).has_store;
   });

@@ -31,7 +31,8 @@ const PLACES = {
   keyring: {
     title: 'The keyring is lost, outdated or belongs to another installation',
     effect: 'New secrets are refused',
-    advice: 'Check KMS_STATE_DIR and its volume, put the real keyring back, and restart crypto-kms',
+    advice:
+      'Check KMS_STATE_DIR and its volume (also that of NATS if KMS_STATE is "stream"), put the real keyring back, and restart crypto-kms',
   },
   streams: {
     title: 'The streams belong to another installation',
