@@ -8,7 +8,7 @@ import { runInPipe } from '@colonnade/test-support/terminal';
 
 test('colonnade start warns about a lost keyring or store', async () => {
   await using dir = await tempDir('lost-start');
-  const command = [process.execPath, getCliPath(), 'start', '--once', '--empty', '--data', dir.path];
+  const command = [process.execPath, getCliPath(), 'start', '--once', '--empty', '--data', dir.path] as const;
   const start = async () => {
     const env = process.env as Record<string, string>;
     const { code, stderr } = await runInPipe(command, { env, cwd: dir.path, timeoutMs: 300_000 });
