@@ -100,16 +100,17 @@ test('after START_OVER, health lists unreadable secrets until they are replaced 
   const second = await write('second');
   await world.admin.call('POST', '/keys/pillars/rotate');
   const reader = await world.bus.connectAs('hook-runner');
+  const hasNewKey = async () => (await reader.readInstallationMark())?.key?.kid === 'pillars-v2';
+  await eventually('the streams to name the new key', hasNewKey);
 
   await world.kms.kill('SIGTERM');
   await rm(path.join(world.dir, 'kms'), { recursive: true });
   await world.kms.restart();
   const code = await waitForProblem(/(?<=START_OVER=)\w+/u);
-  const streams = await reader.readInstallationMark();
+  await eventually('the streams to still name the lost key', hasNewKey);
   await api.kill('SIGTERM');
   api = await world.startApi({ START_OVER: code });
   await waitForProblem(/2 secrets cannot be decrypted.*first/u);
-  assert.equal(streams?.key?.kid, 'pillars-v2');
 
   const admin = createApiClient(api.url, world.adminToken);
   await admin.call('POST', `/pillars/${first.pid}/replace`, { value: 'new' }, { 'if-match': '*' });
