@@ -153,7 +153,7 @@ export const HOOK_EVENTS = {
     ...GENERATION_END_VARS,
     ...NODE_IDS_VARS,
     RUDDER_NUMBER_NODES_UPDATED: 'the number of minions whose policies changed',
-    RUDDER_ROOT_POLICY_SERVER_UPDATED: '0 if a minion with the role `root` was updated, otherwise 1',
+    RUDDER_ROOT_POLICY_SERVER_UPDATED: '0 if the root policy server was updated, otherwise 1',
     ...UPDATED_MINION_VARS,
   }),
   'policy-generation-failed': defineEvent('after a generation fails for some or all minions', {
