@@ -14,7 +14,7 @@ const INBOX_PROBLEM = {
   alert: 'InboxFills',
   summary: 'The inbox of @ is nearly full.',
   remedy:
-    'Run `colonnade subscription get SERVICE` to see what fills the inbox, and get the subscriber running again. If it is gone for good, run `colonnade subscription delete SERVICE`, which also deletes its waiting events and dead letters.',
+    'Run `colonnade subscription get SERVICE` to see what fills the inbox, and get the subscriber running again. If it has been retired, run `colonnade subscription delete SERVICE`, which also deletes its waiting events and dead letters.',
 } as const satisfies ProblemDefinition;
 
 const DEAD_LETTERS_PROBLEM = {

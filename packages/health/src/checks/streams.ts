@@ -88,7 +88,7 @@ export const STREAM_PROBLEM = {
   alert: 'StreamFills',
   summary: 'The stream @ is filling up.',
   remedy:
-    'Follow the advice in `colonnade health`, which depends on the stream. For `AUDIT`, check that every audit-sink is running. For `EVENTS_EXTERNAL`, let the slowest subscriber catch up. If it is gone for good, delete its subscription, which discards its waiting events. To gain time, [make the stream larger](../operate/monitoring.md#make-a-stream-larger).',
+    'Follow the advice in `colonnade health`, which depends on the stream. For `AUDIT`, check that every audit-sink is running. For `EVENTS_EXTERNAL`, let the slowest subscriber catch up. If it has been retired, delete its subscription, which discards its waiting events. To gain time, [make the stream larger](../operate/monitoring.md#make-a-stream-larger).',
 } as const satisfies ProblemDefinition;
 
 export const streamUsageCheck: HealthCheck = {
