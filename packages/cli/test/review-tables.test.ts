@@ -217,7 +217,7 @@ test('the dry run of a restore that would be refused shows its changes, warns an
   const changes = { create: [], update: [{ pid: 'p', name: 'link', version: 1 }], delete: [], conflicts: [] };
   const preview = { ...changes, at: 1, unchanged: 0, next_cursor: null, refusal: 'it breaks a reference' };
   assert.match(
-    await runWithResponse('scope restore base --at 1 --dry-run', preview),
+    await runWithResponse('scope restore base --at 1 --dry-run', { ...preview, items: [] }),
     /update +link.*warning: this restore would be refused: it breaks a reference/su,
   );
 });

@@ -6,7 +6,7 @@ import { after, before, test } from 'node:test';
 import { runWithStub, type StubResponses } from './stub-api.ts';
 
 const RESPONSES: StubResponses = {
-  'POST /pillars': { body: {} },
+  'POST /pillars': { body: { name: 'db' } },
   'GET /pillars/0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11': {
     etag: '"x.y.1"',
     body: { pid: '0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11', is_secret: true },
