@@ -123,6 +123,15 @@ class Inventories(ModuleCase):
                 self.ask()
             self.assertEqual(self.causes(), [cause])
 
+    def test_an_unregistered_master_still_asks_so_that_health_can_name_it(self):
+        self.verdict = "unknown_master"
+        for code, requests in (("invalid_request", 0), ("unknown_master", 1)):
+            self.send.side_effect = ApiError("refused", 422, {"code": code, "detail": f"because of {code}"})
+            with self.assertRaisesRegex(Exception, "^COLONNADE_UNAVAILABLE$"):
+                self.ask()
+            self.assertEqual(len(self.merger.requests), requests)
+            self.assertIn(f"because of {code}", self.logged())
+
     def test_looking_sends_nothing(self):
         pathlib.Path(self.cachedir, "minions").mkdir()
         self.ask(pki_dir=self.cachedir)

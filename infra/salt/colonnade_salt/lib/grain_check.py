@@ -24,6 +24,8 @@ MAX_GRAINS_BYTES = 10_000
 # Mergers up to 0.6.0 refuse grains, and audit each refusal.
 UNSUPPORTED_PAUSE_S = 600
 _unsupported_until: dict[str, float] = {}
+# The failed inventory says more than these errors do. A master that was never registered gets no reply at all.
+_EXPLAINED_BY_INVENTORY = frozenset([STALE_INVENTORY, "unavailable", "unknown_minion", "unknown_master", "timeout"])
 
 
 class GrainCheck:
@@ -99,7 +101,7 @@ class GrainCheck:
         try:
             reply = self._request_comparison(is_sender=True, register=False)
         except ColonnadeError as error:
-            raise failure if error.code in (STALE_INVENTORY, "unavailable", "unknown_minion") else error from None
+            raise failure if error.code in _EXPLAINED_BY_INVENTORY else error from None
         if reply is None and has_changed:
             raise failure
         log.warning("Colonnade: minion %r gets the pillar for its stored inventory: %s", self._minion, failure.detail)

@@ -156,7 +156,9 @@ def _cause_of(error: ApiError | ColonnadeError) -> str:
         return "inventory_token" if error.code == "misconfigured" else "inventory_unavailable"
     if error.status in (401, 403):
         return "inventory_token"
-    return "inventory_refused" if error.status in FAULTS_OF_ONE_MINION else "inventory_unavailable"
+    # The request of an unregistered master must still reach Redis, because that is where health notices it.
+    is_minions_fault = error.status in FAULTS_OF_ONE_MINION and error.code != "unknown_master"
+    return "inventory_refused" if is_minions_fault else "inventory_unavailable"
 
 
 def _why_not_stored(error):

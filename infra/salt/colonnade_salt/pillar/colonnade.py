@@ -1250,6 +1250,8 @@ MAX_GRAINS_BYTES = 10_000
 # Mergers up to 0.6.0 refuse grains, and audit each refusal.
 UNSUPPORTED_PAUSE_S = 600
 _unsupported_until: dict[str, float] = {}
+# The failed inventory says more than these errors do. A master that was never registered gets no reply at all.
+_EXPLAINED_BY_INVENTORY = frozenset([STALE_INVENTORY, "unavailable", "unknown_minion", "unknown_master", "timeout"])
 
 
 class GrainCheck:
@@ -1325,7 +1327,7 @@ class GrainCheck:
         try:
             reply = self._request_comparison(is_sender=True, register=False)
         except ColonnadeError as error:
-            raise failure if error.code in (STALE_INVENTORY, "unavailable", "unknown_minion") else error from None
+            raise failure if error.code in _EXPLAINED_BY_INVENTORY else error from None
         if reply is None and has_changed:
             raise failure
         log.warning("Colonnade: minion %r gets the pillar for its stored inventory: %s", self._minion, failure.detail)
@@ -1520,7 +1522,9 @@ def _cause_of(error: ApiError | ColonnadeError) -> str:
         return "inventory_token" if error.code == "misconfigured" else "inventory_unavailable"
     if error.status in (401, 403):
         return "inventory_token"
-    return "inventory_refused" if error.status in FAULTS_OF_ONE_MINION else "inventory_unavailable"
+    # The request of an unregistered master must still reach Redis, because that is where health notices it.
+    is_minions_fault = error.status in FAULTS_OF_ONE_MINION and error.code != "unknown_master"
+    return "inventory_refused" if is_minions_fault else "inventory_unavailable"
 
 
 def _why_not_stored(error):
