@@ -21,11 +21,15 @@ export function getLogFileNames(logPath: string) {
     'u',
   );
   const getJournalPath = (file: string) => `${file}.chain`;
+  const keptDir = `${logPath}.kept`;
   return {
     dir,
     journal: getJournalPath(logPath),
     lock: `${logPath}.lock`,
     times: `${logPath}.times`,
+    keptDir,
+    keptIndex: path.join(keptDir, 'index.json'),
+    nextKeptIndex: path.join(keptDir, 'next-index.json'),
     getJournalPath,
     getRotatedPath: (stamp: string) => path.join(dir, `${stem}-${stamp}${extension}`),
     /** Lists the rotated logs and journals, grouped by timestamp, oldest first. */
@@ -182,6 +186,15 @@ export async function openJournal(
     for await (const { bytes, ended } of rest) if (ended) yield parseRecord(bytes.toString('latin1'));
   };
   return { header, records: readRecords() };
+}
+
+/**
+ * Returns undefined if the file is not a journal.
+ * @throws the same errors as readRawLines
+ */
+export async function readJournalHeader(journal: string): Promise<JournalHeader | undefined> {
+  for await (const line of readRawLines(journal)) return tryParseHeader(line);
+  return undefined;
 }
 
 /** Parses a journal's first line, or returns undefined if it is not a header. */

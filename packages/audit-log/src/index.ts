@@ -1,4 +1,7 @@
+export { readLogCoverage } from './coverage.ts';
 export {
+  isUnreadableFileError,
+  readJournalHeader,
   getLogFileNames,
   getNextRotationStamp,
   type LogFileNames,
@@ -14,6 +17,7 @@ export { applyLevelFilter, createPolicyFilter, type EventLevelFilter, toAuditAtt
 export { type AuditLogQuery, createEventMatcher, type FindEventsOptions, findEvents } from './find.ts';
 export { type FollowOptions, followLog } from './follow.ts';
 export {
+  buildKeptIndexAuditId,
   buildLogRemovalUri,
   CHAIN_START,
   type ChainedFields,
@@ -27,6 +31,19 @@ export {
   parseLogRemovalChainHead,
   parseRecord,
 } from './journal.ts';
+export {
+  computeKeptFileDigest,
+  formatKeptIndex,
+  isKeptFileIntact,
+  isKeptFilePresent,
+  KEPT_FILE_PATTERN,
+  KEPT_FORMAT,
+  type KeptFile,
+  type KeptIndex,
+  readKeptIndex,
+  toKeptSegment,
+} from './kept-index.ts';
+export { findRecordedKeptDigest } from './recorded-digest.ts';
 export { buildLatestTimesCache } from './latest-times.ts';
 export { findNewestEvents } from './newest-first.ts';
 export {
@@ -58,5 +75,5 @@ export {
 } from './summarize.ts';
 export type { ChainPoint, ChainViolation, LogVerificationResult, SequenceAndTime } from './verification.ts';
 export type { SequenceRange, SkippedLines } from './verified-lines.ts';
-export { compareWithJournal, findMissingSequences } from './verified-lines.ts';
+export { compareWithJournal, findMissingSequences, readVerifiedLines } from './verified-lines.ts';
 export { verifyLog } from './verify.ts';

@@ -69,6 +69,11 @@ export function parseRecord(line: string): JournalRecord | undefined {
 /** The chain's head before the very first line. */
 export const CHAIN_START = '0'.repeat(64);
 
+/** Whether a journal begins with the stream's first record, so that nothing was ever recorded before it. */
+export function isStartOfStream({ seq, previous }: JournalHeader): boolean {
+  return seq === 0 && previous === '';
+}
+
 /**
  * The record fields that are hashed along with the line. `end` is left out because it can be derived from the lines.
  */
@@ -113,4 +118,17 @@ const REMOVAL_URI_PATTERN = /"?(?:requestURI"\s*:\s*| uri=)"audit-sink:file\?kep
 /** Returns the head named by a removal record, or undefined for any other line. */
 export function parseLogRemovalChainHead(line: string): string | undefined {
   return REMOVAL_URI_PATTERN.exec(line)?.[1];
+}
+
+/**
+ * The audit ID of a removal record that vouches for the index of kept records. Both line formats include the ID, whereas
+ * earlier releases wouldn't recognize the record if its URI had anything more.
+ */
+export function buildKeptIndexAuditId(digest: string, lastRemovedSeq: number): string {
+  return `gap-kept-${digest}-${lastRemovedSeq}`;
+}
+
+/** Returns the digest in a removal record's audit ID, if it has one. */
+export function parseKeptIndexDigest(line: string): string | undefined {
+  return /"gap-kept-([0-9a-f]{64})/u.exec(line)?.[1];
 }

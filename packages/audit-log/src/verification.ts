@@ -27,6 +27,9 @@ export type ChainViolation = {
     | 'file_unreadable'
     /** Earlier files are missing, and the sink did not record their removal. */
     | 'beginning_missing'
+    /** A file of kept records, or their index, is not what the log vouches for. */
+    | 'kept_changed'
+    | 'kept_missing'
     | 'anchor_differs'
     | 'anchor_missing'
     | 'no_anchor_agrees';
@@ -55,5 +58,10 @@ export type LogVerificationResult = {
   earlier?: 'deleted' | 'elsewhere';
   /** The files whose journal exists but whose log was moved or deleted. */
   withoutLog: string[];
+  /**
+   * Present if the log has kept records. `unprovenLines` counts those that the chain can't vouch for, and `tamperedMs` is
+   * when audit-sink found an earlier index changed or deleted.
+   */
+  kept?: { lines: number; unprovenLines: number; tamperedMs: number | undefined };
   fault: ChainViolation | undefined;
 };

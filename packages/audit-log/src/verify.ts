@@ -4,6 +4,7 @@ import { createAnchorMatcher } from './compare-anchors.ts';
 import { isUnreadableFileError, type LogSegment, listLogSegments } from './files.ts';
 import { CHAIN_START } from './journal.ts';
 import type { ChainPoint, ChainViolation, LogVerificationResult, SequenceAndTime } from './verification.ts';
+import { verifyKeptRecords } from './verify-kept.ts';
 import { type VerificationWalkState, verifySegment } from './verify-segment.ts';
 
 /** The writer may rotate, compress or remove files during the walk, so the walk is attempted up to this many times. */
@@ -14,7 +15,7 @@ const RETRY_DELAY_MS = 100;
  * Walks the hash chain through every file of a log, and compares it with the stream's anchors. If a line was changed,
  * removed, added or moved, the log differs from an anchor, even if its chain was recomputed. If the end was removed,
  * the log is behind an anchor. If the beginning was removed, the chain lacks the removal record that the sink would
- * have written.
+ * have written. The chain also vouches for the kept records.
  * @param anchors the anchors in `AUDIT_ANCHORS`, oldest first. Read them before this call, because the log keeps
  * growing
  * @returns the results up to the first problem
@@ -27,7 +28,8 @@ export async function verifyLog(
   for (let attempt = 1; ; attempt += 1) {
     const parts = await listLogSegments(logPath);
     const result = await walkParts(logPath, parts, anchors);
-    if (result.fault === undefined || attempt === MAX_ATTEMPTS) return result;
+    if (result.fault === undefined) return { ...result, ...(await verifyKeptRecords(logPath)) };
+    if (attempt === MAX_ATTEMPTS) return result;
     await sleep(RETRY_DELAY_MS);
     if (JSON.stringify(await listLogSegments(logPath)) === JSON.stringify(parts)) return result;
   }

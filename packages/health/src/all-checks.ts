@@ -1,5 +1,6 @@
 import type { HealthCheck } from './check.ts';
 import { approversCheck, emergenciesCheck } from './checks/approvals.ts';
+import { keptAuditRecordsCheck } from './checks/kept-audit-records.ts';
 import { auditRetentionCheck } from './checks/audit-retention.ts';
 import { backupAgeCheck } from './checks/backup.ts';
 import { bridgeCheck } from './checks/bridge.ts';
@@ -137,6 +138,7 @@ export const ALL_CHECKS: readonly HealthCheck[] = [
   subscriberBacklogCheck,
   limitUsageCheck,
   auditRetentionCheck,
+  keptAuditRecordsCheck,
   generatedValuesCheck,
   incompletelyExportedMinionsCheck,
 ];

@@ -23,6 +23,9 @@ import {
 } from '@colonnade/service-kit';
 import { LOG_FORMATS } from './file/line-format.ts';
 
+const DEFAULT_FILE_MIB = 100;
+const DEFAULT_KEPT_MIB = 2048;
+
 /** Mirrors the Kubernetes `--audit-webhook-*` flags and their defaults. */
 const webhookSettings = {
   webhookConfigFile: optionalSetting('AUDIT_WEBHOOK_CONFIG_FILE', filePath, {
@@ -121,16 +124,20 @@ export const auditSinkSettings = {
     help: 'Audit policy that applies only to the log file. Unset: write everything',
   }),
   logMaxAgeDays: setting('AUDIT_LOG_MAXAGE', wholeNumber(), {
-    help: 'Number of days to keep a rotated file. 0: forever',
+    help: 'Number of days to keep a rotated file, or the records kept from it. 0: forever',
     default: '366',
   }),
   logMaxBackups: setting('AUDIT_LOG_MAXBACKUP', wholeNumber(), {
-    help: 'Number of rotated files to keep. 0: all',
+    help: 'Number of rotated files to keep. 0: all. If you set this, their changes and reveals are deleted with them, unless you also set `AUDIT_LOG_KEPT_MAXSIZE`',
     default: '100',
   }),
   logMaxSizeMb: setting('AUDIT_LOG_MAXSIZE', wholeNumber({ min: 1, max: 1_000_000 }), {
     help: 'Size in MiB at which the file is rotated',
-    default: '100',
+    default: String(DEFAULT_FILE_MIB),
+  }),
+  logKeptMaxSizeMb: setting('AUDIT_LOG_KEPT_MAXSIZE', wholeNumber({ max: 1_000_000 }), {
+    help: 'Space in MiB for the changes, reveals and latest lookups that outlive their rotated file. The default shrinks in proportion to a smaller `AUDIT_LOG_MAXSIZE`. 0: keep none, and delete those already kept',
+    default: String(DEFAULT_KEPT_MIB),
   }),
   logCompress: setting('AUDIT_LOG_COMPRESS', trueOrFalse, {
     help: 'Compress rotated files with gzip',
@@ -157,11 +164,18 @@ export const auditSinkSettings = {
   ...logSettings,
 };
 
-export type AuditSinkConfig = InferConfig<typeof auditSinkSettings>;
+type Settings = InferConfig<typeof auditSinkSettings>;
+
+export type AuditSinkConfig = Settings & {
+  /** Whether the operator chose the number of rotated files. */
+  hasOwnMaxBackups: boolean;
+  /** Whether changes, reveals and the latest lookups outlive a file that is removed by count. */
+  keepsRecords: boolean;
+};
 
 /** @throws ColonnadeError `misconfigured`, listing every problem */
 export function readAuditSinkConfig(env: Readonly<Record<string, string | undefined>>): AuditSinkConfig {
-  const config = readConfig(auditSinkSettings, env);
+  const config = resolveRetention(readConfig(auditSinkSettings, env), env);
   const problems = [...findWebhookProblems(config), ...findIngestProblems(config)];
   if (config.logCopy && config.logPath === '-')
     problems.push('AUDIT_LOG_COPY requires AUDIT_LOG_PATH to be a file');
@@ -170,6 +184,16 @@ export function readAuditSinkConfig(env: Readonly<Record<string, string | undefi
     'misconfigured',
     `the configuration has conflicting settings:\n  ${problems.join('\n  ')}`,
   );
+}
+
+/** Kept records must not get around a limit that the operator has set, unless the operator asks for them too. */
+function resolveRetention(settings: Settings, env: Readonly<Record<string, string | undefined>>): AuditSinkConfig {
+  const hasOwnMaxBackups = Boolean(env.AUDIT_LOG_MAXBACKUP);
+  const hasOwnKeptSize = Boolean(env.AUDIT_LOG_KEPT_MAXSIZE);
+  const scale = hasOwnKeptSize ? 1 : Math.min(1, settings.logMaxSizeMb / DEFAULT_FILE_MIB);
+  const logKeptMaxSizeMb = Math.ceil(settings.logKeptMaxSizeMb * scale);
+  const keepsRecords = settings.logFormat === 'json' && logKeptMaxSizeMb > 0 && (hasOwnKeptSize || !hasOwnMaxBackups);
+  return { ...settings, logKeptMaxSizeMb, hasOwnMaxBackups, keepsRecords };
 }
 
 /** Checks constraints that span several settings. */

@@ -32,6 +32,8 @@ import { createStdoutBackend } from './backends/stdout.ts';
 import { createWebhookBackend, type WebhookBackend } from './backends/webhook.ts';
 import { createBacklogMonitor } from './backlog.ts';
 import type { AuditSinkConfig } from './config.ts';
+import { createRecordKeeper, type RecordKeeper } from './file/kept/keeper.ts';
+import { readKeptVitals } from './file/kept/vitals.ts';
 import { withMissingFiles } from './file/missing-files.ts';
 import { readRetentionShortfall } from './file/retention-shortfall.ts';
 import { hashToken, type IngestServer, startIngestServer } from './ingest/server.ts';
@@ -68,6 +70,11 @@ export async function createAuditSink(config: AuditSinkConfig, deps: AuditSinkDe
   const dateGuard = resources.use(await startLogDateGuard(config.logPath, logger));
   const stretchCache = createStretchCache();
   const routes = [createSearchBusRoute(config, stretchCache, bus)];
+  const keeper = createRecordKeeper(config.logPath, {
+    isEnabled: config.keepsRecords,
+    maxBytes: config.logKeptMaxSizeMb * MEGABYTE,
+    maxAgeDays: config.logMaxAgeDays,
+  });
   const health = createReadinessTracker();
   const readHostVitals = createVitalsReader({
     folders: dir === undefined ? [] : [dir],
@@ -78,6 +85,7 @@ export async function createAuditSink(config: AuditSinkConfig, deps: AuditSinkDe
     ...(await withMissingFiles(config.logPath, await readHostVitals())),
     webhook_records: await telemetry.countWebhookRecords(),
     ...(await readRetentionShortfall(config)),
+    ...(await readKeptVitals(config.logPath, keeper)),
   }));
   // Standing down moves only the searches, because a sink on another host writes another log.
   const fitness = resources.use(
@@ -116,7 +124,7 @@ export async function createAuditSink(config: AuditSinkConfig, deps: AuditSinkDe
     config,
     { bus, telemetry, wakePruning, dateGuard },
     openPolicyFilter(config.logPolicyFile),
-    stretchCache,
+    { stretchCache, keeper },
   );
   const webhook = createWebhookIfConfigured(
     config,
@@ -173,7 +181,7 @@ function createLogBackend(
   config: AuditSinkConfig,
   deps: Parameters<typeof createFileBackend>[1],
   filter: EventLevelFilter | undefined,
-  stretchCache: StretchCache,
+  shared: { stretchCache: StretchCache; keeper: RecordKeeper },
 ): LogBackend {
   if (config.logPath === '-') return createStdoutBackend({ format: config.logFormat, filter }, deps);
   return createFileBackend(
@@ -186,11 +194,12 @@ function createLogBackend(
         maxBackups: config.logMaxBackups,
         maxAgeDays: config.logMaxAgeDays,
         compress: config.logCompress,
+        fileBytes: config.hasOwnMaxBackups ? undefined : config.logMaxSizeMb * MEGABYTE,
       },
       fsync: config.logFsync,
       acceptGapTo: config.logAcceptGapTo,
       isCopy: config.logCopy,
-      stretchCache,
+      ...shared,
     },
     deps,
   );

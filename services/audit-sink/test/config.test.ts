@@ -59,3 +59,17 @@ for (const [name, overrides, message] of [
     );
   });
 }
+
+test("records outlive their file by default, but not an operator's limit on the number of files", () => {
+  const read = (env: Record<string, string>) => {
+    const { keepsRecords, logKeptMaxSizeMb } = readAuditSinkConfig({ ...validEnv, ...env });
+    return keepsRecords && logKeptMaxSizeMb;
+  };
+  assert.equal(read({}), 2048);
+  assert.equal(read({ AUDIT_LOG_MAXAGE: '30', AUDIT_LOG_MAXBACKUP: '' }), 2048);
+  assert.equal(read({ AUDIT_LOG_MAXSIZE: '10' }), 205);
+  assert.equal(read({ AUDIT_LOG_MAXBACKUP: '100' }), false);
+  assert.equal(read({ AUDIT_LOG_MAXBACKUP: '3', AUDIT_LOG_MAXSIZE: '1', AUDIT_LOG_KEPT_MAXSIZE: '50' }), 50);
+  assert.equal(read({ AUDIT_LOG_KEPT_MAXSIZE: '0' }), false);
+  assert.equal(read({ AUDIT_LOG_FORMAT: 'legacy' }), false);
+});

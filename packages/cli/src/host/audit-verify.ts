@@ -17,7 +17,7 @@ export const auditVerifyCommand = defineCommand({
   path: 'audit verify',
   summary: 'check that nobody has changed the audit log',
   details:
-    'Reports the first line that was changed, removed, added or moved, as well as missing files, sequence numbers and anchors. An old file may be missing only if audit-sink recorded its removal. Anchors are read from the AUDIT_ANCHORS stream as the NATS user "operator". Without them, a completely rewritten log cannot be detected. Exits with 0 if the log is intact, 8 if it is not, or 3 if there is no log.',
+    'Reports the first line that was changed, removed, added or moved, as well as missing files, sequence numbers and anchors. An old file may be missing only if audit-sink recorded its removal. The records kept from removed files are checked too. Anchors are read from the AUDIT_ANCHORS stream as the NATS user "operator". Without them, a completely rewritten log cannot be detected. Exits with 0 if the log is intact, 8 if it is not, or 3 if there is no log.',
   options: { ...AUDIT_LOG_FILE_OPTION, offline: { help: 'do not read the anchors from NATS' } },
   examples: [
     ['audit verify --log audit.log', 'check against the anchors in NATS'],
@@ -33,8 +33,8 @@ export const auditVerifyCommand = defineCommand({
     if (anchors === undefined || anchors.length === 0) await listReadableLogSegments(file);
     progress.update(`checking the hash chain of ${file}`);
     const verification = await verifyLog(file, anchors ?? []);
-    const { lines, anchors: matchedAnchors, olderAnchors, withoutLog, begins, ends, earlier } = verification;
-    const violation = verification.fault ?? findDeletion(file, verification);
+    const { lines, anchors: matchedAnchors, olderAnchors, withoutLog, begins, ends, earlier, kept } = verification;
+    const violation = verification.fault ?? findDeletion(file, verification) ?? findEarlierTampering(file, verification);
     progress[Symbol.dispose]();
     if (violation === undefined && earlier !== undefined)
       session.out.note(
@@ -42,6 +42,10 @@ export const auditVerifyCommand = defineCommand({
       );
     if (violation === undefined && lines === 0)
       session.out.note('warning: the log is empty, so nothing was verified');
+    if (violation === undefined && kept?.unprovenLines)
+      session.out.note(
+        `warning: the hash chain cannot vouch for ${kept.unprovenLines} of the kept records, because their file was damaged or an earlier release has removed files since`,
+      );
     const checkedAnchors = anchors === undefined ? null : matchedAnchors;
     if (session.json) {
       await session.out.json(
@@ -52,12 +56,14 @@ export const auditVerifyCommand = defineCommand({
           begins_after: begins ?? null,
           ends_with: ends ?? null,
           without_log: withoutLog,
+          ...(kept && { kept_lines: kept.lines }),
           fault: violation ?? null,
         }),
       );
     } else {
       await session.out.fields([
         ['lines in their place', String(lines)],
+        ...(kept && session.isHumanReadable ? [['kept from removed files', String(kept.lines)] as const] : []),
         ['begins after', formatLogPoint(begins)],
         ['ends with', formatLogPoint(ends)],
         ['anchors that agree', checkedAnchors === null ? 'not asked for' : String(checkedAnchors)],
@@ -78,6 +84,16 @@ function findDeletion(
   if (earlier !== 'deleted' || olderAnchors === 0) return undefined;
   const detail = 'the earlier log was deleted while audit-sink was writing it';
   return { file: path.basename(file), line: 0, seq: begins?.seq ?? 0, what: 'beginning_missing', detail };
+}
+
+/** `verifyLog` leaves this out for the same reason. */
+function findEarlierTampering(
+  file: string,
+  { kept }: Awaited<ReturnType<typeof verifyLog>>,
+): ChainViolation | undefined {
+  if (kept?.tamperedMs === undefined) return undefined;
+  const detail = `audit-sink found at ${new Date(kept.tamperedMs).toISOString()} that the kept records had been changed or deleted`;
+  return { file: `${path.basename(file)}.kept`, line: 0, seq: 0, what: 'kept_changed', detail };
 }
 
 function formatLogPoint(point: SequenceAndTime | undefined): string {

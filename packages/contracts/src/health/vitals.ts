@@ -71,6 +71,21 @@ export const zVitals = z.object({
   audit_shortfall: z
     .object({ days: zAmount, wanted_days: zAmount, needed_files: zAmount, needed_gib: zAmount })
     .optional(),
+  /**
+   * Sent only by audit-sink, after 0.6.0, if records outlive its rotated files. Each percentage is of that kind's share
+   * of `max_mib`, and `failure` is an error code.
+   */
+  audit_kept: z
+    .object({
+      is_enabled: z.boolean(),
+      max_mib: zAmount,
+      changes_percent: zAmount,
+      lookups_percent: zAmount,
+      has_overflowed: z.boolean(),
+      tampered_ms: int().optional(),
+      failure: z.string().optional(),
+    })
+    .optional(),
   /** The failing checks of a process that is not ready, and how long each has been failing. */
   unready: z.array(z.object({ check: z.string(), reason: z.string(), for_ms: zAmount })).optional(),
   /** Sent by pillar-api for MongoDB, and by pillar-merger for Redis and the Sentinels. */

@@ -8,6 +8,7 @@ import type { DateGuard } from '@colonnade/service-kit/date-guard';
 import { createDeadLetterPublisher } from '../dead-letters.ts';
 import { type BatchWriterOptions, createBatchWriter } from '../file/batch-writer.ts';
 import { createHousekeeping, type Housekeeping } from '../file/housekeeping.ts';
+import type { RecordKeeper } from '../file/kept/keeper.ts';
 import { createLogOperationQueue } from '../file/log-operation-queue.ts';
 import { openLog } from '../file/open-log.ts';
 import type { RetentionOptions } from '../file/prune.ts';
@@ -20,6 +21,7 @@ export type FileBackendOptions = BatchWriterOptions & {
   /** The log is rotated before it would exceed this size. */
   maxBytes: number;
   retention: RetentionOptions;
+  keeper?: RecordKeeper;
   fsync: 'always' | 'batch' | 'never';
   /** Whether this is the second log, which has its own consumer. */
   isCopy?: boolean;

@@ -5,13 +5,13 @@ import { auditAnchorSubject, ColonnadeError, encode, startCall, zAuditAnchor } f
 import type { DateGuard } from '@colonnade/service-kit/date-guard';
 import type { NextRound } from '@colonnade/service-kit/jobs';
 import type { Telemetry } from '../telemetry.ts';
+import type { RecordKeeper, RemovedRange } from './kept/keeper.ts';
 import type { LogFormat } from './line-format.ts';
 import type { LogOperationQueue } from './log-operation-queue.ts';
 import { buildRemovalEntry } from './open-log.ts';
 import {
   cacheLatestTimesPerFile,
   pruneRotated,
-  type RemovedRange,
   type RetentionOptions,
   removePartialCompressedFiles,
 } from './prune.ts';
@@ -41,6 +41,7 @@ export function createHousekeeping(options: {
   bus: Pick<Bus, 'publishDurable'>;
   names: LogFileNames;
   retention: RetentionOptions;
+  keeper?: RecordKeeper | undefined;
   /** A copy stores no anchors, because its chain differs from the first log's. */
   isCopy?: boolean;
   logName: string;
@@ -55,7 +56,7 @@ export function createHousekeeping(options: {
   /** Without one, files are removed only by count. */
   dateGuard: DateGuard | undefined;
 }): Housekeeping {
-  const { bus, names, retention, telemetry, logName, format, runExclusive } = options;
+  const { bus, names, retention, keeper, telemetry, logName, format, runExclusive } = options;
   let writer: Pick<LogWriter, 'getPoint' | 'append'> | undefined;
   let anchoredHead = '';
   let needsDraftCleanup = false;
@@ -71,6 +72,7 @@ export function createHousekeeping(options: {
     onOpened(newWriter) {
       writer = newWriter;
       needsDraftCleanup = true;
+      keeper?.forget();
       options.wakePruning();
     },
     onRotated(file) {
@@ -100,7 +102,7 @@ export function createHousekeeping(options: {
         await removePartialCompressedFiles(names).catch(telemetry.pruneFailed);
       }
       const nowMs = options.dateGuard?.trustedNowMs();
-      telemetry.filesRemoved(await pruneRotated(names, retention, nowMs, signal, recordRemoval));
+      telemetry.filesRemoved(await pruneRotated(names, retention, { nowMs, signal, recordRemoval }, keeper));
       await cacheLatestTimesPerFile(names, signal);
       return nowMs === undefined ? { pauseMs: UNTRUSTED_DATE_PAUSE_MS } : undefined;
     },

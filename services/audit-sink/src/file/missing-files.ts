@@ -1,6 +1,6 @@
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type LogSegment, listLogSegments } from '@colonnade/audit-log';
+import { getLogFileNames, isKeptFilePresent, type LogSegment, listLogSegments, readKeptIndex, toKeptSegment } from '@colonnade/audit-log';
 import { ColonnadeError, type ServiceVitals } from '@colonnade/contracts';
 import { readJournalEnd } from './journal-end.ts';
 
@@ -12,6 +12,19 @@ const SETTLE_MS = 200;
  * @param sinceMs leaves out the files whose last record was stored before this time
  */
 export async function listMissingFiles(logPath: string, sinceMs = 0): Promise<string[]> {
+  return [...(await listMissingKeptFiles(logPath, sinceMs)), ...(await listMissingLogs(logPath, sinceMs))];
+}
+
+async function listMissingKeptFiles(logPath: string, sinceMs: number): Promise<string[]> {
+  const names = getLogFileNames(logPath);
+  const stored = await readKeptIndex(names.keptIndex);
+  const missing = stored?.index?.files.filter((file) => file.end_ms >= sinceMs && !isKeptFilePresent(names, file));
+  // A new index may have replaced the files in the meantime.
+  if (!missing?.length || (await readKeptIndex(names.keptIndex))?.digest !== stored?.digest) return [];
+  return missing.map((file) => toKeptSegment(names, file).log);
+}
+
+async function listMissingLogs(logPath: string, sinceMs: number): Promise<string[]> {
   const suspects = new Set((await listOrphans(logPath)).map(({ name }) => name));
   if (suspects.size === 0) return [];
   await sleep(SETTLE_MS);

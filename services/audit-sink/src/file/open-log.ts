@@ -1,12 +1,12 @@
 import { formatMicroTime } from '@colonnade/audit';
-import { buildLogRemovalUri, type LogFileNames, type StretchCache } from '@colonnade/audit-log';
+import { buildKeptIndexAuditId, buildLogRemovalUri, type LogFileNames, type StretchCache } from '@colonnade/audit-log';
 import type { ConsumerState } from '@colonnade/bus';
 import { type AuditEvent, type AuditGap, buildGapEvent, encodeText, zAuditEvent } from '@colonnade/contracts';
 import type { Telemetry } from '../telemetry.ts';
 import type { LogEntry } from './chunk.ts';
 import { readLostRecordRange } from './journal-end.ts';
 import { formatLegacyLine, type LogFormat } from './line-format.ts';
-import type { RemovedRange } from './prune.ts';
+import type { RemovedRange } from './kept/keeper.ts';
 import { recoverLog } from './recover.ts';
 import { findUnreportedGap } from './unreported-gap.ts';
 import { createLogWriter, type LogWriter } from './writer.ts';
@@ -40,7 +40,7 @@ export function buildGapEntry(
  * as complete.
  */
 export function buildRemovalEntry(
-  { keptFrom, from, to }: RemovedRange,
+  { keptFrom, keptIndexDigest, from, to }: RemovedRange,
   position: { seq: number; storedAtNs: bigint; stream: string },
   format: LogFormat,
 ): LogEntry {
@@ -48,6 +48,7 @@ export function buildRemovalEntry(
   const event = {
     ...buildGapEvent(gap, position.stream, formatMicroTime()),
     requestURI: buildLogRemovalUri(keptFrom),
+    ...(keptIndexDigest !== undefined && { auditID: buildKeptIndexAuditId(keptIndexDigest, to) }),
   };
   return toEntry(event, position, format);
 }

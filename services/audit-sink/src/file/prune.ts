@@ -1,5 +1,5 @@
 import { createReadStream } from 'node:fs';
-import { open, readdir, rm, stat } from 'node:fs/promises';
+import { open, readdir, rm, stat, statfs } from 'node:fs/promises';
 import path from 'node:path';
 import { pipeline } from 'node:stream';
 import { createGzip } from 'node:zlib';
@@ -9,10 +9,11 @@ import {
   parseRotationStamp,
   type RotatedLog,
 } from '@colonnade/audit-log';
-import { DAY_MS } from '@colonnade/contracts/time';
 import { replaceFile, syncFolder } from '@colonnade/service-kit/replace-file';
 import { FILE_MODE, inheritFileMode } from './disk.ts';
 import { type JournalEnd, readJournalEnd } from './journal-end.ts';
+import type { PruneRound, RecordKeeper, RemovedRange } from './kept/keeper.ts';
+import { hasExpired } from './kept/plan.ts';
 import { toChainPoint } from './recover.ts';
 
 export type RetentionOptions = {
@@ -21,61 +22,92 @@ export type RetentionOptions = {
   /** The number of days to keep a rotated file, or 0 to keep it forever. */
   maxAgeDays: number;
   compress: boolean;
+  /** The size of a rotated file. Set it only if `maxBackups` is our default, which may give way on a full disk. */
+  fileBytes?: number | undefined;
 };
 
 const DRAFT_SUFFIX = '.gz.new';
 
-/** The range of sequence numbers being removed, and the chain's head at the start of the remaining log. */
-export type RemovedRange = { from: number; to: number; keptFrom: string };
+/** A disk is nearly full if it lacks room for this many more rotated files. */
+const SPARE_FILES = 3;
 
 /**
  * Applies the retention settings to rotated files, like lumberjack: removes the oldest and compresses the rest. A
  * journal is kept or removed along with its log.
- * @param nowMs undefined while the date is in doubt, so that only the number of files counts
- * @param recordRemoval notes in the log that the sink itself is removing the files
+ * @param keeper receives the files that are removed before their age. If it fails, they stay
  * @returns the logs that were removed
  */
 export async function pruneRotated(
   names: LogFileNames,
   retention: RetentionOptions,
-  nowMs: number | undefined,
-  signal: AbortSignal,
-  recordRemoval: (removal: RemovedRange) => Promise<void>,
+  round: PruneRound,
+  keeper?: RecordKeeper,
 ): Promise<string[]> {
+  const { nowMs, signal } = round;
   const rotated = await names.listRotated();
-  const expired = new Set(rotated.filter((file) => nowMs !== undefined && isExpired(file, retention, nowMs)));
-  if (retention.maxBackups > 0) {
-    for (const file of rotated.slice(0, Math.max(0, rotated.length - retention.maxBackups)))
-      expired.add(file);
-  }
-  const removed = await removeExpired([...expired], recordRemoval);
-  if (retention.compress) {
-    for (const { log } of rotated.filter((file) => !expired.has(file))) {
-      if (signal.aborted) break;
-      if (log !== undefined) await compress(log, signal);
+  const expired = rotated.filter(({ stamp }) => hasExpired(parseRotationStamp(stamp), retention.maxAgeDays, nowMs));
+  const maxFiles = await findMaxFiles(names, retention, rotated.length, keeper);
+  const surplus = rotated.slice(expired.length, Math.max(0, rotated.length - maxFiles));
+  const toKeep = keeper?.options.isEnabled ? surplus : [];
+  const removed = await removeWhole(toKeep.length > 0 ? expired : [...expired, ...surplus], round, keeper);
+  try {
+    await keeper?.trim(round);
+    for (const file of toKeep) {
+      const isRecorded = await keeper?.keep(file, round);
+      removed.push(...(isRecorded ? await removeFiles([file]) : await removeWhole([file], round, keeper)));
     }
+    keeper?.clearFailure();
+  } catch (error) {
+    if (!signal.aborted) throw error;
+  } finally {
+    for (const { log } of retention.compress ? rotated.slice(expired.length + surplus.length) : [])
+      if (log !== undefined && !signal.aborted) await compress(log, signal);
   }
   await syncFolder(names.dir);
   return removed;
 }
 
-/** Removes the logs first, and their journals only once the removal has been recorded. */
-async function removeExpired(
-  expired: readonly RotatedLog[],
-  recordRemoval: (removal: RemovedRange) => Promise<void>,
+/**
+ * A disk may have been sized for the rotated files alone. If it is nearly full, they therefore make room for the kept
+ * records, one file in each round.
+ */
+async function findMaxFiles(
+  names: LogFileNames,
+  { maxBackups, fileBytes }: RetentionOptions,
+  count: number,
+  keeper: RecordKeeper | undefined,
+): Promise<number> {
+  if (maxBackups === 0) return Number.POSITIVE_INFINITY;
+  if (fileBytes === undefined || !keeper?.options.isEnabled) return maxBackups;
+  const { bavail, bsize } = await statfs(names.dir);
+  if (bavail * bsize >= SPARE_FILES * fileBytes) return maxBackups;
+  const displacedFiles = Math.ceil((await keeper.countBytes()) / fileBytes);
+  return Math.min(maxBackups, Math.max(1, maxBackups - displacedFiles, count - 2));
+}
+
+/** Removes files without keeping any of their records. */
+async function removeWhole(
+  files: readonly RotatedLog[],
+  { recordRemoval }: PruneRound,
+  keeper: RecordKeeper | undefined,
 ): Promise<string[]> {
-  const removal = await readRemovedRange(expired);
-  const isRecorded =
-    removal === undefined ||
-    (await recordRemoval(removal).then(
-      () => true,
-      () => false,
-    ));
-  const logs = expired.flatMap(({ log, gz }) => [log, gz]).filter((file) => file !== undefined);
+  const range = await readRemovedRange(files);
+  if (range === undefined) return removeFiles(files);
+  const removal = { ...range, keptIndexDigest: await keeper?.readRecordedDigest() };
+  const isRecorded = await recordRemoval(removal).then(
+    () => true,
+    () => false,
+  );
+  // If the first attempt failed on a full disk, removing the logs makes room.
+  return removeFiles(files, isRecorded ? undefined : () => recordRemoval(removal));
+}
+
+/** Removes the logs first, because their journals must stay until the removal has been recorded. */
+async function removeFiles(files: readonly RotatedLog[], onLogsRemoved?: () => Promise<void>): Promise<string[]> {
+  const logs = files.flatMap(({ log, gz }) => [log, gz]).filter((file) => file !== undefined);
   for (const file of logs) await rm(file, { force: true });
-  // If the first attempt failed on a full disk, removing the logs has made room.
-  if (!isRecorded) await recordRemoval(removal);
-  for (const { journal } of expired) if (journal !== undefined) await rm(journal, { force: true });
+  await onLogsRemoved?.();
+  for (const { journal } of files) if (journal !== undefined) await rm(journal, { force: true });
   return logs.map((file) => path.basename(file));
 }
 
@@ -106,11 +138,6 @@ export async function removePartialCompressedFiles(names: LogFileNames): Promise
   for (const name of await readdir(names.dir)) {
     if (name.endsWith(DRAFT_SUFFIX)) await rm(path.join(names.dir, name), { force: true });
   }
-}
-
-function isExpired({ stamp }: RotatedLog, { maxAgeDays }: RetentionOptions, nowMs: number): boolean {
-  if (maxAgeDays === 0) return false;
-  return nowMs - parseRotationStamp(stamp) > maxAgeDays * DAY_MS;
 }
 
 /** Removes the original only after its compressed copy is complete and on disk. */
