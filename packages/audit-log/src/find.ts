@@ -1,6 +1,7 @@
 import { stat } from 'node:fs/promises';
 import { CLUSTER_ANNOTATION, PARENT_REQUEST_ANNOTATION } from '@colonnade/contracts';
-import { getLogFileNames, listReadableLogSegments } from './files.ts';
+import { getLogFileNames } from './files.ts';
+import { listSearchableSegments } from './kept-index.ts';
 import type { JournalRecord } from './journal.ts';
 import { isSegmentOlderThan, readLatestTimesCache } from './latest-times.ts';
 import { findSkippableOldLines } from './old-lines.ts';
@@ -44,7 +45,7 @@ export async function* findEvents(
 ): AsyncGenerator<{ file: string; line: string; event: ParsedEvent }> {
   const matches = createEventMatcher(query);
   const sinceMs = parseOptionalTime(query.since);
-  const parts = await listReadableLogSegments(logPath);
+  const parts = await listSearchableSegments(logPath);
   const latestTimes = sinceMs === undefined ? {} : await readLatestTimesCache(getLogFileNames(logPath));
   for (const part of parts) {
     if (writtenSinceMs !== undefined && (await stat(part.log)).mtimeMs < writtenSinceMs) continue;

@@ -3,7 +3,8 @@ import { stat } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { type AuditPosition, ColonnadeError, NEWEST_POSITION } from '@colonnade/contracts';
-import { type LogSegment, listReadableLogSegments, readRawLines, tryParseHeader } from './files.ts';
+import { type LogSegment, readRawLines, tryParseHeader } from './files.ts';
+import { listSearchableSegments } from './kept-index.ts';
 import { computeNextChainHead, type JournalRecord, parseRecord } from './journal.ts';
 import { type ParsedEvent, parseAuditEvent } from './parse-message.ts';
 import {
@@ -98,11 +99,11 @@ export async function findNewestEvents<T>(
 ): Promise<NewestEventsPage<T>> {
   const deadlineMs = performance.now() + search.budgetMs;
   for (;;) {
-    const listing = await listReadableLogSegments(logPath);
+    const listing = await listSearchableSegments(logPath);
     const page = readPage(listing, search, deadlineMs);
     await Promise.allSettled([page]);
     // Files are read by name, so a rotation may have cut the page short or made it fail. In that case, read it again.
-    if (isDeepStrictEqual(listing, await listReadableLogSegments(logPath))) return page;
+    if (isDeepStrictEqual(listing, await listSearchableSegments(logPath))) return page;
   }
 }
 

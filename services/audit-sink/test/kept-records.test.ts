@@ -92,8 +92,8 @@ test('lookups cannot displace changes, and each kind loses its oldest records at
   await assertHolds(log.file, ['first', ...series(8, (i) => `l${92 + i}`)]);
   assert.equal((await readVitals())?.has_overflowed, true);
   await log.rotateThrough(...series(4, (n) => series(10, (i) => change(`c${n}${i}`))), []);
-  await assertHolds(log.file, series(20, (i) => `c${20 + i}`));
-  assert.equal((await readCoverage(log.file)).kept_since, seqToTime(121));
+  await assertHolds(log.file, series(30, (i) => `c${10 + i}`));
+  assert.equal((await readCoverage(log.file)).kept_since, seqToTime(111));
   const sizes = (await log.listKept()).flatMap(({ log, journal }) => [stat(log), stat(journal)]);
   assert.ok((await Promise.all(sizes)).reduce((sum, { size }) => sum + size, 0) <= maxBytes);
   const raised = { ...log.keeper, options: { ...log.keeper.options, maxBytes: 2 * maxBytes } };

@@ -93,6 +93,8 @@ export const auditSearch = defineEndpoint({
     with_reach: z.boolean().optional(),
     /** Also return `missing_files`. */
     with_missing: z.boolean().optional(),
+    /** Also return `coverage`. */
+    with_coverage: z.boolean().optional(),
   }),
   response: z.strictObject({
     items: z.array(
@@ -111,6 +113,11 @@ export const auditSearch = defineEndpoint({
     complete_until: z.string().optional(),
     /** The number of log files that could not be searched, because they were moved or deleted. */
     missing_files: int({ min: 1 }).optional(),
+    /**
+     * How far back the log goes, or an empty object if it has the whole period. A log that never had the earlier records
+     * says so only on its last page, because the other log may have them.
+     */
+    coverage: z.strictObject({ complete_since: z.string().optional(), kept_since: z.string().optional() }).optional(),
     next: z.string().optional(),
     /**
      * The position at which to resume in the other log. If `next` is absent, this log is exhausted, but the other may

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Bus, isNoResponders, isNotPermitted, isTimeout } from '@colonnade/bus';
 import {
+  type AuditCoverage,
   type AuditCursor,
   auditSearch,
   auditSearchLogCopy,
@@ -17,10 +18,12 @@ import type { z } from 'zod';
 type Requester = Pick<Bus, 'request'>;
 type SearchQuery = Omit<
   z.output<typeof auditSearch.request>,
-  'with_position' | 'with_reach' | 'with_missing'
+  'with_position' | 'with_reach' | 'with_missing' | 'with_coverage'
 >;
 type SearchReply = z.output<typeof auditSearch.response>;
 type Page = Omit<SearchReply, 'position'>;
+/** `complete_since` and `kept_since` are present if the search's period begins before the full log does. */
+type AuditPage = Omit<Page, 'coverage'> & AuditCoverage;
 type LogResult = { answer: SearchReply; cursor: AuditCursor };
 
 const ENDPOINTS = { first: auditSearch, copy: auditSearchLogCopy };
@@ -32,7 +35,12 @@ const EMPTY_PAGE: Page = { items: [], unverified: 0 };
  * continues in the other, because the log on a replaced host lacks the earlier records.
  * @throws ColonnadeError any error of the `auditSearch` endpoint, or `unavailable`
  */
-export async function searchAudit(
+export async function searchAudit(bus: Requester, query: SearchQuery, call: CallContext): Promise<AuditPage> {
+  const { coverage, ...page } = await searchBothLogs(bus, query, call);
+  return { ...page, ...coverage };
+}
+
+async function searchBothLogs(
   bus: Requester,
   { after, ...search }: SearchQuery,
   call: CallContext,
@@ -56,14 +64,24 @@ export async function searchAudit(
     (): Page => ({ ...EMPTY_PAGE, next: formatAuditCursor(otherCursor) }),
   );
   const [oldest] = [page.oldest, otherPage.oldest].filter((time) => time !== undefined).sort();
+  // Until the other log has been searched to its end, it may turn out to have everything.
+  const coverage = chooseLongerCoverage(page.coverage, otherPage.coverage ?? (otherPage.next ? {} : undefined));
   return {
     ...otherPage,
+    ...(coverage !== undefined && { coverage }),
     items: [...page.items, ...otherPage.items],
     unverified: page.unverified + otherPage.unverified,
     ...(oldest !== undefined && { oldest }),
     ...(page.complete_until !== undefined && { complete_until: page.complete_until }),
     ...(page.missing_files !== undefined && { missing_files: page.missing_files }),
   };
+}
+
+/** Prefers the log whose changes and reveals go back further. A log that didn't answer has no coverage. */
+function chooseLongerCoverage(first: AuditCoverage | undefined, second: AuditCoverage | undefined) {
+  if (first === undefined || second === undefined) return first ?? second;
+  const getStart = (coverage: AuditCoverage) => coverage.kept_since ?? coverage.complete_since ?? '';
+  return getStart(second) < getStart(first) ? second : first;
 }
 
 function toPage({ answer: { position, next, ...page }, cursor }: LogResult): Page {
@@ -151,17 +169,18 @@ async function queryLog(
   const endpoint = ENDPOINTS[cursor.log];
   const sendSearch = (
     after: string,
-    flags?: { with_position: true; with_reach?: true; with_missing?: true },
+    flags?: { with_position: true; with_reach?: true; with_missing?: true; with_coverage?: true },
   ) => bus.request(endpoint, { ...search, ...(after && { after }), ...flags }, call);
   const fetchPage = (flags = {}) => sendSearch(formatAuditCursor(cursor), { with_position: true, ...flags });
   const retryWith = (flags: object) => (error: unknown) =>
     isEarlierRelease(error) ? fetchPage(flags) : Promise.reject(error);
   const isFirstPage = cursor.place === undefined && cursor.position === undefined;
   const pendingReply = isFirstPage
-    ? fetchPage({ with_reach: true, with_missing: true })
+    ? fetchPage({ with_reach: true, with_missing: true, with_coverage: true })
+        .catch(retryWith({ with_reach: true, with_missing: true }))
         .catch(retryWith({ with_reach: true }))
         .catch(retryWith({}))
-    : fetchPage();
+    : fetchPage({ with_coverage: true }).catch(retryWith({}));
   const reply = await pendingReply.catch((error: unknown) => {
     // The earliest releases also reject `with_position`, and understand only `place`.
     if (!isEarlierRelease(error) || (cursor.place === undefined && cursor.position !== undefined))

@@ -1,6 +1,6 @@
 import { MAX_PILLARENV_CHARS } from '@colonnade/audit';
 import type { Bus } from '@colonnade/bus';
-import { type CallContext, ColonnadeError, LIMITS, remainingMs, withNewDeadline } from '@colonnade/contracts';
+import { type CallContext, ColonnadeError, describeAuditCoverage, LIMITS, remainingMs, withNewDeadline } from '@colonnade/contracts';
 import { searchAudit } from '../audit/search.ts';
 import type { MinionKey } from '../minions/reach.ts';
 import { describeAuditGaps } from './secrets.ts';
@@ -53,6 +53,8 @@ export async function readRequestedEnvs(
       }
       result.limits.push(...describeAuditGaps(page));
       after = page.next;
+      const coverage = after === undefined ? describeAuditCoverage(page) : undefined;
+      if (coverage !== undefined) result.limits.push(`This list may be incomplete, because ${coverage}.`);
       if (after === undefined) keyIndex += 1;
     } catch (error) {
       if (!(error instanceof ColonnadeError)) throw error;

@@ -154,8 +154,8 @@ async function readReveals(search: Search): Promise<string | undefined> {
   const reveals = page.items.filter((entry) => entry.status === 200 && names.has(entry.user));
   for (const [pid, entries] of Map.groupBy(reveals, ({ uid }) => uid))
     results.findings.push(...(await findRevealedSecrets(search, pid, names, entries)));
-  if (page.next === undefined)
-    results.limits.push(`The audit log goes back to ${page.oldest ?? 'the start of its oldest file'}.`);
+  const start = page.kept_since ?? page.complete_since ?? page.oldest ?? 'the start of its oldest file';
+  if (page.next === undefined) results.limits.push(`The audit log goes back to ${start}.`);
   return page.next;
 }
 
