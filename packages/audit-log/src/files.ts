@@ -126,8 +126,8 @@ export type RawLine = { bytes: Buffer; ended: boolean };
  * @param from the byte offset to start at; must be 0 for a compressed file
  * @throws ColonnadeError `not_found`, naming the file, if it is missing or is a truncated or damaged .gz
  */
-export async function* readChunks(file: string, from = 0): AsyncGenerator<Buffer> {
-  const raw = createReadStream(file, { start: from });
+export async function* readChunks(file: string, from = 0, chunkBytes?: number): AsyncGenerator<Buffer> {
+  const raw = createReadStream(file, { start: from, highWaterMark: chunkBytes });
   const gunzip = file.endsWith('.gz') ? raw.pipe(createGunzip()) : undefined;
   // pipe() does not forward errors.
   raw.on('error', (error) => gunzip?.destroy(error));

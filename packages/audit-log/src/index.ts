@@ -11,7 +11,7 @@ export {
   readRawLines,
 } from './files.ts';
 export { applyLevelFilter, createPolicyFilter, type EventLevelFilter, toAuditAttributes } from './filter.ts';
-export { type AuditLogQuery, createEventMatcher, type FindEventsOptions, findEvents } from './find.ts';
+export { type FindEventsOptions, findEvents } from './find.ts';
 export { type FollowOptions, followLog } from './follow.ts';
 export {
   buildLogRemovalUri,
@@ -37,13 +37,21 @@ export {
   sliceEventListItems,
 } from './parse-message.ts';
 export { readLastStoredMs } from './position.ts';
-export { isRecurringWrite } from './recurring.ts';
+export { type AuditLogQuery, buildQueryNeedles, createEventMatcher } from './query.ts';
+export {
+  canSkipRecurringWrites,
+  isRecurringWrite,
+  isRoutineOrRecurring,
+  isWorkloadRead,
+} from './recurring.ts';
+export { findRenamedPillars, type RenameCache } from './renames.ts';
 export {
   appendStretch,
   cacheStretches,
   getEventTimestamp,
   type RoutineStretch,
   type StretchCache,
+  selectRecurringStretches,
 } from './routine-stretches.ts';
 export {
   canSkipRoutineEvents,
@@ -51,6 +59,7 @@ export {
   getEventNotes,
   getEventOutcome,
   getEventPillarenv,
+  getPillarId,
   getRevealDetails,
   isFinalEvent,
   isRoutineEvent,

@@ -4,6 +4,8 @@ import type { StreamPosition } from '@colonnade/contracts';
 import { listReadableLogSegments, readRawLines, tryParseHeader } from './files.ts';
 import { type JournalRecord, parseRecord } from './journal.ts';
 
+/** Clocks differ between hosts, so a record may appear to have been stored up to this long before its timestamp. */
+export const CLOCK_SKEW_MS = 300_000;
 /** Enough for about ten records. */
 const TAIL_BYTES = 1024;
 

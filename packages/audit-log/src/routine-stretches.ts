@@ -1,8 +1,8 @@
-import { open, stat } from 'node:fs/promises';
+import type { FileHandle } from 'node:fs/promises';
 import { clipText, LIMITS } from '@colonnade/contracts';
-import { isUnreadableFileError } from './files.ts';
 import { formatRecord, type JournalRecord } from './journal.ts';
 import type { ParsedEvent } from './parse-message.ts';
+import { readRange } from './scan-file.ts';
 
 /** A run of consecutive routine records in a journal, which a search for other records can skip. */
 export type RoutineStretch = {
@@ -27,6 +27,14 @@ export type StretchCache = {
   get(file: string): readonly RoutineStretch[] | undefined;
   set(file: string, stretches: readonly RoutineStretch[]): unknown;
 };
+
+/** Returns the part of a cache whose stretches include recurring writes, which only some searches can skip. */
+export function selectRecurringStretches(cache: StretchCache): StretchCache {
+  return {
+    get: (file) => cache.get(`recurring ${file}`),
+    set: (file, stretches) => cache.set(`recurring ${file}`, stretches),
+  };
+}
 
 /** The minimum size of a useful stretch, about 40 records. Anything shorter is as cheap to read as to skip. */
 const MIN_STRETCH_BYTES = 4096;
@@ -101,27 +109,32 @@ function insertStretch(
 
 /** A view of one file's known stretches, used by a single search. */
 export type FileStretchCache = {
+  /** Nothing checks that the files still contain these. */
+  all: readonly RoutineStretch[];
   /** Returns the last stretch that begins before this journal offset, provided that the files still contain it. */
   findBefore(end: number): Promise<RoutineStretch | undefined>;
   record(newStretches: readonly RoutineStretch[]): void;
 };
 
-type Files = { log: string; journal: string };
-
-/** Returns undefined if the log is gone. The error is reported later, when its lines are read. */
 export async function openFileStretchCache(
   cache: StretchCache,
-  files: Files,
-): Promise<FileStretchCache | undefined> {
-  const file = await readCacheKey(files.log).catch(ignoreUnreadableError);
-  if (file === undefined) return undefined;
+  { log, logFile, journalFile }: { log: string; logFile: FileHandle; journalFile: FileHandle },
+): Promise<FileStretchCache> {
+  const { dev, ino, size, mtimeNs } = await logFile.stat({ bigint: true });
+  const isCompressed = log.endsWith('.gz');
+  // A compressed log's key includes the size and mtime, because the file never changes and its size can't be checked
+  // against the journal.
+  const file = isCompressed ? `${dev}:${ino}:${size}:${mtimeNs}` : `${dev}:${ino}`;
   let stretches = cache.get(file) ?? [];
+  // Measure the log after reading the cache, because the writer may have added to both in the meantime.
+  const logBytes = isCompressed ? Number.POSITIVE_INFINITY : (await logFile.stat()).size;
   let verifiedStretch: RoutineStretch | undefined;
   return {
+    all: stretches,
     async findBefore(end) {
       const stretch = stretches.findLast(({ from }) => from < end);
       if (stretch === undefined || stretch === verifiedStretch) return stretch;
-      if (await isStretchIntact(stretch, files).catch(ignoreUnreadableError)) {
+      if (stretch.last.end <= logBytes && (await isInJournal(stretch, journalFile))) {
         verifiedStretch = stretch;
         return stretch;
       }
@@ -133,23 +146,7 @@ export async function openFileStretchCache(
   };
 }
 
-/**
- * Returns a log's cache key. For a compressed log, the key includes the size and mtime, because the file never changes
- * and its size can't be checked against the journal.
- */
-async function readCacheKey(log: string): Promise<string> {
-  const { dev, ino, size, mtimeNs } = await stat(log, { bigint: true });
-  return log.endsWith('.gz') ? `${dev}:${ino}:${size}:${mtimeNs}` : `${dev}:${ino}`;
-}
-
-async function isStretchIntact({ to, last }: RoutineStretch, { log, journal }: Files): Promise<boolean> {
-  if (!log.endsWith('.gz') && (await stat(log)).size < last.end) return false;
+async function isInJournal({ to, last }: RoutineStretch, journalFile: FileHandle): Promise<boolean> {
   const expected = Buffer.from(formatRecord(last), 'latin1');
-  await using handle = await open(journal);
-  const { buffer } = await handle.read(Buffer.alloc(expected.length), { position: to - expected.length });
-  return buffer.equals(expected);
-}
-
-function ignoreUnreadableError(error: unknown): undefined {
-  if (!isUnreadableFileError(error)) throw error;
+  return expected.equals(await readRange(journalFile, to - expected.length, to));
 }

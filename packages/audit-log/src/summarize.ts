@@ -53,10 +53,7 @@ export function canSkipRoutineEvents(kind: string | undefined, resource: string 
 /** Summarizes an event. Records also come from Kubernetes, so no field is assumed to have the right type. */
 export function summarizeEvent(event: ParsedEvent): AuditEntry {
   const { objectRef: object } = event;
-  // The ID of a newly created object appears only in the response's location.
-  const createdId = unescapePath(
-    getStringField(event.annotations, 'colonnade/location').split('/').at(-1) ?? '',
-  );
+  const createdId = getCreatedId(event);
   return {
     audit_id: getStringField(event, 'auditID'),
     at: getStringField(event, 'stageTimestamp'),
@@ -72,6 +69,18 @@ export function summarizeEvent(event: ParsedEvent): AuditEntry {
     reason: getStringField(event.responseStatus, 'reason'),
     kind: classifyEvent(event),
   };
+}
+
+/** The ID of a newly created object appears only in the response's location. */
+function getCreatedId({ annotations }: ParsedEvent): string {
+  return unescapePath(getStringField(annotations, 'colonnade/location').split('/').at(-1) ?? '');
+}
+
+/** Returns the ID of the pillar that the request addressed, or an empty string. */
+export function getPillarId(event: ParsedEvent): string {
+  const { objectRef: object } = event;
+  if (getStringField(object, 'resource') !== 'pillars' || getEventCluster(event).cluster) return '';
+  return getStringField(object, 'uid') || getCreatedId(event);
 }
 
 /** Names the Kubernetes cluster that sent the event, if one did. */

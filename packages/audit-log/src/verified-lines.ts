@@ -4,11 +4,12 @@ import {
   listReadableLogSegments,
   openJournal,
   type RawLine,
-  readRawLines,
+  tryParseHeader,
 } from './files.ts';
 import { computeNextChainHead, formatRecord, type JournalRecord } from './journal.ts';
+import { type LineReader, openLineReader, parseRecordLine, readFirstLine } from './line-reader.ts';
 import type { RecordWithOffset } from './position.ts';
-import { checkNextLine } from './verify-segment.ts';
+import { checkLine } from './verify-segment.ts';
 
 /** An inclusive range of stream sequence numbers, like the one in a gap record. */
 export type SequenceRange = { from: number; to: number };
@@ -27,44 +28,59 @@ type ReadablePart = LogSegment & { log: string };
  * @param onSkipped called at the end if lines were skipped. Lines past the last record don't count, because a write may
  * be in progress
  * @param after the record after which to begin, in a file that is not compressed
+ * @param isWanted selects the lines to yield. The others are verified too
  */
 export async function* readVerifiedLines(
   part: ReadablePart,
   onSkipped: (skipped: SkippedLines) => void,
   after?: RecordWithOffset,
+  isWanted: (record: JournalRecord, bytes: Buffer) => boolean = () => true,
 ): AsyncGenerator<{ record: JournalRecord; bytes: Buffer }> {
   const { name, journal } = part;
   if (journal === undefined) {
     if ((await stat(part.log)).size > 0) onSkipped({ file: name, lines: undefined });
     return;
   }
-  const lines = readRawLines(part.log, after?.end);
+  const headerLine = await readFirstLine(journal);
+  const header = tryParseHeader(headerLine);
+  if (headerLine === undefined || header === undefined) return onSkipped({ file: name, lines: undefined });
+  const journalStart = after ? after.offset + formatRecord(after).length : headerLine.bytes.length + 1;
+  await using records = openLineReader(journal, journalStart);
+  await using lines = openLineReader(part.log, after?.end);
   const pending: RawLine[] = [];
   let skipped = 0;
   // The number of consecutive records whose line was not found.
   let unmatchedRecords = 0;
-  const { header, records } = await openJournal(journal, after && after.offset + formatRecord(after).length);
-  if (header === undefined) return onSkipped({ file: name, lines: undefined });
   let { head } = after ?? header;
-  try {
-    for await (const record of records) {
-      if (record === undefined) break;
-      const previousHead = head;
-      head = record.head;
-      if (record.kind === 's') continue;
-      const match = await findLine(
-        lines,
-        pending,
-        (bytes) => computeNextChainHead(previousHead, record, bytes) === record.head,
-      );
-      unmatchedRecords = match.bytes === undefined ? unmatchedRecords + 1 : 0;
-      skipped += match.skipped;
-      if (match.bytes !== undefined) yield { record, bytes: match.bytes };
-    }
-  } finally {
-    await lines.return(undefined);
+  for (;;) {
+    const record = parseRecordLine(records.take() ?? (await records.read()));
+    if (record === undefined) break;
+    const previousHead = head;
+    head = record.head;
+    if (record.kind === 's') continue;
+    const matches = (line: RawLine) =>
+      line.ended && computeNextChainHead(previousHead, record, line.bytes) === record.head;
+    const match = takeLine(lines, pending, matches) ?? (await findLine(lines, pending, matches));
+    unmatchedRecords = match.bytes === undefined ? unmatchedRecords + 1 : 0;
+    skipped += match.skipped;
+    if (match.bytes !== undefined && isWanted(record, match.bytes)) yield { record, bytes: match.bytes };
   }
   if (skipped + unmatchedRecords > 0) onSkipped({ file: name, lines: skipped + unmatchedRecords });
+}
+
+type LineMatch = { bytes: Buffer | undefined; skipped: number };
+
+/** Handles the usual case without waiting: the next line is in memory, and it matches. */
+function takeLine(
+  lines: LineReader,
+  pending: RawLine[],
+  matches: (line: RawLine) => boolean,
+): LineMatch | undefined {
+  const line = pending.length === 0 ? lines.take() : undefined;
+  if (line === undefined) return undefined;
+  if (matches(line)) return { bytes: line.bytes, skipped: 0 };
+  pending.push(line);
+  return undefined;
 }
 
 /**
@@ -78,18 +94,18 @@ const MAX_LOOKAHEAD_LINES = 64;
  * `pending` for later records.
  */
 async function findLine(
-  lines: AsyncGenerator<RawLine>,
+  lines: LineReader,
   pending: RawLine[],
-  matches: (bytes: Buffer) => boolean,
-): Promise<{ bytes: Buffer | undefined; skipped: number }> {
+  matches: (line: RawLine) => boolean,
+): Promise<LineMatch> {
   for (let i = 0; i < MAX_LOOKAHEAD_LINES; i += 1) {
     if (i === pending.length) {
-      const next = await lines.next();
-      if (next.done === true) break;
-      pending.push(next.value);
+      const next = await lines.read();
+      if (next === undefined) break;
+      pending.push(next);
     }
     const line = pending[i] as RawLine;
-    if (!line.ended || !matches(line.bytes)) continue;
+    if (!matches(line)) continue;
     pending.splice(0, i + 1);
     return { bytes: line.bytes, skipped: i };
   }
@@ -104,25 +120,22 @@ export async function compareWithJournal(
   log: string,
   journal: string,
 ): Promise<'all' | 'beginning' | 'else'> {
-  const lines = readRawLines(log);
   const { header, records } = await openJournal(journal);
   if (header === undefined) return 'else';
+  await using lines = openLineReader(log);
   let { head } = header;
   let end = 0;
   let matchedLines = 0;
-  try {
-    for await (const record of records) {
-      if (record === undefined) return 'else';
-      const { what, line } = await checkNextLine(lines, record, head, end);
-      if (what === 'line_missing' && matchedLines > 0) return 'beginning';
-      if (what !== undefined) return 'else';
-      if (line !== undefined) matchedLines += 1;
-      ({ head, end } = record);
-    }
-    return 'all';
-  } finally {
-    await lines.return(undefined);
+  for await (const record of records) {
+    if (record === undefined) return 'else';
+    const line = record.kind === 's' ? undefined : (lines.take() ?? (await lines.read()));
+    const what = checkLine(line, record, head, end);
+    if (what === 'line_missing' && matchedLines > 0) return 'beginning';
+    if (what !== undefined) return 'else';
+    if (line !== undefined) matchedLines += 1;
+    ({ head, end } = record);
   }
+  return 'all';
 }
 
 /**

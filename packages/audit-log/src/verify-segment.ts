@@ -1,14 +1,14 @@
 import { stat } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { AnchorMatcher } from './compare-anchors.ts';
-import { type LogSegment, type RawLine, readRawLines, tryParseHeader } from './files.ts';
+import { type LogSegment, type RawLine, tryParseHeader } from './files.ts';
 import {
   computeNextChainHead,
   type JournalHeader,
   type JournalRecord,
   parseLogRemovalChainHead,
-  parseRecord,
 } from './journal.ts';
+import { openLineReader, parseRecordLine, readFirstLine } from './line-reader.ts';
 import {
   checkHeaderContinuity,
   checkUnreportedRenumbering,
@@ -67,7 +67,7 @@ export async function verifySegment(
   };
   if (part.journal === undefined)
     return (await needsJournal(part)) ? fail('file_unvouched', 0, 0) : previousEnd;
-  const first = (await readRawLines(part.journal).next()).value as RawLine | undefined;
+  const first = await readFirstLine(part.journal);
   const header = tryParseHeader(first);
   if (first === undefined || header === undefined) return fail('journal_broken', 0, 0);
   const violationKind = checkHeaderContinuity(previousEnd, header);
@@ -126,53 +126,47 @@ async function walkRecords(
   walk: VerificationWalkState,
   result: LogVerificationResult,
 ): Promise<ChainViolation['what'] | undefined> {
-  const records = readRawLines(part.journal, progress.journalEnd);
-  const lines = part.log === undefined ? undefined : readRawLines(part.log, progress.end);
-  try {
-    for (let next = await records.next(); next.done !== true; next = await records.next()) {
-      const { bytes, ended } = next.value;
-      const record = ended ? parseRecord(bytes.toString('latin1')) : undefined;
-      if (record === undefined) {
-        if (part.isActive && (await records.next()).done === true) return undefined;
-        return 'journal_broken';
-      }
-      const violationKind = await verifyRecord(part, record, lines, header, progress, walk, result);
-      if (violationKind !== undefined) return violationKind;
-      progress.journalEnd += bytes.length + 1;
-    }
-    if (part.isActive || (await lines?.next())?.done !== false) return undefined;
-    progress.lineNumber += 1;
-    return 'line_added';
-  } finally {
-    await lines?.return(undefined);
-    await records.return(undefined);
+  await using records = openLineReader(part.journal, progress.journalEnd);
+  await using lines = part.log === undefined ? undefined : openLineReader(part.log, progress.end);
+  for (let next = await records.read(); next !== undefined; next = records.take() ?? (await records.read())) {
+    const record = parseRecordLine(next);
+    if (record === undefined)
+      return part.isActive && (await records.read()) === undefined ? undefined : 'journal_broken';
+    const hasLine = lines !== undefined && record.kind !== 's';
+    const line = hasLine ? (lines.take() ?? (await lines.read())) : undefined;
+    const violationKind = verifyRecord(part, record, line, header, progress, walk, result);
+    if (violationKind !== undefined) return violationKind;
+    progress.journalEnd += next.bytes.length + 1;
   }
+  if (part.isActive || (await lines?.read()) === undefined) return undefined;
+  progress.lineNumber += 1;
+  return 'line_added';
 }
 
-async function verifyRecord(
+function verifyRecord(
   part: WalkedPart,
   record: JournalRecord,
-  lines: AsyncGenerator<RawLine> | undefined,
+  line: RawLine | undefined,
   header: JournalHeader,
   progress: PartProgress,
   walk: VerificationWalkState,
   result: LogVerificationResult,
-): Promise<ChainViolation['what'] | undefined> {
+): ChainViolation['what'] | undefined {
   const { point, last } = progress;
   const previousSeq = point.seq;
   const isFirstRecord = last === undefined;
   if (record.kind !== 's') progress.lineNumber += 1;
   progress.point = { ...point, seq: record.seq };
-  const { what, line } = await checkNextLine(lines, record, point.head, progress.end);
+  const isLogMissing = part.log === undefined && record.kind !== 's';
+  const what = isLogMissing ? undefined : checkLine(line, record, point.head, progress.end);
   if (what !== undefined) return what;
-  if (record.kind !== 's' && line === undefined && !acceptMissingLog(part, progress, walk))
-    return 'file_missing';
+  if (isLogMissing && !acceptMissingLog(part, progress, walk)) return 'file_missing';
   if (line !== undefined) result.lines += 1;
   const numberingViolation = isFirstRecord
     ? checkUnreportedRenumbering(walk.previousEnd, header, record)
     : undefined;
   if (numberingViolation !== undefined) return numberingViolation;
-  const text = record.kind === 'g' ? line?.toString('utf8') : undefined;
+  const text = record.kind === 'g' ? line?.bytes.toString('utf8') : undefined;
   if (!followsPrevious(previousSeq, last, record, text)) return 'sequence_jump';
   const skipsSequences = record.kind === 'g' && record.seq > previousSeq;
   if (skipsSequences) walk.anchorCheck.recordGap(point, record.seq);
@@ -208,22 +202,20 @@ function acceptMissingLog(
   return true;
 }
 
-/** Checks the next line of a log against its journal record. */
-export async function checkNextLine(
-  lines: AsyncGenerator<RawLine> | undefined,
+/**
+ * Checks the next line of a log against its journal record.
+ * @param line undefined at the end of the log, or if the record has no line
+ */
+export function checkLine(
+  line: RawLine | undefined,
   record: JournalRecord,
   head: string,
   end: number,
-): Promise<{ what?: ChainViolation['what']; line?: Buffer }> {
-  if (record.kind === 's') {
-    return record.head === head && record.end === end ? {} : { what: 'journal_broken' };
-  }
-  if (lines === undefined) return {};
-  const next = await lines.next();
-  if (next.done === true || !next.value.ended) return { what: 'line_missing' };
-  const line = next.value.bytes;
-  if (computeNextChainHead(head, record, line) !== record.head) return { what: 'line_changed' };
-  return record.end === end + line.length + 1 ? { line } : { what: 'journal_broken' };
+): ChainViolation['what'] | undefined {
+  if (record.kind === 's') return record.head === head && record.end === end ? undefined : 'journal_broken';
+  if (!line?.ended) return 'line_missing';
+  if (computeNextChainHead(head, record, line.bytes) !== record.head) return 'line_changed';
+  return record.end === end + line.bytes.length + 1 ? undefined : 'journal_broken';
 }
 
 /**

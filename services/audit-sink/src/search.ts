@@ -1,18 +1,25 @@
 import {
+  buildQueryNeedles,
+  canSkipRecurringWrites,
   canSkipRoutineEvents,
   createEventMatcher,
   findNewestEvents,
+  findRenamedPillars,
   getEventCluster,
   getEventNotes,
   getEventOutcome,
   getEventPillarenv,
+  getPillarId,
   getRevealDetails,
   isFinalEvent,
   isRecurringWrite,
   isRoutineEvent,
+  isRoutineOrRecurring,
   type ParsedEvent,
+  type RenameCache,
   type RoutineStretch,
   type StretchCache,
+  selectRecurringStretches,
   summarizeEvent,
 } from '@colonnade/audit-log';
 import { type Bus, type BusRoute, createBusRoute } from '@colonnade/bus';
@@ -36,8 +43,10 @@ import { listMissingFiles } from './file/missing-files.ts';
 export type SearchRequest = ReturnType<typeof auditSearch.request.parse>;
 type SearchResponse = ReturnType<typeof auditSearch.response.parse>;
 
-/** About 20 MB of cache. A file has at most one more stretch than it has notable records. */
-const MAX_STRETCHES = 40_000;
+/** About 40 MB of cache. A file has at most one more stretch of each kind than it has notable records. */
+const MAX_STRETCHES = 80_000;
+/** Several times the number of files that a log keeps by default. */
+const MAX_RENAME_FILES = 10_000;
 
 /** Creates the cache of log ranges that hold only routine records. The writer and the searches share it. */
 export function createStretchCache(): StretchCache {
@@ -53,6 +62,7 @@ export function createSearchBusRoute(
   bus: Pick<Bus, 'readConsumerState'>,
 ): BusRoute {
   const readState = () => bus.readConsumerState(logCopy ? auditCopyConsumer : auditFileConsumer);
+  const renameCache: RenameCache = new LRUCache({ max: MAX_RENAME_FILES });
   return createBusRoute(
     logCopy ? auditSearchLogCopy : auditSearch,
     async ({ with_reach: withReach, with_missing: withMissing, ...request }, call) => {
@@ -69,6 +79,7 @@ export function createSearchBusRoute(
         request,
         Math.min(LIMITS.auditSearchMs, remainingMs(call) / 2),
         stretchCache,
+        renameCache,
       );
       return {
         ...page,
@@ -82,6 +93,7 @@ export function createSearchBusRoute(
 /**
  * Returns one page of search results.
  * @param stretchCache the cache of routine stretches. Without it, the search reads every record
+ * @param renameCache without it, every page of a search by name looks for renames, however long that takes
  * @throws the same errors as `findNewestEvents`
  */
 export async function searchLog(
@@ -89,12 +101,15 @@ export async function searchLog(
   request: SearchRequest,
   budgetMs: number,
   stretchCache?: StretchCache,
+  renameCache?: RenameCache,
 ): Promise<SearchResponse> {
+  const deadlineMs = performance.now() + budgetMs;
   const {
     limit,
     after,
     kind,
     audit_id: auditID,
+    token_id: tokenId,
     name,
     uid,
     with_revealed: withRevealed,
@@ -106,13 +121,22 @@ export async function searchLog(
     with_position: withPosition,
     ...query
   } = request;
-  const matches = createEventMatcher({ ...query, auditID });
+  const sinceMs = query.since === undefined ? undefined : Date.parse(query.since);
+  const cursor = parseAuditCursor(after);
+  const renamedPids =
+    name === undefined
+      ? new Set<string>()
+      : await findRenamedPillars(logPath, name, {
+          sinceMs,
+          ...(renameCache && { cache: renameCache, deadlineMs }),
+        });
+  const matches = createEventMatcher({ ...query, auditID, tokenId });
   const pick = (event: ParsedEvent) => {
     if (!isFinalEvent(event) || !matches(event)) return undefined;
     const entry = summarizeEvent(event);
     const isWanted = kind === 'notable' ? entry.kind !== 'read' : (kind ?? entry.kind) === entry.kind;
-    if (!isWanted || (name ?? entry.name) !== entry.name) return undefined;
-    if ((uid ?? entry.uid) !== entry.uid) return undefined;
+    if (!isWanted || (uid ?? entry.uid) !== entry.uid) return undefined;
+    if ((name ?? entry.name) !== entry.name && !renamedPids?.has(getPillarId(event))) return undefined;
     if (omitsRecurring && isRecurringWrite(event)) return undefined;
     return {
       ...entry,
@@ -123,18 +147,35 @@ export async function searchLog(
       ...(withPillarenv && { pillarenv: getEventPillarenv(event) }),
     };
   };
-  const sinceMs = query.since === undefined ? undefined : Date.parse(query.since);
-  const skip =
-    stretchCache && canSkipRoutineEvents(kind, query.resource)
-      ? { isRoutine: isRoutineEvent, cache: stretchCache }
-      : undefined;
-  const cursor = parseAuditCursor(after);
-  const start = { after: cursor.place, position: parseAuditPosition(cursor.position) };
-  const search = { ...start, pick, limit, sinceMs, budgetMs, skip, withPosition };
+  const search = {
+    after: cursor.place,
+    position: parseAuditPosition(cursor.position),
+    pick,
+    limit,
+    sinceMs,
+    budgetMs: deadlineMs - performance.now(),
+    withPosition,
+    needles: buildQueryNeedles({ ...query, auditID, tokenId, name, uid }, renamedPids),
+    ...(stretchCache && selectStretches(request, stretchCache)),
+    // The next request continues to look for renames.
+    isPostponed: renamedPids === undefined,
+  };
   const { oldest, position, ...page } = await findNewestEvents(logPath, search);
   return {
     ...page,
     ...(withRevealed && oldest !== '' && { oldest }),
     ...(position && { position: formatAuditPosition(position) }),
   };
+}
+
+/** Returns the longest stretches that a search can skip. */
+function selectStretches(
+  { kind, resource, omit_routine: omitsRecurring }: SearchRequest,
+  cache: StretchCache,
+) {
+  const recurringCache = selectRecurringStretches(cache);
+  if (!canSkipRoutineEvents(kind, resource)) return { knownStretches: recurringCache };
+  return omitsRecurring || canSkipRecurringWrites(kind, resource)
+    ? { skip: { isRoutine: isRoutineOrRecurring, cache: recurringCache } }
+    : { skip: { isRoutine: isRoutineEvent, cache }, knownStretches: recurringCache };
 }

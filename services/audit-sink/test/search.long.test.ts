@@ -132,6 +132,7 @@ const anyRound = fc.record({
     ...(['notable', 'change', 'reveal', 'refused', 'failed'] as const).map((kind) => ({ kind })),
     { kind: 'read', limit: 400 },
     { resource: 'pillars/reveal' },
+    { kind: 'notable', omit_routine: true },
   ),
   limit: fc.constantFrom(1, 3, 50),
   since: fc.option(anyShare, { freq: 2 }),
@@ -175,6 +176,34 @@ test('a search skips the reads that the writer has noted, and another replica re
   assert.equal(await countParsed(log, replicaCache), 3);
   await assertMatchesFullScan(log, NOTABLE, [log.stretchCache, replicaCache]);
   assert.equal(await countParsed(log, log.stretchCache, Date.parse(seqToTimestamp(log.lastSeq()))), 1);
+});
+
+test('searches that cannot match events over HTTP skip them, and the others still find them', async () => {
+  await using log = await openSearchableLog();
+  await log.write(['reveal', ...Array<EventKind>(100).fill('published')]);
+  // Only a search that reads the line notices this.
+  await writeFile(log.file, (await readFile(log.file, 'utf8')).replace('events', 'stneve'));
+  const search = async (filter: Partial<SearchRequest>) => {
+    const page = await searchLog(log.file, { limit: 500, ...filter }, GENEROUS_BUDGET_MS, log.stretchCache);
+    return [page.items.length, page.unverified];
+  };
+  assert.deepEqual(await search({ kind: 'notable', omit_routine: true }), [1, 0]);
+  assert.deepEqual(await search({ kind: 'reveal' }), [1, 0]);
+  assert.deepEqual(await search({ kind: 'change', resource: 'tokens' }), [0, 0]);
+  assert.deepEqual(await search({ kind: 'change' }), [99, 1]);
+});
+
+test('a search by name notices an edited reveal among many reads, although the name is gone', async () => {
+  await using log = await openSearchableLog();
+  await log.write([...buildReads(1000), 'reveal', ...buildReads(1000)]);
+  await writeFile(log.file, (await readFile(log.file, 'utf8')).replace('"1001"', '"9999"'));
+  const page = await searchLog(
+    log.file,
+    { audit_id: '1001', limit: 1 },
+    GENEROUS_BUDGET_MS,
+    log.stretchCache,
+  );
+  assert.deepEqual(page, { items: [], unverified: 1 });
 });
 
 test('a change is found in a list of events, after reads and filtered events', async () => {

@@ -15,6 +15,7 @@ export const EVENT_KINDS = {
   read: {},
   change: { verb: 'update' },
   reveal: REVEAL,
+  published: { verb: 'create', objectRef: { resource: 'events' } },
   refused: { responseStatus: { code: 403 } },
   failed: { responseStatus: { code: 503 } },
   begun: { verb: 'update', stage: 'RequestReceived' },

@@ -37,6 +37,12 @@ export const ON_BEHALF_OF_ANNOTATION = 'colonnade/on-behalf-of';
  * recorded").
  */
 export const ALWAYS_RECORDED_ANNOTATION = 'colonnade/floor';
+/**
+ * The ID of the request's API token or sign-in, also if it was refused. A sign-in that was obtained with an API token
+ * acts as that token, so its own ID is in the second annotation.
+ */
+export const TOKEN_ID_ANNOTATION = 'colonnade/token-id';
+export const SIGN_IN_ID_ANNOTATION = 'colonnade/sign-in-id';
 /** The request's trace ID, when tracing is enabled. */
 export const TRACE_ID_ANNOTATION = 'colonnade/trace-id';
 /** On the record of one change in a batch: the audit ID of the request that made the change. */

@@ -12,6 +12,7 @@ const zText = z.string().min(1, 'is empty').max(512, 'is longer than 512 charact
 /** An omitted field matches every record. */
 export const zAuditFilter = z.strictObject({
   user: zText.optional(),
+  token_id: zText.optional(),
   verb: zText.optional(),
   resource: zText.optional(),
   namespace: zText.optional(),

@@ -3,6 +3,7 @@ import {
   type ChainPoint,
   type EventLevelFilter,
   getEventTimestamp,
+  isRecurringWrite,
   isRoutineEvent,
   parseAuditMessage,
 } from '@colonnade/audit-log';
@@ -63,6 +64,7 @@ function planEntry(delivery: Delivery, { format, filter }: PlanOptions, plan: Ba
   const { seq, storedAtNs, payload } = delivery;
   const lines: Uint8Array[] = [];
   const routineAt: (string | undefined)[] = [];
+  const recurringAt: (string | undefined)[] = [];
   for (const [index, parsed] of parseAuditMessage(payload).entries()) {
     if (!parsed.ok) {
       const { reason, detail, bytes } = parsed;
@@ -75,10 +77,13 @@ function planEntry(delivery: Delivery, { format, filter }: PlanOptions, plan: Ba
       continue;
     }
     lines.push(formatLogLine(format, accepted.bytes, accepted.text, accepted.event));
-    routineAt.push(isRoutineEvent(accepted.event) ? getEventTimestamp(accepted.event) : undefined);
+    const isRoutine = isRoutineEvent(accepted.event);
+    const timestamp = getEventTimestamp(accepted.event);
+    routineAt.push(isRoutine ? timestamp : undefined);
+    recurringAt.push(!isRoutine && isRecurringWrite(accepted.event) ? timestamp : undefined);
   }
   plan.counts.taken += lines.length;
-  return { kind: lines.length > 0 ? 'e' : 's', seq, storedAtNs, lines, routineAt };
+  return { kind: lines.length > 0 ? 'e' : 's', seq, storedAtNs, lines, routineAt, recurringAt };
 }
 
 /**

@@ -6,6 +6,7 @@ import {
   getNextRotationStamp,
   type LogFileNames,
   type StretchCache,
+  selectRecurringStretches,
 } from '@colonnade/audit-log';
 import { syncFolder } from '@colonnade/service-kit/replace-file';
 import { buildChunk, countEntriesThatFit, type LogChunk, type LogEntry } from './chunk.ts';
@@ -177,9 +178,15 @@ async function writeChunk(
     point: chunk.point,
   };
   state.torn = false;
-  // A new log may reuse the inode of a removed one.
-  if (end === 0) stretchCache?.set(files.inode, []);
-  if (stretchCache !== undefined) cacheStretches(stretchCache, files.inode, chunk.stretches);
+  if (stretchCache === undefined) return true;
+  for (const [cache, stretches] of [
+    [stretchCache, chunk.stretches],
+    [selectRecurringStretches(stretchCache), chunk.recurringStretches],
+  ] as const) {
+    // A new log may reuse the inode of a removed one.
+    if (end === 0) cache.set(files.inode, []);
+    cacheStretches(cache, files.inode, stretches);
+  }
   return true;
 }
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createEventMatcher } from './find.ts';
 import type { ParsedEvent } from './parse-message.ts';
+import { createEventMatcher } from './query.ts';
 
 test('searching by user finds their own requests and requests that impersonate them', () => {
   const events = [

@@ -1,0 +1,74 @@
+// Looking for bytes is about fifty times as fast as parsing a line, so a search first rules out the lines that can't match.
+
+/** A line can match a search only if it contains one of these. */
+export type Needles = readonly Buffer[];
+
+/** JSON can spell any character this way, so a line with such an escape has to be parsed. */
+const ASCII_ESCAPE = '\\u00';
+/** JSON has other escapes for these characters, and URIs encode the characters that the second pattern matches. */
+const ESCAPABLE = /[^\x20-\x7e]|["\\/]/u;
+const URI_ESCAPABLE = /[^\w.-]/u;
+/** Shorter than the strings in a summary, which are clipped. */
+const MAX_TEXT_CHARS = 128;
+/** Every needle costs another pass over the bytes. With more than these, parsing the lines is no slower. */
+const MAX_NEEDLES = 64;
+const SAMPLE_BYTES = 4096;
+/** `Buffer.indexOf` jumps between occurrences of the first byte only if the needle is shorter than eight bytes. */
+const PROBE_BYTES = 7;
+const NEWLINE = 0x0a;
+
+/** Returns text that appears in every JSON spelling of this string, unless the spelling has a `\u` escape. */
+export function getStringNeedle(text: string): string {
+  return pickLongestPart(text, ESCAPABLE, '"');
+}
+
+/** Like `getStringNeedle`, but the text may also be the last segment of a path, where it may be percent-encoded. */
+export function getSegmentNeedle(text: string): string {
+  return pickLongestPart(text, URI_ESCAPABLE, '');
+}
+
+function pickLongestPart(text: string, separator: RegExp, opening: string): string {
+  const parts = text.slice(0, MAX_TEXT_CHARS).split(separator);
+  const closing = text.length > MAX_TEXT_CHARS ? '' : '"';
+  return parts
+    .map((part, i) => `${i === 0 ? opening : ''}${part}${i === parts.length - 1 ? closing : ''}`)
+    .reduce((longest, part) => (part.length > longest.length ? part : longest));
+}
+
+/** Returns undefined if these alternatives can't rule out lines cheaply. */
+export function buildNeedles(alternatives: readonly string[]): Needles | undefined {
+  if (alternatives.length > MAX_NEEDLES || alternatives.some(({ length }) => length < 2)) return undefined;
+  return [...alternatives, ASCII_ESCAPE].map((text) => Buffer.from(text, 'latin1'));
+}
+
+/** Returns the offset of a needle in each line that has one, in ascending order. A line may appear once per needle. */
+export function findNeedles(bytes: Buffer, needles: Needles): number[] {
+  const counts = new Uint16Array(256);
+  for (let i = Math.min(bytes.length, SAMPLE_BYTES) - 1; i >= 0; i -= 1)
+    (counts[bytes[i] as number] as number) += 1;
+  const offsets: number[] = [];
+  for (const needle of needles) {
+    // Start from the needle's rarest byte. Most needles begin with a quote, which is the most common one.
+    const rarity = Array.from(needle, (byte) => counts[byte] as number);
+    const shift = rarity.indexOf(Math.min(...rarity));
+    const probe = needle.subarray(shift, shift + PROBE_BYTES);
+    const rest = probe.length < 4 ? needle : probe;
+    const restShift = rest === needle ? 0 : shift;
+    for (let at = bytes.indexOf(rest, restShift); at >= 0; at = bytes.indexOf(rest, at + 1)) {
+      if (!hasNeedleAt(bytes, needle, at - restShift)) continue;
+      offsets.push(at - restShift);
+      at = bytes.indexOf(NEWLINE, at);
+      if (at < 0) break;
+    }
+  }
+  return offsets.sort((a, b) => a - b);
+}
+
+function hasNeedleAt(bytes: Buffer, needle: Buffer, offset: number): boolean {
+  for (let i = 0; i < needle.length; i += 1) if (bytes[offset + i] !== needle[i]) return false;
+  return true;
+}
+
+export function hasNeedle(line: Buffer, needles: Needles): boolean {
+  return needles.some((needle) => line.includes(needle));
+}

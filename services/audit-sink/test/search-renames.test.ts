@@ -1,0 +1,66 @@
+import assert from 'node:assert/strict';
+import { readFile, rm, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { test } from 'node:test';
+import { gzipSync } from 'node:zlib';
+import { findEvents, getLogFileNames, type RenameCache } from '@colonnade/audit-log';
+import { writeChainedLog } from '@colonnade/test-support/audit/chained-log';
+import { tempDir } from '@colonnade/test-support/temp';
+import { searchLog } from '../src/search.ts';
+
+function buildLine(auditID: string, uid: string, name: string, toName?: string, code = 200): string {
+  const move = { 'colonnade/from-name': name, 'colonnade/to-name': toName };
+  return JSON.stringify({
+    kind: 'Event',
+    apiVersion: 'audit.k8s.io/v1',
+    level: 'Metadata',
+    stage: 'ResponseComplete',
+    stageTimestamp: '2026-01-01T00:00:00Z',
+    auditID,
+    verb: 'create',
+    requestURI: '/pillars',
+    objectRef: { resource: 'pillars', subresource: toName ? 'rename' : 'reveal', uid, name },
+    responseStatus: { code },
+    annotations: toName ? move : {},
+  });
+}
+
+const OLDEST = [buildLine('as-first', 'pid-1', 'first'), buildLine('namesake', 'pid-2', 'first')];
+const MIDDLE = [
+  buildLine('to-second', 'pid-1', 'first', 'second'),
+  buildLine('refused', 'pid-2', 'first', 'third', 403),
+];
+const NEWEST = [buildLine('to-third', 'pid-1', 'second', 'third'), buildLine('as-third', 'pid-1', 'third')];
+
+test('a name finds the pillar under all of its names, across files, pages and later renames', async () => {
+  await using dir = await tempDir('renames');
+  const file = path.join(dir.path, 'audit.log');
+  const [oldest = '', middle = ''] = ['01', '02'].map((day) =>
+    getLogFileNames(file).getRotatedPath(`2026-01-${day}T00-00-00.000`),
+  );
+  const end = await writeChainedLog(middle, MIDDLE, await writeChainedLog(oldest, OLDEST));
+  await writeFile(`${middle}.gz`, gzipSync(await readFile(middle)));
+  await rm(middle);
+  await writeChainedLog(file, NEWEST, end);
+  const cache: RenameCache = new Map();
+  const assertFinds = async (name: string, expected: string[]) => {
+    const found = await Array.fromAsync(findEvents(file, { name }), ({ event }) => event.auditID);
+    assert.deepEqual(found, expected);
+    const listed: string[] = [];
+    let after: string | undefined;
+    do {
+      // Without any time, each page reads the renames of only one more file.
+      const page = await searchLog(file, { name, limit: 1, after }, 0, undefined, cache);
+      listed.unshift(...page.items.map(({ audit_id }) => audit_id));
+      after = page.next;
+    } while (after !== undefined);
+    assert.deepEqual(listed, expected);
+  };
+  const history = ['as-first', 'to-second', 'to-third', 'as-third'];
+  await assertFinds('third', history);
+  await assertFinds('second', history);
+  await assertFinds('first', ['as-first', 'namesake', 'to-second', 'refused', 'to-third', 'as-third']);
+  await assertFinds('fourth', []);
+  await writeChainedLog(file, [...NEWEST, buildLine('to-fourth', 'pid-1', 'third', 'fourth')], end);
+  await assertFinds('fourth', [...history, 'to-fourth']);
+});
