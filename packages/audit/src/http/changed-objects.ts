@@ -3,7 +3,7 @@ import type { AuditRecorder } from '../event/auditor.ts';
 import type { AuditBacklog } from '../event/backlog.ts';
 import type { AuditRequest } from '../event/request.ts';
 
-/** One of the objects that a batch request changed. */
+/** One of the objects that a batch request changed, or a secret that a workload read. */
 export type ChangedObject = {
   verb: string;
   objectRef: ObjectRef;
@@ -25,7 +25,11 @@ export async function recordChangedObjects(
 ): Promise<void> {
   let isStreamAccepting = true;
   const store = async (change: ChangedObject) => {
-    const annotations = { ...change.annotations, [PARENT_REQUEST_ANNOTATION]: auditID };
+    const annotations = {
+      ...request.annotations,
+      ...change.annotations,
+      [PARENT_REQUEST_ANNOTATION]: auditID,
+    };
     const span = auditor.begin({ ...request, ...change, annotations });
     try {
       if (isStreamAccepting) return await span.completeBatched(SUCCESS_OUTCOME);

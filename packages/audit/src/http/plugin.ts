@@ -66,6 +66,8 @@ export type AuditPluginOptions = {
   /** AUDIT_MODE. If undefined, writes are strict and reads are batched. */
   mode: AuditMode | undefined;
   getUser: (request: FastifyRequest) => AuditUser;
+  /** Returns annotations for every record of a request, including those of the objects that it changed. */
+  getAnnotations?: (request: FastifyRequest) => Readonly<Record<string, string>>;
   /** Returns the parsed request body. */
   getBody: (request: FastifyRequest) => Value | undefined;
   /**
@@ -197,6 +199,7 @@ function toAuditRequest(
     sourceIPs: getSourceIPs(request),
     auditID: getAuditState(request).auditID,
     floor,
+    annotations: options.getAnnotations?.(request),
     ...(objectRef === undefined ? {} : { objectRef }),
     ...(userAgent === undefined ? {} : { userAgent }),
   };

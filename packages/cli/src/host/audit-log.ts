@@ -8,6 +8,7 @@ import {
   parseAuditEvent,
   type SkippedLines,
 } from '@colonnade/audit-log';
+import { parseApiTokenId } from '@colonnade/contracts';
 import { defineCommand, type OptionSpec } from '../command.ts';
 import { EXIT, usageError } from '../errors.ts';
 import { parseTimeOption, TIME_RANGE_OPTIONS } from '../terminal/option-values.ts';
@@ -23,6 +24,7 @@ import {
 /** Record filters, named after the fields of an audit.k8s.io/v1 Event. */
 export const QUERY_OPTIONS = {
   user: { value: 'NAME', help: 'only requests by this user' },
+  'token-id': { value: 'ID', help: 'only requests with this token, as "token list" shows its ID' },
   verb: { value: 'VERB', help: 'only this verb, such as create or reveal' },
   resource: { value: 'NAME', help: 'only this kind of object, such as pillars or pillars/reveal' },
   namespace: { value: 'NAME', help: 'only this namespace: a target type or collection' },
@@ -44,7 +46,7 @@ export const auditFindCommand = defineCommand({
   group: 'find out who did what, and verify the audit log',
   summary: 'find records in the audit log and its rotated files, oldest first',
   details:
-    'On a terminal, prints a table with one row per request and per change in a batch. In a pipe, prints one line per request stage. --json prints the records unchanged. Lines that are not in the journal are skipped, and the exit code is 8. With --since, older lines are not checked, so only "audit verify" proves that the whole log is intact.',
+    'On a terminal, prints a table with one row per request and per change in a batch. In a pipe, prints one line per request stage. --json prints the records unchanged. --name follows a pillar across renames. Lines that are not in the journal are skipped, and the exit code is 8. With --since, older lines are not checked, so only "audit verify" proves that the whole log is intact.',
   options: {
     ...AUDIT_LOG_FILE_OPTION,
     ...QUERY_OPTIONS,
@@ -54,6 +56,7 @@ export const auditFindCommand = defineCommand({
   examples: [
     ['audit find --log audit.log --name motd --writes', 'who changed a pillar'],
     ['audit find --log audit.log --user ann --verb reveal --since 7d', 'what Ann revealed this week'],
+    ['audit find --log audit.log --token-id 9f2c41d07be3a658', 'what a leaked token did'],
     ['audit find --log audit.log --resource pillars --name motd --json', 'everything about one pillar'],
   ],
   async run({ out, env, json, csv, isHumanReadable, signal }, { options }) {
@@ -133,12 +136,35 @@ type QueryOptions = { [K in keyof typeof QUERY_OPTIONS]?: string | undefined };
 /** @throws ColonnadeError `misconfigured` for an invalid time */
 export function parseAuditQuery(options: QueryOptions, nowMs: number): AuditLogQuery {
   const { user, verb, resource, namespace, name, 'audit-id': auditID } = options;
+  const tokenId = parseTokenIdOption(options['token-id']);
   const since = parseTimeOption('since', options.since, nowMs);
   const until = parseTimeOption('until', options.until, nowMs);
   if (since !== undefined && until !== undefined && Date.parse(since) > Date.parse(until))
     throw usageError('--since must not be later than --until');
-  const query = { user, verb, resource, namespace, name, cluster: options.cluster, auditID, since, until };
+  const query = {
+    user,
+    tokenId,
+    verb,
+    resource,
+    namespace,
+    name,
+    cluster: options.cluster,
+    auditID,
+    since,
+    until,
+  };
   return Object.fromEntries(Object.entries(query).filter(([, text]) => text !== undefined));
+}
+
+/**
+ * A whole token is refused, because it would match nothing, and "audit list" would send it in a URL.
+ * @throws ColonnadeError `misconfigured`
+ */
+export function parseTokenIdOption(text: string | undefined): string | undefined {
+  const id = text === undefined ? undefined : parseApiTokenId(text);
+  if (id !== undefined)
+    throw usageError(`--token-id takes a token's ID, not the token: use --token-id ${id}`);
+  return text;
 }
 
 /** @throws ColonnadeError `misconfigured` if no log is specified */

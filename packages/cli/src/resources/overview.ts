@@ -15,7 +15,7 @@ import {
 import { defineApiCommand } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { EXIT } from '../errors.ts';
-import { QUERY_OPTIONS } from '../host/audit-log.ts';
+import { parseTokenIdOption, QUERY_OPTIONS } from '../host/audit-log.ts';
 import type { Session } from '../session.ts';
 import { parseTimeOption, TIME_RANGE_OPTIONS } from '../terminal/option-values.ts';
 import {
@@ -63,7 +63,7 @@ export const AUDIT_HEALTH_IMPACT_COMMANDS = [
     path: 'audit list',
     summary: 'list completed requests from the audit log over HTTP, newest first',
     details:
-      'Requires the admin or auditor role, but no access to the log file. Use "audit find" to see full records. Exits with code 8 if any lines were skipped because they do not match the hash chain.',
+      'Requires the admin or auditor role, but no access to the log file. Use "audit find" to see full records. --name follows a pillar across renames. Exits with code 8 if it came across lines that do not match the hash chain, but only "audit verify" checks every line.',
     options: {
       ...QUERY_OPTIONS,
       kind: {
@@ -79,6 +79,7 @@ export const AUDIT_HEALTH_IMPACT_COMMANDS = [
       const { user, verb, resource, namespace, name, cluster, kind, 'audit-id': audit_id } = options;
       const filter = {
         user,
+        token_id: parseTokenIdOption(options['token-id']),
         verb,
         resource,
         namespace,

@@ -23,6 +23,7 @@ import { isForceExpired, isSignIn, isTokenLive } from './api-token.ts';
 import { looksLikeJwt, type OidcVerifier } from './oidc.ts';
 import { isRevoked } from './revocations.ts';
 import type { CallerAccess } from './rights.ts';
+import { TokenRefusal } from './token-refusal.ts';
 import type { createTokenUseRecorder } from './token-use.ts';
 import {
   extractToken,
@@ -150,11 +151,13 @@ async function authenticateApiToken(
   token: string,
   nowMs: number,
 ): Promise<Omit<Principal, 'renew'>> {
-  const createRefusal = () =>
-    new ColonnadeError('unauthorized', 'the API token is unknown, deleted or expired');
   const id = parseApiTokenId(token);
   const record = id === undefined ? undefined : await store.getToken(id);
-  if (!matchesHash(record, token) || record === undefined) throw createRefusal();
+  // A deleted token leaves nothing to compare with, so its ID is taken on trust. A wrong secret for an existing token
+  // is not a use of that token.
+  if (!matchesHash(record, token) || record === undefined)
+    throw new TokenRefusal(record === undefined ? id : undefined);
+  const createRefusal = () => new TokenRefusal(record.parentId ?? record.id, record.id);
   if (!isTokenLive(record, nowMs)) {
     // `health` reports a use after the expiry. Sign-ins are meant to run out.
     if (!isSignIn(record) && !isForceExpired(record)) recordUse(record, nowMs);

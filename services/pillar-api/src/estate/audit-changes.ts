@@ -12,6 +12,7 @@ import {
   RESTORED_ANNOTATION,
   RESULT_ANNOTATION,
 } from '@colonnade/contracts';
+import type { PillarRecord } from '@colonnade/estate-store';
 import { getCurrentAnnotation } from './audit-annotations.ts';
 import type { RecordChange } from './pipeline-types.ts';
 
@@ -26,6 +27,8 @@ const INHERITED_ANNOTATIONS = [
   REASON_ANNOTATION,
 ];
 
+const WORKLOAD_READ_PATH = /^\/identity\/(.+\/)?pillars$/u;
+
 type PillarLocation = { pillarenv: string; name: string };
 
 /**
@@ -37,8 +40,17 @@ export function collectAuditChanges<T>(
   changes: ChangedObject[] | undefined,
   handle: () => T,
 ): T {
-  if (changes === undefined || method === 'GET' || path.startsWith('/pillars')) return handle();
-  return changeStorage.run(changes, handle);
+  const isBatch = method === 'GET' ? WORKLOAD_READ_PATH.test(path) : !path.startsWith('/pillars');
+  return changes !== undefined && isBatch ? changeStorage.run(changes, handle) : handle();
+}
+
+/** Adds a record for a secret that the current request shows to a workload, so that searches find it as a reveal. */
+export function recordWorkloadRead(pillar: PillarRecord): void {
+  recordAuditChange({
+    verb: 'reveal',
+    objectRef: buildPillarObjectRef(pillar, 'reveal'),
+    ...buildScopeAnnotations(pillar.pillarenv),
+  });
 }
 
 /** Adds a stored change to the current request's audit record. */

@@ -19,11 +19,14 @@ import {
   type PillarCreate,
   PROPOSAL_ANNOTATION,
   RESULT_ANNOTATION,
+  SIGN_IN_ID_ANNOTATION,
+  TOKEN_ID_ANNOTATION,
   zPlainEnv,
 } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { Principal } from '../auth/authenticate.ts';
+import { TokenRefusal } from '../auth/token-refusal.ts';
 import { getAuditGroup } from '../auth/workload.ts';
 import { parseReasonHeader } from '../estate/audit-annotations.ts';
 import { buildScopeAnnotations } from '../estate/audit-changes.ts';
@@ -63,6 +66,7 @@ export function createApiAuditPlugin(deps: {
     mode,
     getUser: ({ principal }) =>
       principal === undefined ? ANONYMOUS : { username: principal.sub, groups: getGroups(principal) },
+    getAnnotations: buildTokenAnnotations,
     getBody: (request) => (request.body as ParsedBody | undefined)?.tree,
     locate: (request, { objectRef }) => locatePillar(store, request, objectRef),
     getOutcome: describeOutcome,
@@ -70,6 +74,17 @@ export function createApiAuditPlugin(deps: {
     isUnrecorded: ({ problemCode }) => problemCode === 'rate_limited',
     writeError: (reply, error, request) => writeProblem(reply, error, request.id),
   });
+}
+
+function buildTokenAnnotations({ principal, denial }: FastifyRequest): Record<string, string> {
+  const { tokenId, signInId } =
+    denial instanceof TokenRefusal
+      ? denial
+      : { tokenId: principal?.tokenId, signInId: principal?.signIn?.id };
+  return {
+    ...(tokenId !== undefined && { [TOKEN_ID_ANNOTATION]: tokenId }),
+    ...(signInId !== undefined && signInId !== tokenId && { [SIGN_IN_ID_ANNOTATION]: signInId }),
+  };
 }
 
 function getGroups({ workload, roles }: Principal): readonly string[] {

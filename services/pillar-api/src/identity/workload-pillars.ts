@@ -19,6 +19,7 @@ import {
 } from '@colonnade/merge';
 import { toCanonicalBytes, type Value } from '@colonnade/value';
 import type { z } from 'zod';
+import { recordWorkloadRead } from '../estate/audit-changes.ts';
 import type { Estate } from '../estate/estate.ts';
 import { readPartialSnapshot } from '../estate/read-snapshot.ts';
 import type { KmsClient } from '../kms/kms.ts';
@@ -58,6 +59,7 @@ export async function readWorkloadPillars(
     is_secret: row.isSecret,
     value: row.isSecret ? getDecryptedValue(decrypted, row) : row.value,
   }));
+  for (const row of decrypted.keys()) recordWorkloadRead(row);
   const omittedNames = pillars
     .filter((row) => !isSelfContained(row) && !readOutline(row.value)?.generated)
     .map(({ name }) => name);

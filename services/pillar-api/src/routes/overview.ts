@@ -1,4 +1,4 @@
-import { ColonnadeError, LIMITS } from '@colonnade/contracts';
+import { ColonnadeError, LIMITS, zTime } from '@colonnade/contracts';
 import { searchAudit } from '../audit/search.ts';
 import { listReferrers } from '../effects/referrers.ts';
 import { explainCurrentPillar } from '../explain/explain.ts';
@@ -35,16 +35,20 @@ export function overviewRoutes({ estate, bus, examine, installation }: RouteDeps
             : Promise.reject(error);
         const outcomeFields = notes === 'show' ? { with_outcome: true } : {};
         const newestFields = {
-          ...(notes === 'show' && { with_cluster: true }),
+          ...(notes === 'show' && { with_cluster: true, with_revealed: true }),
           ...(routine === 'omit' && { omit_routine: true }),
         };
         // An audit-sink from an earlier release rejects the fields that it doesn't know.
-        const { next, ...page } = await (Object.keys(newestFields).length === 0
+        const { next, oldest, items, ...page } = await (Object.keys(newestFields).length === 0
           ? search()
           : search({ ...outcomeFields, ...newestFields })
               .catch(fallBackTo(outcomeFields))
               .catch(fallBackTo({})));
-        return { body: { ...page, next_cursor: encodeCursor(next) } };
+        const reached = new Date(oldest ?? Number.NaN);
+        const progress = next !== undefined &&
+          zTime.safeParse(reached.toJSON()).success && { searched_back_to: reached.toJSON() };
+        const entries = items.map(({ revealed: _, ...entry }) => entry);
+        return { body: { items: entries, ...page, ...progress, next_cursor: encodeCursor(next) } };
       },
     ),
     implement('GET /health', async ({ principal, call }) => {
