@@ -537,6 +537,39 @@ describe('the console in Chromium', { skip: browserSkipReason, timeout: 600_000 
       .finally(() => tab.page.unrouteAll({ behavior: 'wait' }));
   });
 
+  test('the activity screen keeps looking until it has rows, and says how far it has come', async () => {
+    await using cleanup = new AsyncDisposableStack();
+    cleanup.defer(() => tab.page.unrouteAll({ behavior: 'ignoreErrors' }));
+    const { id, token, api } = await addUser(world, { sub: 'patient', roles: ['editor'] });
+    await api.call('POST', '/collections', { id: 'far', name: 'far' });
+    // Real pages are empty only if a second wasn't enough, so put empty ones in front of the real one.
+    const { promise: isSeen, resolve: markSeen } = Promise.withResolvers<void>();
+    await tab.page.route('**/audit?*', async (route) => {
+      const url = new URL(route.request().url());
+      const page = Number(url.searchParams.get('cursor'));
+      const json = { items: [], unverified: 0, searched_back_to: `202${5 - page}-06-15T12:00:00.000Z` };
+      if (page < 2) return route.fulfill({ json: { ...json, next_cursor: String(page + 1) } });
+      await isSeen;
+      url.searchParams.delete('cursor');
+      return route.continue({ url: url.href });
+    });
+    await tab.signIn(world.stack.secrets.adminToken, 'activity?user=patient');
+    await tab.waitForText(/Searching the audit log, now back to .*2024/u);
+    await tab.button('Stop searching').waitFor();
+    markSeen();
+    await tab.waitForText('created collection');
+    await tab.page.unrouteAll({ behavior: 'wait' });
+    await tab.goTo('activity?name=none-such');
+    await tab.waitForText('Nothing matches');
+    await tab.page.getByLabel('Token ID').fill(token);
+    await press('Enter');
+    await tab.page.getByLabel('Pillar or object').fill('');
+    await press('Enter');
+    await tab.waitForText('created collection');
+    assert.match(tab.page.url(), new RegExp(`activity\\?token_id=${id}$`, 'u'));
+    assert.equal(await tab.page.locator('.feed li').count(), 1);
+  });
+
   test('the activity screen and `audit list` report that they skipped an altered log line', async () => {
     await using log = await open(world.stack.auditLog, 'r+');
     const text = await log.readFile('latin1');

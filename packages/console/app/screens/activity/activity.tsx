@@ -1,16 +1,22 @@
 import { useEffect, useState } from 'preact/hooks';
 import { latestClock } from '../../api/change-stream.ts';
 import { canReadEstate } from '../../api/client.ts';
-import { refreshScreen, useLoad, usePages } from '../../api/load.ts';
+import { refreshScreen, useLoad } from '../../api/load.ts';
 import { hasGlobalPermission } from '../../api/permissions.ts';
 import { Button, ShowUpdatesButton, ViewFilterChip } from '../../components/controls.tsx';
 import { Await } from '../../components/states.tsx';
 import { Tabs } from '../../components/tabs.tsx';
-import { formatDate, fromDateTimeLocalInput, toDateTimeLocalInput } from '../../lib/format.ts';
+import {
+  formatDate,
+  formatDateTime,
+  fromDateTimeLocalInput,
+  toDateTimeLocalInput,
+} from '../../lib/format.ts';
 import { route, setQuery } from '../../lib/router.ts';
 import { type EntryFilter, readActivityEntries } from './entries.ts';
 import type { ActivityEntry } from './entry.ts';
 import { EntryLine } from './entry-line.tsx';
+import { useActivitySearch } from './search.ts';
 
 /**
  * An audit record is written shortly after its change. Reveals and denied requests are not in the change stream, so
@@ -32,15 +38,12 @@ const AUDIT_VIEWS = {
 
 /** The Activity screen. New entries appear only when the user asks for them. */
 export function ActivityScreen() {
-  const { show, user, name, cluster, since, until } = route.value.query;
-  const filter = { show, user, name, cluster, since, until };
-  const loaded = usePages(
-    (cursor, signal) => readActivityEntries(filter, cursor, signal),
-    Object.values(filter),
-  );
+  const { show, user, token_id, name, cluster, since, until } = route.value.query;
+  const filter = { show, user, token_id, name, cluster, since, until };
+  const { loaded, progress, stop } = useActivitySearch(filter);
   const newCount = useNewEntryCount(filter, loaded.isStale ? undefined : loaded.data);
   const hasFilters = show !== 'hooks' && show !== 'generations';
-  const isFiltered = Boolean(user || name || cluster || since || until);
+  const isFiltered = Boolean(user || token_id || name || cluster || since || until);
   // Only a phone folds the filters away.
   const [isExpanded, setExpanded] = useState(isFiltered);
   useEffect(() => void document.querySelector('.feed')?.scrollTo(0, 0), [isExpanded]);
@@ -76,11 +79,30 @@ export function ActivityScreen() {
       <div class="stream">
         <div class="feed">
           {hasFilters && <Filters {...filter} />}
-          <Await loaded={loaded} subject="the activity">
-            {(entries) => (
-              <EntriesByDay entries={entries} loadMore={loaded.loadMore} isFiltered={isFiltered} />
-            )}
-          </Await>
+          {/* While a new search takes its time, the previous one's entries would look like its results. */}
+          {!(progress && loaded.isStale) && (
+            <Await loaded={loaded} subject="the activity">
+              {(entries) => (
+                <EntriesByDay
+                  entries={entries}
+                  loadMore={loaded.loadMore}
+                  isFiltered={isFiltered}
+                  isSearching={progress !== undefined}
+                />
+              )}
+            </Await>
+          )}
+          {progress && (
+            <>
+              <p class="none" role="status">
+                Searching the audit log
+                {progress.searchedBackTo && `, now back to ${formatDateTime(progress.searchedBackTo)}`}…
+              </p>
+              <Button class="older" onClick={stop}>
+                Stop searching
+              </Button>
+            </>
+          )}
         </div>
         <ShowUpdatesButton text={newCount > 0 && `Show ${newCount} new`} onShow={showNewEntries} />
       </div>
@@ -118,16 +140,23 @@ function useNewEntryCount(filter: EntryFilter, shownEntries: ActivityEntry[] | u
   return isStale ? 0 : (data?.items.filter(({ id }) => !shownIds.has(id)).length ?? 0);
 }
 
+/** Reduces a pasted API token to its ID, so that the token doesn't end up in a URL. */
+function withoutTokenSecret(text: string): string {
+  return text.replace(/^col_([A-Za-z0-9]+)_[\w-]{43}$/u, '$1');
+}
+
 function Filters(filter: EntryFilter) {
-  const renderTextFilter = (field: 'user' | 'name' | 'cluster', label: string) => (
+  const renderTextFilter = (field: 'user' | 'token_id' | 'name' | 'cluster', label: string) => (
     <label>
       {label}
       <input
         key={filter[field]}
         type="search"
-        placeholder="Exact name"
+        placeholder={field === 'token_id' ? 'Exact ID' : 'Exact name'}
         defaultValue={filter[field]}
-        onChange={({ currentTarget }) => setQuery({ [field]: currentTarget.value.trim() })}
+        onChange={({ currentTarget }) =>
+          setQuery({ [field]: withoutTokenSecret(currentTarget.value.trim()) })
+        }
       />
     </label>
   );
@@ -142,6 +171,7 @@ function Filters(filter: EntryFilter) {
       />
     </label>
   );
+  const isAuditSearch = hasGlobalPermission('audit:read') && filter.show !== 'pillars';
   if (filter.show === 'deleted') {
     return (
       <div class="filters">
@@ -154,9 +184,8 @@ function Filters(filter: EntryFilter) {
     <div class="filters">
       {renderTextFilter('user', 'User')}
       {renderTextFilter('name', 'Pillar or object')}
-      {hasGlobalPermission('audit:read') &&
-        filter.show !== 'pillars' &&
-        renderTextFilter('cluster', 'Kubernetes cluster')}
+      {isAuditSearch && renderTextFilter('token_id', 'Token ID')}
+      {isAuditSearch && renderTextFilter('cluster', 'Kubernetes cluster')}
       {renderTimeFilter('since', 'From')}
       {renderTimeFilter('until', 'Until')}
       {!hasGlobalPermission('audit:read') && (
@@ -174,10 +203,12 @@ function EntriesByDay({
   entries,
   loadMore,
   isFiltered,
+  isSearching,
 }: {
   entries: ActivityEntry[];
   loadMore?: () => void;
   isFiltered: boolean;
+  isSearching: boolean;
 }) {
   const entriesWithValues = new Set(entries.filter(({ pid }) => pid).slice(0, MAX_ENTRIES_WITH_VALUES));
   return (
@@ -192,13 +223,13 @@ function EntriesByDay({
           </ol>
         </section>
       ))}
-      {entries.length === 0 && (
+      {entries.length === 0 && !isSearching && (
         <p class="none">
           Nothing{' '}
           {loadMore ? 'found so far' : isFiltered ? 'matches. Try fewer filters' : 'has happened here yet'}.
         </p>
       )}
-      {loadMore && (
+      {loadMore && !isSearching && (
         <Button class="older" onClick={loadMore}>
           Look further back
         </Button>

@@ -28,8 +28,15 @@ const HOOK_RUN_LABELS = {
   error: { kind: 'failed', verb: 'failed in' },
 } as const;
 
-export type EntryFilter = Partial<Record<'show' | 'user' | 'name' | 'cluster' | 'since' | 'until', string>>;
-type Page = { items: ActivityEntry[]; next_cursor: string | null };
+export type EntryFilter = Partial<
+  Record<'show' | 'user' | 'token_id' | 'name' | 'cluster' | 'since' | 'until', string>
+>;
+export type ActivityPage = {
+  items: ActivityEntry[];
+  next_cursor: string | null;
+  /** How far a search of the audit log has come. */
+  searchedBackTo?: string | undefined;
+};
 
 /**
  * Reads one page of entries, newest first. A user who may not read the audit log gets the last change to each pillar
@@ -42,7 +49,7 @@ export async function readActivityEntries(
   cursor?: string,
   signal?: AbortSignal,
   isPoll = false,
-): Promise<Page> {
+): Promise<ActivityPage> {
   const query = { cursor, limit: ENTRY_PAGE_SIZE };
   if (show === 'hooks') return mapPage(await callApi('GET /hooks/runs', { query, signal }), fromHookRun);
   if (show === 'generations')
@@ -64,7 +71,32 @@ export async function readActivityEntries(
   const items = show === 'all' ? auditPage.items : omitDuplicateApplies(auditPage.items);
   const page = mapPage({ ...auditPage, items }, fromAudit);
   const at = page.items[0]?.at ?? new Date().toISOString();
-  return { ...page, items: [...buildWarningEntries(auditPage, at, cursor), ...page.items] };
+  return {
+    ...page,
+    searchedBackTo: auditPage.searched_back_to,
+    items: [...buildWarningEntries(auditPage, at, cursor), ...page.items],
+  };
+}
+
+/**
+ * Reads pages until one has an entry or the log ends. A page of the audit log is empty if its time ran out first.
+ * @param onProgress called before each further page. It returns false to stop
+ * @throws ApiError
+ */
+export async function searchActivityEntries(
+  filter: EntryFilter,
+  cursor: string | undefined,
+  signal: AbortSignal | undefined,
+  onProgress: (searchedBackTo: string | undefined) => boolean,
+): Promise<ActivityPage> {
+  let page = await readActivityEntries(filter, cursor, signal);
+  const items = [...page.items];
+  while (page.next_cursor !== null && items.every(({ isWarning }) => isWarning)) {
+    if (!onProgress(page.searchedBackTo)) break;
+    page = await readActivityEntries(filter, page.next_cursor, signal);
+    items.push(...page.items);
+  }
+  return { ...page, items };
 }
 
 /** Returns the rows that say what a page of the audit log lacks. */
@@ -78,7 +110,16 @@ function buildWarningEntries(
   cursor: string | undefined,
 ): ActivityEntry[] {
   const buildRow = (id: string, message: string, object: string): ActivityEntry[] => [
-    { id, at, kind: 'failed', user: 'audit-sink', action: `${message}. Run`, object, details: {} },
+    {
+      id,
+      at,
+      isWarning: true,
+      kind: 'failed',
+      user: 'audit-sink',
+      action: `${message}. Run`,
+      object,
+      details: {},
+    },
   ];
   const skipped = `skipped ${formatCount(unverified, 'line')} that failed the hash chain check`;
   return [
@@ -112,7 +153,7 @@ function omitDuplicateApplies(records: readonly AuditEntry[]): AuditEntry[] {
 function mapPage<T>(
   { items, next_cursor }: { items: T[]; next_cursor: string | null },
   toEntry: (item: T) => ActivityEntry,
-): Page {
+): ActivityPage {
   return { items: items.map(toEntry), next_cursor };
 }
 
@@ -120,7 +161,10 @@ function mapPage<T>(
  * Reads deleted pillars, newest first. The API sorts them by pid, so recent ones may be missing if there are too many
  * to read.
  */
-async function readDeletedPillarEntries(name: string | undefined, signal?: AbortSignal): Promise<Page> {
+async function readDeletedPillarEntries(
+  name: string | undefined,
+  signal?: AbortSignal,
+): Promise<ActivityPage> {
   const deletedPillars = await readPages(
     (cursor) => callApi('GET /history/deleted', { query: { name, cursor, limit: PAGE_SIZE }, signal }),
     MAX_PILLARS,
@@ -139,7 +183,7 @@ async function readPillarEntries(
   { user, name, until, since }: EntryFilter,
   isPoll: boolean,
   signal?: AbortSignal,
-): Promise<Page> {
+): Promise<ActivityPage> {
   const dayBefore = new Date((until ? Date.parse(until) : Date.now()) - DAY_MS).toISOString();
   const body = { updated_by: user, name, until, since: since ?? dayBefore };
   const [pillars, deleted, emergencies = []] = await Promise.all([

@@ -5,6 +5,8 @@ export type ActivityEntry = {
   id: string;
   at: string;
   kind: AuditEntry['kind'] | 'run' | 'soon';
+  /** Set if the entry is not a result, but says what the results lack. */
+  isWarning?: boolean;
   user: string;
   /** Set if the user and the object belong to a Kubernetes cluster. */
   cluster?: string;
