@@ -14,7 +14,7 @@ export {
   readRawLines,
 } from './files.ts';
 export { applyLevelFilter, createPolicyFilter, type EventLevelFilter, toAuditAttributes } from './filter.ts';
-export { type AuditLogQuery, createEventMatcher, type FindEventsOptions, findEvents } from './find.ts';
+export { type FindEventsOptions, findEvents } from './find.ts';
 export { type FollowOptions, followLog } from './follow.ts';
 export {
   buildKeptIndexAuditId,
@@ -54,13 +54,21 @@ export {
   sliceEventListItems,
 } from './parse-message.ts';
 export { readLastStoredMs } from './position.ts';
-export { isRecurringWrite } from './recurring.ts';
+export { type AuditLogQuery, buildQueryNeedles, createEventMatcher } from './query.ts';
+export {
+  canSkipRecurringWrites,
+  isRecurringWrite,
+  isRoutineOrRecurring,
+  isWorkloadRead,
+} from './recurring.ts';
+export { findRenamedPillars, type RenameCache } from './renames.ts';
 export {
   appendStretch,
   cacheStretches,
   getEventTimestamp,
   type RoutineStretch,
   type StretchCache,
+  selectRecurringStretches,
 } from './routine-stretches.ts';
 export {
   canSkipRoutineEvents,
@@ -68,6 +76,7 @@ export {
   getEventNotes,
   getEventOutcome,
   getEventPillarenv,
+  getPillarId,
   getRevealDetails,
   isFinalEvent,
   isRoutineEvent,
