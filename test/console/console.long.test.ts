@@ -570,6 +570,19 @@ describe('the console in Chromium', { skip: browserSkipReason, timeout: 600_000 
     assert.equal(await tab.page.locator('.feed li').count(), 1);
   });
 
+  test('the activity screen says when its period begins before the audit log does', async () => {
+    const coverage = { complete_since: '2025-03-04T12:00:00.000Z', kept_since: '2024-03-04T12:00:00.000Z' };
+    await tab.page.route(/\/audit\?.*user=ancient/u, (route) =>
+      route.fulfill({ json: { items: [], unverified: 0, next_cursor: null, ...coverage } }),
+    );
+    await tab.signIn(world.stack.secrets.adminToken, 'activity?user=ancient');
+    await tab.waitForText(/the full audit log begins at .*2025.*only changes, reveals .* back to .*2024/u);
+    await tab.page.unrouteAll({ behavior: 'wait' });
+    await tab.goTo('activity?name=none-such');
+    await tab.page.getByText('the full audit log begins').waitFor({ state: 'detached' });
+    await tab.waitForText('Nothing matches');
+  });
+
   test('the activity screen and `audit list` report that they skipped an altered log line', async () => {
     await using log = await open(world.stack.auditLog, 'r+');
     const text = await log.readFile('latin1');

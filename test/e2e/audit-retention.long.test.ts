@@ -64,11 +64,19 @@ test('a reveal and a lookup outlive 100 files of events, and every search says h
   assert.equal(findBefore.stderr, '');
 
   await flood();
-  for (const [args, expected] of [[['list'], listBefore], [['find', '--table'], findBefore]] as const) {
+  for (const [args, expected] of [
+    [['list'], listBefore],
+    [['find', '--table'], findBefore],
+  ] as const) {
     const { code, stdout, stderr } = await colonnade('audit', ...args, ...SEARCH);
     assert.deepEqual([code, stdout], [0, expected.stdout]);
     assert.match(stderr, NOTICE);
-    assert.equal((await colonnade('audit', ...args, '--name', 'x', '--since', new Date().toISOString())).stderr.includes('warning'), false);
+    assert.equal(
+      (await colonnade('audit', ...args, '--name', 'x', '--since', new Date().toISOString())).stderr.includes(
+        'warning',
+      ),
+      false,
+    );
   }
   assert.match((await colonnade('audit', 'list', '--limit', '1')).stderr, NOTICE);
   assert.match((await colonnade('exposure', '--user', 'bob')).stdout, /db_password/u);

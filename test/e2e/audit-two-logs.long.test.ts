@@ -186,6 +186,8 @@ test('earlier records are found while the first host is gone, and after it is re
   assert.ok(!(await readIds(getLogPath('first'))).includes('record-0'));
   await assertFinishes(await readPage());
   await assertExposed();
+  for (const query of ['limit=1', 'user=nobody', 'user=alice&limit=500'])
+    assert.equal(toPlainBody(await world.admin.call('GET', `/audit?${query}`)).complete_since, undefined);
 });
 
 test('with the copy gone too, a search ends where the replaced log begins, and says so', async () => {
@@ -193,4 +195,5 @@ test('with the copy gone too, a search ends where the replaced log begins, and s
   const page = toPlainBody(await world.admin.call('GET', '/audit?limit=500'));
   assert.equal(page.next_cursor, null);
   assert.equal((page.items as { verb: string }[]).at(-1)?.verb, 'gap');
+  assert.ok(String(page.complete_since) > startedAt && 'complete_since' in page);
 });

@@ -1,6 +1,7 @@
 import { stat } from 'node:fs/promises';
-import { getLogFileNames, listReadableLogSegments } from './files.ts';
+import { getLogFileNames } from './files.ts';
 import type { JournalRecord } from './journal.ts';
+import { listSearchableSegments } from './kept-index.ts';
 import { isSegmentOlderThan, readLatestTimesCache } from './latest-times.ts';
 import { hasNeedle } from './needles.ts';
 import { findSkippableOldLines } from './old-lines.ts';
@@ -35,7 +36,7 @@ export async function* findEvents(
   const needles = buildQueryNeedles(query, renamedPids);
   const isWanted = (record: JournalRecord, bytes: Buffer) =>
     (range === undefined || isInRange(record, range)) && (needles === undefined || hasNeedle(bytes, needles));
-  const parts = await listReadableLogSegments(logPath);
+  const parts = await listSearchableSegments(logPath);
   const latestTimes = sinceMs === undefined ? {} : await readLatestTimesCache(getLogFileNames(logPath));
   for (const part of parts) {
     if (writtenSinceMs !== undefined && (await stat(part.log)).mtimeMs < writtenSinceMs) continue;

@@ -1,9 +1,8 @@
 export { readLogCoverage } from './coverage.ts';
 export {
-  isUnreadableFileError,
-  readJournalHeader,
   getLogFileNames,
   getNextRotationStamp,
+  isUnreadableFileError,
   type LogFileNames,
   type LogSegment,
   listLogSegments,
@@ -11,6 +10,7 @@ export {
   openJournal,
   parseRotationStamp,
   type RotatedLog,
+  readJournalHeader,
   readRawLines,
 } from './files.ts';
 export { applyLevelFilter, createPolicyFilter, type EventLevelFilter, toAuditAttributes } from './filter.ts';
@@ -43,7 +43,6 @@ export {
   readKeptIndex,
   toKeptSegment,
 } from './kept-index.ts';
-export { findRecordedKeptDigest } from './recorded-digest.ts';
 export { buildLatestTimesCache } from './latest-times.ts';
 export { findNewestEvents } from './newest-first.ts';
 export {
@@ -55,6 +54,7 @@ export {
 } from './parse-message.ts';
 export { readLastStoredMs } from './position.ts';
 export { type AuditLogQuery, buildQueryNeedles, createEventMatcher } from './query.ts';
+export { findRecordedKeptDigest } from './recorded-digest.ts';
 export {
   canSkipRecurringWrites,
   isRecurringWrite,

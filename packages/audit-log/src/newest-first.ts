@@ -4,7 +4,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { type AuditPosition, ColonnadeError, NEWEST_POSITION } from '@colonnade/contracts';
 import { type BlockSearch, readBlocksBackward } from './blocks.ts';
-import { type LogSegment, listReadableLogSegments, tryParseHeader } from './files.ts';
+import { type LogSegment, tryParseHeader } from './files.ts';
+import { listSearchableSegments } from './kept-index.ts';
 import { readFirstLine } from './line-reader.ts';
 import {
   CLOCK_SKEW_MS,
@@ -68,11 +69,11 @@ export async function findNewestEvents<T>(
 ): Promise<NewestEventsPage<T>> {
   const deadlineMs = performance.now() + search.budgetMs;
   for (;;) {
-    const listing = await listReadableLogSegments(logPath);
+    const listing = await listSearchableSegments(logPath);
     const page = readPage(listing, search, deadlineMs);
     await Promise.allSettled([page]);
     // Files are read by name, so a rotation may have cut the page short or made it fail. In that case, read it again.
-    if (isDeepStrictEqual(listing, await listReadableLogSegments(logPath))) return page;
+    if (isDeepStrictEqual(listing, await listSearchableSegments(logPath))) return page;
   }
 }
 

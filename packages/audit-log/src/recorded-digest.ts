@@ -1,4 +1,10 @@
-import { isUnreadableFileError, type LogSegment, listLogSegments, readJournalHeader, readRawLines } from './files.ts';
+import {
+  isUnreadableFileError,
+  type LogSegment,
+  listLogSegments,
+  readJournalHeader,
+  readRawLines,
+} from './files.ts';
 import {
   computeNextChainHead,
   isStartOfStream,

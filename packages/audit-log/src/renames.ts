@@ -3,7 +3,8 @@
 // only add other verified records to the results.
 import { type FileHandle, stat } from 'node:fs/promises';
 import { LIMITS, MOVE_ANNOTATIONS } from '@colonnade/contracts';
-import { isUnreadableFileError, listReadableLogSegments } from './files.ts';
+import { isUnreadableFileError } from './files.ts';
+import { listSearchableSegments } from './kept-index.ts';
 import { openLineReader } from './line-reader.ts';
 import { buildNeedles, getStringNeedle, hasNeedle, type Needles } from './needles.ts';
 import { parseAuditEvent } from './parse-message.ts';
@@ -48,7 +49,7 @@ export async function findRenamedPillars(
   { sinceMs = 0, cache, deadlineMs = Number.POSITIVE_INFINITY }: RenameSearch = {},
 ): Promise<ReadonlySet<string> | undefined> {
   const pids = new Set<string>();
-  const segments = await listReadableLogSegments(logPath);
+  const segments = await listSearchableSegments(logPath);
   for (const { log } of segments) {
     // The search itself reports a damaged file.
     const { renames = [], isNew = false } =

@@ -1,6 +1,5 @@
 import type { HealthCheck } from './check.ts';
 import { approversCheck, emergenciesCheck } from './checks/approvals.ts';
-import { keptAuditRecordsCheck } from './checks/kept-audit-records.ts';
 import { auditRetentionCheck } from './checks/audit-retention.ts';
 import { backupAgeCheck } from './checks/backup.ts';
 import { bridgeCheck } from './checks/bridge.ts';
@@ -22,6 +21,7 @@ import { ignoredPillarRefreshesCheck } from './checks/ignored-refreshes.ts';
 import { inboxesCheck } from './checks/inboxes.ts';
 import { installationCheck, replacedInboxesCheck, unreadableSecretsCheck } from './checks/installation.ts';
 import { issuersCheck } from './checks/issuers.ts';
+import { keptAuditRecordsCheck } from './checks/kept-audit-records.ts';
 import { legacyMergeFailuresCheck } from './checks/legacy-merge-failures.ts';
 import { limitUsageCheck } from './checks/limits.ts';
 import { lockedOutMastersCheck } from './checks/locked-out-masters.ts';

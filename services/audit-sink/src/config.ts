@@ -187,12 +187,16 @@ export function readAuditSinkConfig(env: Readonly<Record<string, string | undefi
 }
 
 /** Kept records must not get around a limit that the operator has set, unless the operator asks for them too. */
-function resolveRetention(settings: Settings, env: Readonly<Record<string, string | undefined>>): AuditSinkConfig {
+function resolveRetention(
+  settings: Settings,
+  env: Readonly<Record<string, string | undefined>>,
+): AuditSinkConfig {
   const hasOwnMaxBackups = Boolean(env.AUDIT_LOG_MAXBACKUP);
   const hasOwnKeptSize = Boolean(env.AUDIT_LOG_KEPT_MAXSIZE);
   const scale = hasOwnKeptSize ? 1 : Math.min(1, settings.logMaxSizeMb / DEFAULT_FILE_MIB);
   const logKeptMaxSizeMb = Math.ceil(settings.logKeptMaxSizeMb * scale);
-  const keepsRecords = settings.logFormat === 'json' && logKeptMaxSizeMb > 0 && (hasOwnKeptSize || !hasOwnMaxBackups);
+  const keepsRecords =
+    settings.logFormat === 'json' && logKeptMaxSizeMb > 0 && (hasOwnKeptSize || !hasOwnMaxBackups);
   return { ...settings, logKeptMaxSizeMb, hasOwnMaxBackups, keepsRecords };
 }
 

@@ -18,6 +18,7 @@ import {
   type ParsedEvent,
   type RenameCache,
   type RoutineStretch,
+  readLogCoverage,
   type StretchCache,
   selectRecurringStretches,
   summarizeEvent,
@@ -65,7 +66,10 @@ export function createSearchBusRoute(
   const renameCache: RenameCache = new LRUCache({ max: MAX_RENAME_FILES });
   return createBusRoute(
     logCopy ? auditSearchLogCopy : auditSearch,
-    async ({ with_reach: withReach, with_missing: withMissing, ...request }, call) => {
+    async (
+      { with_reach: withReach, with_missing: withMissing, with_coverage: withCoverage, ...request },
+      call,
+    ) => {
       if (logPath === '-' || logFormat !== 'json') {
         const requirement = 'audit-sink must write to a file (AUDIT_LOG_PATH) with AUDIT_LOG_FORMAT=json';
         throw new ColonnadeError('conflict', `the audit log cannot be searched: ${requirement}`);
@@ -81,8 +85,10 @@ export function createSearchBusRoute(
         stretchCache,
         renameCache,
       );
+      const start = withCoverage ? await readLogCoverage(logPath, sinceMs) : undefined;
       return {
         ...page,
+        ...(start && (start.wasPruned || page.next === undefined) && { coverage: start.coverage }),
         ...(completeUntil && { complete_until: completeUntil }),
         ...(missingCount > 0 && { missing_files: missingCount }),
       };

@@ -14,7 +14,11 @@ const replaceIn = async (file: string, text: string, replacement: string) =>
   writeFile(file, (await readFile(file, 'utf8')).replace(text, replacement));
 
 /** Copies the folder before each step that the work takes on disk, which gives every state that a kill could leave. */
-async function copyBeforeEachStep(t: TestContext, dir: string, work: () => Promise<unknown>): Promise<string[]> {
+async function copyBeforeEachStep(
+  t: TestContext,
+  dir: string,
+  work: () => Promise<unknown>,
+): Promise<string[]> {
   const copies: string[] = [];
   for (const method of ['open', 'rename', 'rm', 'mkdir'] as const) {
     const original = fs[method] as (...args: unknown[]) => Promise<unknown>;
@@ -47,7 +51,11 @@ test('a kill at any step leaves a log that verifies and has each change once, an
   for (const copy of copies) {
     const file = path.join(copy, 'audit.log');
     assert.equal((await verifyLog(file, [])).fault, undefined, copy);
-    assert.deepEqual((await findIds(file)).filter((id) => id.startsWith('c')), ['c1', 'c2', 'c3'], copy);
+    assert.deepEqual(
+      (await findIds(file)).filter((id) => id.startsWith('c')),
+      ['c1', 'c2', 'c3'],
+      copy,
+    );
     await using restarted = await openPrunedLog(copy);
     await restarted.prune();
     const { fault, kept } = await verifyLog(file, []);
@@ -57,7 +65,11 @@ test('a kill at any step leaves a log that verifies and has each change once, an
   }
 });
 
-type Tampering = (log: PrunedLog, kept: { log: string; journal: string }, earlierFolder: string) => Promise<void>;
+type Tampering = (
+  log: PrunedLog,
+  kept: { log: string; journal: string },
+  earlierFolder: string,
+) => Promise<void>;
 
 const TAMPERINGS: [name: string, expected: string, tamper: Tampering][] = [
   ['a changed line', 'kept_changed', (_, { log }) => replaceIn(log, 'alice', 'carol')],
@@ -67,7 +79,11 @@ const TAMPERINGS: [name: string, expected: string, tamper: Tampering][] = [
   ['a deleted index', 'kept_missing', ({ names }) => rm(names.keptIndex)],
   ['a deleted folder', 'kept_missing', ({ names }) => rm(names.keptDir, { recursive: true })],
   ['a damaged index', 'kept_changed', ({ names }) => writeFile(names.keptIndex, '{')],
-  ['an earlier folder', 'kept_changed', ({ names }, _, earlier) => cp(earlier, names.keptDir, { recursive: true })],
+  [
+    'an earlier folder',
+    'kept_changed',
+    ({ names }, _, earlier) => cp(earlier, names.keptDir, { recursive: true }),
+  ],
   [
     'an index without the file',
     'kept_changed',
@@ -112,7 +128,11 @@ test('records that are copied from a changed file are not vouched for', async ()
   await replaceIn((await log.names.listRotated())[0]?.log ?? '', 'alice', 'carol');
   await log.rotateThrough([change('c3')], []);
   assert.deepEqual(await findIds(log.file), ['c2', 'c3']);
-  assert.deepEqual((await verifyLog(log.file, [])).kept, { lines: 2, unprovenLines: 1, tamperedMs: undefined });
+  assert.deepEqual((await verifyLog(log.file, [])).kept, {
+    lines: 2,
+    unprovenLines: 1,
+    tamperedMs: undefined,
+  });
 });
 
 test('on a full disk, a file stays until its changes are kept', { skip: skipWithoutMount() }, async () => {

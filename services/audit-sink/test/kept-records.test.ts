@@ -7,7 +7,17 @@ import { DAY_MS } from '@colonnade/contracts/time';
 import { tempDir } from '@colonnade/test-support/temp';
 import { readKeptVitals } from '../src/file/kept/vitals.ts';
 import { searchLog } from '../src/search.ts';
-import { buildRequest, change, findIds, listIds, lookup, openPrunedLog, publish, reveal, seqToTime } from './pruned-log.ts';
+import {
+  buildRequest,
+  change,
+  findIds,
+  listIds,
+  lookup,
+  openPrunedLog,
+  publish,
+  reveal,
+  seqToTime,
+} from './pruned-log.ts';
 
 async function assertHolds(file: string, ids: string[]): Promise<void> {
   assert.deepEqual(await findIds(file), ids);
@@ -16,14 +26,20 @@ async function assertHolds(file: string, ids: string[]): Promise<void> {
   assert.deepEqual([fault, kept?.unprovenLines ?? 0, kept?.tamperedMs], [undefined, 0, undefined]);
 }
 
-const readCoverage = async (file: string, sinceMs?: number) => (await readLogCoverage(file, sinceMs)).coverage;
-const series = <T>(count: number, build: (i: number) => T) => Array.from({ length: count }, (_, i) => build(i));
+const readCoverage = async (file: string, sinceMs?: number) =>
+  (await readLogCoverage(file, sinceMs)).coverage;
+const series = <T>(count: number, build: (i: number) => T) =>
+  Array.from({ length: count }, (_, i) => build(i));
 
 for (const compress of [false, true])
   test(`changes, reveals and the latest lookups outlive a ${compress ? 'compressed' : 'plain'} file`, async () => {
     await using dir = await tempDir('kept');
     await using log = await openPrunedLog(dir.path, { compress });
-    await log.rotateThrough([publish('p1'), [change('c1'), publish('p2'), change('c2')], lookup('old', 'a', 'x')]);
+    await log.rotateThrough([
+      publish('p1'),
+      [change('c1'), publish('p2'), change('c2')],
+      lookup('old', 'a', 'x'),
+    ]);
     assert.deepEqual(await readCoverage(log.file), {});
     await log.rotateThrough(
       [lookup('b-x', 'b', 'x'), lookup('older', 'a', 'y'), reveal('r1'), lookup('a-y', 'a', 'y')],
@@ -32,14 +48,21 @@ for (const compress of [false, true])
     );
     await assertHolds(log.file, ['c1', 'c2', 'b-x', 'r1', 'a-y', 'a-x', 'p3']);
     assert.equal((await readdir(log.names.keptDir)).length, 3, 'one file, its journal and the index');
-    assert.deepEqual(await readCoverage(log.file), { complete_since: seqToTime(9), kept_since: seqToTime(0) });
+    assert.deepEqual(await readCoverage(log.file), {
+      complete_since: seqToTime(9),
+      kept_since: seqToTime(0),
+    });
     assert.deepEqual(await readCoverage(log.file, Date.parse(seqToTime(10))), {});
   });
 
 test('a change that never finished is kept, but not one that was refused just after a rotation', async () => {
   await using dir = await tempDir('kept');
   await using log = await openPrunedLog(dir.path);
-  const begin = (id: string) => ({ ...change(id), stage: 'RequestReceived' as const, responseStatus: undefined });
+  const begin = (id: string) => ({
+    ...change(id),
+    stage: 'RequestReceived' as const,
+    responseStatus: undefined,
+  });
   await log.rotateThrough(
     [begin('done'), change('done'), begin('killed'), begin('refused')],
     [buildRequest('refused', 'update', 'pillars', 403)],
@@ -57,7 +80,10 @@ test('a search continues where it was after its kept file has been rewritten', a
   await log.rotateThrough([]);
   const after = formatAuditCursor({ log: 'first', isLastLog: false, position });
   const { items } = await searchLog(log.file, { ...request, after }, 60_000);
-  assert.deepEqual(items.map(({ audit_id }) => audit_id), ['c2', 'c1']);
+  assert.deepEqual(
+    items.map(({ audit_id }) => audit_id),
+    ['c2', 'c1'],
+  );
 });
 
 test('kept records are deleted at the configured age, but not while the date is in doubt', async (t) => {
@@ -88,11 +114,17 @@ test('lookups cannot displace changes, and each kind loses its oldest records at
   const readVitals = async () => (await readKeptVitals(log.file, log.keeper)).audit_kept;
   await log.rotateThrough([change('first')], []);
   assert.equal((await readVitals())?.has_overflowed, false);
-  await log.rotateThrough(series(100, (i) => lookup(`l${i}`, `minion${i}`, 'x')), []);
+  await log.rotateThrough(
+    series(100, (i) => lookup(`l${i}`, `minion${i}`, 'x')),
+    [],
+  );
   await assertHolds(log.file, ['first', ...series(8, (i) => `l${92 + i}`)]);
   assert.equal((await readVitals())?.has_overflowed, true);
   await log.rotateThrough(...series(4, (n) => series(10, (i) => change(`c${n}${i}`))), []);
-  await assertHolds(log.file, series(30, (i) => `c${10 + i}`));
+  await assertHolds(
+    log.file,
+    series(30, (i) => `c${10 + i}`),
+  );
   assert.equal((await readCoverage(log.file)).kept_since, seqToTime(111));
   const sizes = (await log.listKept()).flatMap(({ log, journal }) => [stat(log), stat(journal)]);
   assert.ok((await Promise.all(sizes)).reduce((sum, { size }) => sum + size, 0) <= maxBytes);

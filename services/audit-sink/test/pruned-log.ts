@@ -63,7 +63,8 @@ export async function openPrunedLog(dir: string, overrides: Partial<KeeperOption
     async addFile(...messages: (AuditEvent | AuditEvent[])[]) {
       const entries = messages.map((events, i) => {
         const seq = writer.getPoint().seq + 1 + i;
-        const toLine = (event: AuditEvent) => Buffer.from(JSON.stringify({ ...event, stageTimestamp: seqToTime(seq) }));
+        const toLine = (event: AuditEvent) =>
+          Buffer.from(JSON.stringify({ ...event, stageTimestamp: seqToTime(seq) }));
         return { kind: 'e' as const, seq, storedAtNs: toNs(seq), lines: [events].flat().map(toLine) };
       });
       await writer.append(entries);

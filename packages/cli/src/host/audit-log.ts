@@ -6,9 +6,10 @@ import {
   listReadableLogSegments,
   type ParsedEvent,
   parseAuditEvent,
+  readLogCoverage,
   type SkippedLines,
 } from '@colonnade/audit-log';
-import { parseApiTokenId } from '@colonnade/contracts';
+import { describeAuditCoverage, parseApiTokenId } from '@colonnade/contracts';
 import { defineCommand, type OptionSpec } from '../command.ts';
 import { EXIT, usageError } from '../errors.ts';
 import { parseTimeOption, TIME_RANGE_OPTIONS } from '../terminal/option-values.ts';
@@ -68,7 +69,12 @@ export const auditFindCommand = defineCommand({
       out.note(describeSkippedLines(skippedLines));
     };
     const query = parseAuditQuery(options, Date.now());
-    const records = findEvents(resolveAuditLogPath(options, env), query, { onSkipped });
+    const logPath = resolveAuditLogPath(options, env);
+    const { coverage } = await readLogCoverage(
+      logPath,
+      query.since === undefined ? 0 : Date.parse(query.since),
+    );
+    const records = findEvents(logPath, query, { onSkipped });
     const isTable = !json && (out.isTerminal || csv || options.table || options.writes);
     const table = out.table(isHumanReadable ? TERMINAL_AUDIT_COLUMNS : PIPED_AUDIT_COLUMNS);
     const rows: ParsedEvent[] = [];
@@ -88,6 +94,8 @@ export const auditFindCommand = defineCommand({
       if (rows.length > 0) await table.add(rows);
     }
     if (isTable && matchCount === 0) out.note('no record matches');
+    const coverageNote = describeAuditCoverage(coverage);
+    if (coverageNote !== undefined) out.note(`warning: ${coverageNote}.`);
     return hasSkipped ? EXIT.differs : EXIT.ok;
   },
 });

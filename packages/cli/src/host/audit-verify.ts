@@ -33,8 +33,18 @@ export const auditVerifyCommand = defineCommand({
     if (anchors === undefined || anchors.length === 0) await listReadableLogSegments(file);
     progress.update(`checking the hash chain of ${file}`);
     const verification = await verifyLog(file, anchors ?? []);
-    const { lines, anchors: matchedAnchors, olderAnchors, withoutLog, begins, ends, earlier, kept } = verification;
-    const violation = verification.fault ?? findDeletion(file, verification) ?? findEarlierTampering(file, verification);
+    const {
+      lines,
+      anchors: matchedAnchors,
+      olderAnchors,
+      withoutLog,
+      begins,
+      ends,
+      earlier,
+      kept,
+    } = verification;
+    const violation =
+      verification.fault ?? findDeletion(file, verification) ?? findEarlierTampering(file, verification);
     progress[Symbol.dispose]();
     if (violation === undefined && earlier !== undefined)
       session.out.note(
@@ -63,7 +73,9 @@ export const auditVerifyCommand = defineCommand({
     } else {
       await session.out.fields([
         ['lines in their place', String(lines)],
-        ...(kept && session.isHumanReadable ? [['kept from removed files', String(kept.lines)] as const] : []),
+        ...(kept && session.isHumanReadable
+          ? [['kept from removed files', String(kept.lines)] as const]
+          : []),
         ['begins after', formatLogPoint(begins)],
         ['ends with', formatLogPoint(ends)],
         ['anchors that agree', checkedAnchors === null ? 'not asked for' : String(checkedAnchors)],

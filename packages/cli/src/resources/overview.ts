@@ -3,6 +3,7 @@ import { formatAuditAction } from '@colonnade/api-client/audit-sentences';
 import { toCondensedReport } from '@colonnade/api-client/condensed-health';
 import {
   AUDIT_OUTCOME_KINDS,
+  describeAuditCoverage,
   describeHealthProblem,
   describeMissingAuditFiles,
   formatQuantity,
@@ -91,11 +92,13 @@ export const AUDIT_HEALTH_IMPACT_COMMANDS = [
       };
       const notes = session.isHumanReadable ? 'show' : undefined;
       let unverified = 0;
+      let coverage: string | undefined;
       const read = async ({ limit, cursor }: { limit: number; cursor: string | undefined }) => {
         const page = await session
           .api()
           .call('GET /audit', { query: { ...filter, notes, limit: String(limit), cursor } });
         unverified += Number(page.unverified);
+        coverage = describeAuditCoverage(page);
         if (page.complete_until !== undefined)
           session.out.note(
             `warning: the audit log is behind, so requests after ${page.complete_until} may be missing. Run "colonnade health".`,
@@ -112,6 +115,7 @@ export const AUDIT_HEALTH_IMPACT_COMMANDS = [
         read,
         session.isHumanReadable ? AUDIT_SENTENCE_COLUMNS : AUDIT_COLUMNS,
       );
+      if (coverage !== undefined) session.out.note(`warning: ${coverage}.`);
       if (unverified === 0) return EXIT.ok;
       session.out.note(
         `warning: skipped lines that do not match the hash chain: ${unverified}. Run "colonnade audit verify".`,

@@ -118,7 +118,9 @@ export const auditSearch = defineEndpoint({
      * How far back the log goes, or an empty object if it has the whole period. A log that never had the earlier records
      * says so only on its last page, because the other log may have them.
      */
-    coverage: z.strictObject({ complete_since: z.string().optional(), kept_since: z.string().optional() }).optional(),
+    coverage: z
+      .strictObject({ complete_since: z.string().optional(), kept_since: z.string().optional() })
+      .optional(),
     next: z.string().optional(),
     /**
      * The position at which to resume in the other log. If `next` is absent, this log is exhausted, but the other may

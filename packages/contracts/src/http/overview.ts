@@ -110,7 +110,7 @@ export type HealthReport = z.infer<typeof zHealthReport>;
 export const OVERVIEW_OPERATIONS = [
   defineOperation('GET /audit', {
     summary:
-      'Searches the audit log for completed requests, newest first, without their bodies. A short or empty page can still have a `next_cursor`. If the log is behind, the first page has `complete_until`, after which records may be missing. It has `missing_files` if log files were moved or deleted',
+      'Searches the audit log for completed requests, newest first, without their bodies. A short or empty page can still have a `next_cursor`. If the log is behind, the first page has `complete_until`, after which records may be missing. It has `missing_files` if log files were moved or deleted. If the period begins before the full log does, the last page has `complete_since`, and also `kept_since` if changes and reveals go back further',
     permission: 'audit:read',
     scope: 'estate',
     floor: true,
@@ -119,6 +119,8 @@ export const OVERVIEW_OPERATIONS = [
       unverified: zCount,
       complete_until: zTime.optional(),
       missing_files: zCount.optional(),
+      complete_since: zTime.optional(),
+      kept_since: zTime.optional(),
       searched_back_to: zTime.optional(),
     }),
     fields: {

@@ -1,6 +1,13 @@
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { getLogFileNames, isKeptFilePresent, type LogSegment, listLogSegments, readKeptIndex, toKeptSegment } from '@colonnade/audit-log';
+import {
+  getLogFileNames,
+  isKeptFilePresent,
+  type LogSegment,
+  listLogSegments,
+  readKeptIndex,
+  toKeptSegment,
+} from '@colonnade/audit-log';
 import { ColonnadeError, type ServiceVitals } from '@colonnade/contracts';
 import { readJournalEnd } from './journal-end.ts';
 
@@ -18,7 +25,9 @@ export async function listMissingFiles(logPath: string, sinceMs = 0): Promise<st
 async function listMissingKeptFiles(logPath: string, sinceMs: number): Promise<string[]> {
   const names = getLogFileNames(logPath);
   const stored = await readKeptIndex(names.keptIndex);
-  const missing = stored?.index?.files.filter((file) => file.end_ms >= sinceMs && !isKeptFilePresent(names, file));
+  const missing = stored?.index?.files.filter(
+    (file) => file.end_ms >= sinceMs && !isKeptFilePresent(names, file),
+  );
   // A new index may have replaced the files in the meantime.
   if (!missing?.length || (await readKeptIndex(names.keptIndex))?.digest !== stored?.digest) return [];
   return missing.map((file) => toKeptSegment(names, file).log);

@@ -1,12 +1,17 @@
 import { formatMicroTime } from '@colonnade/audit';
-import { buildKeptIndexAuditId, buildLogRemovalUri, type LogFileNames, type StretchCache } from '@colonnade/audit-log';
+import {
+  buildKeptIndexAuditId,
+  buildLogRemovalUri,
+  type LogFileNames,
+  type StretchCache,
+} from '@colonnade/audit-log';
 import type { ConsumerState } from '@colonnade/bus';
 import { type AuditEvent, type AuditGap, buildGapEvent, encodeText, zAuditEvent } from '@colonnade/contracts';
 import type { Telemetry } from '../telemetry.ts';
 import type { LogEntry } from './chunk.ts';
 import { readLostRecordRange } from './journal-end.ts';
-import { formatLegacyLine, type LogFormat } from './line-format.ts';
 import type { RemovedRange } from './kept/keeper.ts';
+import { formatLegacyLine, type LogFormat } from './line-format.ts';
 import { recoverLog } from './recover.ts';
 import { findUnreportedGap } from './unreported-gap.ts';
 import { createLogWriter, type LogWriter } from './writer.ts';

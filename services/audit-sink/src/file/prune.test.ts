@@ -35,7 +35,11 @@ test('removes a log only after the directory entry of its compressed copy is on 
   try {
     const names = getLogFileNames(path.join(dir.path, 'audit.log'));
     const retention = { maxBackups: 0, maxAgeDays: 0, compress: true };
-    await pruneRotated(names, retention, { nowMs: Date.now(), signal: new AbortController().signal, recordRemoval: async () => {} });
+    await pruneRotated(names, retention, {
+      nowMs: Date.now(),
+      signal: new AbortController().signal,
+      recordRemoval: async () => {},
+    });
   } finally {
     t.mock.restoreAll();
     syncBuiltinESMExports();

@@ -45,7 +45,9 @@ export async function pruneRotated(
 ): Promise<string[]> {
   const { nowMs, signal } = round;
   const rotated = await names.listRotated();
-  const expired = rotated.filter(({ stamp }) => hasExpired(parseRotationStamp(stamp), retention.maxAgeDays, nowMs));
+  const expired = rotated.filter(({ stamp }) =>
+    hasExpired(parseRotationStamp(stamp), retention.maxAgeDays, nowMs),
+  );
   const maxFiles = await findMaxFiles(names, retention, rotated.length, keeper);
   const surplus = rotated.slice(expired.length, Math.max(0, rotated.length - maxFiles));
   const toKeep = keeper?.options.isEnabled ? surplus : [];
@@ -103,7 +105,10 @@ async function removeWhole(
 }
 
 /** Removes the logs first, because their journals must stay until the removal has been recorded. */
-async function removeFiles(files: readonly RotatedLog[], onLogsRemoved?: () => Promise<void>): Promise<string[]> {
+async function removeFiles(
+  files: readonly RotatedLog[],
+  onLogsRemoved?: () => Promise<void>,
+): Promise<string[]> {
   const logs = files.flatMap(({ log, gz }) => [log, gz]).filter((file) => file !== undefined);
   for (const file of logs) await rm(file, { force: true });
   await onLogsRemoved?.();

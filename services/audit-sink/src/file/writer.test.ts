@@ -149,6 +149,10 @@ test("the next log, its journal and a compressed log keep an operator's permissi
   await writer.append([buildEntry(3), buildEntry(4)]);
   await writer.close();
   const retention = { maxBackups: 0, maxAgeDays: 0, compress: true };
-  await pruneRotated(names, retention, { nowMs: Date.now(), signal: new AbortController().signal, recordRemoval: async () => {} });
+  await pruneRotated(names, retention, {
+    nowMs: Date.now(),
+    signal: new AbortController().signal,
+    recordRemoval: async () => {},
+  });
   assert.deepEqual([log, names.journal, `${rotated.at(-1)}.gz`].map(readMode), [0o640, 0o644, 0o640]);
 });

@@ -65,7 +65,10 @@ async function searchBothLogs(
   );
   const [oldest] = [page.oldest, otherPage.oldest].filter((time) => time !== undefined).sort();
   // Until the other log has been searched to its end, it may turn out to have everything.
-  const coverage = chooseLongerCoverage(page.coverage, otherPage.coverage ?? (otherPage.next ? {} : undefined));
+  const coverage = chooseLongerCoverage(
+    page.coverage,
+    otherPage.coverage ?? (otherPage.next ? {} : undefined),
+  );
   return {
     ...otherPage,
     ...(coverage !== undefined && { coverage }),

@@ -1,6 +1,13 @@
 import { MAX_PILLARENV_CHARS } from '@colonnade/audit';
 import type { Bus } from '@colonnade/bus';
-import { type CallContext, ColonnadeError, describeAuditCoverage, LIMITS, remainingMs, withNewDeadline } from '@colonnade/contracts';
+import {
+  type CallContext,
+  ColonnadeError,
+  describeAuditCoverage,
+  LIMITS,
+  remainingMs,
+  withNewDeadline,
+} from '@colonnade/contracts';
 import { searchAudit } from '../audit/search.ts';
 import type { MinionKey } from '../minions/reach.ts';
 import { describeAuditGaps } from './secrets.ts';

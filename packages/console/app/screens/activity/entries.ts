@@ -1,6 +1,7 @@
 import { describeAuditAction, withoutProposalId } from '@colonnade/api-client/audit-sentences';
 import type { OperationRequest } from '@colonnade/api-client/operations';
 import type { AuditEntry, PillarView } from '@colonnade/contracts';
+import { describeAuditCoverage } from '@colonnade/contracts/audit-coverage';
 import { DAY_MS } from '@colonnade/contracts/time';
 import { isGeneratedPillarName } from '@colonnade/value/outline';
 import { callApi, isApiErrorWithStatus, type ListItem } from '../../api/client.ts';
@@ -36,6 +37,8 @@ export type ActivityPage = {
   next_cursor: string | null;
   /** How far a search of the audit log has come. */
   searchedBackTo?: string | undefined;
+  /** Says how far back the audit log goes, if the period begins before that. */
+  coverageNote?: string | undefined;
 };
 
 /**
@@ -74,6 +77,7 @@ export async function readActivityEntries(
   return {
     ...page,
     searchedBackTo: auditPage.searched_back_to,
+    coverageNote: describeAuditCoverage(auditPage, formatDateTime),
     items: [...buildWarningEntries(auditPage, at, cursor), ...page.items],
   };
 }

@@ -10,6 +10,7 @@ type SearchProgress = { searchedBackTo: string | undefined };
  */
 export function useActivitySearch(filter: EntryFilter) {
   const [progress, setProgress] = useState<SearchProgress>();
+  const [coverageNote, setCoverageNote] = useState<string>();
   const currentSearch = useRef({ isStopped: false });
   const stop = () => {
     currentSearch.current.isStopped = true;
@@ -21,14 +22,16 @@ export function useActivitySearch(filter: EntryFilter) {
     currentSearch.current = search;
     setProgress(undefined);
     try {
-      return await searchActivityEntries(filter, cursor, signal, (searchedBackTo) => {
+      const page = await searchActivityEntries(filter, cursor, signal, (searchedBackTo) => {
         if (!search.isStopped)
           setProgress((previous) => ({ searchedBackTo: searchedBackTo ?? previous?.searchedBackTo }));
         return !search.isStopped;
       });
+      if (currentSearch.current === search) setCoverageNote(page.coverageNote);
+      return page;
     } finally {
       if (currentSearch.current === search) setProgress(undefined);
     }
   }, Object.values(filter));
-  return { loaded, progress, stop };
+  return { loaded, progress, stop, coverageNote };
 }

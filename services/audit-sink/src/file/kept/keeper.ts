@@ -22,7 +22,12 @@ export type KeeperOptions = KeptLimits & {
 };
 
 /** A range of sequence numbers that is being removed. `keptFrom` is the chain's head after it. */
-export type RemovedRange = { from: number; to: number; keptFrom: string; keptIndexDigest?: string | undefined };
+export type RemovedRange = {
+  from: number;
+  to: number;
+  keptFrom: string;
+  keptIndexDigest?: string | undefined;
+};
 
 export type PruneRound = {
   /** Undefined while the date is in doubt, so that nothing is removed by age. */
@@ -76,7 +81,8 @@ export function createRecordKeeper(logPath: string, options: KeeperOptions) {
       await folder.read();
       return folder.getRecordedDigest();
     },
-    countBytes: async () => (await folder.read()).index?.files.reduce((sum, { bytes }) => sum + bytes, 0) ?? 0,
+    countBytes: async () =>
+      (await folder.read()).index?.files.reduce((sum, { bytes }) => sum + bytes, 0) ?? 0,
     /** Applies the limits to the records that are already kept. */
     trim: ({ nowMs, signal, recordRemoval }: PruneRound) =>
       update(async (state, index) => {

@@ -1,6 +1,6 @@
 // Carries out a plan. Kept files never change, so this writes new ones and leaves the old ones to their index.
 import { isKeptFileIntact, type KeptFile, type LogFileNames, toKeptSegment } from '@colonnade/audit-log';
-import { type KeptLimits, type KeptPlan, type Part, type PlannedPart, planKeptFiles } from './plan.ts';
+import { type KeptLimits, type KeptPlan, type Origin, type Part, type PlannedPart, planKeptFiles } from './plan.ts';
 import { type KeptRecord, type LatestSizes, measureRecord, readRecords, sumSizes } from './records.ts';
 import { writeKeptFile } from './write-file.ts';
 
@@ -74,10 +74,10 @@ function findUnchangedFile([first, ...rest]: readonly PlannedPart<ReadablePart>[
   return rest.length === 0 && first?.dropped.size === 0 ? first.part.file : undefined;
 }
 
-function joinOrigins(group: readonly PlannedPart<Part>[]): Part['origin'] {
-  return group
-    .map(({ part }) => part.origin)
-    .reduce((first, { to_seq, end_ms }) => ({ ...first, to_seq, end_ms }));
+function joinOrigins(group: readonly PlannedPart<Part>[]): Origin {
+  const origins = group.map(({ part }) => part.origin);
+  const { to_seq, end_ms } = origins.at(-1) as Origin;
+  return { ...(origins[0] as Origin), to_seq, end_ms };
 }
 
 async function* readGroup(group: readonly PlannedPart<ReadablePart>[], signal: AbortSignal) {

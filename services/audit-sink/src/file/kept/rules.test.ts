@@ -57,7 +57,8 @@ const CASES: [expected: string, request: string, more?: object][] = [
 ];
 
 test('changes and reveals are kept, repeated reads only once, and routine traffic not at all', () => {
-  const describeCase = (outcome: string, request: string, more = {}) => `${request} ${JSON.stringify(more)}: ${outcome}`;
+  const describeCase = (outcome: string, request: string, more = {}) =>
+    `${request} ${JSON.stringify(more)}: ${outcome}`;
   assert.deepEqual(
     CASES.map(([, request, more]) => describeCase(classify(request, more), request, more)),
     CASES.map(([expected, request, more]) => describeCase(expected, request, more)),

@@ -4,6 +4,7 @@ import {
   getEventCluster,
   isFinalEvent,
   isRecurringWrite,
+  isWorkloadRead,
   type ParsedEvent,
   summarizeEvent,
 } from '@colonnade/audit-log';
@@ -38,6 +39,7 @@ export function findKeepRule(event: ParsedEvent): KeepRule | undefined {
       ? keepLatest(resource, entry.namespace, entry.name, entry.uid, annotations[LOOKUP_ANNOTATION])
       : undefined;
   if ((status >= 400 && status < 500) || annotations[DRY_RUN_ANNOTATION]) return undefined;
+  if (cluster === undefined && isWorkloadRead(event)) return keepLatest(resource, user, entry.uid);
   if (!isChangeOrReveal(event, entry, cluster !== undefined)) return undefined;
   if (isFinalEvent(event) && status > 0 && status < 400) return {};
   // A request that failed or never finished may still have taken effect, but clients repeat those during an outage.

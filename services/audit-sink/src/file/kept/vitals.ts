@@ -15,7 +15,8 @@ export async function readKeptVitals(
   const { isEnabled, maxBytes } = keeper.options;
   const failure = keeper.getFailure();
   if (maxBytes === 0 || (!isEnabled && index === undefined)) return {};
-  const sum = (field: 'bytes' | 'latest_bytes') => index?.files.reduce((total, file) => total + file[field], 0) ?? 0;
+  const sum = (field: 'bytes' | 'latest_bytes') =>
+    index?.files.reduce((total, file) => total + file[field], 0) ?? 0;
   const shares = getShares(maxBytes);
   const toPercent = (bytes: number, share: number) => Math.floor((100 * bytes) / share);
   return {
