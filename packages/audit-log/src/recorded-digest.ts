@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import {
   isUnreadableFileError,
   type LogSegment,
@@ -28,7 +29,15 @@ export async function findRecordedKeptDigest(
   logPath: string,
   hasIndex: boolean,
 ): Promise<string | undefined> {
-  const segments = await listLogSegments(logPath);
+  for (;;) {
+    const segments = await listLogSegments(logPath);
+    const digest = await searchSegments(segments, hasIndex);
+    // Files are read by name, so a rotation may have hidden the newest record and made an earlier one look current.
+    if (isDeepStrictEqual(await listLogSegments(logPath), segments)) return digest;
+  }
+}
+
+async function searchSegments(segments: readonly LogSegment[], hasIndex: boolean) {
   const [oldest] = segments.flatMap(({ journal }) => journal ?? []);
   try {
     const header = oldest === undefined ? undefined : await readJournalHeader(oldest);
@@ -46,9 +55,7 @@ export async function findRecordedKeptDigest(
     return isWhole ? '' : undefined;
   } catch (error) {
     if (!isUnreadableFileError(error)) throw error;
-    // If the writer has rotated or compressed a file in the meantime, the answer is still there.
-    const hasMoved = JSON.stringify(await listLogSegments(logPath)) !== JSON.stringify(segments);
-    return hasMoved ? findRecordedKeptDigest(logPath, hasIndex) : undefined;
+    return undefined;
   }
 }
 
