@@ -20,7 +20,7 @@ import type { LogWriter } from './writer.ts';
 /** Background maintenance of the log. Jobs call `anchor` and `prune`. */
 export type Housekeeping = {
   /** Called once the log is open and this process holds its lock. */
-  onOpened(writer: Pick<LogWriter, 'getPoint' | 'append'>): void;
+  onOpened(writer: Pick<LogWriter, 'getPoint' | 'append' | 'sync'>): void;
   onRotated(file: string): void;
   /**
    * Stores the head of the chain in NATS, where the log's host cannot change it.
@@ -57,16 +57,18 @@ export function createHousekeeping(options: {
   dateGuard: DateGuard | undefined;
 }): Housekeeping {
   const { bus, names, retention, keeper, telemetry, logName, format, runExclusive } = options;
-  let writer: Pick<LogWriter, 'getPoint' | 'append'> | undefined;
+  let writer: Pick<LogWriter, 'getPoint' | 'append' | 'sync'> | undefined;
   let anchoredHead = '';
   let needsDraftCleanup = false;
 
   const recordRemoval = async (removal: RemovedRange) => {
     const currentWriter = writer;
     if (currentWriter === undefined) throw new ColonnadeError('unavailable', 'the log is not open');
-    await runExclusive(() =>
-      currentWriter.append([buildRemovalEntry(removal, currentWriter.getPoint(), format)]),
-    );
+    await runExclusive(async () => {
+      await currentWriter.append([buildRemovalEntry(removal, currentWriter.getPoint(), format)]);
+      // If the new index survived a power failure and this record didn't, that would look like tampering.
+      if (removal.keptIndexDigest !== undefined) await currentWriter.sync();
+    });
   };
   return {
     onOpened(newWriter) {

@@ -40,6 +40,8 @@ export type LogWriter = {
    * the rest.
    */
   append(entries: LogEntry[]): Promise<void>;
+  /** Syncs what has been appended to the current file, even if `sync` is off. */
+  sync(): Promise<void>;
   /** Starts a new file at the given stream position, for when the stream's sequence numbers have been reset. */
   startOver(point: Omit<ChainPoint, 'head'>): Promise<void>;
   /** Records the lines that were lost from a log that was truncated or missing at startup. */
@@ -79,6 +81,10 @@ export function createLogWriter(openFiles: OpenLogAndJournal, options: LogWriter
   return {
     getPoint: () => state.files.point,
     append,
+    async sync() {
+      await state.files.log.datasync();
+      await state.files.journal.datasync();
+    },
     reopen: () => reopen(state, options),
     startOver: (point) => rotate(state, options, { ...point, head: state.files.point.head }),
     async recordLoss() {
