@@ -144,7 +144,12 @@ async function readSource(
   signal: AbortSignal,
 ): Promise<ReadablePart | undefined> {
   if (log === undefined) return undefined;
-  const { isComplete, ...selection } = await selectRecords({ name: stamp, log, journal }, next, signal);
+  const segment = { name: stamp, log, journal };
+  const {
+    isComplete,
+    lastHead = journalEnd.header.head,
+    ...selection
+  } = await selectRecords(segment, next, signal);
   const { stream, seq, head, storedAtNs } = toChainPoint(journalEnd);
   // A file that was rewritten along with its journal no longer leads to the next one.
   const nextHeader = next?.journal === undefined ? undefined : await readJournalHeader(next.journal);
@@ -154,7 +159,7 @@ async function readSource(
     to_seq: seq,
     rotated_ms: parseRotationStamp(stamp),
     end_ms: toMs(storedAtNs),
-    is_proven: isComplete && nextHeader?.head === head,
+    is_proven: isComplete && lastHead === head && nextHeader?.head === head,
   };
   return { ...selection, origin };
 }

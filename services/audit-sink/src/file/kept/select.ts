@@ -16,6 +16,8 @@ export type Selection = {
   latest: LatestSizes;
   /** Whether every line could be read, matched the journal and was an event. */
   isComplete: boolean;
+  /** The chain's head after the last verified line. Reading ends without notice at a damaged journal record. */
+  lastHead: string | undefined;
   read(): AsyncGenerator<KeptRecord>;
 };
 
@@ -33,6 +35,7 @@ export async function selectRecords(
   const finished: Candidate[] = [];
   const unfinished = new Map<string, Candidate>();
   let isComplete = true;
+  let lastHead: string | undefined;
   let count = 0;
   const markIncomplete = () => {
     isComplete = false;
@@ -41,6 +44,7 @@ export async function selectRecords(
   for await (const { record, bytes } of stopAtDamage(lines, markIncomplete)) {
     signal.throwIfAborted();
     const number = count++;
+    lastHead = record.head;
     const parsed = parseAuditEvent(bytes);
     if (!parsed.ok) markIncomplete();
     if (!parsed.ok || (record.kind === 'g' && parseLogRemovalChainHead(parsed.text))) continue;
@@ -58,7 +62,7 @@ export async function selectRecords(
     const records = readRecords(segment, (number) => numbers.has(number));
     return isComplete ? records : stopAtDamage(records, () => {});
   };
-  return { ...sizes, isComplete, read };
+  return { ...sizes, isComplete, lastHead, read };
 }
 
 function getRequestKey({ auditID, requestURI }: ParsedEvent): string {
