@@ -129,9 +129,11 @@ export async function readLogLayout(logPath: string) {
   return {
     index,
     kept: (index?.files ?? [])
-      .filter((file) => isKeptFilePresent(names, file))
-      .map((file) => toKeptSegment(names, file)),
-    full: segments.filter(({ name }) => name !== copiedName),
+      .map((file) => toKeptSegment(names, file))
+      .filter(({ log }) => existsSync(log))
+      .map((segment) => ({ ...segment, journal: existsSync(segment.journal) ? segment.journal : undefined })),
+    // Searches don't verify the index, so it may hide only the file that is next to be removed.
+    full: segments.slice(segments[0]?.name === copiedName ? 1 : 0),
   };
 }
 

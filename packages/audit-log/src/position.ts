@@ -2,7 +2,7 @@
 import { stat } from 'node:fs/promises';
 import type { StreamPosition } from '@colonnade/contracts';
 import { listReadableLogSegments, readRawLines, tryParseHeader } from './files.ts';
-import { type JournalRecord, parseRecord } from './journal.ts';
+import { formatRecord, type JournalRecord, parseRecord } from './journal.ts';
 
 /** Clocks differ between hosts, so a record may appear to have been stored up to this long before its timestamp. */
 export const CLOCK_SKEW_MS = 300_000;
@@ -89,7 +89,9 @@ async function findRecordOffset(
     await bisect(journal, (candidate) => candidate.seq < seq),
   )) {
     if (record.seq !== seq || record.storedAtNs !== storedAtNs) break;
-    if (remaining === 0 || record.kind !== 'p') return record.offset;
+    if (remaining === 0) return record.offset;
+    // This file has only some of the message's lines, and any of them may precede the position.
+    if (record.kind !== 'p') return record.offset + formatRecord(record).length;
     remaining -= 1;
   }
   return undefined;
