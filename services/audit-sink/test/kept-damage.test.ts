@@ -4,11 +4,12 @@ import fs, { appendFile, cp, readdir, readFile, rm, statfs, writeFile } from 'no
 import { syncBuiltinESMExports } from 'node:module';
 import path from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { formatKeptIndex, readKeptIndex, verifyLog } from '@colonnade/audit-log';
+import { findEvents, formatKeptIndex, readKeptIndex, readLogCoverage, verifyLog } from '@colonnade/audit-log';
 import { mountSmallDisk, skipWithoutMount } from '@colonnade/test-support/small-disk';
 import { tempDir } from '@colonnade/test-support/temp';
+import { createHousekeeping } from '../src/file/housekeeping.ts';
 import { listMissingFiles } from '../src/file/missing-files.ts';
-import { change, findIds, lookup, openPrunedLog, type PrunedLog, publish } from './pruned-log.ts';
+import { change, findIds, lookup, openPrunedLog, type PrunedLog, publish, seqToTime } from './pruned-log.ts';
 
 const replaceIn = async (file: string, text: string, replacement: string) =>
   writeFile(file, (await readFile(file, 'utf8')).replace(text, replacement));
@@ -133,6 +134,80 @@ test('records that are copied from a changed file are not vouched for', async ()
     unprovenLines: 1,
     tamperedMs: undefined,
   });
+});
+
+test('a file whose journal is damaged is not claimed to be kept in full', async () => {
+  await using dir = await tempDir('kept');
+  await using log = await openPrunedLog(dir.path);
+  await log.rotateThrough([change('c1'), change('c2'), change('c3')]);
+  await replaceIn((await log.names.listRotated())[0]?.journal ?? '', '\ne 2 ', '\n? 2 ');
+  await log.rotateThrough([change('c4')], []);
+  assert.equal((await verifyLog(log.file, [])).kept?.unprovenLines, 1);
+  assert.equal((await readLogCoverage(log.file)).coverage.kept_since, seqToTime(3));
+});
+
+test('a rotation just after a restart is not mistaken for tampering', async (t) => {
+  await using dir = await tempDir('kept');
+  await using log = await openPrunedLog(dir.path);
+  await log.rotateThrough([change('c1')], [change('c2')], [change('c3')]);
+  log.keeper.forget();
+  const original = fs.readdir;
+  const listThenRotate = async (folder: string) => {
+    const entries = await original(folder);
+    t.mock.restoreAll();
+    syncBuiltinESMExports();
+    await log.addFile(change('c4'));
+    return entries;
+  };
+  t.mock.method(fs, 'readdir', listThenRotate);
+  syncBuiltinESMExports();
+  await log.keeper.readRecordedDigest();
+  await log.prune();
+  const { fault, kept } = await verifyLog(log.file, []);
+  assert.deepEqual([fault, kept], [undefined, { lines: 3, unprovenLines: 0, tamperedMs: undefined }]);
+});
+
+test('the record that vouches for a new index is synced before the index is, even with AUDIT_LOG_FSYNC=never', async (t) => {
+  await using dir = await tempDir('kept');
+  await using log = await openPrunedLog(dir.path);
+  await log.addFile(change('c1'));
+  await log.addFile(change('c2'));
+  const indexAtSync: unknown[] = [];
+  t.mock.method(log.writer, 'sync', async () => indexAtSync.push(await readKeptIndex(log.names.keptIndex)));
+  const housekeeping = createHousekeeping({
+    names: log.names,
+    keeper: log.keeper,
+    retention: { maxBackups: 1, maxAgeDays: 0, compress: false },
+    format: 'json',
+    telemetry: { filesRemoved() {} },
+    runExclusive: (work: () => unknown) => work(),
+    isLocked: () => true,
+    wakePruning() {},
+  } as unknown as Parameters<typeof createHousekeeping>[0]);
+  housekeeping.onOpened(log.writer);
+  await housekeeping.prune(new AbortController().signal);
+  assert.deepEqual(indexAtSync, [undefined]);
+});
+
+test('a search reports a kept file that has lost its journal', async () => {
+  await using dir = await tempDir('kept');
+  await using log = await openPrunedLog(dir.path);
+  await log.rotateThrough([change('c1')], []);
+  const [{ name = '', journal = '' } = {}] = await log.listKept();
+  await rm(journal);
+  const skipped: string[] = [];
+  await Array.fromAsync(findEvents(log.file, {}, { onSkipped: ({ file }) => skipped.push(file) }));
+  assert.deepEqual(skipped, [name]);
+});
+
+test('an edited index cannot hide a newer file from a search', async () => {
+  await using dir = await tempDir('kept');
+  await using log = await openPrunedLog(dir.path, { maxBackups: 2 });
+  await log.rotateThrough([change('c1')], [change('c2')], [change('c3')]);
+  const stamp = (await log.names.listRotated()).at(-1)?.stamp ?? '';
+  const copiedStamp = (await readKeptIndex(log.names.keptIndex))?.index?.source?.stamp ?? '';
+  await replaceIn(log.names.keptIndex, `"${copiedStamp}"`, `"${stamp}"`);
+  assert.deepEqual(await findIds(log.file), ['c1', 'c2', 'c3']);
 });
 
 test('on a full disk, a file stays until its changes are kept', { skip: skipWithoutMount() }, async () => {

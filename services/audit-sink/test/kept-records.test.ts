@@ -86,6 +86,21 @@ test('a search continues where it was after its kept file has been rewritten', a
   );
 });
 
+test('a search that stopped within a message misses nothing after part of that message was kept', async () => {
+  await using dir = await tempDir('kept');
+  await using log = await openPrunedLog(dir.path);
+  await log.rotateThrough([[publish('p1'), change('c1'), publish('p2')]]);
+  const request = { limit: 1, with_position: true } as const;
+  const { position } = await searchLog(log.file, request, 60_000);
+  await log.rotateThrough([]);
+  const after = formatAuditCursor({ log: 'first', isLastLog: false, position });
+  const { items } = await searchLog(log.file, { ...request, limit: 5, after }, 60_000);
+  assert.deepEqual(
+    items.map(({ audit_id }) => audit_id),
+    ['c1'],
+  );
+});
+
 test('kept records are deleted at the configured age, but not while the date is in doubt', async (t) => {
   await using dir = await tempDir('kept');
   await using log = await openPrunedLog(dir.path, { maxAgeDays: 30 });

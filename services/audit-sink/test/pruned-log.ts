@@ -58,6 +58,7 @@ export async function openPrunedLog(dir: string, overrides: Partial<KeeperOption
     file,
     names,
     keeper,
+    writer,
     recordRemoval,
     /** Writes a file and rotates it. A nested array becomes a single message. */
     async addFile(...messages: (AuditEvent | AuditEvent[])[]) {
