@@ -58,7 +58,7 @@ test('a reveal and a lookup outlive 100 files of events, and every search says h
   await waitFor('a lookup', async () => (await lookUp()).ok, { limitMs: 60_000 });
   const listBefore = await waitFor('the log', async () => {
     const result = await colonnade('audit', 'list', ...SEARCH);
-    return result.stderr === '' && result.stdout.includes('bob') && result;
+    return result.stderr === '' && result.stdout.includes('bob') ? result : undefined;
   });
   const findBefore = await colonnade('audit', 'find', '--table', ...SEARCH);
   assert.equal(findBefore.stderr, '');

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Vitals } from '@colonnade/contracts';
-import type { BusEvidence } from '../evidence.ts';
+import type { HealthEvidence } from '../evidence.ts';
 import { keptAuditRecordsCheck } from './kept-audit-records.ts';
 
 const HEALTHY = {
@@ -14,7 +14,7 @@ const HEALTHY = {
 
 async function getWarning(changes: Partial<NonNullable<Vitals['audit_kept']>>): Promise<string> {
   const vitals = [{ service: 'audit-sink', host: 'a', audit_kept: { ...HEALTHY, ...changes } }];
-  const findings = await keptAuditRecordsCheck.run({ vitals } as unknown as BusEvidence);
+  const findings = await keptAuditRecordsCheck.run({ vitals } as unknown as HealthEvidence);
   return findings?.map(({ warning }) => warning).join('\n') ?? '';
 }
 

@@ -19,7 +19,7 @@ export function measureRecord(line: Uint8Array): number {
 }
 
 export function sumSizes(sizes: LatestSizes): number {
-  return sizes.values().reduce((sum, size) => sum + size, 0);
+  return [...sizes.values()].reduce((sum, size) => sum + size, 0);
 }
 
 /**
