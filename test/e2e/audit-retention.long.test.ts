@@ -51,7 +51,12 @@ test('a reveal and a lookup outlive 100 files of events, and every search says h
   const { pid } = await post('/pillars', secret);
   const { token } = await post('/tokens', { sub: 'bob', roles: ['admin'] });
   await post(`/pillars/${pid}/reveal`, undefined, createApiClient(world.stack.api.url, token));
-  await post('/pillars', { ...secret, name: 'colonnade_secret/db', hidden: true });
+  await post('/pillars', {
+    tgt_type: 'root',
+    name: 'colonnade_secret/db',
+    outline: { '!secret': 'x' },
+    hidden: true,
+  });
   const bridge = world.bridge(await world.addMaster('salt'));
   await createEstateWriter(world.api).minion('salt', 'web1', []);
   const lookUp = () => bridge.requestPillar({ minionId: 'web1', pillarenv: 'base', secret: 'db' });

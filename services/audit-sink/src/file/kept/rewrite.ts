@@ -1,6 +1,13 @@
 // Carries out a plan. Kept files never change, so this writes new ones and leaves the old ones to their index.
 import { isKeptFileIntact, type KeptFile, type LogFileNames, toKeptSegment } from '@colonnade/audit-log';
-import { type KeptLimits, type KeptPlan, type Origin, type Part, type PlannedPart, planKeptFiles } from './plan.ts';
+import {
+  type KeptLimits,
+  type KeptPlan,
+  type Origin,
+  type Part,
+  type PlannedPart,
+  planKeptFiles,
+} from './plan.ts';
 import { type KeptRecord, type LatestSizes, measureRecord, readRecords, sumSizes } from './records.ts';
 import { writeKeptFile } from './write-file.ts';
 
