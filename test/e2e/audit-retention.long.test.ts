@@ -51,14 +51,19 @@ test('a reveal and a lookup outlive 100 files of events, and every search says h
   const { pid } = await post('/pillars', secret);
   const { token } = await post('/tokens', { sub: 'bob', roles: ['admin'] });
   await post(`/pillars/${pid}/reveal`, undefined, createApiClient(world.stack.api.url, token));
-  await post('/pillars', { ...secret, name: 'colonnade_secret/db', hidden: true });
+  await post('/pillars', {
+    tgt_type: 'root',
+    name: 'colonnade_secret/db',
+    outline: { '!secret': 'x' },
+    hidden: true,
+  });
   const bridge = world.bridge(await world.addMaster('salt'));
   await createEstateWriter(world.api).minion('salt', 'web1', []);
   const lookUp = () => bridge.requestPillar({ minionId: 'web1', pillarenv: 'base', secret: 'db' });
   await waitFor('a lookup', async () => (await lookUp()).ok, { limitMs: 60_000 });
   const listBefore = await waitFor('the log', async () => {
     const result = await colonnade('audit', 'list', ...SEARCH);
-    return result.stderr === '' && result.stdout.includes('bob') && result;
+    return result.stderr === '' && result.stdout.includes('bob') ? result : undefined;
   });
   const findBefore = await colonnade('audit', 'find', '--table', ...SEARCH);
   assert.equal(findBefore.stderr, '');
