@@ -1,6 +1,8 @@
+export { readLogCoverage } from './coverage.ts';
 export {
   getLogFileNames,
   getNextRotationStamp,
+  isUnreadableFileError,
   type LogFileNames,
   type LogSegment,
   listLogSegments,
@@ -8,12 +10,14 @@ export {
   openJournal,
   parseRotationStamp,
   type RotatedLog,
+  readJournalHeader,
   readRawLines,
 } from './files.ts';
 export { applyLevelFilter, createPolicyFilter, type EventLevelFilter, toAuditAttributes } from './filter.ts';
-export { type AuditLogQuery, createEventMatcher, type FindEventsOptions, findEvents } from './find.ts';
+export { type FindEventsOptions, findEvents } from './find.ts';
 export { type FollowOptions, followLog } from './follow.ts';
 export {
+  buildKeptIndexAuditId,
   buildLogRemovalUri,
   CHAIN_START,
   type ChainedFields,
@@ -27,6 +31,18 @@ export {
   parseLogRemovalChainHead,
   parseRecord,
 } from './journal.ts';
+export {
+  computeKeptFileDigest,
+  formatKeptIndex,
+  isKeptFileIntact,
+  isKeptFilePresent,
+  KEPT_FILE_PATTERN,
+  KEPT_FORMAT,
+  type KeptFile,
+  type KeptIndex,
+  readKeptIndex,
+  toKeptSegment,
+} from './kept-index.ts';
 export { buildLatestTimesCache } from './latest-times.ts';
 export { findNewestEvents } from './newest-first.ts';
 export {
@@ -37,13 +53,22 @@ export {
   sliceEventListItems,
 } from './parse-message.ts';
 export { readLastStoredMs } from './position.ts';
-export { isRecurringWrite } from './recurring.ts';
+export { type AuditLogQuery, buildQueryNeedles, createEventMatcher } from './query.ts';
+export { findRecordedKeptDigest } from './recorded-digest.ts';
+export {
+  canSkipRecurringWrites,
+  isRecurringWrite,
+  isRoutineOrRecurring,
+  isWorkloadRead,
+} from './recurring.ts';
+export { findRenamedPillars, type RenameCache } from './renames.ts';
 export {
   appendStretch,
   cacheStretches,
   getEventTimestamp,
   type RoutineStretch,
   type StretchCache,
+  selectRecurringStretches,
 } from './routine-stretches.ts';
 export {
   canSkipRoutineEvents,
@@ -51,6 +76,7 @@ export {
   getEventNotes,
   getEventOutcome,
   getEventPillarenv,
+  getPillarId,
   getRevealDetails,
   isFinalEvent,
   isRoutineEvent,
@@ -58,5 +84,5 @@ export {
 } from './summarize.ts';
 export type { ChainPoint, ChainViolation, LogVerificationResult, SequenceAndTime } from './verification.ts';
 export type { SequenceRange, SkippedLines } from './verified-lines.ts';
-export { compareWithJournal, findMissingSequences } from './verified-lines.ts';
+export { compareWithJournal, findMissingSequences, readVerifiedLines } from './verified-lines.ts';
 export { verifyLog } from './verify.ts';

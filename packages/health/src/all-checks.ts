@@ -21,6 +21,7 @@ import { ignoredPillarRefreshesCheck } from './checks/ignored-refreshes.ts';
 import { inboxesCheck } from './checks/inboxes.ts';
 import { installationCheck, replacedInboxesCheck, unreadableSecretsCheck } from './checks/installation.ts';
 import { issuersCheck } from './checks/issuers.ts';
+import { keptAuditRecordsCheck } from './checks/kept-audit-records.ts';
 import { legacyMergeFailuresCheck } from './checks/legacy-merge-failures.ts';
 import { limitUsageCheck } from './checks/limits.ts';
 import { lockedOutMastersCheck } from './checks/locked-out-masters.ts';
@@ -137,6 +138,7 @@ export const ALL_CHECKS: readonly HealthCheck[] = [
   subscriberBacklogCheck,
   limitUsageCheck,
   auditRetentionCheck,
+  keptAuditRecordsCheck,
   generatedValuesCheck,
   incompletelyExportedMinionsCheck,
 ];

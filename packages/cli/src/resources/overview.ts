@@ -3,6 +3,7 @@ import { formatAuditAction } from '@colonnade/api-client/audit-sentences';
 import { toCondensedReport } from '@colonnade/api-client/condensed-health';
 import {
   AUDIT_OUTCOME_KINDS,
+  describeAuditCoverage,
   describeHealthProblem,
   describeMissingAuditFiles,
   formatQuantity,
@@ -15,7 +16,7 @@ import {
 import { defineApiCommand } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { EXIT } from '../errors.ts';
-import { QUERY_OPTIONS } from '../host/audit-log.ts';
+import { parseTokenIdOption, QUERY_OPTIONS } from '../host/audit-log.ts';
 import type { Session } from '../session.ts';
 import { parseTimeOption, TIME_RANGE_OPTIONS } from '../terminal/option-values.ts';
 import {
@@ -63,7 +64,7 @@ export const AUDIT_HEALTH_IMPACT_COMMANDS = [
     path: 'audit list',
     summary: 'list completed requests from the audit log over HTTP, newest first',
     details:
-      'Requires the admin or auditor role, but no access to the log file. Use "audit find" to see full records. Exits with code 8 if any lines were skipped because they do not match the hash chain.',
+      'Requires the admin or auditor role, but no access to the log file. Use "audit find" to see full records. --name follows a pillar across renames. Exits with code 8 if it came across lines that do not match the hash chain, but only "audit verify" checks every line.',
     options: {
       ...QUERY_OPTIONS,
       kind: {
@@ -79,6 +80,7 @@ export const AUDIT_HEALTH_IMPACT_COMMANDS = [
       const { user, verb, resource, namespace, name, cluster, kind, 'audit-id': audit_id } = options;
       const filter = {
         user,
+        token_id: parseTokenIdOption(options['token-id']),
         verb,
         resource,
         namespace,
@@ -90,11 +92,13 @@ export const AUDIT_HEALTH_IMPACT_COMMANDS = [
       };
       const notes = session.isHumanReadable ? 'show' : undefined;
       let unverified = 0;
+      let coverage: string | undefined;
       const read = async ({ limit, cursor }: { limit: number; cursor: string | undefined }) => {
         const page = await session
           .api()
           .call('GET /audit', { query: { ...filter, notes, limit: String(limit), cursor } });
         unverified += Number(page.unverified);
+        coverage = describeAuditCoverage(page);
         if (page.complete_until !== undefined)
           session.out.note(
             `warning: the audit log is behind, so requests after ${page.complete_until} may be missing. Run "colonnade health".`,
@@ -111,6 +115,7 @@ export const AUDIT_HEALTH_IMPACT_COMMANDS = [
         read,
         session.isHumanReadable ? AUDIT_SENTENCE_COLUMNS : AUDIT_COLUMNS,
       );
+      if (coverage !== undefined) session.out.note(`warning: ${coverage}.`);
       if (unverified === 0) return EXIT.ok;
       session.out.note(
         `warning: skipped lines that do not match the hash chain: ${unverified}. Run "colonnade audit verify".`,

@@ -12,6 +12,7 @@ const zText = z.string().min(1, 'is empty').max(512, 'is longer than 512 charact
 /** An omitted field matches every record. */
 export const zAuditFilter = z.strictObject({
   user: zText.optional(),
+  token_id: zText.optional(),
   verb: zText.optional(),
   resource: zText.optional(),
   namespace: zText.optional(),
@@ -93,6 +94,8 @@ export const auditSearch = defineEndpoint({
     with_reach: z.boolean().optional(),
     /** Also return `missing_files`. */
     with_missing: z.boolean().optional(),
+    /** Also return `coverage`. */
+    with_coverage: z.boolean().optional(),
   }),
   response: z.strictObject({
     items: z.array(
@@ -111,6 +114,13 @@ export const auditSearch = defineEndpoint({
     complete_until: z.string().optional(),
     /** The number of log files that could not be searched, because they were moved or deleted. */
     missing_files: int({ min: 1 }).optional(),
+    /**
+     * How far back the log goes, or an empty object if it has the whole period. A log that never had the earlier records
+     * says so only on its last page, because the other log may have them.
+     */
+    coverage: z
+      .strictObject({ complete_since: z.string().optional(), kept_since: z.string().optional() })
+      .optional(),
     next: z.string().optional(),
     /**
      * The position at which to resume in the other log. If `next` is absent, this log is exhausted, but the other may

@@ -110,7 +110,7 @@ export type HealthReport = z.infer<typeof zHealthReport>;
 export const OVERVIEW_OPERATIONS = [
   defineOperation('GET /audit', {
     summary:
-      'Searches the audit log for completed requests, newest first, without their bodies. A short or empty page can still have a `next_cursor`. If the log is behind, the first page has `complete_until`, after which records may be missing. It has `missing_files` if log files were moved or deleted',
+      'Searches the audit log for completed requests, newest first, without their bodies. A short or empty page can still have a `next_cursor`. If the log is behind, the first page has `complete_until`, after which records may be missing. It has `missing_files` if log files were moved or deleted. If the period begins before the full log does, the last page has `complete_since`, and also `kept_since` if changes and reveals go back further',
     permission: 'audit:read',
     scope: 'estate',
     floor: true,
@@ -119,20 +119,25 @@ export const OVERVIEW_OPERATIONS = [
       unverified: zCount,
       complete_until: zTime.optional(),
       missing_files: zCount.optional(),
+      complete_since: zTime.optional(),
+      kept_since: zTime.optional(),
+      searched_back_to: zTime.optional(),
     }),
     fields: {
       user: 'Only requests by this user.',
+      token_id: 'Only requests with this API token or sign-in, by its ID, including those that were refused.',
       verb: 'Only this verb, such as `update`.',
       resource: 'Only this kind of object, such as `pillars` or `pillars/reveal`.',
       namespace: 'Only objects in this namespace, such as `collection:web`.',
-      name: 'Only objects with this name.',
+      name: "Only objects with this name. A pillar's records from before and after a rename are included.",
       uid: "Only objects with this UID. With `resource=minions/secret`, a secret's pid finds its lookups.",
       cluster: 'Only records from this Kubernetes cluster.',
-      audit_id: 'Only the request with this Audit-ID.',
+      audit_id: 'Only the request with this Audit-ID, which may begin with `urn:uuid:`.',
       kind: 'Only requests with this outcome. `notable`: all but `read`.',
       since: 'Only requests at or after this time.',
       until: 'Only requests at or before this time.',
-      notes: '`show`: include what each write did and the reason that its caller gave.',
+      notes:
+        '`show`: include what each write did and the reason that its caller gave. A page with a `next_cursor` then also says how far the search has come, in `searched_back_to`.',
       routine:
         "`omit`: leave out the writes that programs repeat by themselves, such as unchanged inventories and a cluster's lease renewals.",
     },

@@ -5,13 +5,13 @@ import { auditAnchorSubject, ColonnadeError, encode, startCall, zAuditAnchor } f
 import type { DateGuard } from '@colonnade/service-kit/date-guard';
 import type { NextRound } from '@colonnade/service-kit/jobs';
 import type { Telemetry } from '../telemetry.ts';
+import type { RecordKeeper, RemovedRange } from './kept/keeper.ts';
 import type { LogFormat } from './line-format.ts';
 import type { LogOperationQueue } from './log-operation-queue.ts';
 import { buildRemovalEntry } from './open-log.ts';
 import {
   cacheLatestTimesPerFile,
   pruneRotated,
-  type RemovedRange,
   type RetentionOptions,
   removePartialCompressedFiles,
 } from './prune.ts';
@@ -20,7 +20,7 @@ import type { LogWriter } from './writer.ts';
 /** Background maintenance of the log. Jobs call `anchor` and `prune`. */
 export type Housekeeping = {
   /** Called once the log is open and this process holds its lock. */
-  onOpened(writer: Pick<LogWriter, 'getPoint' | 'append'>): void;
+  onOpened(writer: Pick<LogWriter, 'getPoint' | 'append' | 'sync'>): void;
   onRotated(file: string): void;
   /**
    * Stores the head of the chain in NATS, where the log's host cannot change it.
@@ -41,6 +41,7 @@ export function createHousekeeping(options: {
   bus: Pick<Bus, 'publishDurable'>;
   names: LogFileNames;
   retention: RetentionOptions;
+  keeper?: RecordKeeper | undefined;
   /** A copy stores no anchors, because its chain differs from the first log's. */
   isCopy?: boolean;
   logName: string;
@@ -55,22 +56,25 @@ export function createHousekeeping(options: {
   /** Without one, files are removed only by count. */
   dateGuard: DateGuard | undefined;
 }): Housekeeping {
-  const { bus, names, retention, telemetry, logName, format, runExclusive } = options;
-  let writer: Pick<LogWriter, 'getPoint' | 'append'> | undefined;
+  const { bus, names, retention, keeper, telemetry, logName, format, runExclusive } = options;
+  let writer: Pick<LogWriter, 'getPoint' | 'append' | 'sync'> | undefined;
   let anchoredHead = '';
   let needsDraftCleanup = false;
 
   const recordRemoval = async (removal: RemovedRange) => {
     const currentWriter = writer;
     if (currentWriter === undefined) throw new ColonnadeError('unavailable', 'the log is not open');
-    await runExclusive(() =>
-      currentWriter.append([buildRemovalEntry(removal, currentWriter.getPoint(), format)]),
-    );
+    await runExclusive(async () => {
+      await currentWriter.append([buildRemovalEntry(removal, currentWriter.getPoint(), format)]);
+      // If the new index survived a power failure and this record didn't, that would look like tampering.
+      if (removal.keptIndexDigest !== undefined) await currentWriter.sync();
+    });
   };
   return {
     onOpened(newWriter) {
       writer = newWriter;
       needsDraftCleanup = true;
+      keeper?.forget();
       options.wakePruning();
     },
     onRotated(file) {
@@ -100,7 +104,7 @@ export function createHousekeeping(options: {
         await removePartialCompressedFiles(names).catch(telemetry.pruneFailed);
       }
       const nowMs = options.dateGuard?.trustedNowMs();
-      telemetry.filesRemoved(await pruneRotated(names, retention, nowMs, signal, recordRemoval));
+      telemetry.filesRemoved(await pruneRotated(names, retention, { nowMs, signal, recordRemoval }, keeper));
       await cacheLatestTimesPerFile(names, signal);
       return nowMs === undefined ? { pauseMs: UNTRUSTED_DATE_PAUSE_MS } : undefined;
     },

@@ -6,6 +6,7 @@ import {
   getNextRotationStamp,
   type LogFileNames,
   type StretchCache,
+  selectRecurringStretches,
 } from '@colonnade/audit-log';
 import { syncFolder } from '@colonnade/service-kit/replace-file';
 import { buildChunk, countEntriesThatFit, type LogChunk, type LogEntry } from './chunk.ts';
@@ -39,6 +40,8 @@ export type LogWriter = {
    * the rest.
    */
   append(entries: LogEntry[]): Promise<void>;
+  /** Syncs what has been appended to the current file, even if `sync` is off. */
+  sync(): Promise<void>;
   /** Starts a new file at the given stream position, for when the stream's sequence numbers have been reset. */
   startOver(point: Omit<ChainPoint, 'head'>): Promise<void>;
   /** Records the lines that were lost from a log that was truncated or missing at startup. */
@@ -78,6 +81,10 @@ export function createLogWriter(openFiles: OpenLogAndJournal, options: LogWriter
   return {
     getPoint: () => state.files.point,
     append,
+    async sync() {
+      await state.files.log.datasync();
+      await state.files.journal.datasync();
+    },
     reopen: () => reopen(state, options),
     startOver: (point) => rotate(state, options, { ...point, head: state.files.point.head }),
     async recordLoss() {
@@ -177,9 +184,15 @@ async function writeChunk(
     point: chunk.point,
   };
   state.torn = false;
-  // A new log may reuse the inode of a removed one.
-  if (end === 0) stretchCache?.set(files.inode, []);
-  if (stretchCache !== undefined) cacheStretches(stretchCache, files.inode, chunk.stretches);
+  if (stretchCache === undefined) return true;
+  for (const [cache, stretches] of [
+    [stretchCache, chunk.stretches],
+    [selectRecurringStretches(stretchCache), chunk.recurringStretches],
+  ] as const) {
+    // A new log may reuse the inode of a removed one.
+    if (end === 0) cache.set(files.inode, []);
+    cacheStretches(cache, files.inode, stretches);
+  }
   return true;
 }
 
