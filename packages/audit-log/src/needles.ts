@@ -1,10 +1,9 @@
 // Looking for bytes is about fifty times as fast as parsing a line, so a search first rules out the lines that can't match.
 
-/** A line can match a search only if it contains one of these. */
+/** A line can match a search only if it contains one of these, or a `\u` escape for one of their characters. */
 export type Needles = readonly Buffer[];
 
-/** JSON can spell any character this way, so a line with such an escape has to be parsed. */
-const ASCII_ESCAPE = '\\u00';
+const ASCII_ESCAPE = Buffer.from('\\u00');
 /** JSON has other escapes for these characters, and URIs encode the characters that the second pattern matches. */
 const ESCAPABLE = /[^\x20-\x7e]|["\\/]/u;
 const URI_ESCAPABLE = /[^\w.-]/u;
@@ -38,7 +37,7 @@ function pickLongestPart(text: string, separator: RegExp, opening: string): stri
 /** Returns undefined if these alternatives can't rule out lines cheaply. */
 export function buildNeedles(alternatives: readonly string[]): Needles | undefined {
   if (alternatives.length > MAX_NEEDLES || alternatives.some(({ length }) => length < 2)) return undefined;
-  return [...alternatives, ASCII_ESCAPE].map((text) => Buffer.from(text, 'latin1'));
+  return alternatives.map((text) => Buffer.from(text, 'latin1'));
 }
 
 /** Returns the offset of a needle in each line that has one, in ascending order. A line may appear once per needle. */
@@ -61,7 +60,22 @@ export function findNeedles(bytes: Buffer, needles: Needles): number[] {
       if (at < 0) break;
     }
   }
+  for (let at = findEscape(bytes, needles, 0); at >= 0; at = findEscape(bytes, needles, at)) {
+    offsets.push(at);
+    at = bytes.indexOf(NEWLINE, at);
+    if (at < 0) break;
+  }
   return offsets.sort((a, b) => a - b);
+}
+
+/** Ignores the escapes of other characters, because Kubernetes escapes every `&` in a URI. */
+function findEscape(bytes: Buffer, needles: Needles, from: number): number {
+  for (let at = bytes.indexOf(ASCII_ESCAPE, from); at >= 0; at = bytes.indexOf(ASCII_ESCAPE, at + 1)) {
+    const digits = at + ASCII_ESCAPE.length;
+    const code = Number.parseInt(bytes.toString('latin1', digits, digits + 2), 16);
+    if (needles.some((needle) => needle.includes(code))) return at;
+  }
+  return -1;
 }
 
 function hasNeedleAt(bytes: Buffer, needle: Buffer, offset: number): boolean {
@@ -70,5 +84,5 @@ function hasNeedleAt(bytes: Buffer, needle: Buffer, offset: number): boolean {
 }
 
 export function hasNeedle(line: Buffer, needles: Needles): boolean {
-  return needles.some((needle) => line.includes(needle));
+  return needles.some((needle) => line.includes(needle)) || findEscape(line, needles, 0) >= 0;
 }
