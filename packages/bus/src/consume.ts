@@ -4,6 +4,7 @@ import type { FlowHealthRecorder } from '@colonnade/service-kit/flow';
 import { pause } from '@colonnade/service-kit/scheduling';
 import { type ConsumerInfo, jetstreamManager, type StreamInfo } from '@nats-io/jetstream';
 import type { NatsConnection } from '@nats-io/transport-node';
+import { createHeldDeliveries } from './held-deliveries.ts';
 import { isNotFound } from './not-found.ts';
 import { type Delivery, openPullReader, type PullOptions, type PullReader } from './pull.ts';
 import { fromNatsError } from './wire-error.ts';
@@ -17,6 +18,8 @@ export type MessageVerdict =
   | { kind: 'poison'; publishDeadLetter: () => Promise<void> }
   /** The message is not due yet and will be redelivered. This is not an error. */
   | { kind: 'later'; delayMs: number }
+  /** The message waits for earlier ones. It stays in memory, space permitting, and is part of the next batch. */
+  | { kind: 'hold' }
   | { kind: 'retry'; error: unknown };
 
 export const DONE_VERDICT: MessageVerdict = { kind: 'done' };
@@ -59,6 +62,8 @@ export type ConsumeOptions = {
 export const CONSUMER_BACKOFF: BackoffOptions = { firstMs: 200, maxMs: 5000, jitter: [0.5, 1] };
 export const ACK_BODY = Buffer.from('+ACK');
 const TERM = Buffer.from('+TERM');
+/** Held messages go to the handler this often, even if nothing else arrives. */
+const HELD_RECHECK_MS = 250;
 
 /**
  * Reads a durable consumer until the signal is aborted, prefetching the next batch while the current one is handled. On
@@ -79,19 +84,25 @@ export async function consume(
     options.onFailure(toColonnadeError(error), failures);
     await pause(computeBackoffMs(failures, CONSUMER_BACKOFF), signal);
   };
-  let next = prefetch(reader, options, signal);
+  const held = createHeldDeliveries(3 * consumer.ackWaitMs);
+  const pullNext = () => prefetch(reader, options, held.isEmpty() ? Infinity : HELD_RECHECK_MS, signal);
+  let next: ReturnType<typeof prefetch> | undefined;
   let confirmation: Promise<unknown> = Promise.resolve();
   while (!signal.aborted) {
-    const fetched = await next;
-    next = prefetch(reader, options, signal);
+    const fetched = await (next ?? pullNext());
+    // While messages are held, there may be no room for another batch.
+    next = held.isEmpty() ? pullNext() : undefined;
     if ('error' in fetched) {
       await reportAndBackOff(fetched.error);
       continue;
     }
-    const { batch } = fetched;
+    const { batch, obsolete } = held.mergeInto(fetched.batch);
+    // If the stream still has one of these, it is redelivered after `ackWaitMs`.
+    reader.release(obsolete);
     const startMs = performance.now();
-    batch.sort((a, b) => a.seq - b.seq);
-    const { done, error } = await handleBatch(reader, consumer, options, batch, failures, signal);
+    const { done, waiting, error } = await handleBatch(reader, consumer, options, batch, failures, signal);
+    const surplus = held.keep(waiting, done.length > 0);
+    reader.reply(surplus, buildNakBody(consumer.ackWaitMs));
     // This runs for an empty batch too, or a missing confirmation would go unnoticed.
     const confirmationError = await confirmation;
     confirmation = acknowledge(reader, consumer, options.confirm, done).catch(
@@ -103,6 +114,8 @@ export async function consume(
       failures = 0;
       if (done.length > 0) flow?.recordRecovery();
     }
+    // After this long, the server sends the messages of a crashed reader before any others.
+    if (surplus.length > 0) await pause(consumer.ackWaitMs, signal);
   }
   await confirmation;
   await next;
@@ -112,15 +125,17 @@ export async function consume(
 function prefetch(
   reader: PullReader,
   options: ConsumeOptions,
+  maxWaitMs: number,
   signal: AbortSignal,
 ): Promise<{ batch: Delivery[] } | { error: unknown }> {
-  return reader.pull(options.pull(), signal).then(
+  const limits = options.pull();
+  return reader.pull({ ...limits, waitMs: Math.min(limits.waitMs, maxWaitMs) }, signal).then(
     (batch) => ({ batch }),
     (error: unknown) => ({ error }),
   );
 }
 
-/** @returns the messages to acknowledge, and the error if part of the batch must be retried */
+/** @returns the messages to acknowledge, those to hold, and the error if part of the batch must be retried */
 async function handleBatch(
   reader: PullReader,
   consumer: ConsumerDefinition,
@@ -128,12 +143,13 @@ async function handleBatch(
   batch: readonly Delivery[],
   failures: number,
   signal: AbortSignal,
-): Promise<{ done: readonly Delivery[]; error: unknown }> {
-  if (batch.length === 0) return { done: [], error: undefined };
+): Promise<{ done: readonly Delivery[]; waiting: readonly Delivery[]; error: unknown }> {
+  if (batch.length === 0) return { done: [], waiting: [], error: undefined };
   const verdicts = await options
     .handle(batch, signal)
     .catch((error: unknown) => batch.map((): MessageVerdict => ({ kind: 'retry', error })));
   const done: Delivery[] = [];
+  const waiting: Delivery[] = [];
   let blocked: MessageVerdict | undefined;
   let firstError: unknown;
   for (const [i, delivery] of batch.entries()) {
@@ -145,6 +161,9 @@ async function handleBatch(
       // With cumulative acknowledgements, a later one covers this message too.
       if (consumer.ack === 'explicit') reader.reply([delivery], TERM);
       else done.push(delivery);
+    } else if (verdict.kind === 'hold') {
+      waiting.push(delivery);
+      if (consumer.ack === 'all') blocked = verdict;
     } else {
       if (verdict.kind === 'retry') firstError ??= verdict.error;
       const delayMs =
@@ -155,7 +174,7 @@ async function handleBatch(
       if (consumer.ack === 'all') blocked = verdict;
     }
   }
-  return { done, error: firstError };
+  return { done, waiting, error: firstError };
 }
 
 /** Turns a poison verdict into a retry if the dead letter cannot be stored. */

@@ -83,7 +83,7 @@ async function readIds(log: string): Promise<string[]> {
 test('messages redelivered out of order do not widen a hole', async () => {
   const { write, persister, written } = await prepare(0);
   for (const seqs of [[26, 27, 28], [28], [30, 31]]) {
-    assert.ok((await write(...seqs)).every((kind) => kind === 'later'));
+    assert.ok((await write(...seqs)).every((kind) => kind === 'hold'));
     assert.throws(persister.check, /^Error: records 21 to 25 are gone from the stream$/u);
   }
   assert.deepEqual(await written(), []);
@@ -103,7 +103,7 @@ test('waits for messages that may still arrive', async () => {
     ackedSeq: 20,
     stream: { created: 'made', firstSeq: 21, lastSeq: 40, messages: 20, bytes: 0, maxBytes: 1 },
   });
-  assert.deepEqual(await write(23), ['later']);
+  assert.deepEqual(await write(23), ['hold']);
   persister.check();
   assert.deepEqual(await write(21, 22, 23), ['done', 'done', 'done']);
   assert.deepEqual(await written(), ['e21', 'e22', 'e23']);

@@ -33,7 +33,8 @@ type Deps = {
 };
 
 const BACKEND_NAME = 'file';
-const HOLE_RETRY_MS = 250;
+/** Messages after a hole are held, because the server would redeliver them out of order, which makes new holes. */
+const HOLD_VERDICT: MessageVerdict = { kind: 'hold' };
 /**
  * How long to wait before treating a hole as a loss. Messages held by a dead writer would have been redelivered by
  * then.
@@ -71,8 +72,7 @@ export function createBatchWriter(options: BatchWriterOptions, deps: Deps) {
       if (lostRange.to > options.acceptGapTo) persister.setBlockingHole(lostRange);
       else await acceptGap(writer, lostRange, options, deps, signal);
     }
-    const retryLater: MessageVerdict = { kind: 'later', delayMs: HOLE_RETRY_MS };
-    return batch.map(({ seq }) => (seq >= from ? retryLater : DONE_VERDICT));
+    return batch.map(({ seq }) => (seq >= from ? HOLD_VERDICT : DONE_VERDICT));
   };
 }
 
