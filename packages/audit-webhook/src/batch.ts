@@ -2,7 +2,11 @@ import type { ParsedEvent } from '@colonnade/audit-log';
 import { truncateEvent } from './truncate.ts';
 
 /** An encoded event to send to the webhook. Callers extend this type to track where the event came from. */
-export type WebhookEvent = { bytes: Uint8Array };
+export type WebhookEvent = {
+  bytes: Uint8Array;
+  /** The event's `stageTimestamp`. */
+  time?: string;
+};
 
 export type SizeLimits = {
   truncate: boolean;
@@ -12,9 +16,6 @@ export type SizeLimits = {
 };
 
 const LEVELS_WITH_BODIES: ReadonlySet<string> = new Set(['Request', 'RequestResponse']);
-const PREFIX = Buffer.from('{"kind":"EventList","apiVersion":"audit.k8s.io/v1","metadata":{},"items":[');
-const COMMA = Buffer.from(',');
-const SUFFIX = Buffer.from(']}');
 
 /**
  * Fits an event into the size limit by dropping its bodies, as Kubernetes does.
@@ -50,15 +51,4 @@ export function splitIntoBatches<T extends WebhookEvent>(
     size += item.bytes.length;
   }
   return batch.length > 0 ? [...batches, batch] : batches;
-}
-
-/** Builds a request body: an EventList made from the events' original bytes. */
-export function buildEventListBody(items: readonly WebhookEvent[]): Buffer {
-  const chunks: Uint8Array[] = [PREFIX];
-  for (const [i, { bytes }] of items.entries()) {
-    if (i > 0) chunks.push(COMMA);
-    chunks.push(bytes);
-  }
-  chunks.push(SUFFIX);
-  return Buffer.concat(chunks);
 }

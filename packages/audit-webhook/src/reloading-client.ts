@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { ColonnadeError } from '@colonnade/contracts';
+import type { WebhookBody } from './formats.ts';
 import { readKubeconfig, type WebhookTarget } from './kubeconfig.ts';
 import { createWebhookClient, type WebhookResponse } from './webhook-client.ts';
 
@@ -9,7 +10,7 @@ import { createWebhookClient, type WebhookResponse } from './webhook-client.ts';
  */
 export type ReloadingWebhookClient = Disposable & {
   /** @param signal aborts the request, although the webhook may already have received it */
-  post(body: Uint8Array, signal?: AbortSignal): Promise<WebhookResponse>;
+  post(body: WebhookBody, signal?: AbortSignal): Promise<WebhookResponse>;
   /** Whether the file had credentials for a URL without TLS when it was first read. */
   hasCleartextCredentials: boolean;
 };

@@ -13,8 +13,9 @@ function connect(receive: Receiver) {
   const abortController = new AbortController();
   let requests = 0;
   const sendList = createEventListSender({
-    async post(body) {
-      const ids: string[] = JSON.parse(Buffer.from(body).toString()).items;
+    format: 'eventlist',
+    async post({ bytes }) {
+      const ids: string[] = JSON.parse(Buffer.from(bytes).toString()).items;
       requests += 1;
       const status = receive(ids, requests);
       if (status === 200) delivered.push(...ids);

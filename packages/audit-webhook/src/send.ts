@@ -1,6 +1,7 @@
 import { ColonnadeError, toColonnadeError } from '@colonnade/contracts';
 import { pause } from '@colonnade/service-kit/scheduling';
-import { buildEventListBody, type WebhookEvent } from './batch.ts';
+import type { WebhookEvent } from './batch.ts';
+import { buildWebhookBody, type WebhookBody, type WebhookFormat } from './formats.ts';
 import type { Throttle } from './pacing.ts';
 import { computeRetryDelayMs } from './pacing.ts';
 import type { WebhookResponse } from './webhook-client.ts';
@@ -18,12 +19,15 @@ export type EventListSender = <T extends WebhookEvent>(
 ) => Promise<SendResult<T>>;
 
 export type SendOptions = {
-  post: (body: Uint8Array) => Promise<WebhookResponse>;
+  format: WebhookFormat;
+  post: (body: WebhookBody) => Promise<WebhookResponse>;
   throttle: Throttle;
   initialBackoffMs: number;
   /** Set if the caller can send a rejected event again, so that many rejections in a row need not count as an outage. */
   trustsEmptyList?: true;
   onResponse: (status: string) => void;
+  /** Gets the start of an error's body, unless it repeats the previous one with no success in between. */
+  onErrorBody?: (status: number, excerpt: string) => void;
   onFailure: (error: ColonnadeError, attempt: number) => void;
   onSuccess: () => void;
 };
@@ -57,8 +61,17 @@ type Sender = { options: SendOptions; history: SendHistory };
 /** Creates the function that sends lists to one webhook, one list at a time. */
 export function createEventListSender(baseOptions: SendOptions): EventListSender {
   const history: SendHistory = { lastDelivered: undefined, consecutiveRejections: 0, failures: 0 };
+  let lastExcerpt: string | undefined;
   const options: SendOptions = {
     ...baseOptions,
+    onErrorBody(status, excerpt) {
+      if (excerpt !== lastExcerpt) baseOptions.onErrorBody?.(status, excerpt);
+      lastExcerpt = excerpt;
+    },
+    onSuccess() {
+      lastExcerpt = undefined;
+      baseOptions.onSuccess();
+    },
     onFailure(error, attempt) {
       history.failures += 1;
       baseOptions.onFailure(error, attempt);
@@ -155,11 +168,12 @@ async function postOnce(
 ): Promise<Attempt> {
   await options.throttle.accept(signal);
   const response = await options
-    .post(buildEventListBody(items))
+    .post(buildWebhookBody(options.format, items))
     .catch((error: unknown) => toColonnadeError(error));
   options.onResponse(response instanceof ColonnadeError ? 'none' : String(response.status));
   if (response instanceof ColonnadeError) return { error: response };
-  const { status, retryAfterMs } = response;
+  const { status, retryAfterMs, errorExcerpt } = response;
+  if (errorExcerpt) options.onErrorBody?.(status, errorExcerpt);
   if ((status >= 200 && status < 300) || REJECTION_STATUSES.has(status)) return { status };
   return { error: new ColonnadeError('unavailable', `the webhook answered ${status}`), retryAfterMs };
 }

@@ -1,14 +1,21 @@
 import http from 'node:http';
 import https from 'node:https';
 import { ColonnadeError } from '@colonnade/contracts';
+import { buildErrorExcerpt, ERROR_BODY_BYTES } from './error-excerpt.ts';
+import type { WebhookBody } from './formats.ts';
 import type { WebhookTarget } from './kubeconfig.ts';
 
-export type WebhookResponse = { status: number; retryAfterMs: number | undefined };
+export type WebhookResponse = {
+  status: number;
+  retryAfterMs: number | undefined;
+  /** The start of the body, without credentials, unless the status is a success. It may quote a record. */
+  errorExcerpt?: string;
+};
 
 /** Posts bodies to one webhook over keep-alive connections. */
 export type WebhookClient = Disposable & {
   /** @throws ColonnadeError `unavailable` if no complete response arrives */
-  post(body: Uint8Array, timeoutMs: number, signal?: AbortSignal): Promise<WebhookResponse>;
+  post(body: WebhookBody, timeoutMs: number, signal?: AbortSignal): Promise<WebhookResponse>;
 };
 
 const MAX_RETRY_AFTER_MS = 10 * 60 * 1000;
@@ -29,13 +36,14 @@ export function createWebhookClient(target: WebhookTarget): WebhookClient {
       const fail = (code: string) =>
         reject(new ColonnadeError('unavailable', `the request to ${target.url.host} failed: ${code}`));
       const headers: Record<string, string | number> = {
-        'content-type': 'application/json',
+        'content-type': body.contentType,
         accept: 'application/json',
-        'content-length': body.length,
+        'content-length': body.bytes.length,
         'user-agent': 'colonnade-audit-sink',
       };
+      let authorization: string | undefined;
       try {
-        const authorization = target.authorization();
+        authorization = target.authorization();
         if (authorization !== undefined) headers.authorization = authorization;
       } catch {
         fail('the token file cannot be read');
@@ -54,20 +62,28 @@ export function createWebhookClient(target: WebhookTarget): WebhookClient {
       const abortRequest = () => outgoing.destroy(new Error('aborted'));
       signal?.addEventListener('abort', abortRequest, { once: true });
       outgoing.on('response', (response) => {
+        const status = response.statusCode ?? 0;
+        let errorBody = Buffer.alloc(0);
         // Drain the response in order to detect a truncated one. An endless response times out.
-        response.resume();
+        response.on('data', (chunk: Buffer) => {
+          if (status >= 300 && errorBody.length < ERROR_BODY_BYTES)
+            errorBody = Buffer.concat([errorBody, chunk.subarray(0, ERROR_BODY_BYTES)]);
+        });
         response.on('end', () => {
           if (!response.complete) return fail('cut off');
           resolve({
-            status: response.statusCode ?? 0,
+            status,
             retryAfterMs: parseRetryAfter(response.headers['retry-after'], Date.now()),
+            ...(errorBody.length > 0 && {
+              errorExcerpt: buildErrorExcerpt(errorBody.toString(), target, authorization),
+            }),
           });
         });
         response.on('error', (error) => fail(getErrorCode(error)));
         response.on('aborted', () => fail('cut off'));
       });
       outgoing.on('error', (error) => fail(getErrorCode(error)));
-      outgoing.end(body);
+      outgoing.end(body.bytes);
       return promise.finally(() => {
         clearTimeout(timer);
         signal?.removeEventListener('abort', abortRequest);

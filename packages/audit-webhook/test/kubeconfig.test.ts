@@ -15,6 +15,8 @@ import { readKubeconfig } from '../src/kubeconfig.ts';
 import { createReloadingWebhookClient } from '../src/reloading-client.ts';
 import { createWebhookClient } from '../src/webhook-client.ts';
 
+const BODY = { contentType: 'application/json', bytes: Buffer.from('{}') };
+
 const skip = skipWithoutPrograms('openssl');
 
 describe('a kubeconfig file', { skip }, () => {
@@ -57,7 +59,7 @@ describe('a kubeconfig file', { skip }, () => {
 
   const post = async (file: string) => {
     using client = createWebhookClient(readKubeconfig(file));
-    const { status } = await client.post(Buffer.from('{}'), 5000);
+    const { status } = await client.post(BODY, 5000);
     assert.equal(status, 200);
     return requests.at(-1);
   };
@@ -133,7 +135,7 @@ describe('a kubeconfig file', { skip }, () => {
     const errors: unknown[] = [];
     using client = createReloadingWebhookClient(file, (error) => errors.push(error));
     const postAndGetToken = async () => {
-      await client.post(Buffer.from('{}'));
+      await client.post(BODY);
       return requests.at(-1)?.authorization;
     };
     assert.equal(await postAndGetToken(), 'Bearer old');
@@ -151,7 +153,7 @@ describe('a kubeconfig file', { skip }, () => {
     const user = { 'client-certificate': current.certFile, 'client-key': current.keyFile };
     using client = createReloadingWebhookClient(await writeKubeconfig(dir.path, withCa(), user), () => {});
     const postAndGetClientName = async () => {
-      await client.post(Buffer.from('{}'));
+      await client.post(BODY);
       return requests.at(-1)?.name;
     };
     assert.equal(await postAndGetClientName(), 'current');
@@ -213,7 +215,7 @@ describe('a kubeconfig file', { skip }, () => {
     using client = createWebhookClient(
       readKubeconfig(await writeKubeconfig(dir.path, withCa(), { token: 'a\nb' })),
     );
-    await assert.rejects(client.post(Buffer.from('{}'), 5000), { code: 'unavailable' });
+    await assert.rejects(client.post(BODY, 5000), { code: 'unavailable' });
   });
 
   test('is rejected if invalid, with an error that names the problem', async () => {

@@ -1,4 +1,5 @@
 import { auditPolicySettings } from '@colonnade/audit';
+import { WEBHOOK_FORMATS } from '@colonnade/audit-webhook';
 import { ColonnadeError, LIMITS } from '@colonnade/contracts';
 import {
   busSettings,
@@ -27,6 +28,10 @@ import { LOG_FORMATS } from './file/line-format.ts';
 const webhookSettings = {
   webhookConfigFile: optionalSetting('AUDIT_WEBHOOK_CONFIG_FILE', filePath, {
     help: "Kubeconfig file with the webhook's address and credentials. Unset: no webhook",
+  }),
+  webhookFormat: setting('AUDIT_WEBHOOK_FORMAT', oneOf(WEBHOOK_FORMATS), {
+    help: "`eventlist`: a Kubernetes `EventList`. `ndjson`: one record per line. `splunk`: events for Splunk's HTTP Event Collector",
+    default: 'eventlist',
   }),
   webhookPolicyFile: optionalSetting('AUDIT_WEBHOOK_POLICY_FILE', filePath, {
     help: 'Audit policy that applies only to the webhook. Unset: send everything',

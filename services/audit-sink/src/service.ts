@@ -208,6 +208,7 @@ function createWebhookIfConfigured(
   return createWebhookBackend(
     {
       client,
+      format: config.webhookFormat,
       batchMaxWaitMs: config.webhookBatchMaxWaitMs,
       throttleQps: config.webhookThrottleQps,
       throttleBurst: config.webhookThrottleBurst,

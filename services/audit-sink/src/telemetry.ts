@@ -171,6 +171,8 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
       logger.warn({}, "the webhook's credentials are sent without TLS: use https:// in its kubeconfig"),
     lagUnknown: (error: unknown) => logger.warn({ err: error }, 'the state of the stream is unknown'),
     webhookResponded: (answer: string) => requests.inc({ answer }),
+    webhookExplainedError: (status: number, response: string) =>
+      logger.warn({ status, response }, 'the webhook answered with an error'),
     ingestResponded: (code: number) => ingested.inc({ code: String(code) }),
     ingestTlsRefused: (error: unknown) =>
       logger.error(

@@ -101,6 +101,17 @@ describe('the webhook', () => {
     assert.deepEqual(await sink.deadLetters(), []);
   });
 
+  test('that repeats its credentials in an error has the error logged once, without them', async () => {
+    await using webhook = await startFakeWebhook((_ids, response, request) => {
+      response.writeHead(401).end(`unknown token: ${request.headers.authorization}`);
+    });
+    await using _running = await startSink(webhook);
+    await publishMany(sink.publisher, 'refused', 1);
+    await waitFor('several attempts', () => webhook.batches.length >= 3);
+    assert.equal(sink.logLines.filter((line) => line.includes('unknown token: Bearer [hidden]')).length, 1);
+    assert.doesNotMatch(sink.logLines.join(), /s3cret/u);
+  });
+
   test('that returns a huge response body still counts as having received the records', async () => {
     await using webhook = await startFakeWebhook((_ids, response) => {
       response.writeHead(200).end(Buffer.alloc(8 * 1024 * 1024, ' '));

@@ -226,6 +226,7 @@ function createSender({ note }: ImportJob, webhookClient: ReloadingWebhookClient
     note(`try ${attempt}: ${message}`);
   };
   return createEventListSender({
+    format: 'eventlist',
     post: webhookClient.post,
     throttle: createThrottle(100, 100),
     initialBackoffMs: 500,

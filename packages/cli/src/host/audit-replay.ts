@@ -12,7 +12,9 @@ import {
   createThrottle,
   type SizeLimits,
   truncateToLimit,
+  WEBHOOK_FORMATS,
   type WebhookEvent,
+  type WebhookFormat,
 } from '@colonnade/audit-webhook';
 import { ColonnadeError, formatQuantity } from '@colonnade/contracts';
 import { fromPlain, type ValueObject } from '@colonnade/value';
@@ -51,6 +53,11 @@ export const auditReplayCommand = defineCommand({
       required: true,
       help: 'the webhook kubeconfig that audit-sink uses',
     },
+    'webhook-format': {
+      value: 'FORMAT',
+      choices: WEBHOOK_FORMATS,
+      help: 'the format that audit-sink uses (default: AUDIT_WEBHOOK_FORMAT, or else eventlist)',
+    },
     policy: {
       value: 'FILE',
       help: 'the webhook audit policy that audit-sink uses (default: AUDIT_WEBHOOK_POLICY_FILE)',
@@ -87,11 +94,13 @@ export const auditReplayCommand = defineCommand({
       last: null as string | null,
     };
     const sendList = createEventListSender({
+      format: options['webhook-format'] ?? parseFormatSetting(env.AUDIT_WEBHOOK_FORMAT),
       post: webhookClient.post,
       throttle: createThrottle(parseIntegerOption('qps', options.qps ?? '10'), BURST),
       initialBackoffMs: INITIAL_BACKOFF_MS,
       trustsEmptyList: true,
       onResponse: () => {},
+      onErrorBody: (status, excerpt) => out.note(`the webhook explains its ${status}: ${excerpt}`),
       onSuccess: () => {},
       onFailure: (error: ColonnadeError, attempt: number) => {
         out.note(`try ${attempt}: ${error.message}`);
@@ -147,6 +156,13 @@ export const auditReplayCommand = defineCommand({
     return result.refused + result.too_large + missing.length === 0 && !hasSkipped ? EXIT.ok : EXIT.differs;
   },
 });
+
+/** @throws ColonnadeError `misconfigured` */
+function parseFormatSetting(text: string | undefined): WebhookFormat {
+  const format = WEBHOOK_FORMATS.find((candidate) => candidate === (text || 'eventlist'));
+  if (format !== undefined) return format;
+  throw usageError(`AUDIT_WEBHOOK_FORMAT: "${text}" is not one of ${WEBHOOK_FORMATS.join(', ')}`);
+}
 
 /** @throws ColonnadeError `misconfigured` for an invalid sequence number or a reversed range */
 function parseSequenceRange(

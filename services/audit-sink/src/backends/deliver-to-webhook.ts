@@ -1,4 +1,9 @@
-import { applyLevelFilter, type EventLevelFilter, parseAuditMessage } from '@colonnade/audit-log';
+import {
+  applyLevelFilter,
+  type EventLevelFilter,
+  getEventTimestamp,
+  parseAuditMessage,
+} from '@colonnade/audit-log';
 import {
   type EventListSender,
   type SizeLimits,
@@ -105,7 +110,7 @@ function prepareItems(
       continue;
     }
     const bytes = truncateToLimit(filtered.bytes, filtered.event, limits);
-    if (bytes !== undefined) items.push({ delivery, index, bytes });
+    if (bytes !== undefined) items.push({ delivery, index, bytes, time: getEventTimestamp(filtered.event) });
     else {
       const detail = `over ${limits.maxEventBytes} bytes without its bodies`;
       addDeadLetter(delivery, index, parsed.bytes, 'too_large', detail);

@@ -3,6 +3,7 @@ import {
   createThrottle,
   type ReloadingWebhookClient,
   type SendOptions,
+  type WebhookFormat,
 } from '@colonnade/audit-webhook';
 import {
   type Bus,
@@ -19,6 +20,7 @@ import { createWebhookDeliverer, type WebhookDeliveryOptions } from './deliver-t
 
 export type WebhookBackendOptions = WebhookDeliveryOptions & {
   client: ReloadingWebhookClient;
+  format: WebhookFormat;
   batchMaxWaitMs: number;
   throttleQps: number;
   throttleBurst: number;
@@ -138,11 +140,13 @@ function createSendOptions(
 ): SendOptions {
   let isFailing = false;
   return {
+    format: options.format,
     // Starting a skip aborts the request. Otherwise a slow webhook could delay the skip by half a minute.
     post: (body) => options.client.post(body, getSkipSignal()),
     throttle: createThrottle(options.throttleQps, options.throttleBurst),
     initialBackoffMs: options.initialBackoffMs,
     onResponse: telemetry.webhookResponded,
+    onErrorBody: telemetry.webhookExplainedError,
     onFailure(error, attempt) {
       if (isFailing) return telemetry.batchFailed(NAME, error, attempt);
       isFailing = true;
