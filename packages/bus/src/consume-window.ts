@@ -16,7 +16,7 @@ import { type Delivery, openPullReader, type PullReader } from './pull.ts';
 /** The steps before a message is acknowledged. Both must be safe to repeat. */
 export type MessageTask = {
   /** Runs after the lane's earlier messages. A failure is retried in place, so later ones cannot overtake it. */
-  ordered?: { lane: string; run(): Promise<void> };
+  ordered?: { lane: string; group?: string; run(): Promise<void> };
   /** Runs last, and holds up no other message. If it fails, the message is redelivered. */
   finish?(): Promise<void>;
 };
@@ -31,6 +31,10 @@ export type SlidingWindowOptions = Pick<LaneSchedulerOptions, 'getConcurrency'> 
 
 const PULL_DEFAULTS = { maxBytes: 8 * LIMITS.natsPayloadBytes, waitMs: 5000, fillMs: 0 };
 const ORPHAN_PULL_MS = 250;
+/** Planning a batch blocks the thread, so a large window is filled in several steps. */
+const MAX_BATCH_MESSAGES = 256;
+/** No more messages are pulled while the window holds this much. */
+const MAX_WINDOW_BYTES = 32 * 1024 * 1024;
 
 /**
  * Reads a consumer with explicit acknowledgements through a sliding window: each message that is done makes room for
@@ -57,7 +61,7 @@ export async function consumeWindow(
   let failures = 0;
   while (!signal.aborted) {
     try {
-      const maxMessages = await window.waitForCapacity(consumer.maxAckPending);
+      const maxMessages = Math.min(await window.waitForCapacity(consumer.maxAckPending), MAX_BATCH_MESSAGES);
       if (batch.length === 0)
         batch.push(
           ...(await reader.pull({ ...PULL_DEFAULTS, maxMessages, spacingMs: options.spacingMs() }, signal)),
@@ -88,11 +92,16 @@ async function collectOrphanedMessages(
   batch: Delivery[],
   signal: AbortSignal,
 ): Promise<void> {
-  const deadlineMs = performance.now() + 2 * consumer.ackWaitMs;
+  const redeliveryMs = performance.now() + consumer.ackWaitMs;
+  const deadlineMs = redeliveryMs + consumer.ackWaitMs;
   while (!signal.aborted && performance.now() < deadlineMs) {
     const { num_ack_pending: pending } = await readConsumerInfo(connection, consumer);
-    if (pending <= new Set(batch.map(({ seq }) => seq)).size) return;
-    const pull = { ...PULL_DEFAULTS, maxMessages: consumer.maxAckPending, waitMs: ORPHAN_PULL_MS };
+    const missing = pending - new Set(batch.map(({ seq }) => seq)).size;
+    if (missing <= 0) return;
+    // Until then, a pull may bring only newer messages, for which there is no room.
+    if (batch.reduce((bytes, { payload }) => bytes + payload.length, 0) >= MAX_WINDOW_BYTES)
+      await pause(Math.max(0, redeliveryMs - performance.now()), signal);
+    const pull = { ...PULL_DEFAULTS, maxMessages: missing, waitMs: ORPHAN_PULL_MS };
     batch.push(...(await reader.pull(pull, signal)));
   }
 }
@@ -104,9 +113,10 @@ function createWindow(
   { onFailure, onDone }: { onFailure(error: unknown, attempt: number): number; onDone(): void },
 ) {
   const inFlight = new Set<string>();
+  let bytes = 0;
   let notifyCapacity = (): void => {};
   const handle = async (delivery: Delivery, { ordered, finish }: MessageTask): Promise<void> => {
-    if (ordered !== undefined && !(await lanes.run(ordered.lane, ordered.run))) return;
+    if (ordered !== undefined && !(await lanes.run(ordered.lane, ordered.run, ordered.group))) return;
     try {
       await finish?.();
       reader.reply([delivery], ACK_BODY);
@@ -121,16 +131,18 @@ function createWindow(
       const key = `${delivery.seq} ${delivery.storedAtNs}`;
       if (inFlight.has(key)) return void reader.release([delivery]);
       inFlight.add(key);
+      bytes += delivery.payload.length;
       void handle(delivery, task)
         .catch((error: unknown) => onFailure(error, delivery.tries))
         .finally(() => {
           inFlight.delete(key);
+          bytes -= delivery.payload.length;
           notifyCapacity();
         });
     },
-    /** Waits until fewer than `size` messages are in flight, and returns the difference. */
+    /** Waits until fewer than `size` messages are in flight and there is room for more, and returns the difference. */
     async waitForCapacity(size: number): Promise<number> {
-      while (inFlight.size >= size) {
+      while (inFlight.size >= size || bytes >= MAX_WINDOW_BYTES) {
         const capacityFreed = Promise.withResolvers<void>();
         notifyCapacity = capacityFreed.resolve;
         await capacityFreed.promise;

@@ -20,3 +20,14 @@ test('stopping lets running work finish, and starts no more', async () => {
   stop.abort();
   assert.deepEqual(await Promise.all(runs), [true, false, false]);
 });
+
+test('groups take turns, and each runs its oldest work first', async () => {
+  const lanes = createLaneScheduler(
+    { getConcurrency: () => 1, onFailure: () => 1 },
+    new AbortController().signal,
+  );
+  const started: string[] = [];
+  const run = (name: string) => lanes.run(name, async () => void started.push(name), name.charAt(0));
+  await Promise.all(['a1', 'a2', 'a3', 'a4', 'b1', 'b2'].map(run));
+  assert.deepEqual(started, ['a1', 'b1', 'a2', 'b2', 'a3', 'a4']);
+});

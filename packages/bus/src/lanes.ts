@@ -10,54 +10,89 @@ export type LaneSchedulerOptions = {
 export type LaneScheduler = {
   /**
    * Runs work after all earlier work in its lane, and repeats it until it succeeds.
+   * @param group lanes of one group, such as a service, together get an equal share of the slots
    * @returns false if the lanes were stopped first
    */
-  run(lane: string, work: () => Promise<void>): Promise<boolean>;
+  run(lane: string, work: () => Promise<void>, group?: string): Promise<boolean>;
 };
 
-type Entry = { lane: string; work(): Promise<void>; attempt: number; settle(hasRun: boolean): void };
+type Group = { running: number; lastTurn: number };
 
-/** Runs lanes concurrently, oldest work first. A lane that waits for a retry leaves its slot to the others. */
+type Entry = {
+  lane: string;
+  group: Group;
+  /** Counts up in order of arrival. */
+  position: number;
+  work(): Promise<void>;
+  attempt: number;
+  settle(hasRun: boolean): void;
+};
+
+/** Prefers the group with the fewest slots, then the one that has waited longest, and then the oldest work. */
+const compareEntries = (a: Entry, b: Entry): number =>
+  a.group.running - b.group.running || a.group.lastTurn - b.group.lastTurn || a.position - b.position;
+
+/** Runs lanes concurrently. A lane that waits for a retry leaves its slot to the others. */
 export function createLaneScheduler(
   { getConcurrency, onFailure }: LaneSchedulerOptions,
   signal: AbortSignal,
 ): LaneScheduler {
-  const entries = new Set<Entry>();
-  const busy = new Set<string>();
+  /** The later work of each lane whose first entry is ready, running or waiting for a retry. */
+  const queues = new Map<string, Entry[]>();
+  const ready = new Set<Entry>();
+  const groups = new Map<string, Group>();
   let running = 0;
+  let counter = 0;
 
   const remove = (entry: Entry, hasRun: boolean): void => {
-    entries.delete(entry);
+    const next = queues.get(entry.lane)?.shift();
+    if (next === undefined) queues.delete(entry.lane);
+    else ready.add(next);
+    if (queues.size === 0) groups.clear();
     entry.settle(hasRun);
   };
   const attempt = async (entry: Entry): Promise<void> => {
     const startMs = performance.now();
-    busy.add(entry.lane);
+    ready.delete(entry);
     running += 1;
+    entry.group.running += 1;
+    entry.group.lastTurn = ++counter;
     const failure = await entry.work().catch((error: unknown) => ({ error }));
     running -= 1;
-    if (!failure) remove(entry, true);
-    else if (!signal.aborted) {
+    entry.group.running -= 1;
+    if (failure && !signal.aborted) {
       entry.attempt += 1;
       advance();
       await pause(onFailure(failure.error, entry.attempt, performance.now() - startMs), signal);
     }
-    busy.delete(entry.lane);
+    if (failure) ready.add(entry);
+    else remove(entry, true);
     advance();
   };
   const advance = (): void => {
-    const limit = getConcurrency();
-    for (const entry of entries) {
-      if (busy.has(entry.lane)) continue;
-      if (signal.aborted) remove(entry, false);
-      else if (running < limit) void attempt(entry);
-      else return;
+    if (signal.aborted) {
+      // Removing an entry adds the next one of its lane, which this loop then visits too.
+      for (const entry of ready) {
+        ready.delete(entry);
+        remove(entry, false);
+      }
     }
+    const limit = getConcurrency();
+    while (running < limit && ready.size > 0)
+      void attempt(ready.values().reduce((best, entry) => (compareEntries(entry, best) < 0 ? entry : best)));
   };
   return {
-    run: (lane, work) =>
+    run: (lane, work, groupName = '') =>
       new Promise((settle) => {
-        entries.add({ lane, work, attempt: 0, settle });
+        const group = groups.get(groupName) ?? { running: 0, lastTurn: 0 };
+        groups.set(groupName, group);
+        const entry = { lane, group, position: ++counter, work, attempt: 0, settle };
+        const queue = queues.get(lane);
+        if (queue !== undefined) queue.push(entry);
+        else {
+          queues.set(lane, []);
+          ready.add(entry);
+        }
         advance();
       }),
   };

@@ -59,8 +59,9 @@ const FLOOD_BATCH_SIZE = 8;
 
 /**
  * Consumes events and runs their hooks until `stop.intake` is aborted. Events with the same subject run in order, and
- * up to `getConcurrency()` subjects run at once. An event is acknowledged once its run's result has been stored and
- * copied. After a batch without hooks, the next pull waits briefly so that events can accumulate.
+ * up to `getConcurrency()` subjects run at once, shared equally among their sources. An event is acknowledged once its
+ * run's result has been stored and copied. After a batch without hooks, the next pull waits briefly so that events can
+ * accumulate.
  */
 export function consumeEvents(
   bus: Pick<Bus, 'consumeWindow'>,
@@ -119,7 +120,7 @@ async function planBatch(batch: readonly Delivery[], deps: Deps): Promise<Messag
     if (planned === undefined || (planned.inventory === undefined && (await skipIfNoHooks(planned.event))))
       return { finish: async () => notifyMinionRemoved(event, source) };
     return {
-      ordered: { lane: planned.subject, run: () => runEvent(planned, delivery, deps) },
+      ordered: { lane: planned.subject, group: event.source, run: () => runEvent(planned, delivery, deps) },
       finish: () => runner.waitUntilCopied().then(() => notifyMinionRemoved(event, source)),
     };
   };

@@ -29,6 +29,8 @@ test('a hook runs only for the events that it names, unless it names them wrongl
   await waitForLine('c bank:other');
   const listed = await world.api.request(hooksList, { event: 'external-event' }, startCall(30_000));
   assert.match(JSON.stringify(listed), /HOOK_EVENTS is ignored.*SERVICE:TYPE/u);
+  // An older pillar-api would reject the patterns.
+  assert.doesNotMatch(JSON.stringify(listed), /shop:last/u);
 });
 
 test('a slow hook holds up only its own subject', async () => {
@@ -43,4 +45,30 @@ test('a slow hook holds up only its own subject', async () => {
   await rm(holdFile);
   await waitForLine('behind');
   assert.deepEqual(await world.readOutput(), [...quick, 'slow', 'behind']);
+});
+
+test("one service's backlog holds up no other service", async () => {
+  await using busy = await prepareRunner();
+  const holdFile = `${busy.dir}/hold`;
+  await writeFile(holdFile, '');
+  const waitScript = `while [ $COLONNADE_EVENT_SERVICE = shop ] && [ -e ${holdFile} ]; do sleep 0.1; done`;
+  await busy.addHook('external-event', 'a', `${waitScript}; echo $COLONNADE_EVENT_SERVICE >> $OUT`);
+  await Promise.all(Array.from({ length: 340 }, () => busy.publishServiceEvent('shop', 'slow', {}, '/slow')));
+  await busy.publishServiceEvent('bank', 'quick', {});
+  await busy.start();
+  try {
+    await waitFor('a hook', async () => (await busy.readOutput()).length > 0, { limitMs: 30_000 });
+    assert.deepEqual(await busy.readOutput(), ['bank']);
+  } finally {
+    await rm(holdFile);
+  }
+});
+
+test('a service gets the next free slot, however many subjects of another are waiting', async () => {
+  await using busy = await prepareRunner();
+  await busy.addHook('external-event', 'a', 'echo $COLONNADE_EVENT_SERVICE >> $OUT');
+  for (const service of ['shop', 'shop', 'shop', 'bank']) await busy.publishServiceEvent(service, 'paid', {});
+  await busy.start({ HOOKS_CONCURRENCY: '1' });
+  await waitFor('the hooks', async () => (await busy.readOutput()).length === 4, { limitMs: 30_000 });
+  assert.deepEqual(await busy.readOutput(), ['shop', 'bank', 'shop', 'shop']);
 });

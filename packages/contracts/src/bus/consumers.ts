@@ -73,6 +73,8 @@ export const affectedMinionsConsumer: ConsumerDefinition = {
 export const serviceEventHooksConsumer: ConsumerDefinition = {
   ...hooksConsumer,
   stream: SERVICE_EVENTS_STREAM,
+  // Other services' events get past a backlog of this size. A shared NATS server need not allow more.
+  maxAckPending: 4096,
 };
 
 /** The durable consumers that provisioning looks for in every installation. */
