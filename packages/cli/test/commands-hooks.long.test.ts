@@ -103,6 +103,21 @@ describe('commands for hooks and generations', () => {
     assert.match(refused.stderr, /hook:run/u);
   });
 
+  test('hooks list shows the events that a hook names, but leaves piped text as it was', async () => {
+    const file = path.join(stack.stack.hooksDir, 'external-event', '20-orders');
+    await writeFile(file, '#!/bin/sh\n# HOOK_EVENTS = shop:order.*\n', { mode: 0o755 });
+    for (const args of [
+      ['hooks', 'list'],
+      ['hooks', 'list', 'external-event'],
+    ]) {
+      assert.match((await cli.terminal(args)).output, /20-orders.*shop:order\.\*/su);
+      const { stdout } = await cli.pipe(args);
+      assert.match(stdout, /20-orders/u);
+      assert.doesNotMatch(stdout, /shop:order/u);
+      assert.match((await cli.pipe([...args, '--json'])).stdout, /"events":\["shop:order\.\*"\]/u);
+    }
+  });
+
   test('hooks test warns about Rudder variables that would be empty', async () => {
     const event = 'policy-generation-failed';
     const scripts = {

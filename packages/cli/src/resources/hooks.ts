@@ -66,10 +66,8 @@ export const HOOK_COMMANDS = [
     ],
     async run(session, input) {
       if (input.args.event !== undefined)
-        return await showResult(
-          session,
-          await fetchHookFolder(session.api(), input.args.event),
-          getFolderFields,
+        return await showResult(session, await fetchHookFolder(session.api(), input.args.event), (folder) =>
+          getFolderFields(folder, session.isHumanReadable),
         );
       await fetchAndShowList(
         session,
@@ -78,7 +76,8 @@ export const HOOK_COMMANDS = [
         {
           EVENT: 'event',
           [session.isHumanReadable ? 'CAN VETO' : 'CAN STOP IT']: ({ veto }) => (veto ? 'yes' : 'no'),
-          HOOKS: ({ fault, hooks }) => formatValue(fault ?? getNames(hooks)),
+          HOOKS: ({ fault, hooks }) =>
+            formatValue(fault ?? (session.isHumanReadable ? hooks.map(describeHook) : getNames(hooks))),
           IGNORED: ({ ignored }) =>
             formatValue(session.isHumanReadable ? describeUnexpectedFiles(ignored) : getNames(ignored)),
         },
@@ -154,6 +153,10 @@ function getNames(list: readonly { name: string }[]): string[] {
   return list.map(({ name }) => name);
 }
 
+function describeHook({ name, events }: HookFolder['hooks'][number]): string {
+  return events === undefined ? name : `${name} (only ${events.join(', ')})`;
+}
+
 /** Leaves out the README and the disabled examples that every folder starts with. */
 function describeUnexpectedFiles(ignored: HookFolder['ignored']): string[] {
   return ignored
@@ -174,23 +177,22 @@ function formatResults({ results, not_run = [], fault }: ListResponseItem<'GET /
   return formatValue([...resultTexts, ...skipped, ...(fault === undefined ? [] : [fault])]);
 }
 
-function getFolderFields({
-  event,
-  when,
-  veto,
-  parameters,
-  hooks,
-  ignored,
-  fault,
-}: HookFolder): OutputField[] {
+function getFolderFields(
+  { event, when, veto, parameters, hooks, ignored, fault }: HookFolder,
+  isHumanReadable: boolean,
+): OutputField[] {
   return [
     ['event', event],
     ['run', when],
     ['can stop it', veto ? 'yes' : 'no'],
     ...getFaultFields(fault),
-    ...hooks.map(({ name, warn_ms, kill_ms, faults, fault: reason }): OutputField => {
+    ...hooks.map(({ name, events, warn_ms, kill_ms, faults, fault: reason }): OutputField => {
       const times = `warning after ${warn_ms} ms, killed after ${kill_ms} ms`;
-      return [`hook ${name}`, [times, ...faults, ...(reason === undefined ? [] : [reason])].join('; ')];
+      const filter = isHumanReadable && events !== undefined ? [`runs only for ${events.join(', ')}`] : [];
+      return [
+        `hook ${name}`,
+        [...filter, times, ...faults, ...(reason === undefined ? [] : [reason])].join('; '),
+      ];
     }),
     ...ignored.map(({ name, why }): OutputField => [`ignored ${name}`, why]),
     ...parameters.map(({ name, meaning }): OutputField => [name, meaning]),

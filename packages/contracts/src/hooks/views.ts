@@ -21,6 +21,8 @@ const zHookView = z.strictObject({
   name: z.string(),
   warn_ms: int({ min: 0 }),
   kill_ms: int({ min: 0 }),
+  /** The patterns from `HOOK_EVENTS`. Absent if the hook runs for every event. */
+  events: z.array(z.string()).optional(),
   /** Settings in the hook's header that cannot be parsed. */
   faults: z.array(z.string()),
   /** Why the hook cannot be run, in which case it counts as failed. */
@@ -47,7 +49,8 @@ export const hooksList = defineEndpoint({
   subject: buildSubject('hooks', 'list'),
   server: 'hook-runner',
   callers: ['pillar-api'],
-  request: z.strictObject({ event: zHookEventName.optional() }),
+  /** Hooks include `events` only if `patterns` is set, because pillar-api 0.6.0 and earlier reject that field. */
+  request: z.strictObject({ event: zHookEventName.optional(), patterns: z.literal(true).optional() }),
   response: z.strictObject({ events: z.array(zHookFolder) }),
 });
 

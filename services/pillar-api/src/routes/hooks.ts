@@ -45,7 +45,11 @@ export function hookRoutes({ bus }: RouteDeps): readonly Route[] {
       body: await bus.request(hooksGetMinionPolicyStatus, { master, minion_id: id }, call),
     })),
     implement('GET /hooks', async ({ query, call }) => {
-      const { events } = await bus.request(hooksList, {}, call);
+      const { events } = await bus.request(hooksList, { patterns: true }, call).catch((error) => {
+        // An older hook-runner rejects `patterns`.
+        if (toColonnadeError(error).code !== 'bad_request') throw error;
+        return bus.request(hooksList, {}, call);
+      });
       const { rows, next } = slicePage(events, parsePageOptions(query), ({ event }) => event);
       return { body: { items: [...rows], next_cursor: encodeCursor(next) } };
     }),

@@ -83,7 +83,10 @@ function Hooks() {
           rows={items.filter(({ hooks }) => hooks.length > 0)}
           columns={{
             Event: (folder) => folder.event,
-            Hooks: (folder) => folder.hooks.map(({ name }) => formatName(name)).join(', '),
+            Hooks: (folder) =>
+              folder.hooks
+                .map(({ name, events }) => formatName(name) + (events ? ` (only ${events.join(', ')})` : ''))
+                .join(', '),
           }}
         />
       )}
