@@ -231,7 +231,7 @@ export function definePeopleTests(getStoreEnv: () => Promise<Record<string, stri
       await sendOk(root, `DELETE /tokens/${soleApprover.id}`);
       assert.match(
         await fetchHealthText(),
-        /protection orphan needs 1 approval, but has 0 usable approvers/u,
+        /protection orphan needs 1 approval, but has 0 usable approvers.*protection delete orphan --emergency --reason TEXT/su,
       );
     });
 

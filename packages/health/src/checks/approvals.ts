@@ -44,7 +44,7 @@ function toApproversFinding({ id, approvals, usable, requiresSignIn }: StuckProt
   const requirement = requiresSignIn
     ? 'Only people who sign in can approve'
     : 'An approver needs a valid token that can read the whole estate, and that is older than the protection or listed with --token';
-  const detail = `${requirement}. If they are gone, an admin can protect the same minions under another name, and then run "colonnade protection delete ${id} --emergency".`;
+  const detail = `${requirement}. If they are gone, an admin can protect the same minions under another name, and then run "colonnade protection delete ${id} --emergency --reason TEXT".`;
   return { check: APPROVERS_PROBLEM.name, about: id, problem: { urgency: 'soon', title, detail } };
 }
 
