@@ -5,6 +5,7 @@ import {
   EVENTS_STREAM,
   zAuditAnchor,
 } from '@colonnade/contracts';
+import { jetstreamManager } from '@nats-io/jetstream';
 import type { NatsConnection } from '@nats-io/transport-node';
 
 /** An estate event as stored in the stream. */
@@ -60,4 +61,9 @@ export async function readEvents(observer: NatsConnection): Promise<StreamedEven
 
 export async function readAnchors(observer: NatsConnection): Promise<AuditAnchor[]> {
   return (await readStream(observer, AUDIT_ANCHOR_STREAM)).map((bytes) => decode(zAuditAnchor, bytes));
+}
+
+/** Sets a stream's size even if that deletes messages, which provisioning never does. At 1 byte, it is always full. */
+export async function resizeStream(observer: NatsConnection, stream: string, bytes: number): Promise<void> {
+  await (await jetstreamManager(observer)).streams.update(stream, { max_bytes: bytes });
 }

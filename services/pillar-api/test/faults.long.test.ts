@@ -10,6 +10,7 @@ import {
   startApiWorld,
   toPlainBody,
 } from '@colonnade/test-support/pillar-api/harness';
+import { resizeStream } from '@colonnade/test-support/streams';
 import { waitFor } from '@colonnade/test-support/wait-for';
 
 const SECRET = 'fail-closed-secret';
@@ -38,10 +39,8 @@ describe('when a dependency is down, nothing is revealed or changed', () => {
     const emptyQuery = { since: undefined, scopes: [], collections: false, masters: [], minions: [] };
     return (await reader.snapshot(emptyQuery)).clock.tick;
   };
-  const resizeAuditStream = async (maxAuditBytes: number) => {
-    const provisioner = await world.bus.connectAs('provisioner');
-    await provisioner.provisionStreams({ maxEventsBytes: 16 * MIB, maxAuditBytes, replicas: 1 });
-  };
+  const resizeAuditStream = async (bytes: number) =>
+    resizeStream(await world.bus.connectObserver(), 'AUDIT', bytes);
 
   /**
    * Stops crypto-kms.
@@ -135,11 +134,11 @@ describe('when a dependency is down, nothing is revealed or changed', () => {
   });
 
   test('events that cannot be published wait and fail readiness until they can', async () => {
-    const provisioner = await world.bus.connectAs('provisioner');
-    await provisioner.provisionStreams({ maxEventsBytes: 1, maxAuditBytes: 16 * MIB, replicas: 1 });
+    const observer = await world.bus.connectObserver();
+    await resizeStream(observer, 'EVENTS', 1);
     assert.equal((await createPlain('waiting')).status, 201);
     await waitFor('the backlog to show', async () => (await fetchReadyStatus()) === 503);
-    await resizeAuditStream(16 * MIB);
+    await resizeStream(observer, 'EVENTS', 16 * MIB);
     await waitFor('the backlog to be gone', async () => (await fetchReadyStatus()) === 200);
   });
 

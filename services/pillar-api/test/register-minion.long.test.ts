@@ -10,6 +10,7 @@ import {
   startApiWorld,
   toPlainBody,
 } from '@colonnade/test-support/pillar-api/harness';
+import { resizeStream } from '@colonnade/test-support/streams';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import { toPlain } from '@colonnade/value';
 import { inProcess } from './in-process.ts';
@@ -158,11 +159,10 @@ describe('a merger registers a new minion', () => {
         ['ResponseComplete', expectedFields, 200],
       ],
     );
-    const provisioner = await world.bus.connectAs('provisioner');
-    const sizes = { maxEventsBytes: 16 * 1024 * 1024, replicas: 1 };
-    await provisioner.provisionStreams({ ...sizes, maxAuditBytes: 1 });
+    const observer = await world.bus.connectObserver();
+    await resizeStream(observer, 'AUDIT', 1);
     await assertRejects(register('open', 'unrecorded'), 'bus_unavailable');
-    await provisioner.provisionStreams({ ...sizes, maxAuditBytes: 16 * 1024 * 1024 });
+    await resizeStream(observer, 'AUDIT', 16 * 1024 * 1024);
     assert.ok(!(await exists('open', 'unrecorded')));
   });
 

@@ -29,6 +29,7 @@ import {
   startApiWorld,
   toPlainBody,
 } from '@colonnade/test-support/pillar-api/harness';
+import { resizeStream } from '@colonnade/test-support/streams';
 import { tempDir } from '@colonnade/test-support/temp';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import { decodeJwt } from 'jose';
@@ -546,12 +547,9 @@ describe('outside services', () => {
 
   test('a full stream returns 503, and a later retry stores the event once', async () => {
     const { token } = await createIdentity();
-    const provision = async (maxServiceEventsBytes: number) => {
-      const sizes = { maxEventsBytes: 16 * MIB, maxAuditBytes: 16 * MIB, replicas: 1 };
-      await (await world.bus.connectAs('provisioner')).provisionStreams({ ...sizes, maxServiceEventsBytes });
-    };
+    const observer = await world.bus.connectObserver();
     const event = { id: 'full', type: 'order.paid' };
-    await provision(1);
+    await resizeStream(observer, 'EVENTS_EXTERNAL', 1);
     const refused = await publish(token, event);
     assertProblem(refused, 503, 'bus_unavailable');
     assert.ok(refused.headers.get('retry-after'));
@@ -560,7 +558,7 @@ describe('outside services', () => {
     // The estate's own events and everything else keep working.
     const pillar = { tgt_type: 'root', name: 'meanwhile', value: 1 };
     assert.equal((await sendPlain(world.admin, 'POST', '/pillars', pillar)).status, 201);
-    await provision(4 * MIB);
+    await resizeStream(observer, 'EVENTS_EXTERNAL', 4 * MIB);
     assert.equal((await publish(token, event)).status, 201);
     assert.equal((await publish(token, event)).status, 200);
     assert.equal(await countCopies(event), 1);
