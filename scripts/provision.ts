@@ -140,6 +140,7 @@ async function provisionStreams(): Promise<void> {
     replicas: config.replicas,
   });
   for (const { text } of plan.changes) process.stdout.write(`${text}\n`);
+  for (const warning of plan.warnings) process.stderr.write(`warning: ${warning}\n`);
   const missing = findMissingOptions(plan.changes);
   if (missing.length > 0) {
     throw new ColonnadeError(
@@ -149,7 +150,7 @@ async function provisionStreams(): Promise<void> {
   }
   if (values['dry-run']) return void process.stdout.write('nothing was changed (--dry-run)\n');
   await plan.apply();
-  process.stdout.write('streams and consumers are as they should be\n');
+  if (plan.warnings.length === 0) process.stdout.write('streams and consumers are as they should be\n');
 }
 
 function getSettingsFromOptions(): Record<string, string> {

@@ -28,7 +28,7 @@ import {
   logServerWarnings,
   rethrowWithAccessAdvice,
 } from './requirements/check.ts';
-import { explainLimitError } from './requirements/limits.ts';
+import { explainLimitError, formatMib } from './requirements/limits.ts';
 import { retryWhileLeaderless } from './retry-while-leaderless.ts';
 import {
   buildConsumerConfig,
@@ -48,6 +48,8 @@ export type StreamConfigChange = {
 
 export type ProvisioningPlan = {
   changes: readonly StreamConfigChange[];
+  /** Tells the operator about each stream that holds too much to shrink. */
+  warnings: readonly string[];
   /**
    * Applies the changes in order.
    * @throws the server's error; earlier changes are not rolled back
@@ -61,6 +63,9 @@ type Step = {
   run(manager: JetStreamManager): Promise<unknown>;
   runsOnce?: true;
 };
+
+/** A stream shrinks only if it would be no fuller than this, because messages keep arriving meanwhile. */
+const MAX_USAGE_AFTER_SHRINKING = 0.9;
 
 /** Removing this reader loses no records, because the stream keeps them until the primary log's reader has them. */
 const REMOVE_AUDIT_COPY: Step = {
@@ -84,8 +89,9 @@ export async function planStreams(
 ): Promise<ProvisioningPlan> {
   await logServerWarnings(connection, logger);
   const manager = await jetstreamManager(connection, { checkAPI: false });
-  const { present, foreign } = await readStreams(manager).catch(rethrowWithAccessAdvice);
-  const streams = computeDesiredStreams(settings, present, supportsBatches(connection));
+  const { present, foreign, usedBytes } = await readStreams(manager).catch(rethrowWithAccessAdvice);
+  const desiredStreams = computeDesiredStreams(settings, present, supportsBatches(connection));
+  const { streams, warnings } = protectContents(desiredStreams, present, usedBytes);
   const steps = streams.map((desired) => planStreamStep(desired, present, settings));
   const consumers: ConsumerDefinition[] = [];
   const newConsumers: ConsumerDefinition[] = [];
@@ -112,6 +118,7 @@ export async function planStreams(
   if (changes.length > 0) await checkProvisioningRequirements(connection, requirements, logger);
   return {
     changes,
+    warnings,
     async apply() {
       for (const { run, runsOnce } of steps.filter(({ changes }) => changes.length > 0))
         await (runsOnce ? run(manager) : retryWhileLeaderless(() => run(manager))).catch((cause: Error) =>
@@ -120,6 +127,28 @@ export async function planStreams(
       if (settings.hasDefaultEventSizes && isNew) await enlargeServiceEvents(manager, logger);
     },
   };
+}
+
+/** Leaves a stream's size alone if its contents wouldn't fit, because NATS would delete the oldest messages. */
+function protectContents(
+  desiredStreams: readonly DesiredStream[],
+  present: ExistingStreams,
+  usedBytes: ReadonlyMap<string, number>,
+): { streams: DesiredStream[]; warnings: string[] } {
+  const warnings: string[] = [];
+  const streams = desiredStreams.map((desired) => {
+    const { name, max_bytes: bytes = -1 } = desired;
+    const currentBytes = present.get(name)?.max_bytes ?? 0;
+    const used = usedBytes.get(name) ?? 0;
+    // A size of -1 means no limit.
+    const isShrinking = bytes > 0 && (bytes < currentBytes || currentBytes < 0);
+    if (!isShrinking || used <= bytes * MAX_USAGE_AFTER_SHRINKING) return desired;
+    warnings.push(
+      `${name} keeps its size, because it holds ${formatMib(used)}, which is too much for ${formatMib(bytes)}. Choose a larger size, or try again when it holds less`,
+    );
+    return { ...desired, max_bytes: currentBytes };
+  });
+  return { streams, warnings };
 }
 
 /** This comes last and may be refused, so that an account with just enough space for the streams is still usable. */
@@ -139,14 +168,17 @@ async function enlargeServiceEvents(manager: JetStreamManager, logger: BusLogger
 
 async function readStreams(
   manager: JetStreamManager,
-): Promise<Record<'present' | 'foreign', ExistingStreams>> {
+): Promise<Record<'present' | 'foreign', ExistingStreams> & { usedBytes: ReadonlyMap<string, number> }> {
   const present = new Map<string, StreamConfig>();
   const foreign = new Map<string, StreamConfig>();
+  const usedBytes = new Map<string, number>();
   for (const name of POSSIBLE_STREAMS) {
     const info = await retryWhileLeaderless(() => manager.streams.info(name)).catch(undefinedIfNotFound);
-    if (info !== undefined) (isColonnadeStream(info.config) ? present : foreign).set(name, info.config);
+    if (info === undefined) continue;
+    (isColonnadeStream(info.config) ? present : foreign).set(name, info.config);
+    usedBytes.set(name, info.state.bytes);
   }
-  return { present, foreign };
+  return { present, foreign, usedBytes };
 }
 
 function findConsumerInfo(manager: JetStreamManager, { stream, durable }: ConsumerDefinition) {

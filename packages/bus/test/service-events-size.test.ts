@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { StreamSettings } from '@colonnade/bus';
+import { serviceEventSubject } from '@colonnade/contracts';
 import { MIB, startSharedAccount } from './shared-account.ts';
 
 const DEFAULTS = { hasDefaultEventSizes: true };
@@ -45,4 +46,26 @@ test('an account without the space gets a quarter of EVENTS, and a warning', asy
   await using nats = await start('100MB');
   assert.equal(await provisionAndReadSize(nats, DEFAULTS), 4);
   assert.match(nats.warnings.join(), /SERVICE_EVENTS_MAX_MIB/u);
+});
+
+test('a small size stays when the setting is left out, however EVENTS changes', async () => {
+  await using nats = await start('4GB');
+  assert.equal(await provisionAndReadSize(nats, { maxServiceEventsBytes: MIB }), 1);
+  for (const mib of [16, 32, 8])
+    assert.equal(await provisionAndReadSize(nats, { maxEventsBytes: mib * MIB }), 1, `EVENTS of ${mib} MiB`);
+});
+
+test('a stream never shrinks below its contents', async () => {
+  await using nats = await start('4GB');
+  await nats.provision();
+  for (let i = 0; i < 3; i += 1)
+    await nats.shop.jetstream().publish(serviceEventSubject('shop', 'paid'), Buffer.alloc(MIB / 2));
+  const tooSmall = { maxServiceEventsBytes: MIB };
+  for (const settings of [tooSmall, { maxEventsBytes: 4 * MIB }]) {
+    assert.equal(await provisionAndReadSize(nats, settings), 4);
+    assert.equal((await nats.shop.streams.info('EVENTS_EXTERNAL')).state.messages, 3);
+  }
+  const { warnings } = await (await nats.connectAs('provisioner')).planStreams(tooSmall);
+  assert.match(warnings.join(), /^EVENTS_EXTERNAL keeps its size, because it holds 2 MiB.* for 1 MiB/u);
+  assert.equal(await provisionAndReadSize(nats, { maxServiceEventsBytes: 2 * MIB }), 2);
 });

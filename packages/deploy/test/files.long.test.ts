@@ -230,6 +230,12 @@ test('containers ask for 65,536 open files, unless open_files says otherwise', a
   assert.equal(await readLimit('open_files: 20000'), 20_000);
 });
 
+test("NATS still has room for a stream after the stream's size is removed from colonnade.yaml", async (t) => {
+  const files = buildInstanceFiles(await createSite(t, ONE_HOST), { part: 'nats', host });
+  const limit = Number(/max_file_store: (\d+)/u.exec(files['nats.conf'] ?? '')?.[1]);
+  assert.ok(limit > 2 ** 40, `${limit} bytes leave no room for a stream of 1 TiB`);
+});
+
 test('NATS reloads if only its permissions or certificates changed, and restarts for any other change', async (t) => {
   const site = await createSite(t, THREE_HOSTS);
   const nats = { part: 'nats', host } as const;

@@ -15,7 +15,7 @@ type Usage = Omit<JetStreamAccountStats, 'api'>;
 
 const LOWER_SIZES_ADVICE = 'or lower AUDIT_MAX_MIB, EVENTS_MAX_MIB or SERVICE_EVENTS_MAX_MIB';
 
-const formatMib = (bytes: number) => `${Math.ceil(bytes / 1024 ** 2)} MiB`;
+export const formatMib = (bytes: number) => `${Math.ceil(bytes / 1024 ** 2)} MiB`;
 const getMaxBytes = ({ max_bytes = 0 }: DesiredStream) => Math.max(max_bytes, 0);
 const getReplicatedBytes = (stream: DesiredStream) => getMaxBytes(stream) * (stream.num_replicas ?? 1);
 const sum = (numbers: readonly number[]) => numbers.reduce((total, value) => total + value, 0);

@@ -21,6 +21,11 @@ import type { FileMap } from '../text.ts';
 /** Room for the small streams, in addition to AUDIT, EVENTS and the streams sized from them. */
 const SPARE_MIB = 4096;
 export const DEFAULT_EVENTS_STREAM_MIB = 1024;
+/**
+ * Each stream has its own limit. The server's must not follow colonnade.yaml, because a stream can be larger than that
+ * file says: it keeps its size when the setting is removed, and until the operator confirms a smaller one.
+ */
+const MAX_FILE_BYTES = 2 ** 50;
 
 /** The `backup` user snapshots whole streams and restores them into an empty NATS. */
 const BACKUP_PERMISSIONS = {
@@ -79,7 +84,7 @@ export function buildNatsFiles(site: Installation, host: string): FileMap {
       },
     }),
     syncAlways: true,
-    maxFileBytes: computeNatsCapacityMib(site) * 2 ** 20,
+    maxFileBytes: MAX_FILE_BYTES,
   });
   return buildServerFiles(site, 'nats', host, config);
 }

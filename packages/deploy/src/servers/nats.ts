@@ -256,6 +256,7 @@ export async function provisionStreams(site: Installation, canRemove: boolean): 
     );
   }
   await plan.apply();
+  for (const warning of plan.warnings) site.print(`warning: ${warning}`);
   await bus.writeDeployNotes({
     backupAt: site.secrets.find(LAST_BACKUP_FILE) || undefined,
     certificates: listUnmonitoredCertificates(site),
