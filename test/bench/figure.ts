@@ -14,7 +14,7 @@ export type BenchRow = {
   floor?: Spread;
   floorIs?: string;
   goal?: BenchGoal;
-  /** Explains why the goal is out of reach. Printed only if the goal is missed. */
+  /** Why the goal is missed, if a profile or the run itself shows it. Printed only for a miss. */
   reason?: string;
   note?: string;
   /** The result broken down by process, for docs/operate/capacity.md. */

@@ -1,21 +1,31 @@
-import { randomUUID } from 'node:crypto';
 import { open, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { AUDIT_STREAM } from '@colonnade/contracts';
-import { buildAuditEvent, prepareSink, publish } from '@colonnade/test-support/audit/sink';
+import { buildAuditEvent, type PreparedSink, prepareSink, publish } from '@colonnade/test-support/audit/sink';
+import { readStreamInfo } from '@colonnade/test-support/streams';
 import { waitFor } from '@colonnade/test-support/wait-for';
-import { AckPolicy, jetstream, jetstreamManager } from '@nats-io/jetstream';
+import { AckPolicy, type Consumer, jetstream, jetstreamManager, RetentionPolicy } from '@nats-io/jetstream';
 import type { NatsConnection } from '@nats-io/transport-node';
-import { type BenchFigure, withRatioGoal } from '../figure.ts';
+import { type BenchFigure, type BenchRow, withRatioGoal } from '../figure.ts';
 import { interleaveTrials } from '../measure.ts';
 
-/** Large enough that the time the last batch spends waiting to fill up is negligible. */
-const EVENTS = 40_000;
-const EVENT_BYTES = 2048;
-const BATCH = 500;
-const CONCURRENCY = 128;
-const REASON =
-  'each record is parsed, checked against earlier IDs, hashed and written to a journal, which needs a second sync. The baseline does none of this';
+type Workload = { what: string; messages: number; recordsPerMessage: number; reason?: string };
+
+const WORKLOADS: readonly Workload[] = [
+  { what: 'audit, stream to file, 2 KB, one per message', messages: 3000, recordsPerMessage: 1 },
+  {
+    what: 'audit, stream to file, 2 KB, lists of 32',
+    messages: 1000,
+    recordsPerMessage: 32,
+    reason:
+      'a profile shows audit-sink spending about half of its CPU time on parsing, and a fifth on the hash chain and the journal. The baseline does neither',
+  },
+];
+const RECORD_BYTES = 2048;
+/** The limits of audit-sink's own batches. */
+const BATCH = { messages: 1024, bytes: 8 * 1024 * 1024 };
+const CONCURRENCY = 32;
+const FLOOR_STREAM = 'FLOOR';
 
 /** Compares audit-sink with a minimal consumer at moving records from the stream into a synced file. */
 export const auditFileFigure: BenchFigure = {
@@ -24,50 +34,72 @@ export const auditFileFigure: BenchFigure = {
   async measure({ repeats }) {
     await using sink = await prepareSink({ maxAuditBytes: 2 ** 30, maxFileBytes: 2 ** 32, syncAlways: true });
     const connection = await sink.bus.connectObserver();
-    const padding = 'x'.repeat(EVENT_BYTES - 400);
-    const ours = async () => {
-      await repeatConcurrently(() =>
-        publish(sink.publisher, buildAuditEvent(randomUUID(), { userAgent: padding })),
-      );
-      const before = await readFileSize(sink.logPath);
-      await using _running = await sink.start();
-      // Exclude the time that audit-sink takes to start.
-      const startSize = await waitUntilLarger(sink.logPath, before);
-      const startedMs = performance.now();
-      await waitFor('the file', () => isDrained(connection), { limitMs: 120_000, everyMs: 10 });
-      const seconds = (performance.now() - startedMs) / 1000;
-      const endSize = await readFileSize(sink.logPath);
-      return { perSecond: (((endSize - startSize) / (endSize - before)) * EVENTS) / seconds };
-    };
-    const floor = await prepareBaseline(
-      connection,
-      path.join(sink.dir, 'floor.log'),
-      JSON.stringify(buildAuditEvent('x', { userAgent: padding })),
+    const consumer = await createBaselineConsumer(connection);
+    return await Array.fromAsync(WORKLOADS, (workload) =>
+      measureWorkload(workload, repeats, { sink, connection, consumer }),
     );
-    const results = await interleaveTrials(repeats, { ours, floor });
-    return [
-      withRatioGoal(
-        {
-          what: 'audit, stream to file, 2 KB',
-          unit: 'records/s',
-          better: 'higher',
-          ours: results.ours.perSecond,
-          floor: results.floor.perSecond,
-          floorIs: 'a bare JetStream consumer that appends each batch and calls fdatasync',
-          reason: REASON,
-        },
-        { atLeast: 0.6 },
-      ),
-    ];
   },
 };
 
-function computeRate(startedMs: number): number {
-  return EVENTS / ((performance.now() - startedMs) / 1000);
+async function measureWorkload(
+  { messages, recordsPerMessage, ...labels }: Workload,
+  repeats: number,
+  { sink, connection, consumer }: { sink: PreparedSink; connection: NatsConnection; consumer: Consumer },
+): Promise<BenchRow> {
+  const payload = buildPayload(recordsPerMessage);
+  /** Starts the clock at the first write, to leave out the time that a reader takes to start. */
+  const measureDrain = async (stream: string, file: string, startReader: () => Promise<AsyncDisposable>) => {
+    const sizeBefore = await readFileSize(file);
+    const hasWritten = async () => (await readFileSize(file)) > sizeBefore;
+    await using _reader = await startReader();
+    await waitFor('the first lines', hasWritten, { limitMs: 60_000, everyMs: 1 });
+    const startedMs = performance.now();
+    const isEmpty = async () => (await readStreamInfo(connection, stream)).state.messages === 0;
+    await waitFor('an empty stream', isEmpty, { limitMs: 120_000, everyMs: 10 });
+    return { perSecond: (1000 * messages * recordsPerMessage) / (performance.now() - startedMs) };
+  };
+  const results = await interleaveTrials(repeats, {
+    async ours() {
+      await repeatConcurrently(messages, () => publish(sink.publisher, payload));
+      // The baseline doesn't rotate its file either.
+      return await measureDrain(AUDIT_STREAM, sink.logPath, () =>
+        sink.start({ AUDIT_LOG_MAXSIZE: '1000000' }),
+      );
+    },
+    async floor() {
+      const client = jetstream(connection);
+      await repeatConcurrently(messages, () => client.publish('floor', payload));
+      const file = path.join(sink.dir, 'floor.log');
+      const batchSize = Math.min(BATCH.messages, Math.floor(BATCH.bytes / payload.length));
+      return await measureDrain(FLOOR_STREAM, file, async () => {
+        const finished = appendMessages(consumer, file, messages, batchSize);
+        return { [Symbol.asyncDispose]: () => finished };
+      });
+    },
+  });
+  return withRatioGoal(
+    {
+      ...labels,
+      unit: 'records/s',
+      better: 'higher',
+      ours: results.ours.perSecond,
+      floor: results.floor.perSecond,
+      floorIs:
+        'a bare JetStream consumer that appends each batch and calls fdatasync, on a stream that also deletes acknowledged messages',
+    },
+    { atLeast: 0.6 },
+  );
 }
 
-async function repeatConcurrently(task: () => Promise<unknown>): Promise<void> {
-  let remaining = EVENTS;
+function buildPayload(records: number): Buffer {
+  const userAgent = 'x'.repeat(RECORD_BYTES - 400);
+  const items = Array.from({ length: records }, () => buildAuditEvent(crypto.randomUUID(), { userAgent }));
+  const list = { kind: 'EventList', apiVersion: 'audit.k8s.io/v1', items };
+  return Buffer.from(JSON.stringify(records === 1 ? items[0] : list));
+}
+
+async function repeatConcurrently(count: number, task: () => Promise<unknown>): Promise<void> {
+  let remaining = count;
   await Promise.all(
     Array.from({ length: CONCURRENCY }, async () => {
       while (remaining-- > 0) await task();
@@ -82,44 +114,37 @@ async function readFileSize(file: string): Promise<number> {
   );
 }
 
-async function waitUntilLarger(file: string, threshold: number): Promise<number> {
-  const pollSize = async () => {
-    const size = await readFileSize(file);
-    return size > threshold ? size : undefined;
-  };
-  return await waitFor('the first lines', pollSize, { limitMs: 60_000, everyMs: 1 });
-}
-
-/** The stream holds only the records that have not reached the file yet. */
-async function isDrained(connection: NatsConnection): Promise<boolean> {
-  const info = await connection.request(`$JS.API.STREAM.INFO.${AUDIT_STREAM}`);
-  return info.json<{ state: { messages: number } }>().state.messages === 0;
-}
-
-async function prepareBaseline(connection: NatsConnection, file: string, text: string) {
+/** Like AUDIT, the stream deletes a message once it is acknowledged, which takes most of NATS's time. */
+async function createBaselineConsumer(connection: NatsConnection): Promise<Consumer> {
   const manager = await jetstreamManager(connection);
-  await manager.streams.add({ name: 'FLOOR', subjects: ['floor'], max_bytes: 2 ** 30 });
-  await manager.consumers.add('FLOOR', {
-    durable_name: 'floor',
-    ack_policy: AckPolicy.Explicit,
-    max_ack_pending: 4 * BATCH,
+  await manager.streams.add({
+    name: FLOOR_STREAM,
+    subjects: ['floor'],
+    max_bytes: 2 ** 30,
+    retention: RetentionPolicy.Interest,
   });
-  const stream = jetstream(connection);
-  const consumer = await stream.consumers.get('FLOOR', 'floor');
-  return async () => {
-    await repeatConcurrently(() => stream.publish('floor', text));
-    const startedMs = performance.now();
-    const log = await open(file, 'a');
-    for (let done = 0; done < EVENTS; ) {
-      const batch = await consumer.fetch({ max_messages: BATCH, expires: 1000 });
-      const messages = [];
-      for await (const message of batch) messages.push(message);
-      await log.write(messages.map((message) => `${message.string()}\n`).join(''));
-      await log.datasync();
-      for (const message of messages) message.ack();
-      done += messages.length;
-    }
-    await log.close();
-    return { perSecond: computeRate(startedMs) };
-  };
+  await manager.consumers.add(FLOOR_STREAM, {
+    durable_name: 'floor',
+    ack_policy: AckPolicy.All,
+    max_ack_pending: 4 * BATCH.messages,
+  });
+  return await jetstream(connection).consumers.get(FLOOR_STREAM, 'floor');
+}
+
+async function appendMessages(
+  consumer: Consumer,
+  file: string,
+  count: number,
+  batchSize: number,
+): Promise<void> {
+  await using log = await open(file, 'a');
+  for (let remaining = count; remaining > 0; ) {
+    const batch = await Array.fromAsync(
+      await consumer.fetch({ max_messages: Math.min(batchSize, remaining) }),
+    );
+    await log.writev(batch.flatMap(({ data }) => [data, Buffer.from('\n')]));
+    await log.datasync();
+    batch.at(-1)?.ack();
+    remaining -= batch.length;
+  }
 }

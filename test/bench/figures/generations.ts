@@ -22,9 +22,6 @@ const LONG_WAIT = { limitMs: 300_000, everyMs: 50 };
 
 type Generation = { id: string; ended_at: string; updated_count: bigint | number };
 
-const ROOT_REASON =
-  'the mergers, NATS and pillar-api share the two cores, while the baseline has them to itself';
-
 /** Measures how long a change takes to reach the policies of the affected minions. */
 export const generationsFigure: BenchFigure = {
   name: 'generations',
@@ -172,7 +169,6 @@ async function measureRootChange(
         ...common,
         floor: computeSpread(syncedRates),
         floorIs: 'a loop that writes, syncs and renames the same files, four at a time',
-        reason: ROOT_REASON,
         note: 'two mergers and no hooks. hook-runner has one thread, and shares two cores with the mergers',
       },
       { atLeast: 0.5 },

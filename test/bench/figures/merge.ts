@@ -16,12 +16,7 @@ const SECRET_BYTES = 200;
 const CONCURRENCY = 64;
 const WARM_UP_MERGES = 20_000;
 /** Names the measured work that the baseline omits. See docs/operate/performance.md. */
-const SERIAL_REASON =
-  'a merge also reads the store and checks the token twice, and audit-sink writes its record on the same two cores';
-const SEALED_REASON =
-  '`node:crypto` allocates a new native cipher and several buffers for each message, in both the merger and the client';
-const CONCURRENT_REASON =
-  'each group of merges also waits for a synced audit record, which audit-sink writes on the same two cores';
+const SEALED_REASON = 'a profile attributes the extra time to allocation and garbage collection';
 
 /** Measures a merge over the bridge with 20 pillars in 5 scopes, 5 secrets and a 3 KB reply. */
 export const mergeFigure: BenchFigure = {
@@ -167,7 +162,6 @@ function buildSerialRows(store: BenchStore, { ours, floor }: Results): BenchRow[
         what: `merge, ${store}, p50 at 1`,
         ours: ours.p50Ms,
         floor: floor.p50Ms,
-        reason: SERIAL_REASON,
       },
       { atMost: 1.5 },
     ),
@@ -191,10 +185,7 @@ function buildConcurrentRows(store: BenchStore, { ours, floor }: Results): Bench
   } as const;
   const what = `merge, ${store}, at ${CONCURRENCY}`;
   return [
-    withRatioGoal(
-      { ...row, what, ours: ours.perSecond, reason: CONCURRENT_REASON },
-      { atLeast: store === 'mongo' ? 0.65 : 0.6 },
-    ),
+    withRatioGoal({ ...row, what, ours: ours.perSecond }, { atLeast: store === 'mongo' ? 0.65 : 0.6 }),
     {
       what: `merge, ${store}, p99 at ${CONCURRENCY}`,
       unit: 'ms',

@@ -12,12 +12,6 @@ const SMALL = 5;
 const LARGE = 100;
 const LOOP_LABEL = 'a bare `node:crypto` loop on one core, which parses nothing';
 const BAO_LABEL = 'OpenBao transit, decrypt';
-/** This reason applies to batches of 100 on one core. */
-const BAO_REASON =
-  'OpenBao needs one AES-GCM operation per item and uses every core. Colonnade needs two, because each value has its own key, and `node:crypto` takes 6 µs to set up each one. Run more crypto-kms processes to use more cores';
-const BUNDLED_REASON = 'each batch waits for its synced audit record, and OpenBao writes none';
-const LOOP_REASON =
-  'the remaining time goes to strict parsing, checking each item, encrypting the response and writing the audit record';
 
 /**
  * Decrypts secrets in both of the ways that a merger does: from their scope's bundle, and individually in crypto-kms,
@@ -62,15 +56,9 @@ function buildRows(size: number, { bundled, ours, bao, bare }: Results): BenchRo
     floorIs: LOOP_LABEL,
   };
   return [
-    withRatioGoal(
-      { ...row, what: `${what}, and OpenBao`, ours: bundled.perSecond, reason: BUNDLED_REASON },
-      goal,
-    ),
-    withRatioGoal(
-      { ...unbundledRow, what: `${what}, without a bundle, and OpenBao`, reason: BAO_REASON },
-      goal,
-    ),
-    size === LARGE ? withRatioGoal({ ...loopRow, reason: LOOP_REASON }, { atLeast: 0.7 }) : loopRow,
+    withRatioGoal({ ...row, what: `${what}, and OpenBao`, ours: bundled.perSecond }, goal),
+    withRatioGoal({ ...unbundledRow, what: `${what}, without a bundle, and OpenBao` }, goal),
+    size === LARGE ? withRatioGoal(loopRow, { atLeast: 0.7 }) : loopRow,
   ];
 }
 

@@ -43,7 +43,6 @@ const WARM_UP_MERGES = 20_000;
 /** Roughly how long Colonnade sits idle while the other modules take their turns. */
 const PAUSE_MS = 3000;
 const PAUSES = 5;
-const REASON = "Colonnade's module waits for Redis, the merger and crypto-kms";
 
 /** Compares Colonnade's external pillar with Salt's own, using the same minion and the same Salt. */
 export const peersFigure: BenchFigure = {
@@ -129,7 +128,6 @@ function toRows({ consecutive }: Timings, { peers: peerModules, missing }: PeerM
       ...row,
       what: 'time in ext_pillar, 20 pillars, 5 secrets opened',
       goal: { text: `≤ ${GOAL_MS} ms`, met: ours.median <= GOAL_MS },
-      reason: REASON,
       ...(unavailablePeers.length === 0
         ? {}
         : { note: `unavailable on this machine: ${unavailablePeers.join('; ')}` }),
@@ -139,7 +137,7 @@ function toRows({ consecutive }: Timings, { peers: peerModules, missing }: PeerM
     if (failedPeers.includes(name)) continue;
     const floor = computeSpread(consecutive.get(name) ?? []);
     const goal = { text: `level: ≤ ${TIE_RATIO} ×`, met: ours.median <= TIE_RATIO * floor.median };
-    rows.push({ ...row, what: `… and Salt's ${name}`, floor, floorIs, goal, reason: REASON });
+    rows.push({ ...row, what: `… and Salt's ${name}`, floor, floorIs, goal });
   }
   return rows;
 }
@@ -155,10 +153,8 @@ function buildMongoRow({ consecutive }: Timings, vault: PeerModule | undefined):
   const vaultTimes = consecutive.get('vault');
   if (vault === undefined || vaultTimes === undefined)
     return { ...row, note: 'vault is unavailable on this machine' };
-  const reason =
-    'each merge waits for a linearizable read, which three MongoDB members on the same cores confirm';
   return withRatioGoal(
-    { ...row, floor: computeSpread(vaultTimes), floorIs: vault.is, reason },
+    { ...row, floor: computeSpread(vaultTimes), floorIs: vault.is },
     { atMost: MONGO_GOAL },
   );
 }

@@ -115,8 +115,6 @@ async function measureIdle(currentPid: number): Promise<BenchRow> {
     floor,
     floorIs: `\`colonnade start\` of commit ${RELEASES['0.4']}`,
     goal: { text: `≤ ${IDLE_GOAL_PERCENT}%`, met: percent.median <= IDLE_GOAL_PERCENT },
-    reason:
-      'NATS and Redis run timers of their own, and the services poll so that they notice failures quickly',
   };
 }
 

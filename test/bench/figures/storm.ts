@@ -12,10 +12,6 @@ const { masters: MASTERS, workers: WORKERS, minions: MINIONS } = STORM;
 const BATCH = 500;
 const REPLY_BYTES = 2500;
 const SETTLE_MS = 3000;
-const REASON =
-  'each merge also reads the store and writes an audit record, which the baseline does not. A second merger needs its own core';
-const COLD_REASON =
-  'even a warm storm takes about that long. During the first one, V8 is still compiling in every process, and each minion must be read from the store';
 
 /** Every minion in the estate requests its pillar at once, as after a power outage. */
 export const stormFigure: BenchFigure = {
@@ -77,13 +73,11 @@ async function measureStorms(mergers: number, { repeats, report }: BenchOptions)
     better: 'lower',
     floor: computeSpread(baselineTimes),
     floorIs: 'the same number of requests to the two baseline processes of `merge`, 250 at once',
-    reason: REASON,
   } as const;
   const coldRow = {
     ...row,
     what: `${what}, empty caches`,
     ours: computeSpread([cold.durationS]),
-    reason: COLD_REASON,
     note: `the first storm after startup; the baseline's first storm took ${cold.baselineS.toFixed(1)} s`,
   };
   return [
