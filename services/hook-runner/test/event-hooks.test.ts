@@ -9,7 +9,7 @@ const world = await prepareRunner();
 after(() => world[Symbol.asyncDispose]());
 await world.start();
 beforeEach(async () => {
-  await rm(`${world.hooksDir}/external-event`, { recursive: true });
+  await rm(`${world.hooksDir}/external-event`, { recursive: true, force: true });
   await writeFile(`${world.dir}/out`, '');
 });
 const waitForLine = (line: string) =>
