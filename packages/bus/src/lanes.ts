@@ -79,7 +79,7 @@ export function createLaneScheduler(
     }
     const limit = getConcurrency();
     while (running < limit && ready.size > 0)
-      void attempt(ready.values().reduce((best, entry) => (compareEntries(entry, best) < 0 ? entry : best)));
+      void attempt([...ready].reduce((best, entry) => (compareEntries(entry, best) < 0 ? entry : best)));
   };
   return {
     run: (lane, work, groupName = '') =>
