@@ -7,6 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { ServiceProcess, Stack } from '@colonnade/embedded';
 import { eventually } from '@colonnade/test-support/eventually';
 import { createExchangeTestClient } from '@colonnade/test-support/exchange-client';
+import { openProxyLink } from '@colonnade/test-support/proxy-link';
 import { installRelease, RELEASES } from '@colonnade/test-support/releases';
 import { soakTest } from '@colonnade/test-support/soak-test';
 import { startTestStack } from '@colonnade/test-support/stack';
@@ -69,7 +70,8 @@ async function startFixture(resources: AsyncDisposableStack) {
     publish,
     readInbox,
     waitForEvent,
-    start: async (root?: string) => resources.use(await startDeliverer(stack, env, root)),
+    start: async (root?: string, overrides: Record<string, string> = {}) =>
+      resources.use(await startDeliverer(stack, { ...env, ...overrides }, root)),
     /** Waits until every reader has an event that has yet to be published. */
     async waitUntilFlowing() {
       const next = `n${sent.length + 1}`;
@@ -185,6 +187,25 @@ test('two processes share the subscribers, and freezing or killing one loses not
     const [before, after = ''] = fixture.sent.slice(-2);
     await fixture.waitForEvent('newcomer', after);
     assert.deepEqual(await fixture.readInbox('newcomer'), [before, GAP, after]);
+  });
+});
+
+soakTest('the only process of its role gives up its groups while it has no bus', async () => {
+  await using resources = new AsyncDisposableStack();
+  const fixture = await startFixture(resources);
+  const link = resources.use(await openProxyLink(Number(new URL(fixture.stack.nats.url).port)));
+  const survivor = await fixture.start();
+  const victim = await fixture.start(undefined, {
+    API_ROLE: 'events',
+    NATS_URL: `nats://127.0.0.1:${link.port}`,
+  });
+  await runUnderLoad(fixture, async () => {
+    await waitUntilBalanced(survivor, victim);
+    link.cut();
+    await waitUntilBalanced(survivor);
+    await fixture.waitUntilFlowing();
+    link.heal();
+    await waitUntilBalanced(survivor, victim);
   });
 });
 

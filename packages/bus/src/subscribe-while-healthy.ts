@@ -4,6 +4,14 @@ import type { Subscription } from '@nats-io/transport-node';
 type DrainableSubscription = Pick<Subscription, 'closed' | 'drain'>;
 export type FitnessStatus = Pick<FitnessMonitor, 'isStandingDown' | 'nextChange'>;
 
+/** Stands down whenever any of the statuses does. */
+export function combineFitness(statuses: readonly FitnessStatus[]): FitnessStatus {
+  return {
+    isStandingDown: () => statuses.some((status) => status.isStandingDown()),
+    nextChange: () => AbortSignal.any(statuses.map((status) => status.nextChange())),
+  };
+}
+
 /**
  * Leaves a queue group for as long as the process stands down. Draining lets it answer the requests that are already on
  * their way. The micro library stops a whole service when a subscription ends, so it gets a stand-in.
@@ -26,7 +34,7 @@ export function subscribeWhileHealthy(
   const syncSubscription = (): void => {
     if (isDrained || !isOpen()) return;
     if (fitness.isStandingDown()) leave();
-    else current = subscribe();
+    else current ??= subscribe();
     fitness.nextChange().addEventListener('abort', syncSubscription);
   };
   syncSubscription();

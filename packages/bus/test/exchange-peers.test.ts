@@ -123,3 +123,37 @@ test('a pillar-api that stands down takes no logins or publications until it ret
     publish().then(() => handledCounts.logins > 0 && handledCounts.events > 0),
   );
 });
+
+test('an instance without the bus leaves its slots and publications to one that has it, and to no other', async () => {
+  const key = crypto.randomUUID();
+  await using nats = await startTestNats({ configText: renderExchangeAccounts(key) });
+  let publicationCount = 0;
+  await using other = await connectExchange({ ...EXCHANGE_OPTIONS, servers: nats.url, key });
+  await using api = await connectExchange({
+    ...EXCHANGE_OPTIONS,
+    servers: nats.url,
+    key,
+    onPublication(publication) {
+      publicationCount += 1;
+      EXCHANGE_OPTIONS.onPublication(publication);
+    },
+  });
+  const members = [api.joinDeliverers(), other.joinDeliverers()];
+  const countSlotsAfter = async (heartbeats: number, haveBus: [boolean, boolean]) => {
+    for (let i = 0; i < heartbeats; i++) {
+      api.heartbeat({ hasBus: haveBus[0] });
+      other.heartbeat({ hasBus: haveBus[1] });
+      for (const instance of [api, other, api]) await instance.ping();
+    }
+    return members.map((member) => [0, 1].filter(member.ownsSlot).length);
+  };
+  assert.deepEqual(await countSlotsAfter(2, [false, true]), [1, 1], 'a short outage moves nothing');
+  assert.deepEqual(await countSlotsAfter(4, [false, true]), [0, 2]);
+  await using client = await connect({ ...SHOP, servers: nats.url });
+  const publish = () => client.request('colonnade.publish.v1.shop', '{}', { timeout: 10_000 });
+  for (let i = 0; i < 20; i++) await publish();
+  assert.equal(publicationCount, 0);
+  assert.deepEqual(await countSlotsAfter(6, [false, false]), [2, 2], 'the leases decide');
+  assert.deepEqual(await countSlotsAfter(2, [true, true]), [1, 1]);
+  await waitFor('its share of the publications', () => publish().then(() => publicationCount > 0));
+});

@@ -5,7 +5,7 @@ import { confirmSubscriptions } from '../confirm-subscriptions.ts';
 import { type BusOptions, openConnection, watchConnection } from '../connect.ts';
 import { findUnreachableReplicas } from '../replicas.ts';
 import { logServerWarnings } from '../requirements/check.ts';
-import { type FitnessStatus, subscribeWhileHealthy } from '../subscribe-while-healthy.ts';
+import { combineFitness, type FitnessStatus, subscribeWhileHealthy } from '../subscribe-while-healthy.ts';
 import {
   type AuthenticateClient,
   disconnectRevokedClients,
@@ -71,15 +71,16 @@ export async function connectExchange(options: ExchangeOptions) {
   const system = await open('SYS');
   const auth = await open('AUTH');
   const manager = await jetstreamManager(connection, { checkAPI: false, timeout: TIMEOUT_MS });
+  const peers = watchPeers({ connection, auth, system }, options.logger);
+  const fitness = combineFitness([peers.busFitness, options.fitness ?? []].flat());
   const subscribeOn = (target: NatsConnection, subscribe: () => Subscription) =>
-    subscribeWhileHealthy(subscribe, options.fitness, () => !target.isClosed());
+    subscribeWhileHealthy(subscribe, fitness, () => !target.isClosed());
   const { onPublication } = options;
   const publications =
     onPublication && subscribeOn(connection, () => servePublications(connection, onPublication));
   forwardDelayedNaks(connection);
   subscribeOn(auth, () => serveLogins(auth, options.key, options.authenticate));
   const watchInbox = watchInboxes(connection);
-  const { heartbeat, joinDeliverers } = watchPeers({ connection, auth, system }, options.logger);
   await Promise.all([connection, auth].map(confirmSubscriptions));
   const resources = stack.move();
   return {
@@ -87,8 +88,8 @@ export async function connectExchange(options: ExchangeOptions) {
     /**
      * Call this every `HEARTBEAT_MS`. After the first call, other instances disconnect this one if its heartbeats stop.
      */
-    heartbeat,
-    joinDeliverers,
+    heartbeat: peers.heartbeat,
+    joinDeliverers: peers.joinDeliverers,
     /** Leaves new events to the other instances, after taking those that the server has already sent. Never rejects. */
     drainPublications: (): Promise<void> =>
       withTimeout(Promise.resolve(publications?.drain()), DRAIN_MS, () => new Error('no answer')).catch(

@@ -4,6 +4,7 @@
 import type { NatsConnection } from '@nats-io/transport-node';
 import type { BusLogger } from '../logger.ts';
 import { PING_SETTINGS } from '../ping-settings.ts';
+import type { FitnessStatus } from '../subscribe-while-healthy.ts';
 import { kickConnection } from './clients.ts';
 
 /**
@@ -14,6 +15,8 @@ const SUBJECT = 'colonnade.heartbeat.v1';
 export const HEARTBEAT_MS = 1000;
 /** The number of heartbeats that a peer may miss, which matches the ping timeout on the bus. */
 const MAX_MISSED = (PING_SETTINGS.everyMs * PING_SETTINGS.unanswered) / HEARTBEAT_MS;
+/** The number of heartbeats for which an instance may lack the bus. A restart of NATS should not move any work. */
+const MAX_WITHOUT_BUS = 3;
 
 /** Lists one instance's connections. A server never reuses a client id, and gets a new id when it restarts. */
 type Heartbeat = { from: string; connections: { server: string; cid: number }[]; delivers?: boolean };
@@ -24,7 +27,12 @@ type Peers = {
    * Announces this instance's connections, and asks the exchange to close any that another instance has stopped
    * announcing. If that instance was merely slow, it reconnects.
    */
-  heartbeat(): void;
+  heartbeat(status?: { hasBus: boolean }): void;
+  /**
+   * An instance that has lost the bus stands down while another one delivers. If none does, it keeps its slots, because
+   * it can still post the events that are in the inboxes.
+   */
+  busFitness: FitnessStatus;
   /**
    * Counts this instance among those that deliver events, until the result is disposed of. Slots are numbered from zero
    * and dealt out evenly. Instances can briefly disagree about them, so a slot does not replace a lease.
@@ -39,6 +47,10 @@ export function watchPeers({ connection, auth, system }: Connections, logger: Bu
   const deliverers = new Map<string, number>();
   let isDelivering = false;
   let hasReceivedOwnHeartbeat = false;
+  let beatsWithoutBus = 0;
+  let isStandingDown = false;
+  let change = new AbortController();
+  const isCutOff = (): boolean => beatsWithoutBus > MAX_WITHOUT_BUS;
   connection.subscribe(SUBJECT, {
     callback(error, message) {
       if (error !== null) return;
@@ -66,27 +78,43 @@ export function watchPeers({ connection, auth, system }: Connections, logger: Bu
       );
     }
   };
-  const announce = (delivers: boolean): void => {
-    isDelivering = delivers;
+  const updateBusFitness = (hasBus: boolean): void => {
+    beatsWithoutBus = hasBus ? 0 : beatsWithoutBus + 1;
+    if (isStandingDown === (isCutOff() && deliverers.size > 0)) return;
+    isStandingDown = !isStandingDown;
+    if (isStandingDown) logger.warn({}, 'leaving the events to other processes, because NATS is unreachable');
+    const previousChange = change;
+    change = new AbortController();
+    previousChange.abort();
+  };
+  const announce = (): void => {
     if (connection.isClosed()) return;
+    const delivers = isDelivering && !isCutOff();
     const connections = [connection, auth].flatMap(({ info }) =>
       info === undefined ? [] : [{ server: info.server_id, cid: info.client_id }],
     );
     connection.publish(SUBJECT, JSON.stringify({ from: self, connections, delivers } satisfies Heartbeat));
   };
   return {
-    heartbeat() {
+    busFitness: { isStandingDown: () => isStandingDown, nextChange: () => change.signal },
+    heartbeat({ hasBus } = { hasBus: true }) {
       // Drop silent peers only while this instance receives its own heartbeats. Otherwise it may be the one that is cut
       // off.
       if (hasReceivedOwnHeartbeat) dropSilentPeers();
       hasReceivedOwnHeartbeat = false;
-      announce(isDelivering);
+      updateBusFitness(hasBus);
+      announce();
     },
     joinDeliverers() {
-      announce(true);
+      isDelivering = true;
+      announce();
       return {
-        ownsSlot: (slot) => [self, ...deliverers.keys()].sort()[slot % (deliverers.size + 1)] === self,
-        [Symbol.dispose]: () => announce(false),
+        ownsSlot: (slot) =>
+          !isStandingDown && [self, ...deliverers.keys()].sort()[slot % (deliverers.size + 1)] === self,
+        [Symbol.dispose]() {
+          isDelivering = false;
+          announce();
+        },
       };
     },
   };

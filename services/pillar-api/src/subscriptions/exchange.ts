@@ -90,7 +90,7 @@ export function createExchangeGateway(config: ExchangeConfig, deps: ExchangeDeps
       connection.exchange = await connection.connecting;
     },
     heartbeat(): void {
-      if (connection.exchange?.isConnected()) connection.exchange.heartbeat();
+      if (connection.exchange?.isConnected()) connection.exchange.heartbeat({ hasBus: deps.bus.isConnected() });
     },
     /** Returns the dependencies of event delivery, or undefined before the first connection. */
     getDeliveryDeps(): DeliveryDeps | undefined {
