@@ -18,6 +18,7 @@ import { companyFigure } from './figures/company.ts';
 import { consoleFigure } from './figures/console.ts';
 import { effectsFigure } from './figures/effects.ts';
 import { eventCostsFigure } from './figures/event-costs.ts';
+import { eventDelayFigure } from './figures/event-delay.ts';
 import { eventsFigure } from './figures/events.ts';
 import { generationsFigure } from './figures/generations.ts';
 import { growthFigure } from './figures/growth.ts';
@@ -76,6 +77,7 @@ const figures: readonly BenchFigure[] = [
   capacityFigure,
   hooksFigure,
   eventsFigure,
+  eventDelayFigure,
   companyFigure,
   eventCostsFigure,
   generationsFigure,

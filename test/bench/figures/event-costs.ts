@@ -88,7 +88,6 @@ async function measureFlood({ repeats, trialMs: ms }: BenchOptions): Promise<Ben
       ours: ours.p50Ms,
       floor: floor.p50Ms,
       floorIs: 'the same write without events',
-      reason: "the flood shares NATS, the disk and the machine's cores with the write",
     },
     { atMost: 2 },
   );

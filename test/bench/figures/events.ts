@@ -32,10 +32,9 @@ export const eventsFigure: BenchFigure = {
       note: 'with `EVENTS_PER_MINUTE` lifted',
     } as const;
     const floorIs = 'a bare JetStream work queue with the same sync setting';
-    const reason = 'pillar-api checks each event, two servers store it, and hook-runner reads it too';
     return [
       withRatioGoal(
-        { ...row, ours: ours.perSecond, floor: floor.perSecond, floorIs, reason },
+        { ...row, ours: ours.perSecond, floor: floor.perSecond, floorIs },
         { atLeast: 0.6 },
       ),
     ];

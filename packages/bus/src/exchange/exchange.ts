@@ -30,6 +30,7 @@ import { createInboxDeadLetterQueue } from './inbox-dead-letters.ts';
 import { deriveExchangeUserKey, type InternalAccount } from './keys.ts';
 import { forwardDelayedNaks } from './naks.ts';
 import { watchPeers } from './peers.ts';
+import { openStoredHints } from './stored-hints.ts';
 
 type ExchangeOptions = Pick<BusOptions, 'servers' | 'caFile' | 'hostName' | 'logger'> &
   InboxSettings & {
@@ -90,6 +91,7 @@ export async function connectExchange(options: ExchangeOptions) {
      */
     heartbeat: peers.heartbeat,
     joinDeliverers: peers.joinDeliverers,
+    ...openStoredHints(connection, () => watch.isConnected() && peers.hasOtherDeliverers()),
     /** Leaves new events to the other instances, after taking those that the server has already sent. Never rejects. */
     drainPublications: (): Promise<void> =>
       withTimeout(Promise.resolve(publications?.drain()), DRAIN_MS, () => new Error('no answer')).catch(

@@ -33,6 +33,7 @@ type Peers = {
    * it can still post the events that are in the inboxes.
    */
   busFitness: FitnessStatus;
+  hasOtherDeliverers(): boolean;
   /**
    * Counts this instance among those that deliver events, until the result is disposed of. Slots are numbered from zero
    * and dealt out evenly. Instances can briefly disagree about them, so a slot does not replace a lease.
@@ -97,6 +98,7 @@ export function watchPeers({ connection, auth, system }: Connections, logger: Bu
   };
   return {
     busFitness: { isStandingDown: () => isStandingDown, nextChange: () => change.signal },
+    hasOtherDeliverers: () => deliverers.size > 0,
     heartbeat({ hasBus } = { hasBus: true }) {
       // Drop silent peers only while this instance receives its own heartbeats. Otherwise it may be the one that is cut
       // off.

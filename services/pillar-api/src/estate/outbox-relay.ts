@@ -31,6 +31,8 @@ type RelayOptions = {
   lease: JobLeaseOptions<StoredLease>;
   /** How many milliseconds `finish` keeps publishing. */
   drainMs?: number;
+  /** Called after each round that has added events to the stream. */
+  onPublished?(): void;
 };
 
 export type OutboxRelay = {
@@ -98,8 +100,10 @@ export function createOutboxRelay(options: RelayOptions): OutboxRelay {
         lastPublished = row;
       }
     } finally {
-      if (lastPublished !== undefined)
+      if (lastPublished !== undefined) {
+        options.onPublished?.();
         await store.dropOutbox({ tick: lastPublished.tick, index: lastPublished.index }, fence);
+      }
     }
     if (rows.length < BATCH_ROWS) await waitForRateLimit(signal);
     return rows.length > 0 ? 'more' : undefined;

@@ -17,7 +17,7 @@ export type ApiFeature = ReturnType<typeof addApiFeature>;
 
 /** Adds everything that a process with the `events` role leaves out. */
 export function addApiFeature(base: BaseContext, eventsFeature: EventsFeature) {
-  const estate = addEstateFeature(base);
+  const estate = addEstateFeature(base, eventsFeature);
   const routes = allRoutes({
     ...base,
     ...base.signInSetup,

@@ -1,4 +1,4 @@
-import { LIMITS } from '@colonnade/contracts';
+import { EVENTS_STREAM, LIMITS } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 import { createApprovalGate } from '../approvals/gate.ts';
 import { listSignInRoles } from '../auth/sign-in-roles.ts';
@@ -18,18 +18,25 @@ import { createSchemaEngine } from '../schemas/schema-engine.ts';
 import { createTaskIdentityIssuer } from '../tasks/task-identities.ts';
 import { createTaskStatePublisher } from '../tasks/task-states.ts';
 import type { BaseContext } from './base.ts';
+import type { EventsFeature } from './events.ts';
 
 export type EstateFeature = ReturnType<typeof addEstateFeature>;
 
 /** Adds the pipeline that writes the estate, and the jobs that follow each write. */
-export function addEstateFeature(base: BaseContext) {
+export function addEstateFeature(base: BaseContext, { subscriptions }: EventsFeature) {
   const { stack, config, store, jobStore, bus, kms, auditor, telemetry, jobs, signInSetup, oidc } = base;
   // While the relay waits for the real data, the process must stay reachable to say so.
   base.health.addCheck('outbox', () =>
     base.installation.getFault() ? undefined : checkOutbox(store, config.outboxMaxAgeMs),
   );
   const schemas = stack.use(createSchemaEngine());
-  const relay = createOutboxRelay({ store, bus, telemetry, lease: defineLeases(jobStore, config).relay });
+  const relay = createOutboxRelay({
+    store,
+    bus,
+    telemetry,
+    lease: defineLeases(jobStore, config).relay,
+    onPublished: () => subscriptions.announceStored(EVENTS_STREAM),
+  });
   // An entry that says "ended" is final, so a jump of the date must not write one. Readers check the expiry themselves.
   const nowMs = base.dateGuard.earliestNowMs;
   const taskStates = createTaskStatePublisher({ store, bus, nowMs, onError: telemetry.taskStatesFailed });

@@ -1,3 +1,4 @@
+import { SERVICE_EVENTS_STREAM } from '@colonnade/contracts';
 import { createRateLimiter } from '@colonnade/service-kit/rate-limiter';
 import { eventJobs } from '../jobs.ts';
 import { createSchemaEngine } from '../schemas/schema-engine.ts';
@@ -25,7 +26,8 @@ export function addEventsFeature(base: BaseContext) {
     wake: () => jobs.wake('makeRoom'),
     requestBudgetMs: config.requestBudgetMs,
   });
-  const deps = { streamCapacity, eventSchemas, eventRates, pace: createEventLoopPacer() };
+  const onEventStored = (): void => subscriptions.announceStored(SERVICE_EVENTS_STREAM);
+  const deps = { streamCapacity, eventSchemas, eventRates, pace: createEventLoopPacer(), onEventStored };
   const subscriptions = stack.use(createExchangeGateway(config, { ...base, ...deps }));
   const wakeDelivery = (): void => jobs.wake('deliverEvents');
   jobs.add(eventJobs({ ...base, streamCapacity, store: jobStore, subscriptions, wakeDelivery }));

@@ -46,6 +46,7 @@ export type RouteDeps = SignInSetup & {
   subscriptions: ExchangeGateway;
   streamCapacity: StreamCapacityManager;
   pace: EventLoopPacer;
+  onEventStored(): void;
   telemetry: Pick<
     Telemetry,
     'serviceEvent' | 'eventPublished' | 'inventoryFailed' | 'jobFailed' | 'signInFailed'

@@ -30,6 +30,7 @@ export type AcceptEventDeps = {
   eventSchemas: Pick<SchemaEngine, 'findViolations'>;
   telemetry: Pick<Telemetry, 'serviceEvent' | 'eventPublished'>;
   pace: EventLoopPacer;
+  onEventStored(): void;
 };
 
 export type SendingService = { service: OutsideServiceRecord; enrolment: string; rateKey: string };
@@ -105,6 +106,7 @@ export async function storeEvent(
       throw error;
     },
   );
+  if (!stored.duplicate) deps.onEventStored();
   deps.telemetry.serviceEvent(stored.duplicate ? 'duplicate' : 'stored');
   if (!stored.duplicate) deps.telemetry.eventPublished(service.id);
   const warnings = listEventWarnings(incoming.event);

@@ -30,7 +30,7 @@ import type { DeliveryDeps } from './deliver.ts';
 import { readInboxReaders } from './readers.ts';
 import { createPreparedInboxRunner } from './ready-inboxes.ts';
 import type { ExchangeConfig } from './settings.ts';
-import { type Subscriber, serializeSubscription } from './subscriber.ts';
+import { type SourceStream, type Subscriber, serializeSubscription } from './subscriber.ts';
 import { assertWebhookAllowed, deriveWebhookSecret } from './webhook.ts';
 
 type ExchangeDeps = NatsIntakeDeps & {
@@ -92,6 +92,8 @@ export function createExchangeGateway(config: ExchangeConfig, deps: ExchangeDeps
     heartbeat(): void {
       if (connection.exchange?.isConnected()) connection.exchange.heartbeat({ hasBus: deps.bus.isConnected() });
     },
+    /** Wakes the delivery of events in every process. */
+    announceStored: (source: SourceStream): void => connection.exchange?.announceStored(source),
     /** Returns the dependencies of event delivery, or undefined before the first connection. */
     getDeliveryDeps(): DeliveryDeps | undefined {
       const { exchange } = connection;

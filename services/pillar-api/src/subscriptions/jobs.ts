@@ -4,7 +4,7 @@ import type { DeliveryTelemetry } from '../delivery-telemetry.ts';
 import { type DeliveryDeps, serveSubscriber } from './deliver.ts';
 import { DELIVERY_GROUPS, getDeliveryGroup, toGroupLease } from './groups.ts';
 import { createRosterReader, type ServiceRoster } from './roster.ts';
-import { createStreamScanner } from './scan.ts';
+import { createStreamScanner, SCAN_POLL_MS } from './scan.ts';
 import { createDeliveryWorkers, type DeliveryWorkers } from './workers.ts';
 
 /** How often a process checks which groups it should serve. */
@@ -60,12 +60,13 @@ export async function deliverEvents(
       ...createFailureReporters(telemetry),
     };
   };
-  await using _jobs = startJobs(
+  await using jobs = startJobs(
     {
       ...Object.fromEntries(DELIVERY_GROUPS.map((group) => [`holdGroup${group}`, holdGroup(group)])),
       scanStreams: {
         ...createFailureReporters(telemetry),
-        everyMs: 100,
+        // Hints can get lost, and the other services send none for their events.
+        everyMs: SCAN_POLL_MS,
         backoff: { firstMs: 1000 },
         run: scan.read,
       },
@@ -78,6 +79,10 @@ export async function deliverEvents(
     },
     telemetry,
   );
+  using _hints = exchange.watchStored((stream) => {
+    scan.markChanged(stream);
+    jobs.scanStreams.wake();
+  });
   await waitForAbort(signal);
 }
 

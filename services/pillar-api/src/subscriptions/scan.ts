@@ -1,6 +1,7 @@
 import type { StoredMessage, StreamBoundsAndSize } from '@colonnade/bus';
 import { LIMITS } from '@colonnade/contracts';
 import type { NextRound } from '@colonnade/service-kit/jobs';
+import { pause } from '@colonnade/service-kit/scheduling';
 import { estimateEventBytes } from '../service-events/usage.ts';
 import { createPageCache, type PageBus, type PageCache } from './stream-pages.ts';
 import { SOURCE_STREAMS, type SourceStream } from './subscriber.ts';
@@ -28,12 +29,19 @@ type ScanStep = ScannedStream & {
 export type StreamScanner = {
   /** Runs one round of the job, which reads a page of each stream. */
   read(): Promise<NextRound>;
+  /** Notes that a stream has new events, so that the next round can skip the other if it has just been read. */
+  markChanged(stream: string): void;
   getScanned(source: SourceStream): ScannedStream | undefined;
   listen(listener: Listener): Disposable;
 };
 
-/** The pause while events keep coming. A shorter one would deliver sooner, but in more and smaller pages. */
+export const SCAN_POLL_MS = 100;
+/** The pause after a round that found events, unless a hint ends it. */
 const BUSY_PAUSE_MS = 40;
+/** However often hints arrive, rounds that find events start this far apart, so that a burst is read in pages. */
+const MIN_SPACING_MS = 10;
+/** Slow rounds mean a busy machine, so they are spaced by this multiple of their duration, up to the busy pause. */
+const SPACING_FACTOR = 4;
 
 /**
  * Reads each stream once for all the subscribers of this process.
@@ -42,11 +50,24 @@ const BUSY_PAUSE_MS = 40;
 export function createStreamScanner(bus: PageBus, stopOutdated: () => Promise<void>): StreamScanner {
   const streams = new Map<SourceStream, ScannedStream>();
   const listeners = new Set<Listener>();
+  const changedStreams = new Set<string>();
+  let allReadAtMs = Number.NEGATIVE_INFINITY;
+  let nextRoundAtMs = 0;
+  const takeDueSources = (nowMs: number): readonly SourceStream[] => {
+    const changed = SOURCE_STREAMS.filter((source) => changedStreams.delete(source));
+    if (changed.length > 0 && nowMs - allReadAtMs < SCAN_POLL_MS) return changed;
+    allReadAtMs = nowMs;
+    return SOURCE_STREAMS;
+  };
   return {
+    markChanged: (stream) => void changedStreams.add(stream),
     async read() {
       if (listeners.size === 0) return streams.clear();
+      const waitMs = nextRoundAtMs - performance.now();
+      if (waitMs > 0) await pause(waitMs, undefined);
+      const startedAtMs = performance.now();
       const results = await Promise.all(
-        SOURCE_STREAMS.map((source) => readStep(bus, source, streams.get(source))),
+        takeDueSources(startedAtMs).map((source) => readStep(bus, source, streams.get(source))),
       );
       const steps = results.filter((step) => step !== undefined);
       if (steps.length === 0) return;
@@ -56,7 +77,12 @@ export function createStreamScanner(bus: PageBus, stopOutdated: () => Promise<vo
         streams.set(source, { bounds, pages });
         for (const listener of listeners) listener(source, summary);
       }
-      return steps.some(({ hasMore }) => hasMore) ? 'more' : { pauseMs: BUSY_PAUSE_MS };
+      const unfinished = steps.filter(({ hasMore }) => hasMore);
+      for (const { source } of unfinished) changedStreams.add(source);
+      if (unfinished.length > 0) return 'more';
+      const spacingMs = Math.max(MIN_SPACING_MS, SPACING_FACTOR * (performance.now() - startedAtMs));
+      nextRoundAtMs = startedAtMs + Math.min(spacingMs, BUSY_PAUSE_MS);
+      return { pauseMs: BUSY_PAUSE_MS };
     },
     getScanned: (source) => streams.get(source),
     listen(listener) {
