@@ -144,7 +144,10 @@ describe('the exchange', { concurrency: 3 }, () => {
       });
       assert.equal(state.last_error, `HTTP ${status}`);
       assert.ok(state.last_success_at);
-      assert.match((await admin('GET /health')).text, /The webhook of paused is paused until/u);
+      assert.match(
+        (await admin('GET /health')).text,
+        /The webhook of paused is paused until.*?repeat the whole command/u,
+      );
       assert.equal(
         Math.round((Date.parse(state.paused_until) - Date.parse(state.last_error_at)) / 60_000),
         status === 410 ? 60 : 50,

@@ -51,7 +51,7 @@ export function checkWebhookDelivery(
   if (state.isPaused && pausedUntilMs - failingSinceMs >= failingMs)
     return toFindings(
       `is paused until ${toIsoTime(pausedUntilMs)}`,
-      `Run ${getCommand} to see why, and "subscription set" to resume. If the receiver is gone, use "subscription delete".`,
+      `Run ${getCommand} to see why. To resume, repeat the whole command that set the subscription, because it replaces the patterns, the scope and the webhook. If the receiver is gone, run "colonnade subscription delete ${about}".`,
     );
   if (oldestAtMs === undefined) return [];
   const advice = `Run ${getCommand} to see why. Once the receiver works, waiting events are sent within minutes.`;
