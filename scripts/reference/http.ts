@@ -1,4 +1,4 @@
-import { describeRequest } from '../../packages/audit/src/http/describe-request.ts';
+import { describeRequest, getEventRefFromBody } from '../../packages/audit/src/http/describe-request.ts';
 import { PERMISSIONS, ROLE_PERMISSIONS } from '../../packages/contracts/src/http/roles.ts';
 import { buildInlineOpenApi } from '../../services/pillar-api/src/openapi/build.ts';
 import { inlineCode, renderPage, renderTable } from './markdown.ts';
@@ -81,7 +81,9 @@ function describeAudit(name: string): string {
   const params = Object.fromEntries([...route.matchAll(/:(\w+)/gu)].map(([, param]) => [param ?? '', 'x']));
   const { verb, objectRef } = describeRequest({ method, route, params, query: {} });
   if (objectRef === undefined) return '';
-  const { resource, subresource } = objectRef;
+  // pillar-api replaces the object of these requests before it records them.
+  const { resource, subresource } =
+    objectRef.resource === 'events' ? getEventRefFromBody(undefined, undefined) : objectRef;
   return ` *Audit: \`${verb}\` \`${subresource === undefined ? resource : `${resource}/${subresource}`}\`.*`;
 }
 
