@@ -5,7 +5,7 @@ import { after, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { eventually } from '@colonnade/test-support/eventually';
 import { createExchangeTestClient } from '@colonnade/test-support/exchange-client';
-import { startTestStack } from '@colonnade/test-support/stack';
+import { createEstateWriter, startTestStack } from '@colonnade/test-support/stack';
 import { jetstreamManager } from '@nats-io/jetstream';
 import { connectToInboxes, startDeliverer, sumSeries } from './deliverers.ts';
 
@@ -14,10 +14,12 @@ const EVENTS = 30;
 const env = { DELIVERY_ATTEMPTS_S: '600,600', RELAY_LEASE_MS: '120000', REQUESTS_BURST: '100000' };
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
-const { stack } = resources.use(
+const { stack, api: otherApi } = resources.use(
   await startTestStack({ exchangePort: 0, mergers: 0, env: { ...env, API_ROLE: 'api' } }),
 );
 const counts = { streamReads: 0, idleRequests: 0 };
+/** A poll asks about both streams, so only hints can move this far from zero. */
+let serviceStreamLead = 0;
 
 /** Sits between the delivering process and NATS, to count its reads of the stream. */
 const link = net.createServer((client) => {
@@ -29,6 +31,8 @@ const link = net.createServer((client) => {
     .pipe(client);
   client.on('data', (data) => {
     counts.streamReads += String(data).split('DIRECT.GET.EVENTS_EXTERNAL').length - 1;
+    for (const [, isServiceStream] of String(data).matchAll(/STREAM\.INFO\.EVENTS(_EXTERNAL)? /gu))
+      serviceStreamLead += isServiceStream ? 1 : -1;
   });
 });
 await once(link.listen(0, '127.0.0.1'), 'listening');
@@ -65,6 +69,21 @@ test('a poll that hangs up takes no event', async () => {
   });
   const [item] = (await host.call('POST /events/next')).items;
   assert.deepEqual([item?.event.id, item?.attempt], ['next', 1]);
+});
+
+test('an event that another process stores wakes the scan of its stream', async () => {
+  const host = await createExchangeTestClient(stack).register('remote', { types: [{ type: 'note' }] });
+  const estate = createEstateWriter(otherApi);
+  const { pid } = await estate.pillar({ tgt_type: 'root' }, 'motd', 'hello');
+  serviceStreamLead = 0;
+  await eventually("rounds for services' events", async () => {
+    await host.call('POST /events', { id: crypto.randomUUID(), type: 'note' });
+    return serviceStreamLead > 20;
+  });
+  await eventually("rounds for Colonnade's events", async () => {
+    await estate.update(pid, crypto.randomUUID());
+    return serviceStreamLead < 10;
+  });
 });
 
 test('subscribers that do not match cost no requests, and their positions are stored at shutdown', async (t) => {

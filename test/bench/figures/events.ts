@@ -33,10 +33,7 @@ export const eventsFigure: BenchFigure = {
     } as const;
     const floorIs = 'a bare JetStream work queue with the same sync setting';
     return [
-      withRatioGoal(
-        { ...row, ours: ours.perSecond, floor: floor.perSecond, floorIs },
-        { atLeast: 0.6 },
-      ),
+      withRatioGoal({ ...row, ours: ours.perSecond, floor: floor.perSecond, floorIs }, { atLeast: 0.6 }),
     ];
   },
 };

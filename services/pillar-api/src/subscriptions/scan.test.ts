@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { SERVICE_EVENTS_STREAM as SOURCE } from '@colonnade/contracts';
+import { EVENTS_STREAM, SERVICE_EVENTS_STREAM as SOURCE } from '@colonnade/contracts';
 import { getDeliveryGroup } from './groups.ts';
 import { createRosterReader, type RosterStore } from './roster.ts';
-import { createStreamScanner } from './scan.ts';
+import { createStreamScanner, SCAN_POLL_MS } from './scan.ts';
 import { createPageCache, type PageBus } from './stream-pages.ts';
 
 /** A service event stream with these sequence numbers, which notes each read in `log`. */
@@ -36,6 +36,26 @@ test('subscriptions are checked between reading a page and handing it on, and a 
   assert.deepEqual(await runRound(1, 2, 3), ['read', 'check', '1-3']);
   assert.deepEqual(await runRound(1, 2, 3, 5), ['read', 'check', 'all']);
   assert.deepEqual(await runRound(1), ['check', 'all']);
+});
+
+test('a hint limits a round to its stream, but no run of hints keeps the other from being polled', async (t) => {
+  let nowMs = 0;
+  t.mock.method(performance, 'now', () => nowMs);
+  const bus = createFakeBus([], []);
+  const readBounds = t.mock.method(bus, 'readStreamBounds');
+  const scan = createStreamScanner(bus, async () => {});
+  using _listening = scan.listen(() => {});
+  const listReadStreams = async (atMs: number, hint?: string) => {
+    nowMs = atMs;
+    readBounds.mock.resetCalls();
+    if (hint !== undefined) scan.markChanged(hint);
+    await scan.read();
+    return readBounds.mock.calls.map((call) => call.arguments[0]);
+  };
+  await listReadStreams(0);
+  assert.deepEqual(await listReadStreams(SCAN_POLL_MS - 1, SOURCE), [SOURCE]);
+  assert.deepEqual(await listReadStreams(SCAN_POLL_MS, SOURCE), [EVENTS_STREAM, SOURCE]);
+  assert.deepEqual(await listReadStreams(SCAN_POLL_MS + 1), [EVENTS_STREAM, SOURCE]);
 });
 
 test('feeds that catch up together from different positions share their reads', async () => {
