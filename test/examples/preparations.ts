@@ -37,7 +37,7 @@ export const PREPARATIONS: readonly (readonly [RegExp, string])[] = [
   [/^audit replay/u, 'cp "$WEBHOOK" webhook.yaml'],
   [/^audit import/u, 'cp "$INGEST" webhook.yaml'],
   [/^events .*billing|^subscription (?:delete|get)/u, subscribe('billing')],
-  [/^subscription secret/u, subscribe('cmdb')],
+  [/^subscription (?:rotate-)?secret/u, subscribe('cmdb')],
   [
     /^events (?:publish|receive)/u,
     'c service delete shop -y; c service create shop --type order.placed --save shop',

@@ -14,6 +14,8 @@ export const CAPABILITIES = {
   stops: '1',
   /** The service knows that pillar trees can look secrets up. */
   lookups: '1',
+  /** The service knows that a webhook's requests can have several signatures. */
+  signatures: '1',
 } as const;
 
 export type Capability = keyof typeof CAPABILITIES;

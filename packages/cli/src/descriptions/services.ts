@@ -40,6 +40,7 @@ export function describeSubscription(service: string, subscription: Subscription
       receives: subscription.events,
       scope: subscription.scope,
       webhook: subscription.webhook,
+      'previous secret expires': formatAgeAndTime(subscription.previous_secret_expires_at),
       resumes: formatAgeAndTime(subscription.paused_until),
       'last success': formatAgeAndTime(subscription.last_success_at),
       'last error': last_error_at === undefined ? last_error : `${formatAge(last_error_at)}: ${last_error}`,

@@ -2,6 +2,7 @@ import { stringifyCanonical } from '@colonnade/value';
 import { defineApiCommand } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { describeEventDeliveryStatus, describeSubscription } from '../descriptions/services.ts';
+import type { Session } from '../session.ts';
 import { describeListChange } from '../terminal/losses.ts';
 import {
   omitUndefined,
@@ -29,6 +30,12 @@ const DEAD_LETTER_OPTION = {
 const buildDeadLetterBody = ({ options: { number } }: { options: { number: string | undefined } }) => ({
   number: number === undefined ? undefined : BigInt(parseIntegerOption('number', number)),
 });
+
+function printSecret(session: Session, response: { secret: string }): Promise<void> {
+  return session.out.isTerminal || session.json || session.csv
+    ? showResult(session, response, getAllFields)
+    : session.out.line(response.secret);
+}
 
 export const EVENT_COMMANDS = [
   defineCommand({
@@ -88,13 +95,17 @@ export const EVENT_COMMANDS = [
     group: 'choose which events one of your services receives',
     summary: 'set which events a service receives',
     details:
-      'Replaces the patterns, the scope and the webhook. Events already in the inbox are kept, and a paused webhook is resumed.',
+      'Replaces the patterns, the scope and the webhook. Events already in the inbox are kept, and a paused webhook is resumed. A new URL gets a new secret.',
     args: {
       ...args,
       pattern: { help: "TYPE for Colonnade's events, or SERVICE:TYPE; a type can end in *", repeat: true },
     },
     options: {
       webhook: { value: 'URL', help: 'push the events to this URL' },
+      since: {
+        value: 'TIME',
+        help: 'start a new subscription with the stored events from this time on: 8h, 7d, 2026-12-24 or RFC 3339',
+      },
       collection: {
         value: 'ID',
         repeat: true,
@@ -118,6 +129,7 @@ export const EVENT_COMMANDS = [
       ],
     ],
     calls: 'PUT /services/:id/subscription',
+    query: ({ options: { since } }) => ({ since: parseTimeOption('since', since, Date.now()) }),
     print: showResultWithWarnings,
     effect({ subscription }, { args: { service } }, body) {
       const listSettings = ({ events, webhook, scope }: typeof body) =>
@@ -179,14 +191,20 @@ export const EVENT_COMMANDS = [
   defineApiCommand('subscription secret', {
     summary: "show the secret that signs the requests to a service's webhook",
     details:
-      'The secret changes when the webhook URL changes, and when you delete and recreate the subscription. Piped or redirected output contains only the secret.',
+      'The secret changes when you rotate it, when the webhook URL changes, and when you delete and recreate the subscription. Piped or redirected output contains only the secret.',
     args,
     examples: [['subscription secret cmdb', 'for use with a Standard Webhooks library']],
     calls: 'POST /services/:id/webhook-secret',
-    print: (session, response) =>
-      session.out.isTerminal || session.json || session.csv
-        ? showResult(session, response, getAllFields)
-        : session.out.line(response.secret),
+    print: printSecret,
+  }),
+  defineApiCommand('subscription rotate-secret', {
+    summary: "give a service's webhook a new secret, and show it",
+    details:
+      'For a day, requests are signed with both secrets, so you can update the receiver without losing an event. Piped or redirected output contains only the new secret.',
+    args,
+    examples: [['subscription rotate-secret cmdb', 'then give the new secret to the receiver']],
+    calls: 'POST /services/:id/webhook-secret/rotate',
+    print: printSecret,
   }),
   defineApiCommand('subscription delete', {
     summary: 'delete a subscription, including its waiting events and dead letters',

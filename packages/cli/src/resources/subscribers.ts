@@ -1,4 +1,5 @@
 import type { ListResponseItem, OperationResponse } from '@colonnade/api-client';
+import { findNewlyUnmatchedPatterns, LIMITS, type ServiceEventRoles } from '@colonnade/contracts';
 import { retryIfRateLimited } from '../rate-limit-retry.ts';
 import type { Session } from '../session.ts';
 import type { CursorPageRequest } from '../terminal/results.ts';
@@ -36,6 +37,27 @@ export function fetchServicePage(
   return retryIfRateLimited(session, () =>
     session.api().call('GET /services', { query: { limit: String(limit), cursor } }),
   );
+}
+
+/** Names the subscriptions that match no event type once a service is deleted. */
+export async function describeAbandonedSubscribers(
+  session: Session,
+  deletedId: string,
+): Promise<string | undefined> {
+  const services: ServiceEventRoles[] = [];
+  let cursor: string | undefined;
+  do {
+    const { items, next_cursor } = await fetchServicePage(session, { limit: LIMITS.pageRows, cursor });
+    services.push(
+      ...items.map(({ id, types, subscription }) => ({ id, types, patterns: subscription?.events ?? [] })),
+    );
+    cursor = next_cursor ?? undefined;
+  } while (cursor !== undefined);
+  const findings = findNewlyUnmatchedPatterns(
+    services,
+    services.filter(({ id }) => id !== deletedId),
+  );
+  return findings.map(({ warning }) => warning).join('. ') || undefined;
 }
 
 /** Counts the events that a subscriber has yet to acknowledge. Older servers count only the inbox. */

@@ -62,6 +62,7 @@ export const EVENT_STEPS: readonly CliStep[] = [
     readOnly: true,
   },
   { command: 'subscription secret', args: serviceArgs, output: /^(?:secret +)?whsec_/m },
+  { command: 'subscription rotate-secret', args: serviceArgs, output: /^(?:secret +)?whsec_/m },
   {
     command: 'events list',
     args: () => ['pillar.*', '--since', '1h'],

@@ -64,7 +64,9 @@ export const WEBHOOK_DELIVERY_DOCS = {
     properties: {
       'webhook-id': stringSchema('The same for every attempt to deliver one event.'),
       'webhook-timestamp': stringSchema('The time of this attempt, in seconds since 1970.'),
-      'webhook-signature': stringSchema('`v1,` and the HMAC-SHA256 of `ID.TIMESTAMP.BODY` in base64.'),
+      'webhook-signature': stringSchema(
+        '`v1,` and the HMAC-SHA256 of `ID.TIMESTAMP.BODY` in base64. For a day after the secret is rotated, there are several, separated by spaces.',
+      ),
       ...TRACE_HEADER_SCHEMAS,
     },
     required: ['webhook-id', 'webhook-timestamp', 'webhook-signature'],

@@ -144,7 +144,7 @@ export const SERVICE_OPERATIONS = [
     permission: 'service:write',
     scope: 'estate',
     body: zServiceUpdate,
-    answer: zServiceView,
+    answer: zServiceView.extend({ warnings: zWarnings }),
     ifMatch: '/services/:id',
     example: {
       params: { id: 'shop' },

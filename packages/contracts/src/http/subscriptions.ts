@@ -32,6 +32,8 @@ const zSubscriptionState = zSubscription.extend({
   last_success_at: zTime.optional(),
   /** The webhook is not called until this time, because it responded with `Retry-After` or 410. */
   paused_until: zTime.optional(),
+  /** After a rotation, requests are also signed with the previous secret until this time. */
+  previous_secret_expires_at: zTime.optional(),
 });
 
 /** A CloudEvent. Its data could contain anything, so it is kept out of audit records. */
@@ -58,12 +60,15 @@ export const SUBSCRIPTION_OPERATIONS = [
   defineOperation('PUT /services/:id/subscription', {
     summary: 'Sets which events a service receives, and resumes its webhook if it is paused',
     ...adminAccess,
+    query: z.strictObject({ since: zTimeInput.optional() }),
     body: zSubscription,
     answer: zSubscriptionState.extend({ warnings: zWarnings }),
     fields: {
       events: "Patterns: `pillar.*` for Colonnade's events, `shop:order.*` for those of a service.",
       scope: "Limits Colonnade's events to a part of the estate, like the scope of a role.",
-      webhook: 'URL to which events are pushed. `WEBHOOK_ORIGINS` must allow it.',
+      webhook:
+        'URL to which events are pushed. `WEBHOOK_ORIGINS` must allow it. Changing it changes the secret.',
+      since: 'Starts a new subscription with the events stored at this time or later. Default: now.',
     },
     ifMatch: '/services/:id',
     example: { params, body: { events: ['pillar.*', 'shop:order.*'] } },
@@ -86,6 +91,16 @@ export const SUBSCRIPTION_OPERATIONS = [
     ...adminAccess,
     idempotency: 'refused',
     answer: z.strictObject({ secret: secretField(z.string()) }),
+    example: { params },
+  }),
+  defineOperation('POST /services/:id/webhook-secret/rotate', {
+    summary:
+      "Gives a service's webhook a new secret. For a day, requests are also signed with the previous one",
+    ...adminAccess,
+    audited: { verb: 'update' },
+    idempotency: 'refused',
+    answer: z.strictObject({ secret: secretField(z.string()), previous_secret_expires_at: zTime.optional() }),
+    ifMatch: '/services/:id',
     example: { params },
   }),
   defineOperation('GET /services/:id/dead-letters', {

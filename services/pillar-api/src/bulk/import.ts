@@ -32,7 +32,12 @@ import { prefetchRecords } from './prefetch.ts';
 import { createTruncationCheck, readRecordGroups } from './read-records.ts';
 import { assertDryRunDigestMatches, createImportReporter, type ImportReporter } from './report.ts';
 import { createImportStaging, forEachBatch } from './staging.ts';
-import { findRecordWarnings, findSecretTypeChanges } from './warnings.ts';
+import {
+  findRecordWarnings,
+  findRemovedTypeWarnings,
+  findSecretTypeChanges,
+  type ImportedService,
+} from './warnings.ts';
 
 export type EstateImportOptions = {
   stream: AsyncIterable<Uint8Array>;
@@ -87,6 +92,7 @@ export async function importEstate(
   const mutations: ImportChange[] = [];
   const records: RecordChange[] = [];
   const mergeWarnings = createMergeWarningCollector(showsEffects);
+  const services: ImportedService[] = [];
   try {
     await forEachBatch(
       planRecords(estate, { schemas, subscriptions }, options, reporter),
@@ -95,6 +101,7 @@ export async function importEstate(
         for (const { line, planned } of steps) reporter.add(line, planned);
         for (const { line, planned } of steps) {
           if (planned.change === undefined) continue;
+          if (planned.change.kind === 'service.put') services.push({ line, record: planned.change.record });
           const mutation =
             planned.seal === undefined ? planned.change : withDeferredStepValue(planned.change, null);
           const record = withoutEarlierContent(toRecordChange({ change: mutation, stored: planned.stored }));
@@ -113,6 +120,7 @@ export async function importEstate(
     );
     const buildDryRunReport = () => reporter.report({ dry_run: true, clock: comparedClock.tick });
     if (reporter.refusedCount > 0) return buildDryRunReport();
+    reporter.warn(await findRemovedTypeWarnings(store, services));
     const bulk = { records, audited: [] };
     const change = { door: 'import', actor, mutations, bulk, showsEffects, signal } as const;
     const outcome = await estate.preview(change);

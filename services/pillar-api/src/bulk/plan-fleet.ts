@@ -160,11 +160,15 @@ export async function planService(
   requirePermission(principal.access.estateWide, 'service:write');
   await checkEventTypeSchemas(schemas, principal.rateKey, types);
   const { tick: _, ...existingFields } = existing ?? { tick: 0, enrolmentIds: [] };
-  const subscriptionField = subscription && {
-    subscription: await subscriptions.plan(subscription, subscriber),
-  };
+  const { warnings, ...subscriptionField } = subscription
+    ? await subscriptions.plan(subscription, { previous: subscriber })
+    : { warnings: [] };
   const record = { ...existingFields, ...subscriptionField, id, types: toStoredEventTypes(types) };
-  return { ...planned, change: { kind: 'service.put', expect: existing?.tick ?? 'absent', record } };
+  return {
+    ...planned,
+    warnings,
+    change: { kind: 'service.put', expect: existing?.tick ?? 'absent', record },
+  };
 }
 
 /** Schemas bypass `fromPlain`, which would turn 1.0 into 1. */

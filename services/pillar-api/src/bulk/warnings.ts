@@ -5,6 +5,7 @@ import {
   getSubnetPatternWarnings,
   type ImportReport,
 } from '@colonnade/contracts';
+import type { EstateStore, OutsideServiceRecord } from '@colonnade/estate-store';
 import {
   describeNormalizedScalar,
   describeSecretYamlOmission,
@@ -18,6 +19,7 @@ import {
 import { getMarkerTag } from '@colonnade/value/outline';
 import type { KmsClient } from '../kms/kms.ts';
 import { fetchSecretTypes } from '../secrets/secret-types.ts';
+import { checkRemovedTypes } from '../subscriptions/warnings.ts';
 import type { PlannedRecordWithLine } from './planned-record.ts';
 import type { RecordParseFindings } from './read-records.ts';
 
@@ -97,4 +99,23 @@ export async function findSecretTypeChanges(
       },
     ];
   });
+}
+
+export type ImportedService = { line: number; record: Omit<OutsideServiceRecord, 'tick'> };
+
+/** Takes all of a file's services at once, because a later line may change the subscription that an earlier one breaks. */
+export async function findRemovedTypeWarnings(
+  store: Pick<EstateStore, 'listServices'>,
+  services: readonly ImportedService[],
+): Promise<ImportWarning[]> {
+  const lines = new Map(services.map(({ line, record }) => [record.id, line]));
+  const findings = await checkRemovedTypes(
+    store,
+    services.map(({ record }) => record),
+  );
+  return findings.map(({ publisher, warning }) => ({
+    line: lines.get(publisher) ?? 1,
+    detail: warning,
+    isAboutSecret: false,
+  }));
 }

@@ -122,6 +122,7 @@ export const SCHEMA_NAMES: Readonly<Record<string, string>> = {
   SubscriptionScopeInput: 'SubscriptionInput > scope',
   SubscriptionState: 'GET /services/:id/subscription',
   WebhookSecret: 'POST /services/:id/webhook-secret',
+  RotatedWebhookSecret: 'POST /services/:id/webhook-secret/rotate',
   EventPublish: 'POST /events body',
   EventPoll: 'POST /events/next body',
   EventAck: 'POST /events/ack body',

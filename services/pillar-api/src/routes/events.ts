@@ -14,7 +14,7 @@ import type { Principal } from '../auth/authenticate.ts';
 import { createDisconnectSignal } from '../http/client-disconnect.ts';
 import { implement, type Route } from '../http/route.ts';
 import { identifySendingService } from '../service-events/accept.ts';
-import { buildEventViews, parseSeqCursor } from '../service-events/event-views.ts';
+import { buildEventViews, clampToNatsRange, parseSeqCursor } from '../service-events/event-views.ts';
 import { createPublishRoute, type PublishRouteDeps } from '../service-events/over-http.ts';
 import { tracePolledEvents } from '../subscriptions/trace.ts';
 import type { RouteDeps } from './deps.ts';
@@ -120,9 +120,4 @@ function pullRoutes({ estate, subscriptions }: PullDeps): readonly Route[] {
       return {};
     }),
   ];
-}
-
-/** Clamps a time to the range that NATS supports, which is nanoseconds since 1970 in 64 bits. */
-function clampToNatsRange(time: string): string {
-  return new Date(Math.min(Math.max(Date.parse(time), 1), Date.UTC(2200, 0))).toISOString();
 }

@@ -18,7 +18,7 @@ import { recordCredentialMetadata, revokeExpiredCredentials } from '../identity/
 import { toPartialDeleteError } from '../identity/master-tokens.ts';
 import { checkEventTypeSchemas, toStoredEventTypes } from '../service-events/event-types.ts';
 import { toSubscriber } from '../subscriptions/subscriber.ts';
-import { checkUnmatchedPatterns } from '../subscriptions/warnings.ts';
+import { checkRemovedTypes, checkUnmatchedPatterns, toWarningsField } from '../subscriptions/warnings.ts';
 import type { RouteDeps } from './deps.ts';
 import { createEnrollment } from './masters.ts';
 import { toServiceView } from './views.ts';
@@ -38,7 +38,9 @@ export function serviceRoutes({ estate, kms, schemas, subscriptions }: RouteDeps
   return [
     implement('POST /services', async ({ principal, body: { id, types, subscription } }) => {
       await checkEventTypeSchemas(schemas, principal.rateKey, types);
-      const subscriptionField = subscription && { subscription: await subscriptions.plan(subscription) };
+      const subscriptionField = subscription && {
+        subscription: (await subscriptions.plan(subscription)).subscription,
+      };
       const record = { id, types: toStoredEventTypes(types), enrolmentIds: [], ...subscriptionField };
       const mutations = [{ kind: 'service.put', expect: 'absent', record }] as const;
       const { clock } = await estate.write({ by: principal.sub, mutations, events: [] });
@@ -47,7 +49,8 @@ export function serviceRoutes({ estate, kms, schemas, subscriptions }: RouteDeps
       // later.
       if (subscriber) await subscriptions.withInbox(subscriber, async () => {}).catch(() => {});
       const warningFields =
-        subscription && (await checkUnmatchedPatterns(estate.store, subscription).catch(() => ({})));
+        subscription &&
+        toWarningsField(await checkUnmatchedPatterns(estate.store, subscription).catch(() => []));
       const body = { ...toServiceView({ ...record, tick: clock.tick }, clock.incarnation), ...warningFields };
       return { body, location: `/services/${id}` };
     }),
@@ -56,14 +59,16 @@ export function serviceRoutes({ estate, kms, schemas, subscriptions }: RouteDeps
       services.list((page) => estate.store.listServices(page)),
     ),
     implement('GET /services/:id', services.get),
-    implement(
-      'PUT /services/:id',
-      services.change(async ({ tick: expect, ...before }, { principal, body: { types } }) => {
-        await checkEventTypeSchemas(schemas, principal.rateKey, types);
-        const record = { ...before, types: toStoredEventTypes(types) };
-        return { record, door: 'settings', mutations: [{ kind: 'service.put', expect, record }], events: [] };
-      }),
-    ),
+    implement('PUT /services/:id', async (input) => {
+      const { tick: expect, ...before } = await services.findToChange(input);
+      await checkEventTypeSchemas(schemas, input.principal.rateKey, input.body.types);
+      const record = { ...before, types: toStoredEventTypes(input.body.types) };
+      const warnings = (await checkRemovedTypes(estate.store, [record])).map(({ warning }) => warning);
+      const mutations = [{ kind: 'service.put', expect, record }] as const;
+      const { clock } = await estate.submit({ door: 'settings', actor: input.actor, mutations, events: [] });
+      const view = toServiceView({ ...record, tick: clock.tick }, clock.incarnation);
+      return { body: { ...view, ...toWarningsField(warnings) } };
+    }),
     implement(
       'DELETE /services/:id',
       services.remove(

@@ -1,11 +1,13 @@
 import type { Inbox, StoredMessage } from '@colonnade/bus';
 import { ColonnadeError, LIMITS } from '@colonnade/contracts';
 import type { OutsideServiceRecord } from '@colonnade/estate-store';
+import { requireServicesUpgraded } from '../estate/upgrade-checks.ts';
 import { type HandlerInput, implement, type Route } from '../http/route.ts';
 import { buildEventViews, parseSeqCursor } from '../service-events/event-views.ts';
-import { type Subscriber, toSubscriber } from '../subscriptions/subscriber.ts';
-import { buildSubscriptionView } from '../subscriptions/view.ts';
-import { checkUnmatchedPatterns } from '../subscriptions/warnings.ts';
+import { type Subscriber, serializeSubscriber, toSubscriber } from '../subscriptions/subscriber.ts';
+import { buildRotationView, buildSubscriptionView } from '../subscriptions/view.ts';
+import { checkUnmatchedPatterns, toWarningsField } from '../subscriptions/warnings.ts';
+import { rotateWebhookSecret } from '../subscriptions/webhook-secret.ts';
 import { resumeWebhook } from '../subscriptions/webhook-state.ts';
 import type { RouteDeps } from './deps.ts';
 import { createServiceHandlers } from './services.ts';
@@ -32,8 +34,10 @@ export function subscriptionRoutes({ estate, bus, subscriptions, config }: Route
   return [
     implement('PUT /services/:id/subscription', async (input) => {
       const { tick: expect, ...before } = await services.findToChange(input);
-      const warningFields = await checkUnmatchedPatterns(estate.store, input.body);
-      const record = { ...before, subscription: await subscriptions.plan(input.body, toSubscriber(before)) };
+      const patternWarnings = await checkUnmatchedPatterns(estate.store, input.body);
+      const options = { previous: toSubscriber(before), since: input.query.since };
+      const { subscription, warnings } = await subscriptions.plan(input.body, options);
+      const record = { ...before, subscription };
       await estate.write({
         by: input.principal.sub,
         mutations: [{ kind: 'service.put', expect, record }],
@@ -46,7 +50,7 @@ export function subscriptionRoutes({ estate, bus, subscriptions, config }: Route
           { cause, reason: 'exchange_down' },
         );
       });
-      return { body: { ...view, ...warningFields } };
+      return { body: { ...view, ...toWarningsField([...patternWarnings, ...warnings]) } };
     }),
     implement('GET /services/:id/subscription', async (input) => ({
       body: await readView(requireSubscriber(await services.find(input))),
@@ -62,6 +66,16 @@ export function subscriptionRoutes({ estate, bus, subscriptions, config }: Route
     implement('POST /services/:id/webhook-secret', async (input) => ({
       body: { secret: subscriptions.getWebhookSecret(requireSubscriber(await services.find(input))) },
     })),
+    implement('POST /services/:id/webhook-secret/rotate', async (input) => {
+      const { tick: expect, ...before } = await services.findToChange(input);
+      const rotated = rotateWebhookSecret(requireSubscriber(before), Date.now());
+      const secret = subscriptions.getWebhookSecret(rotated);
+      await requireServicesUpgraded(bus, 'signatures', 'cannot sign with two secrets');
+      const record = { ...before, subscription: serializeSubscriber(rotated) };
+      const mutations = [{ kind: 'service.put', expect, record }] as const;
+      await estate.write({ by: input.principal.sub, mutations, events: [] });
+      return { body: { secret, ...buildRotationView(rotated) } };
+    }),
   ];
 }
 

@@ -38,3 +38,8 @@ export async function buildEventViews(
   }
   return items;
 }
+
+/** Clamps a time to the range that NATS supports, which is nanoseconds since 1970 in 64 bits. */
+export function clampToNatsRange(time: string): string {
+  return new Date(Math.min(Math.max(Date.parse(time), 1), Date.UTC(2200, 0))).toISOString();
+}

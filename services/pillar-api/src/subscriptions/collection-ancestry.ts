@@ -17,7 +17,7 @@ export type CollectionAncestryDeps = {
 };
 
 /** A collection's position in the tree, up to and including the clock `untilClock`. */
-type TreePosition = { id: string; parentId: string | undefined; untilClock: number };
+type TreePosition = { id: string; parentId: string | undefined; untilClock: number; isDeleted?: true };
 
 /** The events that can move or remove a collection. */
 const POSITION_EVENT_TYPES = ['collection.deleted', 'collection.updated'] as const;
@@ -26,12 +26,15 @@ const zParents = EVENT_DATA_SCHEMAS['collection.updated'].pick({ id: true, paren
 /**
  * Reconstructs the collection tree as it was at each event after `afterSeq`. A collection that was later moved or
  * deleted keeps the position it had at the time, even if its ID has been reused.
+ * @param isReplay the events predate the subscription, so a branch keeps only the ancestors that still contain the
+ * collection. Otherwise, a scope would reveal the past of a collection that has left it, or whose ID it has reused
  * @throws ColonnadeError `bus_unavailable`, `unavailable`. The returned function throws `unavailable` while a long
  * outbox may hide a deletion
  */
 export async function readCollectionAncestryLookup(
   { bus, store }: CollectionAncestryDeps,
   afterSeq: number,
+  { isReplay = false } = {},
 ): Promise<CollectionAncestryLookup> {
   // Changes flow from the store through the outbox into the stream, so reading in this order misses none.
   const collections = await store.listCollections();
@@ -43,7 +46,7 @@ export async function readCollectionAncestryLookup(
     ...published.flat(),
     ...outbox.flatMap(({ type, data, tick }) => toPastPositions(type, data, tick)),
   ];
-  const positionsById = Map.groupBy(
+  const positionsById = Map.groupBy<string, TreePosition>(
     [
       ...pastPositions.sort((a, b) => a.untilClock - b.untilClock),
       ...collections.map(({ id, parentId }) => ({ id, parentId, untilClock: Number.POSITIVE_INFINITY })),
@@ -57,7 +60,22 @@ export async function readCollectionAncestryLookup(
       throw new ColonnadeError('unavailable', 'the deletion of a collection is still waiting in the outbox');
     return getBranch(position?.parentId, clock, [...branch, id]);
   };
-  return getBranch;
+  if (!isReplay) return getBranch;
+  /** A deleted collection's past stays under its last parent. */
+  const getCurrentBranch = (id: string | undefined, clock: number, passed: TreePosition[] = []): string[] => {
+    if (id === undefined) return [];
+    const deletion = positionsById
+      .get(id)
+      ?.find(({ isDeleted, untilClock }) => isDeleted && untilClock >= clock);
+    if (deletion === undefined) return getBranch(id, Number.POSITIVE_INFINITY);
+    // After a restore, the stream can hold two histories with the same clocks.
+    if (passed.includes(deletion)) return [];
+    return getCurrentBranch(deletion.parentId, deletion.untilClock, [...passed, deletion]);
+  };
+  return (id, clock) => {
+    const currentBranch = getCurrentBranch(id, clock);
+    return getBranch(id, clock).filter((ancestor) => currentBranch.includes(ancestor));
+  };
 }
 
 async function* readPastPositions(
@@ -87,6 +105,7 @@ function toPastPositions(type: string, data: Value, clock: number): TreePosition
   const collection = zParents.safeParse(data).data;
   if (collection === undefined) return [];
   const { id, parent_id, from } = collection;
-  if (type === 'collection.deleted') return [{ id, parentId: parent_id ?? undefined, untilClock: clock }];
+  if (type === 'collection.deleted')
+    return [{ id, parentId: parent_id ?? undefined, untilClock: clock, isDeleted: true }];
   return from === undefined ? [] : [{ id, parentId: from.parent_id ?? undefined, untilClock: clock - 1 }];
 }

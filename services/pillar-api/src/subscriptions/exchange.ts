@@ -27,11 +27,13 @@ import { createNatsIntakeQueue } from '../service-events/intake.ts';
 import { createNatsIntakeHandlers, type NatsIntakeDeps } from '../service-events/over-nats.ts';
 import type { Telemetry } from '../telemetry.ts';
 import type { DeliveryDeps } from './deliver.ts';
+import { planSubscription, type SubscriptionPlan, type SubscriptionPlanOptions } from './plan.ts';
 import { readInboxReaders } from './readers.ts';
 import { createPreparedInboxRunner } from './ready-inboxes.ts';
 import type { ExchangeConfig } from './settings.ts';
-import { type SourceStream, type Subscriber, serializeSubscription } from './subscriber.ts';
-import { assertWebhookAllowed, deriveWebhookSecret } from './webhook.ts';
+import type { SourceStream, Subscriber } from './subscriber.ts';
+import { assertWebhookAllowed } from './webhook.ts';
+import { deriveWebhookSecret } from './webhook-secret.ts';
 
 type ExchangeDeps = NatsIntakeDeps & {
   store: EstateStore;
@@ -90,7 +92,8 @@ export function createExchangeGateway(config: ExchangeConfig, deps: ExchangeDeps
       connection.exchange = await connection.connecting;
     },
     heartbeat(): void {
-      if (connection.exchange?.isConnected()) connection.exchange.heartbeat({ hasBus: deps.bus.isConnected() });
+      if (connection.exchange?.isConnected())
+        connection.exchange.heartbeat({ hasBus: deps.bus.isConnected() });
     },
     /** Wakes the delivery of events in every process. */
     announceStored: (source: SourceStream): void => connection.exchange?.announceStored(source),
@@ -124,13 +127,13 @@ export function createExchangeGateway(config: ExchangeConfig, deps: ExchangeDeps
     ping: () => withExchange(connection, (exchange) => exchange.ping()),
     /**
      * Validates a subscription and serializes it for the store.
-     * @throws ColonnadeError `unprocessable`, `bus_unavailable`
+     * @throws ColonnadeError `conflict`, `unprocessable`, `bus_unavailable`
      */
-    async plan(subscription: Subscription, previous?: Subscriber): Promise<string> {
+    async plan(subscription: Subscription, options: SubscriptionPlanOptions = {}): Promise<SubscriptionPlan> {
       requireAccess();
       if (subscription.webhook !== undefined)
         assertWebhookAllowed(subscription.webhook, config.webhookOrigins);
-      return await serializeSubscription(deps.bus, subscription, previous);
+      return await planSubscription(deps.bus, subscription, options);
     },
     /**
      * Runs `work` on a subscriber's inbox, creating the inbox if necessary.

@@ -21,6 +21,7 @@ import {
   type StreamScanner,
 } from './scan.ts';
 import { createSubjectMatcher, selectEvents } from './select.ts';
+import { isSourceWanted } from './start.ts';
 import { type PageBus, readStreamPage } from './stream-pages.ts';
 import { SOURCE_STREAMS, type SourceStream, type Subscriber } from './subscriber.ts';
 import { serializeWithTrace, traceEnqueue } from './trace.ts';
@@ -58,25 +59,29 @@ export async function openInboxFeed(
   { inbox, usage }: { inbox: Inbox; usage: InboxUsage },
   { signal, checkLease }: JobRoundContext,
 ): Promise<Feed> {
-  const { service, id, wants } = subscriber;
+  const { service, id, wants, replayUntilMs = 0 } = subscriber;
   const bookmark = await openBookmark(inbox, subscriber, usage.incarnation);
   const { progress } = bookmark;
   const { position, backlog } = progress;
   const inboxCapacity = trackInboxCapacity(inbox, usage, inboxEvents);
   const matches = createSubjectMatcher(wants.events);
-  const isWanted = (source: SourceStream) =>
-    wants.events.some((pattern) => pattern.includes(':') === (source === SERVICE_EVENTS_STREAM));
   const isBehind = (source: SourceStream) =>
     position[source].seq < (scan.getScanned(source)?.bounds.lastSeq ?? 0);
 
   const select = async (source: SourceStream, page: readonly StoredMessage[]) => {
     const matching = page.filter(({ subject }) => matches(subject));
-    if (matching.length === 0) return [];
     const needsTree = wants.scope?.collections !== undefined && source !== SERVICE_EVENTS_STREAM;
-    const getBranch = needsTree
-      ? await readCollectionAncestryLookup({ bus, store }, position[source].seq)
-      : () => [];
-    return selectEvents(wants, matching, getBranch).map(({ message, event }) => ({
+    const selected: ReturnType<typeof selectEvents> = [];
+    for (const [isReplay, messages] of Map.groupBy(
+      matching,
+      ({ storedAtMs }) => storedAtMs < replayUntilMs,
+    )) {
+      const getBranch = needsTree
+        ? await readCollectionAncestryLookup({ bus, store }, position[source].seq, { isReplay })
+        : () => [];
+      selected.push(...selectEvents(wants, messages, getBranch));
+    }
+    return selected.map(({ message, event }) => ({
       id: `${source}.${message.seq}.${message.storedAtMs}`,
       payload: serializeWithTrace(event, message),
     }));
@@ -139,7 +144,7 @@ export async function openInboxFeed(
     signal.throwIfAborted();
     const bounds = await bus.readStreamBounds(source);
     if (!isStreamLikelyReplaced(bounds, progress, source)) return false;
-    if (isWanted(source)) await enqueue(source, null, []);
+    if (isSourceWanted(wants, source)) await enqueue(source, null, []);
     bookmark.move(source, { ...planRestart(bounds, progress, source), atMs: bounds.createdMs });
     return true;
   };
@@ -150,7 +155,7 @@ export async function openInboxFeed(
     const { lastSeq, createdMs } = scanned.bounds;
     if (isStreamLikelyReplaced(scanned.bounds, progress, source)) return await restartIfReplaced(source);
     if (!isBehind(source)) return false;
-    if (!isWanted(source)) {
+    if (!isSourceWanted(wants, source)) {
       bookmark.move(source, { seq: lastSeq, atMs: createdMs });
       return true;
     }

@@ -5,7 +5,8 @@ import type { NextRound } from '@colonnade/service-kit/jobs';
 import type { DeliveryTelemetry } from '../delivery-telemetry.ts';
 import type { Subscriber } from './subscriber.ts';
 import { inWebhookAttemptSpan } from './trace.ts';
-import { assertWebhookAllowed, deriveWebhookSecret, postWebhookEvent } from './webhook.ts';
+import { assertWebhookAllowed, postWebhookEvent } from './webhook.ts';
+import { listSigningSecrets } from './webhook-secret.ts';
 import {
   isBeyondMaxPause,
   isWebhookPaused,
@@ -59,7 +60,6 @@ export async function openWebhookPush(
   inbox: Inbox,
 ): Promise<WebhookPush> {
   const { service } = subscriber;
-  const secret = deriveWebhookSecret(key, subscriber);
   const inFlight = new Map<InboxEvent, { done: Promise<void>; extendedAtMs: number }>();
   const errors: unknown[] = [];
   let state = await readWebhookState(inbox, url);
@@ -87,7 +87,8 @@ export async function openWebhookPush(
   }
 
   const post = async (event: InboxEvent, signal: AbortSignal) => {
-    const failure = await postWebhookEvent(url, secret, event.payload, signal);
+    const secrets = listSigningSecrets(key, subscriber, Date.now());
+    const failure = await postWebhookEvent(url, secrets, event.payload, signal);
     if (failure === undefined) {
       updateState({ successMs: Date.now(), failingSinceMs: undefined });
       return await inbox.acknowledge([event.receipt]);

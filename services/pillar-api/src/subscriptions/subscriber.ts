@@ -1,7 +1,6 @@
-import { randomUUID } from 'node:crypto';
-import type { Bus } from '@colonnade/bus';
 import { EVENTS_STREAM, LIMITS, SERVICE_EVENTS_STREAM, type Subscription } from '@colonnade/contracts';
 import type { EstateStore, OutsideServiceRecord } from '@colonnade/estate-store';
+import { addSaltToUrl, type SecretRotation } from './webhook-secret.ts';
 
 export const SOURCE_STREAMS = [EVENTS_STREAM, SERVICE_EVENTS_STREAM] as const;
 export type SourceStream = (typeof SOURCE_STREAMS)[number];
@@ -10,35 +9,41 @@ export type SourceStream = (typeof SOURCE_STREAMS)[number];
 export type StreamPositions = Record<SourceStream, { seq: number; atMs: number }>;
 
 /** A stored subscription. If the exchange loses its disk, the inbox is refilled from `start`. */
-export type Subscriber = { service: string; id: string; wants: Subscription; start: StreamPositions };
+export type Subscriber = {
+  service: string;
+  id: string;
+  wants: Subscription;
+  start: StreamPositions;
+  /** When the subscription was created, if it starts at an earlier time. */
+  replayUntilMs?: number | undefined;
+  rotation?: SecretRotation | undefined;
+};
 
 /** Returns undefined if the service has no subscription. */
 export function toSubscriber({
   id,
   subscription,
 }: Pick<OutsideServiceRecord, 'id' | 'subscription'>): Subscriber | undefined {
-  return subscription === undefined ? undefined : { service: id, ...JSON.parse(subscription) };
+  if (subscription === undefined) return undefined;
+  const subscriber: Subscriber = { service: id, ...JSON.parse(subscription) };
+  const { wants, rotation } = subscriber;
+  if (rotation && wants.webhook) wants.webhook = wants.webhook.slice(0, wants.webhook.lastIndexOf('#'));
+  return subscriber;
 }
 
 /**
- * Serializes a subscription for the store. A new subscription starts now, and a changed one keeps its inbox.
- * @throws ColonnadeError `bus_unavailable`
+ * The stored URL ends in the secret's salt. Up to 0.6.0, the secret depends on the URL alone, so after a rollback such a
+ * release signs with the current secret instead of one that may have leaked.
  */
-export async function serializeSubscription(
-  bus: Pick<Bus, 'readStreamBounds'>,
-  wants: Subscription,
-  previous?: Subscriber,
-): Promise<string> {
-  if (previous !== undefined) return JSON.stringify({ id: previous.id, wants, start: previous.start });
-  const startEntries = SOURCE_STREAMS.map(async (source) => {
-    const { lastSeq: seq, createdMs: atMs } = await bus.readStreamBounds(source);
-    return [source, { seq, atMs }];
-  });
-  return JSON.stringify({
-    id: randomUUID(),
-    wants,
-    start: Object.fromEntries(await Promise.all(startEntries)),
-  });
+export function serializeSubscriber({
+  id,
+  wants,
+  start,
+  replayUntilMs,
+  rotation,
+}: Omit<Subscriber, 'service'>): string {
+  const webhook = wants.webhook && addSaltToUrl(wants.webhook, rotation?.salt);
+  return JSON.stringify({ id, wants: { ...wants, webhook }, start, replayUntilMs, rotation });
 }
 
 /**

@@ -3,6 +3,7 @@ import { toIsoTime } from '@colonnade/contracts';
 import { countFreeSlots } from './inbox-capacity.ts';
 import { type InboxProgress, readInboxProgress } from './position.ts';
 import { SOURCE_STREAMS, type Subscriber } from './subscriber.ts';
+import { listPreviousSecrets } from './webhook-secret.ts';
 import { isWebhookPaused, readWebhookState, type WebhookState } from './webhook-state.ts';
 
 /**
@@ -25,7 +26,13 @@ export async function buildSubscriptionView(
     is_full: countFreeSlots(usage, inboxEvents) === 0,
     ...(await buildBacklogView(bus, await readInboxProgress(inbox, subscriber, usage.incarnation))),
     ...(wants.webhook !== undefined && toWebhookView(await readWebhookState(inbox, wants.webhook))),
+    ...buildRotationView(subscriber),
   };
+}
+
+export function buildRotationView(subscriber: Subscriber): { previous_secret_expires_at?: string } {
+  const [previous] = listPreviousSecrets(subscriber, Date.now());
+  return previous === undefined ? {} : { previous_secret_expires_at: toIsoTime(previous.expiresAtMs) };
 }
 
 async function buildBacklogView(bus: Pick<Bus, 'readStreamBounds'>, { backlog }: InboxProgress) {

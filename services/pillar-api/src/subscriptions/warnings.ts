@@ -1,7 +1,12 @@
-import { matchesEvent, type Subscription } from '@colonnade/contracts';
+import {
+  findNewlyUnmatchedPatterns,
+  matchesEvent,
+  type ServiceEventRoles,
+  type Subscription,
+} from '@colonnade/contracts';
 import type { EstateStore, OutsideServiceRecord } from '@colonnade/estate-store';
 import { getEventTypes } from '../service-events/event-types.ts';
-import { readServices } from './subscriber.ts';
+import { readServices, toSubscriber } from './subscriber.ts';
 
 const MAX_LISTED_NAMES = 20;
 
@@ -13,11 +18,33 @@ const MAX_LISTED_NAMES = 20;
 export async function checkUnmatchedPatterns(
   store: Pick<EstateStore, 'listServices'>,
   { events }: Subscription,
-): Promise<{ warnings?: string[] }> {
+): Promise<string[]> {
   const services = await readServices(store);
-  const warnings = events
+  return events
     .filter((pattern) => pattern.includes(':'))
     .flatMap((pattern) => findPatternWarning(pattern, services) ?? []);
+}
+
+/**
+ * Warns about the patterns that will no longer match any type once these records are written.
+ * @throws ColonnadeError `unavailable`
+ */
+export async function checkRemovedTypes(
+  store: Pick<EstateStore, 'listServices'>,
+  records: readonly Omit<OutsideServiceRecord, 'tick'>[],
+): Promise<ReturnType<typeof findNewlyUnmatchedPatterns>> {
+  if (records.length === 0) return [];
+  const before = (await readServices(store)).map(toEventRoles);
+  const after = new Map([...before, ...records.map(toEventRoles)].map((service) => [service.id, service]));
+  return findNewlyUnmatchedPatterns(before, [...after.values()]);
+}
+
+function toEventRoles(record: Omit<OutsideServiceRecord, 'tick'>): ServiceEventRoles {
+  return { id: record.id, types: getEventTypes(record), patterns: toSubscriber(record)?.wants.events ?? [] };
+}
+
+/** Returns a response's `warnings` field, which is absent if there are none. */
+export function toWarningsField(warnings: string[]): { warnings?: string[] } {
   return warnings.length === 0 ? {} : { warnings };
 }
 

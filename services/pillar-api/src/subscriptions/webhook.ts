@@ -1,8 +1,6 @@
 import { createHmac } from 'node:crypto';
-import { deriveExchangeSecret } from '@colonnade/bus';
 import { ColonnadeError, clipText, eventMsgId, LIMITS, readTraceContext } from '@colonnade/contracts';
 import { annotateSpan, getCurrentTrace } from '@colonnade/service-kit/spans';
-import type { Subscriber } from './subscriber.ts';
 
 const MAX_REASON_CHARS = 300;
 
@@ -30,11 +28,6 @@ export function isAllowedOrigin(webhook: string, origins: readonly string[] = []
   return origins.some((origin) => new URL(origin).origin === URL.parse(webhook)?.origin);
 }
 
-/** Derives the secret that signs a subscriber's requests. It changes with the URL and is never stored. */
-export function deriveWebhookSecret(exchangeKey: string, { id, wants }: Subscriber): Buffer {
-  return deriveExchangeSecret(exchangeKey, `webhook ${id} ${wants.webhook ?? ''}`);
-}
-
 /** The reason a receiver rejected an event, and how long it wants requests to pause. */
 export type WebhookFailure = { reason: string; pauseMs: number };
 
@@ -47,12 +40,12 @@ export function getRequestedPauseMs(status: number, retryAfter: string | null, n
 }
 
 /**
- * Posts one CloudEvent, signed according to Standard Webhooks. Redirects are not followed.
+ * Posts one CloudEvent, signed with each secret according to Standard Webhooks. Redirects are not followed.
  * @returns the reason for a rejection, or undefined on success
  */
 export async function postWebhookEvent(
   url: string,
-  secret: Buffer,
+  secrets: readonly Buffer[],
   payload: Uint8Array,
   signal: AbortSignal,
 ): Promise<WebhookFailure | undefined> {
@@ -60,12 +53,14 @@ export async function postWebhookEvent(
   const event = JSON.parse(body);
   const id = eventMsgId(event);
   const timestamp = String(Math.floor(Date.now() / 1000));
+  const sign = (secret: Buffer) =>
+    createHmac('sha256', secret).update(`${id}.${timestamp}.${body}`).digest('base64');
   const headers = {
     ...(getCurrentTrace() ?? readTraceContext(event)),
     'content-type': 'application/cloudevents+json; charset=utf-8',
     'webhook-id': id,
     'webhook-timestamp': timestamp,
-    'webhook-signature': `v1,${createHmac('sha256', secret).update(`${id}.${timestamp}.${body}`).digest('base64')}`,
+    'webhook-signature': secrets.map((secret) => `v1,${sign(secret)}`).join(' '),
   };
   const timeoutSignal = AbortSignal.timeout(LIMITS.webhookAnswerMs);
   try {

@@ -1,0 +1,47 @@
+import { randomBytes } from 'node:crypto';
+import { deriveExchangeSecret } from '@colonnade/bus';
+import { LIMITS } from '@colonnade/contracts';
+import type { Subscriber } from './subscriber.ts';
+
+/**
+ * The salts of a secret that has been rotated. They are random, because a counter that went back with a restored backup
+ * would repeat a secret. The first secret had no salt.
+ */
+export type SecretRotation = { salt: string; previous: PreviousSecret[] };
+type PreviousSecret = { salt?: string | undefined; expiresAtMs: number };
+
+/** Appends a salt as a fragment, which requests leave out. */
+export function addSaltToUrl(url: string, salt: string | undefined): string {
+  return salt === undefined ? url : `${url}#${salt}`;
+}
+
+/** Derives the secret that signs a subscriber's requests. It changes with the URL and is never stored. */
+export function deriveWebhookSecret(exchangeKey: string, subscriber: Subscriber): Buffer {
+  return deriveSaltedSecret(exchangeKey, subscriber, subscriber.rotation?.salt);
+}
+
+/** Returns the current secret, followed by the previous ones that still sign requests. */
+export function listSigningSecrets(exchangeKey: string, subscriber: Subscriber, nowMs: number): Buffer[] {
+  const previousSalts = listPreviousSecrets(subscriber, nowMs).map(({ salt }) => salt);
+  return [subscriber.rotation?.salt, ...previousSalts].map((salt) =>
+    deriveSaltedSecret(exchangeKey, subscriber, salt),
+  );
+}
+
+function deriveSaltedSecret(exchangeKey: string, { id, wants }: Subscriber, salt?: string): Buffer {
+  return deriveExchangeSecret(exchangeKey, `webhook ${id} ${addSaltToUrl(wants.webhook ?? '', salt)}`);
+}
+
+/** Lists the previous secrets that still sign requests, newest first. */
+export function listPreviousSecrets({ rotation }: Subscriber, nowMs: number): PreviousSecret[] {
+  return rotation?.previous.filter(({ expiresAtMs }) => expiresAtMs > nowMs) ?? [];
+}
+
+export function rotateWebhookSecret(subscriber: Subscriber, nowMs: number): Subscriber {
+  const replaced = { salt: subscriber.rotation?.salt, expiresAtMs: nowMs + LIMITS.webhookOverlapMs };
+  const previous = [replaced, ...listPreviousSecrets(subscriber, nowMs)].slice(
+    0,
+    LIMITS.webhookSignatures - 1,
+  );
+  return { ...subscriber, rotation: { salt: randomBytes(12).toString('hex'), previous } };
+}
