@@ -75,6 +75,7 @@ export const ETAG_PATHS: ReadonlyMap<string, string> = new Map([
   ['DELETE /services/:id', '/services/:id'],
   ['PUT /services/:id/subscription', '/services/:id'],
   ['DELETE /services/:id/subscription', '/services/:id'],
+  ['POST /services/:id/webhook-secret/rotate', '/services/:id'],
   ['PUT /tasks/templates/:tpl_id', '/tasks/templates/:tpl_id'],
   ['DELETE /tasks/templates/:tpl_id', '/tasks/templates/:tpl_id'],
   ['DELETE /tasks/:task_id', '/tasks/:task_id'],
