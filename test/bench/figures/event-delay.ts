@@ -16,7 +16,7 @@ import { runPacedLoad } from '../support/paced-load.ts';
 const SERVICES = 100;
 const QUIET_RATES = [6, 50];
 const BUSY_RATE = 200;
-const WARM_UP = { perSecond: BUSY_RATE, ms: 5000 };
+const WARM_UP = { perSecond: BUSY_RATE, ms: 12_000 };
 
 export const eventDelayFigure: BenchFigure = {
   name: 'event-delay',
