@@ -107,7 +107,7 @@ colonnade service create shop --type note --save shop; colonnade subscription se
   });
 
   test('apply asks before it restarts a server that the majority needs', async () => {
-    await writeConfigForHosts([a, b, c], { streams: { audit_mib: 5000 } });
+    await writeConfigForHosts([a, b, c], { ports: { nats_monitor: 9222 } });
     await operator.assertRefused(
       'colonnade deploy apply',
       /restart nats while a host is missing.*add --yes/u,

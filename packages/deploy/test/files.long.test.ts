@@ -236,6 +236,16 @@ test("NATS still has room for a stream after the stream's size is removed from c
   assert.ok(limit > 2 ** 40, `${limit} bytes leave no room for a stream of 1 TiB`);
 });
 
+test("a port changes NATS's configuration, but a stream's size does not", async (t) => {
+  const readConfig = async (extra: string) => {
+    const files = buildInstanceFiles(await createSite(t, ONE_HOST + extra), { part: 'nats', host });
+    return files['nats.conf']?.replaceAll(/nkey: \w+/gu, '');
+  };
+  const original = await readConfig('');
+  assert.equal(await readConfig('streams: {audit_mib: 5000}'), original);
+  assert.notEqual(await readConfig('ports: {nats_monitor: 9222}'), original);
+});
+
 test('NATS reloads if only its permissions or certificates changed, and restarts for any other change', async (t) => {
   const site = await createSite(t, THREE_HOSTS);
   const nats = { part: 'nats', host } as const;
