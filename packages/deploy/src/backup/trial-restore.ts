@@ -19,6 +19,7 @@ import { openSqliteSource } from '@colonnade/estate-store';
 import { openBackupDecryptionCheck } from '@colonnade/keyring';
 import { hasFullPackage } from '@colonnade/service-kit/programs';
 import { connect, nkeyAuthenticator } from '@nats-io/transport-node';
+import { MAX_FILE_BYTES } from '../config/nats.ts';
 import type { Installation } from '../installation.ts';
 import { readOutput, startTar } from '../program.ts';
 import { loadRootKeys } from '../root-key/keys.ts';
@@ -39,8 +40,6 @@ export type TestRestoreResult = {
   sign_in: string;
 };
 
-/** Effectively unlimited, because streams reserve their full size but only use what they contain. */
-const MAX_FILE_BYTES = 2 ** 50;
 const MAX_LISTED_SECRETS = 5;
 
 /**

@@ -25,7 +25,7 @@ export const DEFAULT_EVENTS_STREAM_MIB = 1024;
  * Each stream has its own limit. The server's must not follow colonnade.yaml, because a stream can be larger than that
  * file says: it keeps its size when the setting is removed, and until the operator confirms a smaller one.
  */
-const MAX_FILE_BYTES = 2 ** 50;
+export const MAX_FILE_BYTES = 2 ** 50;
 
 /** The `backup` user snapshots whole streams and restores them into an empty NATS. */
 const BACKUP_PERMISSIONS = {
