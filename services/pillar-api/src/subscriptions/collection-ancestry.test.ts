@@ -31,3 +31,10 @@ test('events of an unknown collection wait while a long outbox may hide its dele
   const getBranch = await readBranchesWithOutbox(Array(LIMITS.pageRows).fill(deletion));
   assert.throws(() => getBranch('other', 8), { code: 'unavailable' });
 });
+
+test('in a replay, the past of a deleted collection belongs to its last parent, and not to its ID', async () => {
+  const store = { listCollections: async () => [], readOutbox: async () => [deletion] };
+  const deps = { store, bus: { readStream: async () => [] } };
+  const getBranch = await readCollectionAncestryLookup(deps, 0, { isReplay: true });
+  assert.deepEqual([getBranch('shop', 8), getBranch('shop', 10)], [['web'], ['shop']]);
+});
