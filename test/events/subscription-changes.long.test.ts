@@ -134,7 +134,7 @@ test('a new subscription can start from an earlier time, and an existing one can
     (await billing.receive(2)).map(({ id }) => id),
     ['stored', 'live'],
   );
-  assert.match((await cli.pipe(command.split(' '))).stderr, /only a new one can start from an earlier time/u);
+  assert.match((await cli.pipe(command.split(' '))).stderr, /only a new one can start.*leave the time out/u);
 });
 
 test('a replay shows nothing of collections that were outside the scope, or are now', async () => {

@@ -25,7 +25,7 @@ export async function planSubscription(
   if (since === undefined) return planChange(previous, wants);
   throw new ColonnadeError(
     'conflict',
-    `since: ${previous.service} already has a subscription, and only a new one can start from an earlier time. To start over, run "colonnade subscription delete ${previous.service}", which also discards its waiting events, dead letters and webhook secret`,
+    `since: ${previous.service} already has a subscription, and only a new one can start from an earlier time. To change it, leave the time out. To start over, run "colonnade subscription delete ${previous.service}", which also discards its waiting events, dead letters and webhook secret`,
     { field: 'since' },
   );
 }
