@@ -3,8 +3,9 @@
 import pathlib
 from unittest import mock
 
-from colonnade_salt.lib import grain_check, inventory
+from colonnade_salt.lib import grain_check, inventory, pillar
 from colonnade_salt.lib.api import ApiError
+from colonnade_salt.lib.errors import ColonnadeError
 from colonnade_salt.lib.marks import Marks
 from fake_merger import FakeMerger
 from support import MASTER, ModuleCase
@@ -131,6 +132,13 @@ class Inventories(ModuleCase):
                 self.ask()
             self.assertEqual(len(self.merger.requests), requests)
             self.assertIn(f"because of {code}", self.logged())
+
+    def test_a_master_that_nobody_answers_logs_why_its_inventory_was_refused(self):
+        self.send.side_effect = ApiError("refused", 422, {"code": "unknown_master", "detail": "no such master"})
+        mock.patch.object(pillar, "ask", side_effect=ColonnadeError("timeout", "no merger answered")).start()
+        with self.assertRaisesRegex(Exception, "^COLONNADE_UNAVAILABLE$"):
+            self.ask()
+        self.assertIn("no such master", self.logged())
 
     def test_looking_sends_nothing(self):
         pathlib.Path(self.cachedir, "minions").mkdir()
