@@ -1,10 +1,9 @@
 // Looking for bytes is about fifty times as fast as parsing a line, so a search first rules out the lines that can't match.
 
-/** A line can match a search only if it contains one of these. */
+/** A line can match a search only if it contains one of these, or a `\u` escape for one of their characters. */
 export type Needles = readonly Buffer[];
 
-/** JSON can spell any character this way, so a line with such an escape has to be parsed. */
-const ASCII_ESCAPE = '\\u00';
+const ASCII_ESCAPE = Buffer.from('\\u00');
 /** JSON has other escapes for these characters, and URIs encode the characters that the second pattern matches. */
 const ESCAPABLE = /[^\x20-\x7e]|["\\/]/u;
 const URI_ESCAPABLE = /[^\w.-]/u;
@@ -14,7 +13,9 @@ const MAX_TEXT_CHARS = 128;
 const MAX_NEEDLES = 64;
 const SAMPLE_BYTES = 4096;
 /** `Buffer.indexOf` jumps between occurrences of the first byte only if the needle is shorter than eight bytes. */
-const PROBE_BYTES = 7;
+const MAX_PROBE_BYTES = 7;
+/** A shorter probe would match too often. */
+const MIN_PROBE_BYTES = 3;
 const NEWLINE = 0x0a;
 
 /** Returns text that appears in every JSON spelling of this string, unless the spelling has a `\u` escape. */
@@ -38,7 +39,7 @@ function pickLongestPart(text: string, separator: RegExp, opening: string): stri
 /** Returns undefined if these alternatives can't rule out lines cheaply. */
 export function buildNeedles(alternatives: readonly string[]): Needles | undefined {
   if (alternatives.length > MAX_NEEDLES || alternatives.some(({ length }) => length < 2)) return undefined;
-  return [...alternatives, ASCII_ESCAPE].map((text) => Buffer.from(text, 'latin1'));
+  return alternatives.map((text) => Buffer.from(text, 'latin1'));
 }
 
 /** Returns the offset of a needle in each line that has one, in ascending order. A line may appear once per needle. */
@@ -49,19 +50,33 @@ export function findNeedles(bytes: Buffer, needles: Needles): number[] {
   const offsets: number[] = [];
   for (const needle of needles) {
     // Start from the needle's rarest byte. Most needles begin with a quote, which is the most common one.
-    const rarity = Array.from(needle, (byte) => counts[byte] as number);
-    const shift = rarity.indexOf(Math.min(...rarity));
-    const probe = needle.subarray(shift, shift + PROBE_BYTES);
-    const rest = probe.length < 4 ? needle : probe;
-    const restShift = rest === needle ? 0 : shift;
-    for (let at = bytes.indexOf(rest, restShift); at >= 0; at = bytes.indexOf(rest, at + 1)) {
-      if (!hasNeedleAt(bytes, needle, at - restShift)) continue;
-      offsets.push(at - restShift);
+    const starts = needle.subarray(0, Math.max(1, needle.length - MIN_PROBE_BYTES + 1));
+    const frequencies = Array.from(starts, (byte) => counts[byte] as number);
+    const shift = frequencies.indexOf(Math.min(...frequencies));
+    const probe = needle.subarray(shift, shift + MAX_PROBE_BYTES);
+    for (let at = bytes.indexOf(probe, shift); at >= 0; at = bytes.indexOf(probe, at + 1)) {
+      if (!hasNeedleAt(bytes, needle, at - shift)) continue;
+      offsets.push(at - shift);
       at = bytes.indexOf(NEWLINE, at);
       if (at < 0) break;
     }
   }
+  for (let at = findEscape(bytes, needles, 0); at >= 0; at = findEscape(bytes, needles, at)) {
+    offsets.push(at);
+    at = bytes.indexOf(NEWLINE, at);
+    if (at < 0) break;
+  }
   return offsets.sort((a, b) => a - b);
+}
+
+/** Ignores the escapes of other characters, because Kubernetes escapes every `&` in a URI. */
+function findEscape(bytes: Buffer, needles: Needles, from: number): number {
+  for (let at = bytes.indexOf(ASCII_ESCAPE, from); at >= 0; at = bytes.indexOf(ASCII_ESCAPE, at + 1)) {
+    const digits = at + ASCII_ESCAPE.length;
+    const code = Number.parseInt(bytes.toString('latin1', digits, digits + 2), 16);
+    if (needles.some((needle) => needle.includes(code))) return at;
+  }
+  return -1;
 }
 
 function hasNeedleAt(bytes: Buffer, needle: Buffer, offset: number): boolean {
@@ -70,5 +85,5 @@ function hasNeedleAt(bytes: Buffer, needle: Buffer, offset: number): boolean {
 }
 
 export function hasNeedle(line: Buffer, needles: Needles): boolean {
-  return needles.some((needle) => line.includes(needle));
+  return needles.some((needle) => line.includes(needle)) || findEscape(line, needles, 0) >= 0;
 }

@@ -5,7 +5,7 @@ import { type FileHandle, stat } from 'node:fs/promises';
 import { LIMITS, MOVE_ANNOTATIONS } from '@colonnade/contracts';
 import { isUnreadableFileError, listReadableLogSegments } from './files.ts';
 import { openLineReader } from './line-reader.ts';
-import { buildNeedles, getStringNeedle, hasNeedle, type Needles } from './needles.ts';
+import { buildNeedles, getSegmentNeedle, hasNeedle, type Needles } from './needles.ts';
 import { parseAuditEvent } from './parse-message.ts';
 import { CLOCK_SKEW_MS } from './position.ts';
 import { openLogFile, readRange, scanFile } from './scan-file.ts';
@@ -30,7 +30,10 @@ export type RenameSearch = {
   deadlineMs?: number | undefined;
 };
 
-const NEEDLES = buildNeedles([getStringNeedle(MOVE_ANNOTATIONS.to.name)]) as Needles;
+/** Leaves out the prefix, which every annotation has. */
+const NEEDLES = buildNeedles([getSegmentNeedle(MOVE_ANNOTATIONS.to.name.replace('colonnade/', ''))]) as Needles;
+/** With more hits than this, reading every line is quicker than fetching them one by one. */
+const MAX_HITS = 2000;
 /** Enough to include a record's ID or time, so that a file with the same tail has only been appended to. */
 const TAIL_BYTES = 1024;
 /** A record without bodies is usually far smaller than the first of these, and none is larger than the second. */
@@ -77,17 +80,19 @@ async function readRenames(
     cached !== undefined && cached.tail.at(-1) === NEWLINE && cached.tail.equals(await readTail(cached.size));
   const tail = await readTail(size);
   const renames = log.endsWith('.gz')
-    ? await readCompressedRenames(log)
+    ? await readRenamesByLine(log, 0)
     : isAppended
-      ? [...cached.renames, ...(await scanForRenames(file, cached.size, size))]
-      : await scanForRenames(file, 0, size);
+      ? [...cached.renames, ...(await scanForRenames(log, file, cached.size, size))]
+      : await scanForRenames(log, file, 0, size);
   cache?.set(key, { renames, size, mtimeMs, tail });
   return { renames, isNew: true };
 }
 
-async function scanForRenames(file: FileHandle, from: number, to: number): Promise<Rename[]> {
+async function scanForRenames(log: string, file: FileHandle, from: number, to: number): Promise<Rename[]> {
+  const hits = await scanFile(file, from, to, NEEDLES);
+  if (hits.length > MAX_HITS) return readRenamesByLine(log, from);
   const renames: Rename[] = [];
-  for (const offset of await scanFile(file, from, to, NEEDLES))
+  for (const offset of hits)
     renames.push(...parseRename(await readLineAround(file, offset)));
   return renames;
 }
@@ -103,9 +108,9 @@ async function readLineAround(file: FileHandle, offset: number): Promise<Buffer>
   return Buffer.alloc(0);
 }
 
-async function readCompressedRenames(log: string): Promise<Rename[]> {
+async function readRenamesByLine(log: string, from: number): Promise<Rename[]> {
   const renames: Rename[] = [];
-  await using lines = openLineReader(log);
+  await using lines = openLineReader(log, from);
   for (let line = await lines.read(); line !== undefined; line = lines.take() ?? (await lines.read()))
     if (hasNeedle(line.bytes, NEEDLES)) renames.push(...parseRename(line.bytes));
   return renames;
