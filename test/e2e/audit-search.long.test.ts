@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { type ApiClient, createApiClient } from '@colonnade/embedded';
 import { runInProcess } from '@colonnade/test-support/cli/in-process';
-import { startTestStack, type TestStack } from '@colonnade/test-support/stack';
+import { createEstateWriter, startTestStack, type TestStack } from '@colonnade/test-support/stack';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import { fromPlain, toPlain } from '@colonnade/value';
 
@@ -74,7 +74,10 @@ test("a workload's read is a reveal of each of its secrets", async () => {
     { name: 'deploy_key', value: 'b', is_secret: true },
     { name: 'deploy_port', value: 'c' },
   ];
-  const { id, identity } = await post('/tasks', { tpl_id: 'deploy', pillars });
+  await world.addMaster('m1');
+  await createEstateWriter(world.api).minion('m1', 'web-1', []);
+  const minions = [{ master: 'm1', minion_id: 'web-1' }];
+  const { id, identity } = await post('/tasks', { tpl_id: 'deploy', minions, pillars });
   // crypto-kms rejects all tasks until it has seen two heartbeats from pillar-api.
   await waitFor('the read', () => connect(identity.token).call('GET', '/identity/pillars'), {
     limitMs: 60_000,
@@ -85,13 +88,10 @@ test("a workload's read is a reveal of each of its secrets", async () => {
   assert.match((await colonnade('audit', 'list', '--kind', 'reveal')).stdout, /task:.*deploy_key/u);
 });
 
-test("a token's ID finds what it did, and its use after it expired or was deleted", async () => {
-  const createToken = (fields = {}) => post('/tokens', { sub: 'ann', roles: ['editor'], ...fields });
-  const [leaked, other, brief] = [
-    await createToken(),
-    await createToken(),
-    await createToken({ expires_in_s: 1 }),
-  ];
+test("a token's ID finds what it did, and its use after it was deleted", async () => {
+  const createToken = () => post('/tokens', { sub: 'ann', roles: ['editor'] });
+  const leaked = await createToken();
+  const other = await createToken();
   const createCollection = (id: string, token: string) =>
     post('/collections', { id, name: id }, connect(token));
   await createCollection('by-leaked', leaked.token);
@@ -100,12 +100,6 @@ test("a token's ID finds what it did, and its use after it expired or was delete
   await world.api.call('DELETE', `/tokens/${leaked.id}`);
   await createCollection('by-deleted', leaked.token);
   assert.deepEqual(await search('--token-id', leaked.id), ['ann 201 by-leaked', 'system:anonymous 401 ']);
-  await waitFor(
-    'the expiry',
-    async () => (await connect(brief.token).send('POST', '/collections')).status === 401,
-    { everyMs: 300 },
-  );
-  assert.equal((await search('--token-id', brief.id)).at(-1), 'system:anonymous 401 ');
   const mistake = await colonnade('audit', 'list', '--token-id', other.token);
   assert.deepEqual([mistake.code, mistake.stderr.includes(other.token)], [2, false]);
 });

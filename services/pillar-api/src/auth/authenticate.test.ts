@@ -54,6 +54,16 @@ test("the console's sign-in expires with its API token, even for a request that 
   await assert.rejects(principal.renew(), { code: 'unauthorized' });
 });
 
+test('a refusal names an expired token and its sign-in, but not a token whose secret was wrong', async () => {
+  await using fixture = await openFixture();
+  const token = await fixture.addToken('parent00', { expiresAtMs: 1000 });
+  const cookie = await fixture.addToken('signin00', { parentId: 'parent00' });
+  const send = (text: string) => authenticate(fixture.deps, { authorization: `Bearer ${text}` }, 1000);
+  await assert.rejects(send(token), { code: 'unauthorized', tokenId: 'parent00' });
+  await assert.rejects(send(cookie), { tokenId: 'parent00', signInId: 'signin00' });
+  await assert.rejects(send(`col_parent00_${'a'.repeat(43)}`), { code: 'unauthorized', tokenId: undefined });
+});
+
 test("retiring the bootstrap token ends the console's sign-ins that came from it", async () => {
   await using fixture = await openFixture();
   await fixture.addToken('parent00', { sub: BOOTSTRAP_SUB });
