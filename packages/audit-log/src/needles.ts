@@ -13,7 +13,9 @@ const MAX_TEXT_CHARS = 128;
 const MAX_NEEDLES = 64;
 const SAMPLE_BYTES = 4096;
 /** `Buffer.indexOf` jumps between occurrences of the first byte only if the needle is shorter than eight bytes. */
-const PROBE_BYTES = 7;
+const MAX_PROBE_BYTES = 7;
+/** A shorter probe would match too often. */
+const MIN_PROBE_BYTES = 3;
 const NEWLINE = 0x0a;
 
 /** Returns text that appears in every JSON spelling of this string, unless the spelling has a `\u` escape. */
@@ -48,14 +50,13 @@ export function findNeedles(bytes: Buffer, needles: Needles): number[] {
   const offsets: number[] = [];
   for (const needle of needles) {
     // Start from the needle's rarest byte. Most needles begin with a quote, which is the most common one.
-    const rarity = Array.from(needle, (byte) => counts[byte] as number);
-    const shift = rarity.indexOf(Math.min(...rarity));
-    const probe = needle.subarray(shift, shift + PROBE_BYTES);
-    const rest = probe.length < 4 ? needle : probe;
-    const restShift = rest === needle ? 0 : shift;
-    for (let at = bytes.indexOf(rest, restShift); at >= 0; at = bytes.indexOf(rest, at + 1)) {
-      if (!hasNeedleAt(bytes, needle, at - restShift)) continue;
-      offsets.push(at - restShift);
+    const starts = needle.subarray(0, Math.max(1, needle.length - MIN_PROBE_BYTES + 1));
+    const frequencies = Array.from(starts, (byte) => counts[byte] as number);
+    const shift = frequencies.indexOf(Math.min(...frequencies));
+    const probe = needle.subarray(shift, shift + MAX_PROBE_BYTES);
+    for (let at = bytes.indexOf(probe, shift); at >= 0; at = bytes.indexOf(probe, at + 1)) {
+      if (!hasNeedleAt(bytes, needle, at - shift)) continue;
+      offsets.push(at - shift);
       at = bytes.indexOf(NEWLINE, at);
       if (at < 0) break;
     }
