@@ -26,7 +26,7 @@ const CASES: [expected: string, request: string, more?: object][] = [
   ['kept', 'create pillars 202'],
   ['kept', 'create tokens 201'],
   ['kept', 'create pillars/reveal 200'],
-  ['kept', 'reveal pillars/reveal 200', { requestURI: 'nats:kms' }],
+  ['kept', 'reveal pillars 200', { requestURI: 'nats:kms' }],
   ['kept', 'update minions 200', { requestURI: 'estate.register' }],
   ['kept', 'generate pillars/generated 200'],
   ['kept', 'key.rotate keys/rotate 200'],

@@ -50,7 +50,7 @@ function isChangeOrReveal(event: ParsedEvent, entry: AuditEntry, isFromCluster: 
   const { verb, resource, user, uri } = entry;
   if (isFromCluster ? COMPONENT_USERS.test(user) : ROUTINE_RESOURCES.has(resource)) return false;
   const isNodeRotation = resource.startsWith('nodes/') && uri.startsWith('/nodes/');
-  if (resource === 'pillars/reveal' || isNodeRotation) return true;
+  if (resource === 'pillars/reveal' || verb === 'reveal' || isNodeRotation) return true;
   return CHANGE_VERBS.test(verb) && !isRecurringWrite({ ...event, responseStatus: undefined });
 }
 
