@@ -1,4 +1,4 @@
-// The history of a deleted collection stays with its team, whoever reuses its ID.
+// The history of a deleted record stays with its team, whoever reuses its ID.
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { openSqliteStore } from '@colonnade/estate-store';
@@ -87,10 +87,33 @@ export function defineReusedIdTests(prepareEnv?: () => Promise<Record<string, st
 
   test('a team can recreate its collection and restore its secrets', async () => {
     const secret = await createDeletedSecret('again');
+    const owner = await createMember('again');
     for (const parent of ['vendor', 'db']) await recreate('again', parent);
-    for (const user of [db, await createMember('again')]) await assertVisible(user, secret, true);
+    for (const user of [db, owner]) await assertVisible(user, secret, true);
     assert.equal((await restore(db, secret)).status, 200);
     assert.equal((await sendOk(db, `POST /pillars/${secret.pid}/reveal`)).value, 'old');
+  });
+
+  test('a token that names the ID covers the old collection only if it is older than the deletion', async () => {
+    const secret = await createDeletedSecret('named');
+    const oldOwner = await createMember('named');
+    await sendOk(oldOwner, 'GET /whoami');
+    await remove('/collections/named');
+    const newOwner = await createMember('named');
+    await assertVisible(newOwner, secret, false);
+    await createCollection('named', 'db');
+    await assertVisible(newOwner, secret, false);
+    assert.equal((await restore(newOwner, secret)).status, 403);
+    await assertVisible(oldOwner, secret, true);
+    assert.equal((await restore(oldOwner, secret)).status, 200);
+  });
+
+  test("a token that names a reused parent doesn't cover the old parent's children", async () => {
+    await createCollection('upper');
+    const secret = await createDeletedSecret('lower', 'upper');
+    for (const id of ['lower', 'upper']) await remove(`/collections/${id}`);
+    await createCollection('upper');
+    await assertVisible(await createMember('upper'), secret, false);
   });
 
   test('a moved collection takes its history along', async () => {
@@ -173,6 +196,27 @@ export function defineReusedIdTests(prepareEnv?: () => Promise<Record<string, st
     await assertProposalStaysSecret(secret, await sendOk(admin, request, { tick: secret.clock }, IF_ABSENT));
   });
 
+  for (const destination of ['vendor', 'same'])
+    test(`an unapproved restore onto a pillar that went to the ${destination} collection reveals nothing`, async () => {
+      const id = `undone-${destination}`;
+      await createCollection(id, 'db');
+      await createCollection(`${id}-new`, 'vendor');
+      const secret = await createSecret(id);
+      const path = `/pillars/${secret.pid}`;
+      await sendOk(admin, `POST ${path}/replace`, { value: 'new' }, IF_MATCH_ANY);
+      await sendOk(admin, `POST ${path}/move`, inCollection('db'), IF_MATCH_ANY);
+      await recreate(id, 'vendor');
+      const target = inCollection(destination === 'same' ? id : `${id}-new`);
+      const handed = await sendOk(admin, `POST ${path}/move`, target, IF_MATCH_ANY);
+      const proposeRestore = (user: ApiUser, { clock }: JsonRow) =>
+        sendOk(user, `POST ${path}/restore?propose=true`, { tick: clock }, IF_MATCH_ANY);
+      await assertProposalStaysSecret(secret, await proposeRestore(admin, secret));
+
+      await sendOk(vendor, `POST ${path}/replace`, { value: 'newer' }, IF_MATCH_ANY);
+      const own = await proposeRestore(vendor, handed);
+      assert.equal((await sendOk(vendor, `POST ${path}/reveal?proposal=${own.id}`)).value, 'new');
+    });
+
   test("an applied proposal still shows its values to the old collection's team", async () => {
     await createCollection('written', 'db');
     const pillar = await sendOk(db, 'POST /pillars', {
@@ -199,16 +243,144 @@ export function defineReusedIdTests(prepareEnv?: () => Promise<Record<string, st
         { ...scope, name: scope.id, parent: id },
         { kind: 'pillar', scope, name: 'password', form, hidden: false },
       ];
-      const response = await fetch(new URL('/estate-files/plan', admin.url), {
-        method: 'POST',
-        headers: { authorization: `Bearer ${admin.token}`, 'content-type': 'application/x-ndjson' },
-        body: records.map((record) => JSON.stringify(record)).join('\n'),
-      });
-      const text = await response.text();
-      assert.equal(response.status, 200, text);
-      return JSON.stringify(JSON.parse(text).problems);
+      return await findPlanProblems(records);
     };
   }
+
+  async function findPlanProblems(records: readonly object[]): Promise<string> {
+    const response = await fetch(new URL('/estate-files/plan', admin.url), {
+      method: 'POST',
+      headers: { authorization: `Bearer ${admin.token}`, 'content-type': 'application/x-ndjson' },
+      body: records.map((record) => JSON.stringify(record)).join('\n'),
+    });
+    const text = await response.text();
+    assert.equal(response.status, 200, text);
+    return JSON.stringify(JSON.parse(text).problems);
+  }
+
+  /** For each kind of scope that a repository can name: how it begins and ends, and how files describe it. */
+  const NAMED_SCOPES = {
+    collection: (id: string) => ({
+      create: () => createCollection(id),
+      end: () => remove(`/collections/${id}`),
+      target: inCollection(id),
+      scope: { kind: 'collection', id },
+      records: [{ kind: 'collection', id, name: id }],
+    }),
+    env: (id: string) => ({
+      create: () => sendOk(admin, 'POST /masters', { id, envs: [id] }),
+      end: () => remove(`/masters/${id}`),
+      target: { tgt_type: 'root', env: id },
+      scope: { kind: 'env', id },
+      records: [],
+    }),
+    master: (id: string) => ({
+      async create() {
+        await sendOk(admin, 'POST /masters', { id });
+        await sendOk(admin, `PUT /masters/${id}/minions/one`, { collections: [] }, IF_ABSENT);
+      },
+      async end() {
+        for (const path of ['/minions/one', '']) await remove(`/masters/${id}${path}`);
+      },
+      target: { tgt_type: 'minion', master: id, minion_id: 'one' },
+      scope: { kind: 'minion', master: id, id: 'one' },
+      records: [{ kind: 'minion', master: id, id: 'one', collections: [] }],
+    }),
+  };
+
+  for (const [kind, describeScope] of Object.entries(NAMED_SCOPES))
+    for (const isReused of [true, false])
+      test(`a new repository ${isReused ? 'gets no secrets of a reused' : 'gets the secrets of a live'} ${kind}`, async () => {
+        const id = `${kind}-${isReused ? 'reused' : 'live'}`;
+        const { create, end, target, scope, records } = describeScope(id);
+        const pillar = { ...target, outline: { key: { '!secret': 'old' } } };
+        await create();
+        const removed = await sendOk(admin, 'POST /pillars', { ...pillar, name: 'removed' });
+        await remove(`/pillars/${removed.pid}`);
+        // A secret is offered to files only if there is a repository.
+        await createRepository(`${id}-other`);
+        const { sealed } = await sendOk(admin, 'POST /pillars?propose=true', { ...pillar, name: 'proposed' });
+        if (isReused) {
+          await end();
+          await create();
+        }
+        const { clock } = await sendOk(admin, 'POST /repositories', { id, owns: [{ kind, id }] });
+        const plan = (name: string, form: unknown) =>
+          findPlanProblems([
+            { kind: 'head', records: records.length + 1, seen: clock, repository: id },
+            ...records,
+            { kind: 'pillar', scope, name, form, hidden: false },
+          ]);
+        const key = { '!sealed': (sealed as { fields: JsonRow[] }).fields[0]?.id };
+        const offerProblems = await plan('proposed', { key });
+        assert.equal(offerProblems === '[]', !isReused, offerProblems);
+        const historyProblems = await plan('removed', removed.outline);
+        assert.equal(historyProblems.includes('the secret was removed by'), !isReused, historyProblems);
+      });
+
+  test("a repository that reuses an ID gets none of its predecessor's trusts", async () => {
+    await createCollection('trusting');
+    const repository = { id: 'trusting', owns: [{ kind: 'collection', id: 'trusting' }] };
+    await sendOk(admin, 'POST /repositories', { ...repository, trusts: [{ ci: 'db', may: 'apply', allow: [] }] });
+    await remove('/repositories/trusting');
+    await sendOk(admin, 'POST /repositories', repository);
+    assert.deepEqual((await sendOk(admin, 'GET /repositories/trusting')).trusts, []);
+  });
+
+  /** No role is scoped to one minion, template or task, so only those who could read the old one get its history. */
+  async function assertOnlyTypeCovers(tgt_type: string, secret: JsonRow): Promise<void> {
+    const scoped_roles = ['editor', 'secret-reader'].map((role) => ({ role, tgt_types: [tgt_type] }));
+    const owner = await createMember(tgt_type, { scoped_roles });
+    await assertVisible(vendor, secret, false);
+    assert.equal((await restore(vendor, secret)).status, 403);
+    assert.equal((await sendAs(admin, `GET /pillars/${secret.pid}`)).status, 404);
+    assert.equal((await restore(owner, secret)).status, 200);
+  }
+  const SECRET = { name: 'password', value: 'old', is_secret: true };
+
+  test("a minion and a master that reuse IDs get none of their predecessors' pillars or credentials", async () => {
+    const { create, end, target } = NAMED_SCOPES.master('rebuilt');
+    await create();
+    const secret = await sendOk(admin, 'POST /pillars', { ...target, ...SECRET });
+    const enrollment = await sendOk(admin, 'POST /masters/rebuilt/enrolments');
+    await remove(`/pillars/${secret.pid}`);
+    await end();
+    await create();
+    await sendOk(admin, 'PUT /masters/rebuilt/minions/one', { collections: ['vendor'] }, IF_MATCH_ANY);
+    assert.ok(!JSON.stringify(await sendOk(admin, 'GET /masters/rebuilt')).includes(String(enrollment.id)));
+    await assertOnlyTypeCovers('minion', secret);
+  });
+
+  test("a template that reuses an ID gets none of its predecessor's defaults", async () => {
+    const create = () => sendOk(admin, 'POST /tasks/templates', { id: 'ship', name: 'Ship', schema: true });
+    await create();
+    const secret = await sendOk(admin, 'POST /pillars', { tgt_type: 'task_tpl', tgt_id: 'ship', ...SECRET });
+    await remove('/tasks/templates/ship');
+    await create();
+    assert.deepEqual((await sendOk(admin, 'GET /tasks/template/ship/defaults')).items, []);
+    await assertOnlyTypeCovers('task_tpl', secret);
+  });
+
+  test("a new task cannot choose a deleted task's ID", async () => {
+    await NAMED_SCOPES.master('tasked').create();
+    await sendOk(admin, 'POST /tasks/templates', { id: 'run', name: 'Run', schema: true });
+    const task = { tpl_id: 'run', minions: [{ master: 'tasked', minion_id: 'one' }], pillars: [SECRET] };
+    const { id } = await sendOk(admin, 'POST /tasks', task);
+    await sendOk(admin, `POST /tasks/${id}/state`, { state: 'failed' });
+    await remove(`/tasks/${id}`);
+    assert.equal((await sendAs(admin, 'POST /tasks', { ...task, id })).status, 422);
+    assert.notEqual((await sendOk(admin, 'POST /tasks', task)).id, id);
+  });
+
+  test("a service that reuses an ID gets none of its predecessor's hosts", async () => {
+    const create = () => sendOk(admin, 'POST /services', { id: 'shop', types: [] });
+    await create();
+    const { token } = await sendOk(admin, 'POST /services/shop/enrolments');
+    await remove('/services/shop');
+    await create();
+    assert.deepEqual((await sendOk(admin, 'GET /services/shop/enrolments')).items, []);
+    assert.equal((await sendAs({ token, url: admin.url }, 'POST /identity/enrol', {})).status, 401);
+  });
 
   for (const owner of ['own', 'foreign']) {
     const isOwn = owner === 'own';

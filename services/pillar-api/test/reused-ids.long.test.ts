@@ -1,4 +1,4 @@
 import { describe } from 'node:test';
 import { defineReusedIdTests } from './reused-ids-suite.ts';
 
-describe('reusing the ID of a deleted collection', () => defineReusedIdTests());
+describe('reusing the ID of a deleted record', () => defineReusedIdTests());

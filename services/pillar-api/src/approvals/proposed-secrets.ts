@@ -68,7 +68,7 @@ export async function readProposedPillar(
   deps: ReplayDeps,
   id: string,
   pid: string,
-): Promise<PillarVersions & { tick: number; since: number; isTransfer: boolean }> {
+): Promise<PillarVersions & { tick: number; since: number; isTransfer: boolean; isRestore: boolean }> {
   const { store } = deps.estate;
   const proposal = await store.getProposal(id);
   if (proposal === undefined)
@@ -93,8 +93,9 @@ export async function readProposedPillar(
     throw new ColonnadeError('not_found', 'the proposal does not write this pillar');
   const { since = proposal.tick } = parseProposal(proposal);
   const before = (await store.getPillar(pid)) ?? versions.before;
-  const isTransfer = mutation?.kind === 'pillar.move' || mutation?.kind === 'pillar.restore';
-  return { ...versions, before, tick: proposal.tick, since, isTransfer };
+  const isRestore = mutation?.kind === 'pillar.restore';
+  const isTransfer = isRestore || mutation?.kind === 'pillar.move';
+  return { ...versions, before, tick: proposal.tick, since, isTransfer, isRestore };
 }
 
 /** `before` is the version that the mutation is based on, which may have been replaced, moved or deleted since. */

@@ -22,7 +22,7 @@ async function findParent(states: readonly object[], ...later: PillarVersion[]) 
   const past = createPastTargetLocator(store, {
     access: { scoped: [{ role: 'viewer', collections: ['db'] }] },
   });
-  return (await past.locateVersion(first)).branch?.[1];
+  return (await past.locateVersion(first)).branch?.find((id) => id !== 'cache');
 }
 
 test('a pillar that stayed in its collection keeps its history across a gap', async () => {
@@ -54,4 +54,21 @@ test('a departure counts wherever it falls in a long history', async () => {
     assert.equal(await findParent(states, ...updates), 'vendor');
     assert.equal(await findParent(states, ...updates, createVersion('move', 800, 'other')), undefined);
   }
+});
+
+test('roles from an issuer that name an ID cover a deleted collection unless another parent has the ID now', async () => {
+  const deleted = createState('db', 1, { tick: 4, isDeleted: true });
+  const locate = async (signInTick: number, ...successors: object[]) => {
+    const store = {
+      readStates: async (_table: string, id: string) => (id === 'cache' ? [deleted, ...successors] : []),
+      getToken: async () => ({ tick: signInTick, identity: {} }),
+    } as unknown as EstateStore;
+    const access = { scoped: [{ role: 'viewer', collections: ['cache'] }] } as const;
+    const locator = createPastTargetLocator(store, { access, tokenId: 'sign-in' });
+    return (await locator.locateVersion(createVersion('create', 2))).branch;
+  };
+  assert.deepEqual(await locate(9), ['cache', 'db']);
+  assert.deepEqual(await locate(9, createState('db', 5)), ['cache', 'db']);
+  assert.deepEqual(await locate(9, createState('vendor', 5)), ['db']);
+  assert.deepEqual(await locate(3, createState('vendor', 5)), ['cache', 'db']);
 });

@@ -1,9 +1,10 @@
 // A deleted collection's ID can be reused anywhere in the tree, so today's tree can't say who may read its history.
 import { LIMITS, type ScopeTarget } from '@colonnade/contracts';
-import type { CollectionRecord, EstateStore, RecordState, VersionMetadata } from '@colonnade/estate-store';
+import type { ApiTokenRecord, CollectionRecord, EstateStore, RecordState, VersionMetadata } from '@colonnade/estate-store';
 import type { CallerAccess, TargetWithAncestry } from './rights.ts';
 
-type Store = Pick<EstateStore, 'readStates' | 'listVersions'>;
+type Store = Pick<EstateStore, 'readStates' | 'listVersions' | 'getToken'>;
+type Caller = { access: Pick<CallerAccess, 'scoped'>; tokenId?: string | undefined };
 type CollectionState = RecordState<CollectionRecord>;
 
 const VERSIONS_PAGE_SIZE = 100;
@@ -11,11 +12,13 @@ const VERSIONS_PAGE_SIZE = 100;
 /**
  * Prepares targets from the past for `requirePermissionOn` and `createPermissionFilter`. A collection that still exists
  * counts where it is now, and a deleted one under its last parent. If that is unknown, only a scope that names the
- * collection matches. The result caches what it reads, so use it for one request only.
+ * collection matches. A deleted collection's own ID is left out of the branch if the caller's roles mean a later
+ * collection by it. The result caches what it reads, so use it for one request only.
  */
-export function createPastTargetLocator(store: Store, { access }: { access: Pick<CallerAccess, 'scoped'> }) {
+export function createPastTargetLocator(store: Store, { access, tokenId }: Caller) {
   const statesById = new Map<string, readonly CollectionState[]>();
   const departuresByPid = new Map<string, readonly number[]>();
+  let credential: Promise<ApiTokenRecord | undefined> | undefined;
   const needsBranch = ({ tgtType }: ScopeTarget) =>
     tgtType === 'collection' && access.scoped.some(({ collections }) => collections !== undefined);
 
@@ -27,13 +30,28 @@ export function createPastTargetLocator(store: Store, { access }: { access: Pick
 
   async function locateAt(target: ScopeTarget, tick: number): Promise<TargetWithAncestry> {
     if (!needsBranch(target)) return target;
-    const branch = [target.tgtId];
-    let state = await readLastState(target.tgtId, tick);
-    while (state?.record.parentId !== undefined && branch.length <= LIMITS.collectionDepth) {
-      branch.push(state.record.parentId);
-      state = await readLastState(state.record.parentId, state.end?.tick ?? Infinity);
+    const branch: string[] = [];
+    let id: string | undefined = target.tgtId;
+    let atTick = tick;
+    for (let level = 0; id !== undefined && level <= LIMITS.collectionDepth; level += 1) {
+      const state = await readLastState(id, atTick);
+      if (state === undefined || (await isMeantById(id, state))) branch.push(id);
+      id = state?.record.parentId;
+      atTick = state?.end?.tick ?? Infinity;
     }
     return { ...target, branch };
+  }
+
+  /** Whether a scope that names this ID means the collection in this last state, and not only a successor. */
+  async function isMeantById(id: string, { record, end }: CollectionState): Promise<boolean> {
+    if (end === undefined) return true;
+    if (tokenId !== undefined) credential ??= store.getToken(tokenId);
+    const token = await credential;
+    if (token !== undefined && token.tick < end.tick) return true;
+    if (tokenId !== undefined && token?.identity === undefined) return false;
+    // Roles from an issuer have no known age, so take a successor under another parent to be another team's.
+    const successor = statesById.get(id)?.at(-1);
+    return successor?.record.parentId === record.parentId;
   }
 
   async function locateVersion(version: VersionMetadata): Promise<TargetWithAncestry> {

@@ -17,7 +17,9 @@ import type {
   EstateView,
   MasterRecord,
   MinionRecord,
+  PillarAddress,
   PillarRecord,
+  RepositoryRecord,
   SchemaRecord,
 } from '@colonnade/estate-store';
 import { batchKeys } from '../effects/key-batches.ts';
@@ -29,6 +31,8 @@ import { createOwnershipCheck, listOwnedIds, ownsWholeEstate } from './ownership
 export type OwnedEstate = {
   clock: Clock;
   owns: readonly RepositoryScope[];
+  /** The tick at which the repository got its current scopes. */
+  ownsSince: number;
   isOwned(scope: FileScope): boolean;
   /** All collections, including those that the repository does not own, ordered by ID. */
   collections: ReadonlyMap<string, CollectionRecord>;
@@ -50,7 +54,7 @@ export function toScopedPillarKey(scope: FileScope, name: string): string {
 /** @throws ColonnadeError `too_large` | `unavailable` */
 export async function readOwnedEstate(
   store: Pick<EstateStore, 'openView'>,
-  owns: readonly RepositoryScope[],
+  { owns, ownsSince }: Pick<RepositoryRecord, 'owns' | 'ownsSince'> = { owns: [{ kind: 'all' }], ownsSince: 0 },
 ): Promise<OwnedEstate> {
   await using view = await store.openView();
   const indexById = <R extends { id: string }>(pages: (readonly R[])[]) =>
@@ -67,7 +71,7 @@ export async function readOwnedEstate(
   const schemas = indexById(
     schemaPages.map((page) => page.filter((schema) => isOwned(getSchemaScope(schema)))),
   );
-  const estate = { clock: view.clock, owns, isOwned, collections, masters, minions, schemas };
+  const estate = { clock: view.clock, owns, ownsSince, isOwned, collections, masters, minions, schemas };
   return { ...estate, pillars: await readPillars(view, estate) };
 }
 
@@ -107,7 +111,7 @@ async function* readOwnedPillarPages(view: EstateView, { owns, isOwned, collecti
  * Returns undefined for a pillar that no file can hold: one that belongs to a task, or was adopted into a scope that
  * reaches no minion.
  */
-function findPillarScope({ tgtType, tgtId, pillarenv }: PillarRecord, fleet: Fleet): FileScope | undefined {
+export function findPillarScope({ tgtType, tgtId, pillarenv }: PillarAddress, fleet: Fleet): FileScope | undefined {
   const env = parseEnv(pillarenv);
   if (env.kind === 'plain' && tgtType === 'root' && tgtId === ROOT_TGT_ID)
     return { kind: 'env', id: env.name };

@@ -3,8 +3,6 @@ import type { CollectionRecord, RepositoryRecord } from '@colonnade/estate-store
 
 type Owner = Pick<RepositoryRecord, 'id' | 'owns'>;
 
-export const ALL_SCOPES: readonly RepositoryScope[] = [{ kind: 'all' }];
-
 export function ownsWholeEstate(owns: readonly RepositoryScope[]): boolean {
   return owns.some(({ kind }) => kind === 'all');
 }

@@ -3,6 +3,7 @@ import { type FileScope, LIMITS } from '@colonnade/contracts';
 import type {
   EstateStore,
   PillarAddress,
+  PillarDraft,
   PillarRecord,
   PillarVersion,
   VersionMetadata,
@@ -88,7 +89,7 @@ export function createPastSecretSearch(store: Store, estate: OwnedEstate): PastS
   };
 }
 
-function listSecretIds(pillar: PillarRecord): string[] {
+export function listSecretIds(pillar: PillarDraft): string[] {
   return listSecretMarkers(getSealedIdOutline(pillar)).map(({ marker }) => getSecretId(marker));
 }
 
@@ -135,10 +136,11 @@ export async function wasCollectionOutsideRepository(
 export async function wasPossiblyOutsideRepository(
   store: Pick<Store, 'readStates'>,
   estate: OwnedEstate,
-  scope: Extract<FileScope, { kind: 'collection' }>,
+  scope: FileScope,
   tick: number,
 ): Promise<boolean> {
   if (await wasOwned(store, estate, scope, tick + 1)) return false;
+  if (scope.kind !== 'collection') return true;
   const states = await store.readStates('collections', scope.id);
   return (
     states.every(({ record }) => record.tick > tick) ||
@@ -148,21 +150,47 @@ export async function wasPossiblyOutsideRepository(
 
 /**
  * Whether a scope was in the repository's tree just before a tick. Otherwise, files could claim another team's secrets
- * by reusing the ID of its deleted collection.
+ * by reusing the ID of its deleted collection, master or environment. An ID that the repository names doesn't cover
+ * what was deleted before the repository got it.
  */
 async function wasOwned(
   store: Pick<Store, 'readStates'>,
-  { owns }: OwnedEstate,
+  estate: OwnedEstate,
   scope: FileScope,
   tick: number,
 ): Promise<boolean> {
-  if (scope.kind !== 'collection' || ownsWholeEstate(owns)) return true;
+  const { owns, ownsSince } = estate;
+  if (ownsWholeEstate(owns)) return true;
+  if (scope.kind === 'env')
+    return scope.id === 'base' || tick > ownsSince || (await wasListedSince(store, estate, scope.id, tick));
+  const wasDeletedUnowned = async (table: 'collections' | 'masters', key: string) =>
+    (await store.readStates(table, key)).some(
+      ({ end }) => end?.isDeleted && end.tick >= tick && end.tick < ownsSince,
+    );
+  if (scope.kind === 'minion') return !(await wasDeletedUnowned('masters', scope.master));
   const roots = listOwnedIds(owns, 'collection');
   let id: string | undefined = scope.id;
   for (let level = 0; id !== undefined && level <= LIMITS.collectionDepth; level += 1) {
-    if (roots.includes(id)) return true;
+    if (roots.includes(id) && !(await wasDeletedUnowned('collections', id))) return true;
     id = (await store.readStates('collections', id)).findLast(({ record }) => record.tick < tick)?.record
       .parentId;
+  }
+  return false;
+}
+
+/** An environment has no record of its own, so it is the same one for as long as one master keeps listing it. */
+async function wasListedSince(
+  store: Pick<Store, 'readStates'>,
+  { masters }: OwnedEstate,
+  env: string,
+  tick: number,
+): Promise<boolean> {
+  for (const { id, envs } of masters.values()) {
+    if (!envs.includes(env)) continue;
+    const states = (await store.readStates('masters', id)).filter(({ end }) => !end || end.tick >= tick);
+    const existedThen = states.some(({ record }) => record.tick < tick);
+    if (existedThen && states.every(({ record, end }) => record.envs.includes(env) && !end?.isDeleted))
+      return true;
   }
   return false;
 }

@@ -43,7 +43,7 @@ import type { FileRecordByKind } from './file-form.ts';
 import { addMissedMinionNotes } from './missed-minions.ts';
 import { describeCollectionRename, indexFiles, resolveMoves } from './moves.ts';
 import { type OwnedEstate, readOwnedEstate, toMinionScope, toScopedPillarKey } from './owned-estate.ts';
-import { ALL_SCOPES, assertNoOverlap } from './ownership.ts';
+import { assertNoOverlap } from './ownership.ts';
 import { createPastSecretSearch } from './past-secrets.ts';
 import { type AuthorPermissionCheck, createProposedSecretLookup } from './proposed-secrets.ts';
 import type { RecordWithLine } from './read-files.ts';
@@ -94,7 +94,7 @@ const MAX_WARNINGS = 100;
 export async function planFiles(deps: FilesPlanDeps, options: FilesPlanOptions): Promise<FilesPlan> {
   const { store } = deps.estate;
   const { repository } = options;
-  const estate = await readOwnedEstate(store, repository?.owns ?? ALL_SCOPES);
+  const estate = await readOwnedEstate(store, repository);
   // Moving a collection can put one repository's tree under another's.
   if (repository)
     assertNoOverlap(repository, await store.listRepositories(), [...estate.collections.values()]);

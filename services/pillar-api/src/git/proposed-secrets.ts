@@ -13,7 +13,7 @@ import type { Person } from '../auth/person.ts';
 import { computePillarAfter, getExistingPid } from '../effects/simulate-mutations.ts';
 import { type Proposal, readOpenProposals } from '../estate/stored-proposals.ts';
 import { listSealedIds } from '../secrets/sealed-ids.ts';
-import type { OwnedEstate } from './owned-estate.ts';
+import { findPillarScope, type OwnedEstate } from './owned-estate.ts';
 import { wasPossiblyOutsideRepository } from './past-secrets.ts';
 
 type Store = Pick<EstateStore, 'getVersion' | 'getProposalContent' | 'listProposals' | 'readStates'>;
@@ -88,9 +88,11 @@ export function createProposedSecretLookup(
     const { base, source } = await readSides(store, mutation);
     if (source === undefined) return undefined;
     const { since = proposal.tick } = proposal;
-    const scope = { kind: 'collection', id: address.tgtId } as const;
-    if (address.tgtType === 'collection' && (await wasPossiblyOutsideRepository(store, estate, scope, since)))
-      return undefined;
+    const scope =
+      address.tgtType === 'collection'
+        ? ({ kind: 'collection', id: address.tgtId } as const)
+        : findPillarScope(address, estate);
+    if (scope && (await wasPossiblyOutsideRepository(store, estate, scope, since))) return undefined;
     const isNew = base === undefined && (await store.getVersion(source.pid)) === undefined;
     return {
       proposal: proposal.id,

@@ -11,7 +11,6 @@ import {
   readOwnedEstate,
   toMinionScope,
 } from './owned-estate.ts';
-import { ALL_SCOPES } from './ownership.ts';
 
 /**
  * Returns the records for a repository's files as JSON lines, starting with the head.
@@ -23,7 +22,7 @@ export async function pullFiles(
   repository: RepositoryRecord | undefined,
   seen: number | undefined,
 ): Promise<string[]> {
-  const estate = await readOwnedEstate(store, repository?.owns ?? ALL_SCOPES);
+  const estate = await readOwnedEstate(store, repository);
   const records = toFileRecords(estate);
   if (records.length >= LIMITS.importRecords) throw createTooManyRecordsError();
   const drifted = seen === undefined || (await needsNewClock(store, estate, repository, seen));

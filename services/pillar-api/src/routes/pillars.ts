@@ -13,6 +13,7 @@ import type { Clock, PillarAddress, PillarRecord } from '@colonnade/estate-store
 import { fromPlain, getValueType, type Value } from '@colonnade/value';
 import { GENERATED_PILLAR_PREFIX, valueToOutline } from '@colonnade/value/outline';
 import { readProposedPillar } from '../approvals/proposed-secrets.ts';
+import { findSecretSources } from '../approvals/restored-secrets.ts';
 import type { Principal } from '../auth/authenticate.ts';
 import { createPastTargetLocator } from '../auth/past-targets.ts';
 import { requirePermission, requirePermissionOn, requireSaltControlNamePermission } from '../auth/rights.ts';
@@ -397,10 +398,10 @@ async function findDeletedGeneratedValue({ estate }: RouteDeps, { access }: Prin
 
 /**
  * Returns a pillar as a proposal would write it. Revealing a secret that the proposal moves needs permission at both
- * locations, because the move is not approved yet.
+ * locations, because the move is not approved yet. Likewise, a restored secret needs permission where it used to be.
  */
 async function findProposedPillar(deps: RouteDeps, principal: Principal, id: string, pid: string) {
-  const { before, after, tick, since, isTransfer } = await readProposedPillar(deps, id, pid);
+  const { before, after, tick, since, isTransfer, isRestore } = await readProposedPillar(deps, id, pid);
   annotateAudit({ [PROPOSAL_ANNOTATION]: id });
   for (const pillar of [before ?? after, after])
     await requirePermissionOn(principal, 'secret:reveal', pillar);
@@ -414,6 +415,12 @@ async function findProposedPillar(deps: RouteDeps, principal: Principal, id: str
       ? await pastTargets.locateVersion(version)
       : { ...sourcePillar, branch: [sourcePillar.tgtId] };
     await requirePermissionOn(principal, 'secret:reveal', source);
+  }
+  if (!principal.access.estateWide.has('secret:reveal')) {
+    const sources = await findSecretSources(deps.estate.store, { after, since, isRestore });
+    if (sources === undefined) await requirePermissionOn(principal, 'secret:reveal', { ...after, branch: [] });
+    for (const source of sources ?? [])
+      await requirePermissionOn(principal, 'secret:reveal', await pastTargets.locateVersion(source));
   }
   recordAuditSummary(`${after.name}, as in proposal ${id}`);
   return { ...after, tick };
