@@ -24,6 +24,7 @@ import {
   type ResultDescriber,
   showResult,
   showResultWithWarnings,
+  warnIfFiltered,
 } from './terminal/results.ts';
 
 export const IF_MATCH_OPTION = {
@@ -83,6 +84,8 @@ type ApiCommand<
   columns?: Columns<ListResponseItem<Name>>;
   /** Returns a note that precedes the list on a terminal. `id` is the first path parameter. */
   listNote?: (api: TypedApiClient, id: string) => Promise<string | undefined>;
+  /** People delete things when this list is short, so a script is also warned that its role may hide rows. */
+  mustBeComplete?: true;
   /** Replaces `columns` on a terminal. Scripts rely on `columns`, but these can change freely. */
   terminalColumns?: Columns<ListResponseItem<Name>>;
   /**
@@ -121,6 +124,7 @@ export function defineApiCommand<
     createsToken,
     columns,
     listNote,
+    mustBeComplete,
     terminalColumns,
     query,
     fields,
@@ -157,13 +161,16 @@ export function defineApiCommand<
       const requestQuery = query?.(input);
       const note = session.isHumanReadable ? await listNote?.(api, ids[0] ?? '') : undefined;
       if (note !== undefined) session.out.note(note);
-      if (columns !== undefined)
-        return await fetchAndShowList(
+      if (columns !== undefined) {
+        await fetchAndShowList(
           session,
           calls,
           { params, query: requestQuery ?? (filters as OperationQuery<Name>), limit },
           (session.isHumanReadable && terminalColumns) || columns,
         );
+        if (mustBeComplete) warnIfFiltered(session);
+        return;
+      }
       const id = ids[paramNames.length - 1] ?? '';
       const question = confirmation?.(input.args, id, input.options);
       const warnsFirst = warning !== undefined && canAsk();

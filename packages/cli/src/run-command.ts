@@ -1,4 +1,4 @@
-import { ProposalCreated } from '@colonnade/api-client';
+import { ProposalCreated, RefusedRequest } from '@colonnade/api-client';
 import { ColonnadeError, type ErrorCode, LIMITS } from '@colonnade/contracts';
 import { findClosestName } from '@colonnade/contracts/closest';
 import { loadCommands } from './commands.ts';
@@ -29,6 +29,9 @@ export async function runCommandWithHints(session: Session, parsed: ParsedComman
     const { code, field } = error;
     const isCollectionError = code === 'unprocessable' && /collection|parent/u.test(field ?? '');
     const isMissing = NOT_FOUND_CODES.includes(code) || isCollectionError;
+    // The CLI concluded this from a list. The API answers 403 for a record that the role doesn't cover.
+    if (isMissing && session.lists.mayBeFiltered && !(error instanceof RefusedRequest))
+      error.message = `as far as your scoped role can see, ${error.message}`;
     const hint =
       isMissing && !(error instanceof NotFoundWithHint)
         ? await findNameHint(session, parsed, isCollectionError ? 'collection' : undefined)

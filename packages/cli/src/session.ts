@@ -26,6 +26,8 @@ export type Session = {
   readonly isHumanReadable: boolean;
   /** The outcomes of the writes to pillars that have not been shown yet. Only a person gets any. */
   readonly outcomes: Value[];
+  /** Set once the command has read a list that the user's scoped roles may have shortened, until it says so. */
+  readonly lists: { mayBeFiltered: boolean };
   /** Describes this command's write, given the response. */
   readonly formatConfirmation?: ((response: ValueObject) => string) | undefined;
   /** Suggests the command to run after this one's write, given the response. */
@@ -60,6 +62,7 @@ export function createSession(
   },
   emergencies: string[] = [],
   outcomes: Value[] = [],
+  lists = { mayBeFiltered: false },
 ): Session {
   const selection = { profile: options.profile, url: options.url };
   let api: TypedApiClient | undefined;
@@ -69,6 +72,7 @@ export function createSession(
     out,
     isHumanReadable,
     outcomes,
+    lists,
     json: options.json,
     signal,
     env,
@@ -92,11 +96,14 @@ export function createSession(
         review,
         onEmergency,
         onOutcome,
+        onFiltered() {
+          lists.mayBeFiltered = true;
+        },
       });
       return api;
     },
     withReason: (reason) =>
-      createSession(env, signal, { ...options, reason: options.reason ?? reason }, emergencies, outcomes),
+      createSession(env, signal, { ...options, reason: options.reason ?? reason }, emergencies, outcomes, lists),
     async openInspector(timeoutMs) {
       const { url, ...credentials } = resolveBusSettings(env, selection);
       const warn = (_fields: object, message: string) => out.note(`warning: ${message}`);

@@ -1,10 +1,12 @@
 // Scripts take an empty `minion list --state` as proof that a change has arrived, so it must rest on some minions.
 import type { OperationQuery, OperationResponse } from '@colonnade/api-client';
-import { ColonnadeError, getRolePermissions, LIMITS } from '@colonnade/contracts';
+import { ColonnadeError, getRolePermissions, LIMITS, shortenList } from '@colonnade/contracts';
 import type { Session } from '../session.ts';
 
 type Api = ReturnType<Session['api']>;
 type Selection = Omit<OperationQuery<'GET /minions'>, 'limit' | 'cursor'>;
+
+const MAX_LISTED_CHILDREN = 8;
 
 export function fetchMinionPage(
   api: Api,
@@ -22,14 +24,21 @@ export function fetchMinionPage(
  * Explains why a list is empty, if the reason may not be the one that the user expects. Without `state`, it only warns.
  * @throws ColonnadeError `not_found` | `forbidden` if there was no minion to check
  */
-export async function checkEmptyMinionList({ api, out }: Session, selection: Selection): Promise<void> {
-  const warn = (text: string) => out.note(`warning: ${text}`);
+export async function checkEmptyMinionList(session: Session, selection: Selection): Promise<void> {
+  const { api, out, lists } = session;
+  const warn = (text: string) => {
+    out.note(`warning: ${text}`);
+    lists.mayBeFiltered = false;
+  };
   const { state } = selection;
   if (state === undefined)
-    return await requireVisible(api(), selection).catch((error: unknown) => {
-      if (!(error instanceof ColonnadeError)) throw error;
-      warn(error.message);
-    });
+    return await requireVisible(api(), selection).then(
+      () => noteChildCollections(session, selection),
+      (error: unknown) => {
+        if (!(error instanceof ColonnadeError)) throw error;
+        warn(error.message);
+      },
+    );
   if (!(await hasMinion(api(), { ...selection, state: undefined }))) {
     await requireVisible(api(), selection);
     const members = selection.collection === undefined ? '' : ' (--collection selects only direct members)';
@@ -46,6 +55,15 @@ async function requireVisible(api: Api, { collection: id }: Selection): Promise<
   if (await isScoped(api))
     throw new ColonnadeError('forbidden', 'your scoped role shows no matching minion, but there may be some');
   if (id !== undefined) await api.call('GET /collections/:id', { params: { id } });
+}
+
+async function noteChildCollections(session: Session, { collection }: Selection): Promise<void> {
+  if (collection === undefined || !session.isHumanReadable) return;
+  const collections = await session.api().readAll('GET /collections', {});
+  const children = collections.filter(({ parent_id }) => parent_id === collection).map(({ id }) => id);
+  if (children.length === 0) return;
+  const names = shortenList(children, MAX_LISTED_CHILDREN).join(', ');
+  session.out.note(`--collection selects only direct members. The collections below ${collection} are ${names}.`);
 }
 
 async function isScoped(api: Api): Promise<boolean> {

@@ -141,6 +141,7 @@ export const PILLAR_COMMANDS = [
     ],
     calls: 'GET /pillars/:pid/reach',
     query: () => ({}),
+    mustBeComplete: true,
     async listNote(api, pid) {
       const pillar = await api.tryCall('GET /pillars/:pid', { params: { pid } });
       if (pillar === undefined || !isLookupPillar(pillar)) return undefined;

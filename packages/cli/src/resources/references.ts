@@ -7,6 +7,7 @@ export const usedByCommand = defineApiCommand('pillar used-by', {
   examples: [['pillar used-by db', 'before you delete or rename it']],
   calls: 'GET /references',
   query: ({ args }) => ({ name: args.name }),
+  mustBeComplete: true,
   columns: {
     TARGET: formatTarget,
     NAME: 'name',

@@ -211,12 +211,13 @@ type Page<Row> = { items: readonly Row[]; next_cursor?: string | null };
  * @param order sorts the table, which then has to wait for the last page. JSON keeps the API's order.
  */
 export async function showPages<Row extends ValueObject>(
-  { out, json, signal }: Session,
+  session: Session,
   limit: string | undefined,
   read: (page: CursorPageRequest) => Promise<Page<Row>>,
   columns: Columns<NoInfer<Row>>,
   order?: (a: Row, b: Row) => number,
 ): Promise<void> {
+  const { out, json, signal } = session;
   const bufferedRows: Row[] = [];
   let remaining = limit === undefined ? Number.POSITIVE_INFINITY : parseIntegerOption('limit', limit);
   const table = out.table(toTableColumns(columns));
@@ -242,6 +243,12 @@ export async function showPages<Row extends ValueObject>(
   if (!json && order !== undefined) await table.add(bufferedRows.sort(order), { isComplete: true });
   if (json) await out.write(`],"next_cursor":${cursor === undefined ? 'null' : stringifyOrdered(cursor)}}\n`);
   else if (cursor !== undefined) out.note(`showing the first ${printedCount}; a higher --limit shows more`);
+  if (session.isHumanReadable) warnIfFiltered(session);
+}
+
+export function warnIfFiltered({ out, lists }: Session): void {
+  if (lists.mayBeFiltered) out.note('warning: your scoped role may hide other results');
+  lists.mayBeFiltered = false;
 }
 
 /** Prints a list whose query takes `limit` and `cursor`. */

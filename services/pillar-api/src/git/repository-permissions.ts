@@ -9,6 +9,8 @@ import { CI_USER_PREFIX } from '@colonnade/identity';
 import type { Principal } from '../auth/authenticate.ts';
 import { requirePermission } from '../auth/rights.ts';
 
+const ONLY_SCOPED_HINT = 'the caller has it only within a scope, but files need it for the whole estate';
+
 /**
  * The permissions that a repository can give its CI jobs. crypto-kms knows nothing of them, so `secret:reveal` lets a
  * job place secrets but not read them.
@@ -80,11 +82,12 @@ export function toEditorPrincipal(principal: Principal): Principal {
 }
 
 function requireOwnPermission(
-  { access, identity, sub }: Principal,
+  { access, identity, sub, permissions }: Principal,
   permission: Permission,
   action: string,
 ): void {
-  if (identity?.kind !== 'ci') requirePermission(access.estateWide, permission);
+  const hint = permissions.has(permission) ? ONLY_SCOPED_HINT : undefined;
+  if (identity?.kind !== 'ci') requirePermission(access.estateWide, permission, hint);
   if (access.estateWide.has(permission)) return;
   const command = `colonnade repository trust NAME --ci ${sub.slice(CI_USER_PREFIX.length)} --may ${action}`;
   throw new ColonnadeError(

@@ -81,6 +81,10 @@ const HEADERS = {
     description: 'After an emergency write: the ID of the proposal that records it.',
     schema: { type: 'string' },
   },
+  'Colonnade-Filtered': {
+    description: "`true` on a list that the caller's scoped roles may have shortened.",
+    schema: { type: 'string' },
+  },
   'Preference-Applied': {
     description: '`outcome`, if the response has the field `outcome`.',
     schema: { type: 'string' },
@@ -268,7 +272,10 @@ function buildResponse(operation: Operation, description: string): Json {
   const { answer, answers, events } = operation;
   const schema = toResponseSchema(answer);
   const emergency = operation.reviewable ? (['Colonnade-Emergency'] as const) : [];
-  const headers = headerRefs('ETag', 'Audit-ID', 'RateLimit-Remaining', ...emergency);
+  const isScoped = operation.scope === 'target' || operation.name === 'GET /proposals';
+  const isList = Object.hasOwn(schema.properties ?? {}, 'items');
+  const filtered = isScoped && isList ? (['Colonnade-Filtered'] as const) : [];
+  const headers = headerRefs('ETag', 'Audit-ID', 'RateLimit-Remaining', ...emergency, ...filtered);
   if (events !== undefined) return { description, headers, content: buildEventStreamContent(events) };
   if (answers !== undefined) return { description, headers, content: buildFileContent(answers) };
   if (isEmptySchema(schema)) return { description, headers };

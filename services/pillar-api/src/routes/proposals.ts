@@ -53,10 +53,14 @@ import { separateMoves } from '../git/change-rows.ts';
 import { findDriftWarnings } from '../git/drift-warnings.ts';
 import { createRequestQueue } from '../git/request-queue.ts';
 import { encodeCursor, fillPage, parsePageOptions } from '../http/pagination.ts';
-import { implement, type OperationInput, type Route } from '../http/route.ts';
+import { implement, markIfFiltered, type OperationInput, type Route } from '../http/route.ts';
 import type { RouteDeps } from './deps.ts';
 
 type Input = Pick<OperationInput<'GET /proposals/:id'>, 'principal' | 'params'>;
+
+/** Doesn't say whether the proposal exists. */
+const NOT_YOUR_PROPOSAL =
+  "there is no such proposal among your own. To see or approve other people's, you need a role that can read the whole estate, such as viewer";
 
 /** Routes for proposals, which are writes that wait for a second person's approval. */
 export function proposalRoutes(deps: RouteDeps): readonly Route[] {
@@ -82,7 +86,7 @@ export function proposalRoutes(deps: RouteDeps): readonly Route[] {
     if (proposal === undefined || !isVisible(principal, proposal))
       throw new ColonnadeError(
         'not_found',
-        'there is no such proposal',
+        canReadEstate(principal) ? 'there is no such proposal' : NOT_YOUR_PROPOSAL,
         missingRecordErrorOptions('proposal'),
       );
     annotateAudit({ [PROPOSAL_ANNOTATION]: id });
@@ -121,7 +125,8 @@ export function proposalRoutes(deps: RouteDeps): readonly Route[] {
   }
 
   return [
-    implement('GET /proposals', async ({ principal, query }) => {
+    implement('GET /proposals', async ({ principal, query }, reply) => {
+      markIfFiltered(reply, principal, 'estate:read');
       const { rows, next } = await fillPage<Proposal, string>(
         parsePageOptions(query),
         async (page) => {
