@@ -5,7 +5,7 @@ import { usageError } from '../errors.ts';
 import type { Session } from '../session.ts';
 import { parseIntegerOption } from '../terminal/option-values.ts';
 import { describeRecord } from '../terminal/record-description.ts';
-import { formatValue, type OutputField, showResult } from '../terminal/results.ts';
+import { formatValue, type OutputField, printWarnings, showResult } from '../terminal/results.ts';
 
 type Protection = OperationResponse<'GET /protections/:id'>;
 
@@ -137,6 +137,7 @@ async function showSavedProtection(
 ): Promise<void> {
   await showResult(session, protection, getProtectionFields);
   for (const note of protection.notes) session.out.note(note);
+  printWarnings(session, protection);
 }
 
 function describeCoverage({ collection }: Protection): string {

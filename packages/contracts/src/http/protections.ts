@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { int } from '../bus/codec.ts';
 import { LIMITS } from '../limits.ts';
 import { APPROVAL_EXEMPT_WRITE_KINDS, zCollectionId, zUserSub } from '../names.ts';
-import { pageSchema, zPageQuery } from './common.ts';
+import { pageSchema, zPageQuery, zWarnings } from './common.ts';
 import { defineOperation, UPSERT_PRECONDITION_HEADER_DOCS } from './operation.ts';
 import { zRepositoryId } from './repositories.ts';
 
@@ -49,7 +49,7 @@ export const PROTECTION_OPERATIONS = [
     params: z.strictObject({ id: zRepositoryId }),
     body: zProtectionUpdate,
     /** `notes` lists the tokens that count as separate users, and the users who cannot act yet. */
-    answer: zProtectionView.extend({ notes: z.array(z.string()) }),
+    answer: zProtectionView.extend({ notes: z.array(z.string()), warnings: zWarnings }),
     status: 201,
     otherStatus: 200,
     ifMatch: '/protections/:id',

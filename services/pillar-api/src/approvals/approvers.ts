@@ -1,9 +1,10 @@
 import { getRolePermissions, type SignInSettings } from '@colonnade/contracts';
 import type { ApiTokenRecord, EstateStore, ProtectionRecord } from '@colonnade/estate-store';
 import type { StuckProtection } from '@colonnade/health';
-import { API_TOKEN_NAME_PREFIX, CI_USER_PREFIX } from '@colonnade/identity';
+import { CI_USER_PREFIX } from '@colonnade/identity';
 import { isSignIn, isTokenLive } from '../auth/api-token.ts';
 import { getTokenHolder } from '../auth/person.ts';
+import { isProgramName, isUnableToReview } from './named-users.ts';
 import type { Person } from './people.ts';
 import { canApprove } from './plan.ts';
 
@@ -11,7 +12,7 @@ type Issuers = { signInSettings: SignInSettings | undefined; hasBearerTokens: bo
 
 /**
  * Finds the protections that have fewer usable approvers than they need. Only an issuer knows its users, so any name
- * that could come from one counts as usable.
+ * that could come from one counts as usable, unless its sign-ins show otherwise.
  * @throws ColonnadeError `unavailable`
  */
 export async function findStuckProtections(
@@ -35,9 +36,7 @@ function countApprovers(
 ): number {
   const { approvers } = protection;
   if (signInSettings?.people !== undefined)
-    return approvers.filter(
-      (name) => !name.startsWith(API_TOKEN_NAME_PREFIX) && !name.startsWith(CI_USER_PREFIX),
-    ).length;
+    return approvers.filter((name) => !isProgramName(name) && !isUnableToReview(name, tokens)).length;
   if (hasBearerTokens) return approvers.length;
   const people: Person[] = [];
   for (const token of tokens) {

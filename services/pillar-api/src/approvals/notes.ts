@@ -18,6 +18,7 @@ import { isPathInsideList, toPillarFileForm } from '../git/file-form.ts';
 import { listSecretSupplierNames } from '../git/file-secrets.ts';
 import { getFieldAt, getSecretId, listSecretMarkers } from '../git/secret-markers.ts';
 import { describeCoverageChange } from './coverage.ts';
+import { checkNamedUsers } from './named-users.ts';
 import { getNameIfCredentialAccepted } from './people.ts';
 import type { Proposal } from './proposal.ts';
 
@@ -50,6 +51,8 @@ export async function buildProposalNotes(
     const createdTick = before?.createdTick ?? Number.POSITIVE_INFINITY;
     for (const note of after ? await buildProtectionNotes(deps, { ...after, createdTick }) : [])
       notes.add(note);
+    for (const warning of after ? checkNamedUsers(after, await store.listTokens(), deps.signInSettings) : [])
+      notes.add(`Warning: ${warning}`);
   }
   for (const { before, after, deferred, isPurged, purgesHistory } of filterChangesByKind(records, 'pillar')) {
     const pillar = after ?? before;

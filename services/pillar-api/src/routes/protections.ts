@@ -1,6 +1,7 @@
 import { ColonnadeError, type zProtectionView } from '@colonnade/contracts';
 import { type ProtectionDraft, type ProtectionRecord, requireAllFields } from '@colonnade/estate-store';
 import type { z } from 'zod';
+import { checkNamedUsers } from '../approvals/named-users.ts';
 import { buildProtectionNotes } from '../approvals/notes.ts';
 import { isTokenLive } from '../auth/api-token.ts';
 import { buildEstateEvent } from '../estate/estate-events.ts';
@@ -35,9 +36,11 @@ export function protectionRoutes(deps: RouteDeps): readonly Route[] {
         events: [buildProtectionChangedEvent(id, false)],
       });
       const saved = { ...record, createdTick: before?.createdTick ?? clock.tick, tick: clock.tick };
+      const warnings = checkNamedUsers(saved, await estate.store.listTokens(), deps.signInSettings);
       const view = {
         ...toProtectionView(saved, clock.incarnation),
         notes: await buildProtectionNotes(deps, saved),
+        ...(warnings.length > 0 && { warnings }),
       };
       return before === undefined
         ? { body: view, location: `/protections/${id}` }

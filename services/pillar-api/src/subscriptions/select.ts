@@ -92,6 +92,12 @@ export function selectEvents(
   });
 }
 
+/** Whether an event of this type has a target. The others, such as those of keys and proposals, are in no scope. */
+export function canBeInScope(type: EstateEventType): boolean {
+  const [kind = ''] = type.split('.');
+  return type === 'estate.imported' || kind === 'pillar' || kind in TARGET_TYPES;
+}
+
 function crossesScope(data: ValueObject, canSee: VisibilityCheck): boolean {
   const { current, previous } = getEventTargets('collection', data);
   return current !== undefined && previous !== undefined && canSee(current) !== canSee(previous, 'before');

@@ -1,24 +1,34 @@
-import { matchesEvent, type Subscription } from '@colonnade/contracts';
+import { ESTATE_EVENT_TYPES, matchesEvent, type Subscription } from '@colonnade/contracts';
 import type { EstateStore, OutsideServiceRecord } from '@colonnade/estate-store';
 import { getEventTypes } from '../service-events/event-types.ts';
+import { canBeInScope } from './select.ts';
 import { readServices } from './subscriber.ts';
 
 const MAX_LISTED_NAMES = 20;
 
 /**
  * Warns about each pattern that matches no service's event types. This is not an error, because the service may be
- * registered later.
+ * registered later. Also warns about each pattern whose events the subscription's scope always filters out.
  * @throws ColonnadeError `unavailable`
  */
 export async function checkUnmatchedPatterns(
   store: Pick<EstateStore, 'listServices'>,
-  { events }: Subscription,
+  { events, scope }: Subscription,
 ): Promise<{ warnings?: string[] }> {
   const services = await readServices(store);
   const warnings = events
     .filter((pattern) => pattern.includes(':'))
     .flatMap((pattern) => findPatternWarning(pattern, services) ?? []);
+  for (const pattern of scope === undefined ? [] : events.filter(isNeverInScope))
+    warnings.push(
+      `no event that matches ${pattern} will arrive, because such events are in no scope; subscribe to them without a collection or name prefix`,
+    );
   return warnings.length === 0 ? {} : { warnings };
+}
+
+function isNeverInScope(pattern: string): boolean {
+  const types = ESTATE_EVENT_TYPES.filter((type) => matchesEvent(pattern, { service: undefined, type }));
+  return types.length > 0 && !types.some(canBeInScope);
 }
 
 function findPatternWarning(pattern: string, services: readonly OutsideServiceRecord[]): string | undefined {
