@@ -274,6 +274,7 @@ function buildActionPhrase(record: AuditAction): string {
   if (resultPhrase !== undefined) return resultPhrase;
   if (record.resource === 'review' && notes?.summary)
     return notes.summary === 'enabled' ? 'enable reviews' : 'disable reviews';
+  if (record.resource === 'sign-in' && record.status === 202) return 'check a pending sign-in';
   const [resource = '', subresource] = record.resource.split('/');
   // An import's record includes the minion's name. For a direct request, the name is at most the last path segment.
   if (resource === 'inventories' && verb !== 'list' && !record.uri.startsWith('/inventories'))

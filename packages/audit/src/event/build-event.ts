@@ -51,6 +51,7 @@ export const MAX_EVENT_BYTES = LIMITS.natsPayloadBytes - 1024;
  */
 export function buildEvent(request: AuditRequest, facts: EventFacts): AuditEvent {
   const { level, outcome } = facts;
+  const user = outcome?.user ?? request.user;
   const isResource = request.objectRef?.resource !== undefined;
   return {
     kind: 'Event',
@@ -60,7 +61,7 @@ export function buildEvent(request: AuditRequest, facts: EventFacts): AuditEvent
     stage: facts.stage,
     requestURI: clip(request.requestURI),
     verb: clip(request.verb),
-    user: { username: clip(request.user.username), groups: clipList(request.user.groups) },
+    user: { username: clip(user.username), groups: clipList(user.groups) },
     sourceIPs: request.sourceIPs === undefined ? undefined : clipList(request.sourceIPs),
     userAgent: request.userAgent === undefined ? undefined : clipUserAgent(request.userAgent),
     objectRef: request.objectRef === undefined ? undefined : completeRef(request.objectRef),

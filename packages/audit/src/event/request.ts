@@ -35,6 +35,8 @@ export type AuditOutcome = {
   code: number;
   reason?: string;
   message?: string;
+  /** Replaces the request's user if only the response shows who it was, as after a sign-in. */
+  user?: AuditUser;
   annotations?: Readonly<Record<string, string>>;
   /** Recorded only if the level includes bodies. Secrets must already be masked. */
   requestObject?: Value;

@@ -6,7 +6,7 @@ import { usageError } from '../errors.ts';
 import type { Session } from '../session.ts';
 import { parseOptionalSeconds } from '../terminal/option-values.ts';
 import { askYesOrNo, canAsk } from '../terminal/prompt.ts';
-import { formatValue, getAllFields, showResult } from '../terminal/results.ts';
+import { formatValue, getAllFields, printWarnings, showResult } from '../terminal/results.ts';
 
 export const TOKEN_COMMANDS = [
   defineApiCommand('limits', {
@@ -34,7 +34,8 @@ export const TOKEN_COMMANDS = [
       return { sub: user, jti };
     },
     async print(session, response) {
-      await showResult(session, response, ({ api_tokens: _, ...revocation }) => getAllFields(revocation));
+      const { api_tokens: _, sign_ins_ended: __, ...revocation } = response;
+      await showResult(session, response, printWarnings(session, revocation));
       if (!session.json) await offerDeletion(session, response.api_tokens ?? []);
     },
   }),

@@ -82,7 +82,8 @@ const CONFIRMATIONS: Readonly<Record<string, ConfirmationFormatter>> = {
     `Removed ${formatQuantity(Number(removed), 'old version')}${finished ? '' : '; run this again to remove the rest'}`,
   'review disable': () => 'Reviews are disabled',
   'review enable': () => 'Reviews are enabled',
-  'revocation create': (_, { id }) => `Created revocation ${id}`,
+  'revocation create': (_, { id, sign_ins_ended: count }) =>
+    `Created revocation ${id}${count === undefined ? '' : ` and ended ${formatQuantity(Number(count), 'sign-in')}`}`,
   'revocation delete': ({ id }) => `Deleted revocation ${id}`,
   'schema delete': ({ name }) => `Deleted schema ${name}`,
   'schema set': ({ name }) => `Saved schema ${name}`,

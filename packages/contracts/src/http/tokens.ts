@@ -161,8 +161,11 @@ export const zRevocationView = z.strictObject({
   ends_at: zTime,
 });
 const zRevocationCreated = zRevocationView.extend({
-  /** The valid API tokens that have the user's name or that the user created. They keep working until deleted. */
+  /** The valid API tokens that are named after the user or that the user created. They keep working until deleted. */
   api_tokens: z.array(zTokenView).optional(),
+  /** The number of the user's sign-ins that were still valid. */
+  sign_ins_ended: int().optional(),
+  warnings: zWarnings,
 });
 export const zRevocationPage = pageSchema(zRevocationView);
 

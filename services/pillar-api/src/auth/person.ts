@@ -2,7 +2,7 @@
 // is one person, together with the tokens they create. Any other token counts as the user it names.
 import type { SignInIdentity } from '@colonnade/contracts';
 import type { ApiTokenRecord, EstateStore } from '@colonnade/estate-store';
-import { type GrantedRoles, toUserName } from '@colonnade/identity';
+import { API_TOKEN_NAME_PREFIX, type GrantedRoles, toUserName } from '@colonnade/identity';
 import { isSignIn } from './api-token.ts';
 import type { Principal } from './authenticate.ts';
 import { isRevocation } from './revocations.ts';
@@ -33,7 +33,7 @@ export type PersonCredentials = {
   names: ReadonlySet<string>;
   identities: readonly SignInIdentity[];
   signIns: ApiTokenRecord[];
-  /** The API tokens that have one of the names, or that the person created, directly or through other tokens. */
+  /** The API tokens that have one of the names or are named after one, or that the person created, directly or through other tokens. */
   apiTokens: ApiTokenRecord[];
   /** Whether a credential is the person's own. A token that their API token created for someone else is not. */
   owns(person: Person): boolean;
@@ -95,6 +95,13 @@ export function listPersonNames({ tokens: [ownToken], identity }: Person): strin
   return identity?.kind === 'person' ? [ownToken.sub, toUserName(identity.subject)] : [ownToken.sub];
 }
 
+/** With sign-in, an admin must call a token for `ann` or `ann@example.com` something like `token/ann`. */
+export function isTokenNamedAfter(sub: string | undefined, names: ReadonlySet<string>): boolean {
+  if (!sub?.startsWith(API_TOKEN_NAME_PREFIX)) return false;
+  const holder = sub.slice(API_TOKEN_NAME_PREFIX.length);
+  return [...names].some((name) => name === holder || name.startsWith(`${holder}@`));
+}
+
 /**
  * Finds a person by user name, or by their subject at the issuer.
  * @param tokens all token records
@@ -133,7 +140,7 @@ export function findPersonCredentials(
     .filter((credential) => !isSignIn(credential))
     .sort((a, b) => a.tick - b.tick)) {
     const holder = getTokenHolder(token);
-    if (owns(holder) || holder.tokens.some(({ id, sub }) => names.has(sub) || apiTokens.has(id)))
+    if (owns(holder) || isTokenNamedAfter(token.sub, names) || holder.tokens.some(({ id, sub }) => names.has(sub) || apiTokens.has(id)))
       apiTokens.set(token.id, token);
   }
   const signIns = credentials.filter((token) => isSignIn(token) && owns(getTokenHolder(token)));

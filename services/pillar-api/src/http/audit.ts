@@ -23,6 +23,7 @@ import {
 } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 import type { FastifyReply, FastifyRequest } from 'fastify';
+import type { TokenDraft } from '../auth/api-token.ts';
 import type { Principal } from '../auth/authenticate.ts';
 import { getAuditGroup } from '../auth/workload.ts';
 import { parseReasonHeader } from '../estate/audit-annotations.ts';
@@ -38,6 +39,12 @@ const ANONYMOUS = { username: 'system:anonymous', groups: ['system:unauthenticat
 /** For requests that address a pillar by pid: the pillar's pillarenv before the request ran. */
 const pillarenvs = new WeakMap<FastifyRequest, string>();
 const annotationsByRequest = new WeakMap<FastifyRequest, Record<string, string>>();
+const newSignIns = new WeakMap<FastifyRequest, TokenDraft>();
+
+/** Names the user in the record of a request that began without a token and signed them in. */
+export function attributeToSignIn(request: FastifyRequest, signIn: TokenDraft): void {
+  newSignIns.set(request, signIn);
+}
 
 /**
  * Initializes a request's audit annotations with its reason. The handler may add more.
@@ -70,6 +77,10 @@ export function createApiAuditPlugin(deps: {
     isUnrecorded: ({ problemCode }) => problemCode === 'rate_limited',
     writeError: (reply, error, request) => writeProblem(reply, error, request.id),
   });
+}
+
+function toAuditUser({ sub, roles, scopedRoles }: TokenDraft) {
+  return { username: sub, groups: [...new Set([...roles, ...scopedRoles.map(({ role }) => role)])] };
 }
 
 function getGroups({ workload, roles }: Principal): readonly string[] {
@@ -138,11 +149,13 @@ export function getCallerService({ principal }: FastifyRequest): string | undefi
 function describeOutcome(request: FastifyRequest, reply: FastifyReply) {
   const denied = reply.statusCode === 401 || reply.statusCode === 403;
   const location = reply.getHeader('location');
+  const signIn = newSignIns.get(request);
   return {
+    ...(signIn && { user: toAuditUser(signIn) }),
     ...(request.problemCode === undefined ? {} : { reason: request.problemCode }),
     annotations: {
       'colonnade/decision': denied ? 'forbid' : 'allow',
-      ...buildIdentityAnnotations(request.principal ?? {}),
+      ...buildIdentityAnnotations(request.principal ?? signIn ?? {}),
       ...annotationsByRequest.get(request),
       ...(reply.statusCode === 202 && annotationsByRequest.get(request)?.[PROPOSAL_ANNOTATION]
         ? { [RESULT_ANNOTATION]: 'proposed' }

@@ -20,6 +20,7 @@ import {
 import type { Principal } from '../auth/authenticate.ts';
 import type { Estate } from '../estate/estate.ts';
 import type { KmsClient } from '../kms/kms.ts';
+import { endWiderSignIns } from './demotion.ts';
 
 export type SignInDeps = { estate: Estate; kms: KmsClient };
 type NewSignIn = { token: string; record: TokenDraft };
@@ -47,6 +48,8 @@ export async function signIn(
     usedUserInfo,
     ...signedIn
   } = await checkSignIn(proof, rule, createdAtMs, seenClaims);
+  // This comes first, because crypto-kms refuses someone who has too many sign-ins.
+  if (rule === null) await endWiderSignIns(estate, signedIn.identity, signedIn);
   const newSignIn = generateToken(tokenId, { ...signedIn, createdAtMs });
   const key = { token_id: tokenId, grant_key_hex: deriveGrantKeyHex(newSignIn.token) };
   // An older crypto-kms refuses the access token, so send it only if the sign-in would fail without it.

@@ -1,4 +1,7 @@
 import { ColonnadeError } from '@colonnade/contracts';
+import type { ApiTokenRecord } from '@colonnade/estate-store';
+import { isTokenLive } from '../auth/api-token.ts';
+import { findPersonCredentials } from '../auth/person.ts';
 import { findMinionExposure } from '../exposure/minion-exposure.ts';
 import { type ExposureResults, toExposedSecrets } from '../exposure/secrets.ts';
 import { findUserExposure } from '../exposure/user-exposure.ts';
@@ -31,6 +34,8 @@ export function exposureRoutes({ estate, bus, retention }: RouteDeps): readonly 
       const { findings, limits, next } = await find(input);
       const { keepDays } = retention.settings;
       if (keepDays !== undefined) limits.push(`The history is kept for ${keepDays} days.`);
+      if (next === undefined && input.query.user !== undefined)
+        limits.push(...describeLiveTokens(input.query.user, await estate.store.listTokens()));
       if (next === undefined)
         limits.push(input.query.user === undefined ? DELETE_FIRST_NOTE : INDIRECT_ACCESS_NOTE);
       return {
@@ -42,4 +47,11 @@ export function exposureRoutes({ estate, bus, retention }: RouteDeps): readonly 
       };
     }),
   ];
+}
+
+/** Rotating a secret is no use while the user has a token that can reveal it again. */
+function describeLiveTokens(user: string, tokens: readonly ApiTokenRecord[]): string[] {
+  return findPersonCredentials(user, tokens)
+    .apiTokens.filter((token) => isTokenLive(token, Date.now()))
+    .map(({ id, sub }) => `The API token ${id} of ${sub} still works. To delete it, run: colonnade token delete ${id}`);
 }

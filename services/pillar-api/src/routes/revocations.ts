@@ -1,10 +1,12 @@
-import { ColonnadeError, missingRecordErrorOptions } from '@colonnade/contracts';
+import { type CallContext, ColonnadeError, missingRecordErrorOptions, withNewDeadline } from '@colonnade/contracts';
 import type { ApiTokenRecord } from '@colonnade/estate-store';
 import { toUserName } from '@colonnade/identity';
 import { withdrawProposals } from '../approvals/withdraw.ts';
+import { searchAudit } from '../audit/search.ts';
 import { isTokenLive, type TokenDraft } from '../auth/api-token.ts';
 import { findPersonCredentials, type PersonCredentials } from '../auth/person.ts';
 import { buildRevocationRecord, isRevocation, type RevocationTarget } from '../auth/revocations.ts';
+import { suggestUserName } from '../auth/similar-users.ts';
 import type { BookkeepingMutation, Estate } from '../estate/estate.ts';
 import { readOpenProposals } from '../estate/stored-proposals.ts';
 import { encodeCursor, parsePageOptions, slicePage } from '../http/pagination.ts';
@@ -13,9 +15,12 @@ import { buildExpiredTokenDeletions, endSignIns } from '../identity/sign-ins.ts'
 import type { RouteDeps } from './deps.ts';
 import { toRevocationView, toTokenView } from './views.ts';
 
+const AUDIT_SEARCH_MS = 2000;
+
 /** Routes that revoke OpenID Connect tokens before they expire and end a user's sign-ins. */
 export function revocationRoutes({
   estate,
+  bus,
   kms,
   oidc,
   signInSettings,
@@ -58,7 +63,15 @@ export function revocationRoutes({
       );
       await endSignIns({ estate, kms }, principal, person?.signIns ?? [], call);
       const api_tokens = person?.apiTokens.filter((token) => isTokenLive(token, nowMs)).map(toTokenView);
-      return { body: { ...toRevocationView(record), api_tokens }, location: `/revocations/${record.id}` };
+      const sign_ins_ended = person?.signIns.filter((token) => isTokenLive(token, nowMs)).length;
+      const warnings =
+        person === undefined || (await isKnownUser(bus, record.sub, person, call))
+          ? undefined
+          : [`no sign-in, token or recent audit record names the user ${sub}; ${suggestUserName(record.sub, tokens)}`];
+      return {
+        body: { ...toRevocationView(record), api_tokens, sign_ins_ended, warnings },
+        location: `/revocations/${record.id}`,
+      };
     }),
     implement('GET /revocations', async ({ query }) => {
       const revocations = (await estate.store.listTokens()).filter(isRevocation);
@@ -78,6 +91,20 @@ export function revocationRoutes({
       return {};
     }),
   ];
+}
+
+/** Expired sign-ins are not kept and bearer tokens never are, so only the audit log may know the user. */
+async function isKnownUser(
+  bus: RouteDeps['bus'],
+  user: string,
+  { identities, signIns, apiTokens }: PersonCredentials,
+  call: CallContext,
+): Promise<boolean> {
+  if (identities.length + signIns.length > 0 || apiTokens.some(({ sub }) => sub === user)) return true;
+  const page = await searchAudit(bus, { user, limit: 1 }, withNewDeadline(AUDIT_SEARCH_MS, call)).catch(
+    () => undefined,
+  );
+  return page !== undefined && page.items.length > 0;
 }
 
 function toPutMutation(record: TokenDraft, stored: readonly ApiTokenRecord[]): BookkeepingMutation {
