@@ -2,7 +2,7 @@ import type { Bus } from '@colonnade/bus';
 import { type CallContext, ColonnadeError, LIMITS, remainingMs, shortenList } from '@colonnade/contracts';
 import type { ApiTokenRecord, EstateStore, PillarRecord, PillarVersion } from '@colonnade/estate-store';
 import { searchAudit } from '../audit/search.ts';
-import { findPersonCredentials } from '../auth/person.ts';
+import { findPersonCredentials, isTokenNamedAfter } from '../auth/person.ts';
 import { readOpenProposals } from '../estate/stored-proposals.ts';
 import { isMinionGeneratedPillar } from '../generated-values/slots.ts';
 import { createMovedFieldFinder, type MovedFieldFinder } from './moved-fields.ts';
@@ -127,7 +127,7 @@ async function readCreatedTokens(search: Search): Promise<string | undefined> {
   for (const { user: creator, uid, notes } of page?.items.toReversed() ?? []) {
     const name = tokens.find(({ id }) => id === uid)?.sub ?? /^user: (.+)$/u.exec(notes?.summary ?? '')?.[1];
     position.isKnown ||= name === user || creator === user;
-    if (!names.has(creator) || (name !== undefined && names.has(name))) continue;
+    if (!(names.has(creator) || isTokenNamedAfter(name, names)) || (name !== undefined && names.has(name))) continue;
     if (name === undefined)
       results.limits.push(`${creator} created the token ${uid}, whose name is no longer known.`);
     else if (Buffer.byteLength(JSON.stringify([...position.carried, name])) > MAX_CARRIED_BYTES)
