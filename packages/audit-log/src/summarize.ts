@@ -152,7 +152,10 @@ function classifyEvent(event: ParsedEvent): AuditEntry['kind'] {
   if (status >= 500 || (status >= 400 && isWrite)) return 'failed';
   // A call between services over the bus is part of a request that has its own record.
   if (!getStringField(event, 'requestURI').startsWith('/')) return 'read';
-  if (REVEAL_RESOURCES.has(getResource(event))) return 'reveal';
+  const resource = getResource(event);
+  if (REVEAL_RESOURCES.has(resource)) return 'reveal';
+  // A device asks for a code and then polls, and nobody has signed in until the last poll.
+  if (resource === 'sign-in/device' || (resource === 'sign-in' && status === 202)) return 'read';
   return isWrite && !getStringField(event.annotations, DRY_RUN_ANNOTATION) ? 'change' : 'read';
 }
 
