@@ -314,7 +314,7 @@ export function testProposals(getContext: () => { world: TestStack; tab: Console
       assert.equal(await tab.page.getByLabel('Effects', { exact: true }).count(), 0);
     });
 
-    test('a change below a repository-owned collection sends a reason, unless the user cannot see the owner', async () => {
+    test('a change below a repository-owned collection sends a reason, even from a scoped role', async () => {
       await save('author', 'size', 'large');
       await dialog('Owned by the repository main').waitFor();
       await reasonField().fill(MARKUP);
@@ -324,6 +324,8 @@ export function testProposals(getContext: () => { world: TestStack; tab: Console
       const { items } = await callApi('GET', `/pillars/${pids.get('size')}/versions?order=newest`);
       assert.ok(JSON.stringify((items as Row[])[0]).includes(MARKUP));
       await save('scoped', 'size', 'small');
+      await dialog('Owned by the repository main').getByLabel('Reason').fill('Smaller');
+      await tab.button('Save').last().click();
       await tab.waitForText('size was saved');
     });
 
@@ -446,9 +448,16 @@ export function testProposals(getContext: () => { world: TestStack; tab: Console
         response.status() === 403 && refusedUrls.push(response.url());
       tab.page.on('response', recordRefusal);
       await signIn('scoped', 'collections/bench');
-      assert.match(await readSafeguards(), /^Schema\s+Values are checked for size\.$/u);
+      assert.match(await readSafeguards(), /^Repository\s+Managed in git by main\..*\s+Schema\s+Values are checked for size\.$/u);
       await tab.goTo(`pillars/${pids.get('size')}`);
-      assert.match(await readSafeguards(), /^Schema\s+Defined in bench$/u);
+      assert.match(await readSafeguards(), /\sSchema\s+Defined in bench$/u);
+      await createEstateWriter(world.api).collection('prod-shop', 'prod');
+      const scoped_roles = ['editor', 'secret-reader'].map((role) => ({ role, collections: ['prod-shop'] }));
+      await tab.signIn((await addUser(world, { sub: 'shop', scoped_roles })).token, 'collections/prod-shop');
+      assert.match(await readSafeguards(), /^Protection\s+prod\.eu requires 1 approval/u);
+      await tab.goTo('overview');
+      await tab.waitForText('you need a role that can read the whole estate');
+      assert.equal(await tab.page.locator('.facts').getByRole('link', { name: 'prod-shop' }).count(), 1);
       tab.page.off('response', recordRefusal);
       assert.deepEqual(refusedUrls, []);
     });

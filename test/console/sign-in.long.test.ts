@@ -163,6 +163,8 @@ describe(`sign-in with ${isSoakTest ? 'Keycloak' : 'oidc-provider'}`, { skip, ti
     await click(second, 'Sign out');
     for (const signedOutPage of [page, second]) await signedOutPage.getByLabel('API token').waitFor();
     assert.ok(!JSON.stringify(toPlainBody(await world.admin.send('GET', '/tokens'))).includes('"ann"'));
+    await click(second, 'Sign in');
+    await second.locator('[name=password]').waitFor();
     await second.close();
 
     await page.getByLabel('API token').fill(world.adminToken);

@@ -4,6 +4,13 @@ import { callApi } from './client.ts';
 /** The state that the tab keeps in sessionStorage during the redirect. */
 type PendingSignIn = { state: string; verifier: string; screen: string };
 const PENDING_SIGN_IN_KEY = 'colonnade-sign-in';
+/** In localStorage from a sign-out until the next sign-in at the issuer. */
+const SIGNED_OUT_KEY = 'colonnade-signed-out';
+
+/** The issuer's own session outlasts ours, so without this it would sign the same person in again without asking. */
+export function askForAccountNextTime(): void {
+  localStorage.setItem(SIGNED_OUT_KEY, 'true');
+}
 
 const toBase64Url = (bytes: Uint8Array) =>
   btoa(String.fromCharCode(...bytes))
@@ -31,7 +38,9 @@ export async function redirectToIssuer(): Promise<void> {
   };
   const { authorization_url } = await callApi('GET /sign-in', { query });
   sessionStorage.setItem(PENDING_SIGN_IN_KEY, JSON.stringify(pending));
-  location.assign(String(authorization_url));
+  const address = new URL(String(authorization_url));
+  if (localStorage.getItem(SIGNED_OUT_KEY) !== null) address.searchParams.set('prompt', 'login');
+  location.assign(address);
 }
 
 /**
@@ -52,5 +61,6 @@ export async function completeIssuerSignIn(): Promise<string | undefined> {
   const response = await callApi('POST /sign-in', {
     body: { callback_url: href, verifier: pending.verifier },
   });
+  localStorage.removeItem(SIGNED_OUT_KEY);
   return 'token' in response ? response.token : undefined;
 }

@@ -24,7 +24,7 @@ const parentByCollection = signal<ReadonlyMap<string, string | null>>(new Map())
 
 /** The collections that the user's scoped roles name. */
 export function listRoleCollections(): string[] {
-  return user.value?.scoped_roles.flatMap(({ collections }) => collections ?? []) ?? [];
+  return [...new Set(user.value?.scoped_roles.flatMap(({ collections }) => collections ?? []))];
 }
 
 /**

@@ -1,5 +1,5 @@
 import type { ProposalView } from '@colonnade/contracts';
-import { callApi, canReadEstate, isAdmin, type ListItem, user } from './client.ts';
+import { callApi, canReadEstate, hasPermission, isAdmin, type ListItem, user } from './client.ts';
 import { PAGE_SIZE, readPages } from './load.ts';
 
 // Works out which actions to offer when the API doesn't say. The API still enforces permissions.
@@ -46,7 +46,7 @@ function listProtectionsOrNone() {
 
 /** Reads all protections, or none if the user may not list them. @throws ApiError */
 export async function listProtections(signal?: AbortSignal): Promise<ListItem<'GET /protections'>[]> {
-  if (!canReadEstate()) return [];
+  if (!hasPermission('estate:read')) return [];
   return await readPages((cursor) =>
     callApi('GET /protections', { query: { cursor, limit: PAGE_SIZE }, signal }),
   );

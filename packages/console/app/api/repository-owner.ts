@@ -1,16 +1,18 @@
 import type { RepositoryScope } from '@colonnade/contracts';
 import { parseEnv } from '@colonnade/contracts/pillarenv';
 import { callApi, canReadEstate, isApiErrorWithStatus } from './client.ts';
+import { readScopedSafeguards } from './collection-safeguards.ts';
 import { PAGE_SIZE, readPages } from './load.ts';
 
 /**
- * Finds the repository that owns a scope. Returns undefined if there is none or the user may not list repositories.
+ * Finds the repository that owns a scope. Returns undefined if there is none or the user may not know.
  * @throws ApiError
  */
 export async function findOwningRepository(pillarenv: string): Promise<string | undefined> {
   const env = parseEnv(pillarenv);
   const isInFiles = env.kind === 'plain' || env.kind === 'collection' || env.kind === 'minion';
-  if (!isInFiles || !canReadEstate()) return undefined;
+  if (!isInFiles) return undefined;
+  if (!canReadEstate()) return (await readScopedSafeguards(pillarenv))?.repository ?? undefined;
   const repositories = await readPages((cursor) =>
     callApi('GET /repositories', { query: { cursor, limit: PAGE_SIZE } }),
   );

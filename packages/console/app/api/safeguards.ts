@@ -3,8 +3,9 @@ import type { ProposalView } from '@colonnade/contracts';
 import { parseEnv } from '@colonnade/contracts/pillarenv';
 import { formatReference } from '@colonnade/value/outline';
 import { callApi, canReadEstate, isApiErrorWithStatus, type ListItem } from './client.ts';
+import { readScopedSafeguards } from './collection-safeguards.ts';
 import { PAGE_SIZE, readPages, useLoad } from './load.ts';
-import { getCollectionAncestry, readCollections } from './permissions.ts';
+import { getCollectionAncestry, hasCollectionPermission, readCollections } from './permissions.ts';
 import { readOpenProposals } from './proposals.ts';
 import { listProtections } from './protections.ts';
 import { findOwningRepository } from './repository-owner.ts';
@@ -25,13 +26,14 @@ export type ScopeSafeguards = {
 
 /** @throws ApiError */
 export async function readScopeSafeguards(pillarenv: string, signal: AbortSignal): Promise<ScopeSafeguards> {
-  const [protections = [], schemas = [], proposals = [], repository] = await Promise.all([
+  const [protections = [], schemas = [], proposals = [], scoped, repository] = await Promise.all([
     listProtections(signal).catch(ignoreNotFound),
     readPages((cursor) => callApi('GET /schemas', { query: { cursor, limit: PAGE_SIZE }, signal })).catch(
       ignoreNotFound,
     ),
     readOpenProposals(signal).catch(ignoreNotFound),
-    findOwningRepository(pillarenv).catch(ignoreNotFound),
+    readScopedSafeguards(pillarenv, signal),
+    canReadEstate() ? findOwningRepository(pillarenv).catch(ignoreNotFound) : undefined,
   ]);
   const env = parseEnv(pillarenv);
   const inheritedCollections =
@@ -40,11 +42,17 @@ export async function readScopeSafeguards(pillarenv: string, signal: AbortSignal
   const isBelow = (id: string | null) =>
     env.kind === 'plain' ||
     (env.kind === 'collection' && id !== null && getCollectionAncestry(id).includes(env.collectionId));
+  const isCovering = ({ id, collection }: Protection) => isAbove(collection) || scoped?.protections.includes(id);
+  // Other teams' protections would be noise for a scoped role.
+  const isOther = (protection: Protection) =>
+    env.kind !== 'minion' &&
+    !isCovering(protection) &&
+    hasCollectionPermission('estate:read', protection.collection ?? undefined);
   return {
     pillarenv,
-    covering: protections.filter(({ collection }) => isAbove(collection)),
-    others: env.kind === 'minion' ? [] : protections.filter(({ collection }) => !isAbove(collection)),
-    repository,
+    covering: protections.filter(isCovering),
+    others: protections.filter(isOther),
+    repository: repository ?? scoped?.repository ?? undefined,
     schemas: schemas.filter(({ collection_id: id }) => isAbove(id) || isBelow(id)),
     proposals,
   };

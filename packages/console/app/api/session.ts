@@ -7,7 +7,9 @@ import {
   sendRequest,
   setUser,
   signInNote,
+  user,
 } from './client.ts';
+import { askForAccountNextTime } from './issuer.ts';
 
 const COOKIE_PATH = '/console/cookie';
 
@@ -49,12 +51,14 @@ export async function signIn(token: string): Promise<string | undefined> {
 
 /** Ends the cookie's sign-in in all tabs. A pasted API token stays valid. */
 export async function signOut(): Promise<void> {
+  const isFromIssuer = user.value?.identity !== undefined;
   clearToken();
   const signOutFailure = await captureFailure(callApi('DELETE /sign-in'));
   const cookieFailure = await captureFailure(sendRequest(COOKIE_PATH, { method: 'DELETE' }));
   tabChannel.postMessage('changed');
   const failure = signOutFailure ?? cookieFailure;
   clearUser(failure && `Your sign-in may still be valid: ${failure.message}. Reload, and sign out again.`);
+  if (isFromIssuer) askForAccountNextTime();
 }
 
 /** Ignores a sign-in that has already ended (401) or that an older pillar-api never created (404). */

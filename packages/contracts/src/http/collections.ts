@@ -61,6 +61,14 @@ export const zCollectionDetail = zCollectionView.extend({
   pillars: z.array(z.strictObject({ pid: z.string(), name: z.string(), is_secret: z.boolean() })),
   /** Whether the collection has more pillars than are listed. */
   pillars_more: z.boolean(),
+  /** Only with `safeguards=show`. A scoped role can't work these out, because it may not see the ancestors. */
+  safeguards: z
+    .strictObject({
+      /** The protections that cover all of its members. */
+      protections: z.array(z.string()),
+      repository: z.string().nullable(),
+    })
+    .optional(),
 });
 
 export const zCollectionPage = pageSchema(zCollectionView);
@@ -215,7 +223,9 @@ export const COLLECTION_OPERATIONS = [
     summary: 'Shows a collection with its ancestors and the names of its first 500 pillars',
     permission: 'estate:read',
     scope: 'target',
+    query: z.strictObject({ safeguards: z.enum(['show', 'omit'], 'must be "show" or "omit"').optional() }),
     answer: zCollectionDetail,
+    fields: { safeguards: '`show` adds the protections and the repository that cover it. Default: `omit`.' },
     example: { params: { id: 'web' } },
   }),
   defineOperation('PATCH /collections/:id', {

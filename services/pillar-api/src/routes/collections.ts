@@ -13,6 +13,7 @@ import type { Principal } from '../auth/authenticate.ts';
 import { createPermissionFilter, requirePermission, requirePermissionOn } from '../auth/rights.ts';
 import type { Estate } from '../estate/estate.ts';
 import { buildCollectionEvent } from '../estate/estate-events.ts';
+import { createOwnershipCheck } from '../git/ownership.ts';
 import { toCreatePreconditionError } from '../http/etag.ts';
 import { slicePage } from '../http/pagination.ts';
 import { createRecordHandlers, withWarningsInBody } from '../http/record-handlers.ts';
@@ -84,7 +85,7 @@ export function collectionRoutes({ estate, idempotency }: RouteDeps): readonly R
         slicePage((await estate.store.listCollections()).filter(isVisible), page, ({ id }) => id),
       ),
     ),
-    implement('GET /collections/:id', async ({ principal, permission, params: { id } }) => {
+    implement('GET /collections/:id', async ({ principal, permission, params: { id }, query }) => {
       const branch = await estate.store.getBranch(id);
       const collection = branch.at(-1);
       if (collection === undefined)
@@ -100,9 +101,9 @@ export function collectionRoutes({ estate, idempotency }: RouteDeps): readonly R
         .filter((ancestor) => isVisible(toScopeTarget(ancestor.id)));
       const ancestors = visibleAncestors.map(({ id, name }) => ({ id, name }));
       const pillarList = await listCollectionPillars(estate.store, id, isVisible);
-      return {
-        body: { ...toCollectionView(collection, await estate.incarnation()), ancestors, ...pillarList },
-      };
+      const safeguards = query.safeguards === 'show' ? await readSafeguards(estate, id, branch) : undefined;
+      const view = toCollectionView(collection, await estate.incarnation());
+      return { body: { ...view, ancestors, ...pillarList, safeguards } };
     }),
     implement(
       'PATCH /collections/:id',
@@ -211,4 +212,14 @@ function toScopeTarget(id: string): ScopeTarget {
 
 function toCollectionPath(id: string): string {
   return `/collections/${encodeURIComponent(id)}`;
+}
+
+async function readSafeguards({ store }: Estate, id: string, branch: readonly CollectionRecord[]) {
+  const protections = (await store.listProtections()).filter(
+    ({ collection }) => collection === undefined || branch.some((ancestor) => ancestor.id === collection),
+  );
+  const repository = (await store.listRepositories()).find(({ owns }) =>
+    createOwnershipCheck(owns, branch)({ kind: 'collection', id }),
+  );
+  return { protections: protections.map((protection) => protection.id), repository: repository?.id ?? null };
 }

@@ -57,7 +57,7 @@ export function OverviewScreen({ health }: { health: LoadState<HealthReport> }) 
           title="Waiting for you"
           link={linkTo(['proposals'])}
           loaded={{ ...actions, data: actions.data?.userActions }}
-          empty={`Nothing is waiting for you.${otherCount > 0 ? ` Other people have ${formatCount(otherCount, 'proposal')} to act on.` : ''}`}
+          empty={describeNoActions(otherCount)}
         >
           {({ text, link, note }) => (
             <li key={link}>
@@ -118,6 +118,12 @@ function describeNoProblems(report: HealthReport | undefined): string {
   const warnings = report?.warnings ? `, with ${formatCount(report.warnings.length, 'warning')}` : '';
   if (report?.minions?.last_served_at) return `Everything is working${warnings}.`;
   return 'No minion has received a pillar yet. Once a Salt master is connected, refresh a minion’s pillar.';
+}
+
+function describeNoActions(otherCount: number): string {
+  if (!canReadEstate())
+    return 'None of your own proposals is waiting for you. To see or approve other people’s, you need a role that can read the whole estate.';
+  return `Nothing is waiting for you.${otherCount > 0 ? ` Other people have ${formatCount(otherCount, 'proposal')} to act on.` : ''}`;
 }
 
 async function readPendingActions(
