@@ -448,7 +448,10 @@ export function testProposals(getContext: () => { world: TestStack; tab: Console
         response.status() === 403 && refusedUrls.push(response.url());
       tab.page.on('response', recordRefusal);
       await signIn('scoped', 'collections/bench');
-      assert.match(await readSafeguards(), /^Repository\s+Managed in git by main\..*\s+Schema\s+Values are checked for size\.$/u);
+      assert.match(
+        await readSafeguards(),
+        /^Repository\s+Managed in git by main\..*\s+Schema\s+Values are checked for size\.$/u,
+      );
       await tab.goTo(`pillars/${pids.get('size')}`);
       assert.match(await readSafeguards(), /\sSchema\s+Defined in bench$/u);
       await createEstateWriter(world.api).collection('prod-shop', 'prod');

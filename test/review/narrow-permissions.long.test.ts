@@ -81,6 +81,15 @@ describe('exposure', () => {
     assert.deepEqual(await listExposure('user=lead'), []);
   });
 
+  test('follows a token that is named after the user, even after it is deleted', async () => {
+    const { pid } = await addSecret('vault', 'vendor_key');
+    const token = await addUser('token/vendor', { roles: ['secret-reader'] });
+    await callOk(`POST /pillars/${pid}/reveal`, undefined, {}, token);
+    await waitForExposure('user=vendor', 'vendor_key revealed');
+    await callOk(`DELETE /tokens/${token.id}`);
+    assert.deepEqual(await listExposure('user=vendor'), ['vendor_key revealed']);
+  });
+
   test('lists a proposed secret for its author and for whoever revealed it, before and after it is applied', async () => {
     const author = await addUser('author', { roles: ['editor'] });
     const reviewer = await addUser('reviewer', { roles: ['secret-reader'] });

@@ -254,8 +254,8 @@ function conjugateVerb(verb: string, record: AuditAction): string {
   if (outcome?.result === 'held') return `tried to ${verb}`;
   if (kind === 'failed' || status >= 400) return `failed to ${verb}`;
   if (status === 0) return `asked to ${verb}`;
-  // A write over HTTP counts as a read only if it was a dry run.
-  if (kind === 'read' && WRITE_VERBS.has(record.verb) && uri.startsWith('/'))
+  // A write over HTTP counts as a read only if it was a dry run, or a step on the way to a sign-in.
+  if (kind === 'read' && WRITE_VERBS.has(record.verb) && uri.startsWith('/') && !uri.startsWith('/sign-in'))
     return `previewed a request to ${verb}`;
   if (outcome?.result === 'proposed') return `proposed to ${verb}`;
   if (outcome?.result !== 'applied') return toPastTense(verb);

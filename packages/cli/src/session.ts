@@ -103,7 +103,14 @@ export function createSession(
       return api;
     },
     withReason: (reason) =>
-      createSession(env, signal, { ...options, reason: options.reason ?? reason }, emergencies, outcomes, lists),
+      createSession(
+        env,
+        signal,
+        { ...options, reason: options.reason ?? reason },
+        emergencies,
+        outcomes,
+        lists,
+      ),
     async openInspector(timeoutMs) {
       const { url, ...credentials } = resolveBusSettings(env, selection);
       const warn = (_fields: object, message: string) => out.note(`warning: ${message}`);

@@ -321,7 +321,10 @@ export function defineReusedIdTests(prepareEnv?: () => Promise<Record<string, st
   test("a repository that reuses an ID gets none of its predecessor's trusts", async () => {
     await createCollection('trusting');
     const repository = { id: 'trusting', owns: [{ kind: 'collection', id: 'trusting' }] };
-    await sendOk(admin, 'POST /repositories', { ...repository, trusts: [{ ci: 'db', may: 'apply', allow: [] }] });
+    await sendOk(admin, 'POST /repositories', {
+      ...repository,
+      trusts: [{ ci: 'db', may: 'apply', allow: [] }],
+    });
     await remove('/repositories/trusting');
     await sendOk(admin, 'POST /repositories', repository);
     assert.deepEqual((await sendOk(admin, 'GET /repositories/trusting')).trusts, []);

@@ -74,7 +74,10 @@ export type AuditPluginOptions = {
    */
   locate?: (request: FastifyRequest, description: RequestDescription) => Promise<ObjectRef | undefined>;
   /** Returns the service's additions to the final record. */
-  getOutcome?: (request: FastifyRequest, reply: FastifyReply) => Pick<AuditOutcome, 'reason' | 'user' | 'annotations'>;
+  getOutcome?: (
+    request: FastifyRequest,
+    reply: FastifyReply,
+  ) => Pick<AuditOutcome, 'reason' | 'user' | 'annotations'>;
   /** Selects requests that leave no record at all, such as those from an anonymous caller over the denial limit. */
   isUnrecorded?: (request: FastifyRequest, reply: FastifyReply) => boolean;
   /** Turns a reply into an error response and returns its body. */

@@ -63,7 +63,9 @@ async function noteChildCollections(session: Session, { collection }: Selection)
   const children = collections.filter(({ parent_id }) => parent_id === collection).map(({ id }) => id);
   if (children.length === 0) return;
   const names = shortenList(children, MAX_LISTED_CHILDREN).join(', ');
-  session.out.note(`--collection selects only direct members. The collections below ${collection} are ${names}.`);
+  session.out.note(
+    `--collection selects only direct members. The collections below ${collection} are ${names}.`,
+  );
 }
 
 async function isScoped(api: Api): Promise<boolean> {

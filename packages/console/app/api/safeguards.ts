@@ -42,7 +42,8 @@ export async function readScopeSafeguards(pillarenv: string, signal: AbortSignal
   const isBelow = (id: string | null) =>
     env.kind === 'plain' ||
     (env.kind === 'collection' && id !== null && getCollectionAncestry(id).includes(env.collectionId));
-  const isCovering = ({ id, collection }: Protection) => isAbove(collection) || scoped?.protections.includes(id);
+  const isCovering = ({ id, collection }: Protection) =>
+    isAbove(collection) || scoped?.protections.includes(id);
   // Other teams' protections would be noise for a scoped role.
   const isOther = (protection: Protection) =>
     env.kind !== 'minion' &&

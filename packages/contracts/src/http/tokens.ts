@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { int } from '../bus/codec.ts';
 import { LIMITS } from '../limits.ts';
 import { zCollectionId, zMasterId, zPillarName, zTgtType, zUserSub } from '../names.ts';
-import { pageSchema, secretField, zPageQuery, zTime } from './common.ts';
+import { pageSchema, secretField, zPageQuery, zTime, zWarnings } from './common.ts';
 import { defineOperation } from './operation.ts';
 import { ROLES } from './roles.ts';
 

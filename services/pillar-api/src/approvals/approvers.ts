@@ -36,7 +36,8 @@ function countApprovers(
 ): number {
   const { approvers } = protection;
   if (signInSettings?.people !== undefined)
-    return approvers.filter((name) => !isProgramName(name) && !isUnableToReview(name, tokens)).length;
+    return approvers.filter((name) => !isProgramName(name) && !isUnableToReview(name, tokens, signInSettings))
+      .length;
   if (hasBearerTokens) return approvers.length;
   const people: Person[] = [];
   for (const token of tokens) {

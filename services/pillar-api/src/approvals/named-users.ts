@@ -11,8 +11,15 @@ export function isProgramName(name: string): boolean {
 }
 
 /** Whether the user has credentials, and none of them can read the whole estate as an approver must. */
-export function isUnableToReview(name: string, tokens: readonly ApiTokenRecord[]): boolean {
-  const credentials = listCredentials(name, tokens);
+export function isUnableToReview(
+  name: string,
+  tokens: readonly ApiTokenRecord[],
+  signInSettings: SignInSettings | undefined,
+): boolean {
+  // Once people sign in, an API token with the same name says nothing about the approver's roles.
+  const credentials = listCredentials(name, tokens).filter(
+    ({ identity }) => signInSettings?.people === undefined || identity !== undefined,
+  );
   const canReview = ({ roles }: ApiTokenRecord) => getRolePermissions(roles).has('estate:read');
   return credentials.length > 0 && !credentials.some(canReview);
 }
@@ -27,8 +34,10 @@ export function checkNamedUsers(
   for (const name of approvers) {
     if (people !== undefined && isProgramName(name))
       warnings.push(`${name} can't approve, because only people who sign in can`);
-    else if (isUnableToReview(name, tokens))
-      warnings.push(`${name} can't see or approve proposals without a role for the whole estate, such as viewer`);
+    else if (isUnableToReview(name, tokens, signInSettings))
+      warnings.push(
+        `${name} can't see or approve proposals without a role for the whole estate, such as viewer`,
+      );
   }
   for (const name of onCall) {
     const credentials = listCredentials(name, tokens);
@@ -52,7 +61,10 @@ export function checkNamedUsers(
 function listCredentials(name: string, tokens: readonly ApiTokenRecord[]): ApiTokenRecord[] {
   return tokens.filter(
     (token) =>
-      token.sub === name && token.parentId === undefined && !isRevocation(token) && isTokenLive(token, Date.now()),
+      token.sub === name &&
+      token.parentId === undefined &&
+      !isRevocation(token) &&
+      isTokenLive(token, Date.now()),
   );
 }
 

@@ -1,6 +1,12 @@
 // A deleted collection's ID can be reused anywhere in the tree, so today's tree can't say who may read its history.
 import { LIMITS, type ScopeTarget } from '@colonnade/contracts';
-import type { ApiTokenRecord, CollectionRecord, EstateStore, RecordState, VersionMetadata } from '@colonnade/estate-store';
+import type {
+  ApiTokenRecord,
+  CollectionRecord,
+  EstateStore,
+  RecordState,
+  VersionMetadata,
+} from '@colonnade/estate-store';
 import type { CallerAccess, TargetWithAncestry } from './rights.ts';
 
 type Store = Pick<EstateStore, 'readStates' | 'listVersions' | 'getToken'>;

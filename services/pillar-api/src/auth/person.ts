@@ -140,7 +140,11 @@ export function findPersonCredentials(
     .filter((credential) => !isSignIn(credential))
     .sort((a, b) => a.tick - b.tick)) {
     const holder = getTokenHolder(token);
-    if (owns(holder) || isTokenNamedAfter(token.sub, names) || holder.tokens.some(({ id, sub }) => names.has(sub) || apiTokens.has(id)))
+    if (
+      owns(holder) ||
+      isTokenNamedAfter(token.sub, names) ||
+      holder.tokens.some(({ id, sub }) => names.has(sub) || apiTokens.has(id))
+    )
       apiTokens.set(token.id, token);
   }
   const signIns = credentials.filter((token) => isSignIn(token) && owns(getTokenHolder(token)));

@@ -127,7 +127,8 @@ async function readCreatedTokens(search: Search): Promise<string | undefined> {
   for (const { user: creator, uid, notes } of page?.items.toReversed() ?? []) {
     const name = tokens.find(({ id }) => id === uid)?.sub ?? /^user: (.+)$/u.exec(notes?.summary ?? '')?.[1];
     position.isKnown ||= name === user || creator === user;
-    if (!(names.has(creator) || isTokenNamedAfter(name, names)) || (name !== undefined && names.has(name))) continue;
+    if (!(names.has(creator) || isTokenNamedAfter(name, names)) || (name !== undefined && names.has(name)))
+      continue;
     if (name === undefined)
       results.limits.push(`${creator} created the token ${uid}, whose name is no longer known.`);
     else if (Buffer.byteLength(JSON.stringify([...position.carried, name])) > MAX_CARRIED_BYTES)

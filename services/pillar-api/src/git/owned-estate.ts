@@ -54,7 +54,10 @@ export function toScopedPillarKey(scope: FileScope, name: string): string {
 /** @throws ColonnadeError `too_large` | `unavailable` */
 export async function readOwnedEstate(
   store: Pick<EstateStore, 'openView'>,
-  { owns, ownsSince }: Pick<RepositoryRecord, 'owns' | 'ownsSince'> = { owns: [{ kind: 'all' }], ownsSince: 0 },
+  { owns, ownsSince }: Pick<RepositoryRecord, 'owns' | 'ownsSince'> = {
+    owns: [{ kind: 'all' }],
+    ownsSince: 0,
+  },
 ): Promise<OwnedEstate> {
   await using view = await store.openView();
   const indexById = <R extends { id: string }>(pages: (readonly R[])[]) =>
@@ -111,7 +114,10 @@ async function* readOwnedPillarPages(view: EstateView, { owns, isOwned, collecti
  * Returns undefined for a pillar that no file can hold: one that belongs to a task, or was adopted into a scope that
  * reaches no minion.
  */
-export function findPillarScope({ tgtType, tgtId, pillarenv }: PillarAddress, fleet: Fleet): FileScope | undefined {
+export function findPillarScope(
+  { tgtType, tgtId, pillarenv }: PillarAddress,
+  fleet: Fleet,
+): FileScope | undefined {
   const env = parseEnv(pillarenv);
   if (env.kind === 'plain' && tgtType === 'root' && tgtId === ROOT_TGT_ID)
     return { kind: 'env', id: env.name };

@@ -16,5 +16,7 @@ test('a lost role or a narrower scope is a demotion', () => {
   assert.ok(!hasAllRights(grant(['viewer']), grant(['viewer'], editorOf('web'))));
   assert.ok(!hasAllRights(grant([], editorOf('web')), grant([], editorOf('web', 'db'))));
   assert.ok(!hasAllRights(grant([], editorOf('web')), grant(['viewer'])));
-  assert.ok(!hasAllRights(grant([], { ...editorOf('web'), name_prefixes: ['a'] }), grant([], editorOf('web'))));
+  assert.ok(
+    !hasAllRights(grant([], { ...editorOf('web'), name_prefixes: ['a'] }), grant([], editorOf('web'))),
+  );
 });

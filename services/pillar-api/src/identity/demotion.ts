@@ -19,7 +19,9 @@ export async function endWiderSignIns(
 ): Promise<void> {
   const wider = (await store.listTokens()).filter(
     (token) =>
-      isSameIdentity(token.identity, identity) && isTokenLive(token, Date.now()) && !hasAllRights(current, token),
+      isSameIdentity(token.identity, identity) &&
+      isTokenLive(token, Date.now()) &&
+      !hasAllRights(current, token),
   );
   const [first] = wider;
   if (first === undefined) return;

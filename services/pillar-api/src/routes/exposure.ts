@@ -53,5 +53,8 @@ export function exposureRoutes({ estate, bus, retention }: RouteDeps): readonly 
 function describeLiveTokens(user: string, tokens: readonly ApiTokenRecord[]): string[] {
   return findPersonCredentials(user, tokens)
     .apiTokens.filter((token) => isTokenLive(token, Date.now()))
-    .map(({ id, sub }) => `The API token ${id} of ${sub} still works. To delete it, run: colonnade token delete ${id}`);
+    .map(
+      ({ id, sub }) =>
+        `The API token ${id} of ${sub} still works. To delete it, run: colonnade token delete ${id}`,
+    );
 }

@@ -418,7 +418,8 @@ async function findProposedPillar(deps: RouteDeps, principal: Principal, id: str
   }
   if (!principal.access.estateWide.has('secret:reveal')) {
     const sources = await findSecretSources(deps.estate.store, { after, since, isRestore });
-    if (sources === undefined) await requirePermissionOn(principal, 'secret:reveal', { ...after, branch: [] });
+    if (sources === undefined)
+      await requirePermissionOn(principal, 'secret:reveal', { ...after, branch: [] });
     for (const source of sources ?? [])
       await requirePermissionOn(principal, 'secret:reveal', await pastTargets.locateVersion(source));
   }

@@ -1,4 +1,9 @@
-import { type CallContext, ColonnadeError, missingRecordErrorOptions, withNewDeadline } from '@colonnade/contracts';
+import {
+  type CallContext,
+  ColonnadeError,
+  missingRecordErrorOptions,
+  withNewDeadline,
+} from '@colonnade/contracts';
 import type { ApiTokenRecord } from '@colonnade/estate-store';
 import { toUserName } from '@colonnade/identity';
 import { withdrawProposals } from '../approvals/withdraw.ts';
@@ -67,7 +72,9 @@ export function revocationRoutes({
       const warnings =
         person === undefined || (await isKnownUser(bus, record.sub, person, call))
           ? undefined
-          : [`no sign-in, token or recent audit record names the user ${sub}; ${suggestUserName(record.sub, tokens)}`];
+          : [
+              `no sign-in, token or recent audit record names the user ${sub}; ${suggestUserName(record.sub, tokens)}`,
+            ];
       return {
         body: { ...toRevocationView(record), api_tokens, sign_ins_ended, warnings },
         location: `/revocations/${record.id}`,

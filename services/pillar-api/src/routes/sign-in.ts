@@ -57,7 +57,11 @@ export function signInRoutes(deps: RouteDeps): readonly (Route | OpenRoute)[] {
           const issuer = body.ci === undefined ? settings?.people?.issuer : undefined;
           // The issuer has vouched for this person, but none of their groups has a role any more.
           if (code === 'forbidden' && issuer !== undefined && subject !== undefined)
-            await endWiderSignIns(deps.estate, { kind: 'person', issuer, subject }, { roles: [], scopedRoles: [] });
+            await endWiderSignIns(
+              deps.estate,
+              { kind: 'person', issuer, subject },
+              { roles: [], scopedRoles: [] },
+            );
           throw error;
         },
       );

@@ -38,7 +38,12 @@ export function ProposalsScreen() {
         {waiting.data && (
           <p class="facts">
             <span>{formatNumber(waiting.data.length)} waiting</span>
-            {!canReadEstate() && <span>Your roles let you see only your own proposals. Approving needs a role that can read the whole estate.</span>}
+            {!canReadEstate() && (
+              <span>
+                Your roles let you see only your own proposals. Approving needs a role that can read the whole
+                estate.
+              </span>
+            )}
           </p>
         )}
         <div class="tools spaced">
