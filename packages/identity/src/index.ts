@@ -28,6 +28,7 @@ export {
   createSignInVerifier,
   isBootstrapRetired,
   type LoggedClaims,
+  PersonWithoutRole,
   ROOT_KEY_SUB,
   readSignInSettings,
   type SignInTokens,

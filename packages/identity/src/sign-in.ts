@@ -173,6 +173,16 @@ export function createSignInVerifier(settings: SignInSettings | undefined): Sign
   };
 }
 
+/** The issuer has vouched for this person, but none of their groups has a role. */
+export class PersonWithoutRole extends ColonnadeError {
+  readonly identity: SignInIdentity;
+
+  constructor(identity: SignInIdentity, message: string) {
+    super('forbidden', message);
+    this.identity = identity;
+  }
+}
+
 async function checkPerson(
   people: PeopleSignInSettings,
   discovered: DiscoveredIssuer,
@@ -207,12 +217,13 @@ async function checkPerson(
     : claims;
   // The claims are never merged, so that `email_verified` cannot vouch for an address from the other source.
   const sub = requirePersonName(hasName ? claims : fallback, nameClaim);
-  const grantedRoles = requirePersonRoles(hasGroups ? claims : fallback, people, loggedClaims);
+  const grantedRoles = requirePersonRoles(identity, hasGroups ? claims : fallback, people, loggedClaims);
   const expiresAtMs = nowMs + people.life_s * 1000;
   return { ...grantedRoles, sub, identity, tokenId: deriveTokenId(idToken), expiresAtMs, usedUserInfo };
 }
 
 function requirePersonRoles(
+  identity: SignInIdentity,
   claims: JWTPayload,
   { roles, groups_claim: claim }: PeopleSignInSettings,
   loggedClaims: LoggedClaims,
@@ -224,8 +235,8 @@ function requirePersonRoles(
   if (grantedRoles.roles.length + grantedRoles.scopedRoles.length > 0) return grantedRoles;
   const omittedCount = groups.length - loggedClaims.groups.length;
   const groupList = `${JSON.stringify(loggedClaims.groups)}${omittedCount > 0 ? ` and ${omittedCount} more` : ''}`;
-  throw new ColonnadeError(
-    'forbidden',
+  throw new PersonWithoutRole(
+    identity,
     hasGroupsClaim(claims, claim)
       ? `no group in the claim "${claim}" has a role: ask to join a group that is listed in sign_in. The issuer sent ${groupList}`
       : `the issuer sent no claim "${claim}": either you are in no group, or "scopes" or "groups_claim" in sign_in is wrong`,

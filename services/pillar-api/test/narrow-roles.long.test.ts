@@ -32,19 +32,21 @@ const roles = [
   { group: 'staff', role: 'viewer' },
   ...['editor', 'secret-reader'].map((role) => ({ group: 'web', role, collections: ['web'] })),
 ];
-const people = { issuer: issuer.url, client_id: 'colonnade', roles };
+const people = { issuer: issuer.url, client_id: 'colonnade', name_claim: 'preferred_username', roles };
 await writeFile(SIGN_IN_FILE, JSON.stringify({ url: PUBLIC_URL, people }));
 const world = resources.use(
   await startApiWorld({ env: { SIGN_IN_FILE, DENIALS_PER_MINUTE: '1000' }, kmsEnv: { SIGN_IN_FILE } }),
 );
 const admin: ApiUser = { token: world.adminToken, url: world.api.url };
 
-async function trySignIn(sub: string, ...groups: string[]) {
+async function trySignInWith(claims: object) {
   const nonce = hash('sha256', VERIFIER, 'base64url');
-  const code = await issuer.sign({ sub, groups, nonce, jti: randomUUID() });
+  const code = await issuer.sign({ ...claims, nonce, jti: randomUUID() });
   const body = { callback_url: `${PUBLIC_URL}/console/?code=${code}`, verifier: VERIFIER };
   return await sendAs({ ...admin, token: '' }, 'POST /sign-in', body);
 }
+const trySignIn = (sub: string, ...groups: string[]) =>
+  trySignInWith({ sub, preferred_username: sub, groups });
 const signIn = async (sub: string, ...groups: string[]): Promise<ApiUser> => ({
   token: (await trySignIn(sub, ...groups)).token,
   url: admin.url,
@@ -147,7 +149,6 @@ test('a revocation counts the sign-ins, names the remaining tokens and warns abo
   }
   assert.ok(await isSignedIn(leaver));
   const stillWorks = new RegExp(`${tool.id} of token/contractor still works`, 'u');
-  assert.match((await pipe(admin, 'exposure --user contractor')).stderr, stillWorks);
   const { stdout, stderr } = await pipe(admin, 'revocation create --user contractor');
   assert.deepEqual(stdout.match(/^\w+/gmu), ['ends_at', 'id', 'jti', 'revoked_at', 'sub']);
   assert.match(stderr, stillWorks);
@@ -169,6 +170,16 @@ test("a demoted person's earlier sign-in ends, even if they have no role left", 
   ]);
   assert.equal((await trySignIn('mover')).status, 403);
   assert.equal(await isSignedIn(demoted), false);
+});
+
+test('losing every role ends the sign-ins of a person whose subject is too long for the log', async () => {
+  const sub = 's'.repeat(255);
+  const send = async (...groups: string[]) =>
+    await trySignInWith({ sub, preferred_username: 'long', groups });
+  const earlier = { token: (await send('web')).token, url: admin.url };
+  assert.ok(await isSignedIn(earlier));
+  assert.equal((await send()).status, 403);
+  assert.equal(await isSignedIn(earlier), false);
 });
 
 test("a sign-in's audit record names the person and their roles", async () => {

@@ -5,6 +5,7 @@ import type { ApiTokenRecord, EstateStore } from '@colonnade/estate-store';
 import {
   getKmsRightsForRoles,
   type LoggedClaims,
+  PersonWithoutRole,
   type SignInTokens,
   type SignInVerifier,
 } from '@colonnade/identity';
@@ -47,7 +48,11 @@ export async function signIn(
     tokenId = randomId(),
     usedUserInfo,
     ...signedIn
-  } = await checkSignIn(proof, rule, createdAtMs, seenClaims);
+  } = await checkSignIn(proof, rule, createdAtMs, seenClaims).catch(async (error: unknown) => {
+    if (error instanceof PersonWithoutRole)
+      await endWiderSignIns(estate, error.identity, { roles: [], scopedRoles: [] });
+    throw error;
+  });
   // This comes first, because crypto-kms refuses someone who has too many sign-ins.
   if (rule === null) await endWiderSignIns(estate, signedIn.identity, signedIn);
   const newSignIn = generateToken(tokenId, { ...signedIn, createdAtMs });

@@ -8,7 +8,6 @@ import {
   type OpenRoute,
   type Route,
 } from '../http/route.ts';
-import { endWiderSignIns } from '../identity/demotion.ts';
 import { endSignIns, signIn } from '../identity/sign-ins.ts';
 import type { RouteDeps } from './deps.ts';
 import { toTokenView } from './views.ts';
@@ -50,18 +49,9 @@ export function signInRoutes(deps: RouteDeps): readonly (Route | OpenRoute)[] {
       if ('pending' in proof) return { status: 202, body: proof };
       const seenClaims: LoggedClaims = {};
       const { token, record } = await signIn(deps, proof, body.ci ?? null, call, seenClaims).catch(
-        async (error) => {
-          const { code, message: reason } = toColonnadeError(error);
+        (error) => {
+          const reason = toColonnadeError(error).message;
           deps.telemetry.signInFailed({ requestId: call.auditID, rule: body.ci, why: reason, ...seenClaims });
-          const { subject } = seenClaims;
-          const issuer = body.ci === undefined ? settings?.people?.issuer : undefined;
-          // The issuer has vouched for this person, but none of their groups has a role any more.
-          if (code === 'forbidden' && issuer !== undefined && subject !== undefined)
-            await endWiderSignIns(
-              deps.estate,
-              { kind: 'person', issuer, subject },
-              { roles: [], scopedRoles: [] },
-            );
           throw error;
         },
       );
