@@ -86,6 +86,11 @@ describe('exposure', () => {
     const token = await addUser('token/vendor', { roles: ['secret-reader'] });
     await callOk(`POST /pillars/${pid}/reveal`, undefined, {}, token);
     await waitForExposure('user=vendor', 'vendor_key revealed');
+    const fetchLimits = async (user: string) => String((await callOk(`GET /exposure?user=${user}`)).limits);
+    const limits = await fetchLimits('vendor');
+    assert.match(limits, new RegExp(`${token.id} of token/vendor still works`, 'u'));
+    assert.doesNotMatch(limits, /Warning/u);
+    assert.match(await fetchLimits('vendor@example.com'), /Warning: no token/u);
     await callOk(`DELETE /tokens/${token.id}`);
     assert.deepEqual(await listExposure('user=vendor'), ['vendor_key revealed']);
   });

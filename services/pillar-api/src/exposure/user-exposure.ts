@@ -112,7 +112,9 @@ function addAliases({ tokens, names, position }: Search, name: string): void {
   const person = findPersonCredentials(name, tokens);
   const credentials = [...person.signIns, ...person.apiTokens];
   for (const alias of [name, ...person.names, ...credentials.map(({ sub }) => sub)]) names.add(alias);
-  position.isKnown ||= credentials.length > 0;
+  // `token/ann` is no proof that anyone goes by `ann@example.com`.
+  const isGuess = ({ sub }: ApiTokenRecord) => name.includes('@') && isTokenNamedAfter(sub, person.names);
+  position.isKnown ||= person.identities.length > 0 || !credentials.every(isGuess);
 }
 
 /** Finds the tokens that the user created and that have since been deleted. */
