@@ -6,6 +6,8 @@ import { isTokenLive } from '../auth/api-token.ts';
 import { isRevocation } from '../auth/revocations.ts';
 import { suggestUserName } from '../auth/similar-users.ts';
 
+type NamedUsers = Pick<ProtectionRecord, 'approvers' | 'onCall'>;
+
 export function isProgramName(name: string): boolean {
   return name.startsWith(API_TOKEN_NAME_PREFIX) || name.startsWith(CI_USER_PREFIX);
 }
@@ -24,11 +26,26 @@ export function isUnableToReview(
   return credentials.length > 0 && !credentials.some(canReview);
 }
 
-export function checkNamedUsers(
-  { approvers, onCall }: Pick<ProtectionRecord, 'approvers' | 'onCall'>,
+/** Lists the people who are named but not signed in. Without sign-in, the protection's notes say who has no token. */
+export function listAbsentUsers(
+  { approvers, onCall }: NamedUsers,
   tokens: readonly ApiTokenRecord[],
   signInSettings: SignInSettings | undefined,
 ): string[] {
+  if (signInSettings?.people === undefined) return [];
+  return [...new Set([...approvers, ...onCall])].filter(
+    (name) => !isProgramName(name) && listCredentials(name, tokens).length === 0,
+  );
+}
+
+/** @param knownUsers people who are known to exist, although they may be signed out */
+export function checkNamedUsers(
+  users: NamedUsers,
+  tokens: readonly ApiTokenRecord[],
+  signInSettings: SignInSettings | undefined,
+  knownUsers: ReadonlySet<string> = new Set(),
+): string[] {
+  const { approvers, onCall } = users;
   const people = signInSettings?.people;
   const warnings: string[] = [];
   for (const name of approvers) {
@@ -44,12 +61,10 @@ export function checkNamedUsers(
     if (credentials.length > 0 && !credentials.some((token) => hasAnywhere(token, 'pillar:write')))
       warnings.push(`${name} is on call, but can't write in an emergency without a role such as editor`);
   }
-  // Without sign-in, the protection's notes say which names have no token.
-  if (people === undefined) return warnings;
-  for (const name of new Set([...approvers, ...onCall])) {
-    if (isProgramName(name) || listCredentials(name, tokens).length > 0) continue;
+  for (const name of listAbsentUsers(users, tokens, signInSettings)) {
+    if (knownUsers.has(name)) continue;
     warnings.push(
-      people.roles.some(({ group }) => group === name)
+      people?.roles.some(({ group }) => group === name)
         ? `${name} is a group in sign_in, but a protection names people`
         : `nobody is signed in as ${name}, so the name can't be checked; ${suggestUserName(name, tokens)}`,
     );

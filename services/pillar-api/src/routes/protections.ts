@@ -1,8 +1,9 @@
 import { ColonnadeError, type zProtectionView } from '@colonnade/contracts';
 import { type ProtectionDraft, type ProtectionRecord, requireAllFields } from '@colonnade/estate-store';
 import type { z } from 'zod';
-import { checkNamedUsers } from '../approvals/named-users.ts';
+import { checkNamedUsers, listAbsentUsers } from '../approvals/named-users.ts';
 import { buildProtectionNotes } from '../approvals/notes.ts';
+import { findAuditedUsers } from '../audit/known-users.ts';
 import { isTokenLive } from '../auth/api-token.ts';
 import { buildEstateEvent } from '../estate/estate-events.ts';
 import { buildEtag, checkPutPreconditions } from '../http/etag.ts';
@@ -20,7 +21,7 @@ export function protectionRoutes(deps: RouteDeps): readonly Route[] {
     view: toProtectionView,
   });
   return [
-    implement('PUT /protections/:id', async ({ actor, params: { id }, body, conditions }) => {
+    implement('PUT /protections/:id', async ({ actor, params: { id }, body, conditions, call }) => {
       const before = await estate.store.getProtection(id);
       checkPutPreconditions(
         'protection',
@@ -36,7 +37,10 @@ export function protectionRoutes(deps: RouteDeps): readonly Route[] {
         events: [buildProtectionChangedEvent(id, false)],
       });
       const saved = { ...record, createdTick: before?.createdTick ?? clock.tick, tick: clock.tick };
-      const warnings = checkNamedUsers(saved, await estate.store.listTokens(), deps.signInSettings);
+      const tokens = await estate.store.listTokens();
+      const absent = listAbsentUsers(saved, tokens, deps.signInSettings);
+      const known = await findAuditedUsers(deps.bus, absent, call);
+      const warnings = checkNamedUsers(saved, tokens, deps.signInSettings, known);
       const view = {
         ...toProtectionView(saved, clock.incarnation),
         notes: await buildProtectionNotes(deps, saved),

@@ -1,13 +1,8 @@
-import {
-  type CallContext,
-  ColonnadeError,
-  missingRecordErrorOptions,
-  withNewDeadline,
-} from '@colonnade/contracts';
+import { type CallContext, ColonnadeError, missingRecordErrorOptions } from '@colonnade/contracts';
 import type { ApiTokenRecord } from '@colonnade/estate-store';
 import { toUserName } from '@colonnade/identity';
 import { withdrawProposals } from '../approvals/withdraw.ts';
-import { searchAudit } from '../audit/search.ts';
+import { findAuditedUsers } from '../audit/known-users.ts';
 import { isTokenLive, type TokenDraft } from '../auth/api-token.ts';
 import { findPersonCredentials, type PersonCredentials } from '../auth/person.ts';
 import { buildRevocationRecord, isRevocation, type RevocationTarget } from '../auth/revocations.ts';
@@ -19,8 +14,6 @@ import { implement, type Route } from '../http/route.ts';
 import { buildExpiredTokenDeletions, endSignIns } from '../identity/sign-ins.ts';
 import type { RouteDeps } from './deps.ts';
 import { toRevocationView, toTokenView } from './views.ts';
-
-const AUDIT_SEARCH_MS = 2000;
 
 /** Routes that revoke OpenID Connect tokens before they expire and end a user's sign-ins. */
 export function revocationRoutes({
@@ -100,7 +93,6 @@ export function revocationRoutes({
   ];
 }
 
-/** Expired sign-ins are not kept and bearer tokens never are, so only the audit log may know the user. */
 async function isKnownUser(
   bus: RouteDeps['bus'],
   user: string,
@@ -108,10 +100,7 @@ async function isKnownUser(
   call: CallContext,
 ): Promise<boolean> {
   if (identities.length + signIns.length > 0 || apiTokens.some(({ sub }) => sub === user)) return true;
-  const page = await searchAudit(bus, { user, limit: 1 }, withNewDeadline(AUDIT_SEARCH_MS, call)).catch(
-    () => undefined,
-  );
-  return page !== undefined && page.items.length > 0;
+  return (await findAuditedUsers(bus, [user], call)).has(user);
 }
 
 function toPutMutation(record: TokenDraft, stored: readonly ApiTokenRecord[]): BookkeepingMutation {
