@@ -35,7 +35,7 @@ export function testProposals(getContext: () => { world: TestStack; tab: Console
     before(async () => {
       ({ world, tab } = getContext());
       const write = createEstateWriter(world.api);
-      for (const [id = '', parent] of [['prod'], ['lab'], ['bench', 'lab']])
+      for (const [id = '', parent] of [['prod'], ['prod-shop', 'prod'], ['lab'], ['bench', 'lab']])
         await write.collection(id, parent);
       for (let i = 1; i <= 12; i++) await write.minion(MASTER, `web-${String(i).padStart(2, '0')}`, ['prod']);
       for (const name of ['ntp', 'motd', 'dns']) pids.set(name, (await write.pillar(PROD, name, 'old')).pid);
@@ -454,7 +454,6 @@ export function testProposals(getContext: () => { world: TestStack; tab: Console
       );
       await tab.goTo(`pillars/${pids.get('size')}`);
       assert.match(await readSafeguards(), /\sSchema\s+Defined in bench$/u);
-      await createEstateWriter(world.api).collection('prod-shop', 'prod');
       const scoped_roles = ['editor', 'secret-reader'].map((role) => ({ role, collections: ['prod-shop'] }));
       await tab.signIn((await addUser(world, { sub: 'shop', scoped_roles })).token, 'collections/prod-shop');
       assert.match(await readSafeguards(), /^Protection\s+prod\.eu requires 1 approval/u);
