@@ -5,6 +5,7 @@ import type { ApiTokenRecord, EstateStore } from '@colonnade/estate-store';
 import {
   getKmsRightsForRoles,
   type LoggedClaims,
+  PersonWithoutRole,
   type SignInTokens,
   type SignInVerifier,
 } from '@colonnade/identity';
@@ -20,6 +21,7 @@ import {
 import type { Principal } from '../auth/authenticate.ts';
 import type { Estate } from '../estate/estate.ts';
 import type { KmsClient } from '../kms/kms.ts';
+import { endWiderSignIns } from './demotion.ts';
 
 export type SignInDeps = { estate: Estate; kms: KmsClient };
 type NewSignIn = { token: string; record: TokenDraft };
@@ -46,7 +48,13 @@ export async function signIn(
     tokenId = randomId(),
     usedUserInfo,
     ...signedIn
-  } = await checkSignIn(proof, rule, createdAtMs, seenClaims);
+  } = await checkSignIn(proof, rule, createdAtMs, seenClaims).catch(async (error: unknown) => {
+    if (error instanceof PersonWithoutRole)
+      await endWiderSignIns(estate, error.identity, { roles: [], scopedRoles: [] });
+    throw error;
+  });
+  // This comes first, because crypto-kms refuses someone who has too many sign-ins.
+  if (rule === null) await endWiderSignIns(estate, signedIn.identity, signedIn);
   const newSignIn = generateToken(tokenId, { ...signedIn, createdAtMs });
   const key = { token_id: tokenId, grant_key_hex: deriveGrantKeyHex(newSignIn.token) };
   // An older crypto-kms refuses the access token, so send it only if the sign-in would fail without it.

@@ -55,7 +55,7 @@ export function signInRoutes(deps: RouteDeps): readonly (Route | OpenRoute)[] {
           throw error;
         },
       );
-      return { body: { ...toTokenView(record), token }, location: `/tokens/${record.id}` };
+      return { body: { ...toTokenView(record), token }, location: `/tokens/${record.id}`, signIn: record };
     }),
     implement('DELETE /sign-in', async ({ principal, call }) => {
       if (principal.signIn === undefined)
