@@ -10,7 +10,7 @@ import { recoverLog } from '../src/file/recover.ts';
 import { createLogWriter } from '../src/file/writer.ts';
 import { searchLog } from '../src/search.ts';
 
-export const START_MS = Date.UTC(2026, 0, 1);
+const START_MS = Date.UTC(2026, 0, 1);
 
 /** Returns the time of a message. Messages are a second apart. */
 export const seqToTime = (seq: number): string => new Date(START_MS + seq * 1000).toISOString();

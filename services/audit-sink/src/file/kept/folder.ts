@@ -20,8 +20,6 @@ export type FolderState = {
   verdict: 'proven' | 'unproven' | 'tampered';
 };
 
-export type KeptFolder = ReturnType<typeof createKeptFolder>;
-
 export function createKeptFolder(logPath: string, names: LogFileNames) {
   /** The result of `findRecordedKeptDigest`, which is remembered so that only this process can change it. */
   let recorded: { digest: string | undefined } | undefined;
