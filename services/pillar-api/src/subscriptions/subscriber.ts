@@ -1,12 +1,18 @@
 import { EVENTS_STREAM, LIMITS, SERVICE_EVENTS_STREAM, type Subscription } from '@colonnade/contracts';
 import type { EstateStore, OutsideServiceRecord } from '@colonnade/estate-store';
-import { addSaltToUrl, type SecretRotation } from './webhook-secret.ts';
 
 export const SOURCE_STREAMS = [EVENTS_STREAM, SERVICE_EVENTS_STREAM] as const;
 export type SourceStream = (typeof SOURCE_STREAMS)[number];
 
 /** For each stream, the last event scanned, and a time at which the stream already existed. */
 export type StreamPositions = Record<SourceStream, { seq: number; atMs: number }>;
+
+/**
+ * The salts of a secret that has been rotated. They are random, because a counter that went back with a restored backup
+ * would repeat a secret. The first secret had no salt.
+ */
+type SecretRotation = { salt: string; previous: PreviousSecret[] };
+export type PreviousSecret = { salt?: string | undefined; expiresAtMs: number };
 
 /** A stored subscription. If the exchange loses its disk, the inbox is refilled from `start`. */
 export type Subscriber = {
@@ -44,6 +50,11 @@ export function serializeSubscriber({
 }: Omit<Subscriber, 'service'>): string {
   const webhook = wants.webhook && addSaltToUrl(wants.webhook, rotation?.salt);
   return JSON.stringify({ id, wants: { ...wants, webhook }, start, replayUntilMs, rotation });
+}
+
+/** Appends a salt as a fragment, which requests leave out. */
+export function addSaltToUrl(url: string, salt: string | undefined): string {
+  return salt === undefined ? url : `${url}#${salt}`;
 }
 
 /**

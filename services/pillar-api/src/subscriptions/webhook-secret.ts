@@ -1,19 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { deriveExchangeSecret } from '@colonnade/bus';
 import { LIMITS } from '@colonnade/contracts';
-import type { Subscriber } from './subscriber.ts';
-
-/**
- * The salts of a secret that has been rotated. They are random, because a counter that went back with a restored backup
- * would repeat a secret. The first secret had no salt.
- */
-export type SecretRotation = { salt: string; previous: PreviousSecret[] };
-type PreviousSecret = { salt?: string | undefined; expiresAtMs: number };
-
-/** Appends a salt as a fragment, which requests leave out. */
-export function addSaltToUrl(url: string, salt: string | undefined): string {
-  return salt === undefined ? url : `${url}#${salt}`;
-}
+import { addSaltToUrl, type PreviousSecret, type Subscriber } from './subscriber.ts';
 
 /** Derives the secret that signs a subscriber's requests. It changes with the URL and is never stored. */
 export function deriveWebhookSecret(exchangeKey: string, subscriber: Subscriber): Buffer {
