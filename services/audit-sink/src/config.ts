@@ -24,9 +24,6 @@ import {
 } from '@colonnade/service-kit';
 import { LOG_FORMATS } from './file/line-format.ts';
 
-const DEFAULT_FILE_MIB = 100;
-const DEFAULT_KEPT_MIB = 2048;
-
 /** Mirrors the Kubernetes `--audit-webhook-*` flags and their defaults. */
 const webhookSettings = {
   webhookConfigFile: optionalSetting('AUDIT_WEBHOOK_CONFIG_FILE', filePath, {
@@ -138,11 +135,11 @@ export const auditSinkSettings = {
   }),
   logMaxSizeMb: setting('AUDIT_LOG_MAXSIZE', wholeNumber({ min: 1, max: 1_000_000 }), {
     help: 'Size in MiB at which the file is rotated',
-    default: String(DEFAULT_FILE_MIB),
+    default: '100',
   }),
   logKeptMaxSizeMb: setting('AUDIT_LOG_KEPT_MAXSIZE', wholeNumber({ max: 1_000_000 }), {
-    help: 'Space in MiB for the changes, reveals and latest lookups that outlive their rotated file. The default shrinks in proportion to a smaller `AUDIT_LOG_MAXSIZE`. 0: keep none, and delete those already kept',
-    default: String(DEFAULT_KEPT_MIB),
+    help: 'Space in MiB for the changes, reveals and latest lookups that outlive their rotated file. 0: keep none, and delete those already kept',
+    default: '2048',
   }),
   logCompress: setting('AUDIT_LOG_COMPRESS', trueOrFalse, {
     help: 'Compress rotated files with gzip',
@@ -198,11 +195,9 @@ function resolveRetention(
 ): AuditSinkConfig {
   const hasOwnMaxBackups = Boolean(env.AUDIT_LOG_MAXBACKUP);
   const hasOwnKeptSize = Boolean(env.AUDIT_LOG_KEPT_MAXSIZE);
-  const scale = hasOwnKeptSize ? 1 : Math.min(1, settings.logMaxSizeMb / DEFAULT_FILE_MIB);
-  const logKeptMaxSizeMb = Math.ceil(settings.logKeptMaxSizeMb * scale);
   const keepsRecords =
-    settings.logFormat === 'json' && logKeptMaxSizeMb > 0 && (hasOwnKeptSize || !hasOwnMaxBackups);
-  return { ...settings, logKeptMaxSizeMb, hasOwnMaxBackups, keepsRecords };
+    settings.logFormat === 'json' && settings.logKeptMaxSizeMb > 0 && (hasOwnKeptSize || !hasOwnMaxBackups);
+  return { ...settings, hasOwnMaxBackups, keepsRecords };
 }
 
 /** Checks constraints that span several settings. */

@@ -67,7 +67,7 @@ test("records outlive their file by default, but not an operator's limit on the 
   };
   assert.equal(read({}), 2048);
   assert.equal(read({ AUDIT_LOG_MAXAGE: '30', AUDIT_LOG_MAXBACKUP: '' }), 2048);
-  assert.equal(read({ AUDIT_LOG_MAXSIZE: '10' }), 205);
+  assert.equal(read({ AUDIT_LOG_MAXSIZE: '10' }), 2048);
   assert.equal(read({ AUDIT_LOG_MAXBACKUP: '100' }), false);
   assert.equal(read({ AUDIT_LOG_MAXBACKUP: '3', AUDIT_LOG_MAXSIZE: '1', AUDIT_LOG_KEPT_MAXSIZE: '50' }), 50);
   assert.equal(read({ AUDIT_LOG_KEPT_MAXSIZE: '0' }), false);
