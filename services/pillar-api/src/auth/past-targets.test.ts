@@ -63,7 +63,7 @@ test('roles from an issuer that name an ID cover a deleted collection unless ano
       readStates: async (_table: string, id: string) => (id === 'cache' ? [deleted, ...successors] : []),
       getToken: async () => ({ tick: signInTick, identity: {} }),
     } as unknown as EstateStore;
-    const access = { scoped: [{ role: 'viewer', collections: ['cache'] }] } as const;
+    const access = { scoped: [{ role: 'viewer' as const, collections: ['cache'] }] };
     const locator = createPastTargetLocator(store, { access, tokenId: 'sign-in' });
     return (await locator.locateVersion(createVersion('create', 2))).branch;
   };

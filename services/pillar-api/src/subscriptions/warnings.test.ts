@@ -6,8 +6,8 @@ const store = { listServices: async () => ({ rows: [], next: undefined }) };
 
 test('a scoped subscription is warned about patterns whose events are in no scope', async () => {
   const events = ['proposal.*', 'pillar.*', 'minion.*', 'estate.imported'];
-  const { warnings } = await checkUnmatchedPatterns(store, { events, scope: { collections: ['web'] } });
-  assert.equal(warnings?.length, 1);
+  const warnings = await checkUnmatchedPatterns(store, { events, scope: { collections: ['web'] } });
+  assert.equal(warnings.length, 1);
   assert.match(String(warnings), /matches proposal\.\* will arrive/u);
-  assert.deepEqual(await checkUnmatchedPatterns(store, { events }), {});
+  assert.deepEqual(await checkUnmatchedPatterns(store, { events }), []);
 });
