@@ -31,9 +31,9 @@ export async function* findEvents(
   { range, writtenSinceMs, onSkipped = () => {} }: FindEventsOptions = {},
 ): AsyncGenerator<{ file: string; line: string; event: ParsedEvent }> {
   const sinceMs = parseOptionalTime(query.since);
-  const renamedPids = query.name ? await findRenamedPillars(logPath, query.name, { sinceMs }) : undefined;
-  const matches = createEventMatcher(query, renamedPids);
-  const needles = buildQueryNeedles(query, renamedPids);
+  const aliases = query.name ? await findRenamedPillars(logPath, query.name, { sinceMs }) : undefined;
+  const matches = createEventMatcher(query, aliases);
+  const needles = buildQueryNeedles(query, aliases);
   const isWanted = (record: JournalRecord, bytes: Buffer) =>
     (range === undefined || isInRange(record, range)) && (needles === undefined || hasNeedle(bytes, needles));
   const parts = await listSearchableSegments(logPath);

@@ -76,7 +76,6 @@ export {
   getEventNotes,
   getEventOutcome,
   getEventPillarenv,
-  getPillarId,
   getRevealDetails,
   isFinalEvent,
   isRoutineEvent,

@@ -4,9 +4,9 @@ import {
   SIGN_IN_ID_ANNOTATION,
   TOKEN_ID_ANNOTATION,
 } from '@colonnade/contracts';
+import type { PillarAliases } from './aliases.ts';
 import { buildNeedles, getSegmentNeedle, getStringNeedle, type Needles } from './needles.ts';
 import type { ParsedEvent } from './parse-message.ts';
-import { getPillarId } from './summarize.ts';
 
 /** Search criteria. An omitted field matches everything. Times are RFC 3339 and inclusive. */
 export type AuditLogQuery = {
@@ -27,12 +27,10 @@ export type AuditLogQuery = {
   until?: string;
 };
 
-const NO_PIDS: ReadonlySet<string> = new Set();
-
-/** @param renamedPids the pillars that match `query.name`, whatever a record calls them */
+/** @param aliases the pillars that match `query.name`, whatever a record calls them */
 export function createEventMatcher(
   query: AuditLogQuery,
-  renamedPids = NO_PIDS,
+  aliases?: PillarAliases,
 ): (event: ParsedEvent) => boolean {
   const since = parseOptionalTime(query.since);
   const until = parseOptionalTime(query.until);
@@ -56,7 +54,7 @@ export function createEventMatcher(
         (typeof object.subresource === 'string' &&
           `${object.resource}/${object.subresource}` === resource)) &&
       (namespace === undefined || object.namespace === namespace) &&
-      (name === undefined || object.name === name || renamedPids.has(getPillarId(event))) &&
+      (name === undefined || object.name === name || aliases?.matches(event) === true) &&
       (cluster === undefined || annotations[CLUSTER_ANNOTATION] === cluster) &&
       (since === undefined || time >= since) &&
       (until === undefined || time <= until)
@@ -67,13 +65,13 @@ export function createEventMatcher(
 /** Returns the needles for the criterion that usually matches the fewest lines, or undefined if none helps. */
 export function buildQueryNeedles(
   { auditID, tokenId, uid, name, user, cluster, namespace, resource, verb }: AuditLogQuery & { uid?: string },
-  renamedPids = NO_PIDS,
+  aliases?: PillarAliases,
 ): Needles | undefined {
   const criteria = [
     auditID && [getSegmentNeedle(stripUrnPrefix(auditID))],
     tokenId && [getSegmentNeedle(tokenId)],
     uid && [getSegmentNeedle(uid)],
-    name && [name, ...renamedPids].map(getSegmentNeedle),
+    name && [name, ...(aliases?.texts ?? [])].map(getSegmentNeedle),
     user && [getStringNeedle(user)],
     resource && [getSegmentNeedle(resource.slice(resource.lastIndexOf('/') + 1))],
     ...[namespace, cluster, verb].map((text) => text && [getStringNeedle(text)]),

@@ -3,6 +3,7 @@
 // only add other verified records to the results.
 import { type FileHandle, stat } from 'node:fs/promises';
 import { LIMITS, MOVE_ANNOTATIONS } from '@colonnade/contracts';
+import { buildPillarAliases, type PillarAliases, type Rename } from './aliases.ts';
 import { isUnreadableFileError } from './files.ts';
 import { listSearchableSegments } from './kept-index.ts';
 import { openLineReader } from './line-reader.ts';
@@ -11,8 +12,6 @@ import { parseAuditEvent } from './parse-message.ts';
 import { CLOCK_SKEW_MS } from './position.ts';
 import { openLogFile, readRange, scanFile } from './scan-file.ts';
 import { getEventOutcome, getPillarId, summarizeEvent } from './summarize.ts';
-
-type Rename = { pid: string; names: readonly string[]; atMs: number };
 
 /** The renames in a file's first `size` bytes, which end with `tail`. */
 type FileRenames = { renames: readonly Rename[]; size: number; mtimeMs: number; tail: Buffer };
@@ -32,7 +31,9 @@ export type RenameSearch = {
 };
 
 /** Leaves out the prefix, which every annotation has. */
-const NEEDLES = buildNeedles([getSegmentNeedle(MOVE_ANNOTATIONS.to.name.replace('colonnade/', ''))]) as Needles;
+const NEEDLES = buildNeedles([
+  getSegmentNeedle(MOVE_ANNOTATIONS.to.name.replace('colonnade/', '')),
+]) as Needles;
 /** With more hits than this, reading every line is quicker than fetching them one by one. */
 const MAX_HITS = 2000;
 /** Enough to include a record's ID or time, so that a file with the same tail has only been appended to. */
@@ -42,7 +43,7 @@ const LINE_RADII = [4096, LIMITS.natsPayloadBytes];
 const NEWLINE = 0x0a;
 
 /**
- * Returns the IDs of the pillars that were renamed to or from a name, or undefined if time ran out. In that case, the
+ * Returns the aliases of the pillars that were renamed to or from a name, or undefined if time ran out. In that case, the
  * cache has made progress.
  * @throws ColonnadeError `not_found` if there is no log
  */
@@ -50,8 +51,8 @@ export async function findRenamedPillars(
   logPath: string,
   name: string,
   { sinceMs = 0, cache, deadlineMs = Number.POSITIVE_INFINITY }: RenameSearch = {},
-): Promise<ReadonlySet<string> | undefined> {
-  const pids = new Set<string>();
+): Promise<PillarAliases | undefined> {
+  const found: Rename[] = [];
   const segments = await listSearchableSegments(logPath);
   for (const { log } of segments) {
     // The search itself reports a damaged file.
@@ -59,10 +60,10 @@ export async function findRenamedPillars(
       (await readRenames(log, sinceMs, cache).catch((error: unknown) => {
         if (!isUnreadableFileError(error)) throw error;
       })) ?? {};
-    for (const { pid, names, atMs } of renames) if (names.includes(name) && atMs >= sinceMs) pids.add(pid);
+    for (const rename of renames) if (rename.atMs >= sinceMs) found.push(rename);
     if (isNew && log !== segments.at(-1)?.log && performance.now() > deadlineMs) return undefined;
   }
-  return pids;
+  return buildPillarAliases(name, found);
 }
 
 async function readRenames(
@@ -93,8 +94,7 @@ async function scanForRenames(log: string, file: FileHandle, from: number, to: n
   const hits = await scanFile(file, from, to, NEEDLES);
   if (hits.length > MAX_HITS) return readRenamesByLine(log, from);
   const renames: Rename[] = [];
-  for (const offset of hits)
-    renames.push(...parseRename(await readLineAround(file, offset)));
+  for (const offset of hits) renames.push(...parseRename(await readLineAround(file, offset)));
   return renames;
 }
 
@@ -125,5 +125,5 @@ function parseRename(line: Buffer): Rename[] {
   const pid = getPillarId(parsed.event);
   if (kind !== 'change' || outcome?.result === 'proposed' || pid === '') return [];
   if (move === undefined || move.from.name === move.to.name) return [];
-  return [{ pid, names: [move.from.name, move.to.name], atMs: Date.parse(at) }];
+  return [{ pid, from: move.from.name, to: move.to.name, atMs: Date.parse(at) }];
 }

@@ -9,7 +9,6 @@ import {
   getEventNotes,
   getEventOutcome,
   getEventPillarenv,
-  getPillarId,
   getRevealDetails,
   isFinalEvent,
   isRecurringWrite,
@@ -129,9 +128,9 @@ export async function searchLog(
   } = request;
   const sinceMs = query.since === undefined ? undefined : Date.parse(query.since);
   const cursor = parseAuditCursor(after);
-  const renamedPids =
+  const aliases =
     name === undefined
-      ? new Set<string>()
+      ? undefined
       : await findRenamedPillars(logPath, name, {
           sinceMs,
           ...(renameCache && { cache: renameCache, deadlineMs }),
@@ -142,7 +141,7 @@ export async function searchLog(
     const entry = summarizeEvent(event);
     const isWanted = kind === 'notable' ? entry.kind !== 'read' : (kind ?? entry.kind) === entry.kind;
     if (!isWanted || (uid ?? entry.uid) !== entry.uid) return undefined;
-    if ((name ?? entry.name) !== entry.name && !renamedPids?.has(getPillarId(event))) return undefined;
+    if ((name ?? entry.name) !== entry.name && !aliases?.matches(event)) return undefined;
     if (omitsRecurring && isRecurringWrite(event)) return undefined;
     return {
       ...entry,
@@ -161,10 +160,10 @@ export async function searchLog(
     sinceMs,
     budgetMs: deadlineMs - performance.now(),
     withPosition,
-    needles: buildQueryNeedles({ ...query, auditID, tokenId, name, uid }, renamedPids),
+    needles: buildQueryNeedles({ ...query, auditID, tokenId, name, uid }, aliases),
     ...(stretchCache && selectStretches(request, stretchCache)),
     // The next request continues to look for renames.
-    isPostponed: renamedPids === undefined,
+    isPostponed: name !== undefined && aliases === undefined,
   };
   const { oldest, position, ...page } = await findNewestEvents(logPath, search);
   return {

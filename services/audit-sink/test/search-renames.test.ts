@@ -32,6 +32,28 @@ const MIDDLE = [
 ];
 const NEWEST = [buildLine('to-third', 'pid-1', 'second', 'third'), buildLine('as-third', 'pid-1', 'third')];
 
+test("a name finds crypto-kms's reveals under the pillar's other names, which have no ID", async () => {
+  await using dir = await tempDir('renames');
+  const file = path.join(dir.path, 'audit.log');
+  const lines = [
+    buildLine('before', '', 'old'),
+    buildLine('rename', 'pid-1', 'old', 'new'),
+    buildLine('after', '', 'new'),
+    buildLine('successor', '', 'old'),
+  ];
+  const dated = lines.map((line, day) => line.replace('01-01T', `01-0${day + 1}T`));
+  await writeChainedLog(file, dated);
+  for (const [name, expected] of [
+    ['new', ['before', 'rename', 'after']],
+    ['old', ['before', 'rename', 'after', 'successor']],
+  ] as const) {
+    const found = await Array.fromAsync(findEvents(file, { name }), ({ event }) => event.auditID);
+    assert.deepEqual(found, expected);
+    const { items } = await searchLog(file, { name, limit: 10 }, 60_000);
+    assert.deepEqual(items.map(({ audit_id }) => audit_id).reverse(), expected);
+  }
+});
+
 test('a name finds the pillar under all of its names, across files, pages and later renames', async () => {
   await using dir = await tempDir('renames');
   const file = path.join(dir.path, 'audit.log');
