@@ -14,6 +14,7 @@ test('asks for an upgrade if crypto-kms does not know access tokens yet', async 
     expiresAtMs: Date.now() + 1000,
   };
   const deps = {
+    estate: { store: { listTokens: async () => [] } },
     checkSignIn: async () => ({ ...signedIn, usedUserInfo: true }),
     kms: { signIn: async (message: object) => decodeTree(olderRequest, message) },
   } as unknown as Parameters<typeof signIn>[0];
