@@ -21,7 +21,7 @@ export function findNewlyUnmatchedPatterns(
     patterns.flatMap((pattern) => {
       const publisher = findPublisher(changed, pattern);
       if (publisher === undefined || findPublisher(after, pattern) !== undefined) return [];
-      const warning = `${id} subscribes to ${pattern}, but after this change no service can publish such an event; see "colonnade subscription get ${id}"`;
+      const warning = `${id} subscribes to ${pattern}, but after this change no service can publish such an event; declare the type again, or change the subscription of ${id}`;
       return { publisher: publisher.id, warning };
     }),
   );
