@@ -13,6 +13,7 @@ import { auditFileFigure } from './figures/audit-file.ts';
 import { auditHttpFigure } from './figures/audit-http.ts';
 import { auditMemoryFigure } from './figures/audit-memory.ts';
 import { auditPolicyFigure } from './figures/audit-policy.ts';
+import { auditSearchFigure } from './figures/audit-search.ts';
 import { capacityFigure } from './figures/capacity.ts';
 import { companyFigure } from './figures/company.ts';
 import { consoleFigure } from './figures/console.ts';
@@ -73,6 +74,7 @@ const figures: readonly BenchFigure[] = [
   auditHttpFigure,
   auditPolicyFigure,
   auditMemoryFigure,
+  auditSearchFigure,
   capacityFigure,
   hooksFigure,
   eventsFigure,

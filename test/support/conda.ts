@@ -18,6 +18,7 @@ const ENVIRONMENTS = {
   mongodb7: ['mongodb=7.0.34'],
   mongodb8: ['mongodb=8.3.7'],
   redis: ['redis-server=7.4.7'],
+  ripgrep: ['ripgrep=15.2.0'],
   workflowLinters: ['actionlint=1.7.12', 'shellcheck=0.11.0'],
   'python3.11': ['python=3.11'],
   'python3.14': ['python=3.14.8', 'python-gil'],
