@@ -19,6 +19,8 @@ import { type BenchStack, startBenchStack } from '../support/bench-stack.ts';
 type Trial = () => Promise<{ ms: number }>;
 type Baseline = { floor: Trial; floorIs: string; atMost: number };
 
+/** Shows how much of a search's time goes to starting the CLI and making one request. */
+const STARTUP = 'audit list, for only the newest record';
 const { secret, user, master, minion } = TRAFFIC;
 
 /** Times whole commands, including the start of the CLI. The goals are for the large log. */
@@ -56,7 +58,7 @@ export const auditSearchFigure: BenchFigure = {
           floor: getMs('floor'),
           floorIs,
         } as const;
-        return large ? withRatioGoal(row, { atMost }) : row;
+        return large && what !== STARTUP ? withRatioGoal(row, { atMost }) : row;
       });
     };
     const byRipgrep = {
@@ -81,7 +83,7 @@ export const auditSearchFigure: BenchFigure = {
     report('reading the log once');
     await cli('audit list --kind refused', '')();
     const warmRows = await compare(
-      { ...searches, 'audit list, for only the newest record': cli('audit list --limit 1', 'audit') },
+      { ...searches, [STARTUP]: cli('audit list --limit 1', 'bootstrap-admin') },
       byRipgrep,
     );
     const chainRows = await compare(
