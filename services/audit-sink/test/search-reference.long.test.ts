@@ -56,7 +56,10 @@ function readReference(log: readonly string[], journal: readonly string[]) {
   let head = JSON.parse(journal[0] ?? '').head;
   let next = 0;
   let firstBadLine: number | undefined;
-  let [skipped, unmatched, lineNumber, lastSeq] = [0, 0, 0, 0];
+  let skipped = 0;
+  let unmatched = 0;
+  let lineNumber = 0;
+  let lastSeq = 0;
   for (const record of journal.slice(1)) {
     const [kind = '', seq = '', timeNs = '', , nextHead] = record.split(' ');
     if (nextHead === undefined) return { verified, skipped: skipped + unmatched, firstBadLine: lineNumber };
