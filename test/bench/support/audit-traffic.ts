@@ -4,7 +4,7 @@ import { CHAIN_BEGINNING, writeChainedLog } from '@colonnade/test-support/audit/
 
 export const TRAFFIC = { secret: 'db_password', user: 'ann', master: 'salt-east', minion: 'web-7.example' };
 
-/** As by default, a file is rotated at 100 MB. */
+/** The default size of a rotated file. */
 const FILE_BYTES = 100_000_000;
 const MINIONS = 2000;
 /** Each round has five merges and one event, which take about the same space. */

@@ -47,7 +47,7 @@ export function createKeptFolder(logPath: string, names: LogFileNames) {
       if (recorded.digest === undefined) return { index, digest, verdict: 'unproven' };
       return { index, digest, verdict: recorded.digest === digest ? 'proven' : 'tampered' };
     },
-    /** Whoever may enter the log's folder may enter this one, because the files have permissions of their own. */
+    /** The folder is as open as the log's, because the files have their own permissions. */
     async create(): Promise<void> {
       if ((await mkdir(names.keptDir, { recursive: true, mode: 0o700 })) === undefined) return;
       await chmod(names.keptDir, ((await stat(names.dir)).mode & 0o2055) | 0o700);
