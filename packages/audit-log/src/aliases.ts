@@ -2,7 +2,10 @@
 import type { ParsedEvent } from './parse-message.ts';
 import { getEventCluster, getPillarId } from './summarize.ts';
 
-export type Rename = { pid: string; from: string; to: string; atMs: number };
+type PillarLocation = { pillarenv: string; name: string };
+
+/** A pillar's change of name, of scope, or of both. */
+export type Rename = { pid: string; from: PillarLocation; to: PillarLocation; atMs: number };
 
 export type PillarAliases = {
   /** Every record that `matches` accepts contains one of these. */
@@ -11,12 +14,19 @@ export type PillarAliases = {
 };
 
 /** A period in which a pillar had a name, in epoch milliseconds. */
-type NameSpan = { name: string; startMs: number; endMs: number };
+type NameSpan = { name: string; namespace: string; startMs: number; endMs: number };
+
+/** The target types that a pillarenv's prefixes stand for. */
+const TARGET_TYPES = new Map([
+  ['minion_id', 'minion'],
+  ['task', 'task'],
+  ['task_tpl', 'task_tpl'],
+]);
 
 /** Finds the pillars that were renamed to or from a name. `renames` must be in the order of the log. */
 export function buildPillarAliases(name: string, renames: readonly Rename[]): PillarAliases {
   const histories = [...Map.groupBy(renames, ({ pid }) => pid)].filter(([, history]) =>
-    history.some(({ from, to }) => from === name || to === name),
+    history.some(({ from, to }) => from.name !== to.name && (from.name === name || to.name === name)),
   );
   const pids = new Set(histories.map(([pid]) => pid));
   const spans = histories.flatMap(([, history]) => listNameSpans(history));
@@ -29,14 +39,27 @@ export function buildPillarAliases(name: string, renames: readonly Rename[]): Pi
       const object = (event.objectRef ?? {}) as Record<string, unknown>;
       if (object.resource !== 'pillars' || getEventCluster(event).cluster) return false;
       const atMs = Date.parse(String(event.stageTimestamp));
-      return spans.some((span) => span.name === object.name && span.startMs <= atMs && atMs <= span.endMs);
+      return spans.some(
+        (span) =>
+          span.name === object.name &&
+          span.namespace === object.namespace &&
+          span.startMs <= atMs &&
+          atMs <= span.endMs,
+      );
     },
   };
 }
 
 function listNameSpans(history: readonly Rename[]): NameSpan[] {
   return history.flatMap(({ from, to, atMs }, index) => [
-    { name: from, startMs: history[index - 1]?.atMs ?? Number.NEGATIVE_INFINITY, endMs: atMs },
-    { name: to, startMs: atMs, endMs: history[index + 1]?.atMs ?? Number.POSITIVE_INFINITY },
+    { ...toObjectRef(from), startMs: history[index - 1]?.atMs ?? Number.NEGATIVE_INFINITY, endMs: atMs },
+    { ...toObjectRef(to), startMs: atMs, endMs: history[index + 1]?.atMs ?? Number.POSITIVE_INFINITY },
   ]);
+}
+
+/** A record's namespace is the pillar's collection, or else the type of its target. */
+function toObjectRef({ pillarenv, name }: PillarLocation): Pick<NameSpan, 'name' | 'namespace'> {
+  const [scope = ''] = pillarenv.split(';');
+  const [type = ''] = scope.split(':');
+  return { name, namespace: type === 'collection' ? scope : (TARGET_TYPES.get(type) ?? 'root') };
 }

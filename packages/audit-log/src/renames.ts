@@ -124,6 +124,6 @@ function parseRename(line: Buffer): Rename[] {
   const { outcome, facts: { move } = {} } = getEventOutcome(parsed.event);
   const pid = getPillarId(parsed.event);
   if (kind !== 'change' || outcome?.result === 'proposed' || pid === '') return [];
-  if (move === undefined || move.from.name === move.to.name) return [];
-  return [{ pid, from: move.from.name, to: move.to.name, atMs: Date.parse(at) }];
+  if (move === undefined) return [];
+  return [{ pid, ...move, atMs: Date.parse(at) }];
 }

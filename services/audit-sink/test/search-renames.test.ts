@@ -35,17 +35,30 @@ const NEWEST = [buildLine('to-third', 'pid-1', 'second', 'third'), buildLine('as
 test("a name finds crypto-kms's reveals under the pillar's other names, which have no ID", async () => {
   await using dir = await tempDir('renames');
   const file = path.join(dir.path, 'audit.log');
+  const reveal = (auditID: string, namespace: string, name: string) =>
+    JSON.stringify({
+      ...JSON.parse(buildLine(auditID, '', name)),
+      objectRef: { resource: 'pillars', namespace, name },
+    });
+  const move = (auditID: string, toName: string, from: string, to: string) => {
+    const event = JSON.parse(buildLine(auditID, 'pid-1', 'old', toName));
+    Object.assign(event.annotations, { 'colonnade/from-scope': from, 'colonnade/to-scope': to });
+    return JSON.stringify(event);
+  };
   const lines = [
-    buildLine('before', '', 'old'),
-    buildLine('rename', 'pid-1', 'old', 'new'),
-    buildLine('after', '', 'new'),
-    buildLine('successor', '', 'old'),
+    reveal('in-base', 'root', 'old'),
+    move('move', 'old', 'base', 'collection:web;user:ann'),
+    reveal('in-web', 'collection:web', 'old'),
+    reveal('namesake', 'collection:db', 'old'),
+    move('rename', 'new', 'collection:web;user:ann', 'collection:web;user:ann'),
+    reveal('after', 'collection:web', 'new'),
+    reveal('successor', 'collection:web', 'old'),
   ];
   const dated = lines.map((line, day) => line.replace('01-01T', `01-0${day + 1}T`));
   await writeChainedLog(file, dated);
   for (const [name, expected] of [
-    ['new', ['before', 'rename', 'after']],
-    ['old', ['before', 'rename', 'after', 'successor']],
+    ['new', ['in-base', 'move', 'in-web', 'rename', 'after']],
+    ['old', ['in-base', 'move', 'in-web', 'namesake', 'rename', 'after', 'successor']],
   ] as const) {
     const found = await Array.fromAsync(findEvents(file, { name }), ({ event }) => event.auditID);
     assert.deepEqual(found, expected);
