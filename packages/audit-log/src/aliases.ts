@@ -1,4 +1,6 @@
 // A search by name also finds the records that a renamed pillar left under its other names.
+import { buildPillarObjectRef } from '@colonnade/audit';
+import { parseEnv } from '@colonnade/contracts';
 import type { ParsedEvent } from './parse-message.ts';
 import { getEventCluster, getPillarId } from './summarize.ts';
 
@@ -14,14 +16,7 @@ export type PillarAliases = {
 };
 
 /** A period in which a pillar had a name, in epoch milliseconds. */
-type NameSpan = { name: string; namespace: string; startMs: number; endMs: number };
-
-/** The target types that a pillarenv's prefixes stand for. */
-const TARGET_TYPES = new Map([
-  ['minion_id', 'minion'],
-  ['task', 'task'],
-  ['task_tpl', 'task_tpl'],
-]);
+type NameSpan = { name: string; namespace: string | undefined; startMs: number; endMs: number };
 
 /** Finds the pillars that were renamed to or from a name. `renames` must be in the order of the log. */
 export function buildPillarAliases(name: string, renames: readonly Rename[]): PillarAliases {
@@ -57,9 +52,9 @@ function listNameSpans(history: readonly Rename[]): NameSpan[] {
   ]);
 }
 
-/** A record's namespace is the pillar's collection, or else the type of its target. */
 function toObjectRef({ pillarenv, name }: PillarLocation): Pick<NameSpan, 'name' | 'namespace'> {
-  const [scope = ''] = pillarenv.split(';');
-  const [type = ''] = scope.split(':');
-  return { name, namespace: type === 'collection' ? scope : (TARGET_TYPES.get(type) ?? 'root') };
+  const env = parseEnv(pillarenv);
+  const tgtType = env.kind === 'plain' ? 'root' : env.kind;
+  const target = env.kind === 'collection' ? { tgtType, tgtId: env.collectionId } : { tgtType };
+  return { name, namespace: buildPillarObjectRef(target).namespace };
 }

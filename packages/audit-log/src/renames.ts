@@ -125,5 +125,11 @@ function parseRename(line: Buffer): Rename[] {
   const pid = getPillarId(parsed.event);
   if (kind !== 'change' || outcome?.result === 'proposed' || pid === '') return [];
   if (move === undefined) return [];
-  return [{ pid, ...move, atMs: Date.parse(at) }];
+  // `move` is shortened for display, and a shortened pillarenv can't be parsed.
+  const annotations = parsed.event.annotations as Record<string, unknown>;
+  const getLocation = (end: 'from' | 'to') => ({
+    name: move[end].name,
+    pillarenv: String(annotations[MOVE_ANNOTATIONS[end].pillarenv] ?? ''),
+  });
+  return [{ pid, from: getLocation('from'), to: getLocation('to'), atMs: Date.parse(at) }];
 }

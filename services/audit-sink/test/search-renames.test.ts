@@ -99,3 +99,30 @@ test('a name finds the pillar under all of its names, across files, pages and la
   await writeChainedLog(file, [...NEWEST, buildLine('to-fourth', 'pid-1', 'third', 'fourth')], end);
   await assertFinds('fourth', [...history, 'to-fourth']);
 });
+
+test('a reveal without an ID is found under a former name in every kind of scope', async () => {
+  await using dir = await tempDir('renames');
+  const file = path.join(dir.path, 'audit.log');
+  const scopes = Object.entries({
+    base: 'root',
+    task: 'root',
+    collection: 'root',
+    'collection:web': 'collection:web',
+    'minion_id:web-1;master:east': 'minion',
+    [`minion_id:${'m'.repeat(250)};master:east`]: 'minion',
+    'task:t1': 'task',
+    'task_tpl:t1;user:ann': 'task_tpl',
+  });
+  const lines = scopes.flatMap(([scope, namespace], i) => {
+    const reveal = JSON.parse(buildLine(`reveal-${i}`, '', `old-${i}`));
+    const rename = JSON.parse(buildLine(`rename-${i}`, `pid-${i}`, `old-${i}`, 'new'));
+    Object.assign(reveal.objectRef, { namespace });
+    Object.assign(rename.annotations, { 'colonnade/from-scope': scope, 'colonnade/to-scope': scope });
+    return [JSON.stringify(reveal), JSON.stringify(rename)];
+  });
+  await writeChainedLog(file, lines);
+  assert.deepEqual(
+    await Array.fromAsync(findEvents(file, { name: 'new' }), ({ event }) => event.auditID),
+    scopes.flatMap((_, i) => [`reveal-${i}`, `rename-${i}`]),
+  );
+});
