@@ -1,4 +1,5 @@
 import { stat } from 'node:fs/promises';
+import { ColonnadeError } from '@colonnade/contracts';
 import { getLogFileNames } from './files.ts';
 import type { JournalRecord } from './journal.ts';
 import { listSearchableSegments } from './kept-index.ts';
@@ -23,7 +24,7 @@ export type FindEventsOptions = {
  * Yields the matching events of a JSON log, oldest first, including those in rotated and compressed files. Skips lines
  * that are not events or do not match the journal. With `since`, older lines may not be verified. A name
  * also matches a pillar's records from before and after a rename.
- * @throws ColonnadeError `not_found` if there is no log, or one of its files is damaged
+ * @throws ColonnadeError `not_found` if there is no log, or one of its files is damaged or disappears
  */
 export async function* findEvents(
   logPath: string,
@@ -39,16 +40,27 @@ export async function* findEvents(
   const parts = await listSearchableSegments(logPath);
   const latestTimes = sinceMs === undefined ? {} : await readLatestTimesCache(getLogFileNames(logPath));
   for (const part of parts) {
-    if (writtenSinceMs !== undefined && (await stat(part.log)).mtimeMs < writtenSinceMs) continue;
-    if (sinceMs !== undefined && (await isSegmentOlderThan(part, latestTimes, sinceMs))) continue;
-    const oldLines = sinceMs === undefined ? undefined : await findSkippableOldLines(part, sinceMs);
-    if (oldLines === 'all') continue;
-    for await (const { bytes } of readVerifiedLines(part, onSkipped, oldLines, isWanted)) {
-      const parsed = parseAuditEvent(bytes);
-      if (parsed.ok && matches(parsed.event))
-        yield { file: part.name, line: parsed.text, event: parsed.event };
+    try {
+      if (writtenSinceMs !== undefined && (await stat(part.log)).mtimeMs < writtenSinceMs) continue;
+      if (sinceMs !== undefined && (await isSegmentOlderThan(part, latestTimes, sinceMs))) continue;
+      const oldLines = sinceMs === undefined ? undefined : await findSkippableOldLines(part, sinceMs);
+      if (oldLines === 'all') continue;
+      for await (const { bytes } of readVerifiedLines(part, onSkipped, oldLines, isWanted)) {
+        const parsed = parseAuditEvent(bytes);
+        if (parsed.ok && matches(parsed.event))
+          yield { file: part.name, line: parsed.text, event: parsed.event };
+      }
+    } catch (error) {
+      if (!isMissingFileError(error)) throw error;
+      const message = `${part.name} disappeared during the search, probably because audit-sink rotated the log. The results are incomplete, so run the command again`;
+      throw new ColonnadeError('not_found', message, { cause: error });
     }
   }
+}
+
+function isMissingFileError(error: unknown): boolean {
+  const cause = error instanceof ColonnadeError ? error.cause : error;
+  return (cause as NodeJS.ErrnoException | undefined)?.code === 'ENOENT';
 }
 
 /** Whether a record is in the range. Gap records never are, because they did not come from the stream. */

@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict';
-import { chmod, readdir, rm, stat } from 'node:fs/promises';
+import { chmod, mkdir, readdir, rm, stat, writeFile } from 'node:fs/promises';
 import { test } from 'node:test';
-import { readLogCoverage, verifyLog } from '@colonnade/audit-log';
+import { findEvents, readLogCoverage, verifyLog } from '@colonnade/audit-log';
 import { formatAuditCursor } from '@colonnade/contracts';
 import { DAY_MS } from '@colonnade/contracts/time';
 import { tempDir } from '@colonnade/test-support/temp';
 import { readKeptVitals } from '../src/file/kept/vitals.ts';
+import { withMissingFiles } from '../src/file/missing-files.ts';
 import { searchLog } from '../src/search.ts';
 import {
   buildRequest,
@@ -187,4 +188,27 @@ test('whoever may read the log may read the kept records', async () => {
   const files = [log.names.keptDir, log.names.keptIndex, kept, journal];
   const modes = await Promise.all(files.map(async (file) => (await stat(file)).mode & 0o777));
   assert.deepEqual(modes, [0o750, 0o640, 0o640, 0o640]);
+});
+
+test('a search that loses a file to retention says to run it again', async () => {
+  await using dir = await tempDir('kept');
+  await using log = await openPrunedLog(dir.path);
+  await log.rotateThrough([change('kept')], [change('rotated')]);
+  const search = findEvents(log.file, {});
+  assert.equal((await search.next()).value?.event.auditID, 'kept');
+  await log.rotateThrough([]);
+  await assert.rejects(Array.fromAsync(search), { code: 'not_found', message: /run the command again/u });
+  assert.deepEqual(await findIds(log.file), ['kept', 'rotated']);
+});
+
+test('the vitals report an edited index after the next rotation, and an unreadable one at once', async () => {
+  await using dir = await tempDir('kept');
+  await using log = await openPrunedLog(dir.path);
+  await log.rotateThrough([change('kept')], []);
+  await writeFile(log.names.keptIndex, '{}');
+  await log.rotateThrough([]);
+  assert.ok((await readKeptVitals(log.file, log.keeper)).audit_kept?.tampered_ms);
+  await rm(log.names.keptIndex);
+  await mkdir(log.names.keptIndex);
+  assert.deepEqual((await withMissingFiles(log.file, {})).unreadable, [{ path: log.file, cause: 'EISDIR' }]);
 });

@@ -10,7 +10,7 @@ export async function readKeptVitals(
   keeper: Pick<RecordKeeper, 'options' | 'getFailure'>,
 ): Promise<Pick<ServiceVitals, 'audit_kept'>> {
   if (logPath === '-') return {};
-  // The writer reports a folder that it can't read, and the other vitals must still be sent.
+  // `withMissingFiles` reports an index that can't be read, and the keeper's next round notices one that was edited.
   const index = (await readKeptIndex(getLogFileNames(logPath).keptIndex).catch(() => undefined))?.index;
   const { isEnabled, maxBytes } = keeper.options;
   const failure = keeper.getFailure();
