@@ -6,7 +6,7 @@ const NEARLY_FULL_PERCENT = 80;
 export const keptAuditRecordsCheck: HealthCheck = {
   name: 'audit_kept_records',
   part: 'audit-sink',
-  warnsWhen: `the changes or lookups that outlive the full audit log fill ${NEARLY_FULL_PERCENT}% of their share of \`AUDIT_LOG_KEPT_MAXSIZE\`, can't be written, or were tampered with`,
+  warnsWhen: `the changes or lookups that outlive the full audit log fill ${NEARLY_FULL_PERCENT}% of their share of \`AUDIT_LOG_KEPT_MAXSIZE\`, can't be written, or have an index that was changed or deleted`,
   run: ({ vitals }) => [
     ...new Map(vitals.flatMap(checkKeptRecords).map((finding) => [finding.about, finding])).values(),
   ],
