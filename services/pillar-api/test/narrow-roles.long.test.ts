@@ -146,6 +146,7 @@ test('a revocation counts the sign-ins, names the remaining tokens and warns abo
     const { code, stderr } = await pipe(admin, `revocation create --user ${name}`);
     assert.equal(code, 0);
     assert.match(stderr, /^warning: no sign-in.*did you mean contractor\?$/mu);
+    assert.doesNotMatch(stderr, /audit/u, 'no audit-sink is running, so the log was not searched');
   }
   assert.ok(await isSignedIn(leaver));
   const stillWorks = new RegExp(`${tool.id} of token/contractor still works`, 'u');
@@ -155,6 +156,11 @@ test('a revocation counts the sign-ins, names the remaining tokens and warns abo
   assert.doesNotMatch(stderr, /warning/u);
   await signIn('temp', 'web');
   assert.match(await runOnTerminal(admin, 'revocation create --user temp'), /and ended 1 sign-in\n/u);
+});
+
+test('a revocation has no new field unless the client asks, because released CLIs print every one', async () => {
+  const { sign_ins_ended, warnings } = await sendOk(admin, 'POST /revocations', { sub: 'nobody' });
+  assert.deepEqual([sign_ins_ended, warnings], [undefined, undefined]);
 });
 
 test("a demoted person's earlier sign-in ends, even if they have no role left", async () => {

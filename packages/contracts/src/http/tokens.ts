@@ -163,7 +163,7 @@ export const zRevocationView = z.strictObject({
 const zRevocationCreated = zRevocationView.extend({
   /** The valid API tokens that are named after the user or that the user created. They keep working until deleted. */
   api_tokens: z.array(zTokenView).optional(),
-  /** The number of the user's sign-ins that were still valid. */
+  /** The number of the user's sign-ins that were still valid. This and `warnings` need `Prefer: details`. */
   sign_ins_ended: int().optional(),
   warnings: zWarnings,
 });

@@ -9,6 +9,7 @@ import { buildRevocationRecord, isRevocation, type RevocationTarget } from '../a
 import { suggestUserName } from '../auth/similar-users.ts';
 import type { BookkeepingMutation, Estate } from '../estate/estate.ts';
 import { readOpenProposals } from '../estate/stored-proposals.ts';
+import { prefersDetails } from '../http/details.ts';
 import { encodeCursor, parsePageOptions, slicePage } from '../http/pagination.ts';
 import { implement, type Route } from '../http/route.ts';
 import { buildExpiredTokenDeletions, endSignIns } from '../identity/sign-ins.ts';
@@ -26,7 +27,7 @@ export function revocationRoutes({
   dateGuard,
 }: RouteDeps): readonly Route[] {
   return [
-    implement('POST /revocations', async ({ principal, body, call }) => {
+    implement('POST /revocations', async ({ principal, body, call, prefer }) => {
       if (oidc === undefined && signInSettings === undefined) {
         throw new ColonnadeError(
           'conflict',
@@ -61,17 +62,17 @@ export function revocationRoutes({
       );
       await endSignIns({ estate, kms }, principal, person?.signIns ?? [], call);
       const api_tokens = person?.apiTokens.filter((token) => isTokenLive(token, nowMs)).map(toTokenView);
+      const view = { ...toRevocationView(record), api_tokens };
+      const location = `/revocations/${record.id}`;
+      if (!prefersDetails(prefer)) return { body: view, location };
       const sign_ins_ended = person?.signIns.filter((token) => isTokenLive(token, nowMs)).length;
       const warnings =
         person === undefined || (await isKnownUser(bus, record.sub, person, call))
           ? undefined
           : [
-              `no sign-in, token or recent audit record names the user ${sub}; ${suggestUserName(record.sub, tokens)}`,
+              `no sign-in or token names the user ${sub}, so the name can't be checked; ${suggestUserName(record.sub, tokens)}`,
             ];
-      return {
-        body: { ...toRevocationView(record), api_tokens, sign_ins_ended, warnings },
-        location: `/revocations/${record.id}`,
-      };
+      return { body: { ...view, sign_ins_ended, warnings }, location };
     }),
     implement('GET /revocations', async ({ query }) => {
       const revocations = (await estate.store.listTokens()).filter(isRevocation);

@@ -12,6 +12,7 @@ import { checkPlatformTrustSettings } from '@colonnade/identity';
 import type { Principal } from '../auth/authenticate.ts';
 import type { Estate } from '../estate/estate.ts';
 import { createRequestlessActor } from '../estate/pipeline-types.ts';
+import { prefersDetails } from '../http/details.ts';
 import { createRecordHandlers } from '../http/record-handlers.ts';
 import { implement, type Route } from '../http/route.ts';
 import { recordCredentialMetadata, revokeExpiredCredentials } from '../identity/credentials.ts';
@@ -63,7 +64,8 @@ export function serviceRoutes({ estate, kms, schemas, subscriptions }: RouteDeps
       const { tick: expect, ...before } = await services.findToChange(input);
       await checkEventTypeSchemas(schemas, input.principal.rateKey, input.body.types);
       const record = { ...before, types: toStoredEventTypes(input.body.types) };
-      const warnings = (await checkRemovedTypes(estate.store, [record])).map(({ warning }) => warning);
+      const findings = prefersDetails(input.prefer) ? await checkRemovedTypes(estate.store, [record]) : [];
+      const warnings = findings.map(({ warning }) => warning);
       const mutations = [{ kind: 'service.put', expect, record }] as const;
       const { clock } = await estate.submit({ door: 'settings', actor: input.actor, mutations, events: [] });
       const view = toServiceView({ ...record, tick: clock.tick }, clock.incarnation);
