@@ -115,6 +115,19 @@ test('after a rotation both secrets verify, and no change of the URL brings the 
   assert.deepEqual(await probe([first, second]), ['/v1', false, true]);
 });
 
+test('a subscription without a webhook has no secret to rotate', async () => {
+  await admin('POST /services', { id: 'poller', types: [], subscription: { events: ['pillar.*'] } });
+  const { code, stdout, stderr } = await cli.pipe('subscription rotate-secret poller'.split(' '));
+  assert.deepEqual([code, stdout], [5, '']);
+  assert.match(stderr, /poller has no webhook/u);
+});
+
+test("changing a service's types warns only a client that asks, because released CLIs print every field", async () => {
+  await admin('POST /services', { id: 'farm', types: [{ type: 'a' }], subscription: { events: ['farm:a'] } });
+  const { status, warnings } = await admin('PUT /services/farm', { types: [] }, IF_EXISTS);
+  assert.deepEqual([status, warnings], [200, undefined]);
+});
+
 test('a new subscription can start from an earlier time, and an existing one cannot', async () => {
   const shop = await register('shop', { types: [{ type: 'paid' }, { type: 'sent' }] });
   const publish = (id: string, type = 'paid') => shop.call('POST /events', { id, type });

@@ -62,7 +62,13 @@ export const EVENT_STEPS: readonly CliStep[] = [
     readOnly: true,
   },
   { command: 'subscription secret', args: serviceArgs, output: /^(?:secret +)?whsec_/m },
-  { command: 'subscription rotate-secret', args: serviceArgs, output: /^(?:secret +)?whsec_/m },
+  {
+    command: 'subscription rotate-secret',
+    args: serviceArgs,
+    output: /has\s+no\s+webhook/,
+    code: 5,
+    json: 'none',
+  },
   {
     command: 'events list',
     args: () => ['pillar.*', '--since', '1h'],

@@ -101,7 +101,7 @@ export const SUBSCRIPTION_OPERATIONS = [
     idempotency: 'refused',
     answer: z.strictObject({ secret: secretField(z.string()), previous_secret_expires_at: zTime.optional() }),
     ifMatch: '/services/:id',
-    example: { params },
+    example: { params, refused: 409 },
   }),
   defineOperation('GET /services/:id/dead-letters', {
     summary: 'Lists the events that a subscriber failed to acknowledge after all attempts',

@@ -68,7 +68,13 @@ export function subscriptionRoutes({ estate, bus, subscriptions, config }: Route
     })),
     implement('POST /services/:id/webhook-secret/rotate', async (input) => {
       const { tick: expect, ...before } = await services.findToChange(input);
-      const rotated = rotateWebhookSecret(requireSubscriber(before), Date.now());
+      const subscriber = requireSubscriber(before);
+      if (subscriber.wants.webhook === undefined)
+        throw new ColonnadeError(
+          'conflict',
+          `the subscription of ${before.id} has no webhook, so there is no secret to rotate. To add one, repeat your "colonnade subscription set" command with --webhook`,
+        );
+      const rotated = rotateWebhookSecret(subscriber, Date.now());
       const secret = subscriptions.getWebhookSecret(rotated);
       await requireServicesUpgraded(bus, 'signatures', 'cannot sign with two secrets');
       const record = { ...before, subscription: serializeSubscriber(rotated) };
