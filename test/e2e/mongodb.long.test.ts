@@ -11,6 +11,7 @@ import {
   startTestMongo,
 } from '@colonnade/test-support/mongo';
 import { startReplicaSet } from '@colonnade/test-support/replica-set';
+import { soakTest } from '@colonnade/test-support/soak-test';
 import { createEstateWriter, startTestStack } from '@colonnade/test-support/stack';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import { parseValue, stringifyOrdered, toPlain, type Value } from '@colonnade/value';
@@ -31,7 +32,7 @@ async function fetchMerged(bridge: BridgeClient): Promise<Record<string, unknown
   return toPlain(reply.pillar) as Record<string, unknown>;
 }
 
-describe('the full stack on MongoDB', () => {
+describe('the full stack on MongoDB', { skip }, () => {
   test('merges are fresh on every merger, and fail closed while the database is down', {
     skip: skipOwnServer,
   }, async () => {
@@ -64,9 +65,7 @@ describe('the full stack on MongoDB', () => {
     assert.deepEqual(recoveredPillar, { counter: WRITES - 1, password: 'sealed and opened' });
   });
 
-  test('after a key rotation, values and their history are rewrapped, and the old key is barred and destroyed', {
-    skip,
-  }, async () => {
+  soakTest('values and their history are rewrapped, and the old key is barred and destroyed', async () => {
     await using mongo = await startTestMongo();
     const env = {
       ...buildStoreEnv(mongo, mongo.freshDatabase()),
