@@ -3,6 +3,7 @@ import { afterEach, describe, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { ColonnadeError } from '@colonnade/contracts';
 import { type EstateStore, openMongoReader, openMongoStore } from '@colonnade/estate-store';
+import { isSoakTest } from '@colonnade/test-support/generated-cases';
 import { generateDatabaseName, skipWithoutMongod } from '@colonnade/test-support/mongo';
 import { type ReplicaSet, startReplicaSet } from '@colonnade/test-support/replica-set';
 import { soakTest } from '@colonnade/test-support/soak-test';
@@ -65,7 +66,7 @@ describe('a replica set', { skip: await skipWithoutMongod() }, () => {
     const getAckedPids = () => new Set(lanes.flatMap((lane) => [...lane.acked]));
     const waitForMoreWrites = (baseline: number) =>
       waitFor('more writes', () => getAckedPids().size > baseline + 10, WAIT);
-    for (let round = 0; round < 3; round++) {
+    for (let round = 0; round < (isSoakTest ? 3 : 1); round++) {
       await waitForMoreWrites(getAckedPids().size);
       const primary = await replicaSet.waitForPrimary();
       await primary.kill('SIGKILL');

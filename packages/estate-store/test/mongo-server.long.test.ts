@@ -7,6 +7,7 @@ import {
   openMongoReader,
   openMongoStore,
 } from '@colonnade/estate-store';
+import { isSoakTest } from '@colonnade/test-support/generated-cases';
 import { generateDatabaseName, skipWithoutMongod } from '@colonnade/test-support/mongo';
 import { type ReplicaSet, startReplicaSet } from '@colonnade/test-support/replica-set';
 import { waitFor } from '@colonnade/test-support/wait-for';
@@ -53,7 +54,7 @@ describe('a server that comes and goes', { skip: await skipWithoutMongod() }, ()
     await using store = await openMongoStore(options);
     await using reader = await openMongoReader(options);
     const acked: string[] = [];
-    for (let round = 0; round < 3; round++) {
+    for (let round = 0; round < (isSoakTest ? 3 : 1); round++) {
       let stop = false;
       const write = async (lane: number) => {
         for (let i = 0; !stop; i++) {
