@@ -3,7 +3,7 @@ After an export, a new or changed host gets exactly Salt's pillar or an error. T
 values from frozen files. Real Salt renders generated trees, and a real Colonnade answers.
 
 In trees this tricky, almost every host meets some stop, which would hide any wrong value. So the test lifts each stop,
-and compares the values of all other files. ``move-proof.long.test.ts`` sends the settings.
+and compares the values of all other files. ``move-proof.soak.test.ts`` sends the settings.
 """
 
 import collections

@@ -26,7 +26,7 @@ test("a new or changed host gets exactly Salt's pillar or an error", {
   await using folder = await tempDir('proof');
   const { api, redis, secrets } = world.stack;
   const masters = [];
-  for (let number = 0; number < getCaseCount(60, 4); number++) {
+  for (let number = 0; number < getCaseCount(60); number++) {
     const { redisUser: username, redisPassword: password, token } = await world.addMaster(`m${number}`);
     const inventories = { api_url: api.url, inventory_token_file: secrets.adminTokenFile };
     masters.push({ master: `m${number}`, port: redis.port, username, password, token, ...inventories });
