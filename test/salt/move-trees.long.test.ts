@@ -11,7 +11,7 @@ test('exported trees are right for new minions and compatible with earlier expor
   const releases = {
     '0.2': isSoakTest ? await unpackRelease(RELEASES['0.2']) : null,
     '0.3': isSoakTest ? await unpackRelease(RELEASES['0.3']) : null,
-    '0.4': await unpackRelease(RELEASES['0.4']),
+    '0.4': isSoakTest ? await unpackRelease(RELEASES['0.4']) : null,
   };
   await runTrees('test_trees.py', 34, releases);
 });

@@ -3,6 +3,7 @@ import { execFile } from 'node:child_process';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { createBundledCli } from '@colonnade/test-support/cli/harness';
+import { isSoakTest } from '@colonnade/test-support/generated-cases';
 import { ensureVenv, readRequirements } from '@colonnade/test-support/python';
 import { copyRedisLibrary } from '@colonnade/test-support/salt';
 import { startTestStack } from '@colonnade/test-support/stack';
@@ -45,6 +46,7 @@ export async function runTrees(
   const settings = {
     masters,
     releases,
+    is_soak_test: isSoakTest,
     cli: [process.execPath, path.join(cli.dir, 'colonnade.cjs')],
     folder: folder.path,
     token_file: secrets.adminTokenFile,

@@ -14,6 +14,7 @@ from colonnade_salt.lib.fleet import send_inventories
 from colonnade_salt.lib.pillar import pillar_of
 
 SETTINGS = json.load(sys.stdin)
+soak_test = unittest.skipUnless(SETTINGS["is_soak_test"], "only in the soak run")
 PROD, DEV, QA = ({"os": "Debian", "stage": stage} for stage in ("prod", "dev", "qa"))
 STAGES = {
     "top.sls": "base: {'*': [a], 'web*': [app]}",
@@ -116,6 +117,7 @@ class Stops(unittest.TestCase):
         self.moved(master)
         self.assertEqual(master.state(), before)
 
+    @soak_test
     def test_a_top_file_follows_a_list_and_a_table_follows_the_os(self):
         files = {
             "top.sls": "base: {'*': [pkg, {% for role in grains.get('roles', []) %}role.{{ role }}, {% endfor %}]}",
@@ -153,6 +155,7 @@ class Stops(unittest.TestCase):
         self.assertEqual(master.pillar_of("vpn2"), {"motd": "hello", "wg": {"port": 51820, "private_key": "of-vpn2"}})
         self.assertEqual(named_in_health(master), set())
 
+    @soak_test
     def test_a_secret_for_a_serial_number_is_not_copied(self):
         files = {"top.sls": "base: {'*': [disk]}", "disk.sls": "disk: {password: Lk81kQp0Lm3n{{ grains.serial }} }"}
         master = master_of(files, {"db1": {"serial": "a"}, "vm1": {"serial": "none"}, "vm2": {"serial": "none"}})
@@ -236,6 +239,7 @@ class Stops(unittest.TestCase):
         self.moved(master)
         self.assertEqual(master.pillar_of(runner), master.from_files(runner, DEV))
 
+    @soak_test
     def test_a_missing_file_stops_its_hosts(self):
         files = {
             "top.sls": "base: {'*': [a, 'hosts.{{ grains.id }}']}",
@@ -251,6 +255,7 @@ class Stops(unittest.TestCase):
         self.moved(master)
         self.assert_stopped("top.sls lists gone.sls", master.add, "db1", PROD)
 
+    @soak_test
     def test_a_host_keeps_its_own_file_and_no_placeholder_when_its_grains_change(self):
         files = {
             "top.sls": "base: {web1: [first], '*': [a], web2: [last]}",
@@ -292,6 +297,7 @@ class Stops(unittest.TestCase):
             [(one["state"], one.get("last_request_at")) for one in master.minions()[:2]], [("unknown", None)] * 2
         )
 
+    @soak_test
     def test_a_host_that_is_placed_twice_gets_its_files_in_order(self):
         files = {
             "top.sls": "base: {'*': [a, b]}",

@@ -20,6 +20,7 @@ from colonnade_salt.lib.fleet import send_inventories
 from master import Master
 
 SETTINGS = json.load(sys.stdin)
+soak_test = unittest.skipUnless(SETTINGS["is_soak_test"], "only in the soak run")
 NORTH = {"os": "Debian", "area": "north", "virtual": "physical", "cpus": 2}
 SOUTH = {"os": "Debian", "area": "south", "virtual": "kvm", "cpus": 2}
 # A file's text, and how its line in the preview ends. Each of them would mislead an export that only tries minions out.
@@ -122,6 +123,7 @@ class Trees(unittest.TestCase):
         master.write({"top.sls": "base: {'*': [role], 101: [role]}"})
         self.assertEqual(unproved_of(master.export()), {"top.sls": "1: has a target that YAML doesn't read as text"})
 
+    @soak_test
     def test_a_host_like_another_gets_no_null_from_shared_values_or_an_earlier_export(self):
         role = "{% if grains.id | length == 4 %}app: {slot: {{ grains.id | upper }}, log: info, owner: null}{% endif %}"
         files = {"top.sls": "base: {'*': [role], 'I@a:b or web*': [old]}", "role.sls": role}
@@ -136,6 +138,7 @@ class Trees(unittest.TestCase):
             with self.subTest(release):
                 self.assertEqual(master.add("web3", NORTH, like), wanted)
 
+    @soak_test
     def test_a_file_is_listed_if_an_include_fails_or_a_lookup_finds_a_method(self):
         files = {
             "top.sls": "base: {'*': [outer, tested, printed, nested]}",
@@ -200,6 +203,7 @@ base:
         reason = "1: prints a grain or the id outside the name of an SLS"
         self.assertEqual(unproved_of(master.export(apply=False)), {"top.sls": reason})
 
+    @soak_test
     def test_a_grain_that_no_host_has_yet_may_arrive_with_any_type(self):
         files = {
             "top.sls": "base: {'*': [a, {% if grains.get('gpus') %}b{% else %}c{% endif %}]}",
@@ -214,6 +218,7 @@ base:
                 grains = {**NORTH, "gpus": value}
                 self.assertEqual(master.change("web1", grains), master.from_files("web1", grains))
 
+    @soak_test
     def test_optional_files_are_proved_beside_a_required_one(self):
         top = """
 base:
@@ -234,6 +239,7 @@ base:
             master.change("web3", {**debian, "os": "Arch"})
         self.assertIn("top.sls fails in Salt", caught.exception.detail)
 
+    @soak_test
     def test_the_file_of_a_future_host_may_override_an_optional_one(self):
         files = {f"{name}.sls": f"ntp: {name}" for name in ("common", "os/debian", "os/rocky", "hosts/web3")}
         optional = "'os.{{ grains.os | lower }}', 'hosts.{{ grains.id }}'"
@@ -243,6 +249,7 @@ base:
         self.assert_guarantee(master, report, "web3", {"os": "Debian"})
         self.assert_guarantee(master, report, "web4", {"os": "Rocky"})
 
+    @soak_test
     def test_the_files_of_hosts_keep_their_place_when_grains_change(self):
         files = {
             "top.sls": "base: {'*': [ntp, 'hosts.{{ grains.id }}'], 'G@area:south': [south]}",
@@ -259,12 +266,14 @@ base:
             master.add("web3", NORTH)
         self.assertIn("top.sls fails in Salt", caught.exception.detail)
 
+    @soak_test
     def test_a_file_may_include_another_again_if_it_replaces_what_was_changed_since(self):
         files = {"top.sls": "base: {'*': [limits], 'web*': [web], '*1': [first, second]}", "limits.sls": "limit: 1"}
         files.update({"web.sls": "limit: 2", "first.sls": "include: [limits]\nlimit: 3"})
         master = Master(SETTINGS, {**files, "second.sls": "include: [limits]"}, {"db1": NORTH})
         self.assertEqual(unproved_of(self.moved(master)), {"second.sls": "1: includes limits a second time"})
 
+    @soak_test
     def test_no_new_minion_matches_more_collections_than_it_can_have(self):
         top = {f"G@roles:r{at}": [f"r{at}"] for at in range(64)}
         top.update({"web*": ["web"], "db*": ["db"], "mail*": ["mail"]})
@@ -276,6 +285,7 @@ base:
         why = "1: may put a minion into more than 64 collections"
         self.assertEqual(unproved_of(report), {f"r{at}.sls": why for at in (60, 61, 62)})
 
+    @soak_test
     def test_a_scalar_in_a_later_tree_does_not_remove_the_mapping_of_an_earlier_one(self):
         files = {
             "local/top.sls": "base: {'*': [first]}",
@@ -295,6 +305,7 @@ base:
         self.assertEqual(unproved_of(report).get("mapping.sls"), "1: may merge with first despite git2.scalar")
         self.assertRegex(report["warnings"][0], "added later don't merge with: db$")
 
+    @soak_test
     def test_no_file_is_proved_if_the_saltenv_selects_the_tree(self):
         files = {f"{env}/top.sls": f"{env}: {{'web*': [app]}}" for env in ("base", "dev")}
         files.update({"base/app.sls": "release: stable", "dev/app.sls": "release: testing"})
@@ -307,6 +318,7 @@ base:
         reasons = {"top.sls": "1: the minions have different saltenvs, which no rule can test"}
         self.assertEqual((master.add("web2", NORTH), unproved_of(report)), ({}, reasons))
 
+    @soak_test
     def test_a_mapping_added_to_a_minion_merges_like_a_last_file(self):
         files = {
             "top.sls": "base: {'*': [app, vault], web2: [host], web1: [added]}",
@@ -544,6 +556,7 @@ base:
         self.assertEqual(list(stored["db1", "db"]["outline"]["password"]), ["!sealed"])
         self.assert_as_files(master, "web3", {**NORTH, "virtual": "kvm"})
 
+    @soak_test
     def test_an_estate_of_release_0_4_loses_no_rule_reference_pillar_or_membership(self):
         files = {
             "top.sls": "base: {'*': [plain, label, guess, tls, but, part], 'G@area:north': [north], 'db1*': [first]}",
@@ -637,6 +650,7 @@ base:
         self.assertEqual(send_inventories(master.opts, "web*", master.folder / "hosts"), {"sent": 1})
         self.assertIn("south", str(master.call("GET", f"/masters/{master.id}/minions/web3/inventory")))
 
+    @soak_test
     def test_a_checkout_lists_no_files_for_another_environment(self):
         files = {
             "main/top.sls": "base: {'*': [app], 'db*': [db]}",
