@@ -55,7 +55,7 @@ const FIELDS = [
   '#node-1',
 ];
 
-const COUNT = getCaseCount(1000, 40);
+const COUNT = getCaseCount(1000);
 
 /** The number of files per test. A thousand in one test would exceed its timeout. */
 const BATCH = 40;
