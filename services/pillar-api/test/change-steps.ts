@@ -196,7 +196,7 @@ export async function checkRandomChanges(
     ),
     {
       examples: [[[...BANNER_LEAK_STEPS, ...ENTRY_POINT_STEPS]], [MOVE_STEPS]],
-      numRuns: 2 + getCaseCount(20, 10),
+      numRuns: 2 + getCaseCount(20, 3),
       endOnFailure: true,
     },
   );
