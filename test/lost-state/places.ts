@@ -51,7 +51,7 @@ export const PLACES: readonly Place[] = [
     files: ['kms'],
     parts: ['kms'],
     faults: {
-      empty: { message: WRONG_KEYRING },
+      empty: { message: WRONG_KEYRING, isInShortForm: true },
       foreign: { message: WRONG_KEYRING, isInShortForm: true },
       outdated: { message: WRONG_KEYRING, isInShortForm: true },
     },
@@ -69,7 +69,7 @@ export const PLACES: readonly Place[] = [
     hasDatabase: true,
     parts: ['api', 'merger'],
     faults: {
-      empty: { message: WRONG_STORE },
+      empty: { message: WRONG_STORE, isInShortForm: true },
       foreign: { message: WRONG_STORE, isInShortForm: true },
     },
   },
