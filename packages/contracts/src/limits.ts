@@ -190,10 +190,6 @@ export const LIMITS = {
   webhookAnswerMs: 10_000,
   /** How long a webhook is paused after a 410, and the longest pause after `Retry-After`. */
   webhookPauseMs: 3_600_000,
-  /** How long a webhook's previous secret still signs requests after a rotation. */
-  webhookOverlapMs: 86_400_000,
-  /** Signatures on one request to a webhook. After more rotations within a day, the oldest secrets stop signing early. */
-  webhookSignatures: 5,
   /** Event types per service. */
   typesPerService: 64,
   /** Enrollments per service. */

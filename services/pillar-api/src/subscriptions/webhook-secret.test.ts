@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { createHmac } from 'node:crypto';
 import { test } from 'node:test';
-import { DAY_MS, LIMITS } from '@colonnade/contracts';
+import { DAY_MS } from '@colonnade/contracts';
 import { type Subscriber, serializeSubscriber, toSubscriber } from './subscriber.ts';
 import { deriveWebhookSecret, listSigningSecrets, rotateWebhookSecret } from './webhook-secret.ts';
 
@@ -37,5 +37,5 @@ test('rotations never repeat a secret, even after a restore, and the signatures 
   assert.notDeepEqual(rotateOriginal(), rotateOriginal());
   let current = subscriber;
   for (let i = 0; i < 10; i++) current = rotateWebhookSecret(current, 0);
-  assert.equal(listSigningSecrets(KEY, current, 0).length, LIMITS.webhookSignatures);
+  assert.equal(listSigningSecrets(KEY, current, 0).length, 5);
 });

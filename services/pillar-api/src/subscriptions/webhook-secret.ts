@@ -1,7 +1,10 @@
 import { randomBytes } from 'node:crypto';
 import { deriveExchangeSecret } from '@colonnade/bus';
-import { LIMITS } from '@colonnade/contracts';
+import { DAY_MS } from '@colonnade/contracts';
 import { addSaltToUrl, type PreviousSecret, type Subscriber } from './subscriber.ts';
+
+/** After more rotations within a day, the oldest secrets stop signing early. */
+const MAX_PREVIOUS_SECRETS = 4;
 
 /** Derives the secret that signs a subscriber's requests. It changes with the URL and is never stored. */
 export function deriveWebhookSecret(exchangeKey: string, subscriber: Subscriber): Buffer {
@@ -26,10 +29,7 @@ export function listPreviousSecrets({ rotation }: Subscriber, nowMs: number): Pr
 }
 
 export function rotateWebhookSecret(subscriber: Subscriber, nowMs: number): Subscriber {
-  const replaced = { salt: subscriber.rotation?.salt, expiresAtMs: nowMs + LIMITS.webhookOverlapMs };
-  const previous = [replaced, ...listPreviousSecrets(subscriber, nowMs)].slice(
-    0,
-    LIMITS.webhookSignatures - 1,
-  );
+  const replaced = { salt: subscriber.rotation?.salt, expiresAtMs: nowMs + DAY_MS };
+  const previous = [replaced, ...listPreviousSecrets(subscriber, nowMs)].slice(0, MAX_PREVIOUS_SECRETS);
   return { ...subscriber, rotation: { salt: randomBytes(12).toString('hex'), previous } };
 }
