@@ -1,15 +1,21 @@
 import { stat } from 'node:fs/promises';
+import { isDeepStrictEqual } from 'node:util';
 import { ColonnadeError } from '@colonnade/contracts';
 import { getLogFileNames } from './files.ts';
 import type { JournalRecord } from './journal.ts';
-import { listSearchableSegments } from './kept-index.ts';
+import { listSearchableSegments, readLogLayout } from './kept-index.ts';
 import { isSegmentOlderThan, readLatestTimesCache } from './latest-times.ts';
 import { hasNeedle } from './needles.ts';
 import { findSkippableOldLines } from './old-lines.ts';
 import { type ParsedEvent, parseAuditEvent } from './parse-message.ts';
 import { type AuditLogQuery, buildQueryNeedles, createEventMatcher, parseOptionalTime } from './query.ts';
 import { findRenamedPillars } from './renames.ts';
-import { readVerifiedLines, type SequenceRange, type SkippedLines } from './verified-lines.ts';
+import {
+  type ReadablePart,
+  readVerifiedLines,
+  type SequenceRange,
+  type SkippedLines,
+} from './verified-lines.ts';
 
 export type FindEventsOptions = {
   /** Limits the search to these stream sequence numbers. */
@@ -39,14 +45,22 @@ export async function* findEvents(
     (range === undefined || isInRange(record, range)) && (needles === undefined || hasNeedle(bytes, needles));
   const parts = await listSearchableSegments(logPath);
   const latestTimes = sinceMs === undefined ? {} : await readLatestTimesCache(getLogFileNames(logPath));
+  async function* readWantedLines(part: ReadablePart) {
+    if (writtenSinceMs !== undefined && (await stat(part.log)).mtimeMs < writtenSinceMs) return;
+    if (sinceMs !== undefined && (await isSegmentOlderThan(part, latestTimes, sinceMs))) return;
+    const oldLines = sinceMs === undefined ? undefined : await findSkippableOldLines(part, sinceMs);
+    if (oldLines !== 'all') yield* readVerifiedLines(part, onSkipped, oldLines, isWanted);
+  }
   for (const part of parts) {
     try {
-      if (writtenSinceMs !== undefined && (await stat(part.log)).mtimeMs < writtenSinceMs) continue;
-      if (sinceMs !== undefined && (await isSegmentOlderThan(part, latestTimes, sinceMs))) continue;
-      const oldLines = sinceMs === undefined ? undefined : await findSkippableOldLines(part, sinceMs);
-      if (oldLines === 'all') continue;
-      for await (const { bytes } of readVerifiedLines(part, onSkipped, oldLines, isWanted)) {
-        const parsed = parseAuditEvent(bytes);
+      await using lines = readWantedLines(part);
+      let line = await lines.next();
+      // The file is open now, so only an earlier rotation can have put another file under its name.
+      const successors = part.log === logPath ? await listSuccessors(part, parts) : [];
+      parts.push(...successors);
+      if (successors.length > 0) continue;
+      for (; !line.done; line = await lines.next()) {
+        const parsed = parseAuditEvent(line.value.bytes);
         if (parsed.ok && matches(parsed.event))
           yield { file: part.name, line: parsed.text, event: parsed.event };
       }
@@ -56,6 +70,16 @@ export async function* findEvents(
       throw new ColonnadeError('not_found', message, { cause: error });
     }
   }
+}
+
+/** If the active file has been rotated since it was listed, returns it under its new name, and the files after it. */
+async function listSuccessors(
+  active: ReadablePart,
+  listed: readonly ReadablePart[],
+): Promise<ReadablePart[]> {
+  const searched = new Set(listed.filter(({ log }) => log !== active.log).map(({ name }) => name));
+  const remaining = (await readLogLayout(active.log)).full.filter(({ name }) => !searched.has(name));
+  return isDeepStrictEqual(remaining, [active]) ? [] : remaining;
 }
 
 function isMissingFileError(error: unknown): boolean {

@@ -20,7 +20,7 @@ export type SequenceRange = { from: number; to: number };
  */
 export type SkippedLines = { file: string; lines: number | undefined };
 
-type ReadablePart = LogSegment & { log: string };
+export type ReadablePart = LogSegment & { log: string };
 
 /**
  * Yields the lines of a file that match its journal, each with its record. Changed or added lines are skipped, and

@@ -212,3 +212,17 @@ test('the vitals report an edited index after the next rotation, and an unreadab
   await mkdir(log.names.keptIndex);
   assert.deepEqual((await withMissingFiles(log.file, {})).unreadable, [{ path: log.file, cause: 'EISDIR' }]);
 });
+
+for (const readBefore of [1, 2]) {
+  test(`a search finds each record once if the log rotates after result ${readBefore}`, async () => {
+    await using dir = await tempDir('kept');
+    await using log = await openPrunedLog(dir.path);
+    await log.addFile(change('rotated'));
+    await log.append(change('first'), change('second'));
+    const ids: string[] = [];
+    for await (const { event } of findEvents(log.file, {})) {
+      if (ids.push(event.auditID) === readBefore) await log.addFile();
+    }
+    assert.deepEqual(ids, ['rotated', 'first', 'second']);
+  });
+}

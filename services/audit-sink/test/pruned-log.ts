@@ -60,8 +60,8 @@ export async function openPrunedLog(dir: string, overrides: Partial<KeeperOption
     keeper,
     writer,
     recordRemoval,
-    /** Writes a file and rotates it. A nested array becomes a single message. */
-    async addFile(...messages: (AuditEvent | AuditEvent[])[]) {
+    /** A nested array becomes a single message. */
+    async append(...messages: (AuditEvent | AuditEvent[])[]) {
       const entries = messages.map((events, i) => {
         const seq = writer.getPoint().seq + 1 + i;
         const toLine = (event: AuditEvent) =>
@@ -69,6 +69,10 @@ export async function openPrunedLog(dir: string, overrides: Partial<KeeperOption
         return { kind: 'e' as const, seq, storedAtNs: toNs(seq), lines: [events].flat().map(toLine) };
       });
       await writer.append(entries);
+    },
+    /** Writes a file and rotates it. */
+    async addFile(...messages: (AuditEvent | AuditEvent[])[]) {
+      await log.append(...messages);
       await writer.startOver(writer.getPoint());
     },
     prune: (date: { nowMs: number | undefined } = { nowMs: Date.now() }) =>
