@@ -7,12 +7,17 @@ import {
   type Role,
   type RoleAssignment,
   type ScopedRole,
+  type TeamRole,
   zGroupRoles,
 } from '@colonnade/contracts';
 import type { JWTPayload } from 'jose';
 import { type TokenErrorWording, tokenRejectedError } from './issuer-token.ts';
 
-export type GrantedRoles = { roles: readonly Role[]; scopedRoles: readonly ScopedRole[] };
+export type GrantedRoles = {
+  roles: readonly Role[];
+  scopedRoles: readonly ScopedRole[];
+  teamRoles?: readonly TeamRole[] | undefined;
+};
 
 /**
  * Reads OIDC_ROLES_FILE.

@@ -69,6 +69,7 @@ export const FULL_RECORDS: FullRecords = {
     sub: 'ada',
     roles: ['viewer'],
     scopedRoles: [{ role: 'editor', collections: ['web'] }],
+    teamRoles: [{ role: 'editor', team: 'web' }],
     inventoriesOf: 'east',
     createdAtMs: 1,
     expiresAtMs: 3,

@@ -18,6 +18,7 @@ export const AUTHORITY_OPERATIONS = [
     summary: 'Creates a certificate authority in crypto-kms',
     permission: 'key:write',
     scope: 'estate',
+    team: 'never',
     body: z.strictObject({
       name: zAuthorityName,
       hosts: CA_ALLOWED_NAME_FIELDS.hosts.optional(),
@@ -36,6 +37,7 @@ export const AUTHORITY_OPERATIONS = [
     summary: 'Lists the certificate authorities, with their root certificates',
     permission: 'estate:read',
     scope: 'estate',
+    team: 'never',
     query: zPageQuery,
     answer: pageSchema(zAuthorityView),
   }),
@@ -43,6 +45,7 @@ export const AUTHORITY_OPERATIONS = [
     summary: "Performs the next of the three steps that replace a certificate authority's root",
     permission: 'key:write',
     scope: 'estate',
+    team: 'never',
     reviewable: true,
     answer: zAuthorityView,
     example: { params: { name: 'internal' } },

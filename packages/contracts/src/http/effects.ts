@@ -134,6 +134,7 @@ export const REFERENCE_OPERATIONS = [
     summary: 'Lists the pillars that refer to a name',
     permission: 'estate:read',
     scope: 'target',
+    team: 'own',
     query: zPageQuery.extend({ name: zPillarName }),
     answer: pageSchema(zReferrer),
     fields: { name: 'Name of the referenced pillar.' },

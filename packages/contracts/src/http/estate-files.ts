@@ -152,6 +152,7 @@ export const ESTATE_FILE_OPERATIONS = [
     summary: `Returns the records for a repository's files, without secrets. Requires \`estate:read\` ${ACCESS_NOTE}`,
     permission: 'self:read',
     scope: 'none',
+    team: 'never',
     audited: { resource: 'pillars', subresource: 'pull' },
     floor: true,
     query: z.strictObject({
@@ -172,6 +173,7 @@ export const ESTATE_FILE_OPERATIONS = [
     summary: `Shows what the files' records would change, including the effects on minions. Requires \`estate:read\` ${ACCESS_NOTE}`,
     permission: 'self:read',
     scope: 'none',
+    team: 'never',
     floor: false,
     audited: { verb: 'get', resource: 'pillars', subresource: 'plan' },
     query: z.strictObject({ check: z.enum(['true', 'false'], 'must be true or false').optional() }),
@@ -184,6 +186,7 @@ export const ESTATE_FILE_OPERATIONS = [
     summary: `Atomically updates a repository's scopes to match its files. Requires \`pillar:write\` ${ACCESS_NOTE}`,
     permission: 'self:read',
     scope: 'none',
+    team: 'never',
     reviewable: true,
     audited: { resource: 'pillars', subresource: 'apply' },
     query: z.strictObject({ confirm: zPlanDigest.optional() }),

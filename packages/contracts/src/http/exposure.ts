@@ -32,6 +32,7 @@ export const EXPOSURE_OPERATIONS = [
       'Lists the current secrets that a user or a minion may know. An empty page can still have a `next_cursor`, and a secret can appear on several pages',
     permission: 'audit:read',
     scope: 'estate',
+    team: 'never',
     floor: true,
     query: z.strictObject({
       user: z.string().min(1, 'is empty').max(512, 'is longer than 512 characters').optional(),

@@ -75,6 +75,7 @@ export const INVENTORY_OPERATIONS = [
     summary: 'Stores the inventory of a minion. An unknown minion becomes pending',
     permission: 'inventory:send',
     scope: 'target',
+    team: 'never',
     query: z.strictObject({ only_new: z.enum(['true', 'false'], 'must be true or false').optional() }),
     body: zInventory,
     answer: zInventoryStored,
@@ -107,6 +108,7 @@ export const INVENTORY_OPERATIONS = [
     summary: 'Lists inventories',
     permission: 'estate:read',
     scope: 'target',
+    team: 'own',
     query: zInventoryQuery,
     answer: zInventoryPage,
     fields: {
@@ -119,6 +121,7 @@ export const INVENTORY_OPERATIONS = [
     summary: 'Shows one inventory',
     permission: 'estate:read',
     scope: 'target',
+    team: 'own',
     params: zInventoryPathParams,
     answer: zInventoryView,
     example: { params: { master: 'salt-west', id: 'web-1.example' } },
@@ -127,6 +130,7 @@ export const INVENTORY_OPERATIONS = [
     summary: 'Deletes an inventory. If the minion is pending, this rejects it',
     permission: 'minion:write',
     scope: 'target',
+    team: 'own',
     params: zInventoryPathParams,
     ifMatch: '/masters/:master/minions/:id/inventory',
     example: {

@@ -20,6 +20,14 @@ export type PathParams<Path extends string> = Path extends `${string}:${infer Pa
 export type OperationPermissionScope = 'target' | 'estate' | 'none';
 
 /**
+ * How an operation treats team roles.
+ * `own`: they count, and the handler checks every place that it shows or changes, even if its scope is `estate`.
+ * `never`: the router drops them before the handler runs.
+ * `public`: the response holds nothing that belongs to a team.
+ */
+export type OperationTeamAccess = 'own' | 'never' | 'public';
+
+/**
  * A working request. A test runs all examples in the order of OPERATIONS, so each can use what earlier ones created.
  * Deletions run last, in reverse order. An example that uses a kept value waits until that value is available.
  */
@@ -51,6 +59,7 @@ type OperationSpec<P, Q, B, A> = {
   /** `anonymous` operations need no token. */
   permission: Permission | 'anonymous';
   scope: OperationPermissionScope;
+  team: OperationTeamAccess;
   /**
    * Whether the operation is recorded regardless of the audit policy, and waits for its record to be stored before
    * responding. Defaults to true for every method except GET. Set it to true for a GET that shows credentials, and to

@@ -113,6 +113,7 @@ export const OVERVIEW_OPERATIONS = [
       'Searches the audit log for completed requests, newest first, without their bodies. A short or empty page can still have a `next_cursor`. If the log is behind, the first page has `complete_until`, after which records may be missing. It has `missing_files` if log files were moved or deleted. If the period begins before the full log does, the last page has `complete_since`, and also `kept_since` if changes and reveals go back further',
     permission: 'audit:read',
     scope: 'estate',
+    team: 'never',
     floor: true,
     query: zAuditFilter.extend(zPageQuery.shape).extend({ notes: zShowOrOmit, routine: zShowOrOmit }),
     answer: pageSchema(zAuditEntry).extend({
@@ -148,6 +149,7 @@ export const OVERVIEW_OPERATIONS = [
       'Shows what needs attention: services, disks, streams, subscribers, hooks, generations, the last backup, and the expiry of certificates and tokens',
     permission: 'metrics:read',
     scope: 'estate',
+    team: 'never',
     audited: { verb: 'get' },
     answer: zHealthReport,
   }),
@@ -155,6 +157,7 @@ export const OVERVIEW_OPERATIONS = [
     summary: 'Stops expecting an optional service that has been removed. It is expected again if it responds',
     permission: 'service:write',
     scope: 'estate',
+    team: 'never',
     params: z.strictObject({ name: z.enum(['tls-rotator'], 'must be an optional service: tls-rotator') }),
     audited: { resource: 'health', subresource: 'services' },
     example: { params: { name: 'tls-rotator' } },
@@ -163,6 +166,7 @@ export const OVERVIEW_OPERATIONS = [
     summary: 'Counts the minions of each master and of each collection, including its descendants',
     permission: 'estate:read',
     scope: 'estate',
+    team: 'never',
     audited: { verb: 'get' },
     answer: z.strictObject({
       minions: zCount,
@@ -174,6 +178,7 @@ export const OVERVIEW_OPERATIONS = [
     summary: 'Counts the minions that a pillar applies to, and those for which a later scope overrides it',
     permission: 'estate:read',
     scope: 'estate',
+    team: 'never',
     answer: z.strictObject({
       reached: zCount,
       overridden: zCount,
@@ -191,6 +196,7 @@ export const OVERVIEW_OPERATIONS = [
       "Lists the changes and deletions in a minion's current scopes, newest first, each with the previous version",
     permission: 'estate:read',
     scope: 'estate',
+    team: 'never',
     params: z.strictObject({ master: zMasterId, id: zMinionId }),
     query: zPageQuery.extend({ since: zTimeInput.optional(), until: zTimeInput.optional() }),
     answer: pageSchema(zPillarVersion.extend({ pid: z.string(), previous: zPillarVersion.optional() })),

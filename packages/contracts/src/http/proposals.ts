@@ -140,6 +140,8 @@ const NOT_FOUND_EXAMPLE = { params: { id: 'mjn4k2x81f3a' }, refused: 404 };
 const SINGLE_PROPOSAL = {
   permission: 'self:read',
   scope: 'none',
+  team: 'never',
+  team: 'never',
   answer: zProposalView,
   example: NOT_FOUND_EXAMPLE,
 } as const;
@@ -150,6 +152,7 @@ export const PROPOSAL_OPERATIONS = [
       'Lists proposals, newest first. Without `estate:read` for the whole estate, you see only your own',
     permission: 'self:read',
     scope: 'none',
+    team: 'never',
     query: zPageQuery.extend({ state: z.enum(PROPOSAL_STATES).optional() }),
     answer: pageSchema(zProposalView),
     fields: { state: 'Only proposals in this state.' },

@@ -51,6 +51,17 @@ export const ROLE_PERMISSIONS: Readonly<Record<Role, readonly Permission[]>> = {
   admin: PERMISSIONS,
 };
 
+const TEAM_READ_PERMISSIONS = ['self:read', 'estate:read'] as const satisfies readonly Permission[];
+
+/** The permissions of a role in a team. Its editors manage its services, but can't send inventories. */
+export const TEAM_ROLE_PERMISSIONS: Readonly<
+  Record<Exclude<Role, 'auditor' | 'admin'>, readonly Permission[]>
+> = {
+  viewer: TEAM_READ_PERMISSIONS,
+  editor: [...TEAM_READ_PERMISSIONS, 'pillar:write', 'collection:write', 'minion:write', 'service:write'],
+  'secret-reader': [...TEAM_READ_PERMISSIONS, 'secret:reveal'],
+};
+
 export function getRolePermissions(roles: readonly Role[]): ReadonlySet<Permission> {
   return new Set(roles.flatMap((role) => ROLE_PERMISSIONS[role]));
 }

@@ -7,6 +7,7 @@ export const ROTATION_OPERATIONS = [
     summary: 'Replaces a generated value. Per-minion values are replaced in the background',
     permission: 'pillar:write',
     scope: 'target',
+    team: 'own',
     reviewable: true,
     body: z.strictObject({
       field: z.string().max(4096).optional(),

@@ -1,7 +1,8 @@
 import { z } from 'zod';
 import { int } from '../bus/codec.ts';
+import { zTeams } from '../identity/teams.ts';
 import { defineOperation } from './operation.ts';
-import { TOKEN_IDENTITY_FIELDS, zRole, zScopedRole } from './tokens.ts';
+import { TOKEN_IDENTITY_FIELDS, zRole, zScopedRole, zTeamRole } from './tokens.ts';
 
 /** `GET /changes`. With `once`, the stream sends the changes since Last-Event-ID and then closes. */
 export const zChangeStreamQuery = z.strictObject({ once: z.enum(['true', 'false']).optional() });
@@ -29,6 +30,10 @@ export const zWhoami = z.strictObject({
   /** The roles that apply to the whole estate. */
   roles: z.array(zRole),
   scoped_roles: z.array(zScopedRole),
+  /** Present if the caller has a role in a team. */
+  team_roles: z.array(zTeamRole).optional(),
+  /** The declarations of those teams, by name. */
+  teams: zTeams.optional(),
   /** The combined permissions of all roles. Those from a scoped role apply only within its scope. */
   permissions: z.array(z.string()),
   ...TOKEN_IDENTITY_FIELDS,
@@ -39,6 +44,7 @@ export const SELF_OPERATIONS = [
     summary: 'Streams changes as server-sent events',
     permission: 'estate:read',
     scope: 'target',
+    team: 'own',
     audited: { verb: 'watch' },
     query: zChangeStreamQuery,
     answers: ['text/event-stream'],
@@ -57,6 +63,7 @@ export const SELF_OPERATIONS = [
     summary: "Shows the token's user, roles and permissions",
     permission: 'self:read',
     scope: 'none',
+    team: 'public',
     audited: { resource: null },
     answer: zWhoami,
   }),
@@ -64,6 +71,7 @@ export const SELF_OPERATIONS = [
     summary: 'Shows all limits and rates',
     permission: 'self:read',
     scope: 'none',
+    team: 'public',
     audited: { resource: null },
     answer: zLimits,
   }),

@@ -77,6 +77,7 @@ export const SIGN_IN_OPERATIONS = [
     summary: 'Shows the available sign-in methods, and where to send a browser',
     permission: 'anonymous',
     scope: 'none',
+    team: 'public',
     query: zSignInQuery,
     answer: zSignInOptions,
     fields: {
@@ -90,6 +91,7 @@ export const SIGN_IN_OPERATIONS = [
     summary: 'Starts a sign-in with a code that the user enters on another device',
     permission: 'anonymous',
     scope: 'none',
+    team: 'public',
     idempotency: 'refused',
     body: z.strictObject({ code_challenge: zChallenge }),
     answer: zDeviceCode,
@@ -101,6 +103,7 @@ export const SIGN_IN_OPERATIONS = [
       "Exchanges an issuer's response for a short-lived API token. Returns 202 while a device code is pending",
     permission: 'anonymous',
     scope: 'none',
+    team: 'public',
     idempotency: 'refused',
     body: zSignIn,
     answer: z.union([zTokenCreated, zSignInPending]),
@@ -119,6 +122,7 @@ export const SIGN_IN_OPERATIONS = [
     summary: 'Signs the caller out',
     permission: 'self:read',
     scope: 'none',
+    team: 'public',
     example: { refused: 409 },
   }),
 ] as const;

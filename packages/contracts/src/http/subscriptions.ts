@@ -45,8 +45,8 @@ const zReceipt = z
   .string()
   .regex(/^[0-9]{1,20}(?:\.[0-9]{1,20}){4}$/u, 'is not a receipt from POST /events/next');
 
-const adminAccess = { permission: 'service:write', scope: 'estate' } as const;
-const subscriberAccess = { permission: 'event:receive', scope: 'none', floor: false } as const;
+const adminAccess = { permission: 'service:write', scope: 'estate', team: 'never' } as const;
+const subscriberAccess = { permission: 'event:receive', scope: 'none', team: 'never', floor: false } as const;
 const params = { id: 'shop' };
 const deadLetterOperation = {
   ...adminAccess,
@@ -77,6 +77,7 @@ export const SUBSCRIPTION_OPERATIONS = [
     summary: 'Shows a subscription and how many events are waiting in its inbox',
     permission: 'estate:read',
     scope: 'estate',
+    team: 'never',
     answer: zSubscriptionState,
     example: { params },
   }),

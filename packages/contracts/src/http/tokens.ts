@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { int } from '../bus/codec.ts';
+import { zTeamName } from '../identity/teams.ts';
 import { LIMITS } from '../limits.ts';
 import { zCollectionId, zMasterId, zPillarName, zTgtType, zUserSub } from '../names.ts';
 import { pageSchema, secretField, zPageQuery, zTime, zWarnings } from './common.ts';
@@ -52,6 +53,13 @@ export const zScopedRole = z
   );
 export type ScopedRole = z.infer<typeof zScopedRole>;
 
+/** A role for whatever a team owns. It is never part of a scope, because earlier releases ignore unknown fields there. */
+export const zTeamRole = z.strictObject({
+  role: z.enum(SCOPED_ROLES, `must be one of ${SCOPED_ROLES.join(', ')}; a team has no admins or auditors`),
+  team: zTeamName,
+});
+export type TeamRole = z.infer<typeof zTeamRole>;
+
 /** A person or job, as its issuer knows it. Compare issuer and subject, never names. */
 export const zSignInIdentity = z.strictObject({
   kind: z.enum(['person', 'ci']),
@@ -99,6 +107,10 @@ export const zTokenCreate = z
       .array(zScopedRole)
       .max(LIMITS.scopedRoles, `more than ${LIMITS.scopedRoles} scoped roles`)
       .optional(),
+    team_roles: z
+      .array(zTeamRole)
+      .max(LIMITS.scopedRoles, `more than ${LIMITS.scopedRoles} team roles`)
+      .optional(),
     inventories_of: zMasterId.optional(),
     expires_in_s: int({ min: 60, max: 10 * 366 * 86400 }).optional(),
   })
@@ -111,12 +123,16 @@ export const zTokenCreate = z
     path: ['inventories_of'],
   })
   .meta({
-    if: { anyOf: [{ required: ['scoped_roles'] }, { required: ['inventories_of'] }] },
+    if: {
+      anyOf: [{ required: ['scoped_roles'] }, { required: ['team_roles'] }, { required: ['inventories_of'] }],
+    },
     else: { required: ['roles'] },
   });
 
-function hasRole(token: { roles?: unknown[] | undefined; scoped_roles?: unknown[] | undefined }): boolean {
-  return Boolean(token.roles?.length || token.scoped_roles?.length);
+function hasRole(
+  token: Partial<Record<'roles' | 'scoped_roles' | 'team_roles', unknown[] | undefined>>,
+): boolean {
+  return Boolean(token.roles?.length || token.scoped_roles?.length || token.team_roles?.length);
 }
 
 export const zTokenView = z.strictObject({
@@ -125,6 +141,8 @@ export const zTokenView = z.strictObject({
   /** The roles that apply to the whole estate. */
   roles: z.array(zRole),
   scoped_roles: z.array(zScopedRole),
+  /** Present if the token has a role in a team. */
+  team_roles: z.array(zTeamRole).optional(),
   /** Present if the token can only send the inventories of this master's minions. */
   inventories_of: z.string().optional(),
   created_at: zTime,
@@ -174,6 +192,7 @@ export const TOKEN_OPERATIONS = [
     summary: 'Creates an API token, which is shown only once',
     permission: 'token:write',
     scope: 'estate',
+    team: 'never',
     idempotency: 'refused',
     body: zTokenCreate,
     answer: zTokenCreated,
@@ -184,6 +203,7 @@ export const TOKEN_OPERATIONS = [
       expires_in_s:
         'Seconds until the token expires. Default and maximum: `max_token_days` if set. Otherwise it never expires by default.',
       scoped_roles: 'Roles for part of the estate.',
+      team_roles: 'Roles for whatever a team in `sign_in.teams` owns.',
       inventories_of: "Instead of roles: the token can only send the inventories of this master's minions.",
     },
     example: {
@@ -200,6 +220,7 @@ export const TOKEN_OPERATIONS = [
     summary: 'Lists API tokens and sign-ins, without their secrets',
     permission: 'token:read',
     scope: 'estate',
+    team: 'never',
     floor: true,
     query: zPageQuery,
     answer: zTokenPage,
@@ -209,12 +230,14 @@ export const TOKEN_OPERATIONS = [
       'Revokes an API token immediately. An admin token can be revoked only if another valid one exists',
     permission: 'token:write',
     scope: 'estate',
+    team: 'never',
     example: { params: { id: '$token' } },
   }),
   defineOperation('POST /revocations', {
     summary: "Revokes one token from the OpenID Connect issuer, or all of a user's tokens so far",
     permission: 'token:write',
     scope: 'estate',
+    team: 'never',
     body: zRevocationCreate,
     answer: zRevocationCreated,
     status: 201,
@@ -228,6 +251,7 @@ export const TOKEN_OPERATIONS = [
     summary: 'Lists revocations',
     permission: 'token:read',
     scope: 'estate',
+    team: 'never',
     floor: true,
     query: zPageQuery,
     answer: zRevocationPage,
@@ -236,6 +260,7 @@ export const TOKEN_OPERATIONS = [
     summary: 'Deletes a revocation',
     permission: 'token:write',
     scope: 'estate',
+    team: 'never',
     example: { params: { id: '$revocation_token' } },
   }),
 ] as const;

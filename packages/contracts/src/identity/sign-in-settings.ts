@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import { zRole, zRoleScope } from '../http/tokens.ts';
 import { LIMITS } from '../limits.ts';
+import { zTeams } from './teams.ts';
 
 /** Coerces its input, because colonnade.yaml yields every scalar as a string, while SIGN_IN_FILE has JSON types. */
 function wholeNumber(min: number, max: number) {
@@ -107,6 +108,7 @@ export const DOCTOR_RULE_NAME = 'doctor';
 export const zSignInBlock = z.strictObject({
   max_token_days: wholeNumber(1, 3660).optional(),
   retire_bootstrap_token: zFlag.optional(),
+  teams: zTeams.optional(),
   people: zPeople.optional(),
   ci: z
     .array(zCiRule)

@@ -4,6 +4,7 @@ import type {
   RepositoryTrust,
   ScopedRole,
   SignInIdentity,
+  TeamRole,
 } from '@colonnade/contracts';
 import type {
   CollectionRecord,
@@ -44,6 +45,8 @@ export type ApiTokenRecord = {
   roles: readonly Role[];
   /** Roles that apply to a part of the estate. */
   scopedRoles: readonly ScopedRole[];
+  /** Roles in teams. Earlier releases don't read them, and so grant nothing for them. */
+  teamRoles?: readonly TeamRole[];
   /** The master whose inventories this token may send. It has no roles, so earlier releases refuse it. */
   inventoriesOf?: string;
   createdAtMs: number;
@@ -244,6 +247,7 @@ const TABLES = {
     sub: 'text',
     roles: 'list',
     scopedRoles: 'plain',
+    teamRoles: 'plain??',
     createdAtMs: 'time',
     expiresAtMs: 'time?',
     lastUsedAtMs: 'time?',

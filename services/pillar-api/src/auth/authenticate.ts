@@ -13,10 +13,13 @@ import {
   parseApiTokenId,
   type RequestWithoutGrant,
   type Role,
-  type ScopedRole,
+  resolveTeamRoles,
   type SignInIdentity,
+  TEAM_ROLE_PERMISSIONS,
+  type Teams,
 } from '@colonnade/contracts';
 import type { ApiTokenRecord, EstateStore } from '@colonnade/estate-store';
+import type { GrantedRoles } from '@colonnade/identity';
 import { decodeProtectedHeader, SignJWT } from 'jose';
 import type { z } from 'zod';
 import { isForceExpired, isSignIn, isTokenLive } from './api-token.ts';
@@ -45,6 +48,7 @@ export type AuthenticationDeps = {
    * settings may still register a bootstrap token.
    */
   isBootstrapRetired: boolean;
+  teams?: Teams | undefined;
 };
 
 /** The caller of a request. Its token is kept in the closure of `withGrant` for the duration of the request. */
@@ -114,7 +118,7 @@ export async function authenticate(
     );
   }
   if (oidc !== undefined && looksLikeJwt(token)) {
-    return { ...(await authenticateBearerToken(store, oidc, token, nowMs)), renew };
+    return { ...(await authenticateBearerToken(authenticator, oidc, token, nowMs)), renew };
   }
   if (looksLikeJwt(token)) {
     const reason = 'pillar-api has no OpenID Connect issuer: set OIDC_ISSUER, or use an API token';
@@ -147,7 +151,7 @@ export async function authenticateCookie(
 }
 
 async function authenticateApiToken(
-  { store, recordUse, isBootstrapRetired }: AuthenticationDeps,
+  { store, recordUse, isBootstrapRetired, teams }: AuthenticationDeps,
   token: string,
   nowMs: number,
 ): Promise<Omit<Principal, 'renew'>> {
@@ -169,7 +173,7 @@ async function authenticateApiToken(
   if (isBootstrapRetired && holder.sub === BOOTSTRAP_SUB) throw createRefusal();
   recordUse(holder, nowMs);
   const { sub, identity, madeBy } = holder;
-  const rights = computeRights(holder, store);
+  const rights = computeRights(holder, store, teams);
   return {
     sub,
     identity,
@@ -186,7 +190,7 @@ async function authenticateApiToken(
 }
 
 async function authenticateBearerToken(
-  store: AuthStore,
+  { store, teams }: AuthenticationDeps,
   oidc: OidcVerifier,
   token: string,
   nowMs: number,
@@ -201,7 +205,7 @@ async function authenticateBearerToken(
     bearer: { identity: identity.account, jti: identity.jti, issuedAtMs: identity.issuedAtMs },
     rateKey: `user:${identity.sub}`,
     workload: undefined,
-    ...computeRights(identity, store),
+    ...computeRights(identity, store, teams),
     withGrant: async () => {
       const hint = 'ask an admin to create one with POST /tokens';
       throw new ColonnadeError(
@@ -230,7 +234,7 @@ function buildWorkloadPrincipal(store: AuthStore, workload: WorkloadCredential):
     rateKey: `workload:${sub}`,
     roles: [],
     estateWideRoles: [],
-    access: { estateWide: permissions, scoped: [], checks: { count: 0 }, tree: store },
+    access: { estateWide: permissions, scoped: [], teams: [], checks: { count: 0 }, tree: store },
     withGrant: async () => {
       throw new ColonnadeError('forbidden', 'this needs an API token, not a workload identity', {
         reason: 'needs_api_token',
@@ -241,17 +245,37 @@ function buildWorkloadPrincipal(store: AuthStore, workload: WorkloadCredential):
 
 /** Computes the permissions of these roles. Don't reuse the result across requests. */
 export function computeRights(
-  heldRoles: { roles: readonly Role[]; scopedRoles: readonly ScopedRole[]; inventoriesOf?: string },
+  heldRoles: GrantedRoles & { inventoriesOf?: string | undefined },
   tree: CallerAccess['tree'],
+  declaredTeams: Teams = {},
 ): Pick<Principal, 'roles' | 'estateWideRoles' | 'permissions' | 'access'> {
   const { roles, scopedRoles: scoped, inventoriesOf } = heldRoles;
-  const rolePermissions = getRolePermissions([...roles, ...scoped.map(({ role }) => role)]);
+  const teams = resolveTeamRoles(declaredTeams, heldRoles.teamRoles);
+  const rolePermissions = new Set([
+    ...getRolePermissions([...roles, ...scoped.map(({ role }) => role)]),
+    ...teams.flatMap(({ role }) => TEAM_ROLE_PERMISSIONS[role]),
+  ]);
   return {
     estateWideRoles: roles,
-    roles: [...new Set([...roles, ...scoped.map(({ role }) => role)])],
+    roles: [...new Set([...roles, ...[...scoped, ...teams].map(({ role }) => role)])],
     permissions: inventoriesOf === undefined ? rolePermissions : new Set(['inventory:send']),
-    access: { estateWide: getRolePermissions(roles), scoped, inventoriesOf, checks: { count: 0 }, tree },
+    access: {
+      estateWide: getRolePermissions(roles),
+      scoped,
+      teams,
+      inventoriesOf,
+      checks: { count: 0 },
+      tree,
+    },
   };
+}
+
+/** Returns the caller as an operation with `team: 'never'` sees them. */
+export function dropTeamRoles(principal: Principal): Principal {
+  const { estateWideRoles: roles, access } = principal;
+  if (access.teams.length === 0) return principal;
+  const rights = computeRights({ roles, scopedRoles: access.scoped }, access.tree);
+  return { ...principal, ...rights, renew: async () => dropTeamRoles(await principal.renew()) };
 }
 
 function matchesHash(record: ApiTokenRecord | undefined, token: string): boolean {

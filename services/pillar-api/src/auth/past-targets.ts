@@ -1,5 +1,5 @@
 // A deleted collection's ID can be reused anywhere in the tree, so today's tree can't say who may read its history.
-import { LIMITS, type ScopeTarget } from '@colonnade/contracts';
+import { LIMITS, type TargetPlace } from '@colonnade/contracts';
 import type {
   ApiTokenRecord,
   CollectionRecord,
@@ -7,7 +7,7 @@ import type {
   RecordState,
   VersionMetadata,
 } from '@colonnade/estate-store';
-import type { CallerAccess, TargetWithAncestry } from './rights.ts';
+import type { CallerAccess } from './rights.ts';
 
 type Store = Pick<EstateStore, 'readStates' | 'listVersions' | 'getToken'>;
 type Caller = { access: Pick<CallerAccess, 'scoped'>; tokenId?: string | undefined };
@@ -25,7 +25,7 @@ export function createPastTargetLocator(store: Store, { access, tokenId }: Calle
   const statesById = new Map<string, readonly CollectionState[]>();
   const departuresByPid = new Map<string, readonly number[]>();
   let credential: Promise<ApiTokenRecord | undefined> | undefined;
-  const needsBranch = ({ tgtType }: ScopeTarget) =>
+  const needsBranch = ({ tgtType }: TargetPlace) =>
     tgtType === 'collection' && access.scoped.some(({ collections }) => collections !== undefined);
 
   async function readLastState(id: string, tick: number): Promise<CollectionState | undefined> {
@@ -34,7 +34,7 @@ export function createPastTargetLocator(store: Store, { access, tokenId }: Calle
     return findLastState(states, tick);
   }
 
-  async function locateAt(target: ScopeTarget, tick: number): Promise<TargetWithAncestry> {
+  async function locateAt(target: TargetPlace, tick: number): Promise<TargetPlace> {
     if (!needsBranch(target)) return target;
     const branch: string[] = [];
     let id: string | undefined = target.tgtId;
@@ -60,7 +60,7 @@ export function createPastTargetLocator(store: Store, { access, tokenId }: Calle
     return successor?.record.parentId === record.parentId;
   }
 
-  async function locateVersion(version: VersionMetadata): Promise<TargetWithAncestry> {
+  async function locateVersion(version: VersionMetadata): Promise<TargetPlace> {
     const { pid, tgtId, tick, op } = version;
     if (!needsBranch(version) || op === 'delete' || (await readLastState(tgtId, tick)))
       return await locateAt(version, tick);

@@ -45,7 +45,12 @@ export async function resolvePerson(
 ): Promise<Person> {
   const { sub, tokenId, bearer, estateWideRoles, access } = principal;
   if (tokenId === undefined) {
-    const held = { roles: [...estateWideRoles], scopedRoles: [...access.scoped] };
+    const teamRoles = access.teams.map(({ role, team }) => ({ role, team }));
+    const held = {
+      roles: [...estateWideRoles],
+      scopedRoles: [...access.scoped],
+      ...(teamRoles.length > 0 && { teamRoles }),
+    };
     return { tokens: [{ id: '', sub, tick: 0 }], held, ...bearer };
   }
   const token = await store.getToken(tokenId);
@@ -55,13 +60,13 @@ export async function resolvePerson(
 }
 
 export function getTokenHolder(token: ApiTokenRecord): Person {
-  const { id, sub, tick, identity, madeBy, makers = '[]', roles, scopedRoles } = token;
+  const { id, sub, tick, identity, madeBy, makers = '[]', roles, scopedRoles, teamRoles } = token;
   if (identity === undefined) return { tokens: [{ id, sub, tick }, ...JSON.parse(makers)], identity: madeBy };
   return {
     tokens: [{ id, sub, tick: 0 }],
     identity,
     issuedAtMs: token.createdAtMs,
-    held: { roles: [...roles], scopedRoles: [...scopedRoles] },
+    held: { roles: [...roles], scopedRoles: [...scopedRoles], ...(teamRoles && { teamRoles }) },
   };
 }
 

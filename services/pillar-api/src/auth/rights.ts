@@ -1,12 +1,15 @@
 import {
+  type BranchLookup,
   ColonnadeError,
-  getRolePermissions,
-  isInScope,
+  createBranchLookup,
   isSaltControlName,
+  listScopedRolesWith,
+  listTeamGrantsWith,
+  may,
   type Permission,
+  type Place,
+  type Rights,
   ROLE_PERMISSIONS,
-  type ScopedRole,
-  type ScopeTarget,
 } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 
@@ -39,18 +42,10 @@ export function requirePermission(
 }
 
 /**
- * Scoped roles. Access is denied by default: a target is in a scope only if it matches all of the scope's fields.
- * Resources without a target (masters, tokens, a minion's merged pillar) are never in a scope.
- */
-
-/**
  * A request's permissions, and a count of the checks that its handler has made. See `assertScopeChecked` in
  * http/route.ts.
  */
-export type CallerAccess = {
-  /** The permissions that apply to the whole estate. */
-  estateWide: ReadonlySet<Permission>;
-  scoped: readonly ScopedRole[];
+export type CallerAccess = Rights & {
   /** Set if the caller can only send the inventories of this master's minions. */
   inventoriesOf?: string | undefined;
   /** The number of scope checks made during this request. */
@@ -60,9 +55,6 @@ export type CallerAccess = {
 
 type Tree = Pick<EstateStore, 'getBranch' | 'listCollections'>;
 
-/** For a target from the past, `branch` replaces its position in today's tree. See `createPastTargetLocator`. */
-export type TargetWithAncestry = ScopeTarget & { branch?: readonly string[] };
-
 /**
  * Checks that the caller has a permission on a target. Every route with `scope: 'target'` calls this for the record
  * that it shows or changes. Lists use `createPermissionFilter` instead, which filters out what the caller may not see.
@@ -71,20 +63,14 @@ export type TargetWithAncestry = ScopeTarget & { branch?: readonly string[] };
 export async function requirePermissionOn(
   { access }: { access: CallerAccess },
   permission: Permission,
-  target: TargetWithAncestry,
-  hint = access.scoped.length === 0
+  place: Place,
+  hint = access.scoped.length + access.teams.length === 0
     ? undefined
     : "the caller's roles are for other targets, collections or names",
 ): Promise<void> {
   access.checks.count += 1;
   if (access.estateWide.has(permission)) return;
-  const roles = listScopedRolesWith(access, permission);
-  if (roles.length > 0) {
-    const branch =
-      target.branch ??
-      listBranchIds(target, needsBranch(roles, target) ? await access.tree.getBranch(target.tgtId) : []);
-    if (roles.some((role) => isInScope(role, permission, target, branch))) return;
-  }
+  if (may(access, permission, place, await readBranches(access, permission, place))) return;
   const message = `this needs the permission ${permission} here (roles: ${formatRolesWith(permission)})`;
   throw new ColonnadeError('forbidden', hint === undefined ? message : `${message}; ${hint}`, {
     reason: 'needs_right',
@@ -146,47 +132,40 @@ export function hasPermissionEverywhere(
 export async function createPermissionFilter(
   { access }: { access: CallerAccess },
   permission: Permission,
-): Promise<(target: TargetWithAncestry) => boolean> {
+): Promise<(place: Place) => boolean> {
   access.checks.count += 1;
   if (access.estateWide.has(permission)) return () => true;
-  const roles = listScopedRolesWith(access, permission);
-  if (roles.length === 0) return () => false;
-  const getBranch = roles.some(({ collections }) => collections !== undefined)
-    ? await readTree(access.tree)
-    : () => [];
-  return (target) => {
-    const branch = target.tgtType === 'collection' ? (target.branch ?? getBranch(target.tgtId)) : [];
-    return roles.some((role) => isInScope(role, permission, target, branch));
-  };
+  const collections = dependsOnTree(access, permission) ? await access.tree.listCollections() : [];
+  const getBranch = createBranchLookup(new Map(collections.map(({ id, parentId }) => [id, parentId])));
+  return (place) => may(access, permission, place, getBranch);
 }
 
-function listScopedRolesWith({ scoped }: CallerAccess, permission: Permission): readonly ScopedRole[] {
-  return scoped.filter(({ role }) => getRolePermissions([role]).has(permission));
+function dependsOnTree(access: CallerAccess, permission: Permission): boolean {
+  return (
+    listTeamGrantsWith(access, permission).length > 0 ||
+    listScopedRolesWith(access, permission).some(({ collections }) => collections !== undefined)
+  );
 }
 
-function needsBranch(roles: readonly ScopedRole[], { tgtType }: ScopeTarget): boolean {
-  return tgtType === 'collection' && roles.some(({ collections }) => collections !== undefined);
-}
-
-/** Returns the collection IDs to match against a scope. A scope can name a collection that does not exist yet. */
-function listBranchIds(
-  { tgtType, tgtId }: ScopeTarget,
-  branch: readonly { id: string }[],
-): readonly string[] {
-  if (tgtType !== 'collection') return [];
-  return branch.length === 0 ? [tgtId] : branch.map(({ id }) => id);
-}
-
-async function readTree(store: Tree): Promise<(id: string) => readonly string[]> {
-  const parents = new Map((await store.listCollections()).map(({ id, parentId }) => [id, parentId]));
-  return (id) => {
-    const branch: string[] = [];
-    for (let currentId: string | undefined = id; currentId !== undefined && branch.length <= parents.size; ) {
-      branch.push(currentId);
-      currentId = parents.get(currentId);
+/** Reads only the branches that `may` needs for one place, because the whole tree can be large. */
+async function readBranches(
+  access: CallerAccess,
+  permission: Permission,
+  place: Place,
+): Promise<BranchLookup> {
+  const parents = new Map<string, string | undefined>();
+  if (!('service' in place) && dependsOnTree(access, permission)) {
+    const ids = [...(place.targets?.collections ?? [])];
+    if (place.tgtType === 'collection' && place.branch === undefined) ids.push(place.tgtId);
+    if (place.tgtType === 'collection' && permission === 'estate:read')
+      ids.push(...access.teams.flatMap(({ collections, uses }) => [...collections, ...uses]));
+    for (const id of ids) {
+      if (parents.has(id)) continue;
+      for (const { id: branchId, parentId } of await access.tree.getBranch(id))
+        parents.set(branchId, parentId);
     }
-    return branch;
-  };
+  }
+  return createBranchLookup(parents);
 }
 
 /**

@@ -61,6 +61,7 @@ export async function serveHttp(
       workloads: createWorkloadAuthenticator(store, keys),
       recordUse: createTokenUseRecorder(store),
       isBootstrapRetired: isRetired,
+      teams: base.signInSetup.signInSettings?.teams,
     },
     publicUrl,
     rates,

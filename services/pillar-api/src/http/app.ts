@@ -8,7 +8,9 @@ import {
   type ErrorCode,
   HOST_KEY_PATTERN,
   LIMITS,
+  listTeamGrantsWith,
   type OperationPermissionScope,
+  type OperationTeamAccess,
   type Permission,
   PROPOSAL_ANNOTATION,
   startCall,
@@ -22,6 +24,7 @@ import {
   type AuthenticationDeps,
   authenticate,
   authenticateCookie,
+  dropTeamRoles,
   type Principal,
 } from '../auth/authenticate.ts';
 import { readConsoleCookie } from '../auth/console-cookie.ts';
@@ -69,6 +72,8 @@ declare module 'fastify' {
     permission?: Permission | 'anonymous';
     /** If no scope is set, the caller needs the permission for the whole estate. */
     scope?: OperationPermissionScope;
+    /** If this is not set, team roles don't count. */
+    team?: OperationTeamAccess;
     /** The media types accepted for a streamed body. */
     accepts?: readonly string[] | undefined;
     rates?: RateLimiter | undefined;
@@ -250,7 +255,7 @@ function authenticateRequest(
  * Denies by default: a route without a permission is closed. Only authenticated callers learn that a path is unknown.
  */
 function authorize(request: FastifyRequest): void {
-  const { permission, scope = 'estate' } = request.routeOptions.config;
+  const { permission, scope = 'estate', team = 'never' } = request.routeOptions.config;
   if (permission === 'anonymous') return;
   if (request.denial !== undefined) throw request.denial;
   if (request.principal === undefined) throw new ColonnadeError('unauthorized', 'no API token');
@@ -264,15 +269,20 @@ function authorize(request: FastifyRequest): void {
     );
   if (request.is404) return;
   if (permission === undefined) throw new ColonnadeError('forbidden', 'nobody may use this route');
+  const isTeamPermission = listTeamGrantsWith(request.principal.access, permission).length > 0;
+  if (isTeamPermission && team !== 'never') return;
+  if (team === 'never') request.principal = dropTeamRoles(request.principal);
   const { permissions, access } = request.principal;
   const grantedPermissions = scope === 'estate' ? access.estateWide : permissions;
   if (access.inventoriesOf !== undefined && !grantedPermissions.has(permission))
     throw createInventoryOnlyError(access.inventoriesOf);
-  const isScoped = permissions.has(permission);
+  const hint = isTeamPermission
+    ? 'a role in a team does not allow this, so ask an admin'
+    : 'the caller has it only within a scope, not for the whole estate';
   requirePermission(
     grantedPermissions,
     permission,
-    isScoped ? 'the caller has it only within a scope, not for the whole estate' : undefined,
+    isTeamPermission || permissions.has(permission) ? hint : undefined,
   );
 }
 
@@ -280,11 +290,11 @@ function registerRoute(
   app: FastifyInstance,
   { operation, audit, rates, sizeHint, onRefused, run }: Route,
 ): void {
-  const { method, path: url, permission, scope, accepts } = operation;
+  const { method, path: url, permission, scope, team, accepts } = operation;
   app.route({
     method,
     url,
-    config: { permission, scope, audit, accepts, rates, sizeHint, onRefused },
+    config: { permission, scope, team, audit, accepts, rates, sizeHint, onRefused },
     handler: async (request, reply) => {
       const { principal, call } = requireCaller(request);
       rejectIfEmptyId(request);

@@ -27,6 +27,10 @@ export function selfRoutes({ changes, config }: RouteDeps): readonly Route[] {
         token_id: tokenId ?? null,
         roles: [...estateWideRoles],
         scoped_roles: [...access.scoped],
+        ...(access.teams.length > 0 && {
+          team_roles: access.teams.map(({ role, team }) => ({ role, team })),
+          teams: Object.fromEntries(access.teams.map(({ role: _, team, ...owned }) => [team, owned])),
+        }),
         permissions: [...permissions].sort(),
         identity: principal.identity,
         made_by: principal.madeBy,

@@ -57,6 +57,7 @@ export function tokenRoutes({ estate, kms, signInSettings }: RouteDeps): readonl
         sub: body.sub,
         roles: body.roles ?? [],
         scopedRoles: body.scoped_roles ?? [],
+        ...(body.team_roles?.length && { teamRoles: body.team_roles }),
         ...(inventoriesOf && { inventoriesOf }),
         createdAtMs: nowMs,
         expiresAtMs: lifetimeS === undefined ? undefined : nowMs + lifetimeS * 1000,

@@ -122,6 +122,7 @@ export function toTokenView(token: Omit<ApiTokenRecord, 'tick'>): z.output<typeo
     sub: token.sub,
     roles: [...token.roles],
     scoped_roles: [...token.scopedRoles],
+    team_roles: token.teamRoles && [...token.teamRoles],
     inventories_of: token.inventoriesOf,
     created_at: toIsoTime(token.createdAtMs),
     expires_at: toOptionalIsoTime(token.expiresAtMs),
