@@ -1,4 +1,4 @@
-import { ColonnadeError, missingRecordErrorOptions, type ScopeTarget } from '@colonnade/contracts';
+import { ColonnadeError, missingRecordErrorOptions, type Place } from '@colonnade/contracts';
 import type { Value } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
 import { createPermissionFilter, requirePermissionOn } from '../auth/rights.ts';
@@ -15,9 +15,9 @@ type RecordKind<P, R extends { tick: number }, V extends { etag: string }> = {
   find: (params: P) => Promise<R | undefined>;
   view: (record: R, incarnation: string) => V;
   /**
-   * The target that scoped roles are checked against. If omitted, the caller needs the permission for the whole estate.
+   * What narrow roles are checked against. If omitted, the caller needs the permission for the whole estate.
    */
-  target?: (record: R) => ScopeTarget;
+  target?: (record: R) => Place;
   /**
    * Checks any extra permissions that a change needs.
    * @throws ColonnadeError `forbidden`

@@ -5,7 +5,7 @@ import {
   encodeTree,
   type InventoryFacts,
   LIMITS,
-  type ScopeTarget,
+  minionTarget,
   toIsoTime,
   UNCHANGED_INVENTORY_ANNOTATION,
   type zInventory,
@@ -38,7 +38,7 @@ export function inventoryRoutes({ estate, telemetry }: RouteDeps): readonly Rout
     noun: 'inventory',
     find: ({ master, id }: { master: string; id: string }) => estate.store.getInventory(master, id),
     view: toInventoryView,
-    target: ({ id }) => toScopeTarget(id),
+    target: ({ id, master }) => minionTarget(id, master),
     large: { getCursor: ({ master, id }) => `${master}/${id}`, getSizedValue: ({ facts }) => facts },
   });
   const notifyHooks = createFailurePublisher(estate, telemetry);
@@ -168,10 +168,6 @@ function isForMaster(master: string | undefined, body: string): boolean {
 /** Reduces the error to one line that fits in an environment variable. The line may name a field of the inventory. */
 function formatReason({ message }: ColonnadeError): string {
   return clipText(message.toWellFormed().replaceAll(/\p{Cc}+/gu, ' '), MAX_REASON_CHARS);
-}
-
-function toScopeTarget(id: string): ScopeTarget {
-  return { tgtType: 'minion', tgtId: id };
 }
 
 function toInventoryView(record: InventoryRecord, incarnation: string): z.output<typeof zInventoryView> {

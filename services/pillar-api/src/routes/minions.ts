@@ -1,4 +1,4 @@
-import { ColonnadeError } from '@colonnade/contracts';
+import { ColonnadeError, minionTarget } from '@colonnade/contracts';
 import {
   type Clock,
   getExplicitCollections,
@@ -45,7 +45,7 @@ export function minionRoutes(deps: RouteDeps): readonly Route[] {
         ...toMinionView(minion, incarnation),
         ...(access.estateWide.has('estate:read') ? minion.status : redactErrorCause(minion.status)),
       }),
-      target: ({ id }) => ({ tgtType: 'minion', tgtId: id }),
+      target: ({ id, master }) => minionTarget(id, master),
     });
   const createPageReader =
     (filter: MinionFilter, query: StatusQuery) => (page: ReturnType<typeof parsePageOptions>) =>
@@ -57,7 +57,7 @@ export function minionRoutes(deps: RouteDeps): readonly Route[] {
         const { master, id } = params;
         await requireMaster(estate, master);
         const before = await estate.store.getMinion(master, id);
-        await requirePermissionOn(principal, permission, { tgtType: 'minion', tgtId: id });
+        await requirePermissionOn(principal, permission, minionTarget(id, master));
         const explicitCollections = before === undefined ? [] : getExplicitCollections(before);
         checkPutPreconditions(
           'minion',
@@ -148,7 +148,7 @@ export function createMinionHandlers(estate: Estate) {
     noun: 'minion',
     find: ({ master, id }: { master: string; id: string }) => estate.store.getMinion(master, id),
     view: toMinionView,
-    target: ({ id }) => ({ tgtType: 'minion', tgtId: id }),
+    target: ({ id, master }) => minionTarget(id, master),
   });
 }
 

@@ -1,4 +1,4 @@
-import type { ScopeTarget } from '@colonnade/contracts';
+import { minionTarget, type TargetPlace } from '@colonnade/contracts';
 import type { ChangeKey, Clock, EstateStore } from '@colonnade/estate-store';
 import { parseEnvTarget } from '@colonnade/merge';
 import { readClockAndChangedKeys } from '../read-snapshot.ts';
@@ -71,15 +71,18 @@ export function createChangeFeed(store: Pick<EstateStore, 'snapshot'>): ChangeFe
  * Returns the subject of a change key, which determines who may see it. `tree` means that collections were created,
  * moved or renamed; it names none of them, so every client gets it. `estate` is only for readers of the whole estate.
  */
-export function getChangeKeySubject(key: ChangeKey): ScopeTarget | 'tree' | 'estate' {
+export function getChangeKeySubject(key: ChangeKey): TargetPlace | 'tree' | 'estate' {
   if (key === 'collections') return 'tree';
   const [kind, rest] = splitOnce(key, ':');
-  if (kind === 'minion') return { tgtType: 'minion', tgtId: splitOnce(rest, '/')[1] };
+  if (kind === 'minion') {
+    const [master, id] = splitOnce(rest, '/');
+    return minionTarget(id, master);
+  }
   if (kind === 'task') return { tgtType: 'task', tgtId: rest };
   if (kind !== 'scope') return 'estate';
   const target = parseEnvTarget(rest);
   if (target === undefined || target.tgtType === 'task_tpl') return 'estate';
-  return { tgtType: target.tgtType, tgtId: target.tgtId };
+  return target;
 }
 
 function splitOnce(text: string, separator: string): [string, string] {

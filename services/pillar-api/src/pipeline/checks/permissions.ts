@@ -1,6 +1,6 @@
 // The permissions that each change needs, whether it is a direct write, a proposal, an import or an apply. A route
 // checks earlier only to guard what it reads or decrypts.
-import { ColonnadeError, type Permission } from '@colonnade/contracts';
+import { ColonnadeError, minionTarget, type Permission } from '@colonnade/contracts';
 import { getExplicitCollections, isEndState, type MinionRecord } from '@colonnade/estate-store';
 import type { Principal } from '../../auth/authenticate.ts';
 import {
@@ -66,10 +66,10 @@ export async function authorizeRecordChange(
       return await authorizeCollection(principal, record);
     case 'minion':
       await authorizeMemberships(principal, record);
-      return await requirePermissionOn(principal, 'minion:write', { tgtType: 'minion', tgtId });
+      return await requirePermissionOn(principal, 'minion:write', minionTarget(tgtId, master));
     case 'inventory':
       if (record.after !== undefined) return await requireInventorySender(principal, master, tgtId);
-      return await requirePermissionOn(principal, 'minion:write', { tgtType: 'minion', tgtId });
+      return await requirePermissionOn(principal, 'minion:write', minionTarget(tgtId, master));
     case 'task':
       return await requirePermissionOn(principal, 'pillar:write', { tgtType: 'task', tgtId });
     case 'template':
@@ -173,7 +173,7 @@ export async function canForceBreakingChange(
 ): Promise<boolean> {
   const canWrite = await createPermissionFilter(principal, 'pillar:write');
   const writtenPillars = pillars.flatMap(({ before, after }) => [before ?? [], after ?? []].flat());
-  return writtenPillars.every(({ tgtType, tgtId }) => canWrite({ tgtType, tgtId }));
+  return writtenPillars.every(({ tgtType, tgtId, pillarenv }) => canWrite({ tgtType, tgtId, pillarenv }));
 }
 
 /** Replaces the advice to use `--force` with the right that it needs. */
