@@ -9,7 +9,8 @@ import {
 import type { ScopedRole, TeamRole } from '../http/tokens.ts';
 import { parseEnv, rootTarget } from '../pillars/pillarenv.ts';
 import type { TaskTargets } from '../pillars/records.ts';
-import { findTeam, ownsMinion, ownsService, TEAM_ENV_PREFIX, type Team, type Teams } from './teams.ts';
+import { findTeam, ownsMinion, ownsService, TEAM_ENV_PREFIX } from './team-ownership.ts';
+import type { Team, Teams } from './teams.ts';
 
 /** A team role, with what its team owns at the moment. */
 export type TeamGrant = TeamRole & Team;

@@ -1,0 +1,27 @@
+// What a team owns. This file also runs in the browser, so it imports no schemas.
+import type { Team, Teams } from './teams.ts';
+
+/** Marks an entry of `uses` as a plain environment. A collection's ID never contains a colon. */
+export const TEAM_ENV_PREFIX = 'env:';
+
+export function findTeam(teams: Teams, name: string): Team | undefined {
+  return Object.hasOwn(teams, name) ? teams[name] : undefined;
+}
+
+/** A pattern has at most one `*`, which matches any text, even none. */
+export function matchesTeamPattern(pattern: string, name: string): boolean {
+  const [prefix = '', suffix] = pattern.split('*');
+  if (suffix === undefined) return name === prefix;
+  return name.length >= prefix.length + suffix.length && name.startsWith(prefix) && name.endsWith(suffix);
+}
+
+export function ownsMinion({ minions }: Team, master: string, id: string): boolean {
+  return minions.some((pattern) => {
+    const [masterPattern = '', minionPattern = ''] = pattern.split('/');
+    return matchesTeamPattern(masterPattern, master) && matchesTeamPattern(minionPattern, id);
+  });
+}
+
+export function ownsService({ services }: Team, id: string): boolean {
+  return services.some((pattern) => matchesTeamPattern(pattern, id));
+}
