@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { tempDir } from '../temp.ts';
@@ -57,4 +58,30 @@ export async function startTeamsWorld(
     },
     [Symbol.asyncDispose]: () => resources.disposeAsync(),
   };
+}
+
+/** The lookup secrets that `moveSecrets` stores, by pillar name. */
+export const MOVED_SECRETS = {
+  'colonnade_secret/db/password': 'moved-db-password',
+  'colonnade_secret/web/api_key': 'moved-web-key',
+};
+
+/** Stores what `salt-run colonnade.move_secrets` would: `MOVED_SECRETS` in `m1.secrets`, which all minions of m1 join. */
+export async function moveSecrets({ admin }: Pick<TeamsWorld, 'admin'>): Promise<void> {
+  const id = 'm1.secrets';
+  const pillar = { kind: 'pillar', tgt_type: 'collection', collection_id: id, hidden: true };
+  const records = [
+    { kind: 'collection', id, name: 'Secrets of m1', rule: { field: 'master', op: 'eq', value: 'm1' } },
+    ...Object.entries(MOVED_SECRETS).map(([name, value]) => ({
+      ...pillar,
+      name,
+      outline: { '!secret': value },
+    })),
+  ];
+  const response = await fetch(`${admin.url}/import`, {
+    method: 'POST',
+    headers: { authorization: `Bearer ${admin.token}`, 'content-type': 'application/x-ndjson' },
+    body: records.map((record) => `${JSON.stringify(record)}\n`).join(''),
+  });
+  assert.equal(response.status, 200, await response.text());
 }

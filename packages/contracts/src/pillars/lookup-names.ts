@@ -4,6 +4,9 @@
 /** The secret NAME is the hidden pillar whose name is this prefix followed by NAME. */
 export const LOOKUP_PILLAR_PREFIX = 'colonnade_secret/';
 
+/** `move_secrets` stores a master's secrets in the collection whose ID is the master's followed by this. */
+export const LOOKUP_COLLECTION_SUFFIX = '.secrets';
+
 /** Returns the name by which a tree would look a pillar up, provided that the pillar is hidden. */
 export function getLookupName(pillarName: string): string | undefined {
   if (!pillarName.startsWith(LOOKUP_PILLAR_PREFIX)) return undefined;

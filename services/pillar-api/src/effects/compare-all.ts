@@ -26,6 +26,7 @@ import type { ReferenceGraph } from './reference-graph.ts';
 import { createBatchSchemaValidator } from './schema-violations.ts';
 import { createScopeLoader, type ScopeLoader } from './scope-loader.ts';
 import { createEffectsTally, type EffectsTally, MAX_LISTED_MINIONS } from './tally.ts';
+import { createEffectsViewer } from './viewer.ts';
 
 /** MongoDB keeps a view's snapshot for one minute. */
 const COMPARE_TIMEOUT_MS = 60_000;
@@ -78,7 +79,8 @@ export async function compareAll(
   const pause = createPause(options.signal);
   const validator = createBatchSchemaValidator(options.schemas, tally, pause);
   const watcher = options.watch?.(change);
-  const plan = planComparison({ view, change, graphs, options, schemaChange, watcher });
+  const viewer = options.viewer && (await createEffectsViewer(view, options.viewer, change, graphs));
+  const plan = planComparison({ view, change, graphs, options, schemaChange, watcher, viewer });
   if (plan === undefined) return tally.result();
 
   const loader = createScopeLoader(plan);
@@ -120,9 +122,15 @@ function createComparers(plan: ComparisonPlan, { sides, loaded }: ScopeLoader): 
 }
 
 /** Finds new cycles and exceeded limits in the changed shared scopes, even if no minion has them. */
-async function findRunaways({ changedShared, comparer, pause }: ComparisonRun): Promise<PillarComparison[]> {
+async function findRunaways({
+  changedShared,
+  comparer,
+  viewer,
+  pause,
+}: ComparisonRun): Promise<PillarComparison[]> {
   const runaways: PillarComparison[] = [];
   for (const scope of changedShared) {
+    if (viewer?.canReadSharedScope(scope) === false) continue;
     const env = parseEnv(scope);
     if (env.kind === 'collection') runaways.push(...comparer.findRunaways([env.collectionId]));
     else runaways.push(...comparer.findRunaways([], scope === BASE_ENV ? undefined : scope));
@@ -141,16 +149,19 @@ async function compareExistingMinions(run: ComparisonRun, hasRunaway: boolean): 
   const searchedScopes = options.within ?? (againstEmpty ? [BASE_ENV] : changed);
   const reach = findAffectedCollections(change, searchedScopes);
   const coverage =
-    !minionScopes && options.onCoverage ? createCollectionCoverageTracker(view, change, reach) : undefined;
+    !minionScopes && options.onCoverage
+      ? createCollectionCoverageTracker(view, change, reach, run.viewer?.canReadCollection)
+      : undefined;
   const pages = minionScopes
     ? streamDirectlyAffectedMinions(view, change, minionScopes)
     : streamAffectedMinions(view, change, searchedScopes, reach);
   const minionRun: MinionRun = { ...run, compareMemberships, warningFinder, coverage };
 
   for await (const page of pages) {
-    await loader.loadShared(listCollections(page));
+    const visible = withholdUnreadable(run, page);
+    await loader.loadShared(listCollections(visible));
     for (const { minion } of page) coverage?.addMinion(minion);
-    const reached = listReachedMinions(minionRun, page);
+    const reached = listReachedMinions(minionRun, visible);
     const ownScopes = await loader.read(reached.map(({ scope }) => scope));
     const keysNeedingGrains = comparer.needsGrains ? reached.map(({ key }) => key) : [];
     const grains = await readGrainsBeforeAfter(view, keysNeedingGrains, change);
@@ -167,6 +178,20 @@ async function compareExistingMinions(run: ComparisonRun, hasRunaway: boolean): 
   const isNamed = !change.movesScopes && changedShared.length === 0 && tally.affected() <= MAX_NAMED_MINIONS;
   if (coverage !== undefined && !isNamed) options.onCoverage?.(await coverage.result());
   options.onWarnings?.(warningFinder?.result() ?? []);
+}
+
+/** Counts the reached minions that the viewer may not see, and returns those that it may. */
+function withholdUnreadable(
+  { viewer, changed, tally }: ComparisonRun,
+  page: readonly ComparedMinion[],
+): readonly ComparedMinion[] {
+  if (viewer === undefined) return page;
+  const { visible = [], hidden = [] } = Object.groupBy(page, (member) =>
+    viewer.canSee(member) ? 'visible' : 'hidden',
+  );
+  for (const member of hidden)
+    if (viewer.isReached(member, changed)) tally.addWithheld(viewer.listUnreadable(member));
+  return visible;
 }
 
 /** Returns the minions whose pillars or memberships may change. */
@@ -204,10 +229,11 @@ function compareMinion(
   ownScope: BeforeAfter<ScopePillars> | undefined,
   grains: BeforeAfter<ValueObject> | undefined,
 ): void {
-  const { options, comparer, watcher, tally, validator, coverage, warningFinder } = run;
+  const { options, comparer, watcher, viewer, tally, validator, coverage, warningFinder } = run;
   const { minion } = member;
   const hidesMemberships = isCompatibleWith(options.compatibility, '0.4');
-  const outcomes = comparer.compare(groups, ownScope, grains);
+  const allOutcomes = comparer.compare(groups, ownScope, grains);
+  const outcomes = viewer?.filterOutcomes(allOutcomes) ?? allOutcomes;
   if (hidesMemberships) watcher?.addUnlisted?.(key, joined);
   // These rows bypass `notifyWatcher`, so that they change neither what an approval covers nor its limits.
   tally.add(

@@ -3,6 +3,7 @@ import { type EstateDiff, filterSharedScopes } from './estate-diff.ts';
 import type { EffectsOptions, EffectsWatcher, ProblemSearchOptions } from './options.ts';
 import type { SchemaChange } from './read-schemas.ts';
 import { findReachableNames, GRAINS_TARGET, type ReferenceGraph } from './reference-graph.ts';
+import type { EffectsViewer } from './viewer.ts';
 
 export type ComparisonRequest = {
   view: EstateView;
@@ -11,6 +12,7 @@ export type ComparisonRequest = {
   options: EffectsOptions & ProblemSearchOptions;
   schemaChange: SchemaChange;
   watcher: EffectsWatcher | undefined;
+  viewer: EffectsViewer | undefined;
 };
 
 export type ComparisonPlan = ComparisonRequest & {

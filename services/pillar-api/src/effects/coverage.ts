@@ -18,11 +18,15 @@ type Counts = ReadonlyMap<Group, number>;
 
 const MAX_LISTED_COLLECTIONS = 3;
 
-/** Counts minions by their memberships after a change. It must see those in `reach`, and those that the change writes. */
+/**
+ * Counts minions by their memberships after a change. It must see those in `reach`, and those that the change writes.
+ * @param canRead limits the result to a team's collections. It then never says that the minions are the whole estate
+ */
 export function createCollectionCoverageTracker(
   view: Pick<BatchLookups, 'pickMinionKeys'>,
   change: EstateDiff,
   reach: AffectedCollections,
+  canRead?: (collectionId: string) => boolean,
 ) {
   const { tree, withDescendants } = change.fleets[1];
   const writtenMinions = change.minions[1];
@@ -62,9 +66,10 @@ export function createCollectionCoverageTracker(
       const groupSizes = new Map([...groups.values()].map((group) => [group, group.size]));
       const total = sumCounts(groupSizes);
       const sizes = countByCollection(groupSizes);
-      const isEstate = await isAllSeen(undefined, total);
+      const isEstate = canRead === undefined && (await isAllSeen(undefined, total));
       for (const [id, size] of sizes)
-        if (!isEstate && size > 1 && !(await isAllSeen(id, size))) sizes.delete(id);
+        if (canRead?.(id) === false || (!isEstate && size > 1 && !(await isAllSeen(id, size))))
+          sizes.delete(id);
       const byId = new Map([...rows].map(([row, counts]) => [getEffectRowKey(row), counts]));
       return (row) => {
         const counts = byId.get(getEffectRowKey(row));

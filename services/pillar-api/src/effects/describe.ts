@@ -32,7 +32,7 @@ export type VisiblePillarNames = readonly string[] | undefined;
 
 const isVisible = (path: string, visibleNames: readonly string[]) =>
   visibleNames.some((name) => path === name || path.startsWith(`${name}:`));
-const FULL_ACCESS_HINT = 'For details, ask someone who can read the whole estate';
+export const FULL_ACCESS_HINT = 'For details, ask someone who can read the whole estate';
 
 /** Describes the first few schema violations on one line. */
 export function describeSchemaViolations(

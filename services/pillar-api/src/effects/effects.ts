@@ -129,7 +129,7 @@ export async function findAllSchemaViolations(
   store: Store,
   references: ReferenceCache,
   isWanted: (schema: SchemaDraft) => boolean,
-  options: Required<Pick<EffectsOptions, 'schemas' | 'signal'>>,
+  options: Required<Pick<EffectsOptions, 'schemas' | 'signal'>> & Pick<EffectsOptions, 'viewer'>,
 ): Promise<SchemaViolationRow[]> {
   await using view = await store.openView();
   const change = await readEstateDiff(view, []);

@@ -1,4 +1,4 @@
-import type { CompatibilityRelease, MergeWarning } from '@colonnade/contracts';
+import type { CompatibilityRelease, MergeWarning, Rights } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
 import type { ComparedMinion } from './affected-minions.ts';
 import type { PillarComparison } from './compare.ts';
@@ -28,6 +28,11 @@ export type WatcherFactory = (change: EstateDiff) => EffectsWatcher;
 
 export type EffectsOptions = {
   watch?: WatcherFactory | undefined;
+  /**
+   * Shows only what these team roles may read, and counts the other minions that the change reaches as withheld. The
+   * result can't tell whether the change breaks those. Don't combine it with `watch`.
+   */
+  viewer?: Rights | undefined;
   /** With `0.4`, memberships are neither listed nor counted. The same minions are compared and checked. */
   compatibility?: CompatibilityRelease;
   /** Skips comparing values, and stops once more minions are broken than a message can list. */

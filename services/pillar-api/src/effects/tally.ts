@@ -9,17 +9,28 @@ type Row = Effects['changes'][number];
 type RowCounts = Pick<Effects['broken'][number], 'env' | 'count' | 'minions' | 'new_minion'>;
 
 // Released clients reject new fields in `Effects`. Symbols survive a copy, but are never sent.
+const BLOCKED = Symbol('blocked');
 const WITHHELD = Symbol('withheld');
 const OMITTED_NAMES = Symbol('omitted names');
 
 /** Whether all minions of a row have a broken reference in its pillar, so that none would get the value yet. */
 export function isBlockedByBrokenReference(row: Row): boolean {
-  return WITHHELD in row;
+  return BLOCKED in row;
 }
 
 /** Counts the pillar names that have more rows than `effects` lists. */
 export function countTruncatedPillarNames(effects: Effects & { [OMITTED_NAMES]?: number }): number {
   return effects[OMITTED_NAMES] ?? 0;
+}
+
+/** The minions that a change reaches, but whose merges a team may not see. `collections` are those that stop it. */
+type WithheldMinions = { count: number; collections: Set<string> };
+
+/** Returns undefined unless the effects were computed for a team, and leave minions out. */
+export function getWithheldMinions(
+  effects: (Effects & { [WITHHELD]?: WithheldMinions }) | undefined,
+): Readonly<WithheldMinions> | undefined {
+  return effects?.[WITHHELD];
 }
 
 export type EffectsTally = ReturnType<typeof createEffectsTally>;
@@ -34,6 +45,7 @@ export function createEffectsTally(onOmitted?: (path: string) => void) {
   const violations = new Map<string, SchemaViolationRow>();
   const delivered = new Set<Row>();
   const truncatedNames = new Set<string>();
+  const withheld: WithheldMinions = { count: 0, collections: new Set() };
   let bytes = 0;
   let affected = 0;
   let more = false;
@@ -93,6 +105,10 @@ export function createEffectsTally(onOmitted?: (path: string) => void) {
     ): void {
       count(violations, key, violation, 0, env, recipient);
     },
+    addWithheld(unreadable: readonly string[]): void {
+      withheld.count += 1;
+      for (const id of unreadable) withheld.collections.add(id);
+    },
     affected: () => affected,
     /** The rows with the most minions come first. */
     result(): Effects {
@@ -101,7 +117,7 @@ export function createEffectsTally(onOmitted?: (path: string) => void) {
       const violationsField = violations.size === 0 ? {} : { misfits: sortByCount(violations) };
       const omittedField = truncatedNames.size === 0 ? {} : { [OMITTED_NAMES]: truncatedNames.size };
       const rows = sortByCount(changes).map((row) =>
-        delivered.has(row) ? row : { ...row, [WITHHELD]: true },
+        delivered.has(row) ? row : { ...row, [BLOCKED]: true },
       );
       return {
         affected,
@@ -110,6 +126,7 @@ export function createEffectsTally(onOmitted?: (path: string) => void) {
         ...violationsField,
         more,
         ...omittedField,
+        ...(withheld.count > 0 && { [WITHHELD]: withheld }),
       };
     },
   };

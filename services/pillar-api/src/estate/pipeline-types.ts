@@ -9,6 +9,7 @@ import type {
   MergeWarning,
   PlanOutcome,
   ProposalView,
+  Rights,
   WriteOutcome,
 } from '@colonnade/contracts';
 import type {
@@ -73,6 +74,8 @@ export type ChangeRequest = EstateWrite & {
   actor: Actor;
   /** Replaces the caller in the check of rights, because a repository lends its own permissions to a plan or a job. */
   principal?: Principal;
+  /** The rights of whoever is shown the effects and the messages. By default, they are the caller's. */
+  viewer?: Rights | undefined;
   /** Records that the entry point has just read, which saves the pipeline from reading them again. */
   known?: readonly (PillarRecord | InventoryRecord)[] | undefined;
   idempotency?: SavedResponseDraft | undefined;
@@ -194,6 +197,7 @@ export type ChangeEvaluation = Required<EstateWrite> & {
   matches?: readonly { minion: MinionRecord; held: readonly string[]; collections: readonly string[] }[];
   /** The names of the changed grains that their minions' pillars refer to. */
   changedGrains?: ReadonlySet<string>;
+  /** For a team, only what it may see. `faults` covers all minions. */
   effects: Effects | undefined;
   /** Describes a row of `effects` by collections. */
   getCoverage?: ((row: Effects['changes'][number]) => EffectCollectionCoverage) | undefined;

@@ -202,7 +202,9 @@ function withPreviousLocation(difference: FileDifference): FileDifference[] {
 function toPlanProblems({ check, detail }: ChangeProblem, { effects }: ChangeEvaluation): PlanProblem[] {
   if (check === 'deletion') return [{ code: 'deletions', detail }];
   if (check !== 'schemas') return [{ code: check === 'references' ? 'broken' : 'invalid', detail }];
-  return (effects?.misfits ?? []).map((violation) => ({
+  // A team isn't shown the violations of minions that it may not read.
+  if (effects?.misfits === undefined) return [{ code: 'schema', detail }];
+  return effects.misfits.map((violation) => ({
     code: 'schema',
     detail: describeSchemaViolation(violation),
   }));

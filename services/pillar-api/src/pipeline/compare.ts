@@ -3,6 +3,7 @@ import {
   type CompatibilityRelease,
   type Effects,
   type MergeWarning,
+  type Rights,
 } from '@colonnade/contracts';
 import type { Clock, EstateStore } from '@colonnade/estate-store';
 import type { CollectionCoverageLookup } from '../effects/coverage.ts';
@@ -33,7 +34,7 @@ export type MinionComparisonDeps = {
 };
 
 /** The result of comparing minions. `clock` is read before any of the compared data. */
-type MinionComparison = {
+export type MinionComparison = {
   effects: Effects | undefined;
   getCoverage?: CollectionCoverageLookup | undefined;
   warnings: MergeWarning[];
@@ -57,6 +58,7 @@ export async function compareMinions(
   }: Pick<WatchedChange, 'mutations' | 'showsEffects' | 'watch' | 'signal'> &
     Pick<ChangeEvaluation, 'records'>,
   verdicts: CheckEnforcementLevels,
+  viewer?: Rights,
 ): Promise<MinionComparison> {
   const { store, references, schemas, compatibility } = deps;
   let readGraph = createGraphReader(deps);
@@ -90,7 +92,8 @@ export async function compareMinions(
   const effects = await findEffects(store, references, mutations, {
     compatibility,
     firstBroken: checksReferences,
-    watch,
+    watch: viewer ? undefined : watch,
+    viewer,
     signal,
     onDependencies,
     ...schemaOptions,
@@ -113,12 +116,13 @@ export async function findReferencesBrokenByScopes(
   deps: MinionComparisonDeps,
   { mutations, records }: Pick<ChangeEvaluation, 'mutations' | 'records'>,
   signal = AbortSignal.timeout(WARNING_TIMEOUT_MS),
+  viewer?: Rights,
 ): Promise<Effects | undefined> {
   if (!records.some(changesScopes)) return undefined;
   const readGraph = createGraphReader(deps);
   try {
     if ((await readGraph()).targets.size === 0) return undefined;
-    return await findEffects(deps.store, readGraph, mutations, { firstBroken: true, signal });
+    return await findEffects(deps.store, readGraph, mutations, { firstBroken: true, signal, viewer });
   } catch (error) {
     if (signal.aborted || error instanceof ColonnadeError) return undefined;
     throw error;

@@ -13,7 +13,8 @@ import {
 import type { ChangeCheckDeps, CheckSubject } from './checks/check.ts';
 import { canForceBreakingChange, toForceDenial } from './checks/permissions.ts';
 import { assertChecksPassed, runChangeChecks } from './checks/run.ts';
-import { compareMinions, findReferencesBrokenByScopes, type MinionComparisonDeps } from './compare.ts';
+import type { MinionComparisonDeps } from './compare.ts';
+import { compareForCaller, getTeamViewer } from './compare-for-caller.ts';
 import { computeWriteBasis, mergeWriteBases } from './conflict-claims.ts';
 import { getCheckEnforcementLevels, getEntryPointRules, isCheckEnforced } from './entry-points.ts';
 import { combineEvents, deriveEvents } from './events.ts';
@@ -112,21 +113,17 @@ export async function checkEffectsOnMinions(
     ? ({ ...waivedVerdicts, references: 'refuse', certificates: 'refuse' } as const)
     : waivedVerdicts;
 
-  const { effects, getCoverage, warnings, ...comparison } = await compareMinions(
+  const { effects, getCoverage, warnings, checked, ...comparison } = await compareForCaller(
     deps,
     { ...change, ...fullWrite },
     verdicts,
   );
-  const needsWarning =
-    verdicts.references === 'warn' && !change.showsEffects && effects?.misfits === undefined;
-  const checkedEffects = needsWarning
-    ? await findReferencesBrokenByScopes(deps, fullWrite, change.signal)
-    : effects;
-  const subject = buildCheckSubject(deps.store, change, { ...fullWrite, effects: checkedEffects });
+  const subject = { ...buildCheckSubject(deps.store, change, { ...fullWrite, effects }), ...checked };
   const results = await runChangeChecks(deps, 'minions', subject, verdicts);
   if (change.warningScopes !== undefined && outcome.faults.length + results.faults.length === 0)
     await findEffects(deps.store, deps.references, fullWrite.mutations, {
       minionScopes: change.warningScopes,
+      viewer: getTeamViewer(change),
       signal: change.signal,
       onWarnings: (newWarnings) => results.warnings.push(...newWarnings),
     });

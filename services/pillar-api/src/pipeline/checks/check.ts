@@ -1,4 +1,4 @@
-import type { RoleScope } from '@colonnade/contracts';
+import type { Effects, RoleScope } from '@colonnade/contracts';
 import type { Principal } from '../../auth/authenticate.ts';
 import type { VisiblePillarNames } from '../../effects/describe.ts';
 import type { ReferenceCache } from '../../effects/reference-cache.ts';
@@ -40,6 +40,8 @@ export type ChangeCheckDeps = {
 export type CheckSubject = Pick<ChangeRequest, 'door' | 'actor' | 'bulk' | 'proposal' | 'showsEffects'> & {
   signal?: AbortSignal | undefined;
 } & Pick<ChangeEvaluation, 'records' | 'mutations' | 'effects'> & {
+    /** Set for a team: the part of `effects` that messages may describe. */
+    teamEffects?: Pick<Effects, 'broken' | 'misfits'> | undefined;
     /** The caller whose rights the change needs. Undefined for jobs and stored proposals. */
     principal: Principal | undefined;
     /** Finds pillars as they will be after the change. An import or an apply finds the stored ones. */

@@ -1,9 +1,15 @@
 // These two checks read the result of one pass over the minions, which compare.ts makes.
 
-import { BROKEN_REFERENCES_WARNING, ColonnadeError } from '@colonnade/contracts';
-import { describeBrokenReferences, describeSchemaViolations } from '../../effects/describe.ts';
+import { BROKEN_REFERENCES_WARNING, ColonnadeError, type Effects } from '@colonnade/contracts';
+import {
+  describeBrokenReferences,
+  describeSchemaViolations,
+  FULL_ACCESS_HINT,
+} from '../../effects/describe.ts';
 import { isCheckEnforced } from '../entry-points.ts';
 import { type ChangeCheck, getVisiblePillarNames } from './check.ts';
+
+const UNREADABLE_MERGES = `for a minion or an environment that your team may not read. ${FULL_ACCESS_HINT}`;
 
 export const referenceCheck: ChangeCheck = {
   name: 'references',
@@ -12,7 +18,9 @@ export const referenceCheck: ChangeCheck = {
   async run(_, subject) {
     const broken = subject.effects?.broken ?? [];
     if (broken.length === 0) return [];
-    const description = describeBrokenReferences(broken, getVisiblePillarNames(subject));
+    const description = subject.teamEffects
+      ? describeBrokenReferences(subject.teamEffects.broken) || `some ${UNREADABLE_MERGES}`
+      : describeBrokenReferences(broken, getVisiblePillarNames(subject));
     if (!subject.showsEffects && !isCheckEnforced(subject.door, 'references'))
       return [
         {
@@ -35,9 +43,15 @@ export const schemaCheck: ChangeCheck = {
   reads: 'minions',
   async run(_, subject) {
     if (subject.effects?.misfits === undefined) return [];
-    const detail = describeSchemaViolations(subject.effects.misfits, getVisiblePillarNames(subject));
+    const detail = subject.teamEffects
+      ? describeForTeam(subject.teamEffects.misfits)
+      : describeSchemaViolations(subject.effects.misfits, getVisiblePillarNames(subject));
     const advice = 'Nothing was written. Fix the values or change the schema';
     const error = new ColonnadeError('unprocessable', `${detail}. ${advice}`, { reason: 'breaks_schema' });
     return [{ detail, error }];
   },
 };
+
+function describeForTeam(violations: Effects['misfits']): string {
+  return violations ? describeSchemaViolations(violations) : `this breaks a schema ${UNREADABLE_MERGES}`;
+}

@@ -1,0 +1,17 @@
+// `move_secrets` puts a tree's secrets in `MASTER.secrets`, which all of the master's minions join.
+import { collectionEnv, isLookupSecret, LOOKUP_COLLECTION_SUFFIX } from '@colonnade/contracts';
+import type { BatchLookups } from '@colonnade/estate-store';
+import type { CollectionTree } from '@colonnade/merge';
+
+/**
+ * Whether a collection is a master's `MASTER.secrets`, and holds nothing but lookup secrets. Such a collection adds
+ * nothing to its members' pillars, so it doesn't make them shared hosts.
+ */
+export async function isLookupCollection(
+  store: Pick<BatchLookups, 'pickPillars'>,
+  collection: ReturnType<CollectionTree['get']>,
+): Promise<boolean> {
+  if (!collection?.id.endsWith(LOOKUP_COLLECTION_SUFFIX)) return false;
+  const pillarenv = collectionEnv(collection.id, collection.owner);
+  return (await store.pickPillars({ pillarenv: [pillarenv] })).every(isLookupSecret);
+}

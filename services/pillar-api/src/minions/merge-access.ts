@@ -1,0 +1,96 @@
+// A team sees a minion's merged pillar only if it may read every scope in it.
+import {
+  ColonnadeError,
+  formatShortList,
+  LOOKUP_COLLECTION_SUFFIX,
+  matchesTeamPattern,
+  may,
+  minionTarget,
+  type Rights,
+  rootTarget,
+  type TargetPlace,
+} from '@colonnade/contracts';
+import type { BatchLookups, EstateStore, MinionRecord } from '@colonnade/estate-store';
+import { type CollectionTree, withAncestors } from '@colonnade/merge';
+import { indexCollections } from '../estate/collection-index.ts';
+import { isLookupCollection } from './lookup-collections.ts';
+
+type Minion = Pick<MinionRecord, 'master' | 'id' | 'collections'>;
+
+export type MergeAccess = {
+  /** Whether the caller may see a minion's merge for `auto`. Other environments need `canReadEnv` too. */
+  canSee(minion: Minion): boolean;
+  /** Returns those of the collections and their ancestors that keep the caller from seeing a member's merge. */
+  listUnreadable(collections: readonly string[]): readonly string[];
+  canReadEnv(env: string): boolean;
+  canRead(place: TargetPlace): boolean;
+  /** The unreadable collections that hold only lookup secrets. They block nothing, but their pillars must not be shown. */
+  lookupCollections: ReadonlySet<string>;
+};
+
+/** Whether the caller sees merges through a team. Other callers see either all of them or none. */
+export function isTeamViewer({ estateWide, teams }: Rights): boolean {
+  return teams.length > 0 && !estateWide.has('estate:read');
+}
+
+/**
+ * The result caches its verdicts, so use it for one request only.
+ * @param tree the current tree by default
+ */
+export async function createMergeAccess(
+  store: Pick<EstateStore, 'listCollections'> & Pick<BatchLookups, 'pickPillars'>,
+  rights: Rights,
+  tree?: CollectionTree,
+): Promise<MergeAccess> {
+  const collections = tree ?? indexCollections(await store.listCollections()).tree;
+  // A scoped role shows no merges, and may cover only some of a scope's names.
+  const teamRights = { ...rights, scoped: [] };
+  const getBranch = (id: string) => (collections.get(id) ? collections.branch(id).toReversed() : [id]);
+  const canRead = (place: TargetPlace) => may(teamRights, 'estate:read', place, getBranch);
+  const canReadCollection = (tgtId: string) => canRead({ tgtType: 'collection', tgtId });
+
+  const lookupCollections = new Set<string>();
+  for (const collection of collections.records) {
+    const { id } = collection;
+    if (isForOwnMaster(rights, id) && !canReadCollection(id) && (await isLookupCollection(store, collection)))
+      lookupCollections.add(id);
+  }
+
+  const unreadableByMemberships = new Map<string, readonly string[]>();
+  const listUnreadable = (ids: readonly string[]) => {
+    const key = ids.join();
+    const unreadable =
+      unreadableByMemberships.get(key) ??
+      [...new Set([...ids, ...withAncestors(ids, collections)])]
+        .filter((id) => !lookupCollections.has(id) && !canReadCollection(id))
+        .sort();
+    unreadableByMemberships.set(key, unreadable);
+    return unreadable;
+  };
+  return {
+    canSee: (minion) =>
+      canRead(minionTarget(minion.id, minion.master)) && listUnreadable(minion.collections).length === 0,
+    listUnreadable,
+    canReadEnv: (pillarenv) => canRead({ ...rootTarget, pillarenv }),
+    canRead,
+    lookupCollections,
+  };
+}
+
+function isForOwnMaster({ teams }: Rights, collectionId: string): boolean {
+  if (!collectionId.endsWith(LOOKUP_COLLECTION_SUFFIX)) return false;
+  const master = collectionId.slice(0, -LOOKUP_COLLECTION_SUFFIX.length);
+  return teams.some(({ minions }) =>
+    minions.some((pattern) => matchesTeamPattern(pattern.split('/')[0] ?? '', master)),
+  );
+}
+
+/** @param unreadable the scopes that stop the caller, each written as in a team's `uses` */
+export function createUnreadableMergeError(subject: string, unreadable: readonly string[]): ColonnadeError {
+  const message = `${subject} includes ${formatShortList(unreadable, 10)}, which your team may not read`;
+  return new ColonnadeError(
+    'forbidden',
+    `${message}. Ask an admin to add ${unreadable.length === 1 ? 'it' : 'them'} to the team's "uses", or ask someone who can read the whole estate`,
+    { reason: 'needs_right', details: { permission: 'estate:read', place: 'target' } },
+  );
+}

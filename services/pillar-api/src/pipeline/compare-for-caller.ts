@@ -1,0 +1,68 @@
+// The checks must see every minion, but a team may be told only about its own. So for a team, the minions are compared twice.
+import { type Effects, formatFileScope, type Rights } from '@colonnade/contracts';
+import type { WatchedChange } from '../effects/effects.ts';
+import { getSchemaScope } from '../effects/read-schemas.ts';
+import { type ChangeEvaluation, type ChangeRequest, filterChangesByKind } from '../estate/pipeline-types.ts';
+import { isTeamViewer } from '../minions/merge-access.ts';
+import type { CheckSubject } from './checks/check.ts';
+import {
+  compareMinions,
+  findReferencesBrokenByScopes,
+  type MinionComparison,
+  type MinionComparisonDeps,
+} from './compare.ts';
+import type { CheckEnforcementLevels } from './entry-points.ts';
+
+type Change = WatchedChange & Pick<ChangeEvaluation, 'records'>;
+
+/** Returns the team roles that limit what a change's caller is shown, if any. */
+export function getTeamViewer({ viewer, actor, principal }: ChangeRequest): Rights | undefined {
+  const rights = viewer ?? actor.request?.principal.access;
+  if (rights === undefined || rights.estateWide.has('estate:read')) return undefined;
+  // A CI job has no roles of its own, and borrows those of its repository's team.
+  return [rights, principal?.access].find((access) => access && isTeamViewer(access));
+}
+
+/**
+ * Returns the comparison that the caller may see, and what the checks of minions must judge.
+ * @throws ColonnadeError as for `findEffects`
+ */
+export async function compareForCaller(
+  deps: MinionComparisonDeps,
+  change: Change,
+  verdicts: CheckEnforcementLevels,
+): Promise<MinionComparison & { checked: Pick<CheckSubject, 'effects' | 'teamEffects'> }> {
+  const compare = async (viewer?: Rights) => {
+    const comparison = await compareMinions(deps, change, verdicts, viewer);
+    const needsWarning =
+      verdicts.references === 'warn' && !change.showsEffects && comparison.effects?.misfits === undefined;
+    const effects = needsWarning
+      ? await findReferencesBrokenByScopes(deps, change, change.signal, viewer)
+      : comparison.effects;
+    return { ...comparison, checked: { effects } };
+  };
+  const full = await compare();
+  const viewer = getTeamViewer(change);
+  if (viewer === undefined) return full;
+  const { effects } = full.checked;
+  if (!change.showsEffects && !effects?.broken.length && !effects?.misfits)
+    return { ...full, effects: undefined };
+
+  const shown = await compare(viewer);
+  const teamEffects: Pick<Effects, 'broken' | 'misfits'> = shown.checked.effects ?? { broken: [] };
+  return {
+    ...shown,
+    clock: full.clock,
+    dependencies: full.dependencies,
+    checked: { effects: effects && limitWrittenSchemas(change, effects, teamEffects.misfits), teamEffects },
+  };
+}
+
+/** A schema that a team writes is tested only against what the team may read, or its refusal would confirm a guess. */
+function limitWrittenSchemas({ records }: Change, effects: Effects, shown: Effects['misfits'] = []): Effects {
+  const written = filterChangesByKind(records, 'schema').flatMap(({ after }) => after ?? []);
+  const isWritten = ({ name, scope }: (typeof shown)[number]) =>
+    written.some((schema) => schema.name === name && formatFileScope(getSchemaScope(schema)) === scope);
+  const misfits = [...shown.filter(isWritten), ...(effects.misfits ?? []).filter((row) => !isWritten(row))];
+  return { ...effects, misfits: misfits.length > 0 ? misfits : undefined };
+}
