@@ -40,8 +40,10 @@ export {
   API_TOKEN_NAME_PREFIX,
   checkTokenNameAndLifetime,
   getKmsRightsForRoles,
+  getKmsTeamRoles,
   getMaxTokenLifetimeS,
   getRevealScopes,
+  isKnownToKms,
 } from './token-rules.ts';
 export {
   createMasterVerifier,

@@ -6,13 +6,14 @@ import {
   type Role,
   type RoleScope,
   type SignInSettings,
+  type TeamRole,
 } from '@colonnade/contracts';
 import type { GrantedRoles } from './oidc-roles.ts';
 
 /** When sign-in for people is enabled, new API token names must have this prefix and people's names must not. */
 export const API_TOKEN_NAME_PREFIX = 'token/';
 
-/** Returns the rights that crypto-kms grants to a token with these roles. */
+/** Returns the rights that crypto-kms grants to a token with these roles. Team roles add none. */
 export function getKmsRightsForRoles({
   roles,
   scopedRoles,
@@ -33,6 +34,17 @@ export function getRevealScopes({ roles, scopedRoles }: GrantedRoles): { reveal_
   if (roles.some(canReveal)) return {};
   const scopes = scopedRoles.filter(({ role }) => canReveal(role)).map(({ role: _, ...scope }) => scope);
   return scopes.length === 0 ? {} : { reveal_scopes: scopes };
+}
+
+/** Returns the team roles that crypto-kms needs to know. A viewer asks nothing of it. */
+export function getKmsTeamRoles({ teamRoles = [] }: GrantedRoles): { team_roles?: TeamRole[] } {
+  const team_roles = teamRoles.filter(({ role }) => role !== 'viewer');
+  return team_roles.length === 0 ? {} : { team_roles };
+}
+
+/** Whether an API token with these roles is registered with crypto-kms. */
+export function isKnownToKms(roles: GrantedRoles): boolean {
+  return getKmsRightsForRoles(roles).length > 0 || getKmsTeamRoles(roles).team_roles !== undefined;
 }
 
 /** The default and maximum lifetime of a new API token, or undefined if there is no limit. */

@@ -15,6 +15,8 @@ import type { GrantGuard } from './grants.ts';
 import type { MasterTokenService } from './master-tokens.ts';
 import type { SignInRegistry } from './sign-ins.ts';
 import type { RevocationStore } from './spent-tokens.ts';
+import { ANY_SERVICE } from './team-rights.ts';
+import type { EnrolledServiceRegistry } from './workloads/enrolled-services.ts';
 import type { HostKeyRegistry } from './workloads/host-keys.ts';
 
 /** The maximum lifetime of an identity, which is also how long a revoked jti must be remembered. */
@@ -26,7 +28,7 @@ const SKEW_S = 60;
 export function identityIssueAndRevokeRoutes(
   tokens: MasterTokenService,
   revocations: RevocationStore,
-  hostKeys: Pick<HostKeyRegistry, 'has'>,
+  { hostKeys, enrolledServices }: { hostKeys: HostKeyRegistry; enrolledServices: EnrolledServiceRegistry },
   guard: GrantGuard,
   nowS: () => number,
 ): BusRoute[] {
@@ -43,12 +45,18 @@ export function identityIssueAndRevokeRoutes(
         },
       );
     }),
-    createBusRoute(kmsRevokeIdentity, (message, call) => {
+    createBusRoute(kmsRevokeIdentity, async (message, call) => {
       const objectRef = { resource: 'identities', name: message.jti };
-      return guard({ endpoint: kmsRevokeIdentity, message, call, objectRef }, runAuditedChange, async () => {
+      // Revoking removes the record of the service, but a team must be able to repeat a request that failed later on.
+      const service = (await revocations.isRevoked(message.jti))
+        ? ANY_SERVICE
+        : await enrolledServices.find(message.jti);
+      const request = { endpoint: kmsRevokeIdentity, message, call, service, objectRef };
+      return guard(request, runAuditedChange, async () => {
         if (message.unless_enrolled && (await hostKeys.has(message.jti)))
           throw new ColonnadeError('conflict', 'a host has a key for this enrollment');
         await revocations.revoke(message.jti, nowS() + MAX_LIFETIME_S);
+        await enrolledServices.remove(message.jti);
         return {};
       });
     }),

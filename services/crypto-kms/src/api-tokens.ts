@@ -9,13 +9,14 @@ import {
   int,
   LIMITS,
   parseApiTokenId,
+  type TeamRole,
   zRoleScope,
 } from '@colonnade/contracts';
 import { type KmsStateStore, removeExpiredEntries } from '@colonnade/keyring';
 import { readPrivateText } from '@colonnade/service-kit';
 import { z } from 'zod';
 
-const zTokenId = z.string().regex(/^[A-Za-z0-9]{8,32}$/u);
+export const zTokenId = z.string().regex(/^[A-Za-z0-9]{8,32}$/u);
 
 /** An API token as this service knows it: its user, its rights here, and the key that signs its grants. */
 const zRegisteredToken = z.strictObject({
@@ -34,7 +35,11 @@ const zRegisteredToken = z.strictObject({
    */
   deleted: z.boolean(),
 });
-export type RegisteredToken = z.output<typeof zRegisteredToken>;
+type TokenEntry = z.output<typeof zRegisteredToken>;
+/** `withTokenTeamRoles` stores the team roles. */
+export type RegisteredToken = Omit<TokenEntry, 'format' | 'deleted'> & {
+  team_roles?: TeamRole[] | undefined;
+};
 
 /**
  * The registry of API tokens. Each has its own file, `readers/<token id>.json`, so that processes never overwrite each
@@ -46,7 +51,7 @@ export type TokenRegistry = {
    * @param revive whether to restore a deleted token
    * @throws ColonnadeError `conflict` if the token is registered with another key, or was deleted
    */
-  put(token: Omit<RegisteredToken, 'format' | 'deleted'>, revive?: boolean): Promise<void>;
+  put(token: RegisteredToken, revive?: boolean): Promise<void>;
   /** Whether any unexpired token has admin rights. */
   hasAdmin(nowMs: number): Promise<boolean>;
   /** @returns false if there was no such token */
@@ -74,7 +79,7 @@ export async function openTokenRegistry(state: KmsStateStore): Promise<TokenRegi
       return token === undefined || token.deleted ? undefined : token;
     },
     async put(entry, revive = false) {
-      const token: RegisteredToken = { format: 'colonnade-reader/1', ...entry, deleted: false };
+      const token: TokenEntry = { format: 'colonnade-reader/1', ...entry, deleted: false };
       if (await state.create(getFilePath(token.token_id), zRegisteredToken, token)) return;
       const existing = await read(token.token_id);
       if (existing === undefined || (existing.deleted && !revive))
@@ -103,7 +108,7 @@ export async function openTokenRegistry(state: KmsStateStore): Promise<TokenRegi
     },
     async removeExpired(beforeMs) {
       await state.refresh();
-      const isOld = ({ origin, deleted, expires_at_ms: expiresAtMs }: RegisteredToken) =>
+      const isOld = ({ origin, deleted, expires_at_ms: expiresAtMs }: TokenEntry) =>
         origin === 'api' && !deleted && expiresAtMs !== null && expiresAtMs < beforeMs;
       await removeExpiredEntries(state, dir, zRegisteredToken, isOld);
     },

@@ -84,7 +84,7 @@ export function assertScopeAllowedForMinion(
   }
 }
 
-function isCanonical({ tgt_type, tgt_id, pillarenv }: DecryptContext): boolean {
+export function isCanonical({ tgt_type, tgt_id, pillarenv }: DecryptContext): boolean {
   const env = parseEnv(pillarenv);
   switch (tgt_type) {
     case 'root':

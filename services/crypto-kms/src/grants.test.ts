@@ -14,8 +14,9 @@ import {
 import { createFolderState } from '@colonnade/keyring';
 import { type JWTPayload, SignJWT } from 'jose';
 import { openTokenRegistry, type RegisteredToken, type TokenRegistry } from './api-tokens.ts';
-import { createGrantVerifier, type GrantVerifier, type RevealTarget } from './grants.ts';
+import { createGrantVerifier, type GrantVerifier } from './grants.ts';
 import { openFolderUsedGrantTracker } from './spent-tokens.ts';
+import type { RevealTarget } from './team-rights.ts';
 
 const RESOURCE = 'minion:web1:minion_id:web1;master:m1:db';
 

@@ -13,7 +13,7 @@ import {
   type ObjectRef,
   type RequestWithoutGrant,
   type RoleScope,
-  type TgtType,
+  type Teams,
   zGrantClaims,
 } from '@colonnade/contracts';
 import { isCompactToken, toTokenError } from '@colonnade/identity';
@@ -22,9 +22,10 @@ import type { z } from 'zod';
 import type { RegisteredToken } from './api-tokens.ts';
 import { ANONYMOUS_USER, type AuditTrail } from './audit-trail.ts';
 import type { UsedGrantTracker } from './spent-tokens.ts';
+import { type RevealTarget, resolveTeamRights, type TeamRights } from './team-rights.ts';
 
 /** The parts of an API token or sign-in that are needed to check its grants. */
-export type GrantHolder = Omit<RegisteredToken, 'format' | 'origin' | 'deleted'> & { isSignIn?: true };
+export type GrantHolder = Omit<RegisteredToken, 'origin'> & { isSignIn?: true };
 type HolderLookup = { find(tokenId: string): Promise<GrantHolder | undefined> };
 
 /**
@@ -41,8 +42,15 @@ export type GrantVerifier = {
   /**
    * Checks that a grant is for exactly this action and resource, and uses it up. Never throws.
    * @param reveals the places where the action decrypts secrets; the token must be allowed to reveal in all of them
+   * @param service the service that the action is about, whose team's editors may do it too
    */
-  use(grant: string, act: GrantAction, resource: string, reveals: readonly RevealTarget[]): Promise<GrantUse>;
+  use(
+    grant: string,
+    act: GrantAction,
+    resource: string,
+    reveals: readonly RevealTarget[],
+    service?: string,
+  ): Promise<GrantUse>;
 };
 
 type Right = (typeof GRANT_KEY_RIGHTS)[number];
@@ -69,6 +77,8 @@ const RIGHTS_BY_ACTION: Readonly<Record<GrantAction, readonly [Right, ...Right[]
   'sign-in.trade': ['reveal', 'task', 'admin'],
 };
 
+const NOT_IN_TEAM = "its team roles don't cover this, according to crypto-kms's own SIGN_IN_FILE and records";
+
 /** The allowed clock skew between two hosts. */
 const SKEW_S = 5;
 
@@ -76,15 +86,18 @@ export function createGrantVerifier(
   holders: HolderLookup,
   usedGrants: UsedGrantTracker,
   nowS: () => number,
+  teams: Teams = {},
 ): GrantVerifier {
   return {
-    async use(grant, act, resource, reveals) {
+    async use(grant, act, resource, reveals, service) {
       const use: GrantUse = {};
       try {
         const { holder, claims } = await verifySignature(holders, grant, nowS());
         use.holder = { sub: holder.sub, tokenId: holder.token_id };
         checkPurpose(holder, claims, act, resource);
-        checkReveals(holder, reveals);
+        const teamRights = resolveTeamRights(teams, holder.team_roles);
+        if (!teamRights.allowsAction(act, service)) checkRight(holder, act, resource);
+        checkReveals(holder, teamRights, reveals);
         // Do this last, so that a grant refused for any other reason isn't used up.
         if (!(await usedGrants.use(holder.token_id, claims.jti))) throw invalidGrantError('was used already');
       } catch (error) {
@@ -101,10 +114,14 @@ function checkPurpose(holder: GrantHolder, claims: GrantClaims, act: GrantAction
   if (claims.sub !== holder.sub) throw invalidGrantError('names a user who does not own the API token');
   if (claims.act !== act) throw invalidGrantError('is for another action');
   if (!constantTimeEqual(claims.res, resource)) throw invalidGrantError('is for another resource');
+}
+
+function checkRight(holder: GrantHolder, act: GrantAction, resource: string): void {
   if (act === 'reader.delete' && isOwnSignOut(holder, resource)) return;
   const rights = RIGHTS_BY_ACTION[act];
   if (rights.some((right) => holder.rights.includes(right))) return;
-  throw new ColonnadeError('forbidden', `the API token does not have the "${rights[0]}" permission`);
+  const reason = `the API token does not have the "${rights[0]}" permission`;
+  throw new ColonnadeError('forbidden', holder.team_roles ? `${reason}, and ${NOT_IN_TEAM}` : reason);
 }
 
 /** pillar-api signs each grant just before it sends it, so a wrong time is never the caller's fault. */
@@ -129,11 +146,16 @@ function isOwnSignOut({ isSignIn, token_id }: GrantHolder, resource: string): bo
  * Checks that the token may reveal secrets in these places. pillar-api checks this too, but repeating the check here
  * keeps someone with only pillar-api's credential from bypassing a token's roles.
  */
-function checkReveals(holder: GrantHolder, reveals: readonly RevealTarget[]): void {
-  if (reveals.length === 0) return;
-  if (!holder.rights.includes('reveal'))
+function checkReveals(holder: GrantHolder, teamRights: TeamRights, reveals: readonly RevealTarget[]): void {
+  const outsideTeams = reveals.filter((target) => !teamRights.canReveal(target));
+  if (outsideTeams.length === 0) return;
+  if (!holder.rights.includes('reveal') && !teamRights.allowsAction('reveal', undefined))
     throw new ColonnadeError('forbidden', 'the API token does not have the "reveal" permission');
-  if (reveals.every((target) => canReveal(holder.reveal_scopes, target))) return;
+  if (
+    holder.rights.includes('reveal') &&
+    outsideTeams.every((target) => canReveal(holder.reveal_scopes, target))
+  )
+    return;
   throw new ColonnadeError('forbidden', 'the API token is not allowed to reveal this target or name');
 }
 
@@ -174,9 +196,6 @@ function invalidGrantError(reason: string): ColonnadeError {
   return new ColonnadeError('unauthorized', `the grant ${reason}`);
 }
 
-/** The location of a secret to reveal. Without a name, it means every secret of that target type. */
-export type RevealTarget = { tgt_type: TgtType; name?: string };
-
 /**
  * Whether a token with these scopes may reveal secrets at the given place. This service doesn't know the collection
  * tree, so a collection scope covers every collection here, and pillar-api does the exact check.
@@ -200,6 +219,8 @@ type GuardedRequest<Req extends z.ZodType> = {
   verb?: string;
   /** The places where the request decrypts secrets, if any. */
   reveals?: readonly RevealTarget[];
+  /** The service that the request is about, if any. */
+  service?: string | undefined;
   objectRef: ObjectRef;
 };
 
@@ -222,6 +243,7 @@ export function createGrantGuard(grants: GrantVerifier, trail: AuditTrail): Gran
       act,
       computeGrantRequestDigest(endpoint, message),
       reveals,
+      request.service,
     );
     const span = trail.begin({
       verb: request.verb ?? act,

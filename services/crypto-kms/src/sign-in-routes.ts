@@ -6,7 +6,12 @@ import {
   kmsTradeTokenForSignIn,
   LIMITS,
 } from '@colonnade/contracts';
-import { getKmsRightsForRoles, getRevealScopes, type SignInVerifier } from '@colonnade/identity';
+import {
+  getKmsRightsForRoles,
+  getKmsTeamRoles,
+  getRevealScopes,
+  type SignInVerifier,
+} from '@colonnade/identity';
 import type { TokenRegistry } from './api-tokens.ts';
 import { type AuditTrail, type BeginAuditSpan, runAuditedChange, verifyWithAudit } from './audit-trail.ts';
 import type { GrantGuard } from './grants.ts';
@@ -35,7 +40,11 @@ export function signInRoutes({ check, signIns, tokenRegistry, guard, trail }: De
         throw new ColonnadeError('unauthorized', 'token_id does not match the ID token');
       });
       const { sub, identity, expiresAtMs: expires_at_ms } = signedIn;
-      const rights = { rights: getKmsRightsForRoles(signedIn), ...getRevealScopes(signedIn) };
+      const rights = {
+        rights: getKmsRightsForRoles(signedIn),
+        ...getRevealScopes(signedIn),
+        ...getKmsTeamRoles(signedIn),
+      };
       const entry = { token_id, grant_key_hex, sub, kind: identity.kind, expires_at_ms, ...rights };
       await runAuditedChange(
         begin({ username: sub, groups: [`colonnade:api-token:${token_id}`] }),

@@ -36,7 +36,10 @@ export type SignInRegistry = {
    * Adds a sign-in and removes expired ones.
    * @throws ColonnadeError `unauthorized` if the ID was already used, or `rate_limited`
    */
-  add(signIn: Omit<SignIn, 'format' | 'ended'>, nowMs: number): Promise<void>;
+  add(
+    signIn: Omit<SignIn, 'format' | 'ended'> & Pick<GrantHolder, 'team_roles'>,
+    nowMs: number,
+  ): Promise<void>;
   /** @returns false if there was no such sign-in */
   end(tokenId: string): Promise<boolean>;
 };

@@ -2,7 +2,7 @@ import { VALUE_TYPES } from '@colonnade/value';
 import { z } from 'zod';
 import { int, zValue } from '../bus/codec.ts';
 import { batchSchema, buildSubject, defineEndpoint, itemResultSchema } from '../bus/endpoints.ts';
-import { zRoleScope } from '../http/tokens.ts';
+import { zRoleScope, zTeamRole } from '../http/tokens.ts';
 import { LIMITS } from '../limits.ts';
 import { zMasterId, zMinionId, zPillarName, zTgtType } from '../names.ts';
 import { zEnc } from '../pillars/enc.ts';
@@ -163,17 +163,25 @@ export const kmsRegisterGrantKey = defineGrantedEndpoint({
   server: 'crypto-kms',
   callers: ['pillar-api'],
   grant: 'reader.put',
-  request: z.strictObject({
-    grant: zGrant,
-    token_id: z.string().regex(/^[A-Za-z0-9]{8,32}$/u),
-    sub: z.string().min(1).max(128),
-    rights: z.array(z.enum(GRANT_KEY_RIGHTS)).min(1),
-    /** Limits `reveal` to these scopes. If omitted, it applies everywhere. */
-    reveal_scopes: z.array(zRoleScope).min(1).max(LIMITS.scopedRoles).optional(),
-    grant_key_hex: z.string().regex(/^[0-9a-f]{64}$/u),
-    /** Milliseconds since the epoch. */
-    expires_at_ms: int({ min: 0 }).nullable(),
-  }),
+  request: z
+    .strictObject({
+      grant: zGrant,
+      token_id: z.string().regex(/^[A-Za-z0-9]{8,32}$/u),
+      sub: z.string().min(1).max(128),
+      /** The rights that the token has without its team roles. */
+      rights: z.array(z.enum(GRANT_KEY_RIGHTS)),
+      /** Limits `reveal` to these scopes. If omitted, it applies everywhere. */
+      reveal_scopes: z.array(zRoleScope).min(1).max(LIMITS.scopedRoles).optional(),
+      /** 0.6.0 and earlier reject the field. */
+      team_roles: z.array(zTeamRole).min(1).max(LIMITS.scopedRoles).optional(),
+      grant_key_hex: z.string().regex(/^[0-9a-f]{64}$/u),
+      /** Milliseconds since the epoch. */
+      expires_at_ms: int({ min: 0 }).nullable(),
+    })
+    .refine(({ rights, team_roles }) => rights.length > 0 || team_roles !== undefined, {
+      message: 'a token needs a right or a team role',
+      path: ['rights'],
+    }),
   response: z.strictObject({}),
 });
 

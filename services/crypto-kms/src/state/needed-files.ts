@@ -93,6 +93,8 @@ function buildRulesByPattern(
     'keyring/*/v*.json': () => ({ check: checkVersion }),
     '{identity-key,mac-key,keyring/*.changes/*}.json': () => ({}),
     'authorities/*.json': (file) => ({ isRetired: () => hasLaterStep(path.basename(file)) }),
-    '{readers,revoked,host-keys}/*': (file) => ({ isRetired: (content) => wasRemoved(file, content) }),
+    '{readers,team-roles,revoked,host-keys,enrolled-services}/*': (file) => ({
+      isRetired: (content) => wasRemoved(file, content),
+    }),
   };
 }

@@ -14,7 +14,7 @@ export function trackRemovedEntries(dir: string) {
   return {
     /** Call this before removing an entry. Only an API token needs a marker, since its deletion leaves no other trace. */
     async announce(name: string): Promise<void> {
-      if (path.dirname(name) !== 'readers') return;
+      if (!['readers', 'team-roles'].includes(path.dirname(name))) return;
       try {
         await writeFile(getMarkerPath(name), '', { mode: 0o600 });
         if (performance.now() - sweptAtMs < SWEEP_INTERVAL_MS) return;
@@ -27,7 +27,8 @@ export function trackRemovedEntries(dir: string) {
     },
     wasRemoved(file: string, lastContent: Buffer): boolean {
       const group = path.basename(path.dirname(file));
-      if (group === 'host-keys') return existsSync(path.join(dir, 'revoked', path.basename(file, '.json')));
+      if (group === 'host-keys' || group === 'enrolled-services')
+        return existsSync(path.join(dir, 'revoked', path.basename(file, '.json')));
       const { isTombstone, expiresAtMs } = parseEntry(lastContent);
       if (isTombstone) return false;
       if (expiresAtMs < Date.now()) return true;

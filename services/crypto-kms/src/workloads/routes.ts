@@ -30,12 +30,14 @@ import { buildAad, checkOpenContext } from '../context.ts';
 import type { GrantGuard } from '../grants.ts';
 import type { RevocationStore } from '../spent-tokens.ts';
 import type { Telemetry } from '../telemetry.ts';
+import type { EnrolledServiceRegistry } from './enrolled-services.ts';
 import type { HostKeyRegistry } from './host-keys.ts';
 import type { IssueOptions, PendingEnrollmentStore, WorkloadTokenService } from './tokens.ts';
 
 export type WorkloadRouteDeps = {
   tokens: WorkloadTokenService;
   enrollments: PendingEnrollmentStore;
+  enrolledServices: EnrolledServiceRegistry;
   hostKeys: HostKeyRegistry;
   revocations: Pick<RevocationStore, 'isRevoked'>;
   tasks: Pick<LiveTaskCache, 'requireLive'>;
@@ -133,22 +135,31 @@ function toMinionWorkload(workload: Workload, minion: string): Workload {
   throw new ColonnadeError('forbidden', 'only a master can get identities for its minions');
 }
 
-function createEnrollmentRoute({ enrollments, hostKeys, guard }: WorkloadRouteDeps): BusRoute {
+function createEnrollmentRoute({
+  enrollments,
+  enrolledServices,
+  hostKeys,
+  guard,
+}: WorkloadRouteDeps): BusRoute {
   return createBusRoute(kmsCreateEnrollment, (message, call) => {
     const { workload, sid, lifetime_s, trust } = message;
     if (workload.kind !== 'master' && workload.kind !== 'service')
       throw new ColonnadeError('bad_request', 'only masters and services can enroll', { field: 'workload' });
+    const service = workload.kind === 'service' ? workload.service : undefined;
     const request = {
       endpoint: kmsCreateEnrollment,
       message,
       call,
+      // Only an admin may name an issuer that this service will contact.
+      service: trust === undefined ? service : undefined,
       objectRef: { ...toObjectRef(workload), subresource: 'enrolments' },
     };
-    return guard(request, runAuditedChange, async () =>
-      trust === undefined
+    return guard(request, runAuditedChange, async () => {
+      if (service !== undefined) await enrolledServices.add(sid, service);
+      return trust === undefined
         ? enrollments.create(workload, sid, lifetime_s)
-        : { token: await hostKeys.trust({ workload, sid }, trust), expires_at_ms: 0 },
-    );
+        : { token: await hostKeys.trust({ workload, sid }, trust), expires_at_ms: 0 };
+    });
   });
 }
 

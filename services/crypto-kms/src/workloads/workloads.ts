@@ -13,6 +13,7 @@ import type { Mac } from '../mac-key.ts';
 import type { RevocationStore } from '../spent-tokens.ts';
 import type { Telemetry } from '../telemetry.ts';
 import { taskTokenDeliveryRoutes } from './deliveries.ts';
+import { type EnrolledServiceRegistry, openEnrolledServiceRegistry } from './enrolled-services.ts';
 import { type HostKeyRegistry, openHostKeyRegistry } from './host-keys.ts';
 import { decryptForWorkloadRoute, workloadRoutes } from './routes.ts';
 import { loadRsaKey } from './rsa-keys.ts';
@@ -27,6 +28,7 @@ import {
 type WorkloadState = {
   keyring: Keyring | undefined;
   enrollments: PendingEnrollmentStore;
+  enrolledServices: EnrolledServiceRegistry;
   hostKeys: HostKeyRegistry;
   rsaKeys: readonly SigningKey[];
 };
@@ -49,14 +51,14 @@ export async function openWorkloadState(
       : await openKeyring({ state, name: IDENTITY_KEY_NAME, root, oldRoot, prepublishMs });
   const enrollments = await openPendingEnrollmentStore(state, Date.now, dateGuard);
   const rsaKeys = await Promise.all((config.identityRsaKeyFiles ?? []).map(loadRsaKey));
-  return { keyring, rsaKeys, enrollments, hostKeys: openHostKeyRegistry(state, enrollments) };
+  const hostKeys = openHostKeyRegistry(state, enrollments);
+  return { keyring, rsaKeys, enrollments, hostKeys, enrolledServices: openEnrolledServiceRegistry(state) };
 }
 
 export type WorkloadIdentityService = {
   tasks: LiveTaskCache;
   routes: readonly BusRoute[];
   tokens: WorkloadTokenService;
-  hostKeys: HostKeyRegistry;
   jwks(): Promise<PublicJwk[]>;
 };
 
@@ -91,16 +93,15 @@ export function createWorkloadIdentityService(
       telemetry.taskStatesFailed(error);
     },
   });
-  const { enrollments, hostKeys } = state;
+  const { enrollments, enrolledServices, hostKeys } = state;
   const audiences = config.identityAudiences ?? [];
   return {
     routes: [
-      ...workloadRoutes({ ...deps, tokens, enrollments, hostKeys, tasks, audiences }),
+      ...workloadRoutes({ ...deps, tokens, enrollments, enrolledServices, hostKeys, tasks, audiences }),
       ...taskTokenDeliveryRoutes({ ...deps, tokens, signingKeys, tasks, audiences }),
       decryptForWorkloadRoute({ ...deps, tokens, tasks }),
     ],
     tokens,
-    hostKeys,
     jwks: () => signingKeys.jwks(),
     tasks,
   };
