@@ -16,6 +16,8 @@ export const CAPABILITIES = {
   lookups: '1',
   /** The service knows that a webhook's requests can have several signatures. */
   signatures: '1',
+  /** The service understands team roles, and the records that belong to teams. */
+  teams: '1',
 } as const;
 
 export type Capability = keyof typeof CAPABILITIES;

@@ -16,7 +16,9 @@ import { type TokenErrorWording, tokenRejectedError } from './issuer-token.ts';
 export type GrantedRoles = {
   roles: readonly Role[];
   scopedRoles: readonly ScopedRole[];
-  teamRoles?: readonly TeamRole[] | undefined;
+  teamRoles?: readonly TeamRole[];
+  /** The holder's groups at the issuer, as far as a role line names them. */
+  groups?: readonly string[];
 };
 
 /**
@@ -47,9 +49,11 @@ export function mapClaimsToRoles(
     throw tokenRejectedError(wording, `${reason}. ${wording.fewerGroups}`);
   }
   const groups = getGroups(claims, groupsClaim);
-  return splitRolesByScope(
-    groupRoles.filter(({ group }) => groups.includes(group)).map(({ group: _, ...assignment }) => assignment),
-  );
+  const lines = groupRoles.filter(({ group }) => groups.includes(group));
+  return {
+    ...splitRolesByScope(lines.map(({ group: _, ...assignment }) => assignment)),
+    ...(lines.length > 0 && { groups: [...new Set(lines.map(({ group }) => group))] }),
+  };
 }
 
 export function getGroups(claims: JWTPayload, groupsClaim: string): string[] {
@@ -65,11 +69,16 @@ function hasTooManyGroups(claims: JWTPayload, groupsClaim: string): boolean {
   return Object.hasOwn(claims._claim_names ?? {}, groupsClaim);
 }
 
-/** Separates estate-wide roles from scoped ones. */
+/** Separates estate-wide, scoped and team roles. */
 export function splitRolesByScope(assignments: readonly RoleAssignment[]): GrantedRoles {
+  const inTeams = assignments.filter(({ team }) => team !== undefined) as TeamRole[];
+  const teamRoles = [...new Map(inTeams.map((line) => [`${line.role} ${line.team}`, line])).values()];
   return {
     roles: [...new Set(assignments.filter(isForWholeEstate).map(({ role }) => role))],
-    scopedRoles: assignments.filter((assignment) => !isForWholeEstate(assignment)) as ScopedRole[],
+    scopedRoles: assignments.filter(
+      (line) => !isForWholeEstate(line) && line.team === undefined,
+    ) as ScopedRole[],
+    ...(teamRoles.length > 0 && { teamRoles }),
   };
 }
 

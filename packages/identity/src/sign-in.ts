@@ -232,7 +232,7 @@ function requirePersonRoles(
   loggedClaims.groups = groups.slice(0, MAX_QUOTED_GROUPS).map(shorten);
   loggedClaims.groupCount = groups.length;
   const grantedRoles = mapClaimsToRoles(roles, claims, claim, PERSON_WORDING);
-  if (grantedRoles.roles.length + grantedRoles.scopedRoles.length > 0) return grantedRoles;
+  if (grantedRoles.groups !== undefined) return grantedRoles;
   const omittedCount = groups.length - loggedClaims.groups.length;
   const groupList = `${JSON.stringify(loggedClaims.groups)}${omittedCount > 0 ? ` and ${omittedCount} more` : ''}`;
   throw new PersonWithoutRole(

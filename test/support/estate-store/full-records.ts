@@ -70,6 +70,7 @@ export const FULL_RECORDS: FullRecords = {
     roles: ['viewer'],
     scopedRoles: [{ role: 'editor', collections: ['web'] }],
     teamRoles: [{ role: 'editor', team: 'web' }],
+    groups: ['web'],
     inventoriesOf: 'east',
     createdAtMs: 1,
     expiresAtMs: 3,

@@ -3,29 +3,47 @@ import { formatQuantity } from '@colonnade/contracts';
 import { formatSettingAsText, type RecordDescription } from '../terminal/record-description.ts';
 import { formatAgeAndTime } from '../terminal/times.ts';
 
-export type TokenRoles = Pick<ListResponseItem<'GET /tokens'>, 'roles' | 'scoped_roles' | 'inventories_of'>;
+export type TokenRoles = Pick<
+  ListResponseItem<'GET /tokens'>,
+  'roles' | 'scoped_roles' | 'team_roles' | 'inventories_of'
+>;
 
 /** Returns a phrase such as `viewer, editor (collections: web)`. */
-export function formatRoles({ roles, scoped_roles, inventories_of: master }: TokenRoles): string {
+export function formatRoles({
+  roles,
+  scoped_roles,
+  team_roles = [],
+  inventories_of: master,
+}: TokenRoles): string {
   if (master !== undefined) return `sender of ${master}'s inventories`;
   return formatSettingAsText([
     ...roles,
-    ...scoped_roles.map(({ role, ...scope }) => `${role} (${formatSettingAsText(scope)})`),
+    ...[...scoped_roles, ...team_roles].map(
+      ({ role, ...scope }) => `${role} (${formatSettingAsText(scope)})`,
+    ),
   ]);
 }
 
 export function describeCaller(caller: OperationResponse<'GET /whoami'>): RecordDescription {
-  const { sub, identity, made_by, token_id, permissions } = caller;
+  const { sub, identity, made_by, token_id, permissions, teams = {} } = caller;
   return {
     fields: {
       user: sub,
       roles: formatRoles(caller),
+      ...Object.fromEntries(
+        Object.entries(teams).map(([name, team]) => [`team ${name}`, describeTeam(team)]),
+      ),
       identity,
       'token ID': token_id ?? undefined,
       'created by': made_by,
       permissions,
     },
   };
+}
+
+function describeTeam(team: Record<string, string[] | undefined>): string {
+  const lists = Object.entries(team).filter(([, entries]) => entries?.length);
+  return lists.map(([field, entries]) => `${field}: ${entries?.join(', ')}`).join('; ') || 'owns nothing';
 }
 
 export function describeRewrap({

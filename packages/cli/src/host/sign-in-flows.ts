@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { OperationBody, OperationResponse, TypedApiClient } from '@colonnade/api-client';
-import { ColonnadeError, formatQuantity, type ScopedRole } from '@colonnade/contracts';
+import { ColonnadeError, describeRole, formatQuantity } from '@colonnade/contracts';
 import { launchDetached } from '@colonnade/service-kit/subprocess';
 import { usageError } from '../errors.ts';
 import type { Session } from '../session.ts';
@@ -144,14 +144,18 @@ async function completeSignIn(
 }
 
 /** For example: `Signed in as ci/estate (editor of web) for 15 minutes.` */
-export function describeSignIn({ sub, roles, scoped_roles, created_at, expires_at }: SignInResult): string {
-  const roleSummary = [...roles, ...scoped_roles.map(describeScope)].join('; ') || 'no role';
+export function describeSignIn({
+  sub,
+  roles,
+  scoped_roles,
+  team_roles = [],
+  created_at,
+  expires_at,
+}: SignInResult): string {
+  const roleSummary =
+    [...roles, ...[...scoped_roles, ...team_roles].map(describeRole)].join('; ') || 'no role';
   const minutes = Math.round((Date.parse(expires_at ?? created_at) - Date.parse(created_at)) / 60_000);
   const lifetime =
     minutes % 60 === 0 ? formatQuantity(minutes / 60, 'hour') : formatQuantity(minutes, 'minute');
   return `Signed in as ${sub} (${roleSummary}) for ${lifetime}.`;
-}
-
-function describeScope({ role, collections = [], tgt_types = [], name_prefixes = [] }: ScopedRole): string {
-  return `${role} of ${[...collections, ...tgt_types, ...name_prefixes.map((prefix) => `${prefix}*`)].join(', ')}`;
 }

@@ -1,5 +1,5 @@
 import type { ListResponseItem } from '@colonnade/api-client';
-import { ROLES, type ScopedRole } from '@colonnade/contracts';
+import { ROLES, SCOPED_ROLES, type ScopedRole, type TeamRole } from '@colonnade/contracts';
 import { defineApiCommand } from '../api-command.ts';
 import { describeCaller, formatRoles } from '../descriptions/access.ts';
 import { usageError } from '../errors.ts';
@@ -74,6 +74,11 @@ export const TOKEN_COMMANDS = [
         repeat: true,
         help: 'a role for part of the estate: ROLE:tgt_types=…;collections=…;name_prefixes=…, with comma-separated lists; repeatable',
       },
+      team: {
+        value: 'TEAM',
+        repeat: true,
+        help: 'limit each --role to what this team owns; repeatable',
+      },
       'inventories-of': {
         value: 'MASTER',
         help: 'instead of a role: the token can only send the inventories of this master’s minions',
@@ -89,6 +94,7 @@ export const TOKEN_COMMANDS = [
         'token create bot --scope "editor:collections=shop,web;name_prefixes=app_"',
         'a role for part of the estate',
       ],
+      ['token create web-ci --role editor --team web', 'an editor of what the team web owns'],
       ['token create backup --role viewer --save backup-token', 'save the token to a file'],
       [
         'token create east-inventories --inventories-of salt-east',
@@ -98,10 +104,10 @@ export const TOKEN_COMMANDS = [
     calls: 'POST /tokens',
     body: ({
       args: { user },
-      options: { role, scope, 'inventories-of': master, 'expires-in': expires },
+      options: { role, scope, team, 'inventories-of': master, 'expires-in': expires },
     }) => ({
       sub: user,
-      roles: [...role],
+      ...(team.length === 0 ? { roles: [...role] } : { team_roles: listTeamRoles(role, team) }),
       scoped_roles: scope.length === 0 ? undefined : scope.map(parseScopedRole),
       inventories_of: master,
       expires_in_s: parseOptionalSeconds('expires-in', expires),
@@ -124,8 +130,8 @@ export const TOKEN_COMMANDS = [
       ID: 'id',
       USER: 'sub',
       ROLES: 'roles',
-      'FOR A PART': ({ scoped_roles, inventories_of: master }) =>
-        master === undefined ? formatValue(scoped_roles) : `inventories of ${master}`,
+      'FOR A PART': ({ scoped_roles, team_roles = [], inventories_of: master }) =>
+        master === undefined ? formatValue([...scoped_roles, ...team_roles]) : `inventories of ${master}`,
       'LAST USED': 'last_used_at',
       EXPIRES: 'expires_at',
     },
@@ -156,6 +162,14 @@ async function offerDeletion(
     else if (await askYesOrNo(`${message}. Delete it`))
       await session.api().call('DELETE /tokens/:id', { params: { id } });
   }
+}
+
+/** @throws ColonnadeError `misconfigured` */
+function listTeamRoles(roles: readonly string[], teams: readonly string[]): TeamRole[] {
+  const teamRoles = SCOPED_ROLES.filter((role) => roles.includes(role));
+  if (teamRoles.length === 0 || teamRoles.length < new Set(roles).size)
+    throw usageError(`--team needs --role, and each role must be one of ${SCOPED_ROLES.join(', ')}`);
+  return teams.flatMap((team) => teamRoles.map((role) => ({ role, team })));
 }
 
 const SCOPE_FIELDS = ['tgt_types', 'collections', 'name_prefixes'];

@@ -60,6 +60,13 @@ export const zTeamRole = z.strictObject({
 });
 export type TeamRole = z.infer<typeof zTeamRole>;
 
+/** Returns a phrase such as `editor of web, app_*` or `viewer of team db`. */
+export function describeRole(narrowRole: ScopedRole | TeamRole): string {
+  if ('team' in narrowRole) return `${narrowRole.role} of team ${narrowRole.team}`;
+  const { role, collections = [], tgt_types = [], name_prefixes = [] } = narrowRole;
+  return `${role} of ${[...collections, ...tgt_types, ...name_prefixes.map((prefix) => `${prefix}*`)].join(', ')}`;
+}
+
 /** A person or job, as its issuer knows it. Compare issuer and subject, never names. */
 export const zSignInIdentity = z.strictObject({
   kind: z.enum(['person', 'ci']),

@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import { zRole, zRoleScope } from '../http/tokens.ts';
 import { LIMITS } from '../limits.ts';
-import { zTeams } from './teams.ts';
+import { zTeamName, zTeams } from './teams.ts';
 
 /** Coerces its input, because colonnade.yaml yields every scalar as a string, while SIGN_IN_FILE has JSON types. */
 function wholeNumber(min: number, max: number) {
@@ -27,25 +27,31 @@ const zText = z.string().min(1, 'is empty');
  */
 const zLifetimeSeconds = wholeNumber(900, 86_400);
 
-const zRoleAssignment = z.strictObject({ role: zRole, ...zRoleScope.shape });
-/** A role, for the whole estate or in a scope. */
+const zRoleAssignment = z.strictObject({ role: zRole, ...zRoleScope.shape, team: zTeamName.optional() });
+/** A role for the whole estate, in a scope or in a team. */
 export type RoleAssignment = z.infer<typeof zRoleAssignment>;
 
-export function isForWholeEstate({ tgt_types, collections, name_prefixes }: RoleAssignment): boolean {
-  return tgt_types === undefined && collections === undefined && name_prefixes === undefined;
+export function isForWholeEstate(assignment: RoleAssignment): boolean {
+  return !hasScope(assignment) && assignment.team === undefined;
 }
 
-const hasValidScope = (assignment: RoleAssignment) =>
-  isForWholeEstate(assignment) || !['admin', 'auditor'].includes(assignment.role);
-const NO_SCOPE_MESSAGE = 'admin and auditor roles cannot have a scope: they always apply to the whole estate';
+function hasScope({ tgt_types, collections, name_prefixes }: RoleAssignment): boolean {
+  return tgt_types !== undefined || collections !== undefined || name_prefixes !== undefined;
+}
+
+function checkAssignment(assignment: RoleAssignment, context: z.RefinementCtx): void {
+  const { role, team } = assignment;
+  if (!isForWholeEstate(assignment) && ['admin', 'auditor'].includes(role))
+    context.addIssue(
+      `admin and auditor roles cannot have a ${team === undefined ? 'scope' : 'team'}: they always apply to the whole estate`,
+    );
+  if (team !== undefined && hasScope(assignment))
+    context.addIssue('a role has either a team or a scope: remove one, or write two lines to grant both');
+}
 
 /** Each line gives a role to the members of a group. */
 export const zGroupRoles = z
-  .array(
-    zRoleAssignment
-      .extend({ group: zText.max(LIMITS.oidcGroupChars) })
-      .refine(hasValidScope, NO_SCOPE_MESSAGE),
-  )
+  .array(zRoleAssignment.extend({ group: zText.max(LIMITS.oidcGroupChars) }).superRefine(checkAssignment))
   .min(1)
   .max(LIMITS.oidcGroupRoles);
 export type GroupRole = z.infer<typeof zGroupRoles>[number];
@@ -88,7 +94,7 @@ const zCiRule = z
     roles: z
       .array(
         zRoleAssignment
-          .refine(hasValidScope, NO_SCOPE_MESSAGE)
+          .superRefine(checkAssignment)
           .refine(({ role }) => role !== 'admin', 'a job cannot be an admin'),
       )
       .max(LIMITS.scopedRoles),

@@ -1,6 +1,7 @@
 // `teams` in the `sign_in` block. A team owns hosts by name, never by membership, so grains can't change anyone's rights.
 import { z } from 'zod';
 import { zCollectionId, zPillarName } from '../names.ts';
+import { formatShortList } from '../text/short-list.ts';
 
 export const zTeamName = z
   .string()
@@ -24,3 +25,11 @@ export type Team = z.infer<typeof zTeam>;
 
 export const zTeams = z.record(zTeamName, zTeam);
 export type Teams = Readonly<Record<string, Team>>;
+
+/** Returns undefined if the team is declared. */
+export function describeUndeclaredTeam(teams: Teams | undefined, name: string): string | undefined {
+  const names = Object.keys(teams ?? {});
+  if (names.includes(name)) return undefined;
+  const declared = names.length === 0 ? 'there are none' : `the teams are ${formatShortList(names, 10)}`;
+  return `the team ${name} is not declared in sign_in.teams (SIGN_IN_FILE), where ${declared}. Correct the name, or declare the team`;
+}

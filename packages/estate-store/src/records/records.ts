@@ -47,6 +47,8 @@ export type ApiTokenRecord = {
   scopedRoles: readonly ScopedRole[];
   /** Roles in teams. Earlier releases don't read them, and so grant nothing for them. */
   teamRoles?: readonly TeamRole[];
+  /** For a person's sign-in, their groups at the issuer that a role line names. */
+  groups?: readonly string[];
   /** The master whose inventories this token may send. It has no roles, so earlier releases refuse it. */
   inventoriesOf?: string;
   createdAtMs: number;
@@ -248,6 +250,7 @@ const TABLES = {
     roles: 'list',
     scopedRoles: 'plain',
     teamRoles: 'plain??',
+    groups: 'list??',
     createdAtMs: 'time',
     expiresAtMs: 'time?',
     lastUsedAtMs: 'time?',

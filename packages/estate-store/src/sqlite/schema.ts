@@ -292,6 +292,7 @@ export const SCHEMA_ADDITIONS: Readonly<Record<string, string>> = {
   'tokens.inventories_of': 'ALTER TABLE tokens ADD COLUMN inventories_of TEXT',
   'tokens.parent_id': 'ALTER TABLE tokens ADD COLUMN parent_id TEXT',
   'tokens.team_roles': 'ALTER TABLE tokens ADD COLUMN team_roles TEXT',
+  'tokens.groups': 'ALTER TABLE tokens ADD COLUMN groups TEXT',
   'tokens.makers': 'ALTER TABLE tokens ADD COLUMN makers TEXT',
   former: `CREATE TABLE former (
     id TEXT NOT NULL PRIMARY KEY,

@@ -65,6 +65,8 @@ export type Principal = {
    * The signed-in person who created the caller's API token, and who counts as the author of whatever the token does.
    */
   madeBy?: SignInIdentity | undefined;
+  /** A person's groups at the issuer, as far as a role line names them. An API token has none. */
+  groups?: readonly string[] | undefined;
   /** Set for a bearer token from OIDC_ISSUER, which identifies a person but is not a sign-in. */
   bearer?: { identity: SignInIdentity; jti: string | undefined; issuedAtMs: number };
   /** The caller's sign-in record, whether it was obtained from an issuer or with an API token. */
@@ -172,12 +174,13 @@ async function authenticateApiToken(
   if (holder === undefined || !isTokenLive(holder, nowMs)) throw createRefusal();
   if (isBootstrapRetired && holder.sub === BOOTSTRAP_SUB) throw createRefusal();
   recordUse(holder, nowMs);
-  const { sub, identity, madeBy } = holder;
+  const { sub, identity, madeBy, groups } = holder;
   const rights = computeRights(holder, store, teams);
   return {
     sub,
     identity,
     madeBy,
+    groups,
     tokenId: holder.id,
     signIn: isSignIn(record) ? record : undefined,
     rateKey: identity === undefined ? `token:${holder.id}` : `user:${sub}`,
@@ -201,6 +204,7 @@ async function authenticateBearerToken(
   }
   return {
     sub: identity.sub,
+    groups: identity.groups,
     tokenId: undefined,
     bearer: { identity: identity.account, jti: identity.jti, issuedAtMs: identity.issuedAtMs },
     rateKey: `user:${identity.sub}`,

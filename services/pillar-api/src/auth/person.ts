@@ -19,7 +19,7 @@ export type Person = {
   tokens: readonly [CredentialChainLink, ...CredentialChainLink[]];
   /** The person who signed in, either to get this credential or to create it. */
   identity?: SignInIdentity | undefined;
-  /** The roles of a credential from an issuer, which leaves no lasting record in the store. */
+  /** The roles and groups of a credential from an issuer, which leaves no lasting record in the store. */
   held?: GrantedRoles | undefined;
   /** The ID of a bearer token. */
   jti?: string | undefined;
@@ -43,13 +43,14 @@ export async function resolvePerson(
   store: Pick<EstateStore, 'getToken'>,
   principal: Principal,
 ): Promise<Person> {
-  const { sub, tokenId, bearer, estateWideRoles, access } = principal;
+  const { sub, tokenId, bearer, estateWideRoles, access, groups } = principal;
   if (tokenId === undefined) {
     const teamRoles = access.teams.map(({ role, team }) => ({ role, team }));
     const held = {
       roles: [...estateWideRoles],
       scopedRoles: [...access.scoped],
       ...(teamRoles.length > 0 && { teamRoles }),
+      ...(groups && { groups }),
     };
     return { tokens: [{ id: '', sub, tick: 0 }], held, ...bearer };
   }
@@ -60,13 +61,18 @@ export async function resolvePerson(
 }
 
 export function getTokenHolder(token: ApiTokenRecord): Person {
-  const { id, sub, tick, identity, madeBy, makers = '[]', roles, scopedRoles, teamRoles } = token;
+  const { id, sub, tick, identity, madeBy, makers = '[]', roles, scopedRoles, teamRoles, groups } = token;
   if (identity === undefined) return { tokens: [{ id, sub, tick }, ...JSON.parse(makers)], identity: madeBy };
   return {
     tokens: [{ id, sub, tick: 0 }],
     identity,
     issuedAtMs: token.createdAtMs,
-    held: { roles: [...roles], scopedRoles: [...scopedRoles], ...(teamRoles && { teamRoles }) },
+    held: {
+      roles: [...roles],
+      scopedRoles: [...scopedRoles],
+      ...(teamRoles && { teamRoles }),
+      ...(groups && { groups }),
+    },
   };
 }
 

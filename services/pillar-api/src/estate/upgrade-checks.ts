@@ -6,6 +6,10 @@ type Ability = Awaited<ReturnType<Bus['listServices']>>[number]['abilities'][num
 /** The services that read the estate's store. */
 const STORE_READERS = ['pillar-api', 'pillar-merger'];
 
+/** Listing the services means waiting for slow replies, so the result is reused for this many milliseconds. */
+export const ABILITY_CACHE_MS = 10_000;
+const teamsTrustedUntilMs = new WeakMap<object, number>();
+
 /**
  * Returns a function that tells whether a pillar-api from before 0.4.0 answers on the bus. Listing the services takes a
  * second, so it stops asking once there is none. If a rollback brings one back, approvals only have to be repeated.
@@ -37,6 +41,17 @@ export async function requireServicesUpgraded(
   if (reason !== undefined) throw new ColonnadeError('conflict', `${reason}. Upgrade all services first`);
 }
 
+/**
+ * Rejects a write of something that belongs to a team while an older process runs, which would ignore it or drop it.
+ * @param what completes the sentence "1 process of an earlier release cannot read …"
+ * @throws ColonnadeError `conflict` | `bus_unavailable`
+ */
+export async function requireTeamsSupported(bus: Pick<Bus, 'listServices'>, what: string): Promise<void> {
+  if (performance.now() < (teamsTrustedUntilMs.get(bus) ?? 0)) return;
+  await requireServicesUpgraded(bus, 'teams', `cannot read ${what}`);
+  teamsTrustedUntilMs.set(bus, performance.now() + ABILITY_CACHE_MS);
+}
+
 /** @throws ColonnadeError `bus_unavailable` */
 export async function describeOlderServices(
   bus: Pick<Bus, 'listServices'>,
@@ -44,8 +59,10 @@ export async function describeOlderServices(
   consequence: string,
 ): Promise<string | undefined> {
   const services = await bus.listServices();
+  // crypto-kms keeps its own copy of team roles.
+  const concerned = ability === 'teams' ? [...STORE_READERS, 'crypto-kms'] : STORE_READERS;
   const olderServices = services.filter(
-    ({ name, abilities }) => STORE_READERS.includes(name) && !abilities.includes(ability),
+    ({ name, abilities }) => concerned.includes(name) && !abilities.includes(ability),
   );
   if (olderServices.length === 0) return undefined;
   const names = [...new Set(olderServices.map(({ name }) => name))].join(' and ');

@@ -12,7 +12,9 @@ import {
 } from '@colonnade/audit';
 import {
   buildIdentityAnnotations,
+  clipText,
   DRY_RUN_ANNOTATION,
+  describeRole,
   ERROR_REASON_ANNOTATION,
   minionEnv,
   type ObjectRef,
@@ -38,6 +40,7 @@ import { HTTP_PROBLEMS, writeProblem } from './problem.ts';
 
 /** The number of sources listed in the summary record of suppressed denials, busiest first. */
 const MAX_LISTED_SOURCES = 10;
+const MAX_ANNOTATION_CHARS = 2000;
 const ANONYMOUS = { username: 'system:anonymous', groups: ['system:unauthenticated'] };
 /** For requests that address a pillar by pid: the pillar's pillarenv before the request ran. */
 const pillarenvs = new WeakMap<FastifyRequest, string>();
@@ -94,8 +97,21 @@ function buildTokenAnnotations({ principal, denial }: FastifyRequest): Record<st
   };
 }
 
-function toAuditUser({ sub, roles, scopedRoles }: TokenDraft) {
-  return { username: sub, groups: [...new Set([...roles, ...scopedRoles.map(({ role }) => role)])] };
+function toAuditUser({ sub, roles, scopedRoles, teamRoles = [] }: TokenDraft) {
+  const narrowRoles = [...scopedRoles, ...teamRoles].map(({ role }) => role);
+  return { username: sub, groups: [...new Set([...roles, ...narrowRoles])] };
+}
+
+/** Records what a sign-in may do and why, because its record in the store is removed when it expires. */
+function buildSignInAnnotations(signIn: TokenDraft): Record<string, string> {
+  const { roles, scopedRoles, teamRoles = [], groups } = signIn;
+  const phrases = [...roles, ...[...scopedRoles, ...teamRoles].map(describeRole)];
+  return {
+    ...(phrases.length > 0 && {
+      'colonnade/roles': clipText(phrases.join('; '), MAX_ANNOTATION_CHARS).toWellFormed(),
+    }),
+    ...(groups && { 'colonnade/groups': clipText(groups.join('; '), MAX_ANNOTATION_CHARS).toWellFormed() }),
+  };
 }
 
 function getGroups({ workload, roles }: Principal): readonly string[] {
@@ -171,6 +187,7 @@ function describeOutcome(request: FastifyRequest, reply: FastifyReply) {
     annotations: {
       'colonnade/decision': denied ? 'forbid' : 'allow',
       ...buildIdentityAnnotations(request.principal ?? signIn ?? {}),
+      ...(signIn && buildSignInAnnotations(signIn)),
       ...annotationsByRequest.get(request),
       ...(reply.statusCode === 202 && annotationsByRequest.get(request)?.[PROPOSAL_ANNOTATION]
         ? { [RESULT_ANNOTATION]: 'proposed' }

@@ -1,5 +1,12 @@
 // Roles are fixed at sign-in, so a later sign-in is the only sign that the issuer has taken some away.
-import { getRolePermissions, type Role, type ScopedRole, type SignInIdentity } from '@colonnade/contracts';
+import {
+  getRolePermissions,
+  type Role,
+  type ScopedRole,
+  type SignInIdentity,
+  TEAM_ROLE_PERMISSIONS,
+  type TeamRole,
+} from '@colonnade/contracts';
 import type { GrantedRoles } from '@colonnade/identity';
 import { expireToken, isTokenLive } from '../auth/api-token.ts';
 import { isSameIdentity } from '../auth/person.ts';
@@ -8,8 +15,8 @@ import type { Estate } from '../estate/estate.ts';
 const SCOPE_FIELDS = ['tgt_types', 'collections', 'name_prefixes'] as const;
 
 /**
- * Ends the person's sign-ins that have a right which `current` lacks. crypto-kms keeps its entries until they expire,
- * because only their holder or an admin can remove them.
+ * Ends the person's sign-ins that have a right or a group which `current` lacks. A group counts because it may be an
+ * approver. crypto-kms keeps its entries until they expire, because only their holder or an admin can remove them.
  * @throws ColonnadeError if the store fails
  */
 export async function endWiderSignIns(
@@ -21,7 +28,9 @@ export async function endWiderSignIns(
     (token) =>
       isSameIdentity(token.identity, identity) &&
       isTokenLive(token, Date.now()) &&
-      !hasAllRights(current, token),
+      !(
+        hasAllRights(current, token) && (token.groups ?? []).every((group) => current.groups?.includes(group))
+      ),
   );
   const [first] = wider;
   if (first === undefined) return;
@@ -36,7 +45,16 @@ export function hasAllRights(current: GrantedRoles, previous: GrantedRoles): boo
     getRolePermissions([role]).isSubsetOf(getRolePermissions([...current.roles, ...others]));
   const listRolesIn = (scope: ScopedRole) =>
     current.scopedRoles.filter((other) => containsScope(other, scope)).map(({ role }) => role);
+  const hasTeamRole = ({ role, team }: TeamRole) => {
+    const inTeam = (current.teamRoles ?? []).filter((other) => other.team === team);
+    const held = new Set([
+      ...getRolePermissions(current.roles),
+      ...inTeam.flatMap((other) => TEAM_ROLE_PERMISSIONS[other.role]),
+    ]);
+    return TEAM_ROLE_PERMISSIONS[role].every((permission) => held.has(permission));
+  };
   return (
+    (previous.teamRoles ?? []).every(hasTeamRole) &&
     previous.roles.every((role) => hasRole(role)) &&
     previous.scopedRoles.every((scope) => hasRole(scope.role, listRolesIn(scope)))
   );

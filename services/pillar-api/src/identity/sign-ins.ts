@@ -1,9 +1,11 @@
 // Sign-ins are short-lived API tokens. Each is registered with crypto-kms before it is stored.
 import { randomBytes } from 'node:crypto';
+import type { Bus } from '@colonnade/bus';
 import { type CallContext, ColonnadeError, LIMITS } from '@colonnade/contracts';
 import type { ApiTokenRecord, EstateStore } from '@colonnade/estate-store';
 import {
   getKmsRightsForRoles,
+  isKnownToKms,
   type LoggedClaims,
   PersonWithoutRole,
   type SignInTokens,
@@ -20,6 +22,7 @@ import {
 } from '../auth/api-token.ts';
 import type { Principal } from '../auth/authenticate.ts';
 import type { Estate } from '../estate/estate.ts';
+import { requireTeamsSupported } from '../estate/upgrade-checks.ts';
 import type { KmsClient } from '../kms/kms.ts';
 import { endWiderSignIns } from './demotion.ts';
 
@@ -37,7 +40,12 @@ const randomId = () => randomBytes(16).toString('hex');
  * @throws ColonnadeError if the check or crypto-kms fails
  */
 export async function signIn(
-  { estate, kms, checkSignIn }: SignInDeps & { checkSignIn: SignInVerifier },
+  {
+    estate,
+    kms,
+    bus,
+    checkSignIn,
+  }: SignInDeps & { checkSignIn: SignInVerifier; bus: Pick<Bus, 'listServices'> },
   proof: SignInTokens,
   rule: string | null,
   call: CallContext,
@@ -55,6 +63,9 @@ export async function signIn(
   });
   // This comes first, because crypto-kms refuses someone who has too many sign-ins.
   if (rule === null) await endWiderSignIns(estate, signedIn.identity, signedIn);
+  // Someone with other roles gets in anyway, because an admin must be able to sign in during an upgrade.
+  if (signedIn.teamRoles !== undefined && signedIn.roles.length + signedIn.scopedRoles.length === 0)
+    await requireTeamsSupported(bus, 'team roles');
   const newSignIn = generateToken(tokenId, { ...signedIn, createdAtMs });
   const key = { token_id: tokenId, grant_key_hex: deriveGrantKeyHex(newSignIn.token) };
   // An older crypto-kms refuses the access token, so send it only if the sign-in would fail without it.
@@ -99,7 +110,7 @@ export async function tradeToken(
       createdAtMs + LIMITS.tradedSignInMs,
     ),
   });
-  if (getKmsRightsForRoles(parent).length > 0)
+  if (isKnownToKms(parent))
     await kms.tradeToken(
       principal,
       { token_id: newSignIn.record.id, grant_key_hex: deriveGrantKeyHex(newSignIn.token) },

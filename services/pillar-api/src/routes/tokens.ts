@@ -2,15 +2,20 @@ import { randomBytes } from 'node:crypto';
 import {
   type CallContext,
   ColonnadeError,
+  describeUndeclaredTeam,
   missingRecordErrorOptions,
+  type TeamRole,
+  type Teams,
   withNewDeadline,
 } from '@colonnade/contracts';
 import type { ApiTokenRecord, Clock } from '@colonnade/estate-store';
 import {
   checkTokenNameAndLifetime,
   getKmsRightsForRoles,
+  getKmsTeamRoles,
   getMaxTokenLifetimeS,
   getRevealScopes,
+  isKnownToKms,
 } from '@colonnade/identity';
 import { type Withdrawal, withdrawProposals } from '../approvals/withdraw.ts';
 import {
@@ -27,6 +32,7 @@ import { buildCreatorChain } from '../auth/person.ts';
 import { isRevocation } from '../auth/revocations.ts';
 import { recordAuditSummary } from '../estate/audit-annotations.ts';
 import type { BookkeepingMutation, Estate } from '../estate/estate.ts';
+import { requireTeamsSupported } from '../estate/upgrade-checks.ts';
 import { encodeCursor, parsePageOptions, slicePage } from '../http/pagination.ts';
 import { implement, type Route } from '../http/route.ts';
 import { isRetiredBootstrapToken } from '../identity/retired-token.ts';
@@ -38,7 +44,7 @@ import { toTokenView } from './views.ts';
  * Routes for API tokens. The store keeps only their hashes, and crypto-kms keeps the grant keys of tokens that may
  * reveal secrets or administer.
  */
-export function tokenRoutes({ estate, kms, signInSettings }: RouteDeps): readonly Route[] {
+export function tokenRoutes({ estate, kms, bus, signInSettings }: RouteDeps): readonly Route[] {
   return [
     implement('POST /tokens', async ({ principal, body, call }) => {
       const lifetimeS = body.expires_in_s ?? getMaxTokenLifetimeS(signInSettings);
@@ -49,6 +55,10 @@ export function tokenRoutes({ estate, kms, signInSettings }: RouteDeps): readonl
         throw new ColonnadeError('unknown_master', 'inventories_of: no such master', {
           field: 'inventories_of',
         });
+      if (body.team_roles?.length) {
+        requireDeclaredTeams(signInSettings?.teams, body.team_roles);
+        await requireTeamsSupported(bus, 'team roles');
+      }
       const nowMs = Date.now();
       // Without sign-in, API tokens are named after people, so one created with a bearer token counts as its own name.
       const bearer = signInSettings?.people && principal.bearer?.identity;
@@ -87,6 +97,15 @@ export function tokenRoutes({ estate, kms, signInSettings }: RouteDeps): readonl
   ];
 }
 
+/** @throws ColonnadeError `unprocessable` */
+function requireDeclaredTeams(teams: Teams | undefined, teamRoles: readonly TeamRole[]): void {
+  for (const { team } of teamRoles) {
+    const problem = describeUndeclaredTeam(teams, team);
+    if (problem !== undefined)
+      throw new ColonnadeError('unprocessable', `team_roles: ${problem}`, { field: 'team_roles' });
+  }
+}
+
 /**
  * Whether a token appears in the list. Sign-ins from an issuer appear until they expire. Those obtained with an API
  * token are omitted, because they end with that token.
@@ -113,13 +132,13 @@ async function registerToken(
   token: string,
 ): Promise<void> {
   const register = async (untilMs: number | undefined) => {
-    const rights = getKmsRightsForRoles(record);
-    if (rights.length === 0) return;
+    if (!isKnownToKms(record)) return;
     const reader = {
       token_id: record.id,
       sub: record.sub,
-      rights,
+      rights: getKmsRightsForRoles(record),
       ...getRevealScopes(record),
+      ...getKmsTeamRoles(record),
       grant_key_hex: deriveGrantKeyHex(token),
       expires_at_ms: untilMs ?? null,
     };
@@ -136,7 +155,7 @@ async function registerToken(
   } catch (error) {
     // Try to clean up with a fresh time budget, since the request's may be spent. Anything left over expires by itself,
     // and its token was never shown.
-    if (getKmsRightsForRoles(record).length > 0) {
+    if (isKnownToKms(record)) {
       const cleanupCall = withNewDeadline(CLEANUP_BUDGET_MS, call);
       await kms.deleteReader(principal, record.id, cleanupCall).catch(() => undefined);
     }
@@ -169,7 +188,7 @@ async function deleteToken(
       : buildCallerAdminGuard(principal, token);
     expect = (await write([adminGuard, expireMutation])).clock.tick;
   }
-  if (getKmsRightsForRoles(token).length > 0) await kms.deleteReader(principal, token.id, call);
+  if (isKnownToKms(token)) await kms.deleteReader(principal, token.id, call);
   await withdrawProposals(estate, buildWithdrawal(principal, token), [
     { kind: 'token.delete', id: token.id, expect },
   ]);

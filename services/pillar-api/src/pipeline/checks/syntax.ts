@@ -10,7 +10,11 @@ import {
   usesNewerOperators,
 } from '@colonnade/contracts';
 import type { RecordChange } from '../../estate/pipeline-types.ts';
-import { describeOlderServices, requireServicesUpgraded } from '../../estate/upgrade-checks.ts';
+import {
+  ABILITY_CACHE_MS,
+  describeOlderServices,
+  requireServicesUpgraded,
+} from '../../estate/upgrade-checks.ts';
 import { parseRule } from '../../minions/membership/rule.ts';
 import type { ChangeCheck, ChangeCheckDeps } from './check.ts';
 import { isNewLookupSecret } from './lookups.ts';
@@ -24,9 +28,6 @@ export const syntaxCompatibilityCheck: ChangeCheck = {
 };
 
 type Ability = Parameters<typeof requireServicesUpgraded>[1];
-
-/** Listing the services means waiting for slow replies, so the result is reused for this many milliseconds. */
-const ABILITY_CACHE_MS = 10_000;
 
 /** The returned function throws ColonnadeError `conflict` | `bus_unavailable`. */
 export function createSyntaxCompatibilityCheck(
