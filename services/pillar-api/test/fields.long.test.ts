@@ -24,7 +24,7 @@ const NOT_EXPORTED: Fields = {
   templates: STAMP_FIELDS,
   tasks: STAMP_FIELDS,
   // A subscription is exported, but importing it needs an exchange, which this test doesn't start.
-  services: ['enrolmentIds', 'subscription'],
+  services: ['enrolmentIds', 'subscription', 'createdAtMs'],
   schemas: ['updatedBy', 'updatedAtMs'],
 };
 /** The same for a repository's files. */

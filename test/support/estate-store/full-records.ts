@@ -48,6 +48,7 @@ export const FULL_RECORDS: FullRecords = {
     id: 'shop',
     types: fromPlain([{ type: 'order.placed' }]),
     enrolmentIds: ['sid'],
+    createdAtMs: 1000,
     subscription: JSON.stringify({
       id: 'sub',
       wants: { events: ['pillar.created'] },

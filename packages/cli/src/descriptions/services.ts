@@ -39,6 +39,7 @@ export function describeSubscription(service: string, subscription: Subscription
       delivery: describeEventDeliveryStatus(subscription),
       receives: subscription.events,
       scope: subscription.scope,
+      'limited to team': subscription.team,
       webhook: subscription.webhook,
       'previous secret expires': formatAgeAndTime(subscription.previous_secret_expires_at),
       resumes: formatAgeAndTime(subscription.paused_until),

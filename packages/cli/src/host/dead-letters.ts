@@ -1,6 +1,7 @@
 import { parseAuditEvent } from '@colonnade/audit-log';
 import type { StoredDeadLetter } from '@colonnade/bus';
-import { fromPlain } from '@colonnade/value';
+import { ColonnadeError, serviceEventSubject } from '@colonnade/contracts';
+import { fromPlain, stringifyOrdered } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
 import { showEvents } from '../resources/event-lists.ts';
@@ -44,7 +45,7 @@ export const DEAD_LETTER_COMMANDS = [
     path: 'events dead',
     summary: 'show events that were refused, or that a hook or subscriber failed to process',
     details:
-      'Without --subscriber, reads the 50 newest dead letters of each publishing service as the NATS user "operator". An event is marked as retried once its hooks succeed after "events retry-hooks". --json adds the start of the event in base64, without its data if a schema marks any field as writeOnly.',
+      'Without --subscriber, reads the 50 newest dead letters of each publishing service as the NATS user "operator". Without NATS settings, --service reads that service’s through the API. An event is marked as retried once its hooks succeed after "events retry-hooks". --json adds the start of the event in base64, without its data if a schema marks any field as writeOnly.',
     options: {
       service: { value: 'NAME', orArgument: true, help: 'only events that this service published' },
       subscriber: { value: 'NAME', help: 'the events that this service did not acknowledge' },
@@ -66,14 +67,28 @@ export const DEAD_LETTER_COMMANDS = [
           { ATTEMPTS: { right: 'attempts' }, REASON: 'reason' },
         );
       }
-      await showServiceLetters(
-        session,
-        await Array.fromAsync(readDeadLetters(session, 'EVENTS_DEAD', service)),
-      );
+      await showServiceLetters(session, await readServiceLetters(session, service));
       session.out.note('to see a subscriber’s dead letters, add --subscriber NAME');
     },
   }),
 ];
+
+/** A team's members have no NATS user, so they read one service's dead letters through the API. */
+async function readServiceLetters(session: Session, id: string | undefined): Promise<StoredDeadLetter[]> {
+  try {
+    return await Array.fromAsync(readDeadLetters(session, 'EVENTS_DEAD', id));
+  } catch (error) {
+    if (id === undefined || !(error instanceof ColonnadeError) || error.code !== 'misconfigured') throw error;
+  }
+  const { items } = await session.api().call('GET /services/:id/refusals', { params: { id } });
+  if (items.length === 0) session.out.note('there are no dead letters from refused events or failed hooks');
+  return items.toReversed().map(({ at, event, number = 0, ...fields }) => {
+    const payload_b64 = Buffer.from(stringifyOrdered(event)).toString('base64');
+    const subject = serviceEventSubject(id, extractAttribute(payload_b64, 'type'));
+    const letter = { ...fields, seq: Number(number), subject, payload_b64 };
+    return { letter, source: id, storedAt: at, hooksSucceeded: false };
+  });
+}
 
 /**
  * Shows the dead letters of services. A letter reporting that hooks succeeded is not listed itself, but marks the

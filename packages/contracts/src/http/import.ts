@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { int, zValue } from '../bus/codec.ts';
+import { zTeamName } from '../identity/teams.ts';
 import { zTaskTokenDelivery } from '../identity/workload.ts';
 import {
   zCollectionId,
@@ -92,7 +93,11 @@ export const zTaskRecord = z.strictObject({
 });
 
 /** A service and its event types. Its hosts must enroll again, since their credentials are not exported. */
-export const zServiceRecord = zServiceCreate.extend({ kind: z.literal('service') });
+export const zServiceRecord = zServiceCreate.extend({
+  kind: z.literal('service'),
+  /** Limits `subscription` to the events that this team's viewers may read. */
+  team: zTeamName.optional(),
+});
 
 /**
  * Like the body of `POST /pillars`. A secret is either plaintext, which the import encrypts, or an exported `$enc`

@@ -16,6 +16,8 @@ export const zSubscription = z.strictObject({
 export type Subscription = z.infer<typeof zSubscription>;
 
 const zSubscriptionState = zSubscription.extend({
+  /** Present if the subscription gets only the events that this team's viewers may read. */
+  team: z.string().optional(),
   waiting: int(),
   unacknowledged: int(),
   dead_letters: int(),
@@ -45,11 +47,11 @@ const zReceipt = z
   .string()
   .regex(/^[0-9]{1,20}(?:\.[0-9]{1,20}){4}$/u, 'is not a receipt from POST /events/next');
 
-const adminAccess = { permission: 'service:write', scope: 'estate', team: 'never' } as const;
+const ownerAccess = { permission: 'service:write', scope: 'estate', team: 'own' } as const;
 const subscriberAccess = { permission: 'event:receive', scope: 'none', team: 'never', floor: false } as const;
 const params = { id: 'shop' };
 const deadLetterOperation = {
-  ...adminAccess,
+  ...ownerAccess,
   body: z.strictObject({ number: int({ min: 1 }).optional() }).optional(),
   answer: z.strictObject({ count: int() }),
   fields: { number: 'The number of a single dead letter. Default: all dead letters.' },
@@ -59,7 +61,7 @@ const deadLetterOperation = {
 export const SUBSCRIPTION_OPERATIONS = [
   defineOperation('PUT /services/:id/subscription', {
     summary: 'Sets which events a service receives, and resumes its webhook if it is paused',
-    ...adminAccess,
+    ...ownerAccess,
     query: z.strictObject({ since: zTimeInput.optional() }),
     body: zSubscription,
     answer: zSubscriptionState.extend({ warnings: zWarnings }),
@@ -77,19 +79,19 @@ export const SUBSCRIPTION_OPERATIONS = [
     summary: 'Shows a subscription and how many events are waiting in its inbox',
     permission: 'estate:read',
     scope: 'estate',
-    team: 'never',
+    team: 'own',
     answer: zSubscriptionState,
     example: { params },
   }),
   defineOperation('DELETE /services/:id/subscription', {
     summary: 'Ends a subscription, and deletes its waiting events and dead letters',
-    ...adminAccess,
+    ...ownerAccess,
     ifMatch: '/services/:id',
     example: { params },
   }),
   defineOperation('POST /services/:id/webhook-secret', {
     summary: "Shows the secret that signs the requests to a service's webhook",
-    ...adminAccess,
+    ...ownerAccess,
     idempotency: 'refused',
     answer: z.strictObject({ secret: secretField(z.string()) }),
     example: { params },
@@ -97,7 +99,7 @@ export const SUBSCRIPTION_OPERATIONS = [
   defineOperation('POST /services/:id/webhook-secret/rotate', {
     summary:
       "Gives a service's webhook a new secret. For a day, requests are also signed with the previous one",
-    ...adminAccess,
+    ...ownerAccess,
     audited: { verb: 'update' },
     idempotency: 'refused',
     answer: z.strictObject({ secret: secretField(z.string()), previous_secret_expires_at: zTime.optional() }),
@@ -106,7 +108,7 @@ export const SUBSCRIPTION_OPERATIONS = [
   }),
   defineOperation('GET /services/:id/dead-letters', {
     summary: 'Lists the events that a subscriber failed to acknowledge after all attempts',
-    ...adminAccess,
+    ...ownerAccess,
     query: zPageQuery,
     answer: pageSchema(zInboxDeadLetter),
     example: { params },
@@ -122,7 +124,7 @@ export const SUBSCRIPTION_OPERATIONS = [
   }),
   defineOperation('GET /events', {
     summary: 'Lists stored events, oldest first. An empty page can still have a `next_cursor`',
-    ...adminAccess,
+    ...ownerAccess,
     query: zPageQuery.extend({ match: zEventPattern.optional(), since: zTimeInput.optional() }),
     answer: pageSchema(zStoredEvent),
     fields: {

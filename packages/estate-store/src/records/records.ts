@@ -87,6 +87,8 @@ export type OutsideServiceRecord = {
   enrolmentIds: readonly string[];
   /** The events that the service receives, serialized by pillar-api. */
   subscription?: string;
+  /** Separates the service's events from those of a deleted one with its ID. Absent up to 0.6.0. */
+  createdAtMs?: number;
   tick: number;
 };
 
@@ -288,7 +290,14 @@ const TABLES = {
     receivedAtMs: 'time',
     tick: 'number',
   },
-  services: { id: 'text', types: 'json', enrolmentIds: 'list', subscription: 'text??', tick: 'number' },
+  services: {
+    id: 'text',
+    types: 'json',
+    enrolmentIds: 'list',
+    subscription: 'text??',
+    createdAtMs: 'time??',
+    tick: 'number',
+  },
   schemas: {
     id: 'text',
     collectionId: 'text?',

@@ -287,6 +287,7 @@ export const SCHEMA_ADDITIONS: Readonly<Record<string, string>> = {
   'pillar_versions.key_order': 'ALTER TABLE pillar_versions ADD COLUMN key_order TEXT',
   'import_rows.key_order': 'ALTER TABLE import_rows ADD COLUMN key_order TEXT',
   'services.subscription': 'ALTER TABLE services ADD COLUMN subscription TEXT',
+  'services.created_at_ms': 'ALTER TABLE services ADD COLUMN created_at_ms INTEGER',
   'tokens.identity': 'ALTER TABLE tokens ADD COLUMN identity TEXT',
   'tokens.made_by': 'ALTER TABLE tokens ADD COLUMN made_by TEXT',
   'tokens.inventories_of': 'ALTER TABLE tokens ADD COLUMN inventories_of TEXT',

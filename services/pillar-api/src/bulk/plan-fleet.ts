@@ -7,6 +7,7 @@ import { createFieldError } from '../estate/field-error.ts';
 import { toServeField } from '../estate/view-fields.ts';
 import { serializeRule } from '../minions/membership/rule.ts';
 import { checkEventTypeSchemas, toStoredEventTypes } from '../service-events/event-types.ts';
+import { findKeptTeam } from '../subscriptions/plan.ts';
 import { toSubscriber } from '../subscriptions/subscriber.ts';
 import {
   createUnknownMasterError,
@@ -148,20 +149,27 @@ export async function planInventory(
  */
 export async function planService(
   { principal, lookup, schemas, subscriptions }: PlanningContext,
-  { id, types, subscription }: ImportRecord<'service'>,
+  { id, types, subscription, team: namedTeam }: ImportRecord<'service'>,
 ): Promise<PlannedRecord> {
   const existing = await lookup.getService(id);
   const subscriber = existing && toSubscriber(existing);
-  const after = toServiceValue(toStoredEventTypes(types), subscription ?? subscriber?.wants);
-  const before = existing === undefined ? {} : { before: toServiceValue(existing.types, subscriber?.wants) };
+  if (namedTeam !== undefined && subscription === undefined)
+    throw createFieldError('team', 'limits a subscription, so add one or leave this out');
+  const wants = subscription ?? subscriber?.wants;
+  const team = namedTeam ?? (wants && findKeptTeam(subscriber, wants));
+  const after = toServiceValue(toStoredEventTypes(types), wants, team);
+  const before =
+    existing === undefined
+      ? {}
+      : { before: toServiceValue(existing.types, subscriber?.wants, subscriber?.team) };
   const planned = { kind: 'service', key: id, stored: existing, ...before, after } as const;
   if (isUnchanged(planned)) return { ...planned, change: undefined };
   // Check early, because planning a subscription uses other services.
   requirePermission(principal.access.estateWide, 'service:write');
   await checkEventTypeSchemas(schemas, principal.rateKey, types);
-  const { tick: _, ...existingFields } = existing ?? { tick: 0, enrolmentIds: [] };
+  const { tick: _, ...existingFields } = existing ?? { tick: 0, enrolmentIds: [], createdAtMs: Date.now() };
   const { warnings, ...subscriptionField } = subscription
-    ? await subscriptions.plan(subscription, { previous: subscriber })
+    ? await subscriptions.plan(subscription, { previous: subscriber, team })
     : { warnings: [] };
   const record = { ...existingFields, ...subscriptionField, id, types: toStoredEventTypes(types) };
   return {
@@ -172,6 +180,9 @@ export async function planService(
 }
 
 /** Schemas bypass `fromPlain`, which would turn 1.0 into 1. */
-function toServiceValue(types: Value, subscription: object | undefined): Value {
-  return Object.assign(fromPlain(subscription ? { subscription } : {}) as ValueObject, { types });
+function toServiceValue(types: Value, subscription: object | undefined, team: string | undefined): Value {
+  return Object.assign(
+    fromPlain(subscription ? { subscription, ...(team && { team }) } : {}) as ValueObject,
+    { types },
+  );
 }

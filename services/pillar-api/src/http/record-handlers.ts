@@ -18,6 +18,8 @@ type RecordKind<P, R extends { tick: number }, V extends { etag: string }> = {
    * What narrow roles are checked against. If omitted, the caller needs the permission for the whole estate.
    */
   target?: (record: R) => Place;
+  /** For a record that is owned by name. It is checked before the read, so a refusal doesn't say whether it exists. */
+  namedPlace?: (params: P) => Place;
   /**
    * Checks any extra permissions that a change needs.
    * @throws ColonnadeError `forbidden`
@@ -47,10 +49,11 @@ type PageReader<R> = (
 /** Shared permission checks, ETag handling and paging for the handlers of every kind of record. */
 export function createRecordHandlers<P, R extends { tick: number }, V extends { etag: string }>(
   estate: Estate,
-  { noun, find: read, view, target, checkChange, large }: RecordKind<P, R, V>,
+  { noun, find: read, view, target, namedPlace, checkChange, large }: RecordKind<P, R, V>,
 ) {
   /** @throws ColonnadeError `not_found` | `forbidden` */
   const find = async ({ principal, permission, params }: RecordRequest<P>): Promise<R> => {
+    if (namedPlace !== undefined) await requirePermissionOn(principal, permission, namedPlace(params));
     const record = await read(params);
     if (record === undefined)
       throw new ColonnadeError('not_found', `there is no such ${noun}`, missingRecordErrorOptions(noun));

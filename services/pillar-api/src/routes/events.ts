@@ -5,17 +5,21 @@ import {
   hooksRetryServiceEvent,
   LIMITS,
   matchesEvent,
+  missingRecordErrorOptions,
   parseEventSubject,
   readStoredEvent,
   SERVICE_EVENTS_STREAM,
+  serviceEventSubject,
   toColonnadeError,
 } from '@colonnade/contracts';
 import type { Principal } from '../auth/authenticate.ts';
+import { requirePermission, requirePermissionOn } from '../auth/rights.ts';
 import { createDisconnectSignal } from '../http/client-disconnect.ts';
 import { implement, type Route } from '../http/route.ts';
 import { identifySendingService } from '../service-events/accept.ts';
 import { buildEventViews, clampToNatsRange, parseSeqCursor } from '../service-events/event-views.ts';
 import { createPublishRoute, type PublishRouteDeps } from '../service-events/over-http.ts';
+import { getVisibleSinceMs } from '../service-events/visible-since.ts';
 import { tracePolledEvents } from '../subscriptions/trace.ts';
 import type { RouteDeps } from './deps.ts';
 import { requireSubscriber } from './subscriptions.ts';
@@ -27,24 +31,37 @@ export function implementPublishAndPull(deps: PublishRouteDeps & PullDeps): read
   return [createPublishRoute(deps), ...pullRoutes(deps)];
 }
 
-/** Routes for services to publish and pull events, and for admins to inspect them. */
+/** Routes for services to publish and pull events, and for their owners to inspect them. */
 export function eventRoutes(deps: RouteDeps): readonly Route[] {
   const { estate, bus } = deps;
   return [
     ...implementPublishAndPull(deps),
-    implement('GET /events', async ({ query: { match = '*:*', since, cursor, limit: rawLimit = 100 } }) => {
+    implement('GET /events', async ({ principal, query }) => {
+      const { match = '*:*', since, cursor, limit: rawLimit = 100 } = query;
+      const { subject, sinceMs } = await requireListableEvents(estate, principal, match);
       const limit = Number(rawLimit);
       const stream = match.includes(':') ? SERVICE_EVENTS_STREAM : EVENTS_STREAM;
       const from =
         cursor === undefined && since !== undefined
           ? { time: clampToNatsRange(since) }
           : { afterSeq: parseSeqCursor(cursor) };
-      const page = await bus.readStream(stream, { from, limit: LIMITS.pageRows });
+      const page = await bus.readStream(stream, {
+        from,
+        limit: LIMITS.pageRows,
+        ...(subject && { subject }),
+      });
       const matches = page
-        .filter(({ subject }) => matchesEvent(match, parseEventSubject(subject)))
+        .filter(
+          (message) =>
+            message.storedAtMs >= sinceMs && matchesEvent(match, parseEventSubject(message.subject)),
+        )
         .slice(0, limit);
       const last = (matches.length === limit ? matches : page).at(-1);
-      const hasMore = last !== undefined && last.seq < (await bus.readStreamBounds(stream)).lastSeq;
+      const hasMore =
+        last !== undefined &&
+        (subject === undefined
+          ? last.seq < (await bus.readStreamBounds(stream)).lastSeq
+          : last !== page.at(-1) || page.length === LIMITS.pageRows);
       return {
         body: {
           items: await buildEventViews(estate.store, matches),
@@ -65,6 +82,27 @@ export function eventRoutes(deps: RouteDeps): readonly Route[] {
       return {};
     }),
   ];
+}
+
+/**
+ * Returns the part of a stream that a caller may list. A team lists one of its services at a time.
+ * @throws ColonnadeError `forbidden`
+ */
+async function requireListableEvents(
+  { store }: RouteDeps['estate'],
+  principal: Principal,
+  match: string,
+): Promise<{ subject?: string; sinceMs: number }> {
+  const { estateWide } = principal.access;
+  const [service = '', type] = match.split(':');
+  const hint = 'a team can list the events of one of its services, with the pattern SERVICE:*';
+  if (type === undefined || service === '*') requirePermission(estateWide, 'service:write', hint);
+  await requirePermissionOn(principal, 'service:write', { service }, hint);
+  if (estateWide.has('service:write')) return { sinceMs: 0 };
+  const record = await store.getService(service);
+  if (record === undefined)
+    throw new ColonnadeError('not_found', 'there is no such service', missingRecordErrorOptions('service'));
+  return { subject: serviceEventSubject(service, '>'), sinceMs: getVisibleSinceMs(principal.access, record) };
 }
 
 /**

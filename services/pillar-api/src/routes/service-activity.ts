@@ -3,6 +3,7 @@ import { readCredentialMetadata } from '../identity/credentials.ts';
 import { buildEventViews, parseSeqCursor } from '../service-events/event-views.ts';
 import { findNewestEvents } from '../service-events/newest-events.ts';
 import { listRefusedEvents } from '../service-events/refused-events.ts';
+import { getVisibleSinceMs } from '../service-events/visible-since.ts';
 import type { RouteDeps } from './deps.ts';
 import { toCredentialView } from './masters.ts';
 import { createServiceHandlers } from './services.ts';
@@ -12,10 +13,11 @@ export function serviceActivityRoutes({ estate, bus }: RouteDeps): readonly Rout
   const services = createServiceHandlers(estate);
   return [
     implement('GET /services/:id/events', async (input) => {
-      const { id } = await services.find(input);
+      const service = await services.find(input);
       const { search, cursor } = input.query;
       const fromSeq = cursor === undefined ? undefined : parseSeqCursor(cursor);
-      const { messages, nextSeq } = await findNewestEvents(bus, id, search, fromSeq);
+      const sinceMs = getVisibleSinceMs(input.principal.access, service);
+      const { messages, nextSeq } = await findNewestEvents(bus, service.id, search, fromSeq, sinceMs);
       return {
         body: {
           items: await buildEventViews(estate.store, messages),
@@ -24,7 +26,7 @@ export function serviceActivityRoutes({ estate, bus }: RouteDeps): readonly Rout
       };
     }),
     implement('GET /services/:id/refusals', async (input) => ({
-      body: { items: await listRefusedEvents(bus, await services.find(input)) },
+      body: { items: await listRefusedEvents(bus, await services.find(input), input.principal.access) },
     })),
     implement('GET /services/:id/enrolments', async (input) => {
       const { enrolmentIds } = await services.find(input);

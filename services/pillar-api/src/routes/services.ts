@@ -10,19 +10,24 @@ import {
 import type { OutsideServiceRecord } from '@colonnade/estate-store';
 import { checkPlatformTrustSettings } from '@colonnade/identity';
 import type { Principal } from '../auth/authenticate.ts';
+import { createPermissionFilter, requirePermissionOn } from '../auth/rights.ts';
 import type { Estate } from '../estate/estate.ts';
 import { createRequestlessActor } from '../estate/pipeline-types.ts';
 import { prefersDetails } from '../http/details.ts';
+import { slicePage } from '../http/pagination.ts';
 import { createRecordHandlers } from '../http/record-handlers.ts';
 import { implement, type Route } from '../http/route.ts';
 import { recordCredentialMetadata, revokeExpiredCredentials } from '../identity/credentials.ts';
 import { toPartialDeleteError } from '../identity/master-tokens.ts';
 import { checkEventTypeSchemas, toStoredEventTypes } from '../service-events/event-types.ts';
-import { toSubscriber } from '../subscriptions/subscriber.ts';
+import { readServices, toSubscriber } from '../subscriptions/subscriber.ts';
+import { requireSubscriptionTeam } from '../subscriptions/team-rights.ts';
 import { checkRemovedTypes, checkUnmatchedPatterns, toWarningsField } from '../subscriptions/warnings.ts';
 import type { RouteDeps } from './deps.ts';
 import { createEnrollment } from './masters.ts';
 import { toServiceView } from './views.ts';
+
+const UNOWNED_NAME_HINT = `the name must match one of the team's "services" patterns`;
 
 /** Shared lookup, ETag handling and response format for the routes that act on one service. */
 export function createServiceHandlers(estate: Estate) {
@@ -30,6 +35,7 @@ export function createServiceHandlers(estate: Estate) {
     noun: 'service',
     find: ({ id }: { id: string }) => estate.store.getService(id),
     view: toServiceView,
+    namedPlace: ({ id }) => ({ service: id }),
   });
 }
 
@@ -38,33 +44,53 @@ export function serviceRoutes({ estate, kms, schemas, subscriptions }: RouteDeps
   const services = createServiceHandlers(estate);
   return [
     implement('POST /services', async ({ principal, body: { id, types, subscription } }) => {
+      await requirePermissionOn(principal, 'service:write', { service: id }, UNOWNED_NAME_HINT);
+      const team = subscription && requireSubscriptionTeam(principal.access, id, subscription);
       await checkEventTypeSchemas(schemas, principal.rateKey, types);
       const subscriptionField = subscription && {
-        subscription: (await subscriptions.plan(subscription)).subscription,
+        subscription: (await subscriptions.plan(subscription, { team })).subscription,
       };
-      const record = { id, types: toStoredEventTypes(types), enrolmentIds: [], ...subscriptionField };
+      const record = {
+        id,
+        types: toStoredEventTypes(types),
+        enrolmentIds: [],
+        createdAtMs: Date.now(),
+        ...subscriptionField,
+      };
       const mutations = [{ kind: 'service.put', expect: 'absent', record }] as const;
       const { clock } = await estate.write({ by: principal.sub, mutations, events: [] });
       const subscriber = toSubscriber(record);
       // Create the inbox now, so that the service's hosts can read right away. If the exchange is down, it is created
       // later.
       if (subscriber) await subscriptions.withInbox(subscriber, async () => {}).catch(() => {});
+      const canRead = await createPermissionFilter(principal, 'estate:read');
       const warningFields =
         subscription &&
-        toWarningsField(await checkUnmatchedPatterns(estate.store, subscription).catch(() => []));
+        toWarningsField(
+          await checkUnmatchedPatterns(estate.store, subscription, { canRead, team }).catch(() => []),
+        );
       const body = { ...toServiceView({ ...record, tick: clock.tick }, clock.incarnation), ...warningFields };
       return { body, location: `/services/${id}` };
     }),
-    implement(
-      'GET /services',
-      services.list((page) => estate.store.listServices(page)),
+    implement('GET /services', (input) =>
+      services.page(input, input.query, async (page) => {
+        if (input.principal.access.estateWide.has('estate:read'))
+          return await estate.store.listServices(page);
+        // Filter before paging, because a cursor holds the name of a service.
+        const canRead = await createPermissionFilter(input.principal, 'estate:read');
+        const readable = (await readServices(estate.store)).filter(({ id }) => canRead({ service: id }));
+        return slicePage(readable, page, ({ id }) => id);
+      }),
     ),
     implement('GET /services/:id', services.get),
     implement('PUT /services/:id', async (input) => {
       const { tick: expect, ...before } = await services.findToChange(input);
       await checkEventTypeSchemas(schemas, input.principal.rateKey, input.body.types);
       const record = { ...before, types: toStoredEventTypes(input.body.types) };
-      const findings = prefersDetails(input.prefer) ? await checkRemovedTypes(estate.store, [record]) : [];
+      const canRead = await createPermissionFilter(input.principal, 'estate:read');
+      const findings = prefersDetails(input.prefer)
+        ? await checkRemovedTypes(estate.store, [record], canRead)
+        : [];
       const warnings = findings.map(({ warning }) => warning);
       const mutations = [{ kind: 'service.put', expect, record }] as const;
       const { clock } = await estate.submit({ door: 'settings', actor: input.actor, mutations, events: [] });

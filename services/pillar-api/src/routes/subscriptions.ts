@@ -1,10 +1,12 @@
 import type { Inbox, StoredMessage } from '@colonnade/bus';
 import { ColonnadeError, LIMITS } from '@colonnade/contracts';
 import type { OutsideServiceRecord } from '@colonnade/estate-store';
+import { createPermissionFilter } from '../auth/rights.ts';
 import { requireServicesUpgraded } from '../estate/upgrade-checks.ts';
 import { type HandlerInput, implement, type Route } from '../http/route.ts';
 import { buildEventViews, parseSeqCursor } from '../service-events/event-views.ts';
 import { type Subscriber, serializeSubscriber, toSubscriber } from '../subscriptions/subscriber.ts';
+import { requireSubscriptionTeam } from '../subscriptions/team-rights.ts';
 import { buildRotationView, buildSubscriptionView } from '../subscriptions/view.ts';
 import { checkUnmatchedPatterns, toWarningsField } from '../subscriptions/warnings.ts';
 import { rotateWebhookSecret } from '../subscriptions/webhook-secret.ts';
@@ -18,7 +20,7 @@ export function requireSubscriber(service: Omit<OutsideServiceRecord, 'tick'>): 
   if (subscriber !== undefined) return subscriber;
   throw new ColonnadeError(
     'not_found',
-    'the service has no subscription; an admin creates it with "colonnade subscription set"',
+    'the service has no subscription; create it with "colonnade subscription set"',
   );
 }
 
@@ -34,8 +36,16 @@ export function subscriptionRoutes({ estate, bus, subscriptions, config }: Route
   return [
     implement('PUT /services/:id/subscription', async (input) => {
       const { tick: expect, ...before } = await services.findToChange(input);
-      const patternWarnings = await checkUnmatchedPatterns(estate.store, input.body);
-      const options = { previous: toSubscriber(before), since: input.query.since };
+      const { access } = input.principal;
+      const previous = toSubscriber(before);
+      const team = requireSubscriptionTeam(access, before.id, input.body, previous);
+      const canRead = await createPermissionFilter(input.principal, 'estate:read');
+      // The patterns that an admin chose may name services that this caller can't see.
+      const patternWarnings =
+        team === undefined && !access.estateWide.has('estate:read')
+          ? []
+          : await checkUnmatchedPatterns(estate.store, input.body, { canRead, team });
+      const options = { previous, team, since: input.query.since };
       const { subscription, warnings } = await subscriptions.plan(input.body, options);
       const record = { ...before, subscription };
       await estate.write({

@@ -16,11 +16,13 @@ export async function findNewestEvents(
   service: string,
   search = '',
   fromSeq = Number.POSITIVE_INFINITY,
+  sinceMs = 0,
 ): Promise<{ messages: StoredMessage[]; nextSeq?: number }> {
   const messages: StoredMessage[] = [];
   const batchSize = search ? LIMITS.pageRows : 2 * EVENTS_PER_PAGE;
   let deadlineMs: number | undefined;
   for await (const message of readBackward(bus, serviceEventSubject(service, '>'), fromSeq, batchSize)) {
+    if (message.storedAtMs < sinceMs) break;
     const isLate = search !== '' && deadlineMs !== undefined && performance.now() > deadlineMs;
     if (isLate || messages.length === EVENTS_PER_PAGE) return { messages, nextSeq: message.seq };
     deadlineMs ??= performance.now() + SEARCH_BUDGET_MS;

@@ -48,7 +48,7 @@ export async function checkServiceEvent(
 ): Promise<void> {
   const declaredType = getEventTypes(service).find((candidate) => candidate.type === attributes.type);
   if (declaredType === undefined) {
-    const advice = `An admin can change the list with "colonnade service set ${service.id} --type TYPE"`;
+    const advice = `An admin or the service's team can change the list with "colonnade service set ${service.id} --type TYPE"`;
     throw new EventRefusal(
       'type_refused',
       'forbidden',

@@ -7,6 +7,7 @@ import {
   HEADER_HOOKS_SUCCEEDED,
   LIMITS,
   parseMessage,
+  type Rights,
   toIsoTime,
   zDeadLetter,
 } from '@colonnade/contracts';
@@ -14,24 +15,41 @@ import type { OutsideServiceRecord } from '@colonnade/estate-store';
 import type { Value } from '@colonnade/value';
 import { stripEventData } from './dead-letters.ts';
 import { hasSecretEventFields } from './event-types.ts';
+import { getVisibleSinceMs } from './visible-since.ts';
+
+/** Hooks belong to the installation, and their output could hold anything. */
+const WITHHELD_HOOK_DETAIL = "ask an admin for the hook's output";
 
 /**
  * Lists a service's refused events, and those whose hooks failed and have not succeeded since, newest first.
  * @throws ColonnadeError `conflict` if NATS has an earlier release's permissions | `unavailable`, `bus_unavailable`
  */
-export async function listRefusedEvents(bus: Pick<Bus, 'readStream'>, service: OutsideServiceRecord) {
+export async function listRefusedEvents(
+  bus: Pick<Bus, 'readStream'>,
+  service: OutsideServiceRecord,
+  rights: Rights,
+) {
   const range = { from: { afterSeq: 0 }, limit: LIMITS.pageRows, subject: eventsDeadSubject(service.id) };
   const deadLetters = await bus.readStream(EVENTS_DEAD_STREAM, range).catch(rethrowWithAdvice);
   const succeededSeqs = new Set<number>();
   // The schema may have marked a secret only after the event was refused.
   const hidesData = hasSecretEventFields(service);
+  const sinceMs = getVisibleSinceMs(rights, service);
   return deadLetters.reverse().flatMap(({ payload, headers, storedAtMs }) => {
     const { reason, detail, seq, payload_b64, audit_id } = decode(zDeadLetter, payload);
     if (headers?.get(HEADER_HOOKS_SUCCEEDED)) succeededSeqs.add(seq);
-    if (succeededSeqs.has(seq)) return [];
+    if (succeededSeqs.has(seq) || storedAtMs < sinceMs) return [];
     const body = decodeBody(payload_b64);
     const event = hidesData ? stripEventData(body) : body;
-    return { at: toIsoTime(storedAtMs), reason, detail, event, number: seq || undefined, audit_id };
+    const isWithheld = reason === 'hook_failed' && !rights.estateWide.has('service:write');
+    return {
+      at: toIsoTime(storedAtMs),
+      reason,
+      detail: isWithheld ? WITHHELD_HOOK_DETAIL : detail,
+      event,
+      number: seq || undefined,
+      audit_id,
+    };
   });
 }
 

@@ -1,5 +1,5 @@
 import type { Inbox, StoredMessage, StreamBoundsAndSize } from '@colonnade/bus';
-import { LIMITS, SERVICE_EVENTS_STREAM } from '@colonnade/contracts';
+import { LIMITS, SERVICE_EVENTS_STREAM, type Teams } from '@colonnade/contracts';
 import type { JobRoundContext, NextRound } from '@colonnade/service-kit/jobs';
 import { pause } from '@colonnade/service-kit/scheduling';
 import type { DeliveryTelemetry } from '../delivery-telemetry.ts';
@@ -24,10 +24,14 @@ import { createSubjectMatcher, selectEvents } from './select.ts';
 import { isSourceWanted } from './start.ts';
 import { type PageBus, readStreamPage } from './stream-pages.ts';
 import { SOURCE_STREAMS, type SourceStream, type Subscriber } from './subscriber.ts';
+import { dropPredecessorEvents, type PredecessorStore } from './team-replay.ts';
+import { getTeamRights } from './team-rights.ts';
 import { serializeWithTrace, traceEnqueue } from './trace.ts';
 
 export type InboxFeedDeps = CollectionAncestryDeps & {
   bus: PageBus;
+  store: PredecessorStore;
+  teams: Teams;
   telemetry: DeliveryTelemetry;
   /** The maximum number of events and dead letters in one inbox. */
   inboxEvents: number;
@@ -54,7 +58,14 @@ const RETRY_MS = 100;
  * @param round its signal must abort before the scan passes a change of the subscription
  */
 export async function openInboxFeed(
-  { bus, store, scan, telemetry, inboxEvents }: InboxFeedDeps & { scan: Pick<StreamScanner, 'getScanned'> },
+  {
+    bus,
+    store,
+    scan,
+    telemetry,
+    inboxEvents,
+    teams,
+  }: InboxFeedDeps & { scan: Pick<StreamScanner, 'getScanned'> },
   subscriber: Subscriber,
   { inbox, usage }: { inbox: Inbox; usage: InboxUsage },
   { signal, checkLease }: JobRoundContext,
@@ -65,12 +76,14 @@ export async function openInboxFeed(
   const { position, backlog } = progress;
   const inboxCapacity = trackInboxCapacity(inbox, usage, inboxEvents);
   const matches = createSubjectMatcher(wants.events);
+  const teamRights = getTeamRights(teams, subscriber);
   const isBehind = (source: SourceStream) =>
     position[source].seq < (scan.getScanned(source)?.bounds.lastSeq ?? 0);
 
   const select = async (source: SourceStream, page: readonly StoredMessage[]) => {
     const matching = page.filter(({ subject }) => matches(subject));
-    const needsTree = wants.scope?.collections !== undefined && source !== SERVICE_EVENTS_STREAM;
+    const needsTree =
+      (teamRights ?? wants.scope?.collections) !== undefined && source !== SERVICE_EVENTS_STREAM;
     const selected: ReturnType<typeof selectEvents> = [];
     for (const [isReplay, messages] of Map.groupBy(
       matching,
@@ -79,7 +92,8 @@ export async function openInboxFeed(
       const getBranch = needsTree
         ? await readCollectionAncestryLookup({ bus, store }, position[source].seq, { isReplay })
         : () => [];
-      selected.push(...selectEvents(wants, messages, getBranch));
+      const events = selectEvents(wants, messages, getBranch, teamRights);
+      selected.push(...(isReplay && teamRights ? await dropPredecessorEvents(store, events) : events));
     }
     return selected.map(({ message, event }) => ({
       id: `${source}.${message.seq}.${message.storedAtMs}`,

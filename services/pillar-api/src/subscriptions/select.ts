@@ -4,16 +4,21 @@ import {
   EVENT_DATA_SCHEMAS,
   isInScope,
   matchesEvent,
+  may,
   parseEventSubject,
+  type Rights,
   readStoredEvent,
   rootTarget,
-  type ScopeTarget,
   type Subscription,
+  type TargetPlace,
   type TgtType,
   zPillarEventLocation,
 } from '@colonnade/contracts';
 import { parseEnvTarget } from '@colonnade/merge';
 import { isMapping, type Value, type ValueObject } from '@colonnade/value';
+import { filterMinionEventToTeam } from './team-minion-events.ts';
+
+export type SelectedEvent = { message: StoredMessage; event: ValueObject };
 
 /** Returns the IDs of a collection and its ancestors as of an event's clock. */
 export type CollectionAncestryLookup = (id: string, clock: number) => readonly string[];
@@ -27,7 +32,8 @@ const TARGET_TYPES: Readonly<Record<string, TgtType>> = {
 
 const MAX_CACHED_SUBJECTS = 1000;
 
-const zPillarLocation = zPillarEventLocation.omit({ pillarenv: true });
+const zPillarLocation = zPillarEventLocation.partial({ pillarenv: true });
+const zTaskTargets = EVENT_DATA_SCHEMAS['task.created'].pick({ minions: true, collections: true });
 const zScopes = EVENT_DATA_SCHEMAS['estate.imported'].pick({ scopes: true });
 /**
  * Collection, minion, template and task events identify their subject in `id`. The event for a failed inventory has
@@ -43,7 +49,7 @@ const IMPLIED_EVENT_TYPES: Readonly<Record<string, readonly EstateEventType[]>> 
 };
 
 /** Whether a target is in the subscriber's scope after an event or, with `before`, just before it. */
-type VisibilityCheck = (target: ScopeTarget, when?: 'before') => boolean;
+type VisibilityCheck = (target: TargetPlace, when?: 'before') => boolean;
 
 /** Whether the patterns match a message, or an event that it implies. A scope may still filter it out. */
 export function matchesPatterns(
@@ -67,27 +73,41 @@ export function createSubjectMatcher(patterns: readonly string[]): (subject: str
   };
 }
 
-/** Selects the events that match a subscriber's patterns and that a viewer with its scope may see. */
+/**
+ * Selects the events that match a subscriber's patterns and that a viewer with its scope may see.
+ * @param teamRights for a team's subscription, the rights that must also allow each event
+ */
 export function selectEvents(
   { events: patterns, scope }: Subscription,
   messages: readonly StoredMessage[],
   getBranch: CollectionAncestryLookup,
-): { message: StoredMessage; event: ValueObject }[] {
+  teamRights?: Rights,
+): SelectedEvent[] {
   return messages.flatMap((message) => {
     const { service, type } = parseEventSubject(message.subject);
     const isDirectMatch = patterns.some((pattern) => matchesEvent(pattern, { service, type }));
     const event = matchesPatterns(patterns, message) ? readStoredEvent(message.payload) : undefined;
     if (event === undefined) return [];
-    if (service !== undefined) return [{ message, event }];
-    const canSee: VisibilityCheck = (target, when) => {
-      const clock = Number(event.clock) - (when === 'before' ? 1 : 0);
-      const branch = target.tgtType === 'collection' ? getBranch(target.tgtId, clock) : [];
+    if (service !== undefined)
+      return !teamRights || may(teamRights, 'estate:read', { service }, () => []) ? [{ message, event }] : [];
+    const getClock = (when?: 'before') => Number(event.clock) - (when === 'before' ? 1 : 0);
+    const mayRead: VisibilityCheck = (target, when) =>
+      !teamRights || may(teamRights, 'estate:read', target, (id) => getBranch(id, getClock(when)));
+    const isSelected: VisibilityCheck = (target, when) => {
+      const branch = target.tgtType === 'collection' ? getBranch(target.tgtId, getClock(when)) : [];
       return isInScope(scope ?? {}, 'estate:read', target, branch);
     };
+    const canSee: VisibilityCheck = (target, when) => isSelected(target, when) && mayRead(target, when);
     const data = isMapping(event.data) ? event.data : {};
     if (!isDirectMatch && type === 'collection.updated' && !crossesScope(data, canSee)) return [];
-    if (scope === undefined) return [{ message, event }];
-    const visibleData = filterToScope(type, data, canSee);
+    if (scope === undefined && !teamRights) return [{ message, event }];
+    if (teamRights && type.startsWith('minion.')) {
+      const teamEvent = filterMinionEventToTeam(event, data, mayRead);
+      return teamEvent && filterToScope(type, data, isSelected) ? [{ message, event: teamEvent }] : [];
+    }
+    // An import's scopes stand for pillars, and a team that may read a template may not read its pillars.
+    const canSeePillars: VisibilityCheck = (target) => isSelected(target) && mayRead({ ...target, name: '' });
+    const visibleData = filterToScope(type, data, type === 'estate.imported' ? canSeePillars : canSee);
     return visibleData === undefined ? [] : [{ message, event: { ...event, data: visibleData } }];
   });
 }
@@ -115,7 +135,9 @@ function filterToScope(
   const { from = null, ...data } = fullData;
   if (type === 'estate.imported') {
     const allScopes = zScopes.safeParse(data).data?.scopes ?? [];
-    const scopes = allScopes.filter((env) => canSee(parseEnvTarget(env) ?? rootTarget));
+    const scopes = allScopes.filter((env) =>
+      canSee(parseEnvTarget(env) ?? { ...rootTarget, pillarenv: env }),
+    );
     // Drop the part and pillar counts, which describe the whole estate.
     return scopes.length === 0 ? undefined : { import_id: data.import_id ?? null, scopes };
   }
@@ -129,16 +151,28 @@ function filterToScope(
 }
 
 /** Returns an event's target, and its previous target if it moved. Unreadable data has no target. */
-function getEventTargets(kind: string, data: ValueObject): { current?: ScopeTarget; previous?: ScopeTarget } {
+function getEventTargets(kind: string, data: ValueObject): { current?: TargetPlace; previous?: TargetPlace } {
   if (kind === 'pillar') return { current: parsePillarTarget(data), previous: parsePillarTarget(data.from) };
   const tgtType = TARGET_TYPES[kind];
   const parsed = zId.safeParse(data).data;
   if (tgtType === undefined || parsed === undefined) return {};
-  const current = { tgtType, tgtId: parsed.id ?? '' };
+  const task = kind === 'task' ? zTaskTargets.safeParse(data).data : undefined;
+  const targets = task && {
+    ...task,
+    minions: task.minions.map(({ master, minion_id }) => ({ master, id: minion_id })),
+  };
+  const current = { tgtType, tgtId: parsed.id ?? '', targets };
   return { current, previous: data.from === undefined ? undefined : current };
 }
 
-function parsePillarTarget(data: Value | undefined): ScopeTarget | undefined {
+function parsePillarTarget(data: Value | undefined): TargetPlace | undefined {
   const location = data === undefined ? undefined : zPillarLocation.safeParse(data).data;
-  return location && { tgtType: location.tgt_type, tgtId: location.tgt_id, name: location.name };
+  return (
+    location && {
+      tgtType: location.tgt_type,
+      tgtId: location.tgt_id,
+      name: location.name,
+      pillarenv: location.pillarenv ?? '',
+    }
+  );
 }

@@ -19,11 +19,19 @@ export type Subscriber = {
   service: string;
   id: string;
   wants: Subscription;
+  /** Limits the events to those that this team's viewers may read. */
+  team?: string | undefined;
   start: StreamPositions;
   /** When the subscription was created, if it starts at an earlier time. */
   replayUntilMs?: number | undefined;
   rotation?: SecretRotation | undefined;
 };
+
+/** What 0.6.0 finds in a team's subscription, which it would not filter. A root pillar is in no collection. */
+const EMPTY_SELECTION = {
+  events: ['pillar.created'],
+  scope: { tgt_types: ['root'], collections: ['none'] },
+} satisfies Subscription;
 
 /** Returns undefined if the service has no subscription. */
 export function toSubscriber({
@@ -31,7 +39,8 @@ export function toSubscriber({
   subscription,
 }: Pick<OutsideServiceRecord, 'id' | 'subscription'>): Subscriber | undefined {
   if (subscription === undefined) return undefined;
-  const subscriber: Subscriber = { service: id, ...JSON.parse(subscription) };
+  const { teamWants, ...stored } = JSON.parse(subscription);
+  const subscriber: Subscriber = { service: id, ...stored, wants: teamWants ?? stored.wants };
   const { wants, rotation } = subscriber;
   if (rotation && wants.webhook) wants.webhook = wants.webhook.slice(0, wants.webhook.lastIndexOf('#'));
   return subscriber;
@@ -44,12 +53,17 @@ export function toSubscriber({
 export function serializeSubscriber({
   id,
   wants,
+  team,
   start,
   replayUntilMs,
   rotation,
 }: Omit<Subscriber, 'service'>): string {
   const webhook = wants.webhook && addSaltToUrl(wants.webhook, rotation?.salt);
-  return JSON.stringify({ id, wants: { ...wants, webhook }, start, replayUntilMs, rotation });
+  const selection =
+    team === undefined
+      ? { wants: { ...wants, webhook } }
+      : { wants: { ...EMPTY_SELECTION, webhook }, team, teamWants: { ...wants, webhook } };
+  return JSON.stringify({ id, ...selection, start, replayUntilMs, rotation });
 }
 
 /** Appends a salt as a fragment, which requests leave out. */

@@ -20,6 +20,7 @@ export async function buildSubscriptionView(
   const [usage, unacknowledged] = await Promise.all([inbox.readUsage(), inbox.countUnacknowledged()]);
   return {
     ...wants,
+    team: subscriber.team,
     waiting: Math.max(0, usage.events - unacknowledged),
     unacknowledged,
     dead_letters: usage.dead,

@@ -2,6 +2,7 @@ import {
   ESTATE_EVENT_TYPES,
   findNewlyUnmatchedPatterns,
   matchesEvent,
+  type Place,
   type ServiceEventRoles,
   type Subscription,
 } from '@colonnade/contracts';
@@ -12,6 +13,9 @@ import { readServices, toSubscriber } from './subscriber.ts';
 
 const MAX_LISTED_NAMES = 20;
 
+/** A warning names only the services that its reader may see. */
+type ReadCheck = (place: Place) => boolean;
+
 /**
  * Warns about each pattern that matches no service's event types. This is not an error, because the service may be
  * registered later. Also warns about each pattern whose events the subscription's scope always filters out.
@@ -20,11 +24,22 @@ const MAX_LISTED_NAMES = 20;
 export async function checkUnmatchedPatterns(
   store: Pick<EstateStore, 'listServices'>,
   { events, scope }: Subscription,
+  { canRead = () => true, team }: { canRead?: ReadCheck; team?: string | undefined } = {},
 ): Promise<string[]> {
-  const services = await readServices(store);
+  const services = (await readServices(store)).filter(({ id }) => canRead({ service: id }));
   const warnings = events
     .filter((pattern) => pattern.includes(':'))
     .flatMap((pattern) => findPatternWarning(pattern, services) ?? []);
+  if (team !== undefined)
+    return [
+      ...warnings,
+      ...events
+        .filter((pattern) => !pattern.includes(':') && !listEstateTypes(pattern).some(canBeInScope))
+        .map(
+          (pattern) =>
+            `no event that matches ${pattern} will arrive, because such events belong to no team; ask an admin to set the subscription`,
+        ),
+    ];
   for (const pattern of scope === undefined ? [] : events.filter(isNeverInScope))
     warnings.push(
       `no event that matches ${pattern} will arrive, because such events are in no scope; subscribe to them without a collection or name prefix`,
@@ -39,9 +54,10 @@ export async function checkUnmatchedPatterns(
 export async function checkRemovedTypes(
   store: Pick<EstateStore, 'listServices'>,
   records: readonly Omit<OutsideServiceRecord, 'tick'>[],
+  canRead: ReadCheck = () => true,
 ): Promise<ReturnType<typeof findNewlyUnmatchedPatterns>> {
   if (records.length === 0) return [];
-  const before = (await readServices(store)).map(toEventRoles);
+  const before = (await readServices(store)).filter(({ id }) => canRead({ service: id })).map(toEventRoles);
   const after = new Map([...before, ...records.map(toEventRoles)].map((service) => [service.id, service]));
   return findNewlyUnmatchedPatterns(before, [...after.values()]);
 }
@@ -55,8 +71,12 @@ export function toWarningsField(warnings: string[]): { warnings?: string[] } {
   return warnings.length === 0 ? {} : { warnings };
 }
 
+function listEstateTypes(pattern: string) {
+  return ESTATE_EVENT_TYPES.filter((type) => matchesEvent(pattern, { service: undefined, type }));
+}
+
 function isNeverInScope(pattern: string): boolean {
-  const types = ESTATE_EVENT_TYPES.filter((type) => matchesEvent(pattern, { service: undefined, type }));
+  const types = listEstateTypes(pattern);
   return types.length > 0 && !types.some(canBeInScope);
 }
 

@@ -42,7 +42,6 @@ const ESTATE_WIDE_PERMISSIONS = {
   protection: 'review:write',
   repository: 'review:write',
   schema: 'pillar:write',
-  service: 'service:write',
 } as const satisfies Record<string, Permission>;
 
 /**
@@ -74,6 +73,8 @@ export async function authorizeRecordChange(
       return await requirePermissionOn(principal, 'pillar:write', { tgtType: 'task', tgtId });
     case 'template':
       return await requirePermissionOn(principal, 'pillar:write', { tgtType: 'task_tpl', tgtId });
+    case 'service':
+      return await requirePermissionOn(principal, 'service:write', { service: record.id });
     default:
       return requirePermission(principal.access.estateWide, ESTATE_WIDE_PERMISSIONS[record.kind]);
   }
