@@ -39,10 +39,11 @@ export function fetchServicePage(
   );
 }
 
-/** Names the subscriptions that match no event type once a service is deleted. */
+/** Names the subscriptions that match no event type once a service is deleted, or has only the given types. */
 export async function describeAbandonedSubscribers(
   session: Session,
-  deletedId: string,
+  changedId: string,
+  remainingTypes?: ServiceEventRoles['types'],
 ): Promise<string | undefined> {
   const services: ServiceEventRoles[] = [];
   let cursor: string | undefined;
@@ -55,7 +56,10 @@ export async function describeAbandonedSubscribers(
   } while (cursor !== undefined);
   const findings = findNewlyUnmatchedPatterns(
     services,
-    services.filter(({ id }) => id !== deletedId),
+    services.flatMap((service) => {
+      if (service.id !== changedId) return service;
+      return remainingTypes === undefined ? [] : { ...service, types: remainingTypes };
+    }),
   );
   return findings.map(({ warning }) => warning).join('. ') || undefined;
 }
