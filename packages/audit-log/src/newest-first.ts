@@ -5,6 +5,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { type AuditPosition, ColonnadeError, NEWEST_POSITION } from '@colonnade/contracts';
 import { type BlockSearch, readBlocksBackward } from './blocks.ts';
 import { type LogSegment, tryParseHeader } from './files.ts';
+import { isStartOfStream } from './journal.ts';
 import { listSearchableSegments } from './kept-index.ts';
 import { readFirstLine } from './line-reader.ts';
 import {
@@ -161,6 +162,5 @@ async function readHeader(journal: string): Promise<FileHeader | undefined> {
   const line = await readFirstLine(journal);
   const header = tryParseHeader(line);
   if (line === undefined || header === undefined) return undefined;
-  const isStart = header.seq === 0 && header.previous === '';
-  return { id: hash('sha256', line.bytes, 'hex'), head: header.head, isStart };
+  return { id: hash('sha256', line.bytes, 'hex'), head: header.head, isStart: isStartOfStream(header) };
 }
