@@ -2,9 +2,7 @@
 import { encodeOrdered, hasWriteOutcome, type Operation, zWriteOutcome } from '@colonnade/contracts';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { Actor } from '../estate/pipeline-types.ts';
-
-const PREFERS_OUTCOME = /(?:^|,)\s*outcome\s*(?:[,;]|$)/iu;
-const OMITS_AFFECTED = /(?:^|,)\s*outcome\s*;\s*affected=omit\s*(?:[,;]|$)/iu;
+import { hasPreference } from './prefer.ts';
 
 /** Returns nothing unless the operation has an outcome and the request asks for it. */
 export function buildWriteOutcomeOptions(
@@ -12,9 +10,9 @@ export function buildWriteOutcomeOptions(
   request: FastifyRequest,
 ): Pick<Actor, 'onOutcome' | 'omitsAffected'> {
   const prefer = String(request.headers.prefer);
-  if (!hasWriteOutcome(operation) || !PREFERS_OUTCOME.test(prefer)) return {};
+  if (!hasWriteOutcome(operation) || !hasPreference(prefer, 'outcome')) return {};
   return {
-    omitsAffected: OMITS_AFFECTED.test(prefer),
+    omitsAffected: hasPreference(prefer, 'outcome', 'affected=omit'),
     onOutcome(outcome) {
       request.outcome = outcome;
     },

@@ -22,6 +22,7 @@ import { annotateAudit, recordAuditSummary } from '../estate/audit-annotations.t
 import type { Estate } from '../estate/estate.ts';
 import { buildEstateEvent, buildInventoryEvent, getMinionPath } from '../estate/estate-events.ts';
 import { buildEtag } from '../http/etag.ts';
+import { hasPreference } from '../http/prefer.ts';
 import { createRecordHandlers } from '../http/record-handlers.ts';
 import type { OnRefused } from '../http/refusal.ts';
 import { type HandlerInput, implement, type Route } from '../http/route.ts';
@@ -115,10 +116,8 @@ async function receiveInventory(estate: Estate, input: InventoryInput) {
 /** True if a master sends its grains. Only the header tells it from a program that removes its last property. */
 function shouldKeepProperties({ prefer, body }: InventoryInput): boolean {
   if (!isBuiltFromGrains(body) || Object.keys(body.properties ?? {}).length > 1) return false;
-  return PREFERS_KEEPING.test(prefer);
+  return hasPreference(prefer, 'keep-properties');
 }
-
-const PREFERS_KEEPING = /(?:^|,)\s*keep-properties\s*(?:[,;]|$)/iu;
 
 const INVENTORY_ERROR_CODES: ReadonlySet<string> = new Set([
   'bad_request',

@@ -9,8 +9,8 @@ import { buildRevocationRecord, isRevocation, type RevocationTarget } from '../a
 import { suggestUserName } from '../auth/similar-users.ts';
 import type { BookkeepingMutation, Estate } from '../estate/estate.ts';
 import { readOpenProposals } from '../estate/stored-proposals.ts';
-import { prefersDetails } from '../http/details.ts';
 import { encodeCursor, parsePageOptions, slicePage } from '../http/pagination.ts';
+import { prefersDetails } from '../http/prefer.ts';
 import { implement, type Route } from '../http/route.ts';
 import { buildExpiredTokenDeletions, endSignIns } from '../identity/sign-ins.ts';
 import type { RouteDeps } from './deps.ts';
