@@ -247,6 +247,7 @@ export const TOKEN_OPERATIONS = [
     team: 'never',
     body: zRevocationCreate,
     answer: zRevocationCreated,
+    detailFields: ['sign_ins_ended', 'warnings'],
     status: 201,
     fields: {
       jti: 'Revoke this one token.',
