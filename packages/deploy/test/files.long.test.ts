@@ -123,11 +123,23 @@ sign_in:
     );
     const files = buildInstanceFiles(site, { part: 'crypto-kms', host });
     assert.match(files.start ?? '', /^export SIGN_IN_FILE=.*\/sign-in$/mu);
+    assert.doesNotMatch(files['sign-in'] ?? '', /team/u);
     const { url, max_token_days, people, ci } = zSignInSettings.parse(JSON.parse(files['sign-in'] ?? ''));
     assert.deepEqual(
       [url, max_token_days, people?.device, ci[0]?.claims],
       ['https://pillars.example', 90, true, { project_id: '42' }],
     );
+  }
+});
+
+test('teams reach pillar-api and crypto-kms in every runtime, without an identity provider', async (t) => {
+  const signIn = "url: https://pillars.example\nsign_in: {teams: {web: {minions: ['m1/web-*']}}}";
+  for (const runtime of [ONE_HOST, 'hosts: [a.example]\nimage: i\n', 'kubernetes: a\nimage: i\n']) {
+    const site = await createSite(t, runtime + signIn);
+    for (const part of ['crypto-kms', 'pillar-api'] as const) {
+      const file = buildInstanceFiles(site, { part, host })['sign-in'] ?? '';
+      assert.deepEqual(zSignInSettings.parse(JSON.parse(file)).teams?.web?.minions, ['m1/web-*']);
+    }
   }
 });
 

@@ -4,10 +4,12 @@ import {
   decode,
   type GroupRole,
   isForWholeEstate,
+  listUndeclaredTeams,
   type Role,
   type RoleAssignment,
   type ScopedRole,
   type TeamRole,
+  type Teams,
   zGroupRoles,
 } from '@colonnade/contracts';
 import type { JWTPayload } from 'jose';
@@ -25,9 +27,14 @@ export type GrantedRoles = {
  * Reads OIDC_ROLES_FILE.
  * @throws ColonnadeError `misconfigured`, describing the problem
  */
-export function readGroupRoles(path: string): readonly GroupRole[] {
+export function readGroupRoles(path: string, teams?: Teams): readonly GroupRole[] {
   try {
-    return decode(zGroupRoles, readFileSync(path));
+    const lines = decode(zGroupRoles, readFileSync(path));
+    const problems = listUndeclaredTeams(teams, lines).map(
+      (problem) => `${problem.path.join('.')}: ${problem.message}`,
+    );
+    if (problems.length > 0) throw new ColonnadeError('misconfigured', problems.join('; '));
+    return lines;
   } catch (cause) {
     const reason = cause instanceof ColonnadeError ? cause.message : 'it cannot be read';
     throw new ColonnadeError('misconfigured', `OIDC_ROLES_FILE: ${path}: ${reason}`, { cause });

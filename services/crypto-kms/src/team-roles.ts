@@ -79,10 +79,10 @@ export function withSignInTeamRoles(
     },
     async add({ team_roles, ...signIn }, nowMs) {
       await registry.add(signIn, nowMs);
+      if (team_roles === undefined) return;
       const isOld = (entry: Entry) =>
         entry.kind === 'sign-in' && hasExpired(entry, dateGuard.trustedNowMs() ?? 0);
       await removeExpiredEntries(state, GROUP, zEntry, isOld);
-      if (team_roles === undefined) return;
       const { token_id, sub, grant_key_hex, expires_at_ms } = signIn;
       const entry: Entry = { format, kind: 'sign-in', sub, team_roles, grant_key_hex, expires_at_ms };
       await state.replace(getFilePath(token_id), zEntry, entry);

@@ -2,7 +2,8 @@
 import { z } from 'zod';
 import { zRole, zRoleScope } from '../http/tokens.ts';
 import { LIMITS } from '../limits.ts';
-import { zTeamName, zTeams } from './teams.ts';
+import { zTeamsSettings } from './team-settings.ts';
+import { describeUndeclaredTeam, type Teams, zTeamName } from './teams.ts';
 
 /** Coerces its input, because colonnade.yaml yields every scalar as a string, while SIGN_IN_FILE has JSON types. */
 function wholeNumber(min: number, max: number) {
@@ -110,11 +111,10 @@ export const ROOT_KEY_RULE_NAME = 'root-key';
 /** The name of the rule that `colonnade deploy` adds in place of a retired bootstrap token. */
 export const DOCTOR_RULE_NAME = 'doctor';
 
-/** `sign_in` of colonnade.yaml. */
-export const zSignInBlock = z.strictObject({
+const zSignInFields = z.strictObject({
   max_token_days: wholeNumber(1, 3660).optional(),
   retire_bootstrap_token: zFlag.optional(),
-  teams: zTeams.optional(),
+  teams: zTeamsSettings.optional(),
   people: zPeople.optional(),
   ci: z
     .array(zCiRule)
@@ -126,8 +126,31 @@ export const zSignInBlock = z.strictObject({
     .default([]),
 });
 
+/** Reports each role line that names an undeclared team. */
+export function listUndeclaredTeams(teams: Teams | undefined, lines: readonly RoleAssignment[]) {
+  return lines.flatMap(({ team }, index) => {
+    const message = team === undefined ? undefined : describeUndeclaredTeam(teams, team);
+    return message === undefined ? [] : [{ path: [index, 'team'], message }];
+  });
+}
+
+function checkTeamsAreDeclared(
+  { teams, people, ci }: z.infer<typeof zSignInFields>,
+  context: z.RefinementCtx,
+): void {
+  const check = (lines: readonly RoleAssignment[], ...place: (string | number)[]) => {
+    for (const { path, message } of listUndeclaredTeams(teams, lines))
+      context.addIssue({ code: 'custom', path: [...place, 'roles', ...path], message });
+  };
+  check(people?.roles ?? [], 'people');
+  for (const [index, { roles }] of ci.entries()) check(roles, 'ci', index);
+}
+
+/** `sign_in` of colonnade.yaml. */
+export const zSignInBlock = zSignInFields.superRefine(checkTeamsAreDeclared);
+
 /** SIGN_IN_FILE. `url` is where clients reach the API. */
-export const zSignInSettings = zSignInBlock
+export const zSignInSettings = zSignInFields
   .extend({
     url: z
       .string(UNSAFE_URL_MESSAGE)
@@ -138,6 +161,7 @@ export const zSignInSettings = zSignInBlock
       .regex(/^[\w-]{43}$/u, 'must be the output of "provision.cjs root-public-key"')
       .optional(),
   })
+  .superRefine(checkTeamsAreDeclared)
   .refine(
     (settings) => !settings.retire_bootstrap_token || (settings.people && settings.root_public_key),
     'retire_bootstrap_token needs "people" and "root_public_key", or nobody could get in',

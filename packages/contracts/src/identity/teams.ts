@@ -1,25 +1,25 @@
 // `teams` in the `sign_in` block. A team owns hosts by name, never by membership, so grains can't change anyone's rights.
 import { z } from 'zod';
-import { zCollectionId, zPillarName } from '../names.ts';
 import { formatShortList } from '../text/short-list.ts';
 
 export const zTeamName = z
-  .string()
+  .string('must be the name of one team')
   .regex(
     /^[A-Za-z0-9][\w.-]{0,63}$/u,
     'a team name must be 1–64 characters from A–Z a–z 0–9 . _ - and begin with a letter or digit',
   );
 
-export const zTeam = z.strictObject({
+/** A team as responses show it. `zTeamsSettings` validates the settings. */
+const zTeam = z.strictObject({
   /** Owned, with their descendants. */
-  collections: z.array(zCollectionId).default([]),
+  collections: z.array(z.string()).default([]),
   /** Patterns of the form `MASTER/MINION`. */
   minions: z.array(z.string()).default([]),
   services: z.array(z.string()).default([]),
   /** The collections, without their descendants, and `env:NAME` environments that the team reads and its hosts may join. */
   uses: z.array(z.string()).default([]),
   /** The prefixes of the secrets' names that the team may refer to. */
-  secret_refs: z.array(zPillarName).default([]),
+  secret_refs: z.array(z.string()).default([]),
 });
 export type Team = z.infer<typeof zTeam>;
 

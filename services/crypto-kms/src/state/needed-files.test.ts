@@ -93,8 +93,20 @@ test('a single lost entry is reported, unlike one that another replica has remov
   const { state, listFiles } = openStateFolderWithCopies(dir.path, makeRoot());
   const replica = openStateFolderWithCopies(dir.path, makeRoot()).state;
   const findLost = () => listFiles().filter((file) => file.findProblem() !== undefined);
-  const lost = ['host-keys/web.json', 'readers/ann.json', 'revoked/stolen'];
-  const removed = ['host-keys/retired.json', 'readers/bob.json', 'revoked/expired'];
+  const lost = [
+    'enrolled-services/web.json',
+    'host-keys/web.json',
+    'readers/ann.json',
+    'revoked/stolen',
+    'team-roles/cy.json',
+  ];
+  const removed = [
+    'enrolled-services/retired.json',
+    'host-keys/retired.json',
+    'readers/bob.json',
+    'revoked/expired',
+    'team-roles/di.json',
+  ];
   for (const name of [...lost, ...removed, 'revoked/retired']) {
     state.open(path.dirname(name));
     await state.create(name, z.object({ until_s: int() }), {

@@ -66,3 +66,13 @@ test('users whose tokens have no subject are told apart by their names', async (
     assert.equal(identity?.account.subject, subject);
   }
 });
+
+test('OIDC_ROLES_FILE can name only declared teams', async () => {
+  await using dir = await tempDir('oidc');
+  const settings = await writeSettings(dir.path, 'https://id.example');
+  await writeFile(settings.oidcRolesFile, '[{"group":"web","role":"editor","team":"web"}]');
+  assert.throws(() => loadOidcVerifier(settings, undefined), {
+    code: 'misconfigured',
+    message: /roles.json: 0.team: the team web is not declared/u,
+  });
+});

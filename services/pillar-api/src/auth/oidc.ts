@@ -121,7 +121,7 @@ type OidcSettings = {
  */
 export function loadOidcVerifier(
   config: OidcSettings,
-  people: SignInSettings['people'],
+  signIn: Pick<SignInSettings, 'people' | 'teams'> | undefined,
 ): OidcVerifier | undefined {
   const { oidcIssuer: issuer, oidcAudience: audience, oidcRolesFile: rolesFile } = config;
   if (issuer === undefined && audience === undefined && rolesFile === undefined) return undefined;
@@ -133,9 +133,9 @@ export function loadOidcVerifier(
     issuer,
     audience,
     algorithms: config.oidcAlgorithms,
-    groupRoles: readGroupRoles(rolesFile),
+    groupRoles: readGroupRoles(rolesFile, signIn?.teams),
     subClaim: config.oidcSubClaim,
-    nameClaim: people?.issuer === issuer ? people.name_claim : undefined,
+    nameClaim: signIn?.people?.issuer === issuer ? signIn.people.name_claim : undefined,
     groupsClaim: config.oidcGroupsClaim,
     maxAgeS: config.oidcMaxTokenAgeS,
   });

@@ -101,7 +101,7 @@ export async function openBaseContext(stack: AsyncDisposableStack, config: Pilla
     dateGuard,
     signInSetup,
     isRetired,
-    oidc: loadOidcVerifier(config, signInSetup.signInSettings?.people),
+    oidc: loadOidcVerifier(config, signInSetup.signInSettings),
     keys: createKmsPublicKeyCache({ fetchKeys: (call) => kms.jwks(call) }),
     rates: createRateLimiter({ perMinute: config.requestsPerMinute, burst: config.requestsBurst }),
   };

@@ -20,3 +20,13 @@ test('a lost role or a narrower scope is a demotion', () => {
     !hasAllRights(grant([], { ...editorOf('web'), name_prefixes: ['a'] }), grant([], editorOf('web'))),
   );
 });
+
+test('a team role is kept only by a role in that team, or by one that can do as much everywhere', () => {
+  const inTeam = (role: ScopedRole['role'], team: string) => ({ ...grant([]), teamRoles: [{ role, team }] });
+  assert.ok(hasAllRights(inTeam('editor', 'web'), inTeam('viewer', 'web')));
+  assert.ok(hasAllRights(grant(['admin']), inTeam('editor', 'web')));
+  // Unlike an estate's editor, a team's editor manages services.
+  for (const current of [inTeam('viewer', 'web'), inTeam('editor', 'db'), grant(['editor'])])
+    assert.ok(!hasAllRights(current, inTeam('editor', 'web')));
+  assert.ok(!hasAllRights(inTeam('editor', 'web'), grant([], editorOf('web'))));
+});
