@@ -10,6 +10,7 @@ import { readAuditRecords } from '@colonnade/test-support/pillar-api/harness';
 import {
   type ApiUser,
   assertRefused,
+  IF_MATCH_ANY,
   sendAs,
   sendOk,
   writePillar,
@@ -157,5 +158,18 @@ export function defineTeamCredentialTests(
         [(await writePillar(user, 'web')).status, (await writePillar(user, 'db')).status],
         [201, 403],
       );
+  });
+
+  test("`health` warns once a team's collection is missing", async () => {
+    const readWarnings = async () =>
+      ((await sendOk(admin, 'GET /health')).warnings as string[] | undefined)?.filter((text) =>
+        /team/u.test(text),
+      ) ?? [];
+    assert.deepEqual(await readWarnings(), []);
+    await sendOk(admin, 'DELETE /collections/monitoring', undefined, IF_MATCH_ANY);
+    assert.match(
+      String(await readWarnings()),
+      /^The team web names the collection monitoring, which does not exist/u,
+    );
   });
 }

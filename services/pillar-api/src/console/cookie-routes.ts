@@ -27,7 +27,7 @@ export function registerCookieRoutes(
   };
   const anonymousRoute = { config: { permission: 'anonymous', scope: 'none' } } as const;
   const signedInRoute = {
-    config: { permission: 'self:read', scope: 'none', audit: { floor: true } },
+    config: { permission: 'self:read', scope: 'none', team: 'public', audit: { floor: true } },
   } as const;
 
   // If the console called /whoami instead, every visit by a signed-out user would be recorded as a denial.
