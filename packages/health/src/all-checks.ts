@@ -62,6 +62,7 @@ import {
   unresponsiveStreamCheck,
 } from './checks/streams.ts';
 import { subscriberBacklogCheck } from './checks/subscriber-backlog.ts';
+import { teamsCheck } from './checks/teams.ts';
 import { masterTokenExpiryCheck, tokenExpiryCheck } from './checks/token-expiry.ts';
 import { incompletelyExportedMinionsCheck } from './checks/unplaced-minions.ts';
 import { unregisteredMastersCheck } from './checks/unregistered-masters.ts';
@@ -132,6 +133,7 @@ export const ALL_CHECKS: readonly HealthCheck[] = [
   rekeyedMinionsCheck,
   emergenciesCheck,
   approversCheck,
+  teamsCheck,
   inboxesCheck,
   replacedInboxesCheck,
   eventsRoleCheck,

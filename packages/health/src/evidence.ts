@@ -4,6 +4,8 @@ import type {
   HealthReport,
   HookFolder,
   hooksListGenerations,
+  Subscription,
+  Teams,
   tlsStatus,
   Vitals,
   zHookRunView,
@@ -41,6 +43,7 @@ export type HealthEvidence = BusEvidence &
       masterSilenceS: number;
       minionsPerMaster: number;
     };
+    teams?: Teams | undefined;
     outbox: readonly { timeMs: number }[] | undefined;
     fleet: FleetEvidence | undefined;
     hooks: HookEvidence | undefined;
@@ -64,6 +67,7 @@ export type HealthQueries = {
   ): Promise<{ id: string; kind?: string | undefined; usedAtMs?: number | undefined }[]>;
   recordMasterTokenUse(use: { master: string; id: string; expiresAtMs: number; usedAtMs: number }): void;
   iterateServices(): AsyncIterable<OutsideServiceRecord>;
+  listSubscriptions(): Promise<SubscriptionEvidence[]>;
   findBrokenReferences(): Promise<HealthFinding[]>;
   findLostRefreshes(query: {
     incarnation: string;
@@ -78,6 +82,9 @@ export type HealthQueries = {
   /** Estimates the size of the events that are kept for a subscriber with these patterns. */
   estimateKeptBytes(stream: StreamStatus, afterSeq: number, patterns: readonly string[]): Promise<number>;
 };
+
+/** `team` is set if the subscription is limited to what that team may read. */
+export type SubscriptionEvidence = { service: string; wants: Subscription; team?: string | undefined };
 
 export type FleetEvidence = {
   nowMs: number;

@@ -31,6 +31,7 @@ export function addHealthFeature(
         signInSettings: signInSetup.signInSettings,
         hasBearerTokens: config.oidcIssuer !== undefined,
       }),
+    teams: signInSetup.signInSettings?.teams,
     store,
     references,
     bus,

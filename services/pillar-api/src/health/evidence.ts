@@ -1,5 +1,11 @@
 import type { Bus, BusSnapshot } from '@colonnade/bus';
-import { type CallContext, ColonnadeError, tlsStatus, toColonnadeError } from '@colonnade/contracts';
+import {
+  type CallContext,
+  ColonnadeError,
+  type Teams,
+  tlsStatus,
+  toColonnadeError,
+} from '@colonnade/contracts';
 import {
   buildMissingEvidenceFinding,
   buildUnresponsiveFinding,
@@ -30,6 +36,7 @@ export type HealthSources = SubscriberCheckDeps & {
   bus: Pick<Bus, 'request' | 'survey' | 'readStream'>;
   config: Pick<PillarApiConfig, 'outboxMaxAgeMs' | 'masterSilenceS' | 'minionsPerMaster' | 'compatibility'>;
   telemetry: Pick<Telemetry, 'healthChecked' | 'jobFailed'>;
+  teams?: Teams | undefined;
   references: ReferenceCache;
   evidence: Pick<StateReliabilityMonitor, 'gap'>;
   findEmergencies(): Promise<EmergencyChange[]>;

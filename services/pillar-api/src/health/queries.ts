@@ -7,6 +7,7 @@ import { hasExpired, readCredentialMetadata, recordCredentialMetadata } from '..
 import { createLostRefreshFinder } from '../minions/states/lost-refreshes.ts';
 import { createUnplacedCheck } from '../minions/unplaced.ts';
 import { hasPatternForService } from '../subscriptions/readers.ts';
+import { readSubscribers } from '../subscriptions/subscriber.ts';
 import { sampleBytesAfter } from './backlogs.ts';
 import { createBrokenReferenceCheck } from './broken-references.ts';
 import type { HealthSources } from './evidence.ts';
@@ -27,6 +28,7 @@ export function createHealthQueries(sources: HealthSources): HealthQueries {
       (await readCredentialMetadata(store, ids)).filter((credential) => !hasExpired(credential)),
     recordMasterTokenUse: (use) => void recordCredentialMetadata(store, telemetry, { ...use, kind: 'token' }),
     iterateServices: () => iterateRows(store.listServices),
+    listSubscriptions: async () => [...(await readSubscribers(store)).values()],
     findBrokenReferences: createBrokenReferenceCheck(store, references),
     findLostRefreshes: createLostRefreshFinder(sources),
     findUnplacedMinions: createUnplacedCheck(sources),
