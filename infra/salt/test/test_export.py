@@ -21,6 +21,7 @@ from colonnade_salt.lib.export.estate import Estate
 from colonnade_salt.lib.export.facts import filled, generalise
 from colonnade_salt.lib.export.layers import add_proof, find_layers
 from colonnade_salt.lib.export.naming import Names
+from colonnade_salt.lib.export.notices import find_forgeable
 from colonnade_salt.lib.export.numbering import find_numbers, number
 from colonnade_salt.lib.export.plan import Plan
 from colonnade_salt.lib.export.proof import prove
@@ -193,6 +194,13 @@ class Warnings(unittest.TestCase):
             warnings = str(list(sources.warnings([], kept, skip)))
             self.assertRegex(warnings, "must still list.*haproxy.*keep git.*still need: gpg")
             self.assertNotIn("remove", warnings)
+
+    def test_secrets_that_a_grain_selects_get_a_warning_with_advice(self):
+        pillars = [mock.Mock(scope=("collection", name), reasons=reasons) for name, reasons in (("a", "x"), ("b", ""))]
+        risk, advice = format_warnings(find_forgeable({"a", "b"}, pillars), is_brief=False)
+        self.assertEqual(risk, "as in Salt, a minion that forges its grains can get the secrets in: a")
+        self.assertRegex(advice, "conditions on master and minion_id.*: a$")
+        self.assertEqual(format_warnings(find_forgeable({"b"}, pillars), is_brief=False), [])
 
     def test_the_value_of_an_argument_can_be_copied(self):
         self.assertEqual(format_warnings({"add keep=": ["b", "a"]}, is_brief=True), ["add keep=a,b"])

@@ -36,6 +36,7 @@ from .master_id import add_master, is_stopped, with_secrets_of
 from .notices import (
     advise_on_new_hosts,
     advise_on_stops,
+    find_forgeable,
     find_frozen,
     find_kept_rules,
     find_notices,
@@ -477,9 +478,8 @@ def _report_secrets(pillars, shared):
 def _risks(plan, pillars, secrecy, options):
     by_grains = {one.id for one in plan.collections.values() if one.pillars and one.rule and grains_in(one.rule)}
     referring = {name for one in plan.collections.values() for name, value in one.pillars.items() if grains_used(value)}
-    with_secrets = {one.scope[1] for one in pillars if one.reasons and one.scope[0] == "collection"}
     return {
-        "as in Salt, a minion that forges its grains can get the secrets in": by_grains & with_secrets,
+        **find_forgeable(by_grains, pillars),
         "without the option inventory_token_file, new minions cannot join": (
             [] if "inventory_token_file" in options else by_grains
         ),

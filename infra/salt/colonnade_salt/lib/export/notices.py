@@ -35,6 +35,13 @@ def find_null_placeholders(pillars: Iterable[Pillar]) -> dict[str, list[str]]:
     return {warning: [f"{one.name} in {one.scope[1]}" for one in whole]}
 
 
+def find_forgeable(by_grains: set[str], pillars: Iterable[Pillar]) -> dict[str, set[str]]:
+    """``by_grains`` has the collections whose rules test grains. Exported rules already test the master."""
+    exposed = by_grains & {one.scope[1] for one in pillars if one.reasons and one.scope[0] == "collection"}
+    advice = "a minion can't forge conditions on master and minion_id, so add an id glob to the top file's targets for"
+    return {"as in Salt, a minion that forges its grains can get the secrets in": exposed, advice: exposed}
+
+
 def advise_on_stops(master: str, is_partial: bool) -> str:
     result = "gets nothing from that file" if is_partial else "gets an error instead of a pillar"
     step = f"colonnade minion add {master} NEW --like EXISTING"
