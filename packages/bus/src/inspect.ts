@@ -119,7 +119,7 @@ export type Inspector = AsyncDisposable & {
 };
 
 /** A service that takes longer than this to answer is not listed. */
-const WAIT_MS = 1000;
+export const WAIT_MS = 1000;
 const CONNECT_TIMEOUT_MS = 5000;
 const READ_CONCURRENCY = 64;
 const NS_PER_MS = 1e6;

@@ -47,6 +47,7 @@ export const COMMAND_SOURCES: readonly Source[] = [
   [['minion'], async () => (await import('./resources/minion-delete.ts')).MINION_DELETE_COMMANDS],
   [['inventory', 'minion'], async () => (await import('./resources/minions.ts')).MINION_COMMANDS],
   [['audit', 'health', 'minion', 'pillar'], async () => (await import('./resources/overview.ts')).AUDIT_HEALTH_IMPACT_COMMANDS],
+  [['pillar'], async () => (await import('./resources/pillar-access.ts')).pillarAccessCommand],
   [['pillar'], async () => (await import('./resources/pillar-edit.ts')).pillarEditCommand],
   [['pillar'], async () => (await import('./resources/pillar-rotate.ts')).PILLAR_ROTATION_COMMANDS],
   [['pillar'], async () => (await import('./resources/pillar-sealing.ts')).PILLAR_SEALING_COMMANDS],

@@ -20,7 +20,7 @@ export {
 } from './kms-public-key-cache.ts';
 export { createLiveTaskCache, type LiveTaskCache, type LiveTaskCacheOptions } from './live-task-cache.ts';
 export { createIssuerKeyProvider, fetchOidcDiscovery } from './oidc-discovery.ts';
-export { type GrantedRoles, mapClaimsToRoles, readGroupRoles } from './oidc-roles.ts';
+export { type GrantedRoles, mapClaimsToRoles, readGroupRoles, splitRolesByScope } from './oidc-roles.ts';
 export { requireUserName, toUserName } from './oidc-user.ts';
 export { checkPlatformTrustSettings, createPlatformTokenVerifier } from './platform.ts';
 export {

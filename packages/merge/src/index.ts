@@ -31,6 +31,7 @@ export {
   limitRuleMemberships,
   matchesRule,
 } from './rules/evaluate.ts';
+export { assumeChosenFields, isInventoryField, listRuleFields } from './rules/forgeable.ts';
 export { createRuleMatcher } from './rules/matcher.ts';
 export { isBuiltFromGrains, withStoredProperties } from './rules/properties.ts';
 export { AUTO_ENV, BASE_ENV, resolveScopes } from './scopes.ts';

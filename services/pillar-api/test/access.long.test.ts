@@ -88,6 +88,7 @@ const EXCEPTIONS: Readonly<Record<string, readonly Role[]>> = {
   'GET /shared-files/:id/pieces/:index': [],
   'GET /identity/minions/:id/pillars': [],
   'GET /audit': ['auditor', 'admin'],
+  'GET /pillars/:pid/access': ['auditor', 'admin'],
   'GET /exposure': ['auditor', 'admin'],
   'POST /explain/preview': ROLES,
   'POST /collections/:id/rule/preview': ROLES,

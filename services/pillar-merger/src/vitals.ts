@@ -50,6 +50,7 @@ export function createMergerVitalsTracker(
         if (Math.abs(Date.now() - atMs) > IN_USE_MS) tokenUses.delete(id);
       return {
         ...(await readCertificateVitals()),
+        pillarenv_policy: config.pillarenvPolicy,
         bridge_keys: [...keyUses.values()],
         master_tokens: Array.from(tokenUses.values(), ({ token, atMs }) => ({ ...token, used_at_ms: atMs })),
         ...readChannelVitals(),

@@ -104,6 +104,13 @@ export const PILLAR_STEPS: readonly CliStep[] = [
     output: /-key is no longer encrypted as a whole in shop/,
   },
   {
+    command: 'pillar access',
+    args: (context) => [context.uniqueName('key'), '--collection', 'shop'],
+    output: /readers +token .* admin\n/,
+    terminalOutput: /Can read it through the API: [1-9]/,
+    readOnly: true,
+  },
+  {
     command: 'pillar reach',
     args: (context) => [context.uniqueName('key'), '--collection', 'shop'],
     output: /MASTER +MINION +THROUGH\n/,

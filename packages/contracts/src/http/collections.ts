@@ -261,6 +261,7 @@ export const COLLECTION_OPERATIONS = [
     reviewable: true,
     body: zCollectionRule,
     answer: zCollectionView.extend({ warnings: zWarnings }),
+    detailFields: ['warnings'],
     ifMatch: '/collections/:id',
     example: {
       params: { id: 'web' },
@@ -282,6 +283,7 @@ export const COLLECTION_OPERATIONS = [
     floor: false,
     body: z.strictObject({ rule: zCollectionRule.nullable() }),
     answer: zRulePreview,
+    detailFields: ['warnings'],
     fields: { rule: 'The rule, as in `PUT /collections/:id/rule`, or `null` for no rule.' },
     example: { params: { id: 'web' }, body: { rule: { field: 'minion_id', op: 'glob', pattern: 'web-*' } } },
   }),

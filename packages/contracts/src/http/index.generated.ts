@@ -14,6 +14,7 @@ import { KEY_OPERATIONS } from './keys.ts';
 import { MASTER_OPERATIONS } from './masters.ts';
 import { MINION_OPERATIONS } from './minions.ts';
 import { OVERVIEW_OPERATIONS } from './overview.ts';
+import { PILLAR_ACCESS_OPERATIONS } from './pillar-access.ts';
 import { PILLAR_OPERATIONS, REVEAL_OPERATIONS } from './pillars.ts';
 import { PROPOSAL_OPERATIONS } from './proposals.ts';
 import { PROTECTION_OPERATIONS } from './protections.ts';
@@ -50,6 +51,7 @@ export * from './masters.ts';
 export * from './minions.ts';
 export * from './operation.ts';
 export * from './overview.ts';
+export * from './pillar-access.ts';
 export * from './pillars.ts';
 export * from './proposals.ts';
 export * from './protections.ts';
@@ -95,6 +97,7 @@ export const OPERATIONS = [
   ...REFERENCE_OPERATIONS,
   ...ESTATE_FILE_OPERATIONS,
   ...EXPOSURE_OPERATIONS,
+  ...PILLAR_ACCESS_OPERATIONS,
   ...PROPOSAL_OPERATIONS,
   ...PROTECTION_OPERATIONS,
   ...REPOSITORY_OPERATIONS,

@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import {
   type CollectionCreate,
+  type CollectionRule,
   ColonnadeError,
   getErrorDetails,
   LIMITS,
@@ -9,6 +10,7 @@ import {
 } from '@colonnade/contracts';
 import type { CollectionRecord, PillarRecord } from '@colonnade/estate-store';
 import { fromPlain } from '@colonnade/value';
+import { warnOfForgeableRule } from '../access/rule-exposure.ts';
 import type { Principal } from '../auth/authenticate.ts';
 import { createPermissionFilter, requirePermission, requirePermissionOn } from '../auth/rights.ts';
 import type { Estate } from '../estate/estate.ts';
@@ -16,6 +18,7 @@ import { buildCollectionEvent } from '../estate/estate-events.ts';
 import { createOwnershipCheck } from '../git/ownership.ts';
 import { toCreatePreconditionError } from '../http/etag.ts';
 import { slicePage } from '../http/pagination.ts';
+import { prefersDetails } from '../http/prefer.ts';
 import { createRecordHandlers, withWarningsInBody } from '../http/record-handlers.ts';
 import { implement, type Route } from '../http/route.ts';
 import { previewRule } from '../minions/membership/preview.ts';
@@ -43,6 +46,10 @@ export function collectionRoutes({ estate, idempotency }: RouteDeps): readonly R
         };
       }),
     );
+  const warnOfGrains = async (
+    { params, prefer }: { params: { id: string }; prefer: string },
+    rule: CollectionRule | null,
+  ) => (prefersDetails(prefer) ? await warnOfForgeableRule(estate.store, params.id, rule) : []);
   return [
     implement('POST /collections', async (input) => {
       const { principal, body, conditions } = input;
@@ -134,13 +141,25 @@ export function collectionRoutes({ estate, idempotency }: RouteDeps): readonly R
         (error, { id }) => addUsageHint(error, id),
       ),
     ),
-    implement('PUT /collections/:id/rule', async (input) => await setRule(serializeRule(input.body))(input)),
+    implement('PUT /collections/:id/rule', async (input) => {
+      const warnings = await warnOfGrains(input, input.body);
+      const { body } = await setRule(serializeRule(input.body))(input);
+      return { body: body && addWarnings(body, warnings) };
+    }),
     implement('POST /collections/:id/rule/preview', async (input) => {
       const { id } = await collections.find(input);
-      return { body: await previewRule(estate, input.principal.sub, id, input.body.rule) };
+      const preview = await previewRule(estate, input.principal.sub, id, input.body.rule);
+      return { body: addWarnings(preview, await warnOfGrains(input, input.body.rule)) };
     }),
     implement('DELETE /collections/:id/rule', setRule(undefined)),
   ];
+}
+
+function addWarnings<Body extends { warnings?: string[] | undefined }>(
+  body: Body,
+  added: readonly string[],
+): Body {
+  return added.length === 0 ? body : { ...body, warnings: [...(body.warnings ?? []), ...added] };
 }
 
 /** A child inherits its parent's owner. A root belongs to the caller, unless an admin names another user. */

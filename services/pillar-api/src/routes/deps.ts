@@ -38,6 +38,7 @@ export type RouteDeps = SignInSetup & {
     | 'readStream'
     | 'readStreamBounds'
     | 'listServices'
+    | 'collectVitals'
   >;
   /** The rate limit on the events that each service publishes. */
   eventRates: RateLimiter;

@@ -16,6 +16,7 @@ import { masterRoutes } from './masters.ts';
 import { minionMoveRoutes } from './minion-move.ts';
 import { minionRoutes } from './minions.ts';
 import { overviewRoutes } from './overview.ts';
+import { pillarAccessRoutes } from './pillar-access.ts';
 import { pillarRestoreRoutes } from './pillar-restore.ts';
 import { pillarRoutes, secretRoutes } from './pillars.ts';
 import { proposalRoutes } from './proposals.ts';
@@ -56,6 +57,7 @@ export const allRoutes = (deps: RouteDeps): readonly (Route | OpenRoute)[] => [
   ...minionMoveRoutes(deps),
   ...minionRoutes(deps),
   ...overviewRoutes(deps),
+  ...pillarAccessRoutes(deps),
   ...pillarRestoreRoutes(deps),
   ...pillarRoutes(deps),
   ...secretRoutes(deps),

@@ -38,7 +38,8 @@ export function MembershipRuleDialog({
     (signal) => {
       if (debounced.problem !== undefined) return undefined;
       const body = { rule: debounced.rule ?? null };
-      return callApi('POST /collections/:id/rule/preview', { params: { id }, body, signal });
+      const headers = { prefer: 'details' };
+      return callApi('POST /collections/:id/rule/preview', { params: { id }, body, headers, signal });
     },
     [debounced],
   );

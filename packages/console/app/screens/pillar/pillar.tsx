@@ -17,6 +17,7 @@ import { toPolicyDefinitionSummary } from '../../lib/policies.ts';
 import { linkTo, route, setQuery } from '../../lib/router.ts';
 import { describeScope } from '../../lib/scopes.ts';
 import { isWholeSecret } from '../../lib/values.ts';
+import { AccessPanel } from './access.tsx';
 import { Actions } from './actions.tsx';
 import { LookupDetails } from './lookups.tsx';
 import { ReachedMinionList } from './reached-minions.tsx';
@@ -166,6 +167,7 @@ function VersionDetail({
         />
       )}
       {isInForce && isLookupPillar(current) && <LookupDetails key={pid} pid={pid} pillar={current} />}
+      {isInForce && current.is_secret && <AccessPanel pid={pid} pillarenv={current.pillarenv} />}
     </section>
   );
 }

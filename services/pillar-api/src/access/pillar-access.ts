@@ -1,0 +1,191 @@
+import type { Bus } from '@colonnade/bus';
+import {
+  type AccessEntry,
+  ColonnadeError,
+  createBranchLookup,
+  formatQuantity,
+  type GroupRole,
+  may,
+  minionTarget,
+  ownsMinion,
+  type PillarAccess,
+  type Place,
+  type SignInSettings,
+  type Teams,
+  type Vitals,
+} from '@colonnade/contracts';
+import type { CollectionRecord, PillarRecord } from '@colonnade/estate-store';
+import { computeRights } from '../auth/authenticate.ts';
+import type { ReferenceCache } from '../effects/reference-cache.ts';
+import type { Estate } from '../estate/estate.ts';
+import { buildParentMap } from '../git/ownership.ts';
+import { formatMinionKey } from '../minions/reach.ts';
+import { addEntry, createAccessList } from './access-list.ts';
+import { holdsSecret, readDeliveryIndex } from './deliveries.ts';
+import { listRoleHolders, listSingleRoles, type RoleHolder } from './holders.ts';
+import { createHostSearch, type HostAccess } from './hosts.ts';
+import { canRepositoryRoute, createRouteFinder, type RoleJudgeDeps } from './roles.ts';
+import {
+  describeMergerRisks,
+  describeMissingCollections,
+  describePillarLimits,
+  describeRegistrationRisk,
+  isTrusting,
+} from './warnings.ts';
+
+type Deps = {
+  store: Estate['store'];
+  bus: Pick<Bus, 'collectVitals'>;
+  references: ReferenceCache;
+  signInSettings: SignInSettings | undefined;
+  bearerRoles: readonly GroupRole[];
+};
+
+/** An auditor sees everything. A team sees the hosts and pillars that it may read. */
+type Viewer = { isAuditor: boolean; canRead(place: Place): boolean };
+
+type Question = RoleJudgeDeps & { viewer: Viewer; teams: Teams };
+
+/** Lists everyone who can obtain a pillar. Nothing is decrypted. Where it can't tell, it lists too many. */
+export async function findPillarAccess(
+  deps: Deps,
+  { pillar, place }: { pillar: PillarRecord; place: Place },
+  viewer: Viewer,
+): Promise<PillarAccess> {
+  const { store, signInSettings } = deps;
+  const [mergers, collections, masters, tokens, index] = await Promise.all([
+    fetchMergerVitals(deps.bus),
+    store.listCollections(),
+    store.listMasters(),
+    store.listTokens(),
+    readDeliveryIndex(deps, pillar),
+  ]);
+  const hosts = createHostSearch(store, { collections, masters }, pillar, index, isTrusting(mergers));
+  const getBranch = createBranchLookup(buildParentMap(collections));
+  const question = { pillar, place, getBranch, hosts, viewer, teams: signInSettings?.teams ?? {} };
+  const holders = listRoleHolders(signInSettings, deps.bearerRoles, tokens);
+  const access: PillarAccess = {
+    readers: createAccessList(),
+    minions: createAccessList(),
+    masters: createAccessList(),
+    editors: createAccessList(),
+    by_grains: createAccessList(),
+    warnings: [
+      ...describePillarLimits(pillar),
+      ...describeMergerRisks(mergers),
+      ...describeRegistrationRisk(hosts.openToNewMinions, viewer.isAuditor),
+      ...describeMissingCollections(
+        viewer.isAuditor ? holders : [],
+        collections.map(({ id }) => id),
+      ),
+    ],
+  };
+  await addHosts(access, question);
+  await addRepositories(access, question, store, collections);
+  addHolders(access, question, store, holders);
+  return access;
+}
+
+/** The lists are still worth having without NATS, and say that the mergers' settings are unknown. */
+async function fetchMergerVitals(bus: Deps['bus']): Promise<Vitals[]> {
+  try {
+    return (await bus.collectVitals()).filter(({ service }) => service === 'pillar-merger');
+  } catch (error) {
+    if (error instanceof ColonnadeError) return [];
+    throw error;
+  }
+}
+
+async function addHosts(access: PillarAccess, question: Question): Promise<void> {
+  const { hosts, viewer, teams } = question;
+  const masters = new Map<string, { count: number; isVisible: boolean; hasLookups: boolean }>();
+  for await (const { minion, ...host } of hosts.scan()) {
+    const isVisible = viewer.canRead(minionTarget(minion.id, minion.master));
+    addEntry(host.byRule === undefined ? access.minions : access.by_grains, isVisible, () => ({
+      kind: 'minion',
+      name: formatMinionKey(minion),
+      team: Object.entries(teams).find(([, team]) => ownsMinion(team, minion.master, minion.id))?.[0],
+      reason: describeHostAccess(host, question),
+    }));
+    const master = masters.get(minion.master) ?? { count: 0, isVisible: false, hasLookups: false };
+    masters.set(minion.master, master);
+    if (host.byRule === undefined) master.count += 1;
+    master.isVisible ||= isVisible;
+    master.hasLookups ||= host.deliveries.some(({ way }) => way === 'lookup');
+  }
+  for (const [name, { count, isVisible, hasLookups }] of masters) {
+    const reason = `requests it for ${formatQuantity(count, 'minion')}`;
+    if (count > 0) addEntry(access.masters, isVisible, () => ({ kind: 'master', name, reason }));
+    if (hasLookups)
+      addEntry(access.editors, isVisible, () => ({
+        kind: 'pillar_tree',
+        name,
+        reason: "whoever edits this master's tree can look it up, whichever team owns it",
+      }));
+  }
+}
+
+function describeHostAccess({ deliveries, byRule }: HostAccess, { pillar, viewer }: Question): string {
+  if (byRule !== undefined)
+    return viewer.canRead({ tgtType: 'collection', tgtId: byRule })
+      ? `could match the rule of ${byRule}`
+      : "could match the rule of another team's collection";
+  const reasons = deliveries.map(({ way, through }) => {
+    const verb = way === 'lookup' ? 'can look up' : 'can request';
+    if (!viewer.canRead(through) && through.pid !== pillar.pid)
+      return `${verb} another team's pillar that refers to it`;
+    const scope = through.tgtType === 'root' ? through.pillarenv : `${through.tgtType} ${through.tgtId}`;
+    if (through.pid !== pillar.pid) return `${verb} ${through.name} in ${scope}, which refers to it`;
+    return `${way === 'lookup' ? 'can look it up in' : 'can request it from'} ${scope}`;
+  });
+  return reasons.join('; ');
+}
+
+async function addRepositories(
+  { editors }: PillarAccess,
+  question: Question,
+  store: Deps['store'],
+  collections: readonly CollectionRecord[],
+): Promise<void> {
+  for (const repository of await store.listRepositories())
+    for (const { ci, may: action, allow } of repository.trusts) {
+      if (action !== 'apply') continue;
+      const canRefer = allow.includes('secret-refs');
+      if (!canRefer && !canRepositoryRoute(repository, collections, question)) continue;
+      const name = question.viewer.isAuditor ? `the repository ${repository.id}` : 'a repository';
+      const reason = `applies ${name}${canRefer ? ', and may write secret references' : ''}`;
+      addEntry(editors, true, () => ({ kind: 'ci_rule', name: ci, reason }));
+    }
+}
+
+function addHolders(
+  { readers, editors }: PillarAccess,
+  question: Question,
+  store: Deps['store'],
+  holders: readonly RoleHolder[],
+): void {
+  const { pillar, place, getBranch, hosts, viewer, teams } = question;
+  const isSecret = holdsSecret(pillar);
+  const findRoute = createRouteFinder(question);
+  for (const { kind, name, token_id, granted, isBearer, inventoriesOf } of holders) {
+    const toEntry = (reasons: readonly string[]): AccessEntry => ({
+      kind,
+      name,
+      token_id: viewer.isAuditor ? token_id : undefined,
+      reason: [...new Set(reasons)].join('; '),
+    });
+    const reads: string[] = [];
+    const routes: string[] = [];
+    for (const role of listSingleRoles(granted)) {
+      const { access: rights } = computeRights(role.granted, store, teams);
+      const isAllowed = may(rights, isSecret ? 'secret:reveal' : 'estate:read', place, getBranch);
+      if (isAllowed && !(isSecret && isBearer)) reads.push(role.label);
+      const route = findRoute(rights);
+      if (route !== undefined) routes.push(`${role.label}: ${route}`);
+    }
+    if (inventoriesOf !== undefined && hosts.openToInventories.has(inventoriesOf))
+      routes.push("can send its master's inventories, which may match a rule");
+    if (reads.length > 0) addEntry(readers, true, () => toEntry(reads));
+    if (routes.length > 0) addEntry(editors, true, () => toEntry(routes));
+  }
+}

@@ -1,0 +1,43 @@
+import { ColonnadeError, missingRecordErrorOptions, type Permission } from '@colonnade/contracts';
+import { findPillarAccess } from '../access/pillar-access.ts';
+import { createPermissionFilter } from '../auth/rights.ts';
+import { implement, type Route } from '../http/route.ts';
+import type { RouteDeps } from './deps.ts';
+
+/** Answers "who can read this secret?" for auditors, and for the team that owns it. */
+export function pillarAccessRoutes({
+  estate,
+  bus,
+  references,
+  signInSettings,
+  oidc,
+}: RouteDeps): readonly Route[] {
+  const { store } = estate;
+  const deps = { store, bus, references, signInSettings, bearerRoles: oidc?.groupRoles ?? [] };
+  return [
+    implement('GET /pillars/:pid/access', async ({ principal, permission, params }) => {
+      const { access } = principal;
+      const isAuditor = access.estateWide.has('token:read');
+      if (!isAuditor && access.teams.length === 0) throw createRefusal();
+      const pillar = await store.getPillar(params.pid);
+      if (pillar === undefined)
+        throw new ColonnadeError('not_found', 'there is no such pillar', missingRecordErrorOptions('pillar'));
+      const targets = pillar.tgtType === 'task' ? await store.getTask(pillar.tgtId) : undefined;
+      const place = { ...pillar, targets };
+      // A team owns the places where its editors may write, whatever this caller's role in it.
+      const teams = access.teams.map((grant) => ({ ...grant, role: 'editor' as const }));
+      const owner = { access: { ...access, estateWide: new Set<Permission>(), scoped: [], teams } };
+      if (!isAuditor && !(await createPermissionFilter(owner, 'pillar:write'))(place)) throw createRefusal();
+      const canRead = await createPermissionFilter(principal, permission);
+      return { body: await findPillarAccess(deps, { pillar, place }, { isAuditor, canRead }) };
+    }),
+  ];
+}
+
+function createRefusal(): ColonnadeError {
+  return new ColonnadeError(
+    'forbidden',
+    'this needs the permission token:read (roles: auditor, admin), or a role in the team that owns the pillar',
+    { reason: 'needs_right', details: { permission: 'token:read', place: 'estate' } },
+  );
+}

@@ -1,0 +1,4 @@
+import { describe } from 'node:test';
+import { definePillarAccessTests } from './pillar-access-suite.ts';
+
+describe('who can read a secret', () => definePillarAccessTests());
