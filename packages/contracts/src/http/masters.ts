@@ -102,7 +102,7 @@ export const MASTER_OPERATIONS = [
     summary: 'Lists masters',
     permission: 'estate:read',
     scope: 'estate',
-    team: 'never',
+    team: 'own',
     query: zPageQuery,
     answer: zMasterPage,
     example: { query: { limit: '100' } },
@@ -111,7 +111,7 @@ export const MASTER_OPERATIONS = [
     summary: 'Shows one master',
     permission: 'estate:read',
     scope: 'estate',
-    team: 'never',
+    team: 'own',
     answer: zMasterView.extend({
       credentials: z.array(zCredential).optional(),
       hosts: z.array(zMasterHost).optional(),

@@ -180,7 +180,7 @@ export const MINION_OPERATIONS = [
     summary: "Lists a minion's membership history, oldest first, even if the minion was deleted",
     permission: 'estate:read',
     scope: 'estate',
-    team: 'never',
+    team: 'own',
     params: zMinionPathParams,
     query: zPageQuery,
     answer: pageSchema(zMinionVersion),

@@ -9,7 +9,7 @@ import {
 import type { ScopedRole, TeamRole } from '../http/tokens.ts';
 import { parseEnv, rootTarget } from '../pillars/pillarenv.ts';
 import type { TaskTargets } from '../pillars/records.ts';
-import { findTeam, ownsMinion, ownsService, TEAM_ENV_PREFIX } from './team-ownership.ts';
+import { findTeam, namesMaster, ownsMinion, ownsService, TEAM_ENV_PREFIX } from './team-ownership.ts';
 import type { Team, Teams } from './teams.ts';
 
 /** A team role, with what its team owns at the moment. */
@@ -28,10 +28,16 @@ export type TargetPlace = ScopeTarget & {
   pillarenv?: string;
   /** For a collection from the past, replaces its position in today's tree. */
   branch?: readonly string[];
+  /** Replaces `branch` for teams, which judge a reused ID differently from scopes. */
+  teamBranch?: readonly string[];
+  /** For a minion from the past: it has been deleted since, or that can't be ruled out. */
+  isFormer?: boolean;
+  /** For a collection, the minion that would join or leave it. A team's `uses` serve only its own minions. */
+  member?: { master: string; id: string };
   /** The targets of a task. */
   targets?: TaskTargets | undefined;
 };
-export type Place = TargetPlace | { service: string };
+export type Place = TargetPlace | { service: string } | { masterId: string };
 
 /** Returns the IDs of a collection and its ancestors, or only the given ID if there is no such collection. */
 export type BranchLookup = (collectionId: string) => readonly string[];
@@ -41,10 +47,14 @@ export function may(rights: Rights, permission: Permission, place: Place, getBra
   if (rights.estateWide.has(permission)) return true;
   const grants = listTeamGrantsWith(rights, permission);
   if ('service' in place) return grants.some((grant) => ownsService(grant, place.service));
+  if ('masterId' in place)
+    return permission === 'estate:read' && grants.some((grant) => namesMaster(grant, place.masterId));
   const branch = place.tgtType === 'collection' ? (place.branch ?? getBranch(place.tgtId)) : [];
   return (
     listScopedRolesWith(rights, permission).some((role) => isInScope(role, permission, place, branch)) ||
-    grants.some((grant) => isInTeam(grant, permission, { ...place, branch }, getBranch))
+    grants.some((grant) =>
+      isInTeam(grant, permission, { ...place, branch: place.teamBranch ?? branch }, getBranch),
+    )
   );
 }
 
@@ -78,7 +88,7 @@ export function createBranchLookup(parents: ReadonlyMap<string, string | undefin
 function isInTeam(
   team: Team,
   permission: Permission,
-  { tgtType, tgtId, name, pillarenv = '', branch = [], targets }: TargetPlace,
+  { tgtType, tgtId, name, pillarenv = '', branch = [], targets, isFormer = false, member }: TargetPlace,
   getBranch: BranchLookup,
 ): boolean {
   const isRead = permission === 'estate:read';
@@ -92,12 +102,17 @@ function isInTeam(
       if (ownsBranch(branch)) return true;
       // A branch from the past leaves out an ID that now means another collection.
       if (branch[0] !== tgtId) return false;
-      if (permission === 'minion:write') return team.uses.includes(tgtId);
+      if (permission === 'minion:write')
+        return (
+          team.uses.includes(tgtId) && (member === undefined || ownsMinion(team, member.master, member.id))
+        );
       return isRead && [...team.collections, ...team.uses].some((id) => getBranch(id).includes(tgtId));
     }
     case 'minion': {
       const env = parseEnv(pillarenv);
-      return env.kind === 'minion' && env.minionId === tgtId && ownsMinion(team, env.master, tgtId);
+      return (
+        !isFormer && env.kind === 'minion' && env.minionId === tgtId && ownsMinion(team, env.master, tgtId)
+      );
     }
     case 'task':
       return (

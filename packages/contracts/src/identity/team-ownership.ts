@@ -22,6 +22,11 @@ export function ownsMinion({ minions }: Team, master: string, id: string): boole
   });
 }
 
+/** Whether a team may have minions on a master. */
+export function namesMaster({ minions }: Team, master: string): boolean {
+  return minions.some((pattern) => matchesTeamPattern(pattern.split('/')[0] ?? '', master));
+}
+
 export function ownsService({ services }: Team, id: string): boolean {
   return services.some((pattern) => matchesTeamPattern(pattern, id));
 }

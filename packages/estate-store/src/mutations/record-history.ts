@@ -11,11 +11,11 @@ export async function savePreviousState<T extends keyof RecordsWithHistory>(
   { rows, tick, by: endedBy, atMs: endedAtMs }: Tx,
   table: T,
   previous: RecordByTable[T] | undefined,
-  { isDeleted = false } = {},
+  { isDeleted = false, holders }: { isDeleted?: boolean; holders?: readonly string[] | undefined } = {},
 ): Promise<void> {
   if (previous === undefined || previous.tick === tick) return;
   const id = previousStatePrefix(table, getRowKey(table, previous)) + toTickKey(tick);
-  const was = JSON.stringify({ ...previous, tokenIds: undefined });
+  const was = JSON.stringify({ ...previous, tokenIds: undefined, holders });
   await rows.put('former', { id, was, isDeleted, endedBy, endedAtMs, tick });
 }
 

@@ -19,10 +19,10 @@ export async function readStates<T extends keyof RecordsWithHistory>(
   // ":" sorts right after the digits.
   const previousRows = await rows.find('former', { where: { id: { above: prefix, below: `${prefix}:` } } });
   const states = previousRows.map(
-    ({ was, tick, endedBy: by, endedAtMs: atMs, isDeleted }): RecordState<RecordsWithHistory[T]> => ({
-      record: JSON.parse(was),
-      end: { tick, by, atMs, isDeleted },
-    }),
+    ({ was, tick, endedBy: by, endedAtMs: atMs, isDeleted }): RecordState<RecordsWithHistory[T]> => {
+      const { holders, ...record } = JSON.parse(was);
+      return { record, end: { tick, by, atMs, isDeleted }, ...(holders && { holders }) };
+    },
   );
   const record = (await rows.get(table, key)) as RecordsWithHistory[T] | undefined;
   return record === undefined ? states : [...states, { record, end: undefined }];

@@ -14,13 +14,14 @@ export type ReadRunner = <T>(run: (rows: RowStore) => Awaitable<T>) => Promise<T
 
 export type MinionFilter = {
   master?: string;
+  idPrefix?: string;
   /** A substring of the ID. ASCII letters match in either case. */
   search?: string;
   /** Only direct members of any of these collections. */
   collections?: readonly string[];
 };
 export type TaskFilter = { templateId?: string; state?: TaskState };
-export type InventoryFilter = { master?: string; accepted?: boolean };
+export type InventoryFilter = { master?: string; idPrefix?: string; accepted?: boolean };
 
 export type RecordReads = ReturnType<typeof createRecordReads>;
 
@@ -36,8 +37,8 @@ export function createRecordReads(read: ReadRunner) {
     getMaster: (id: string) => read((rows) => rows.get('masters', id)),
     listMasters: () => read((rows) => rows.find('masters')),
     getMinion: (master: string, id: string) => read((rows) => rows.get('minions', toKey(master, id))),
-    listMinions: ({ search, ...filter }: MinionFilter, pageRequest: StorePageRequest) =>
-      listPage('minions', { ...filter, id: { like: search } }, pageRequest),
+    listMinions: ({ search, idPrefix, ...filter }: MinionFilter, pageRequest: StorePageRequest) =>
+      listPage('minions', { ...filter, id: { like: search, ...toPrefixRange(idPrefix) } }, pageRequest),
     /** The minion states that were superseded after a tick, oldest first for each minion. This scans their history. */
     listPreviousMinionStates: (since: number) =>
       read(async (rows): Promise<MinionRecord[]> => {
@@ -59,8 +60,8 @@ export function createRecordReads(read: ReadRunner) {
     countPillarsWithPrefix: (prefix: string) =>
       read((rows) => rows.count('pillars', { tgtType: ['root', 'collection'], name: { begins: prefix } })),
     getInventory: (master: string, id: string) => read((rows) => rows.get('inventories', toKey(master, id))),
-    listInventories: (filter: InventoryFilter, pageRequest: StorePageRequest) =>
-      listPage('inventories', filter, pageRequest),
+    listInventories: ({ idPrefix, ...filter }: InventoryFilter, pageRequest: StorePageRequest) =>
+      listPage('inventories', { ...filter, id: toPrefixRange(idPrefix) }, pageRequest),
     getToken: (id: string) => read((rows) => rows.get('tokens', id)),
     listTokens: () => read((rows) => rows.find('tokens')),
     getTemplate: (id: string) => read((rows) => rows.get('templates', id)),
@@ -93,6 +94,11 @@ export function createRecordReads(read: ReadRunner) {
     /** The changes that an open proposal would write. */
     getProposalContent: (id: string) => read(async (rows) => (await rows.get('proposed', id))?.content),
   };
+}
+
+/** Unlike `begins`, a range lets SQLite seek in the key's index. */
+function toPrefixRange(prefix: string | undefined) {
+  return prefix ? { from: prefix, below: `${prefix}\u{10FFFF}` } : undefined;
 }
 
 /** @throws ColonnadeError bad_request */

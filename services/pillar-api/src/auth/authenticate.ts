@@ -35,7 +35,7 @@ import {
   type WorkloadCredential,
 } from './workload.ts';
 
-type AuthStore = Pick<EstateStore, 'getToken' | 'getBranch' | 'listCollections'>;
+type AuthStore = Pick<EstateStore, 'getToken'> & CallerAccess['tree'];
 
 export type AuthenticationDeps = {
   store: AuthStore;
@@ -267,6 +267,7 @@ export function computeRights(
       estateWide: getRolePermissions(roles),
       scoped,
       teams,
+      declaredTeams,
       inventoriesOf,
       checks: { count: 0 },
       tree,

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { EstateStore, PillarVersion } from '@colonnade/estate-store';
+import { computeRights } from './authenticate.ts';
 import { createPastTargetLocator } from './past-targets.ts';
 
 const createState = (parentId: string, tick: number, end?: { tick: number; isDeleted: boolean }) => ({
@@ -11,6 +12,9 @@ const createState = (parentId: string, tick: number, end?: { tick: number; isDel
 const createVersion = (op: string, tick: number, tgtId = 'cache') =>
   ({ pid: 'p', op, tick, tgtType: 'collection', tgtId }) as PillarVersion;
 
+const asViewerOf = (id: string, store: EstateStore) =>
+  computeRights({ roles: [], scopedRoles: [{ role: 'viewer', collections: [id] }] }, store);
+
 /** Returns the parent that counts for a version that was written in `cache` at tick 2. */
 async function findParent(states: readonly object[], ...later: PillarVersion[]) {
   const first = createVersion('create', 2);
@@ -19,9 +23,7 @@ async function findParent(states: readonly object[], ...later: PillarVersion[]) 
     listVersions: async (_pid: string, { after = 0, limit }: { after?: number; limit: number }) =>
       [first, ...later].filter(({ tick }) => tick > after).slice(0, limit),
   } as unknown as EstateStore;
-  const past = createPastTargetLocator(store, {
-    access: { scoped: [{ role: 'viewer', collections: ['db'] }] },
-  });
+  const past = createPastTargetLocator(store, asViewerOf('db', store));
   return (await past.locateVersion(first)).branch?.find((id) => id !== 'cache');
 }
 
@@ -63,8 +65,7 @@ test('roles from an issuer that name an ID cover a deleted collection unless ano
       readStates: async (_table: string, id: string) => (id === 'cache' ? [deleted, ...successors] : []),
       getToken: async () => ({ tick: signInTick, identity: {} }),
     } as unknown as EstateStore;
-    const access = { scoped: [{ role: 'viewer' as const, collections: ['cache'] }] };
-    const locator = createPastTargetLocator(store, { access, tokenId: 'sign-in' });
+    const locator = createPastTargetLocator(store, { ...asViewerOf('cache', store), tokenId: 'sign-in' });
     return (await locator.locateVersion(createVersion('create', 2))).branch;
   };
   assert.deepEqual(await locate(9), ['cache', 'db']);

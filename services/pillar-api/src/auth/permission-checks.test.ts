@@ -4,7 +4,12 @@ import { ColonnadeError, type ScopedRole } from '@colonnade/contracts';
 import { computeRights } from './authenticate.ts';
 import { catchForbiddenError, hasPermissionEverywhere } from './rights.ts';
 
-const tree = { listCollections: async () => [], getBranch: async () => [] };
+const tree = {
+  getTask: async () => undefined,
+  readStates: async () => [],
+  listCollections: async () => [],
+  getBranch: async () => [],
+};
 
 test('a scoped role applies everywhere only if it is limited by nothing but a matching name prefix', () => {
   const canReveal = (scope: Partial<ScopedRole>, name?: string) => {

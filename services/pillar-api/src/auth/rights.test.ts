@@ -21,6 +21,8 @@ const TREE: readonly CollectionRecord[] = [
 ].map(([id, parentId]) => ({ id: id as string, name: 'x', parentId, owner: 'ada', tick: 1 }));
 
 const tree = {
+  getTask: async () => undefined,
+  readStates: async () => [],
   listCollections: async () => TREE,
   async getBranch(id: string) {
     const self = TREE.find((collection) => collection.id === id);
@@ -114,6 +116,7 @@ test('checking one target agrees with filtering a list, and adding a role never 
 
 test('a role for the whole estate never reads the collection tree', async () => {
   const brokenTree = {
+    ...tree,
     getBranch: () => Promise.reject(new ColonnadeError('unavailable', 'away')),
     listCollections: () => Promise.reject(new ColonnadeError('unavailable', 'away')),
   };

@@ -10,8 +10,10 @@ import {
   type Place,
   type Rights,
   ROLE_PERMISSIONS,
+  type Teams,
 } from '@colonnade/contracts';
-import type { EstateStore } from '@colonnade/estate-store';
+import type { EstateStore, TaskTargets } from '@colonnade/estate-store';
+import { locateTask } from './task-places.ts';
 
 /** Lists the roles that have a permission, for use in error messages. */
 function formatRolesWith(permission: Permission): string {
@@ -51,9 +53,13 @@ export type CallerAccess = Rights & {
   /** The number of scope checks made during this request. */
   checks: { count: number };
   tree: Tree;
+  /** All teams, including those in which the caller has no role. */
+  declaredTeams?: Teams;
+  /** The targets of the tasks that the request creates. */
+  newTasks?: ReadonlyMap<string, TaskTargets>;
 };
 
-type Tree = Pick<EstateStore, 'getBranch' | 'listCollections'>;
+type Tree = Pick<EstateStore, 'getBranch' | 'listCollections' | 'getTask' | 'readStates'>;
 
 /**
  * Checks that the caller has a permission on a target. Every route with `scope: 'target'` calls this for the record
@@ -61,21 +67,58 @@ type Tree = Pick<EstateStore, 'getBranch' | 'listCollections'>;
  * @throws ColonnadeError `forbidden`
  */
 export async function requirePermissionOn(
-  { access }: { access: CallerAccess },
+  caller: { access: CallerAccess; sub?: string },
   permission: Permission,
   place: Place,
-  hint = access.scoped.length + access.teams.length === 0
+  hint = caller.access.scoped.length + caller.access.teams.length === 0
     ? undefined
     : "the caller's roles are for other targets, collections or names",
 ): Promise<void> {
+  const { access } = caller;
   access.checks.count += 1;
   if (access.estateWide.has(permission)) return;
-  if (may(access, permission, place, await readBranches(access, permission, place))) return;
+  const located = await locateTask(caller, place);
+  if (may(access, permission, located, await readBranches(access, permission, located))) return;
   const message = `this needs the permission ${permission} here (roles: ${formatRolesWith(permission)})`;
   throw new ColonnadeError('forbidden', hint === undefined ? message : `${message}; ${hint}`, {
     reason: 'needs_right',
     details: { permission, place: 'target' },
   });
+}
+
+/**
+ * Checks a name before its record is read, so that a team can't tell which foreign records exist. Scoped roles get a
+ * 404 for a missing record instead.
+ * @throws ColonnadeError `forbidden`
+ */
+export async function requireTeamPermissionOn(
+  caller: { access: CallerAccess },
+  permission: Permission,
+  place: Place,
+): Promise<void> {
+  const { access } = caller;
+  if (access.teams.length > 0 && ('service' in place || listScopedRolesWith(access, permission).length === 0))
+    await requirePermissionOn(caller, permission, place);
+}
+
+/**
+ * Passes if `check` accepts either the caller's scoped roles or its team roles. The two are never combined, so a scope
+ * gains nothing from a team, and a team's further limits don't bind a scope.
+ * @throws ColonnadeError `forbidden`
+ */
+export async function authorizeScopesOrTeams<C extends { access: CallerAccess }>(
+  caller: C,
+  check: (caller: C, isTeam: boolean) => Promise<void>,
+): Promise<void> {
+  const { access } = caller;
+  if (access.teams.length === 0) return await check(caller, false);
+  if (await catchForbiddenError(() => check({ ...caller, access: { ...access, teams: [] } }, false)))
+    await check(withoutScopes(caller), true);
+}
+
+/** Returns the caller as an operation sees them that is open to teams, but not to scoped roles. */
+export function withoutScopes<C extends { access: CallerAccess }>(caller: C): C {
+  return { ...caller, access: { ...caller.access, scoped: [] } };
 }
 
 /** Returns the error of a permission check that fails, instead of throwing it. */
@@ -127,7 +170,7 @@ export function hasPermissionEverywhere(
 
 /**
  * Returns a list filter that accepts the targets on which the caller has the permission, based on the current
- * collection tree.
+ * collection tree. Pass a task or its pillar through `locateTask` first.
  */
 export async function createPermissionFilter(
   { access }: { access: CallerAccess },
@@ -154,7 +197,7 @@ async function readBranches(
   place: Place,
 ): Promise<BranchLookup> {
   const parents = new Map<string, string | undefined>();
-  if (!('service' in place) && dependsOnTree(access, permission)) {
+  if ('tgtType' in place && dependsOnTree(access, permission)) {
     const ids = [...(place.targets?.collections ?? [])];
     if (place.tgtType === 'collection' && place.branch === undefined) ids.push(place.tgtId);
     if (place.tgtType === 'collection' && permission === 'estate:read')

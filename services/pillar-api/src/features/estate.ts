@@ -1,6 +1,7 @@
 import { EVENTS_STREAM, LIMITS } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 import { createApprovalGate } from '../approvals/gate.ts';
+import { listCollectionHolders } from '../auth/collection-holders.ts';
 import { listSignInRoles } from '../auth/sign-in-roles.ts';
 import { createReferenceCache } from '../effects/reference-cache.ts';
 import { createChangeStreams } from '../estate/live-feed/change-streams.ts';
@@ -53,6 +54,7 @@ export function addEstateFeature(base: BaseContext, { subscriptions }: EventsFea
     lifecycle,
     compatibility: config.compatibility,
     createGate: (deps) => createApprovalGate({ ...deps, config, hasOlderApi: createOlderApiCheck(bus) }),
+    listCollectionHolders: (id) => listCollectionHolders(id, signInSetup.signInSettings, oidc?.groupRoles),
     listSignInRoles: () => listSignInRoles(signInSetup.signInSettings, oidc?.groupRoles),
     checkSyntax: createSyntaxCompatibilityCheck(bus),
     describeWrite: (change, outcome) =>

@@ -29,3 +29,13 @@ export function toMembershipHistory(states: readonly RecordState<MinionRecord>[]
     return [startState, { ...endState, op: 'delete', by: end.by, at: toIsoTime(end.atMs) }];
   });
 }
+
+/** Keeps the states since the minion's last deletion, or since the last gap, which may hide one. */
+export function omitFormerStates(
+  states: readonly RecordState<MinionRecord>[],
+): readonly RecordState<MinionRecord>[] {
+  const last = states.findLastIndex(
+    ({ end }, i) => end !== undefined && (end.isDeleted || end.tick !== states[i + 1]?.record.tick),
+  );
+  return states.slice(last + 1);
+}

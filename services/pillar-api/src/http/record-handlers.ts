@@ -1,7 +1,7 @@
 import { ColonnadeError, missingRecordErrorOptions, type Place } from '@colonnade/contracts';
 import type { Value } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
-import { createPermissionFilter, requirePermissionOn } from '../auth/rights.ts';
+import { createPermissionFilter, requirePermissionOn, requireTeamPermissionOn } from '../auth/rights.ts';
 import type { Estate } from '../estate/estate.ts';
 import type { ChangeRequest } from '../estate/pipeline-types.ts';
 import { checkIfMatch, requireIfMatch } from './etag.ts';
@@ -29,7 +29,12 @@ type RecordKind<P, R extends { tick: number }, V extends { etag: string }> = {
    * For records that may be large: returns the cursor after a record, and the part of the record that counts toward the
    * page size.
    */
-  large?: { getCursor: (record: R) => string; getSizedValue: (record: R) => Value };
+  large?: {
+    getCursor: (record: R) => string;
+    getSizedValue: (record: R) => Value;
+    /** Replaces `target` in lists, if finding the place may take a read. */
+    locate?: (principal: Principal, record: R) => Promise<Place>;
+  };
 };
 
 type RecordRequest<P> = Pick<
@@ -53,7 +58,7 @@ export function createRecordHandlers<P, R extends { tick: number }, V extends { 
 ) {
   /** @throws ColonnadeError `not_found` | `forbidden` */
   const find = async ({ principal, permission, params }: RecordRequest<P>): Promise<R> => {
-    if (namedPlace !== undefined) await requirePermissionOn(principal, permission, namedPlace(params));
+    if (namedPlace !== undefined) await requireTeamPermissionOn(principal, permission, namedPlace(params));
     const record = await read(params);
     if (record === undefined)
       throw new ColonnadeError('not_found', `there is no such ${noun}`, missingRecordErrorOptions(noun));
@@ -89,12 +94,17 @@ export function createRecordHandlers<P, R extends { tick: number }, V extends { 
         : await fillPage(
             options,
             (chunk) => readPage(chunk, isVisible),
-            isVisible,
+            async (record) =>
+              large.locate === undefined
+                ? isVisible(record)
+                : isPermitted?.(await large.locate(principal, record)) === true,
             large.getCursor,
             large.getSizedValue,
           );
     const incarnation = await estate.incarnation();
-    const items = rows.filter(isVisible).map((record) => view(record, incarnation));
+    const items = (large === undefined ? rows.filter(isVisible) : rows).map((record) =>
+      view(record, incarnation),
+    );
     return { body: { items, next_cursor: encodeCursor(next) } };
   };
   return {

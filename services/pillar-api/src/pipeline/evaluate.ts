@@ -23,6 +23,7 @@ import { addRuleMembershipChanges } from './memberships.ts';
 import { addGeneratedValueDeletions } from './pillar-deletions.ts';
 import { buildRecordChanges } from './records.ts';
 import { readRuleBasis } from './rule-basis.ts';
+import { deletesCollection } from './stage.ts';
 
 export type EvaluateDeps = MinionComparisonDeps & ChangeCheckDeps;
 
@@ -56,7 +57,10 @@ export async function checkRecords(deps: EvaluateDeps, change: ChangeRequest): P
   const { store } = deps;
   const { isComplete, pinsMembers } = getEntryPointRules(change);
   const { known, bulk: { records: streamedRecords } = {} } = change;
-  const mutations = isComplete ? change.mutations : await addGeneratedValueDeletions(store, change.mutations);
+  const mutations = addCollectionHolders(
+    deps,
+    isComplete ? change.mutations : await addGeneratedValueDeletions(store, change.mutations),
+  );
   const ruleBasis = await readRuleBasis(deps, change);
   const { minions, ...completed } = await addRuleMembershipChanges(store, mutations, change);
   const records =
@@ -81,6 +85,19 @@ export async function checkRecords(deps: EvaluateDeps, change: ChangeRequest): P
     isForced: false,
     held: [],
   };
+}
+
+/** Records whose roles named each deleted collection, so that later roles for the same ID don't inherit its history. */
+function addCollectionHolders(
+  { listCollectionHolders }: ChangeCheckDeps,
+  mutations: ChangeRequest['mutations'],
+) {
+  if (listCollectionHolders === undefined || !mutations.some(deletesCollection)) return mutations;
+  return mutations.map((mutation) =>
+    mutation.kind === 'collection.delete'
+      ? { ...mutation, holders: listCollectionHolders(mutation.id) }
+      : mutation,
+  );
 }
 
 export async function checkRecord(

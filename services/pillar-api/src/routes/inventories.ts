@@ -5,7 +5,6 @@ import {
   encodeTree,
   type InventoryFacts,
   LIMITS,
-  minionTarget,
   toIsoTime,
   UNCHANGED_INVENTORY_ANNOTATION,
   type zInventory,
@@ -27,8 +26,10 @@ import { createRecordHandlers } from '../http/record-handlers.ts';
 import type { OnRefused } from '../http/refusal.ts';
 import { type HandlerInput, implement, type Route } from '../http/route.ts';
 import { draftInventoryDeletion } from '../minions/delete-inventory.ts';
+import { readOwnPage, seesOnlyTeamMinions } from '../minions/own-pages.ts';
 import { recordRefusedInventory } from '../minions/states/record.ts';
 import type { RouteDeps } from './deps.ts';
+import { toMinionPlace } from './minions.ts';
 
 /**
  * Routes for inventories, which are the facts that minions report. A minion that has an inventory but is not registered
@@ -39,7 +40,8 @@ export function inventoryRoutes({ estate, telemetry }: RouteDeps): readonly Rout
     noun: 'inventory',
     find: ({ master, id }: { master: string; id: string }) => estate.store.getInventory(master, id),
     view: toInventoryView,
-    target: ({ id, master }) => minionTarget(id, master),
+    target: toMinionPlace,
+    namedPlace: toMinionPlace,
     large: { getCursor: ({ master, id }) => `${master}/${id}`, getSizedValue: ({ facts }) => facts },
   });
   const notifyHooks = createFailurePublisher(estate, telemetry);
@@ -62,7 +64,18 @@ export function inventoryRoutes({ estate, telemetry }: RouteDeps): readonly Rout
         ...(master === undefined ? {} : { master }),
         ...(state === undefined ? {} : { accepted: state === 'accepted' }),
       };
-      return inventories.page(input, input.query, (page) => estate.store.listInventories(filter, page));
+      const { store } = estate;
+      const { access } = input.principal;
+      const ownSource = {
+        master,
+        read: (...request: Parameters<typeof store.listInventories>) => store.listInventories(...request),
+        accepts: ({ accepted }: InventoryRecord) => accepted === (filter.accepted ?? accepted),
+      };
+      return inventories.page(input, input.query, (page) =>
+        seesOnlyTeamMinions(access)
+          ? readOwnPage(store, access, ownSource, page)
+          : store.listInventories(filter, page),
+      );
     }),
     implement('GET /masters/:master/minions/:id/inventory', inventories.get),
     implement(

@@ -43,6 +43,15 @@ export function masterRoutes({ estate, kms, config, telemetry, dateGuard }: Rout
     find: ({ id }: { id: string }) => estate.store.getMaster(id),
     view: toMasterView,
   });
+  // A team needs the environments of its minions' masters, but not their credentials or hosts.
+  const teamMasters = createRecordHandlers(estate, {
+    noun: 'master',
+    find: ({ id }: { id: string }) => estate.store.getMaster(id),
+    view: (master, incarnation) => toMasterView({ ...master, tokenIds: [] }, incarnation),
+    target: ({ id }) => ({ masterId: id }),
+    namedPlace: ({ id }) => ({ masterId: id }),
+  });
+  const readsAll = ({ access }: Principal) => access.estateWide.has('estate:read');
   return [
     implement('POST /masters', async ({ principal, actor, body, call }) => {
       const { id } = body;
@@ -72,11 +81,13 @@ export function masterRoutes({ estate, kms, config, telemetry, dateGuard }: Rout
       };
       return { body: { ...view, token, bridge }, location: `/masters/${id}` };
     }),
-    implement(
-      'GET /masters',
-      masters.list(async (page) => slicePage(await estate.store.listMasters(), page, ({ id }) => id)),
+    implement('GET /masters', (input) =>
+      (readsAll(input.principal) ? masters : teamMasters).page(input, input.query, async (page, isVisible) =>
+        slicePage((await estate.store.listMasters()).filter(isVisible), page, ({ id }) => id),
+      ),
     ),
     implement('GET /masters/:id', async (input) => {
+      if (!readsAll(input.principal)) return await teamMasters.get(input);
       const master = await masters.find(input);
       const incarnation = await estate.incarnation();
       const view = toMasterView(master, incarnation);

@@ -8,7 +8,7 @@ import {
 import { needsDecryption } from '@colonnade/merge';
 import { toCanonicalBytes, type Value } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
-import { createPermissionFilter } from '../auth/rights.ts';
+import { createPermissionFilter, requireTeamPermissionOn } from '../auth/rights.ts';
 import type { Estate } from '../estate/estate.ts';
 import { getMinionPath } from '../estate/estate-events.ts';
 import { findOrphanedValues, readMinionScopePillars } from '../generated-values/find-slots.ts';
@@ -39,6 +39,7 @@ export function minionMoveRoutes({ estate, kms }: RouteDeps): readonly Route[] {
         const detail = body.id === undefined ? 'belongs to this master' : 'has this id';
         throw new ColonnadeError('conflict', `the minion already ${detail}`);
       }
+      await requireTeamPermissionOn(principal, 'minion:write', minionTarget(to.id, to.master));
       const before = await checkDestination(estate, to);
       const minionPillars = await findPillarsToMove(estate, principal, minion);
       // The pipeline deletes the generated values that stay behind.

@@ -1,28 +1,24 @@
-import { ColonnadeError, minionTarget } from '@colonnade/contracts';
+import { ColonnadeError, minionTarget, type Place } from '@colonnade/contracts';
 import {
   type Clock,
   getExplicitCollections,
-  type MinionFilter,
   type MinionRecord,
   requireAllFields,
 } from '@colonnade/estate-store';
 import type { Principal } from '../auth/authenticate.ts';
-import { requirePermissionOn } from '../auth/rights.ts';
+import { requirePermissionOn, requireTeamPermissionOn, withoutScopes } from '../auth/rights.ts';
 import { recordAuditSummary, withReasons } from '../estate/audit-annotations.ts';
 import type { Estate } from '../estate/estate.ts';
 import { getMinionPath } from '../estate/estate-events.ts';
-import { toMembershipHistory } from '../history/memberships.ts';
+import { omitFormerStates, toMembershipHistory } from '../history/memberships.ts';
 import { checkPutPreconditions } from '../http/etag.ts';
 import { encodeCursor, parsePageOptions, slicePage } from '../http/pagination.ts';
 import { createRecordHandlers } from '../http/record-handlers.ts';
-import { implement, type Route } from '../http/route.ts';
+import { implement, type OperationInput, type Route } from '../http/route.ts';
+import { readOwnPage, seesOnlyTeamMinions } from '../minions/own-pages.ts';
+import type { MinionKey } from '../minions/reach.ts';
 import { AUTO_REGISTRATION_AUTHOR } from '../minions/register-minion.ts';
-import {
-  addMinionStatus,
-  listMinionsWithStatus,
-  redactErrorCause,
-  type StatusQuery,
-} from '../minions/states/view.ts';
+import { addMinionStatus, listMinionsWithStatus, redactErrorCause } from '../minions/states/view.ts';
 import { warnIfOutsideExportedCollections } from '../minions/unplaced.ts';
 import type { RouteDeps } from './deps.ts';
 import { requireMaster } from './masters.ts';
@@ -45,16 +41,47 @@ export function minionRoutes(deps: RouteDeps): readonly Route[] {
         ...toMinionView(minion, incarnation),
         ...(access.estateWide.has('estate:read') ? minion.status : redactErrorCause(minion.status)),
       }),
-      target: ({ id, master }) => minionTarget(id, master),
+      target: toMinionPlace,
+      namedPlace: toMinionPlace,
     });
-  const createPageReader =
-    (filter: MinionFilter, query: StatusQuery) => (page: ReturnType<typeof parsePageOptions>) =>
-      listMinionsWithStatus(deps, { ...filter, query }, page);
+  const listMinions = async (
+    input: Pick<OperationInput<'GET /minions'>, 'principal' | 'permission' | 'query'>,
+    master: string | undefined,
+  ) => {
+    const { principal, permission, query } = input;
+    const { search, collection } = query;
+    if (master !== undefined) {
+      await requireTeamPermissionOn(principal, permission, { masterId: master });
+      await requireMaster(estate, master);
+    }
+    const filter = {
+      master,
+      search,
+      collections: collection === undefined ? undefined : [collection],
+      query,
+    };
+    // A used collection can have far more members than the team has minions, so don't search by collection.
+    const ownSource = {
+      master,
+      read: (...[range, page]: Parameters<Estate['store']['listMinions']>) =>
+        estate.store.listMinions({ ...range, search }, page),
+      accepts: ({ collections }: MinionRecord) =>
+        collection === undefined || collections.includes(collection),
+    };
+    return await createHandlersFor(principal).page(input, query, (page) =>
+      seesOnlyTeamMinions(principal.access)
+        ? listMinionsWithStatus(deps, filter, page, (_, ownPage) =>
+            readOwnPage(estate.store, principal.access, ownSource, ownPage),
+          )
+        : listMinionsWithStatus(deps, filter, page),
+    );
+  };
   return [
     implement(
       'PUT /masters/:master/minions/:id',
       async ({ principal, actor, permission, params, body, conditions }) => {
         const { master, id } = params;
+        await requireTeamPermissionOn(principal, permission, minionTarget(id, master));
         await requireMaster(estate, master);
         const before = await estate.store.getMinion(master, id);
         await requirePermissionOn(principal, permission, minionTarget(id, master));
@@ -88,40 +115,27 @@ export function minionRoutes(deps: RouteDeps): readonly Route[] {
         return { body: view, location: getMinionPath(record) };
       },
     ),
-    implement('GET /minions', async (input) => {
-      const { master, search, collection } = input.query;
-      if (master !== undefined) await requireMaster(estate, master);
-      const filter = { master, search, collections: collection === undefined ? undefined : [collection] };
-      return createHandlersFor(input.principal).page(
-        input,
-        input.query,
-        createPageReader(filter, input.query),
-      );
-    }),
-    implement('GET /masters/:master/minions', async (input) => {
-      const { master } = input.params;
-      await requireMaster(estate, master);
-      const { collection } = input.query;
-      const filter = { master, ...(collection === undefined ? {} : { collections: [collection] }) };
-      return createHandlersFor(input.principal).page(
-        input,
-        input.query,
-        createPageReader(filter, input.query),
-      );
-    }),
+    implement('GET /minions', (input) => listMinions(input, input.query.master)),
+    implement('GET /masters/:master/minions', (input) => listMinions(input, input.params.master)),
     implement('GET /masters/:master/minions/:id', async (input) => {
       const result = await createHandlersFor(input.principal).get(input);
       const minion = result.body;
       if (minion?.registered_by !== AUTO_REGISTRATION_AUTHOR) return result;
       return { body: { ...minion, ...(await warnIfOutsideExportedCollections(estate.store, minion)) } };
     }),
-    implement('GET /masters/:master/minions/:id/history', async ({ params: { master, id }, query }) => {
-      const states = await estate.store.readStates('minions', `${master}/${id}`);
-      if (states.length === 0) throw new ColonnadeError('not_found', 'there is no such minion');
-      const toSortKey = ({ clock }: { clock: number }) => String(clock).padStart(16, '0');
-      const { rows, next } = slicePage(toMembershipHistory(states), parsePageOptions(query), toSortKey);
-      return { body: { items: await withReasons(estate.store, rows), next_cursor: encodeCursor(next) } };
-    }),
+    implement(
+      'GET /masters/:master/minions/:id/history',
+      async ({ principal, permission, params, query }) => {
+        const { master, id } = params;
+        await requirePermissionOn(withoutScopes(principal), permission, minionTarget(id, master));
+        const allStates = await estate.store.readStates('minions', `${master}/${id}`);
+        const states = principal.access.estateWide.has(permission) ? allStates : omitFormerStates(allStates);
+        if (states.length === 0) throw new ColonnadeError('not_found', 'there is no such minion');
+        const toSortKey = ({ clock }: { clock: number }) => String(clock).padStart(16, '0');
+        const { rows, next } = slicePage(toMembershipHistory(states), parsePageOptions(query), toSortKey);
+        return { body: { items: await withReasons(estate.store, rows), next_cursor: encodeCursor(next) } };
+      },
+    ),
     implement('DELETE /masters/:master/minions/:id', (input) => {
       const { unseen_s, gone_s } = input.query;
       const isConditional = unseen_s !== undefined || gone_s !== undefined;
@@ -148,8 +162,13 @@ export function createMinionHandlers(estate: Estate) {
     noun: 'minion',
     find: ({ master, id }: { master: string; id: string }) => estate.store.getMinion(master, id),
     view: toMinionView,
-    target: ({ id, master }) => minionTarget(id, master),
+    target: toMinionPlace,
+    namedPlace: toMinionPlace,
   });
+}
+
+export function toMinionPlace({ master, id }: MinionKey): Place {
+  return minionTarget(id, master);
 }
 
 /** Reads back a minion that was just written, so that the response includes its rule-based memberships. */

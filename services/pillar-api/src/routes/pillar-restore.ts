@@ -74,7 +74,7 @@ export function pillarRestoreRoutes({ estate, kms }: RouteDeps): readonly Route[
 }
 
 /**
- * Checks the caller's rights where the pillar used to be, because another collection may have that ID today.
+ * Checks the caller's rights where the pillar used to be, because another collection or minion may have that ID today.
  * @throws ColonnadeError `forbidden`
  */
 async function requirePastRights(
@@ -88,7 +88,7 @@ async function requirePastRights(
     await requirePermissionOn(principal, 'pillar:write', await pastTargets.locateVersion(current));
   const source = await pastTargets.locateVersion(version);
   await requirePermissionOn(principal, 'estate:read', source);
-  if (source.branch === undefined || !version.isSecret) return;
+  if (source === version || !version.isSecret) return;
   if (pillarAad(version) === pillarAad(current)) await requirePermissionOn(principal, 'pillar:write', source);
   else if (readOutline(version.value)?.sealed.length !== 0)
     await requirePermissionOn(principal, 'secret:reveal', source);

@@ -2,9 +2,11 @@ import { randomUUID } from 'node:crypto';
 import {
   ColonnadeError,
   hasOutline,
+  minionTarget,
   type PillarCreate,
   type PillarView,
   PROPOSAL_ANNOTATION,
+  parseEnv,
   REVEALED_CLOCK_ANNOTATION,
   REVEALED_FIELDS_ANNOTATION,
   readOutline,
@@ -16,13 +18,20 @@ import { readProposedPillar } from '../approvals/proposed-secrets.ts';
 import { findSecretSources } from '../approvals/restored-secrets.ts';
 import type { Principal } from '../auth/authenticate.ts';
 import { createPastTargetLocator } from '../auth/past-targets.ts';
-import { requirePermission, requirePermissionOn, requireSaltControlNamePermission } from '../auth/rights.ts';
+import {
+  authorizeScopesOrTeams,
+  requirePermission,
+  requirePermissionOn,
+  requireSaltControlNamePermission,
+  requireTeamPermissionOn,
+} from '../auth/rights.ts';
+import { locateTask } from '../auth/task-places.ts';
 import { annotateAudit, recordAuditSummary } from '../estate/audit-annotations.ts';
 import type { Estate } from '../estate/estate.ts';
 import { createFieldError } from '../estate/field-error.ts';
 import { requireListedEnv, resolveTarget } from '../estate/target.ts';
 import { toDisplayContent } from '../estate/view-fields.ts';
-import { findOrphanedValues } from '../generated-values/find-slots.ts';
+import { findMinionSlots, findOrphanedValues } from '../generated-values/find-slots.ts';
 import { isMinionGeneratedPillar } from '../generated-values/slots.ts';
 import { toCreatePreconditionError } from '../http/etag.ts';
 import { type ChangeDraft, createRecordHandlers } from '../http/record-handlers.ts';
@@ -122,7 +131,7 @@ export function createPillarHandlers(estate: Estate, { takesGenerated = false } 
       requireSaltControlNamePermission(principal, pillar.name);
       if (!takesGenerated) rejectIfGenerated(pillar);
     },
-    large: { getCursor: ({ pid }) => pid, getSizedValue: toDisplayContent },
+    large: { getCursor: ({ pid }) => pid, getSizedValue: toDisplayContent, locate: locateTask },
   });
 }
 
@@ -148,7 +157,7 @@ async function draftPillar(
   input: HandlerInput<unknown, unknown, PillarCreate>,
 ) {
   const { body } = input;
-  const target = await resolveTarget(estate.store, body, input.principal.sub);
+  const target = await resolveWritableTarget(estate, input.principal, body);
   const context = { ...target, name: body.name };
   await requirePermissionOn(input.principal, 'pillar:write', context);
   await requireListedEnv(estate.store, body.env);
@@ -161,6 +170,18 @@ async function draftPillar(
   if (!isSecret) checkPlainValue(content.value);
   const value = isSecret ? await sealForStore(kms, input, context, content.value) : content.value;
   return { pid: randomUUID(), ...context, value, isSecret };
+}
+
+/** Like `resolveTarget`, but doesn't tell a team whether another team's minion exists. */
+export async function resolveWritableTarget(
+  { store }: Estate,
+  principal: Principal,
+  request: Parameters<typeof resolveTarget>[1],
+) {
+  const { tgt_type, master, minion_id: id = request.tgt_id } = request;
+  if (tgt_type === 'minion' && id !== undefined && master !== undefined)
+    await requireTeamPermissionOn(principal, 'pillar:write', minionTarget(id, master));
+  return await resolveTarget(store, request, principal.sub);
 }
 
 /** A hidden value is stored as an outline. @throws ColonnadeError `unprocessable` */
@@ -358,6 +379,7 @@ export function secretRoutes(deps: RouteDeps): readonly Route[] {
           ? ((await findDeletedGeneratedValue(deps, input.principal, input.params.pid)) ??
             (await pillars.find(input)))
           : await findProposedPillar(deps, input.principal, proposal, input.params.pid);
+      if (isMinionGeneratedPillar(pillar)) await authorizeGeneratedReveal(estate, input.principal, pillar);
       const { pid, name, tick: clock } = pillar;
       if (!pillar.isSecret)
         throw new ColonnadeError(
@@ -381,6 +403,28 @@ export function secretRoutes(deps: RouteDeps): readonly Route[] {
       return { body: { pid, name, value: await decryptStoredValue(kms, input, pillar), clock } };
     }),
   ];
+}
+
+/**
+ * A generated value is stored with its minion, but a team inherits it if the recipe is somebody else's.
+ * @throws ColonnadeError `forbidden`
+ */
+function authorizeGeneratedReveal(
+  { store }: Estate,
+  principal: Principal,
+  pillar: PillarAddress,
+): Promise<void> {
+  return authorizeScopesOrTeams(principal, async (caller, isTeam) => {
+    await requirePermissionOn(caller, 'secret:reveal', pillar);
+    const env = parseEnv(pillar.pillarenv);
+    if (!isTeam || env.kind !== 'minion') return;
+    const minion = { master: env.master, id: env.minionId };
+    const slots = (await Array.fromAsync(findMinionSlots(store, [minion], [pillar.name]))).flat();
+    const recipe = slots.find(({ address }) => address.name === pillar.name)?.source.pillar;
+    const hint = 'a team can reveal a generated value only if it also owns the recipe';
+    if (recipe === undefined) requirePermission(caller.access.estateWide, 'secret:reveal', hint);
+    else await requirePermissionOn(principal, 'secret:reveal', recipe, hint);
+  });
 }
 
 /**
@@ -413,13 +457,13 @@ async function findProposedPillar(deps: RouteDeps, principal: Principal, id: str
     const sourcePillar = before ?? after;
     const source = version
       ? await pastTargets.locateVersion(version)
-      : { ...sourcePillar, branch: [sourcePillar.tgtId] };
+      : { ...sourcePillar, branch: [sourcePillar.tgtId], teamBranch: [], isFormer: true };
     await requirePermissionOn(principal, 'secret:reveal', source);
   }
   if (!principal.access.estateWide.has('secret:reveal')) {
     const sources = await findSecretSources(deps.estate.store, { after, since, isRestore });
     if (sources === undefined)
-      await requirePermissionOn(principal, 'secret:reveal', { ...after, branch: [] });
+      await requirePermissionOn(principal, 'secret:reveal', { ...after, branch: [], isFormer: true });
     for (const source of sources ?? [])
       await requirePermissionOn(principal, 'secret:reveal', await pastTargets.locateVersion(source));
   }

@@ -4,12 +4,17 @@ import { requirePermissionOn } from '../auth/rights.ts';
 import { annotateAudit } from '../estate/audit-annotations.ts';
 import { buildMoveAnnotations } from '../estate/audit-changes.ts';
 import type { Estate } from '../estate/estate.ts';
-import { requireListedEnv, resolveTarget } from '../estate/target.ts';
+import { requireListedEnv } from '../estate/target.ts';
 import { type HandlerInput, implement, type Route } from '../http/route.ts';
 import type { KmsClient } from '../kms/kms.ts';
 import { relocateValue } from '../secrets/outlines/relocate.ts';
 import type { RouteDeps } from './deps.ts';
-import { assertNameNotReserved, createPillarHandlers, withExistingPillarPath } from './pillars.ts';
+import {
+  assertNameNotReserved,
+  createPillarHandlers,
+  resolveWritableTarget,
+  withExistingPillarPath,
+} from './pillars.ts';
 import { toPillarView } from './views.ts';
 
 /**
@@ -26,7 +31,7 @@ export function relocateRoutes({ estate, kms }: RouteDeps): readonly Route[] {
     }),
     implement('POST /pillars/:pid/move', async (input) => {
       const pillar = await pillars.findToChange(input);
-      const target = await resolveTarget(estate.store, input.body, input.principal.sub);
+      const target = await resolveWritableTarget(estate, input.principal, input.body);
       await requireListedEnv(estate.store, input.body.env);
       return { body: await relocate(estate, kms, input, pillar, { ...target, name: pillar.name }) };
     }),

@@ -1,6 +1,8 @@
-import { ColonnadeError, joinOutline, type Outline, readOutline } from '@colonnade/contracts';
+import { ColonnadeError, joinOutline, minionTarget, type Outline, readOutline } from '@colonnade/contracts';
 import type { Mutation, PillarRecord } from '@colonnade/estate-store';
 import { describeFieldPath, findField, getGeneratedPillarName, mapMarkers } from '@colonnade/value/outline';
+import type { Principal } from '../auth/authenticate.ts';
+import { authorizeScopesOrTeams, requirePermissionOn } from '../auth/rights.ts';
 import type { Estate } from '../estate/estate.ts';
 import { createFieldError } from '../estate/field-error.ts';
 import type { ChangeRequest } from '../estate/pipeline-types.ts';
@@ -32,6 +34,7 @@ export function rotateRoutes({ estate, kms }: RouteDeps): readonly Route[] {
       conditions: { ...conditions, ifMatch: conditions.ifMatch ?? '*' },
     });
     const source = requireRecipeSource(pillar, body.field);
+    if (body.minion !== undefined) await authorizeMinion(input.principal, pillar, body.minion);
     const dropsPrevious = body.drop_previous === true;
     if (source.recipe.per === 'minion' && body.minion === undefined)
       return {
@@ -56,6 +59,14 @@ export function rotateRoutes({ estate, kms }: RouteDeps): readonly Route[] {
       return await pillars.get(input);
     }),
   ];
+}
+
+/** A team's recipe can reach another team's minion, but the value belongs to that minion. */
+function authorizeMinion(principal: Principal, recipe: PillarRecord, minion: string): Promise<void> {
+  const [master = '', id = ''] = minion.split('/');
+  return authorizeScopesOrTeams(principal, (caller, isTeam) =>
+    requirePermissionOn(caller, 'pillar:write', isTeam ? minionTarget(id, master) : recipe),
+  );
 }
 
 /** @throws ColonnadeError `conflict` | `unprocessable` */

@@ -6,6 +6,7 @@ import {
   requirePermissionOn,
   requireSaltControlNamePermission,
 } from '../auth/rights.ts';
+import { locateStoredTask } from '../auth/task-places.ts';
 import { buildTaskEvent } from '../estate/estate-events.ts';
 import { buildEtag, checkIfMatch } from '../http/etag.ts';
 import { createRecordHandlers } from '../http/record-handlers.ts';
@@ -29,7 +30,11 @@ export function taskRoutes({ estate, kms, schemas, idempotency, identities }: Ro
     find: ({ task_id }: { task_id: string }) => estate.store.getTask(task_id),
     view: (task, incarnation) => toTaskView(task, incarnation, Date.now()),
     target: ({ id }) => toScopeTarget(id),
-    large: { getCursor: ({ id }) => id, getSizedValue: ({ minions }) => minions.map(({ id }) => id) },
+    large: {
+      getCursor: ({ id }) => id,
+      getSizedValue: ({ minions }) => minions.map(({ id }) => id),
+      locate: locateStoredTask,
+    },
   });
   return [
     implement('POST /tasks', async (input) => {
@@ -89,7 +94,10 @@ export function taskRoutes({ estate, kms, schemas, idempotency, identities }: Ro
     implement('GET /tasks/:task_id', async (input) => {
       const task = await tasks.find(input);
       const isVisible = await createPermissionFilter(input.principal, input.permission);
-      const visiblePillars = (await readTaskPillars(estate, task.id)).filter(isVisible);
+      const { targets } = await locateStoredTask(input.principal, task);
+      const visiblePillars = (await readTaskPillars(estate, task.id)).filter((pillar) =>
+        isVisible({ ...pillar, targets }),
+      );
       const pillars = visiblePillars.map(({ pid, name, isSecret }) => ({ pid, name, is_secret: isSecret }));
       return { body: { ...toTaskView(task, await estate.incarnation(), Date.now()), pillars } };
     }),

@@ -10,6 +10,7 @@ import {
 import type { EstateStore, Mutation, TaskDraft, TaskTemplateRecord } from '@colonnade/estate-store';
 import { isMapping, type Value } from '@colonnade/value';
 import { requirePermission, requirePermissionOn } from '../auth/rights.ts';
+import { withNewTasks } from '../auth/task-places.ts';
 import { createFieldError } from '../estate/field-error.ts';
 import type { HandlerInput } from '../http/route.ts';
 import type { KmsClient } from '../kms/kms.ts';
@@ -17,6 +18,7 @@ import type { SchemaEngine } from '../schemas/schema-engine.ts';
 import { checkPlainValue } from '../secrets/pillar-value.ts';
 import { decryptStoredValue, sealForStore } from '../secrets/seal.ts';
 import { parseIdentityBlock, toStoredTokenDelivery } from './identity-block.ts';
+import { authorizeTaskIdentity } from './task-identities.ts';
 import { draftTemplateDefaults, readTemplateDefaults } from './template-defaults.ts';
 
 export type CreateTaskDeps = {
@@ -40,21 +42,28 @@ type TaskDrafts = {
  */
 export async function draftTaskCreation(
   deps: CreateTaskDeps,
-  request: CreateTaskRequest,
+  input: CreateTaskRequest,
   nowMs: number,
 ): Promise<TaskDrafts> {
-  const { body, principal } = request;
+  const { body } = input;
+  const target = taskTarget(newTaskId(nowMs));
+  const task = toTaskDraft(body, target.tgtId, nowMs);
+  const principal = withNewTasks(input.principal, new Map([[task.id, task]]));
+  const request = { ...input, principal };
   const template = await deps.store.getTemplate(body.tpl_id);
   if (template === undefined)
     throw createFieldError('tpl_id', 'no such template', missingRecordErrorOptions('template'));
   await requirePermissionOn(principal, 'estate:read', { tgtType: 'task_tpl', tgtId: template.id });
-  const target = taskTarget(newTaskId(nowMs));
-  await requirePermissionOn(principal, 'pillar:write', { tgtType: 'task', tgtId: target.tgtId });
+  const hint =
+    principal.access.teams.length === 0
+      ? undefined
+      : "a team must own all of a task's minions and collections";
+  await requirePermissionOn(principal, 'pillar:write', target, hint);
   const values = [...body.pillars, ...(await readRequestedDefaults(deps, request, template))];
-  await checkValues(deps, request, template, values);
+  await checkValues(deps, request, template, task.id, values);
   const delivery = await permitDelivery(deps.kms, request, template, target.tgtId);
   const drafts: TaskDrafts = {
-    record: { ...toTaskDraft(body, target.tgtId, nowMs), ...toStoredTokenDelivery(delivery) },
+    record: { ...task, ...toStoredTokenDelivery(delivery) },
     pillars: [],
     mutations: [],
   };
@@ -85,8 +94,7 @@ async function permitDelivery(
   const { file, ...tokenOptions } = body.identity ?? parseIdentityBlock(template.schema) ?? { file: false };
   if (!file) return undefined;
   try {
-    requirePermission(principal.permissions, 'secret:reveal');
-    await requirePermissionOn(principal, 'secret:reveal', { tgtType: 'task', tgtId: task });
+    await authorizeTaskIdentity(principal, task);
     return await kms.permitDelivery(principal, { task, template: template.id, ...tokenOptions }, call);
   } catch (cause) {
     if (!(cause instanceof ColonnadeError)) throw cause;
@@ -145,6 +153,7 @@ async function checkValues(
   deps: CreateTaskDeps,
   { principal }: CreateTaskRequest,
   template: TaskTemplateRecord,
+  task: string,
   values: readonly NamedPillarValue[],
 ): Promise<void> {
   if (values.length > LIMITS.pillarsPerTask)
@@ -153,7 +162,7 @@ async function checkValues(
   for (const { name, value } of values) {
     if (Object.hasOwn(instance, name))
       throw createFieldError('from_defaults', 'a name is listed twice, or is also in pillars');
-    await requirePermissionOn(principal, 'pillar:write', { tgtType: 'task', tgtId: '', name });
+    await requirePermissionOn(principal, 'pillar:write', { tgtType: 'task', tgtId: task, name });
     checkPlainValue(value);
     instance[name] = value;
   }

@@ -9,7 +9,7 @@ import {
 } from '@colonnade/contracts';
 import type { EstateStore, TaskRecord } from '@colonnade/estate-store';
 import type { z } from 'zod';
-import type { Principal } from '../auth/authenticate.ts';
+import { dropTeamRoles, type Principal } from '../auth/authenticate.ts';
 import { requirePermission, requirePermissionOn } from '../auth/rights.ts';
 import type { KmsClient } from '../kms/kms.ts';
 import type { Telemetry } from '../telemetry.ts';
@@ -63,14 +63,20 @@ async function tryIssueToken(
   task: Pick<TaskRecord, 'id' | 'templateId'>,
   call: CallContext,
 ): Promise<IdentityToken | ColonnadeError> {
-  const { tgtType, tgtId } = taskTarget(task.id);
   try {
-    requirePermission(principal.permissions, 'secret:reveal');
-    await requirePermissionOn(principal, 'secret:reveal', { tgtType, tgtId });
+    await authorizeTaskIdentity(principal, task.id);
     return await issueTaskToken(kms, principal, task, call);
   } catch (error) {
     return toColonnadeError(error);
   }
+}
+
+/** @throws ColonnadeError `forbidden` */
+export async function authorizeTaskIdentity(principal: Principal, task: string): Promise<void> {
+  const caller = dropTeamRoles(principal);
+  const hint = caller === principal ? undefined : 'a role in a team does not allow this';
+  requirePermission(caller.permissions, 'secret:reveal', hint);
+  await requirePermissionOn(caller, 'secret:reveal', taskTarget(task));
 }
 
 type IdentityToken = z.output<typeof zIdentityToken>;

@@ -17,7 +17,12 @@ const snapshot: EstateSnapshot = {
 };
 
 function buildCaller(renew: () => Promise<Principal>): Principal {
-  const tree = { getBranch: async () => [], listCollections: async () => [] };
+  const tree = {
+    getTask: async () => undefined,
+    readStates: async () => [],
+    getBranch: async () => [],
+    listCollections: async () => [],
+  };
   return {
     sub: 'ann',
     tokenId: 't',

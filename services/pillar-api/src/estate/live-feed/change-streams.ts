@@ -3,6 +3,7 @@ import { ColonnadeError, LIMITS, toColonnadeError } from '@colonnade/contracts';
 import type { Clock, EstateStore } from '@colonnade/estate-store';
 import type { Principal } from '../../auth/authenticate.ts';
 import { createPermissionFilter } from '../../auth/rights.ts';
+import { locateTask } from '../../auth/task-places.ts';
 import {
   type ChangeFeed,
   createChangeFeed,
@@ -130,11 +131,16 @@ async function toVisibleEvent(principal: Principal, { clock, changed }: FeedUpda
   if (changed === 'all') return { name: 'reset', id, data: { clock: clock.tick } };
   const isVisible = await createPermissionFilter(principal, 'estate:read');
   const canReadAll = principal.access.estateWide.has('estate:read');
-  const visibleKeys = changed.filter((key) => {
+  const visibleKeys: string[] = [];
+  for (const key of changed) {
     const subject = getChangeKeySubject(key);
-    if (subject === 'estate') return canReadAll;
-    return subject === 'tree' || isVisible(subject);
-  });
+    if (
+      canReadAll ||
+      subject === 'tree' ||
+      (subject !== 'estate' && isVisible(await locateTask(principal, subject)))
+    )
+      visibleKeys.push(key);
+  }
   return visibleKeys.length === 0
     ? undefined
     : { name: 'changed', id, data: { clock: clock.tick, changed: visibleKeys } };

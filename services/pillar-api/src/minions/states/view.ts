@@ -115,13 +115,14 @@ export async function listMinionsWithStatus(
   deps: MinionStatusDeps & { dateGuard: ExtendedDateGuard },
   { query, ...filter }: MinionFilter & { query: StatusQuery },
   { after, limit }: { after: string | undefined; limit: number },
+  listMinions: Estate['store']['listMinions'] = (...request) => deps.estate.store.listMinions(...request),
 ): Promise<Page<MinionWithStatus>> {
   const nowMs = deps.dateGuard.earliestNowMs();
   const filters = buildStatusFilters(query, nowMs);
   const matches: MinionWithStatus[] = [];
   let next = after;
   for (let pages = 0; pages < MAX_PAGES; pages++) {
-    const page = await deps.estate.store.listMinions(filter, {
+    const page = await listMinions(filter, {
       after: next,
       limit: filters.length === 0 ? limit : LIMITS.pageRows,
     });

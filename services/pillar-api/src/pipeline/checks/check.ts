@@ -35,6 +35,8 @@ export type ChangeCheckDeps = {
   checkSyntax(records: ChangeEvaluation['records']): Promise<string | undefined>;
   /** The roles that the settings give to groups and CI jobs. */
   listSignInRoles(): readonly (RoleScope & { holder: string })[];
+  /** Who has rights to a collection because the settings name its ID. */
+  listCollectionHolders?(id: string): readonly string[];
 };
 
 export type CheckSubject = Pick<ChangeRequest, 'door' | 'actor' | 'bulk' | 'proposal' | 'showsEffects'> & {

@@ -1,15 +1,23 @@
 // The permissions that each change needs, whether it is a direct write, a proposal, an import or an apply. A route
 // checks earlier only to guard what it reads or decrypts.
-import { ColonnadeError, minionTarget, type Permission } from '@colonnade/contracts';
+import {
+  ColonnadeError,
+  LOOKUP_COLLECTION_SUFFIX,
+  listScopedRolesWith,
+  minionTarget,
+  type Permission,
+} from '@colonnade/contracts';
 import { getExplicitCollections, isEndState, type MinionRecord } from '@colonnade/estate-store';
 import type { Principal } from '../../auth/authenticate.ts';
 import {
+  authorizeScopesOrTeams,
   createPermissionFilter,
   requireInventorySender,
   requirePermission,
   requirePermissionOn,
   requireSaltControlNamePermission,
 } from '../../auth/rights.ts';
+import { withNewTasks } from '../../auth/task-places.ts';
 import type {
   ChangeEntryPoint,
   ChangeEvaluation,
@@ -18,18 +26,21 @@ import type {
   PillarRecordChange,
   RecordChange,
 } from '../../estate/pipeline-types.ts';
+import { filterChangesByKind } from '../../estate/pipeline-types.ts';
 import { isMinionGeneratedPillar } from '../../generated-values/slots.ts';
 import { ENTRY_POINT_RULES, isCheckEnforced } from '../entry-points.ts';
 import type { ChangeCheck } from './check.ts';
 import { authorizeSecretPlacement, type SecretPlacementDeps } from './secret-placement.ts';
+import { checkTeamCollectionChange, checkTeamTaskMembers } from './team-capture.ts';
 
 export const permissionCheck: ChangeCheck = {
   name: 'rights',
   finds: 'a missing permission',
   reads: 'records',
   async run(deps, { door, principal, records }) {
-    if (principal !== undefined)
-      for (const record of records) await authorizeRecordChange(deps, principal, door, record);
+    if (principal === undefined) return [];
+    const caller = includeNewTasks(principal, records);
+    for (const record of records) await authorizeRecordChange(deps, caller, door, record);
     return [];
   },
 };
@@ -62,15 +73,25 @@ export async function authorizeRecordChange(
     case 'pillar':
       return await authorizePillar(deps, principal, entryPoint, record);
     case 'collection':
-      return await authorizeCollection(principal, record);
+      return await authorizeScopesOrTeams(principal, async (caller, isTeam) => {
+        await authorizeCollection(caller, record);
+        if (isTeam) await checkTeamCollectionChange(deps, caller, record);
+      });
     case 'minion':
-      await authorizeMemberships(principal, record);
-      return await requirePermissionOn(principal, 'minion:write', minionTarget(tgtId, master));
+      return await authorizeScopesOrTeams(principal, (caller, isTeam) =>
+        authorizeMinion(caller, { master, id: tgtId }, record, isTeam),
+      );
     case 'inventory':
-      if (record.after !== undefined) return await requireInventorySender(principal, master, tgtId);
+      // A moved minion only takes its inventory along.
+      if (record.after !== undefined && entryPoint !== 'minion')
+        return await requireInventorySender(principal, master, tgtId);
       return await requirePermissionOn(principal, 'minion:write', minionTarget(tgtId, master));
     case 'task':
-      return await requirePermissionOn(principal, 'pillar:write', { tgtType: 'task', tgtId });
+      return await authorizeScopesOrTeams(principal, async (caller, isTeam) => {
+        await requirePermissionOn(caller, 'pillar:write', { tgtType: 'task', tgtId });
+        if (isTeam && record.before === undefined)
+          await checkTeamTaskMembers(deps, caller, record.after ?? {});
+      });
     case 'template':
       return await requirePermissionOn(principal, 'pillar:write', { tgtType: 'task_tpl', tgtId });
     case 'service':
@@ -103,8 +124,9 @@ async function authorizePillar(
   if (isPurged) requirePermission(principal.access.estateWide, 'pillar:purge-history');
   for (const side of [before, after].filter((draft) => draft !== undefined)) {
     // A generated value follows its recipe or its minion, so a role's scope doesn't have to include its name.
-    if (isMinionGeneratedPillar(side)) requirePermission(principal.permissions, 'pillar:write');
-    else await requirePermissionOn(principal, 'pillar:write', side);
+    const isCovered =
+      isMinionGeneratedPillar(side) && listScopedRolesWith(principal.access, 'pillar:write').length > 0;
+    if (!isCovered) await requirePermissionOn(principal, 'pillar:write', side);
     if (saltNames === 'all' || (saltNames === 'written' && side === after))
       requireSaltControlNamePermission(principal, side.name);
   }
@@ -133,19 +155,41 @@ async function authorizeCollection(
 
 /**
  * Members receive a collection's pillars, including its secrets, so explicitly joining or leaving one needs permission
- * on that collection. A moved or renamed minion counts as new, and joins all of its collections again.
+ * on that collection. A moved or renamed minion counts as new, and joins all of its collections again. A team also
+ * needs the permission if a rule or a deletion causes the change, except for the `MASTER.secrets` that every minion joins.
  */
-async function authorizeMemberships(
+async function authorizeMinion(
   principal: Principal,
+  member: { master: string; id: string },
   { before, after }: MinionRecordChange,
+  isTeam: boolean,
 ): Promise<void> {
-  if (after === undefined) return;
-  const getExplicitIds = (minion: MinionRecord | undefined) =>
-    new Set(minion && getExplicitCollections(minion));
-  for (const tgtId of getExplicitIds(after).symmetricDifference(getExplicitIds(before))) {
-    const hint = `the minion would join or leave the collection ${tgtId}`;
-    await requirePermissionOn(principal, 'minion:write', { tgtType: 'collection', tgtId }, hint);
+  const requireMinion = () =>
+    requirePermissionOn(principal, 'minion:write', minionTarget(member.id, member.master));
+  const findChanged = (listIds: (minion: MinionRecord) => readonly string[]) =>
+    new Set(after && listIds(after)).symmetricDifference(new Set(before && listIds(before)));
+  const changedIds = after === undefined ? new Set<string>() : findChanged(getExplicitCollections);
+  if (isTeam) {
+    // The refusals below name the minion's collections, which only its own team may learn.
+    await requireMinion();
+    for (const id of findChanged(({ collections }) => collections))
+      if (id !== member.master + LOOKUP_COLLECTION_SUFFIX) changedIds.add(id);
   }
+  for (const tgtId of changedIds) {
+    const advice = isTeam ? '. Ask an admin to make this change, or to add it to the team\'s "uses"' : '';
+    const hint = `the minion would join or leave the collection ${tgtId}${advice}`;
+    await requirePermissionOn(principal, 'minion:write', { tgtType: 'collection', tgtId, member }, hint);
+  }
+  await requireMinion();
+}
+
+/** The checks of a new task and its pillars need the task's targets. */
+function includeNewTasks(principal: Principal, records: readonly RecordChange[]): Principal {
+  const newTasks = filterChangesByKind(records, 'task').flatMap(({ id, before, after }) => {
+    if (before !== undefined || after === undefined) return [];
+    return [[id, { minions: after.minions ?? [], collections: after.collections ?? [] }] as const];
+  });
+  return withNewTasks(principal, new Map(newTasks));
 }
 
 /**
@@ -158,7 +202,8 @@ export async function authorizeProposal(
   entryPoint: ChangeEntryPoint,
   { records, pillars, faults }: ChangeEvaluation,
 ): Promise<void> {
-  for (const record of records) await authorizeRecordChange(deps, principal, entryPoint, record);
+  const caller = includeNewTasks(principal, records);
+  for (const record of records) await authorizeRecordChange(deps, caller, entryPoint, record);
   const forcedProblem = isCheckEnforced(entryPoint, 'references') ? faults.find(isForcible) : undefined;
   if (forcedProblem !== undefined && !(await canForceBreakingChange(principal, pillars)))
     throw toForceDenial(forcedProblem).error;

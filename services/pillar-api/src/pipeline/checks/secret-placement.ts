@@ -27,9 +27,11 @@ import { findReachableNames } from '../../effects/reference-graph.ts';
 import { iterateRows } from '../../estate/estate.ts';
 import type { PillarRecordChange } from '../../estate/pipeline-types.ts';
 import { createComparisonBudget, pairListItems } from './list-items.ts';
+import type { TeamCaptureDeps } from './team-capture.ts';
+import { createLinkFilter, listReferencePrefixes } from './team-references.ts';
 
-export type SecretPlacementDeps = {
-  store: Pick<EstateStore, 'getVersion' | 'getVersionBefore' | 'listOutlines'>;
+export type SecretPlacementDeps = TeamCaptureDeps & {
+  store: Pick<EstateStore, 'getVersion' | 'getVersionBefore' | 'listOutlines' | 'listMasters'>;
   references: ReferenceCache;
 };
 
@@ -70,7 +72,7 @@ export async function authorizeSecretPlacement(
     !isSameMarker(findEarlier(field), field) &&
     carried.get(formatFieldPath(field.path)) !== toMarkerKey(field.marker);
   for (const field of markers.filter(isNew)) {
-    if (isSecretReference(field)) await authorizeReferenceTargets(deps, principal, field);
+    if (isSecretReference(field)) await authorizeReferenceTargets(deps, principal, after, field);
     // `authorizeFieldMoves` has already checked the original location of a restored recipe.
     else if (field.tag === '!generate' && (isMoved || !isRestored)) authorizeRecipe(principal, field);
   }
@@ -169,18 +171,36 @@ export function isSecretReference({ tag }: FoundMarker): boolean {
   return tag === '!secret-ref' || tag === '!secret-text';
 }
 
-/** Requires `secret:reveal` for every secret that a secret reference can reach, through any chain and in any scope. */
+/**
+ * Requires `secret:reveal` for every secret that a secret reference can reach, through any chain and in any scope. A
+ * team's secret-reader may refer to the names in the team's `secret_refs` instead.
+ */
 async function authorizeReferenceTargets(
   { store, references }: SecretPlacementDeps,
   principal: Principal,
+  referrer: PillarDraft,
   secretReference: FoundMarker,
 ) {
+  const prefixes = await listReferencePrefixes(principal, referrer);
+  const isInSecretRefs = (name: string) => prefixes.some((prefix) => name.startsWith(prefix));
   const isDenied = (name: string) =>
-    name !== 'colonnade' && !hasPermissionEverywhere(principal, 'secret:reveal', name);
-  const check = ({ name }: PillarReference) => {
+    name !== 'colonnade' &&
+    !hasPermissionEverywhere(principal, 'secret:reveal', name) &&
+    !isInSecretRefs(name);
+  // The targets of links that the caller can't read.
+  const unnamedTargets = new Set<PillarReference>();
+  const check = (target: PillarReference) => {
+    const { name } = target;
     if (!isDenied(name)) return;
     const purpose = `to write the ${secretReference.tag}${secretReference.path.length === 0 ? '' : ` at ${describeFieldPath(secretReference.path)}`}`;
-    throw createRevealForbiddenError(`for ${describeFieldPath([], name)} in every scope, ${purpose}`);
+    const secret = unnamedTargets.has(target)
+      ? 'a secret at the end of the chain'
+      : describeFieldPath([], name);
+    const advice =
+      principal.access.teams.length === 0
+        ? ''
+        : `. A team's secret-reader can refer only to names that begin with one of the team's "secret_refs"`;
+    throw createRevealForbiddenError(`for ${secret} in every scope, ${purpose}${advice}`);
   };
   const targets = listMarkerReferences(secretReference.marker);
   targets.forEach(check);
@@ -191,19 +211,28 @@ async function authorizeReferenceTargets(
   );
   if (![...names].some(isDenied)) return;
   // The graph tracks only names and keeps stale edges, so check the stored outlines to see which chains really exist.
-  const links: (FoundMarker & { name: string })[] = [];
+  const links: (FoundMarker & { name: string; isReadable: boolean })[] = [];
+  const teamLinks = prefixes.length === 0 ? undefined : await createLinkFilter(store, principal);
   for await (const pillar of iterateRows((page) => store.listOutlines(page))) {
     const secretReferences = names.has(pillar.name)
       ? listMarkers(getOutlineValue(pillar)).filter(isSecretReference)
       : [];
-    links.push(...secretReferences.map((field) => ({ ...field, name: pillar.name })));
+    if (secretReferences.length === 0) continue;
+    if (isInSecretRefs(pillar.name) && !(await teamLinks?.canMeet(pillar))) continue;
+    const isReadable = teamLinks?.canRead(pillar) ?? true;
+    links.push(...secretReferences.map((field) => ({ ...field, name: pillar.name, isReadable })));
   }
   const unfollowed = new Set(links);
   for (const target of targets) {
     check(target);
-    for (const link of unfollowed)
-      if (link.name === target.name && overlaps(link.path, target.keys) && unfollowed.delete(link))
-        targets.push(...listMarkerReferences(link.marker));
+    for (const link of unfollowed) {
+      if (link.name !== target.name || !overlaps(link.path, target.keys)) continue;
+      unfollowed.delete(link);
+      for (const next of listMarkerReferences(link.marker)) {
+        targets.push(next);
+        if (!link.isReadable) unnamedTargets.add(next);
+      }
+    }
   }
 }
 

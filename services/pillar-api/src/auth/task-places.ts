@@ -1,0 +1,80 @@
+// A team owns a task if it owns all of the task's targets. Tasks name them by IDs, which may since have been reused.
+import {
+  LIMITS,
+  ownsMinion,
+  type Place,
+  type TargetPlace,
+  taskTarget,
+} from '@colonnade/contracts';
+import type { RecordState, TaskRecord, TaskTargets } from '@colonnade/estate-store';
+import type { CallerAccess } from './rights.ts';
+
+type Caller = { access: CallerAccess; sub?: string };
+
+/** Adds the targets to the place of a task or of its pillar. Any other place is returned as it is. */
+export async function locateTask<P extends Place>(caller: Caller, place: P): Promise<P> {
+  const { teams, newTasks, tree } = caller.access;
+  if (teams.length === 0 || !('tgtType' in place) || place.tgtType !== 'task' || 'targets' in place)
+    return place;
+  const newTask = newTasks?.get(place.tgtId);
+  if (newTask !== undefined) return { ...place, targets: newTask };
+  const task = await tree.getTask(place.tgtId);
+  return { ...place, targets: task && (await resolveTargets(caller, task)) };
+}
+
+/** Like `locateTask`, for a task that has already been read. */
+export async function locateStoredTask(caller: Caller, task: TaskRecord): Promise<TargetPlace> {
+  return { ...taskTarget(task.id), targets: await resolveTargets(caller, task) };
+}
+
+/** Lets the caller's checks find tasks that are not stored yet. */
+export function withNewTasks<C extends Caller>(caller: C, newTasks: ReadonlyMap<string, TaskTargets>): C {
+  return newTasks.size === 0 ? caller : { ...caller, access: { ...caller.access, newTasks } };
+}
+
+/**
+ * A collection that was deleted after the task's creation counts as its last parent. After a minion's deletion, only the
+ * task's creator keeps the task, because the name may have changed hands.
+ * @returns undefined if the task belongs to none of the caller's teams
+ */
+async function resolveTargets({ access, sub }: Caller, task: TaskRecord): Promise<TaskTargets | undefined> {
+  const { teams, tree } = access;
+  const { minions, createdAtMs, createdBy } = task;
+  // This only saves reads. `may` decides.
+  if (!teams.some((team) => minions.every(({ master, id }) => ownsMinion(team, master, id))))
+    return undefined;
+  for (const { master, id } of createdBy === sub ? [] : minions)
+    if (findDeletion(await tree.readStates('minions', `${master}/${id}`), createdAtMs)) return undefined;
+  const collections: string[] = [];
+  for (const id of task.collections) {
+    const heir = await findHeir(tree, id, createdAtMs);
+    if (heir === undefined) return undefined;
+    collections.push(heir);
+  }
+  return { minions, collections };
+}
+
+/** Returns the collection that had this ID at the time or, if it was deleted, its closest surviving ancestor. */
+async function findHeir(
+  tree: CallerAccess['tree'],
+  firstId: string,
+  atMs: number,
+): Promise<string | undefined> {
+  let id: string | undefined = firstId;
+  let sinceMs = atMs;
+  for (let level = 0; id !== undefined && level <= LIMITS.collectionDepth; level += 1) {
+    const states: readonly RecordState<{ parentId: string | undefined }>[] = await tree.readStates(
+      'collections',
+      id,
+    );
+    const deletion = findDeletion(states, sinceMs);
+    if (deletion === undefined) return states.length === 0 ? undefined : id;
+    id = deletion.record.parentId;
+    sinceMs = deletion.end?.atMs ?? sinceMs;
+  }
+  return undefined;
+}
+
+function findDeletion<R>(states: readonly RecordState<R>[], sinceMs: number): RecordState<R> | undefined {
+  return states.find(({ end }) => end?.isDeleted === true && end.atMs >= sinceMs);
+}
