@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
+import { startService } from '@colonnade/embedded';
+import { startTestRedis } from '../servers.ts';
 import { tempDir } from '../temp.ts';
 import { type ApiWorld, startApiWorld } from './harness.ts';
 import { type ApiUser, sendOk } from './review-requests.ts';
@@ -84,4 +86,30 @@ export async function moveSecrets({ admin }: Pick<TeamsWorld, 'admin'>): Promise
     body: records.map((record) => `${JSON.stringify(record)}\n`).join(''),
   });
   assert.equal(response.status, 200, await response.text());
+}
+
+/**
+ * Starts a pillar-merger, which explanations need.
+ * @param storeEnv the settings of the world's store, unless it is SQLite
+ */
+export async function startMerger(
+  { bus, dir, storePath }: ApiWorld,
+  storeEnv = {},
+): Promise<AsyncDisposable> {
+  await using stack = new AsyncDisposableStack();
+  const redis = stack.use(await startTestRedis());
+  const env = {
+    STORE_PATH: storePath,
+    NATS_URL: bus.nats.url,
+    NATS_NKEY_SEED: bus.getNkeySeed('pillar-merger'),
+    REDIS_URL: redis.url,
+    REDIS_USER: redis.adminUser,
+    REDIS_PASSWORD: redis.adminPassword,
+    OPS_HOST: '127.0.0.1',
+    OPS_PORT: '0',
+    ...storeEnv,
+  };
+  const logFile = path.join(dir, 'pillar-merger.log');
+  stack.use(await startService({ name: 'pillar-merger', portVariable: 'OPS_PORT', logFile, env }));
+  return stack.move();
 }

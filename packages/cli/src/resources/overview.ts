@@ -183,9 +183,12 @@ export const AUDIT_HEALTH_IMPACT_COMMANDS = [
     summary: 'count the minions that a pillar reaches, and those that override it',
     examples: [['pillar impact motd --base', 'before you change it']],
     calls: 'GET /pillars/:pid/impact',
-    fields: ({ reached, overridden, overrides, used_by = [] }) => [
+    fields: ({ reached, overridden, withheld, overrides, used_by = [] }) => [
       ['reached', formatValue(reached)],
       ['overridden', formatValue(overridden)],
+      ...(withheld === undefined
+        ? []
+        : [['withheld', `${withheld} that your team may not read`] as OutputField]),
       ...overrides.map(
         (override): OutputField => [`${override.master}/${override.minion_id}`, override.pillarenv],
       ),

@@ -53,7 +53,12 @@ export async function printWriteSummary(
 
 /** Returns a line such as `nginx:workers 16 -> 32 in web-shop, for 80 minions`. */
 function describeOutcome(outcome: WriteOutcome): string {
-  return `${describeAction(outcome)}${describeAffected(outcome)}`;
+  return `${describeAction(outcome)}${describeAffected(outcome)}${describeWithheld(outcome)}`;
+}
+
+function describeWithheld({ affected, withheld }: WriteOutcome): string {
+  if (withheld === undefined) return '';
+  return `; it ${affected?.count ? 'also ' : ''}reaches ${formatQuantity(withheld, 'minion')} that your team may not read`;
 }
 
 function describeAction(outcome: WriteOutcome): string {
@@ -109,9 +114,9 @@ function describeChange(change: WriteOutcome['changes'][number]): string {
   return `${path} changed (+${count('added')} -${count('removed')} lines)`;
 }
 
-function describeAffected({ affected, pillar, verb }: WriteOutcome): string {
+function describeAffected({ affected, withheld, pillar, verb }: WriteOutcome): string {
   if (affected === undefined) return '';
-  if (affected.count === 0) return '; no minion is affected';
+  if (affected.count === 0) return withheld === undefined ? '; no minion is affected' : '';
   if (pillar.tgt_type === 'minion' && verb !== 'moved' && affected.count === 1) return '';
   // Naming the pillar's own collection a second time would add nothing.
   const isOwnCollection = affected.collections?.some(

@@ -111,6 +111,8 @@ export const zWriteOutcome = z.strictObject({
   changes_more: int(),
   /** The minions whose pillar changes. Omitted for callers with scoped roles, and if counting takes too long. */
   affected: zEffectCollectionCoverage.extend({ count: int() }).optional(),
+  /** For a team: the minions that the write reaches, but whose merge it may not read. Omitted if there are none. */
+  withheld: int().optional(),
   /** Set if the pillar now differs from a repository's files. Callers with scoped roles don't get its ID. */
   repository: z.strictObject({ id: z.string().optional() }).optional(),
   warnings: z.array(z.string()),

@@ -178,10 +178,12 @@ export const OVERVIEW_OPERATIONS = [
     summary: 'Counts the minions that a pillar applies to, and those for which a later scope overrides it',
     permission: 'estate:read',
     scope: 'estate',
-    team: 'never',
+    team: 'own',
     answer: z.strictObject({
       reached: zCount,
       overridden: zCount,
+      /** For a team: the reached minions whose merge it may not read, which `overridden` leaves out. Omitted if none. */
+      withheld: zCount.optional(),
       /** The first 500 minions for which the pillar is overridden, each with the scope that overrides it. */
       overrides: z.array(
         z.strictObject({ master: z.string(), minion_id: z.string(), pillarenv: z.string() }),
@@ -196,7 +198,7 @@ export const OVERVIEW_OPERATIONS = [
       "Lists the changes and deletions in a minion's current scopes, newest first, each with the previous version",
     permission: 'estate:read',
     scope: 'estate',
-    team: 'never',
+    team: 'own',
     params: z.strictObject({ master: zMasterId, id: zMinionId }),
     query: zPageQuery.extend({ since: zTimeInput.optional(), until: zTimeInput.optional() }),
     answer: pageSchema(zPillarVersion.extend({ pid: z.string(), previous: zPillarVersion.optional() })),

@@ -177,7 +177,7 @@ async function compareExistingMinions(run: ComparisonRun, hasRunaway: boolean): 
   // A change to a few minions is described by their names, so it doesn't need the size of each collection.
   const isNamed = !change.movesScopes && changedShared.length === 0 && tally.affected() <= MAX_NAMED_MINIONS;
   if (coverage !== undefined && !isNamed) options.onCoverage?.(await coverage.result());
-  options.onWarnings?.(warningFinder?.result() ?? []);
+  options.onWarnings?.(warningFinder?.result(tally.hasWithheld()) ?? []);
 }
 
 /** Counts the reached minions that the viewer may not see, and returns those that it may. */

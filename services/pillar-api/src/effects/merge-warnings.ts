@@ -94,7 +94,9 @@ export function createMergeWarningFinder(change: EstateDiff, checksAllPillars = 
           examine(pillar, candidate, ownScope === undefined ? shared : [...shared, ownScope]);
       }
     },
-    result(): MergeWarning[] {
+    /** @param isPartial some minions were left out, and a value that loses for the others may win for them */
+    result(isPartial = false): MergeWarning[] {
+      if (isPartial) for (const candidate of candidates.values()) candidate.isLosing = false;
       const warnings = [...candidates].flatMap(([pillar, candidate]) =>
         [...describeLoss(pillar, candidate), ...candidate.details].map((detail) => ({
           pillarenv: pillar.pillarenv,

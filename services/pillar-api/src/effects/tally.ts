@@ -109,6 +109,7 @@ export function createEffectsTally(onOmitted?: (path: string) => void) {
       withheld.count += 1;
       for (const id of unreadable) withheld.collections.add(id);
     },
+    hasWithheld: () => withheld.count > 0,
     affected: () => affected,
     /** The rows with the most minions come first. */
     result(): Effects {

@@ -8,12 +8,13 @@ const UNFINISHED_WARNING = 'the checks did not finish, so saving this may still 
 
 type PreviewRequest = Pick<
   ChangeRequest,
-  'door' | 'mutations' | 'showsEffects' | 'showsMatches' | 'warningScopes'
+  'door' | 'mutations' | 'showsEffects' | 'showsMatches' | 'warningScopes' | 'viewer' | 'principal'
 >;
 
 /**
- * Returns what the pipeline would say about a change: its problems, why it would be held, and its warnings. It ignores
- * the caller's rights, because someone else may make the change, so the caller must be able to read the whole estate.
+ * Returns what the pipeline would say about a change: its problems, why it would be held, and its warnings. Without
+ * `principal`, it ignores the caller's rights, because someone else may make the change. Without `viewer`, the caller
+ * must be able to read the whole estate.
  */
 export async function previewWarnings(
   estate: Pick<Estate, 'preview'>,

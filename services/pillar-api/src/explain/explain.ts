@@ -16,6 +16,7 @@ import { explainOutlines } from './outlines.ts';
 import { readPastMemberships } from './past-memberships.ts';
 import { openPastView } from './past-view.ts';
 import type { FindPillar, ResolvedPreviewChange } from './preview-changes.ts';
+import type { ExplainGuard } from './team-guard.ts';
 
 type ExplainRequest = z.output<typeof mergerExplain.request>;
 type Key = ExplainResponse['keys'][number];
@@ -34,6 +35,8 @@ type Deps = {
   >;
   bus: Pick<Bus, 'request'>;
   call: CallContext;
+  /** Set for a team. */
+  guard?: ExplainGuard | undefined;
 };
 /** Resolves a preview's changes against the pillars as they were at the moment being explained. */
 type ResolveChanges = (find: FindPillar) => Promise<readonly ResolvedPreviewChange[]>;
@@ -54,6 +57,7 @@ export async function explainCurrentPillar(
   const { store } = deps;
   const changes = await resolveChanges((...address) => store.findPillar(...address));
   const explanation = await fetchExplanation(deps, { ...request, ...withoutValues(changes) });
+  await deps.guard?.requireMerge(explanation.scopes);
   const keys = explanation.keys.map((key) => toDisplayKey(key, key.value, changes, request));
   return await withMerges(deps, { ...explanation, keys }, changes, request);
 }
@@ -73,12 +77,14 @@ export async function explainPastPillar(
   const { request, scopes, gap } = await findScopes(deps, currentRequest, placement.memberships);
   const past = await openPastView(deps.store, at, scopes, placement.nextChanges);
   const gaps = gap === undefined ? placement.listGaps(past.tick) : [gap];
-  const changes = await resolveChanges(async (tgtType, tgtId, name, pillarenv) => {
-    const marks = await past.readScope(pillarenv);
-    return marks.find((mark) => mark.tgtType === tgtType && mark.tgtId === tgtId && mark.name === name);
-  });
   const marksByScope = new Map<string, readonly VersionMetadata[]>();
   for (const scope of scopes) marksByScope.set(scope, await past.readScope(scope));
+  await deps.guard?.requirePastMerge(marksByScope, past.tick);
+  const changes = await resolveChanges(async (tgtType, tgtId, name, pillarenv) => {
+    const marks = await past.readScope(pillarenv);
+    await deps.guard?.requirePastMerge(new Map([[pillarenv, marks]]), past.tick);
+    return marks.find((mark) => mark.tgtType === tgtType && mark.tgtId === tgtId && mark.name === name);
+  });
   const explanation = await fetchExplanation(deps, {
     ...request,
     ...withoutValues(changes),
@@ -129,28 +135,33 @@ async function findScopes(
 }
 
 async function withMerges(
-  { store }: Deps,
+  { store, guard }: Deps,
   explanation: ExplainResponse,
   changes: readonly ResolvedPreviewChange[],
   request: ExplainRequest,
 ) {
   const omitValues = request.omit_values === true;
   try {
-    return await explainOutlines(
+    const merged = await explainOutlines(
       store,
       await explainMergedKeys(store, explanation, changes, omitValues),
       changes,
       omitValues,
     );
+    return guard ? { ...merged, keys: guard.omitLookupKeys(merged.keys) } : merged;
   } catch (error) {
     throw explainTooLarge(error, request);
   }
 }
 
-async function fetchExplanation({ bus, call }: Deps, request: ExplainRequest) {
-  return await bus.request(mergerExplain, request, call).catch((error) => {
+async function fetchExplanation(
+  { bus, call, guard }: Deps,
+  request: ExplainRequest,
+): Promise<ExplainResponse> {
+  const explanation = await bus.request(mergerExplain, request, call).catch((error) => {
     throw explainTooLarge(error, request);
   });
+  return guard ? { ...explanation, keys: guard.omitLookupLayers(explanation.keys) } : explanation;
 }
 
 function withoutValues(changes: readonly ResolvedPreviewChange[]): Pick<ExplainRequest, 'changes'> {

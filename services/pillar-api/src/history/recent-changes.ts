@@ -16,6 +16,7 @@ export async function listRecentChanges(
   scopes: readonly string[],
   span: { sinceMs: number; untilMs: number },
   page: { after: string | undefined; limit: number },
+  isVisible: (version: VersionMetadata) => Promise<boolean> = async () => true,
 ) {
   const period = { ...span, untilMs: span.untilMs === Infinity ? undefined : span.untilMs };
   const readChange = async ({ pid, tick }: VersionMetadata) => {
@@ -24,7 +25,8 @@ export async function listRecentChanges(
       limit: 2,
       newestFirst: true,
     });
-    return version?.tick === tick ? [{ version, previous }] : [];
+    if (version?.tick !== tick) return [];
+    return [{ version, previous: previous && (await isVisible(previous)) ? previous : undefined }];
   };
   return await fillPage(
     page,
@@ -37,7 +39,7 @@ export async function listRecentChanges(
       const { rows, next } = slicePage(marks, { after, limit }, toSortKey);
       return { rows: (await Promise.all(rows.map(readChange))).flat(), next };
     },
-    () => true,
+    ({ version }) => isVisible(version),
     ({ version }) => toSortKey(version),
     ({ version, previous }) => [
       toDisplayValue(version),

@@ -13,6 +13,7 @@ import { indexCollections } from '../estate/collection-index.ts';
 import type { Estate } from '../estate/estate.ts';
 import { readClockAndChangedKeys } from '../estate/read-snapshot.ts';
 import type { RowPage } from '../http/pagination.ts';
+import type { MergeAccess } from './merge-access.ts';
 import { createPillarRecipientReader } from './reach.ts';
 
 type Counts = Awaited<ReturnType<typeof countMinions>>;
@@ -71,11 +72,22 @@ async function countMinions(store: Estate['store']) {
   return { minions, masters: toList(masters), collections: toList(collections) };
 }
 
-/** Counts the minions that a pillar reaches, and how many of them get an override that replaces it entirely. */
-export async function measurePillarImpact(store: Estate['store'], pillar: PillarRecord) {
+/**
+ * Counts the minions that a pillar reaches, and how many of them get an override that replaces it entirely.
+ * @param access limits the overrides to the merges that a team may see
+ */
+export async function measurePillarImpact(
+  store: Estate['store'],
+  pillar: PillarRecord,
+  access?: MergeAccess,
+) {
   const requestedEnv = pillar.tgtType === 'root' ? `${AUTO_ENV},${pillar.pillarenv}` : AUTO_ENV;
   const listScopes = createScopeFinder(requestedEnv, indexCollections(await store.listCollections()).tree);
-  const competingScopes = await readByScope(store, pillar.name, () => true);
+  const competingScopes = await readByScope(
+    store,
+    pillar.name,
+    ({ tgtType, tgtId }) => tgtType !== 'collection' || !access?.lookupCollections.has(tgtId),
+  );
   // Keep only the entries that matter, because every minion may have options of its own.
   const options = await readByScope(store, MERGE_OPTIONS_PILLAR, ({ value }) =>
     toOrderedObject(
@@ -86,11 +98,16 @@ export async function measurePillarImpact(store: Estate['store'], pillar: Pillar
   );
   const overrides: { master: string; minion_id: string; pillarenv: string }[] = [];
   const impact = { reached: 0, overridden: 0, overrides };
+  let withheld = 0;
   await forEachRow(await createPillarRecipientReader(store, pillar), ({ minion }) => {
     impact.reached += 1;
+    if (access?.canSee(minion) === false) {
+      withheld += 1;
+      return;
+    }
     const scopes = listScopes(minion);
     const ownIndex = scopes.indexOf(pillar.pillarenv);
-    const pillarenv = scopes.slice(ownIndex + 1).findLast((scope) => competingScopes.has(scope));
+    const pillarenv = scopes.slice(ownIndex + 1).findLast((scope) => competingScopes.get(scope));
     if (ownIndex === -1 || pillarenv === undefined) return;
     const mergeOption = createMergeStrategyLookup(scopes.flatMap((scope) => options.get(scope) ?? []))(
       pillar.name,
@@ -100,7 +117,7 @@ export async function measurePillarImpact(store: Estate['store'], pillar: Pillar
     if (overrides.length < LIMITS.pageRows)
       overrides.push({ master: minion.master, minion_id: minion.id, pillarenv });
   });
-  return impact;
+  return { ...impact, ...(withheld > 0 && { withheld }) };
 }
 
 /** Maps each scope that has a pillar with this name to the result of `pick`. */

@@ -88,9 +88,10 @@ function isForOwnMaster({ teams }: Rights, collectionId: string): boolean {
 /** @param unreadable the scopes that stop the caller, each written as in a team's `uses` */
 export function createUnreadableMergeError(subject: string, unreadable: readonly string[]): ColonnadeError {
   const message = `${subject} includes ${formatShortList(unreadable, 10)}, which your team may not read`;
-  return new ColonnadeError(
-    'forbidden',
-    `${message}. Ask an admin to add ${unreadable.length === 1 ? 'it' : 'them'} to the team's "uses", or ask someone who can read the whole estate`,
-    { reason: 'needs_right', details: { permission: 'estate:read', place: 'target' } },
-  );
+  const advice =
+    'Ask someone who can read the whole estate. An admin can also share a collection or an environment through the team\'s "uses"';
+  return new ColonnadeError('forbidden', `${message}. ${advice}`, {
+    reason: 'needs_right',
+    details: { permission: 'estate:read', place: 'target' },
+  });
 }

@@ -159,9 +159,10 @@ export async function checkEffectsOnMinions(
 
 function buildCheckSubject(
   store: Estate['store'],
-  { door, actor, bulk, proposal, showsEffects = false, principal: actingPrincipal, signal }: ChangeRequest,
+  change: ChangeRequest,
   { records, mutations, effects }: Pick<ChangeEvaluation, 'records' | 'mutations' | 'effects'>,
 ): CheckSubject {
+  const { door, actor, bulk, proposal, showsEffects = false, principal: actingPrincipal, signal } = change;
   const { hasNoCaller, findsStored } = getEntryPointRules({ door, bulk, proposal });
   const principal = hasNoCaller ? undefined : (actingPrincipal ?? actor.request?.principal);
   const findPillar = createPillarFinder(store, findsStored ? [] : filterChangesByKind(records, 'pillar'));
@@ -175,6 +176,7 @@ function buildCheckSubject(
     mutations,
     effects,
     principal,
+    viewer: getTeamViewer(change),
     findPillar,
     signal,
   };

@@ -1,9 +1,4 @@
-import {
-  type CallContext,
-  type ExplainResponse,
-  minionEnv,
-  type PastMemberships,
-} from '@colonnade/contracts';
+import { type ExplainResponse, minionEnv, type PastMemberships } from '@colonnade/contracts';
 import type { Mutation } from '@colonnade/estate-store';
 import { createFieldError } from '../estate/field-error.ts';
 import type { ChangeEntryPoint } from '../estate/pipeline-types.ts';
@@ -18,8 +13,10 @@ import {
 } from '../explain/preview-changes.ts';
 import { buildCollectionMoveMutations, computeMembershipsAfterMove } from '../explain/preview-move.ts';
 
+import { createExplainGuard, redactGeneration } from '../explain/team-guard.ts';
 import { implement, type Route } from '../http/route.ts';
 import { previewMemberships } from '../minions/membership/preview.ts';
+import { requireLookupReferences } from '../pipeline/checks/lookup-access.ts';
 import { withGeneration, withPolicyOrder } from '../policies/explain.ts';
 import type { RouteDeps } from './deps.ts';
 
@@ -31,53 +28,58 @@ const EMPTY_MEMBERSHIPS: PastMemberships = { collections: [], tree: [] };
  * result.
  */
 export function explainRoutes({ estate, bus }: RouteDeps): readonly Route[] {
-  const buildDeps = (call: CallContext) => ({ store: estate.store, bus, call });
+  const { store } = estate;
   const respond = async (query: ExplainQuery, explanation: ExplainResponse) => {
     const body = withPolicyOrder(explanation, toExplainRequest(query));
     return {
-      body:
-        query.layers === 'show' ? await addLayerDetails(estate.store, body, query.values === 'omit') : body,
+      body: query.layers === 'show' ? await addLayerDetails(store, body, query.values === 'omit') : body,
     };
   };
   return [
     // Explains the current pillar, or a past one if `at` is given.
-    implement('GET /explain', async ({ query: { at, ...query }, call }) => {
+    implement('GET /explain', async ({ principal, query: { at, ...query }, call }) => {
+      const deps = { store, bus, call, guard: await createExplainGuard(store, principal, query) };
       const noChanges = async () => [];
       if (at === undefined) {
-        const current = await explainCurrentPillar(buildDeps(call), toExplainRequest(query), noChanges);
-        return respond(query, await withGeneration(current, buildDeps(call)));
+        const current = await explainCurrentPillar(deps, toExplainRequest(query), noChanges);
+        const explanation = await withGeneration(current, deps);
+        return respond(query, deps.guard ? redactGeneration(explanation) : explanation);
       }
       const moment = /^\d+$/u.test(at) ? Number(at) : at;
-      return respond(
-        query,
-        await explainPastPillar(buildDeps(call), toExplainRequest(query), noChanges, moment),
-      );
+      return respond(query, await explainPastPillar(deps, toExplainRequest(query), noChanges, moment));
     }),
     // Explains the pillar with unsaved changes or hypothetical memberships applied.
     implement('POST /explain/preview', async ({ principal, body, call }) => {
       const { at, changes = [], collections, with_rules: withRules, moved, ...rest } = body;
       if (moved && (at !== undefined || collections || withRules))
         throw createFieldError('moved', 'cannot be combined with at, collections or with_rules');
-      if (collections !== undefined) await requireCollections(estate.store, collections);
+      const guard = await createExplainGuard(store, principal, rest);
+      const deps = { store, bus, call, guard };
+      const movedIds = moved ? [moved.collection_id, moved.parent_id ?? []].flat() : [];
+      await guard?.requirePreview(changes, [...(collections ?? []), ...movedIds]);
+      const viewer = guard && principal.access;
+      if (collections !== undefined) await requireCollections(store, collections);
       let previewChanges: readonly ResolvedPreviewChange[] = [];
       const resolveChanges = async (find: Parameters<typeof resolvePreviewChanges>[1]) => {
-        previewChanges = await resolvePreviewChanges(estate.store, find, changes, principal.sub);
+        previewChanges = await resolvePreviewChanges(store, find, changes, principal.sub);
+        if (guard)
+          for (const { outline = null } of previewChanges) requireLookupReferences(principal, outline);
         return previewChanges;
       };
       const membershipPreview =
         withRules || (collections && at === undefined)
-          ? await previewMemberships(estate, principal.sub, rest, collections)
+          ? await previewMemberships(estate, principal.sub, rest, collections, viewer)
           : undefined;
       const minionWithRules = withRules ? membershipPreview?.minion : undefined;
       const request = {
         ...toExplainRequest(rest),
         ...(collections && { collections }),
         ...(minionWithRules && { collections: [...minionWithRules.collections], former: EMPTY_MEMBERSHIPS }),
-        ...(moved && { former: await computeMembershipsAfterMove(estate.store, rest, moved) }),
+        ...(moved && { former: await computeMembershipsAfterMove(store, rest, moved) }),
       };
       const explanation = await (at === undefined
-        ? explainCurrentPillar(buildDeps(call), request, resolveChanges)
-        : explainPastPillar(buildDeps(call), request, resolveChanges, at));
+        ? explainCurrentPillar(deps, request, resolveChanges)
+        : explainPastPillar(deps, request, resolveChanges, at));
       const findWarnings = async (
         entryPoint: ChangeEntryPoint,
         mutations: Mutation[],
@@ -89,6 +91,9 @@ export function explainRoutes({ estate, bus }: RouteDeps): readonly Route[] {
               door: entryPoint,
               mutations,
               warningScopes,
+              viewer,
+              // A team may learn whether a change breaks other teams' minions only if it could make that change.
+              ...(guard && { principal }),
             });
       // The console previews while someone types, so look for hidden mappings in one minion instead of in all.
       const minionScopes = [minionEnv(rest.minion_id, rest.master)];
@@ -96,9 +101,9 @@ export function explainRoutes({ estate, bus }: RouteDeps): readonly Route[] {
       const warnings: string[] = [];
       if (at === undefined) {
         warnings.push(...(membershipPreview?.warnings ?? []));
-        const moveMutations = moved ? await buildCollectionMoveMutations(estate.store, moved) : [];
+        const moveMutations = moved ? await buildCollectionMoveMutations(store, moved) : [];
         warnings.push(...(await findWarnings('membership', moveMutations)));
-        const pillarMutations = await buildPreviewMutations(estate.store, previewChanges);
+        const pillarMutations = await buildPreviewMutations(store, previewChanges);
         warnings.push(...(await findWarnings('pillar', pillarMutations, minionScopes)));
       }
       return respond(rest, {

@@ -1,13 +1,16 @@
 import { ColonnadeError, LIMITS, zTime } from '@colonnade/contracts';
 import { searchAudit } from '../audit/search.ts';
+import { createPermissionFilter } from '../auth/rights.ts';
 import { listReferrers } from '../effects/referrers.ts';
 import { explainCurrentPillar } from '../explain/explain.ts';
+import { createExplainGuard } from '../explain/team-guard.ts';
 import { forgetService } from '../health/optional-services.ts';
 import { buildHealthReport } from '../health/report.ts';
 import { listRecentChanges } from '../history/recent-changes.ts';
 import { encodeCursor, parsePageOptions } from '../http/pagination.ts';
 import { implement, type Route } from '../http/route.ts';
 import { createMinionCounter, measurePillarImpact } from '../minions/counts.ts';
+import { createMergeAccess, isTeamViewer } from '../minions/merge-access.ts';
 import type { RouteDeps } from './deps.ts';
 import { createPillarHandlers } from './pillars.ts';
 import { toVersionView } from './versions.ts';
@@ -64,21 +67,34 @@ export function overviewRoutes({ estate, bus, examine, installation }: RouteDeps
     implement('GET /pillars/:pid/impact', async (input) => {
       const pillar = await createPillarHandlers(estate).find(input);
       const page = { after: undefined, limit: LIMITS.pageRows };
-      const { rows } = await listReferrers(estate.store, pillar.name, page, () => true);
-      const impact = await measurePillarImpact(estate.store, pillar);
+      const { principal, permission } = input;
+      const isVisible = await createPermissionFilter(principal, permission);
+      const { rows } = await listReferrers(estate.store, pillar.name, page, isVisible);
+      const access = isTeamViewer(principal.access)
+        ? await createMergeAccess(estate.store, principal.access)
+        : undefined;
+      const impact = await measurePillarImpact(estate.store, pillar, access);
       return { body: rows.length === 0 ? impact : { ...impact, used_by: rows } };
     }),
-    implement('GET /masters/:master/minions/:id/changes', async ({ params: { master, id }, query, call }) => {
+    implement('GET /masters/:master/minions/:id/changes', async (input) => {
+      const {
+        principal,
+        params: { master, id },
+        query,
+        call,
+      } = input;
       const { store } = estate;
       const request = { master, minion_id: id, pillarenv: 'auto', omit_values: true };
-      const { scopes } = await explainCurrentPillar({ store, bus, call }, request, async () => []);
+      const guard = await createExplainGuard(store, principal, request);
+      const { scopes } = await explainCurrentPillar({ store, bus, call, guard }, request, async () => []);
       const sinceMs = query.since === undefined ? 0 : Date.parse(query.since);
       const untilMs = query.until === undefined ? Number.POSITIVE_INFINITY : Date.parse(query.until);
       const { rows, next } = await listRecentChanges(
         store,
-        scopes,
+        guard?.omitLookupScopes(scopes) ?? scopes,
         { sinceMs, untilMs },
         parsePageOptions(query),
+        guard?.canReadVersion,
       );
       const items = rows.map(({ version, previous }) => ({
         pid: version.pid,

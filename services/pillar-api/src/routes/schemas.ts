@@ -1,25 +1,32 @@
-import { parseSchemaId, ROOT_TGT_ID, type ScopeTarget, toIsoTime } from '@colonnade/contracts';
+import { parseSchemaId, toIsoTime } from '@colonnade/contracts';
 import type { SchemaRecord } from '@colonnade/estate-store';
+import { requirePermissionOn } from '../auth/rights.ts';
 import { draftSchema, toSchemaRequirements } from '../estate/schema-form.ts';
 import { buildEtag, checkPutPreconditions, toCreatePreconditionError } from '../http/etag.ts';
 import { createRecordHandlers } from '../http/record-handlers.ts';
 import { implement, type Route } from '../http/route.ts';
+import { getSchemaPlace, requireSchemaOwner } from '../pipeline/checks/schema-access.ts';
 import type { RouteDeps } from './deps.ts';
 
 /**
- * Routes for the schemas that merged pillars must match. Changing one needs the permission for the whole estate,
- * because a refusal reveals information about values in other scopes.
+ * Routes for the schemas that merged pillars must match. A scoped role can't change one, because a refusal
+ * reveals information about values in other scopes.
  */
 export function schemaRoutes({ estate, schemas }: RouteDeps): readonly Route[] {
   const records = createRecordHandlers(estate, {
     noun: 'schema',
     find: ({ id }: { id: string }) => estate.store.getSchema(id),
     view: toSchemaView,
-    target: toScopeTarget,
+    target: getSchemaPlace,
     large: { getCursor: ({ id }) => id, getSizedValue: ({ document }) => document },
   });
+  const remove = records.remove(async ({ id, tick: expect }) => ({
+    door: 'schema',
+    mutations: [{ kind: 'schema.delete', id, expect }],
+  }));
   return [
     implement('PUT /schemas/:id', async ({ principal, actor, params: { id }, body, conditions }) => {
+      await requireSchemaOwner(principal, parseSchemaId(id));
       const before = await estate.store.getSchema(id);
       checkPutPreconditions(
         'schema',
@@ -41,23 +48,21 @@ export function schemaRoutes({ estate, schemas }: RouteDeps): readonly Route[] {
       'GET /schemas',
       records.list((page) => estate.store.listSchemas(page)),
     ),
-    implement('GET /schemas/:id', records.get),
-    implement(
-      'DELETE /schemas/:id',
-      records.remove(async ({ id, tick: expect }) => ({
-        door: 'schema',
-        mutations: [{ kind: 'schema.delete', id, expect }],
-      })),
-    ),
+    implement('GET /schemas/:id', async (input) => {
+      // A team gets the same answer whether or not another team's schema exists.
+      if (input.principal.access.teams.length > 0)
+        await requirePermissionOn(
+          input.principal,
+          input.permission,
+          getSchemaPlace(parseSchemaId(input.params.id)),
+        );
+      return await records.get(input);
+    }),
+    implement('DELETE /schemas/:id', async (input) => {
+      await requireSchemaOwner(input.principal, parseSchemaId(input.params.id));
+      return await remove(input);
+    }),
   ];
-}
-
-function toScopeTarget({ collectionId, name }: SchemaRecord): ScopeTarget {
-  return {
-    tgtType: collectionId === undefined ? 'root' : 'collection',
-    tgtId: collectionId ?? ROOT_TGT_ID,
-    name,
-  };
 }
 
 function toSchemaView(record: SchemaRecord, incarnation: string) {

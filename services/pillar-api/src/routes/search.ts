@@ -2,6 +2,7 @@ import { setImmediate } from 'node:timers/promises';
 import {
   ColonnadeError,
   minionEnv,
+  minionTarget,
   type PillarListRequest,
   type PillarSearchBody,
   TGT_TYPES,
@@ -35,7 +36,7 @@ export function searchRoutes({ estate }: RouteDeps): readonly Route[] {
       const { rows, next } = await fillPage(
         parsePageOptions(input.query),
         await createPillarRecipientReader(estate.store, pillar),
-        ({ minion }) => isVisible({ tgtType: 'minion', tgtId: minion.id }),
+        ({ minion }) => isVisible(minionTarget(minion.id, minion.master)),
         ({ minion }) => formatMinionKey(minion),
         () => null,
       );

@@ -1,5 +1,12 @@
 // Describes a write to one pillar: how its value changes, which minions that affects, and what the writer may regret.
-import { isWholeSecret, minionEnv, readOutline, SECRET_MASK, type WriteOutcome } from '@colonnade/contracts';
+import {
+  isWholeSecret,
+  minionEnv,
+  type Rights,
+  readOutline,
+  SECRET_MASK,
+  type WriteOutcome,
+} from '@colonnade/contracts';
 import type { EstateStore, PillarDraft } from '@colonnade/estate-store';
 import { isMapping, type Value } from '@colonnade/value';
 import { isGeneratedValueRotation } from '@colonnade/value/changes';
@@ -8,10 +15,12 @@ import { describeFieldPath, isMarker, listMarkers, valueToOutline } from '@colon
 import type { CollectionCoverageLookup } from '../effects/coverage.ts';
 import { findEffects } from '../effects/effects.ts';
 import type { ReferenceCache } from '../effects/reference-cache.ts';
+import { getWithheldMinions } from '../effects/tally.ts';
 import type { ChangeEvaluation, ChangeRequest, PillarRecordChange } from '../estate/pipeline-types.ts';
 import { isMinionGeneratedPillar } from '../generated-values/slots.ts';
 import { findDriftedRepository } from '../git/drift-warnings.ts';
 import { includeDescendants } from '../minions/reach.ts';
+import { getTeamViewer } from '../pipeline/compare-for-caller.ts';
 
 type Deps = { store: EstateStore; references: ReferenceCache; logFailure(error: unknown): void };
 
@@ -26,9 +35,10 @@ const SAMPLE_SIZE = 50;
 /** Returns undefined unless the change is a direct write to exactly one pillar. */
 export async function describeWrite(
   deps: Deps,
-  { actor, bulk, proposal }: ChangeRequest,
+  change: ChangeRequest,
   { pillars, mutations, warnings }: ChangeEvaluation,
 ): Promise<WriteOutcome | undefined> {
+  const { actor, bulk, proposal } = change;
   if (bulk !== undefined || proposal !== undefined || actor.way === 'propose') return undefined;
   const [pillarChange, otherChange] = pillars.filter(
     ({ before, after }) => ![before, after].some((draft) => draft && isMinionGeneratedPillar(draft)),
@@ -41,16 +51,18 @@ export async function describeWrite(
   const owner = await findDriftedRepository(deps.store, pillarChange);
   // Even a count would let a caller with scoped roles test guesses about the values in other scopes.
   const canReadEstate = actor.request?.principal.access.estateWide.has('estate:read') === true;
+  const viewer = getTeamViewer(change);
+  const showsMinions = canReadEstate || viewer !== undefined;
   // The comparison identifies a generated value by its recipe, so it would miss a rotation.
   const isCounted =
-    canReadEstate && !actor.omitsAffected && !isGeneratedValueRotation(getOutline(before), getOutline(after));
+    showsMinions && !actor.omitsAffected && !isGeneratedValueRotation(getOutline(before), getOutline(after));
   const deadline = AbortSignal.timeout(COUNT_TIMEOUT_MS);
   const fullCount = isCounted
-    ? await countMinions(deps, mutations, AbortSignal.timeout(COUNT_TIMEOUT_MS - SAMPLE_RESERVE_MS))
+    ? await countMinions(deps, mutations, viewer, AbortSignal.timeout(COUNT_TIMEOUT_MS - SAMPLE_RESERVE_MS))
     : undefined;
-  const isSampled = canReadEstate && fullCount === undefined && after !== undefined && isMapping(after.value);
+  const isSampled = showsMinions && fullCount === undefined && after !== undefined && isMapping(after.value);
   const comparison = isSampled
-    ? await countMinions(deps, mutations, deadline, () => sampleMinions(deps.store, after))
+    ? await countMinions(deps, mutations, viewer, deadline, () => sampleMinions(deps.store, after))
     : fullCount;
   return {
     verb,
@@ -111,13 +123,15 @@ function listChanges({ before, after }: PillarRecordChange): WriteOutcome['chang
 async function countMinions(
   { store, references, logFailure }: Deps,
   mutations: ChangeEvaluation['mutations'],
+  viewer: Rights | undefined,
   signal: AbortSignal,
   sample?: () => Promise<string[]>,
-): Promise<Pick<WriteOutcome, 'affected' | 'warnings'> | undefined> {
+): Promise<Pick<WriteOutcome, 'affected' | 'withheld' | 'warnings'> | undefined> {
   const warnings: string[] = [];
   let getCoverage: CollectionCoverageLookup | undefined;
   try {
-    const { affected: count, changes } = await findEffects(store, references, mutations, {
+    const effects = await findEffects(store, references, mutations, {
+      viewer,
       signal,
       minionScopes: await sample?.(),
       checksAllPillars: true,
@@ -126,8 +140,10 @@ async function countMinions(
         getCoverage = lookup;
       },
     });
+    const { affected: count, changes } = effects;
+    const withheld = getWithheldMinions(effects)?.count;
     const commonChange = changes.find((row) => row.count === count);
-    return { affected: { count, ...(commonChange && getCoverage?.(commonChange)) }, warnings };
+    return { affected: { count, ...(commonChange && getCoverage?.(commonChange)) }, withheld, warnings };
   } catch (error) {
     if (!signal.aborted) logFailure(error);
     return undefined;

@@ -1,5 +1,5 @@
 // Previews changes to memberships, by reading the pipeline's outcome.
-import type { CollectionRule, RulePreview } from '@colonnade/contracts';
+import type { CollectionRule, Rights, RulePreview } from '@colonnade/contracts';
 import { getExplicitCollections, type MinionRecord } from '@colonnade/estate-store';
 import type { Estate } from '../../estate/estate.ts';
 import { filterChangesByKind } from '../../estate/pipeline-types.ts';
@@ -47,12 +47,14 @@ export async function previewRule(
 /**
  * Returns a minion as a `PUT` would leave it, whether or not it is registered, and the warnings about that write.
  * @param desiredCollections its explicit memberships, or undefined to keep the current ones
+ * @param viewer the team that is shown the warnings
  */
 export async function previewMemberships(
   estate: Estate,
   author: string,
   { master, minion_id: id }: { master: string; minion_id: string },
   desiredCollections: readonly string[] | undefined,
+  viewer?: Rights,
 ): Promise<{ minion: MinionRecord; warnings: string[] }> {
   const before = await estate.store.getMinion(master, id);
   const explicitCollections = before === undefined ? [] : getExplicitCollections(before);
@@ -66,6 +68,7 @@ export async function previewMemberships(
     door: 'membership',
     mutations: [{ kind: 'minion.put', expect: before?.tick ?? 'absent', record }],
     showsEffects: true,
+    viewer,
   });
   // Saving a new minion unchanged confirms that it needs no other collections.
   if (

@@ -21,7 +21,7 @@ export const protectedCertificateNameCheck: ChangeCheck = {
   name: 'certificateNames',
   finds: "a certificate with a protected minion's name",
   reads: 'minions',
-  async run({ store }, { mutations, records }) {
+  async run({ store }, { mutations, records, viewer }) {
     const writesRecipe = filterChangesByKind(records, 'pillar').some(
       ({ after }) => listCertificateRecipes(after).length > 0,
     );
@@ -34,8 +34,11 @@ export const protectedCertificateNameCheck: ChangeCheck = {
     ).values();
     if (conflict === undefined) return [];
     const advice = "Nothing was written. Use another minion ID, or change the recipe's names";
-    const error = new ColonnadeError('conflict', `${conflict.message}. ${advice}`);
-    return [{ detail: conflict.message, error }];
+    // The full message names both minions and the recipe, any of which may be another team's.
+    const detail = viewer
+      ? "a minion would get a certificate with a protected minion's name"
+      : conflict.message;
+    return [{ detail, error: new ColonnadeError('conflict', `${detail}. ${advice}`) }];
   },
 };
 

@@ -1,4 +1,4 @@
-import type { Effects, RoleScope } from '@colonnade/contracts';
+import type { Effects, Rights, RoleScope } from '@colonnade/contracts';
 import type { Principal } from '../../auth/authenticate.ts';
 import type { VisiblePillarNames } from '../../effects/describe.ts';
 import type { ReferenceCache } from '../../effects/reference-cache.ts';
@@ -42,6 +42,8 @@ export type ChangeCheckDeps = {
 export type CheckSubject = Pick<ChangeRequest, 'door' | 'actor' | 'bulk' | 'proposal' | 'showsEffects'> & {
   signal?: AbortSignal | undefined;
 } & Pick<ChangeEvaluation, 'records' | 'mutations' | 'effects'> & {
+    /** Set if a team is shown the findings. */
+    viewer?: Rights | undefined;
     /** Set for a team: the part of `effects` that messages may describe. */
     teamEffects?: Pick<Effects, 'broken' | 'misfits'> | undefined;
     /** The caller whose rights the change needs. Undefined for jobs and stored proposals. */

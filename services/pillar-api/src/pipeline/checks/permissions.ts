@@ -6,6 +6,7 @@ import {
   listScopedRolesWith,
   minionTarget,
   type Permission,
+  parseSchemaId,
 } from '@colonnade/contracts';
 import { getExplicitCollections, isEndState, type MinionRecord } from '@colonnade/estate-store';
 import type { Principal } from '../../auth/authenticate.ts';
@@ -30,6 +31,8 @@ import { filterChangesByKind } from '../../estate/pipeline-types.ts';
 import { isMinionGeneratedPillar } from '../../generated-values/slots.ts';
 import { ENTRY_POINT_RULES, isCheckEnforced } from '../entry-points.ts';
 import type { ChangeCheck } from './check.ts';
+import { authorizeLookupAccess } from './lookup-access.ts';
+import { authorizeSchemaChange } from './schema-access.ts';
 import { authorizeSecretPlacement, type SecretPlacementDeps } from './secret-placement.ts';
 import { checkTeamCollectionChange, checkTeamTaskMembers } from './team-capture.ts';
 
@@ -52,7 +55,6 @@ const ESTATE_WIDE_PERMISSIONS = {
   master: 'master:write',
   protection: 'review:write',
   repository: 'review:write',
-  schema: 'pillar:write',
 } as const satisfies Record<string, Permission>;
 
 /**
@@ -69,6 +71,7 @@ export async function authorizeRecordChange(
   if (ENTRY_POINT_RULES[entryPoint].copiesRecords)
     for (const permission of listCopyPermissions(principal, record))
       requirePermission(principal.access.estateWide, permission);
+  await authorizeLookupAccess(principal, record);
   switch (record.kind) {
     case 'pillar':
       return await authorizePillar(deps, principal, entryPoint, record);
@@ -86,6 +89,8 @@ export async function authorizeRecordChange(
       if (record.after !== undefined && entryPoint !== 'minion')
         return await requireInventorySender(principal, master, tgtId);
       return await requirePermissionOn(principal, 'minion:write', minionTarget(tgtId, master));
+    case 'schema':
+      return await authorizeSchemaChange(deps.store, principal, parseSchemaId(tgtId));
     case 'task':
       return await authorizeScopesOrTeams(principal, async (caller, isTeam) => {
         await requirePermissionOn(caller, 'pillar:write', { tgtType: 'task', tgtId });

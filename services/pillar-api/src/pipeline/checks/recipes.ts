@@ -26,6 +26,7 @@ import {
   type PillarRecordChange,
 } from '../../estate/pipeline-types.ts';
 import { listPerMinionRecipes, type RecipeSource } from '../../generated-values/slots.ts';
+import { createMergeAccess } from '../../minions/merge-access.ts';
 import { formatMinionKey } from '../../minions/reach.ts';
 import { resolveRecipeForScope } from '../../secrets/outlines/generated-state.ts';
 import { canChangeMinionScopes } from '../records.ts';
@@ -48,8 +49,10 @@ export const recipeLimitCheck: ChangeCheck = {
   finds: 'too many recipes for one minion',
   reads: 'minions',
   async run(deps, subject) {
+    // The count includes environments and collections that a team may not read.
     for await (const { minionLabel, count } of findGainsAbove(LIMITS.recipesPerMinion, deps, subject))
-      if (count > LIMITS.recipesPerMinion) return [buildLimitFinding(minionLabel, count)];
+      if (count > LIMITS.recipesPerMinion)
+        return [buildLimitFinding(minionLabel, subject.viewer ? 'too many' : count)];
     return [];
   },
 };
@@ -60,12 +63,12 @@ export const unsignableCertificateCheck: ChangeCheck = {
   reads: 'minions',
   async run(deps, subject) {
     let authorities: readonly CertificateAuthority[] | undefined;
-    for await (const { minionLabel, minion, gained } of findGainsAbove(0, deps, subject)) {
+    for await (const { minionLabel, minion, gained, canDescribe } of findGainsAbove(0, deps, subject)) {
       for (const source of gained.filter(({ recipe }) => recipe.type === 'certificate')) {
         authorities ??= await deps.kms.listAuthorities(startCall(LIST_BUDGET_MS));
         const reason = findSigningProblem(authorities, source, minion);
         if (reason === undefined) continue;
-        const detail = `${minionLabel} would get no pillar: ${reason}`;
+        const detail = `${minionLabel} would get no pillar: ${canDescribe(source) ? reason : 'the CA would refuse one of its certificates'}`;
         const summary = `${detail}. Nothing was written`;
         const message = `${summary}. To write anyway, add --force (?force=true)`;
         const error = new ColonnadeError('conflict', message, {
@@ -96,8 +99,16 @@ async function* findGainsAbove(
   if (maxRecipes <= threshold) return;
   const hidesMinions = getVisiblePillarNames(subject) !== undefined;
   await using view = await store.openView();
-  for await (const gain of findMinionsGainingRecipes(view, await readEstateDiff(view, mutations)))
-    yield { ...gain, minionLabel: hidesMinions ? 'a minion' : formatMinionKey(gain.minion) };
+  const change = await readEstateDiff(view, mutations);
+  const access = subject.viewer && (await createMergeAccess(view, subject.viewer, change.fleets[1].tree));
+  for await (const gain of findMinionsGainingRecipes(view, change)) {
+    const isNamed = access?.canSee(gain.minion) ?? !hidesMinions;
+    yield {
+      ...gain,
+      minionLabel: isNamed ? formatMinionKey(gain.minion) : 'a minion',
+      canDescribe: ({ pillar }: RecipeSource) => access === undefined || (isNamed && access.canRead(pillar)),
+    };
+  }
 }
 
 /** Yields the minions that gain recipes. `count` is the new total, or 0 if the total does not grow. */
@@ -216,7 +227,10 @@ function toRecipeKey({ pillar, marker }: RecipeSource): string {
   return stringifyCanonical([pillar.pillarenv, getRecipe(marker)]);
 }
 
-function buildLimitFinding(minionLabel: string, count: number): Pick<ChangeProblem, 'detail' | 'error'> {
+function buildLimitFinding(
+  minionLabel: string,
+  count: number | 'too many',
+): Pick<ChangeProblem, 'detail' | 'error'> {
   const detail = `${minionLabel} would have ${count} recipes with per: minion, and the limit is ${LIMITS.recipesPerMinion}`;
   const advice = 'Nothing was written. Remove some recipes, or let minions share their values';
   return { detail, error: new ColonnadeError('unprocessable', `${detail}. ${advice}`) };

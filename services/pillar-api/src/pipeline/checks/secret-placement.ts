@@ -27,11 +27,13 @@ import { findReachableNames } from '../../effects/reference-graph.ts';
 import { iterateRows } from '../../estate/estate.ts';
 import type { PillarRecordChange } from '../../estate/pipeline-types.ts';
 import { createComparisonBudget, pairListItems } from './list-items.ts';
+import type { SchemaAccessStore } from './schema-access.ts';
 import type { TeamCaptureDeps } from './team-capture.ts';
 import { createLinkFilter, listReferencePrefixes } from './team-references.ts';
 
 export type SecretPlacementDeps = TeamCaptureDeps & {
-  store: Pick<EstateStore, 'getVersion' | 'getVersionBefore' | 'listOutlines' | 'listMasters'>;
+  store: Pick<EstateStore, 'getVersion' | 'getVersionBefore' | 'listOutlines' | 'listMasters'> &
+    SchemaAccessStore;
   references: ReferenceCache;
 };
 

@@ -1,0 +1,171 @@
+// Decides what an explanation may show to a team. A refusal says the same whether or not a foreign record exists.
+import {
+  ColonnadeError,
+  collectionEnv,
+  type ExplainResponse,
+  minionEnv,
+  minionTarget,
+  type PreviewChange,
+  parseEnv,
+  rootTarget,
+  type TargetPlace,
+  TEAM_ENV_PREFIX,
+  taskEnv,
+} from '@colonnade/contracts';
+import type { EstateStore, VersionMetadata } from '@colonnade/estate-store';
+import { AUTO_ENV } from '@colonnade/merge';
+import type { Principal } from '../auth/authenticate.ts';
+import { createPastTargetLocator } from '../auth/past-targets.ts';
+import { requirePermissionOn } from '../auth/rights.ts';
+import type { Estate } from '../estate/estate.ts';
+import { createMergeAccess, createUnreadableMergeError, isTeamViewer } from '../minions/merge-access.ts';
+
+type Key = ExplainResponse['keys'][number];
+type Subject = { master: string; minion_id: string; pillarenv?: string | undefined };
+
+export type ExplainGuard = NonNullable<Awaited<ReturnType<typeof createExplainGuard>>>;
+
+/**
+ * @returns undefined for a caller who may read the whole estate
+ * @throws ColonnadeError `forbidden` for another team's minion, or if the request names an unreadable environment
+ */
+export async function createExplainGuard(store: Estate['store'], principal: Principal, subject: Subject) {
+  if (!isTeamViewer(principal.access)) return undefined;
+  const { master, minion_id: minionId, pillarenv = AUTO_ENV } = subject;
+  const minion = minionTarget(minionId, master);
+  const teamOnly = { ...principal, access: { ...principal.access, scoped: [] } };
+  await requirePermissionOn(
+    teamOnly,
+    'estate:read',
+    minion,
+    `${master}/${minionId} is not one of your team's minions`,
+  );
+  const access = await createMergeAccess(store, principal.access);
+  const pastTargets = createPastTargetLocator(store, teamOnly);
+
+  const isLookupScope = (scope: string) => {
+    const env = parseEnv(scope);
+    return env.kind === 'collection' && access.lookupCollections.has(env.collectionId);
+  };
+  const isLookup = ({ pillarenv: scope }: Key['winner']) => isLookupScope(scope);
+
+  async function canReadScope(scope: string, tick?: number): Promise<boolean> {
+    const place = await findScopePlace(store, scope);
+    if (place === undefined) return false;
+    return (
+      access.canRead(place) || (tick !== undefined && access.canRead(await pastTargets.locateAt(place, tick)))
+    );
+  }
+
+  async function requireScopes(what: string, scopes: readonly string[], tick?: number): Promise<void> {
+    const unreadable = new Set<string>();
+    for (const scope of new Set(scopes))
+      if (!(await canReadScope(scope, tick))) unreadable.add(formatScope(scope));
+    if (unreadable.size > 0) throw createUnreadableMergeError(what, [...unreadable]);
+  }
+
+  const canReadVersion = async (version: VersionMetadata) =>
+    access.canRead(await pastTargets.locateVersion(version));
+  const omitLookupScopes = (scopes: readonly string[]) => scopes.filter((scope) => !isLookupScope(scope));
+  const merge = `the pillar of ${minionId}`;
+  const requested = pillarenv.split(',').filter((env) => env !== AUTO_ENV);
+  await requireScopes(merge, omitLookupScopes(requested));
+
+  return {
+    canReadVersion,
+    omitLookupScopes,
+    /** @throws ColonnadeError `forbidden` */
+    requireMerge: (scopes: readonly string[]) => requireScopes(merge, omitLookupScopes(scopes)),
+    /**
+     * Checks the versions too, because a scope's name may have belonged to another team at that time.
+     * @throws ColonnadeError `forbidden`
+     */
+    async requirePastMerge(versionsByScope: ReadonlyMap<string, readonly VersionMetadata[]>, tick: number) {
+      if (!access.canRead(await pastTargets.locateAt(minion, tick))) throw createPastError(minionId);
+      const scopes = omitLookupScopes([...versionsByScope.keys()]);
+      await requireScopes(`at that time, ${merge}`, scopes, tick);
+      for (const version of scopes.flatMap((scope) => versionsByScope.get(scope) ?? []))
+        if (!(await canReadVersion(version))) throw createPastError(minionId);
+    },
+    /** @throws ColonnadeError `forbidden` unless the team may read everything that a preview names */
+    requirePreview: (changes: readonly PreviewChange[], collections: readonly string[]) =>
+      requireScopes('this preview', [
+        ...changes.map(getChangedScope),
+        ...collections.map((id) => collectionEnv(id)),
+      ]),
+    /** Removes the layers of `MASTER.secrets` from the keys that the team has too. References still need the other keys. */
+    omitLookupLayers: (keys: readonly Key[]) =>
+      keys.map((key): Key => {
+        const [winner, ...overrode] = [key.winner, ...key.overrode].filter((origin) => !isLookup(origin));
+        return winner === undefined ? key : { ...key, winner, overrode };
+      }),
+    omitLookupKeys: (keys: readonly Key[]) => keys.filter(({ winner }) => !isLookup(winner)),
+  };
+}
+
+/** A generation may date from when the minion had other scopes, and its failure quotes a hook's output. */
+export function redactGeneration(explanation: ExplainResponse): ExplainResponse {
+  const { generation, keys } = explanation;
+  if (generation === undefined || 'error' in generation) return explanation;
+  const names = new Set(keys.map(({ name }) => name));
+  const waiting = generation.waiting.filter((name) => names.has(name));
+  const reason = generation.reason && 'a recent generation failed for this minion';
+  return { ...explanation, generation: { id: generation.id, waiting, ...(reason && { reason }) } };
+}
+
+/** Returns undefined for a scope that no team may read. */
+async function findScopePlace(
+  store: Pick<EstateStore, 'getTask'>,
+  scope: string,
+): Promise<TargetPlace | undefined> {
+  const env = parseEnv(scope);
+  switch (env.kind) {
+    case 'plain':
+      return { ...rootTarget, pillarenv: scope };
+    case 'collection':
+      return { tgtType: 'collection', tgtId: env.collectionId };
+    case 'minion':
+      return minionTarget(env.minionId, env.master);
+    case 'task':
+      return { tgtType: 'task', tgtId: env.taskId, targets: await store.getTask(env.taskId) };
+    default:
+      return undefined;
+  }
+}
+
+function getChangedScope({
+  tgt_type,
+  tgt_id = '',
+  master = '',
+  minion_id,
+  collection_id,
+  env,
+}: PreviewChange): string {
+  switch (tgt_type) {
+    case 'root':
+      return env ?? rootTarget.pillarenv;
+    case 'collection':
+      return collectionEnv(collection_id ?? tgt_id);
+    case 'minion':
+      return minionEnv(minion_id ?? tgt_id, master);
+    case 'task':
+      return taskEnv(tgt_id);
+    case 'task_tpl':
+      return `task_tpl:${tgt_id}`;
+  }
+}
+
+/** Writes a collection or an environment as in a team's `uses`. */
+function formatScope(scope: string): string {
+  const env = parseEnv(scope);
+  if (env.kind === 'collection') return env.collectionId;
+  return env.kind === 'plain' ? TEAM_ENV_PREFIX + scope : scope;
+}
+
+function createPastError(minionId: string): ColonnadeError {
+  return new ColonnadeError(
+    'forbidden',
+    `at that time, ${minionId} or one of its collections was not your team's. Choose a later time, or ask someone who can read the whole estate`,
+    { reason: 'needs_right', details: { permission: 'estate:read', place: 'target' } },
+  );
+}

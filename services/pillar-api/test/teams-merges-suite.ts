@@ -1,0 +1,380 @@
+// A team sees a merge only if it may read every scope in it. The estate is as `move_secrets` leaves it.
+import assert from 'node:assert/strict';
+import { after, before, test } from 'node:test';
+import { runAsOnTerminal } from '@colonnade/test-support/cli/in-process';
+import {
+  type ApiUser,
+  assertRefused,
+  createToken,
+  IF_ABSENT,
+  IF_MATCH_ANY,
+  type JsonRow,
+  sendAs,
+  sendOk,
+} from '@colonnade/test-support/pillar-api/review-requests';
+import {
+  moveSecrets,
+  startMerger,
+  startTeamsWorld,
+  type TeamsWorld,
+} from '@colonnade/test-support/pillar-api/teams';
+
+const LOOKUP = 'colonnade_secret/db/password';
+/** Matches every name and value that only the database team may read. */
+const FOREIGN = /dbonly|db-1|db\/password|api_key/u;
+
+export function defineTeamMergeTests(prepareEnv?: () => Promise<Record<string, string>>): void {
+  const resources = new AsyncDisposableStack();
+  let teams: TeamsWorld;
+  let admin: ApiUser;
+  let web: ApiUser;
+
+  const inCollection = (collection_id: string) => ({ tgt_type: 'collection', collection_id });
+  const write = (user: ApiUser, id: string, name: string, content: object) =>
+    sendAs(user, 'POST /pillars', { ...inCollection(id), name, ...content }, { prefer: 'outcome' });
+  const create = (id: string, name: string, value: unknown) =>
+    sendOk(admin, 'POST /pillars', { ...inCollection(id), name, value });
+  const createCollection = (id: string, parent_id: string) =>
+    sendOk(admin, 'POST /collections', { id, name: id, parent_id });
+  const addMinion = (id: string, collections: string[]) =>
+    sendOk(admin, `PUT /masters/m1/minions/${id}`, { collections }, IF_ABSENT);
+  const setCollections = (id: string, collections: string[]) =>
+    sendOk(admin, `PUT /masters/m1/minions/${id}`, { collections }, IF_MATCH_ANY);
+  const explain = (id: string, query = '', user = web) =>
+    sendAs(user, `GET /explain?master=m1&minion_id=${id}${query}`);
+  const preview = (body: object) =>
+    sendAs(web, 'POST /explain/preview', { master: 'm1', minion_id: 'web-1', ...body });
+  const putSchema = (user: ApiUser, id: string, body: object) =>
+    sendAs(user, `PUT /schemas/${encodeURIComponent(id)}`, body, IF_ABSENT);
+  const getValues = ({ keys }: JsonRow) =>
+    Object.fromEntries((keys as JsonRow[]).map(({ name, value }) => [name, value]));
+  const assertNothingForeign = (response: object) => assert.doesNotMatch(JSON.stringify(response), FOREIGN);
+  const runCli = async (args: string) => {
+    const env = {
+      COLONNADE_URL: web.url,
+      COLONNADE_TOKEN: String(web.token),
+      HOME: teams.world.dir,
+      NO_COLOR: '1',
+    };
+    const { code, output } = await runAsOnTerminal(args.split(' '), { env, cwd: teams.world.dir });
+    assert.equal(code, 0, output);
+    return output;
+  };
+
+  before(async () => {
+    const env = (await prepareEnv?.()) ?? {};
+    teams = resources.use(await startTeamsWorld({ env }));
+    resources.use(await startMerger(teams.world, env));
+    ({ admin } = teams);
+    web = await teams.createMember('web');
+    await sendOk(admin, 'PUT /review', { enabled: true });
+    for (const id of ['web-own', 'web-mixed', 'web-lent']) await createCollection(id, 'web');
+    await addMinion('web-1', ['web-own', 'monitoring']);
+    await addMinion('web-2', ['web-own']);
+    await addMinion('web-shared', ['web-mixed', 'db']);
+    await addMinion('db-1', ['web-lent', 'db']);
+    await create('linux', 'ntp', 'pool');
+    await create('db', 'port', 'dbonly');
+    for (const env of ['prod', 'stage'])
+      await sendOk(admin, 'POST /pillars', {
+        tgt_type: 'root',
+        env,
+        name: 'tier',
+        value: env === 'prod' ? env : 'dbonly',
+      });
+    await moveSecrets(teams);
+  });
+  after(() => resources.disposeAsync());
+
+  test("explain shows an own minion as an admin sees it, without the tree's secrets", async () => {
+    const [own, full] = [
+      await explain('web-1', '&layers=show'),
+      await explain('web-1', '&layers=show', admin),
+    ];
+    const keys = (full.keys as JsonRow[]).filter(({ name }) => !String(name).startsWith('colonnade_secret/'));
+    assert.ok(LOOKUP in getValues(full));
+    assert.deepEqual(own, { ...full, keys });
+    assert.equal(getValues(await explain('web-1', '&pillarenv=auto,prod')).tier, 'prod');
+  });
+
+  test('explain names what blocks a shared host or an environment, and refuses other minions alike', async () => {
+    assertRefused(await explain('web-shared'), 403, /includes db, which your team may not read/u);
+    assertRefused(await explain('web-1', '&pillarenv=auto,stage'), 403, /includes env:stage,/u);
+    for (const id of ['db-1', 'db-absent'])
+      assertRefused(await explain(id), 403, /not one of your team's minions/u);
+  });
+
+  test("explain shows a task only if all of its targets are the team's", async () => {
+    await sendOk(admin, 'POST /tasks/templates', {
+      id: 'deploy',
+      name: 'deploy',
+      schema: { type: 'object' },
+    });
+    const createTask = async (...ids: string[]) => {
+      const minions = ids.map((minion_id) => ({ master: 'm1', minion_id }));
+      const task = await sendOk(admin, 'POST /tasks', {
+        tpl_id: 'deploy',
+        minions,
+        pillars: [{ name: 'release', value: ids.length }],
+      });
+      return `&pillarenv=auto,task:${task.id}`;
+    };
+    assert.equal(getValues(await explain('web-1', await createTask('web-1'))).release, 1);
+    assertRefused(await explain('web-1', await createTask('web-1', 'db-1')), 403, /includes task:/u);
+  });
+
+  test('a scoped role gains no merge, even beside a team role', async () => {
+    const scope = { role: 'editor', collections: ['web', 'db'] };
+    const scoped = await createToken(admin, 'token/scoped', scope);
+    assert.equal((await explain('web-1', '', scoped)).status, 403);
+    assert.equal((await putSchema(scoped, 'collection:web-own:x', { required: false })).status, 403);
+    const { token } = await sendOk(admin, 'POST /tokens', {
+      sub: 'token/both',
+      scoped_roles: [{ ...scope, name_prefixes: ['x'] }],
+      team_roles: [{ role: 'viewer', team: 'web' }],
+    });
+    const both = { url: admin.url, token };
+    assertRefused(await explain('web-shared', '', both), 403, /includes db,/u);
+    assert.equal((await putSchema(both, 'collection:web-own:x', { required: false })).status, 403);
+  });
+
+  test('a past explanation is judged by the memberships of that time', async () => {
+    const { clock } = await addMinion('web-past', ['db']);
+    const later = await setCollections('web-past', ['linux']);
+    assertRefused(await explain('web-past', `&at=${clock}`), 403, /includes db,/u);
+    assert.deepEqual(getValues(await explain('web-past', `&at=${later.clock}`)), { ntp: 'pool' });
+  });
+
+  test("a reused collection ID shows nothing of its predecessor in a minion's past or changes", async () => {
+    await sendOk(admin, 'POST /collections', { id: 'cache', name: 'cache' });
+    const { pid } = await create('cache', 'old', 'dbonly');
+    const { clock } = await addMinion('web-cache', ['cache']);
+    await setCollections('web-cache', []);
+    for (const path of [`pillars/${pid}`, 'collections/cache'])
+      await sendOk(admin, `DELETE /${path}`, undefined, IF_MATCH_ANY);
+    await createCollection('cache', 'web');
+    await setCollections('web-cache', ['cache']);
+    assertRefused(await explain('web-cache', `&at=${clock}`), 403, /at that time/u);
+    const changes = await sendOk(web, 'GET /masters/m1/minions/web-cache/changes');
+    assert.deepEqual(
+      (changes.items as JsonRow[]).map(({ name }) => name),
+      ['ntp'],
+    );
+    assertRefused(await sendAs(web, 'GET /masters/m1/minions/web-shared/changes'), 403, /includes db,/u);
+  });
+
+  test('a preview may name only what the team reads', async () => {
+    const set = (id: string, content: object) => ({
+      changes: [{ op: 'set', ...inCollection(id), name: 'ntp', ...content }],
+    });
+    assert.equal(getValues(await preview(set('web', { value: 'own' }))).ntp, 'own');
+    assertNothingForeign(
+      await sendOk(web, 'POST /explain/preview', {
+        master: 'm1',
+        minion_id: 'web-new',
+        collections: ['web'],
+        with_rules: true,
+      }),
+    );
+    assert.match(
+      String((await preview(set('linux', { value: 'x' }))).warnings),
+      /would be refused.*pillar:write/u,
+    );
+    for (const id of ['db', 'absent', 'm1.secrets']) {
+      const bodies = [
+        set(id, { value: 1 }),
+        { collections: [id] },
+        { moved: { collection_id: 'web-own', parent_id: id } },
+      ];
+      for (const body of bodies) assertRefused(await preview(body), 403, /this preview includes/u);
+    }
+    assertRefused(await preview(set('web', { outline: { '!ref': LOOKUP } })), 403, /secret_refs/u);
+  });
+
+  test('a write counts unreadable minions as reached, whether or not a guess is right', async () => {
+    const outcomes = [];
+    for (const value of ['dbonly', 'wrong']) {
+      const { pid, outcome } = await write(web, 'web', 'port', { value });
+      const { affected, withheld, warnings } = outcome as JsonRow;
+      outcomes.push({ count: (affected as JsonRow).count, withheld, warnings });
+      await sendOk(web, `DELETE /pillars/${pid}`, undefined, IF_MATCH_ANY);
+    }
+    assert.deepEqual(outcomes[0], { count: 3, withheld: 2, warnings: [] });
+    assert.deepEqual(outcomes[1], outcomes[0]);
+  });
+
+  test("a team's own lookup secret is shown as if the tree had none of that name", async () => {
+    const { pid, outcome } = await write(web, 'web-own', LOOKUP, {
+      outline: { '!secret': 'own' },
+      hidden: true,
+    });
+    assert.equal(((outcome as JsonRow).affected as JsonRow).count, 2);
+    const key = ((await explain('web-1')).keys as JsonRow[]).find(({ name }) => name === LOOKUP);
+    assert.deepEqual([(key?.winner as JsonRow).pid, key?.overrode], [pid, []]);
+    await sendOk(web, `DELETE /pillars/${pid}`, undefined, IF_MATCH_ANY);
+  });
+
+  test('impact, reach, references and search leave out other teams', async () => {
+    const { pid } = await create('web', 'banner', 'hello');
+    await create('db', 'banner', 'dbonly');
+    for (const id of ['db', 'web-own'])
+      await sendOk(admin, 'POST /pillars', {
+        ...inCollection(id),
+        name: id === 'db' ? 'dbonly' : 'motd',
+        outline: { '!ref': 'banner' },
+      });
+    const impact = await sendOk(web, `GET /pillars/${pid}/impact`);
+    assert.deepEqual([impact.reached, impact.withheld, impact.overridden], [5, 2, 0]);
+    const reach = await sendOk(web, `GET /pillars/${pid}/reach`);
+    assert.deepEqual(
+      (reach.items as JsonRow[]).map(({ minion_id }) => minion_id),
+      ['web-1', 'web-2', 'web-cache', 'web-shared'],
+    );
+    const references = await sendOk(web, 'GET /references?name=banner');
+    assert.deepEqual(
+      (references.items as JsonRow[]).map(({ name }) => name),
+      ['motd'],
+    );
+    assert.deepEqual(impact.used_by, references.items);
+    const search = await sendOk(web, 'POST /pillars/search', {});
+    assert.ok((search.items as JsonRow[]).some(({ name }) => name === 'banner'));
+    assertNothingForeign([impact, reach, references, search]);
+  });
+
+  test("a refusal describes the team's own minions, and only admits that others break", async () => {
+    const own = await write(web, 'web-own', 'link', { outline: { '!ref': 'missing' } });
+    assertRefused(own, 409, /link for m1\/web-1, m1\/web-2/u);
+    const { pid } = await create('web-lent', 'lent', 1);
+    await sendOk(admin, 'POST /pillars', {
+      tgt_type: 'minion',
+      master: 'm1',
+      minion_id: 'db-1',
+      name: 'dbonly_link',
+      outline: { '!ref': 'lent' },
+    });
+    const reference = await sendAs(web, `DELETE /pillars/${pid}`, undefined, IF_MATCH_ANY);
+    assertRefused(reference, 409, /that your team may not read/u);
+    await putSchema(admin, 'collection:db:size', { schema: { const: 'dbonly' } });
+    const schema = await write(web, 'web-mixed', 'size', { value: 1 });
+    assertRefused(schema, 422, /breaks a schema for a minion or an environment that your team may not read/u);
+    const change = { op: 'set', ...inCollection('web'), name: 'size', value: 1 };
+    const { warnings } = await preview({ changes: [change] });
+    assert.match(String(warnings), /that your team may not read/u);
+    assertNothingForeign([reference, schema, warnings]);
+  });
+
+  test('a schema needs an own collection, and every merge that it reaches', async () => {
+    const body = { schema: { type: 'string' } };
+    assert.equal((await putSchema(web, 'collection:web-own:ntp', body)).status, 201);
+    assertRefused(
+      await putSchema(web, 'collection:web-own:banner', { schema: { type: 'number' } }),
+      422,
+      /m1\/web-1/u,
+    );
+    assertRefused(await putSchema(web, 'collection:web-mixed:port', body), 403, /includes db,/u);
+    assertRefused(
+      await putSchema(web, 'collection:web-lent:port', body),
+      403,
+      /1 minion is not your team's/u,
+    );
+    for (const id of [
+      'root:ntp',
+      'collection:monitoring:ntp',
+      'collection:db:size',
+      'collection:db:absent',
+    ]) {
+      assertRefused(await putSchema(web, id, body), 403, /only the schemas of its own collections/u);
+      assert.equal((await sendAs(web, `DELETE /schemas/${id}`, undefined, IF_MATCH_ANY)).status, 403);
+    }
+    assert.equal((await sendAs(web, 'GET /schemas/collection:db:absent')).status, 403);
+    await putSchema(admin, 'collection:web-mixed:ntp', body);
+    assertRefused(
+      await sendAs(web, 'DELETE /schemas/collection:web-mixed:ntp', undefined, IF_MATCH_ANY),
+      403,
+      /includes db,/u,
+    );
+    await sendOk(web, 'DELETE /schemas/collection:web-own:ntp', undefined, IF_MATCH_ANY);
+  });
+
+  test("a schema can't probe an environment that the team doesn't read", async () => {
+    assertRefused(
+      await putSchema(web, 'collection:web-own:tier', { schema: { not: { const: 'prod' } } }),
+      422,
+      /environment prod/u,
+    );
+    assert.equal(
+      (await putSchema(web, 'collection:web-own:tier', { schema: { not: { const: 'dbonly' } } })).status,
+      201,
+    );
+    await sendOk(web, 'DELETE /schemas/collection:web-own:tier', undefined, IF_MATCH_ANY);
+  });
+
+  test("a team can't reveal, refer to or probe the tree's secrets", async () => {
+    const { items } = await sendOk(admin, 'POST /pillars/search', { name: LOOKUP });
+    assert.equal((await sendAs(web, `POST /pillars/${(items as JsonRow[])[0]?.pid}/reveal`)).status, 403);
+    for (const name of [LOOKUP, 'colonnade_secret/absent']) {
+      for (const tag of ['!ref', '!secret-ref'])
+        assertRefused(
+          await write(web, 'web-own', 'stolen', { outline: { [tag]: name } }),
+          403,
+          /secret_refs/u,
+        );
+      assertRefused(
+        await putSchema(web, `collection:web-own:${name}`, { required: true }),
+        403,
+        /secret_refs/u,
+      );
+    }
+  });
+
+  test("an admin's reference to one of the tree's secrets resolves, without showing that secret", async () => {
+    await sendOk(admin, 'POST /pillars', {
+      ...inCollection('web-own'),
+      name: 'key',
+      outline: { '!secret-ref': 'colonnade_secret/web/api_key' },
+    });
+    const explanation = await explain('web-1');
+    const [field] = (explanation.keys as JsonRow[]).find(({ name }) => name === 'key')?.fields as JsonRow[];
+    assert.deepEqual([field?.is_secret, field?.fault], [true, undefined]);
+    assert.deepEqual(
+      Object.keys(getValues(explanation)).filter((name) => name.startsWith('colonnade_secret/')),
+      [],
+    );
+    const added = await sendOk(web, 'POST /explain/preview', {
+      master: 'm1',
+      minion_id: 'web-new',
+      collections: ['web-own'],
+      with_rules: true,
+    });
+    assert.equal(added.warnings, undefined);
+  });
+
+  test('a member does all of this from the CLI', async () => {
+    assert.match(await runCli('explain web-1'), /ntp\s+pool/u);
+    await runCli('pillar create workers --collection web --value 2');
+    assert.match(
+      await runCli('pillar set workers --collection web --value 4'),
+      /for 3 minions; it also reaches 2 minions that your team may not read/u,
+    );
+    assert.match(
+      await runCli('pillar impact workers --collection web'),
+      /withheld\s+2 that your team may not read/u,
+    );
+    assert.match(await runCli('pillar reach workers --collection web'), /web-2/u);
+    assert.match(await runCli('pillar used-by banner'), /motd/u);
+    assert.match(await runCli('pillar search --name workers'), /workers/u);
+    assert.match(await runCli('minion changes m1 web-1'), /workers/u);
+    await runCli('schema set workers --collection web-own --required');
+    await runCli('schema delete workers --collection web-own --yes');
+  });
+
+  test('`MASTER.secrets` blocks a merge once it has an ordinary pillar', async () => {
+    await sendOk(admin, 'POST /pillars', {
+      ...inCollection('m1.secrets'),
+      name: 'dbonly',
+      value: 1,
+      hidden: true,
+    });
+    assertRefused(await explain('web-1'), 403, /includes m1\.secrets,/u);
+  });
+}
