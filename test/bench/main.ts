@@ -43,6 +43,7 @@ import { scaleFigure } from './figures/scale.ts';
 import { sizeFigure } from './figures/size.ts';
 import { startFigure } from './figures/start.ts';
 import { stormFigure } from './figures/storm.ts';
+import { teamsFigure } from './figures/teams.ts';
 import { tlsFigure } from './figures/tls.ts';
 import { writesFigure } from './figures/writes.ts';
 import { describeMachine } from './machine.ts';
@@ -60,6 +61,7 @@ const figures: readonly BenchFigure[] = [
   realShapeFigure,
   peersFigure,
   lookupsFigure,
+  teamsFigure,
   saltExportFigure,
   openFigure,
   sizeFigure,
