@@ -1,6 +1,7 @@
 // A team sees a merge only if it may read every scope in it. The estate is as `move_secrets` leaves it.
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
+import { stripVTControlCharacters } from 'node:util';
 import { runAsOnTerminal } from '@colonnade/test-support/cli/in-process';
 import {
   type ApiUser,
@@ -54,11 +55,10 @@ export function defineTeamMergeTests(prepareEnv?: () => Promise<Record<string, s
       COLONNADE_URL: web.url,
       COLONNADE_TOKEN: String(web.token),
       HOME: teams.world.dir,
-      NO_COLOR: '1',
     };
     const { code, output } = await runAsOnTerminal(args.split(' '), { env, cwd: teams.world.dir });
     assert.equal(code, 0, output);
-    return output;
+    return stripVTControlCharacters(output);
   };
 
   before(async () => {
