@@ -121,6 +121,9 @@ test('SIGN_IN_FILE is checked in the same way', () => {
   assertMistakes(readJson, {
     '"teams": {"web": {"minions": ["m1/web-*", "m1/web-1"]}}': /^accepted$/u,
     '"teams": {"__proto__": {}}': /sign-in.json: teams.__proto__: a team name must/u,
+    '"teams": {"web": {},\n"web": {}}': /sign-in.json: not valid JSON: .*line 2/u,
+    '"teams": {\n"web": {},}': /sign-in.json is not JSON \(line 2 column 11\)/u,
+    '"max_token_days": 1, "max_token_days": 2': /^accepted$/u,
     '"teams": {"web": null}': /teams.web: must be a mapping/u,
     '"teams": {"a": {"services": ["*"]}, "b": {"services": ["x"]}}': /teams.b.services.0: x overlaps \*/u,
     [`"ci": [{${rule}, "roles": [{"role": "editor", "team": "web"}]}]`]: /ci.0.roles.0.team: the team web/u,

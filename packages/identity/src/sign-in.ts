@@ -8,6 +8,7 @@ import {
   clipText,
   LIMITS,
   type PeopleSignInSettings,
+  parseMessage,
   ROOT_KEY_RULE_NAME,
   type SignInIdentity,
   type SignInSettings,
@@ -97,12 +98,25 @@ export function readSignInSettings(file: string | undefined): SignInSettings | u
 }
 
 function readJson(file: string): unknown {
+  let text = '';
   try {
-    return JSON.parse(readFileSync(file, 'utf8'));
+    text = readFileSync(file, 'utf8');
+    const settings = JSON.parse(text);
+    // Of two teams with one name, JSON.parse would silently keep the last. Files without teams were never this strict.
+    if (settings?.teams !== undefined) parseMessage(text);
+    return settings;
   } catch (cause) {
-    const reason = cause instanceof SyntaxError ? 'is not JSON' : 'cannot be read';
-    throw new ColonnadeError('misconfigured', `SIGN_IN_FILE: ${file} ${reason}`, { cause });
+    throw new ColonnadeError('misconfigured', `SIGN_IN_FILE: ${file}${describeReadFailure(cause, text)}`, {
+      cause,
+    });
   }
+}
+
+function describeReadFailure(cause: unknown, text: string): string {
+  if (cause instanceof ColonnadeError) return `: ${cause.message}`;
+  if (!(cause instanceof SyntaxError)) return ' cannot be read';
+  if (text.startsWith('\uFEFF')) return ' is not JSON: save it as UTF-8 without a byte order mark';
+  return ` is not JSON${/ \(line \d+ column \d+\)$/u.exec(cause.message)?.[0] ?? ''}`;
 }
 
 /**
