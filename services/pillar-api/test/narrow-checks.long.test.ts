@@ -289,7 +289,7 @@ test('the narrow checks find exactly what the full ones do, while another proces
     const listGains = async (candidate: typeof change) =>
       (await Array.fromAsync(findMinionsGainingRecipes(view, candidate), toJson)).sort();
     const gains = await listGains(change);
-    assert.deepEqual(gains, await listGains({ ...change, movesScopes: true }));
+    assert.deepEqual(gains, await listGains({ ...change, movesScopes: true, movedCollections: 'all' }));
 
     if (mutations.every(({ kind }) => kind.startsWith('pillar.'))) {
       const collections = await store.listCollections();

@@ -19,12 +19,13 @@ export type AffectedCollections = ReadonlySet<string> | 'all';
 
 /** @param scopes those whose contents change */
 export function findAffectedCollections(
-  { fleets, movesScopes }: EstateDiff,
+  { fleets, movedCollections }: EstateDiff,
   scopes: Iterable<string>,
 ): AffectedCollections {
   const shared = filterSharedScopes(fleets, scopes);
-  const roots = extractCollectionIds(shared);
-  if (movesScopes || roots.length < shared.length) return 'all';
+  const changed = extractCollectionIds(shared);
+  if (movedCollections === 'all' || changed.length < shared.length) return 'all';
+  const roots = [...changed, ...movedCollections];
   return fleets[0].withDescendants(roots).union(fleets[1].withDescendants(roots));
 }
 

@@ -34,6 +34,8 @@ export type EstateDiff = {
   grains: ReadonlyMap<string, ValueObject>;
   /** Whether a collection's ancestors or a master's environments change. */
   movesScopes: boolean;
+  /** The collections that get another parent or lose theirs, or `all` if a master's environments change. */
+  movedCollections: readonly string[] | 'all';
   /** The names of changed pillars, and those in the scopes that minions join or leave. */
   names: readonly string[];
 };
@@ -103,7 +105,8 @@ export async function readEstateDiff(view: EstateView, mutations: readonly Mutat
   if (grains.size > 0) names.add(GRAINS_TARGET);
   const movesScopes = moved.length + envs.length > 0;
   const reencrypted = findReencrypted(mutations, pillars);
-  return { pillars, reencrypted, fleets, minions, grains, movesScopes, names: [...names] };
+  const movedCollections = envs.length > 0 ? 'all' : moved;
+  return { pillars, reencrypted, fleets, minions, grains, movesScopes, movedCollections, names: [...names] };
 }
 
 function findReencrypted(mutations: readonly Mutation[], { removed, added }: PillarChanges) {
