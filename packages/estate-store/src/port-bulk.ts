@@ -3,7 +3,7 @@ import type { ImportBatch, ImportChange } from './mutations/import.ts';
 import type { Clock } from './records/bookkeeping.ts';
 import type { PillarRecord } from './records/pillars.ts';
 import type { RecordByTable } from './records/records.ts';
-import type { MinionSelector } from './records/rows.ts';
+import type { MinionSelector, RangeCondition } from './records/rows.ts';
 
 /**
  * An import is staged in small transactions that readers cannot see and that do not advance the clock. It is then
@@ -56,6 +56,12 @@ export interface BatchLookups {
   ): Promise<ReadonlyMap<string, RecordByTable['inventories'] | undefined>>;
   /** Returns `master/id` keys in no particular order. It reads only an index, so it can return a whole estate's. */
   pickMinionKeys(selector: MinionSelector): Promise<readonly string[]>;
+  /** Returns the first of a master's minions in a range of IDs, in key order. */
+  pickMinionRange(
+    master: string,
+    id: RangeCondition,
+    limit: number,
+  ): Promise<readonly RecordByTable['minions'][]>;
   /** Returns the collections in key order, as the same object until one of them changes. */
   listCollections(): Promise<readonly RecordByTable['collections'][]>;
 }

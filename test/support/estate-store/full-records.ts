@@ -84,8 +84,14 @@ export const FULL_RECORDS: FullRecords = {
   repositories: {
     id: 'main',
     owner: 'ada',
-    owns: [{ kind: 'all' }],
+    owns: [],
     trusts: [{ ci: 'github', may: 'plan', allow: [] }],
+    team: {
+      name: 'web',
+      collections: ['web'],
+      minions: ['east/web-*'],
+      trusts: [{ ci: 'gitlab', may: 'apply', allow: ['secret-refs'] }],
+    },
     appliedCommit: 'a'.repeat(40),
     comparedTick: 1,
   },

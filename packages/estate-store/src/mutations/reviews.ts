@@ -6,7 +6,7 @@ import type { RowStore } from '../records/rows.ts';
 import { checkExpectedTick } from '../rules/expect.ts';
 import type { ExpectedTick, MutationHandlers } from './tx.ts';
 
-export type RepositoryDraft = Pick<RepositoryRecord, 'id' | 'owner' | 'owns' | 'trusts'>;
+export type RepositoryDraft = Pick<RepositoryRecord, 'id' | 'owner' | 'owns' | 'trusts' | 'team'>;
 
 export type ReviewSetupMutation =
   /** Turning reviews off fails with `conflict` while any record needs them. */
@@ -36,7 +36,8 @@ export const reviewSetupMutations: MutationHandlers<ReviewSetupMutation> = {
     checkExpectedTick('repository', existing, expect);
     const ownsSince =
       existing && isDeepStrictEqual(getScopeKeys(existing), getScopeKeys(record)) ? existing.ownsSince : tick;
-    await rows.put('repositories', { ...existing, ...record, ownsSince, tick });
+    const { team: _, ...kept } = existing ?? {};
+    await rows.put('repositories', { ...kept, ...record, ownsSince, tick });
   },
 
   /** @throws ColonnadeError not_found | precondition_failed */
@@ -59,6 +60,10 @@ export async function requireReviewsEnabled(rows: RowStore): Promise<void> {
   throw new ColonnadeError('conflict', 'reviews are off; run "colonnade review enable" first');
 }
 
-function getScopeKeys({ owns }: Pick<RepositoryRecord, 'owns'>): Set<string> {
-  return new Set(owns.map((scope) => `${scope.kind} ${'id' in scope ? scope.id : ''}`));
+function getScopeKeys({ owns, team }: Pick<RepositoryRecord, 'owns' | 'team'>): Set<string> {
+  return new Set([
+    ...owns.map((scope) => `${scope.kind} ${'id' in scope ? scope.id : ''}`),
+    ...(team?.collections.map((id) => `team collection ${id}`) ?? []),
+    ...(team?.minions.map((pattern) => `team minions ${pattern}`) ?? []),
+  ]);
 }

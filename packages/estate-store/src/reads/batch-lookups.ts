@@ -7,6 +7,8 @@ export function createBatchLookups(read: ReadRunner): Omit<BatchLookups, 'listCo
     pickPillars: (selector) => read((rows) => rows.find('pillars', { where: selector })),
     pickMinions: (keys) => read((rows) => rows.getAll('minions', keys)),
     pickInventories: (keys) => read((rows) => rows.getAll('inventories', keys)),
+    pickMinionRange: (master, id, limit) =>
+      read((rows) => rows.find('minions', { where: { master, id }, limit })),
     pickMinionKeys: (selector) => read((rows) => rows.findMinionKeys(selector)),
   };
 }

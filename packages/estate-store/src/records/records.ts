@@ -92,6 +92,17 @@ export type OutsideServiceRecord = {
   tick: number;
 };
 
+/**
+ * `collections` and `minions` are copied from the team's declaration when an admin sets the repository. If they followed
+ * the settings, files that were pulled earlier would delete whatever the team gains.
+ */
+type RepositoryTeam = {
+  name: string;
+  collections: readonly string[];
+  minions: readonly string[];
+  trusts: readonly RepositoryTrust[];
+};
+
 /** A folder in git whose files define the contents of some scopes. */
 export type RepositoryRecord = {
   id: string;
@@ -99,6 +110,8 @@ export type RepositoryRecord = {
   owner: string;
   owns: readonly RepositoryScope[];
   trusts: readonly RepositoryTrust[];
+  /** Set for a team's repository. `owns` and `trusts` are then empty, so that an earlier release grants nothing. */
+  team?: RepositoryTeam | undefined;
   /** The tick at which the repository got its current scopes. Files that were pulled earlier may lack some of them. */
   ownsSince: number;
   /** The last applied commit. `comparedTick` and `appliedTick` are set along with it. */
@@ -313,6 +326,7 @@ const TABLES = {
     owner: 'text',
     owns: 'plain',
     trusts: 'plain',
+    team: 'plain??',
     ownsSince: 'number',
     appliedCommit: 'text??',
     comparedTick: 'number??',

@@ -326,6 +326,7 @@ export const SCHEMA_ADDITIONS: Readonly<Record<string, string>> = {
     applied_tick INTEGER,
     tick INTEGER NOT NULL
   ) STRICT`,
+  'repositories.team': 'ALTER TABLE repositories ADD COLUMN team TEXT',
   protections: `CREATE TABLE protections (
     id TEXT NOT NULL PRIMARY KEY,
     collection TEXT,
