@@ -70,6 +70,7 @@ export function buildReviewSections(input: ReviewInput, refusalTitle = 'Refused'
   const { problems = [], problems_more, skipped = [], changes = [], changes_more, ...otherFields } = input;
   const {
     effects,
+    withheld,
     newly_protected: newlyProtected,
     more_paths = [],
     outcome,
@@ -129,6 +130,16 @@ export function buildReviewSections(input: ReviewInput, refusalTitle = 'Refused'
     buildSection('secrets', 'Secrets', buildDetailRows('*', keptSecrets), secrets_more),
     buildSection('changes', 'Changes', changes.map(buildRecordRow), changes_more),
     ...buildValueSections('effects', effects, outcome),
+    buildSection(
+      'withheld',
+      'Not shown',
+      buildRemarkRows(
+        '*',
+        withheld
+          ? [`This also reaches ${formatQuantity(withheld, 'minion')} that your team may not read.`]
+          : [],
+      ),
+    ),
     ...buildValueSections('entering', newlyProtected),
     buildSection('paths', 'More paths that change for protected minions', buildRemarkRows('', more_paths)),
     buildSection(

@@ -136,6 +136,8 @@ export const zPlan = z.strictObject({
     .optional(),
   /** Omitted if any record is invalid. */
   effects: zEffects.optional(),
+  /** The minions that the changes reach, but whose pillars the caller's team may not read. `effects` leaves them out. */
+  withheld: int().optional(),
   outcome: zPlanOutcome.optional(),
   /** With `check=true`: the existing schema violations in these scopes. */
   misfits: z.array(zSchemaViolationRow).optional(),
@@ -145,14 +147,15 @@ export type Plan = z.output<typeof zPlan>;
 export const zPlanDigest = z.string().regex(/^[0-9a-f]{64}$/u, 'is not the digest of a plan');
 
 const accepts = [BULK_MEDIA_TYPES.json];
-const ACCESS_NOTE = 'for the whole estate, or a CI job that the repository trusts';
+const ACCESS_NOTE =
+  "for the whole estate or in the repository's team, or a CI job that the repository trusts";
 
 export const ESTATE_FILE_OPERATIONS = [
   defineOperation('GET /estate-files', {
     summary: `Returns the records for a repository's files, without secrets. Requires \`estate:read\` ${ACCESS_NOTE}`,
     permission: 'self:read',
     scope: 'none',
-    team: 'never',
+    team: 'own',
     audited: { resource: 'pillars', subresource: 'pull' },
     floor: true,
     query: z.strictObject({
@@ -161,11 +164,14 @@ export const ESTATE_FILE_OPERATIONS = [
         .string()
         .regex(/^\d{1,15}$/u, 'must be a clock')
         .optional(),
+      inherited: z.enum(['true', 'false'], 'must be true or false').optional(),
     }),
     answers: accepts,
     fields: {
       repository: 'Only the scopes of this repository. Default: all scopes.',
       seen: 'The clock of the last pull.',
+      inherited:
+        "For a team's repository, return what its files inherit instead: the other scopes that the team may read, the rules, and each minion's collections that the team may not read. Default: `false`.",
     },
     example: {},
   }),
@@ -173,7 +179,7 @@ export const ESTATE_FILE_OPERATIONS = [
     summary: `Shows what the files' records would change, including the effects on minions. Requires \`estate:read\` ${ACCESS_NOTE}`,
     permission: 'self:read',
     scope: 'none',
-    team: 'never',
+    team: 'own',
     floor: false,
     audited: { verb: 'get', resource: 'pillars', subresource: 'plan' },
     query: z.strictObject({ check: z.enum(['true', 'false'], 'must be true or false').optional() }),
@@ -186,7 +192,7 @@ export const ESTATE_FILE_OPERATIONS = [
     summary: `Atomically updates a repository's scopes to match its files. Requires \`pillar:write\` ${ACCESS_NOTE}`,
     permission: 'self:read',
     scope: 'none',
-    team: 'never',
+    team: 'own',
     reviewable: true,
     audited: { resource: 'pillars', subresource: 'apply' },
     query: z.strictObject({ confirm: zPlanDigest.optional() }),

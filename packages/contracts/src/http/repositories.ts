@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { int } from '../bus/codec.ts';
+import { zTeamName } from '../identity/teams.ts';
 import { LIMITS } from '../limits.ts';
 import { zCollectionId, zMasterId, zPlainEnv } from '../names.ts';
 import { pageSchema, zPageQuery } from './common.ts';
@@ -36,7 +37,8 @@ export const zRepositoryTrust = z.strictObject({
 export type RepositoryTrust = z.output<typeof zRepositoryTrust>;
 
 const zRepositoryUpdate = z.strictObject({
-  owns: z.array(zRepositoryScope).min(1, 'name at least one scope').max(LIMITS.repositoryEntries),
+  owns: z.array(zRepositoryScope).max(LIMITS.repositoryEntries).optional(),
+  team: zTeamName.nullable().optional(),
   trusts: z.array(zRepositoryTrust).max(LIMITS.repositoryEntries).optional(),
 });
 
@@ -44,7 +46,11 @@ export const zRepositoryView = z.strictObject({
   id: z.string(),
   /** The owner of the collection trees that the repository's files create. */
   owner: z.string(),
+  /** For a team's repository, these are the team's collections. */
   owns: z.array(zRepositoryScope),
+  team: z.string().optional(),
+  /** The patterns of the minions that a team's repository owns. */
+  minions: z.array(z.string()).optional(),
   trusts: z.array(zRepositoryTrust),
   /** The last commit that was applied, and the clock of that write. */
   applied: z.strictObject({ commit: z.string(), clock: int() }).nullable(),
@@ -56,7 +62,8 @@ const zReviewState = z.strictObject({ enabled: z.boolean() });
 
 const fields = {
   id: 'Name of the repository.',
-  owns: 'The scopes that the repository owns. `kind` is `all`, `root`, `env`, `collection` or `master`. The last three need an `id`.',
+  owns: 'The scopes that the repository owns. `kind` is `all`, `root`, `env`, `collection` or `master`. The last three need an `id`. Required unless the repository belongs to a team.',
+  team: 'The team whose collections and minions the repository owns, as they are declared now. `null` removes the team. Default: unchanged, or none for a new repository.',
   trusts:
     'The trusted CI rules. `ci` names the rule, `may` is `plan` or `apply`, and `allow` can add `salt-control` and `secret-refs`. Default: unchanged, or none for a new repository.',
 };
@@ -95,20 +102,20 @@ export const REPOSITORY_OPERATIONS = [
     example: { body: { id: 'main', owns: [{ kind: 'env', id: 'staging' }] }, after: ['PUT /review'] },
   }),
   defineOperation('GET /repositories', {
-    summary: 'Lists repositories',
+    summary: 'Lists repositories. A team sees only its own',
     permission: 'estate:read',
     scope: 'estate',
-    team: 'never',
+    team: 'own',
     query: zPageQuery,
     answer: pageSchema(zRepositoryView),
     example: {},
   }),
   defineOperation('GET /repositories/:id', {
     summary:
-      'Shows one repository. Requires `estate:read` for the whole estate, or a CI job that the repository trusts',
+      'Shows one repository. Requires `estate:read` for the whole estate or in its team, or a CI job that the repository trusts',
     permission: 'self:read',
     scope: 'none',
-    team: 'never',
+    team: 'own',
     answer: zRepositoryView,
     example: { params: { id: 'main' } },
   }),
@@ -119,7 +126,7 @@ export const REPOSITORY_OPERATIONS = [
     team: 'never',
     reviewable: true,
     body: zRepositoryUpdate,
-    // The warnings name trusted rules that are not in sign_in.
+    // The warnings name trusted rules that are not in sign_in, or that gain access.
     answer: zRepositoryView.extend({ warnings: z.array(z.string()).optional() }),
     fields,
     ifMatch: '/repositories/:id',

@@ -15,7 +15,19 @@ export function matchesTeamPattern(pattern: string, name: string): boolean {
   return name.length >= prefix.length + suffix.length && name.startsWith(prefix) && name.endsWith(suffix);
 }
 
-export function ownsMinion({ minions }: Team, master: string, id: string): boolean {
+/** Whether any name matches both patterns. */
+export function canPatternsOverlap(a: string, b: string): boolean {
+  if (!a.includes('*')) return b.includes('*') ? matchesTeamPattern(b, a) : a === b;
+  if (!b.includes('*')) return matchesTeamPattern(a, b);
+  const [prefixA = '', suffixA = ''] = a.split('*');
+  const [prefixB = '', suffixB = ''] = b.split('*');
+  return (
+    (prefixA.startsWith(prefixB) || prefixB.startsWith(prefixA)) &&
+    (suffixA.endsWith(suffixB) || suffixB.endsWith(suffixA))
+  );
+}
+
+export function ownsMinion({ minions }: Pick<Team, 'minions'>, master: string, id: string): boolean {
   return minions.some((pattern) => {
     const [masterPattern = '', minionPattern = ''] = pattern.split('/');
     return matchesTeamPattern(masterPattern, master) && matchesTeamPattern(minionPattern, id);

@@ -1,7 +1,7 @@
 // Validates `teams` in the `sign_in` block. A mistake must stop the start, because it could give a team another's records.
 import { z } from 'zod';
 import { zCollectionId, zMasterId, zMinionId, zPillarName, zPlainEnv } from '../names.ts';
-import { matchesTeamPattern, TEAM_ENV_PREFIX } from './team-ownership.ts';
+import { canPatternsOverlap, TEAM_ENV_PREFIX } from './team-ownership.ts';
 import { type Team, type Teams, zTeamName } from './teams.ts';
 import { zServiceName } from './workload.ts';
 
@@ -109,7 +109,7 @@ function* findOverlaps(teams: Teams, field: 'collections' | 'minions' | 'service
     }));
     for (const [index, { text, parts }] of entries.entries()) {
       const other = earlier.find((entry) =>
-        parts.every((part, i) => canMatchSame(part, entry.parts[i] ?? '')),
+        parts.every((part, i) => canPatternsOverlap(part, entry.parts[i] ?? '')),
       );
       if (other === undefined) continue;
       const message = `${text} overlaps ${other.text} of the team ${other.team}, but two teams cannot own the same ${field}`;
@@ -117,16 +117,4 @@ function* findOverlaps(teams: Teams, field: 'collections' | 'minions' | 'service
     }
     earlier.push(...entries);
   }
-}
-
-/** Whether any name matches both patterns. */
-function canMatchSame(a: string, b: string): boolean {
-  if (!a.includes('*')) return b.includes('*') ? matchesTeamPattern(b, a) : a === b;
-  if (!b.includes('*')) return matchesTeamPattern(a, b);
-  const [prefixA = '', suffixA = ''] = a.split('*');
-  const [prefixB = '', suffixB = ''] = b.split('*');
-  return (
-    (prefixA.startsWith(prefixB) || prefixB.startsWith(prefixA)) &&
-    (suffixA.endsWith(suffixB) || suffixB.endsWith(suffixA))
-  );
 }

@@ -156,6 +156,8 @@ test('a proposal warns of drift only if a repository owns its pillar', async () 
     events: [],
     atMs: 1,
   });
+  const [anonymous] = await findDriftWarnings(store, [{ before: undefined, after: SECRET }], false);
+  assert.match(anonymous?.detail ?? '', /^a repository owns/u);
   assert.match(
     (await getWarnings())[0]?.detail ?? '',
     /the repository main owns key, so applying this causes drift/u,

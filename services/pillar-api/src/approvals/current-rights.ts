@@ -1,5 +1,5 @@
 // A proposal can wait for days, so its author and approvers are checked again whenever it is planned.
-import { ColonnadeError, getRolePermissions } from '@colonnade/contracts';
+import { ColonnadeError, getRolePermissions, type Teams } from '@colonnade/contracts';
 import {
   type ApiTokenRecord,
   type EstateStore,
@@ -22,6 +22,7 @@ import { findApplyRefusal, type Reviewer } from './rights.ts';
 
 type Deps = SecretPlacementDeps & {
   store: Pick<EstateStore, 'getToken' | 'listTokens' | 'getRepository'> & CallerAccess['tree'];
+  teams?: Teams | undefined;
 };
 type OptionalRefusal = ColonnadeError | undefined;
 
@@ -149,7 +150,7 @@ function findMissingRight(
     const principal =
       repository === undefined
         ? caller
-        : authorizeApplier(caller, await deps.store.getRepository(repository));
+        : authorizeApplier(caller, await deps.store.getRepository(repository), deps.teams ?? {});
     if (outcome !== undefined) await authorizeProposal(deps, principal, change.door, outcome);
   });
 }

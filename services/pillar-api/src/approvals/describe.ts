@@ -160,7 +160,7 @@ function compareRecord(record: RecordChange): DescribedChange {
     case 'minion':
       return compareWith(record, (side) => [...getExplicitCollections(side)]);
     case 'repository':
-      return compareFields('owns', 'trusts');
+      return compareFields('owns', 'trusts', 'team');
     case 'protection':
       return compareFields(...PROTECTION_FIELDS);
     case 'authority':

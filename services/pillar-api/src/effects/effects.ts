@@ -129,7 +129,9 @@ export async function findAllSchemaViolations(
   store: Store,
   references: ReferenceCache,
   isWanted: (schema: SchemaDraft) => boolean,
-  options: Required<Pick<EffectsOptions, 'schemas' | 'signal'>> & Pick<EffectsOptions, 'viewer'>,
+  options: Required<Pick<EffectsOptions, 'schemas' | 'signal'>> &
+    Pick<EffectsOptions, 'viewer'> &
+    Pick<ProblemSearchOptions, 'within'>,
 ): Promise<SchemaViolationRow[]> {
   await using view = await store.openView();
   const change = await readEstateDiff(view, []);

@@ -173,7 +173,7 @@ async function assembleSecrets(
   // The moved fields are added to the sealed value, so staging must not seal it again.
   await sealPlannedRecords(kms, principal, [step], newCall);
   planned.fields = undefined;
-  const caller = { principal: actor.request?.principal ?? principal, call: newCall() };
+  const caller = { principal: actor.request?.principal ?? principal, call: newCall(), isAuthorized: true };
   const value = await moveSecrets({ store, kms }, caller, move, getNewValue(change));
   Object.assign(change, withDeferredStepValue(change, value));
 }

@@ -37,7 +37,7 @@ type Content = {
 
 /** @throws ColonnadeError if the pillar is invalid, or the caller may not write it */
 export async function planPillarFromSecretOrigins(
-  { planning, moveRights, moves }: ComparisonContext,
+  { planning, canMove, moves }: ComparisonContext,
   request: PillarPlanRequest,
   origins: readonly SecretOrigin[],
 ): Promise<{ planned: PlannedRecord; assembly: SecretAssembly }> {
@@ -54,18 +54,18 @@ export async function planPillarFromSecretOrigins(
   );
   const isMoved = existing !== undefined && !isAtSameAddress(existing);
   const movesSecrets = (isMoved && canYieldSecret(file.form)) || origins.some(({ op }) => op === 'move');
-  const needsProposal = !(foreign.length > 0 ? moveRights.canDecrypt : moveRights.canPlace);
-  const move = movesSecrets
-    ? ({
-        step: { step: 'move', to: address, sources: foreign, carried: listCarried(moves, file, origins) },
-        waits: needsProposal,
-      } as const)
-    : undefined;
 
   const deletion = existing ? undefined : origins.find((origin) => origin.op === 'restore');
   const proposedPid = origins.find((origin) => origin.op === 'take')?.newPid;
   const pid = existing?.pid ?? deletion?.source.pid ?? proposedPid ?? randomUUID();
   const record = { pid, ...address, value, isSecret };
+  const foreignPillars = [...sources.keys()].filter((source) => !isAtSameAddress(source));
+  const move = movesSecrets
+    ? ({
+        step: { step: 'move', to: address, sources: foreign, carried: listCarried(moves, file, origins) },
+        waits: !(await canMove({ before: existing, after: record }, foreignPillars)),
+      } as const)
+    : undefined;
   await planning.check({ kind: 'pillar', id: pid, before: existing, after: record, deferred: move?.step });
   const change = toImportChange(record, existing, deletion?.newestTick);
   const planned: PlannedRecord = {

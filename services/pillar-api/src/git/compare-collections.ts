@@ -3,7 +3,7 @@ import { type CollectionRecord, type EstateStore, requireAllFields } from '@colo
 import { planRecord } from '../bulk/plan.ts';
 import { PLANNED_TICK, toRecordChange } from '../bulk/planned-record.ts';
 import { iterateRows } from '../estate/estate.ts';
-import { serializeRule } from '../minions/membership/rule.ts';
+import { parseRule, serializeRule } from '../minions/membership/rule.ts';
 import { formatMinionKey } from '../minions/reach.ts';
 import {
   type ComparisonContext,
@@ -12,6 +12,7 @@ import {
   tryCompareRecord,
 } from './comparison.ts';
 import { type FileRecordByKind, toComparableCollectionValue } from './file-form.ts';
+import type { OwnedEstate } from './owned-estate.ts';
 import {
   buildParentMap,
   getCollectionBranch,
@@ -43,9 +44,10 @@ export async function compareCollections(
     files.map(({ record }) => [record.id, getCollectionBranch(parents, record.id).length]),
   );
   const getLevel = ({ record }: RecordWithLine<File>) => levels.get(record.id) ?? 0;
-  for (const { line, record } of files.toSorted((a, b) => getLevel(a) - getLevel(b))) {
-    const scope = { kind: 'collection', id: record.id } as const;
-    const existing = estate.collections.get(record.id);
+  for (const { line, record: file } of files.toSorted((a, b) => getLevel(a) - getLevel(b))) {
+    const scope = { kind: 'collection', id: file.id } as const;
+    const existing = estate.collections.get(file.id);
+    const record = estate.isForTeam ? withStoredRule(file, existing) : file;
     const renamedFrom = estate.collections.get(comparison.moves.collections.get(record.id) ?? '');
     const next = toCollectionRecord(
       record,
@@ -61,6 +63,7 @@ export async function compareCollections(
       const { id, name, parent: parent_id, rule = null } = record;
       const importRecord = { kind: 'collection', id, name, parent_id, owner: next.owner, rule } as const;
       const planned = await planRecord(comparison.planning, importRecord);
+      if (existing === undefined) comparison.created.set(id, next);
       if (planned.change !== undefined)
         comparison.differences.push({
           scope,
@@ -73,6 +76,13 @@ export async function compareCollections(
     comparison.planning.lookup.recordChange({ kind: 'collection.put', expect: undefined, record: next });
   }
   return tree;
+}
+
+/** A team's files don't have the rules, so they keep the stored ones. */
+function withStoredRule(file: File, existing: CollectionRecord | undefined): File {
+  return file.rule === undefined && existing?.rule !== undefined
+    ? { ...file, rule: parseRule(existing.rule) }
+    : file;
 }
 
 function toCollectionRecord({ id, name, parent, rule }: File, owner: string): CollectionRecord {
@@ -112,11 +122,13 @@ function checkOwned(
   const isBelowRoot = ancestors.some((ancestor) => roots.includes(ancestor));
   if (!isBelowRoot && !roots.includes(id)) throw createNotOwnedError();
   if (!isBelowRoot && next.parentId !== existing?.parentId)
-    throw createNeedsWholeEstateError("parent: moving the repository's top collection");
-  if (next.rule !== existing?.rule) throw createNeedsWholeEstateError('rule: changing a rule');
+    throw createNeedsWholeEstateError(estate, "parent: moving the repository's top collection");
+  if (next.rule !== existing?.rule) throw createNeedsWholeEstateError(estate, 'rule: changing a rule');
 }
 
-export function createNeedsWholeEstateError(action: string): Error {
+export function createNeedsWholeEstateError({ isForTeam }: OwnedEstate, action: string): Error {
+  if (isForTeam)
+    return createInvalidFileError(`${action} is not possible in a team's repository, so ask an admin`);
   return createInvalidFileError(`${action} needs a repository that owns the whole estate (--all)`);
 }
 
@@ -154,10 +166,10 @@ async function checkUnused(
   store: Pick<EstateStore, 'listMinions'>,
   { id, rule }: CollectionRecord,
 ): Promise<void> {
-  if (rule !== undefined) throw createNeedsWholeEstateError('it has no file, but deleting its rule');
+  if (rule !== undefined) throw createNeedsWholeEstateError(estate, 'it has no file, but deleting its rule');
   for await (const minion of iterateRows((page) => store.listMinions({ collections: [id] }, page)))
     if (!estate.minions.has(formatMinionKey(minion)))
       throw createInvalidFileError(
-        `it has no file, but cannot be deleted because it has a member outside the repository: ${formatMinionKey(minion)}`,
+        `it has no file, but cannot be deleted because it has a member outside the repository${estate.isForTeam ? '' : `: ${formatMinionKey(minion)}`}`,
       );
 }

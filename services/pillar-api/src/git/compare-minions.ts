@@ -49,8 +49,10 @@ export async function compareMinionMemberships(
         throw createInvalidFileError('there is no such master; "colonnade master create" creates one');
       if (new Set(after).size < after.length)
         throw createInvalidFileError('collections: a collection is listed twice');
-      if (joinForeignIds(before ?? []) !== joinForeignIds(after))
+      // A team's minions may also join the collections that it uses, which the pipeline decides.
+      if (!estate.isForTeam && joinForeignIds(before ?? []) !== joinForeignIds(after))
         throw createNeedsWholeEstateError(
+          estate,
           'collections: changing memberships in collections outside the repository',
         );
       const planned = await planRecord(planning, record);

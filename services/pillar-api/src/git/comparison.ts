@@ -6,7 +6,12 @@ import {
   type Plan,
   type PlanOutcome,
 } from '@colonnade/contracts';
-import type { DeferredSecretMove, PillarDraft, PillarRecord } from '@colonnade/estate-store';
+import type {
+  CollectionRecord,
+  DeferredSecretMove,
+  PillarDraft,
+  PillarRecord,
+} from '@colonnade/estate-store';
 import type { Value, ValueObject } from '@colonnade/value';
 import {
   describeFieldPath,
@@ -16,6 +21,7 @@ import {
 } from '@colonnade/value/outline';
 import type { Person } from '../auth/person.ts';
 import type { PlannedRecord, PlanningContext } from '../bulk/planned-record.ts';
+import type { PillarRecordChange } from '../estate/pipeline-types.ts';
 import type { SecretFieldSource } from '../secrets/outlines/move.ts';
 import type { DriftBaseline, DriftSubject } from './drift.ts';
 import type { FileIndex, ResolvedMoves } from './moves.ts';
@@ -67,9 +73,14 @@ export type ComparisonContext = {
   baseline: DriftBaseline;
   fileIndex: FileIndex;
   moves: ResolvedMoves;
+  /** The collections that the plan has accepted as new so far, which a team's permissions then cover. */
+  created: Map<string, CollectionRecord>;
   planning: PlanningContext;
-  /** Whether the caller's apply may move secrets within a pillar, and between pillars, which takes a grant. */
-  moveRights: { canPlace: boolean; canDecrypt: boolean };
+  /**
+   * Whether the caller's apply may move a pillar's secrets by itself.
+   * @param sources the other places that they come from, which takes a grant
+   */
+  canMove(change: PillarRecordChange, sources: readonly PillarDraft[]): Promise<boolean>;
   searchPastSecrets: PastSecretSearch;
   findOfferedSecret: ProposedSecretLookup;
   findSupplier: SecretSupplierLookup;

@@ -4,17 +4,21 @@ import type { EstateStore } from '@colonnade/estate-store';
 import { valuesEqualWithKeyOrder } from '@colonnade/value';
 import type { PillarRecordChange } from '../estate/pipeline-types.ts';
 import { toPillarFileForm } from './file-form.ts';
-import { createOwnershipCheck } from './ownership.ts';
+import { createOwnershipCheck, listRepositoryScopes } from './ownership.ts';
 
 type Store = Pick<EstateStore, 'getBranch' | 'listRepositories'>;
 type Warning = NonNullable<PlanOutcome['warnings']>[number];
 
 const MAX_CHECKED = 100;
 
-/** Warns once for each repository that owns a changed pillar. Only the first `MAX_CHECKED` changes are checked. */
+/**
+ * Warns once for each repository that owns a changed pillar. Only the first `MAX_CHECKED` changes are checked.
+ * @param namesRepository false for a team, which may not see other repositories
+ */
 export async function findDriftWarnings(
   store: Store,
   pillars: readonly PillarRecordChange[],
+  namesRepository = true,
 ): Promise<Warning[]> {
   const warnings = new Map<string, Warning>();
   for (const { before, after } of pillars.slice(0, MAX_CHECKED)) {
@@ -22,7 +26,7 @@ export async function findDriftWarnings(
     const owner = await findDriftedRepository(store, { before, after });
     if (pillar === undefined || owner === undefined || warnings.has(owner)) continue;
     const { pillarenv, name } = pillar;
-    const detail = `the repository ${owner} owns ${name}, so applying this causes drift: its next apply is refused until someone runs "colonnade pull" and commits the result`;
+    const detail = `${namesRepository ? `the repository ${owner}` : 'a repository'} owns ${name}, so applying this causes drift: its next apply is refused until someone runs "colonnade pull" and commits the result`;
     warnings.set(owner, { pillarenv, name, detail });
   }
   return [...warnings.values()];
@@ -50,8 +54,8 @@ export async function findDriftedRepository(
   for (const { tgtType, tgtId, pillarenv } of sides) {
     const env = parseEnv(pillarenv);
     const branch = tgtType === 'collection' ? await store.getBranch(tgtId) : [];
-    const owner = repositories.find(({ owns }) => {
-      const isOwned = createOwnershipCheck(owns, branch);
+    const owner = repositories.find((repository) => {
+      const isOwned = createOwnershipCheck(listRepositoryScopes(repository), branch);
       if (tgtType === 'collection') return isOwned({ kind: 'collection', id: tgtId });
       if (env.kind === 'minion') return isOwned({ kind: 'minion', master: env.master, id: tgtId });
       return tgtType === 'root' && isOwned({ kind: 'env', id: pillarenv });

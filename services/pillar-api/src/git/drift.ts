@@ -26,7 +26,7 @@ import { iterateProposals, type Proposal } from '../estate/stored-proposals.ts';
 import { formatMinionKey } from '../minions/reach.ts';
 import { listSealedIds } from '../secrets/sealed-ids.ts';
 import { toPillarFileForm } from './file-form.ts';
-import { type OwnedEstate, toScopedPillarKey } from './owned-estate.ts';
+import { findPillarScope, type OwnedEstate, toScopedPillarKey } from './owned-estate.ts';
 import { wasCollectionOutsideRepository } from './past-secrets.ts';
 
 // A record has drifted if its file form differs from the one last pulled or applied.
@@ -119,6 +119,7 @@ export async function* findDrift<S extends DriftSubject>(
         ? findRecordDriftCauses(store, estate, baseline, subject)
         : findPillarDriftCauses(
             store,
+            estate,
             past,
             subject,
             findCurrentRecord(estate, subject) as PillarRecord | undefined,
@@ -190,6 +191,7 @@ async function readBaselinePillars(
 
 async function findPillarDriftCauses(
   store: Store,
+  estate: OwnedEstate,
   past: BaselinePillars,
   { pillar: address }: DriftSubject,
   current: PillarRecord | undefined,
@@ -215,7 +217,7 @@ async function findPillarDriftCauses(
         return UNKNOWN_CAUSE;
       const { updatedBy: by, updatedAtMs: atMs, tick } = version;
       const isSealed = previous?.purged && !version.purged && version.isSecret && version.op === 'update';
-      const move = differs ? await describeMove(store, pid, version, isHere(version)) : undefined;
+      const move = differs ? await describeMove(store, estate, pid, version, isHere(version)) : undefined;
       if (move !== undefined) causes.push({ verb: move, by, atMs, tick, isMove: true });
       else if (differs)
         causes.push({ verb: isSealed ? 'sealed' : getVersionVerb(version, previous), by, atMs, tick });
@@ -231,6 +233,7 @@ async function findPillarDriftCauses(
 /** Says where a pillar came from or went to. Returns undefined if the version left it in its place. */
 async function describeMove(
   store: Store,
+  estate: OwnedEstate,
   pid: string,
   version: PillarVersion,
   hasArrived: boolean,
@@ -242,7 +245,15 @@ async function describeMove(
   const other = hasArrived ? previous : version;
   const name = previous.name === version.name ? undefined : describeFieldPath([], other.name);
   if (previous.pillarenv === version.pillarenv) return name && `renamed ${direction} ${name}`;
+  if (estate.isForTeam && !(await isInRepository(store, estate, other)))
+    return `moved ${direction} a scope outside the repository`;
   return `moved ${direction} ${name === undefined ? '' : `${name} in `}${describePillarenv(other.pillarenv)}`;
+}
+
+async function isInRepository(store: Store, estate: OwnedEstate, version: PillarVersion): Promise<boolean> {
+  const scope = findPillarScope(version, estate);
+  if (scope === undefined || !estate.isOwned(scope)) return false;
+  return !(await wasCollectionOutsideRepository(store, estate, scope, version.tick));
 }
 
 async function* iterateVersionsAfter(store: Store, pid: string, tick: number): AsyncGenerator<PillarVersion> {
@@ -280,7 +291,9 @@ function findRecordDriftCauses(
       minion === undefined ? '' : getExplicitCollections(minion).join(),
     );
   return findCausesInStates(readOwnStates(store, estate, baseline, scope.id), baseline, (collection) =>
-    JSON.stringify(collection ? [collection.name, collection.parentId, collection.rule] : null),
+    JSON.stringify(
+      collection ? [collection.name, collection.parentId, !estate.isForTeam && collection.rule] : null,
+    ),
   );
 }
 

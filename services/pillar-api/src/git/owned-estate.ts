@@ -6,7 +6,6 @@ import {
   LIMITS,
   minionEnv,
   parseEnv,
-  type RepositoryScope,
   ROOT_TGT_ID,
   readOutline,
 } from '@colonnade/contracts';
@@ -25,12 +24,21 @@ import type {
 import { batchKeys } from '../effects/key-batches.ts';
 import { getSchemaScope } from '../effects/read-schemas.ts';
 import { formatMinionKey } from '../minions/reach.ts';
-import { createOwnershipCheck, listOwnedIds, ownsWholeEstate } from './ownership.ts';
+import {
+  createOwnershipCheck,
+  listOwnedIds,
+  listRepositoryScopes,
+  type OwnedScope,
+  ownsWholeEstate,
+} from './ownership.ts';
+import { readMatchingMinions } from './team-minions.ts';
 
 /** A snapshot of the part of the estate that a repository owns. */
 export type OwnedEstate = {
   clock: Clock;
-  owns: readonly RepositoryScope[];
+  owns: readonly OwnedScope[];
+  /** Whether this is a team's repository, which doesn't own its collections' rules. */
+  isForTeam: boolean;
   /** The tick at which the repository got its current scopes. */
   ownsSince: number;
   isOwned(scope: FileScope): boolean;
@@ -54,11 +62,13 @@ export function toScopedPillarKey(scope: FileScope, name: string): string {
 /** @throws ColonnadeError `too_large` | `unavailable` */
 export async function readOwnedEstate(
   store: Pick<EstateStore, 'openView'>,
-  { owns, ownsSince }: Pick<RepositoryRecord, 'owns' | 'ownsSince'> = {
+  repository: Pick<RepositoryRecord, 'owns' | 'ownsSince' | 'team'> = {
     owns: [{ kind: 'all' }],
     ownsSince: 0,
   },
 ): Promise<OwnedEstate> {
+  const { ownsSince, team } = repository;
+  const owns = listRepositoryScopes(repository);
   await using view = await store.openView();
   const indexById = <R extends { id: string }>(pages: (readonly R[])[]) =>
     new Map(pages.flat().map((record) => [record.id, record]));
@@ -70,11 +80,23 @@ export async function readOwnedEstate(
     for await (const page of view.pages('minions'))
       for (const minion of page)
         if (isOwned(toMinionScope(minion))) minions.set(formatMinionKey(minion), minion);
+  for await (const minion of readMatchingMinions(view, team?.minions ?? [], [...masters.keys()]))
+    minions.set(formatMinionKey(minion), minion);
   const schemaPages = await Array.fromAsync(view.pages('schemas'));
   const schemas = indexById(
     schemaPages.map((page) => page.filter((schema) => isOwned(getSchemaScope(schema)))),
   );
-  const estate = { clock: view.clock, owns, ownsSince, isOwned, collections, masters, minions, schemas };
+  const estate = {
+    clock: view.clock,
+    owns,
+    isForTeam: team !== undefined,
+    ownsSince,
+    isOwned,
+    collections,
+    masters,
+    minions,
+    schemas,
+  };
   return { ...estate, pillars: await readPillars(view, estate) };
 }
 
@@ -116,7 +138,7 @@ async function* readOwnedPillarPages(view: EstateView, { owns, isOwned, collecti
  */
 export function findPillarScope(
   { tgtType, tgtId, pillarenv }: PillarAddress,
-  fleet: Fleet,
+  fleet: Pick<Fleet, 'collections'>,
 ): FileScope | undefined {
   const env = parseEnv(pillarenv);
   if (env.kind === 'plain' && tgtType === 'root' && tgtId === ROOT_TGT_ID)

@@ -66,6 +66,8 @@ export function createPastSecretSearch(store: Store, estate: OwnedEstate): PastS
       const laterIds = new Set<string>();
       for (const [i, source] of versions.entries()) {
         if (source.name !== address.name || source.pillarenv !== address.pillarenv) return undefined;
+        if (estate.isForTeam && (await isBeforeTeam(store, estate, file.scope, source.tick)))
+          return undefined;
         if (source.purged) return 'purged';
         if (source.op === 'delete') continue;
         const marker = findSecretAtSamePath(source, file, fileMarker);
@@ -93,7 +95,23 @@ export function listSecretIds(pillar: PillarDraft): string[] {
   return listSecretMarkers(getSealedIdOutline(pillar)).map(({ marker }) => getSecretId(marker));
 }
 
-async function wasDeletedSince(store: Store, scope: FileScope, tick: number): Promise<boolean> {
+/** Whether a version is from an earlier collection or minion with this ID, of which a team must learn nothing. */
+async function isBeforeTeam(
+  store: Store,
+  estate: OwnedEstate,
+  scope: FileScope,
+  tick: number,
+): Promise<boolean> {
+  return scope.kind === 'minion'
+    ? await wasDeletedSince(store, scope, tick)
+    : await wasCollectionOutsideRepository(store, estate, scope, tick);
+}
+
+async function wasDeletedSince(
+  store: Pick<Store, 'readStates'>,
+  scope: FileScope,
+  tick: number,
+): Promise<boolean> {
   if (scope.kind !== 'minion') return false;
   const states = await store.readStates('minions', formatMinionKey(scope));
   return states.some(({ end }) => end?.isDeleted && end.tick > tick);
@@ -139,6 +157,7 @@ export async function wasPossiblyOutsideRepository(
   scope: FileScope,
   tick: number,
 ): Promise<boolean> {
+  if (estate.isForTeam && (await wasDeletedSince(store, scope, tick))) return true;
   if (await wasOwned(store, estate, scope, tick + 1)) return false;
   if (scope.kind !== 'collection') return true;
   const states = await store.readStates('collections', scope.id);

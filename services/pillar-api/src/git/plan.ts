@@ -1,12 +1,21 @@
 import {
   type CallContext,
   type FilesHeader,
+  findTeam,
   formatFileScope,
   type MergeWarning,
   type Plan,
+  type Teams,
 } from '@colonnade/contracts';
-import type { EstateStore, ImportChange, PillarRecord, RepositoryRecord } from '@colonnade/estate-store';
+import type {
+  CollectionRecord,
+  EstateStore,
+  ImportChange,
+  PillarRecord,
+  RepositoryRecord,
+} from '@colonnade/estate-store';
 import type { Principal } from '../auth/authenticate.ts';
+import { withNewCollections } from '../auth/new-collections.ts';
 import {
   createImportLookup,
   type PlannedRecordWithLine,
@@ -41,6 +50,7 @@ import { checkDeletionLimit, checkSecretLoss, checkUnpulledSecrets } from './dat
 import { findDrift, getDriftBaseline } from './drift.ts';
 import type { FileRecordByKind } from './file-form.ts';
 import { addMissedMinionNotes } from './missed-minions.ts';
+import { canMoveSecrets } from './move-rights.ts';
 import { describeCollectionRename, indexFiles, resolveMoves } from './moves.ts';
 import { type OwnedEstate, readOwnedEstate, toMinionScope, toScopedPillarKey } from './owned-estate.ts';
 import { assertNoOverlap } from './ownership.ts';
@@ -48,6 +58,7 @@ import { createPastSecretSearch } from './past-secrets.ts';
 import { type AuthorPermissionCheck, createProposedSecretLookup } from './proposed-secrets.ts';
 import type { RecordWithLine } from './read-files.ts';
 import { buildPlanReport } from './report.ts';
+import { hasRepositoryPermission } from './repository-permissions.ts';
 import { findRequiredPermissions, predictApprovals } from './required-permissions.ts';
 import { createMoveSuggester } from './suggest-move.ts';
 import { createSecretSupplierLookup } from './suppliers.ts';
@@ -59,6 +70,7 @@ export type FilesPlanDeps = Pick<PlanningContext, 'schemas' | 'subscriptions'> &
   references: ReferenceCache;
   newCall: () => CallContext;
   canStillWrite: AuthorPermissionCheck;
+  teams: Teams;
   /** The store's transaction size limit in MiB, or undefined if it has none. */
   maxMib: number | undefined;
 };
@@ -91,17 +103,26 @@ const MAX_WARNINGS = 100;
  * `problems`.
  * @throws ColonnadeError `conflict` (overlapping repositories) | `too_large` | `unavailable`
  */
-export async function planFiles(deps: FilesPlanDeps, options: FilesPlanOptions): Promise<FilesPlan> {
+export async function planFiles(deps: FilesPlanDeps, request: FilesPlanOptions): Promise<FilesPlan> {
   const { store } = deps.estate;
-  const { repository } = options;
+  const { repository } = request;
   const estate = await readOwnedEstate(store, repository);
+  const created = new Map<string, CollectionRecord>();
+  const withCreated = (caller: Principal) =>
+    estate.isForTeam ? withNewCollections(caller, created) : caller;
+  const options = { ...request, principal: withCreated(request.principal) };
   // Moving a collection can put one repository's tree under another's.
   if (repository)
-    assertNoOverlap(repository, await store.listRepositories(), [...estate.collections.values()]);
+    assertNoOverlap(
+      repository,
+      await store.listRepositories(),
+      [...estate.collections.values()],
+      options.principal.access.estateWide.has('estate:read'),
+    );
   const problems = [...checkStaleness(estate, options), ...findDuplicates(options.records)];
-  const applier = getApplier(options);
+  const applier = withCreated(getApplier(request));
   const warnings: MergeWarning[] = [];
-  const comparison = startComparison(deps, options, estate, { problems, warnings, applier });
+  const comparison = startComparison(deps, options, estate, { problems, warnings, applier, created });
   // A diff of stale files would be meaningless.
   if (problems.length > 0) return { report: buildPlanReport(comparison), estate, steps: [] };
 
@@ -122,6 +143,7 @@ export async function planFiles(deps: FilesPlanDeps, options: FilesPlanOptions):
     comparison.notes.push('To keep the manual changes, run "colonnade pull" and commit.');
   addUnlistedEnvNotes(comparison);
   addMissedMinionNotes(comparison);
+  addGrownTeamNote(comparison, repository, deps.teams);
 
   if (!isValid) return { report: buildPlanReport(comparison), estate, steps };
   const mutations = steps.map(({ planned }) => planned.change as ImportChange);
@@ -135,13 +157,17 @@ export async function planFiles(deps: FilesPlanDeps, options: FilesPlanOptions):
     showsEffects: true,
     signal,
   };
+  const problemCount = problems.length;
   const outcome = await deps.estate.preview(change);
+  await checkRuleMemberships(comparison, outcome);
+  if (problems.length > problemCount) return { report: buildPlanReport(comparison), estate, steps };
   problems.push(...outcome.faults.flatMap((problem) => toPlanProblems(problem, outcome)));
   const { effects } = outcome;
   const protections = predictApprovals(outcome.held, applier, repository, comparison);
   const needs = await findRequiredPermissions(
     { store, references: deps.references },
     applier,
+    repository,
     comparison.differences,
   );
   const outcomeView = viewPlanOutcome(effects, {
@@ -168,7 +194,12 @@ function startComparison(
   deps: FilesPlanDeps,
   { head, records, repository, principal, actor }: FilesPlanOptions,
   estate: OwnedEstate,
-  { problems, warnings, applier }: { problems: PlanProblem[]; warnings: MergeWarning[]; applier: Principal },
+  {
+    problems,
+    warnings,
+    applier,
+    created,
+  }: Pick<ComparisonContext, 'problems' | 'created'> & { warnings: MergeWarning[]; applier: Principal },
 ): ComparisonContext {
   const { store } = deps.estate;
   const fileIndex = indexFiles(records);
@@ -179,10 +210,19 @@ function startComparison(
     baseline: getDriftBaseline(repository, head.seen),
     moves,
     planning: createPlanningContext(deps, estate, { actor, principal }, warnings),
-    moveRights: {
-      canPlace: applier.access.estateWide.has('secret:reveal'),
+    created,
+    async canMove(change, sources) {
       // crypto-kms knows only the caller's own roles, and not what a repository allows its jobs.
-      canDecrypt: actor.request?.principal.access.estateWide.has('secret:reveal') === true,
+      const mover =
+        sources.length === 0
+          ? applier
+          : actor.request && withNewCollections(actor.request.principal, created);
+      if (mover === undefined) return false;
+      if (!estate.isForTeam) return mover.access.estateWide.has('secret:reveal');
+      return (
+        hasRepositoryPermission(mover, repository, 'secret:reveal') &&
+        (await canMoveSecrets({ store, references: deps.references }, mover, change, sources))
+      );
     },
     searchPastSecrets: createPastSecretSearch(store, estate),
     findSupplier: createSecretSupplierLookup(store),
@@ -193,13 +233,31 @@ function startComparison(
   };
 }
 
+/** A new minion joins the collections whose rules match it, and a team needs the right to each of them. */
+async function checkRuleMemberships(
+  comparison: ComparisonContext,
+  { ruled }: ChangeEvaluation,
+): Promise<void> {
+  if (!comparison.estate.isForTeam) return;
+  for (const record of ruled.records) {
+    const scope = toMinionScope({ master: record.master ?? '', id: record.id });
+    const { line } =
+      comparison.differences.find((other) => formatFileScope(other.scope) === formatFileScope(scope)) ?? {};
+    await tryCompareRecord(comparison, { line, scope }, () => comparison.planning.check(record));
+  }
+}
+
 /** A moved pillar may have drifted in the place that it leaves, too. */
 function withPreviousLocation(difference: FileDifference): FileDifference[] {
   const { movedFrom, stored } = difference;
   return movedFrom ? [{ ...difference, scope: movedFrom, pillar: stored }, difference] : [difference];
 }
 
-function toPlanProblems({ check, detail }: ChangeProblem, { effects }: ChangeEvaluation): PlanProblem[] {
+function toPlanProblems(
+  { check, detail, error }: ChangeProblem,
+  { effects }: ChangeEvaluation,
+): PlanProblem[] {
+  if (error.code === 'forbidden') return [{ code: 'forbidden', detail }];
   if (check === 'deletion') return [{ code: 'deletions', detail }];
   if (check !== 'schemas') return [{ code: check === 'references' ? 'broken' : 'invalid', detail }];
   // A team isn't shown the violations of minions that it may not read.
@@ -316,6 +374,24 @@ async function checkAuthorities(
       assertCertificateAuthoritiesExist(kms, [...authorities, ...shared], newCall()),
     );
   }
+}
+
+function addGrownTeamNote(
+  { notes }: ComparisonContext,
+  repository: RepositoryRecord | undefined,
+  teams: Teams,
+): void {
+  if (repository?.team === undefined) return;
+  const { name, collections, minions } = repository.team;
+  const team = findTeam(teams, name);
+  const gained = [
+    ...(team?.collections ?? []).filter((id) => !collections.includes(id)),
+    ...(team?.minions ?? []).filter((pattern) => !minions.includes(pattern)),
+  ];
+  if (gained.length > 0)
+    notes.push(
+      `The team ${name} also owns ${gained.join(', ')}, but the repository doesn't. An admin can add that with "colonnade repository set ${repository.id} --team ${name}".`,
+    );
 }
 
 function addUnlistedEnvNotes({ estate, differences, notes }: ComparisonContext): void {

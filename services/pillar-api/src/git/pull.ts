@@ -24,17 +24,33 @@ export async function pullFiles(
 ): Promise<string[]> {
   const estate = await readOwnedEstate(store, repository);
   const records = toFileRecords(estate);
-  if (records.length >= LIMITS.importRecords) throw createTooManyRecordsError();
   const drifted = seen === undefined || (await needsNewClock(store, estate, repository, seen));
-  const head = { kind: 'head', records: records.length, seen: estate.clock.tick, drifted } as const;
+  return encodeFileRecords(records, estate.clock.tick, drifted);
+}
+
+/** @throws ColonnadeError `too_large` */
+export function encodeFileRecords(
+  records: readonly EstateFileRecord[],
+  seen: number,
+  drifted?: boolean,
+): string[] {
+  if (records.length >= LIMITS.importRecords) throw createTooManyRecordsError();
+  const head = { kind: 'head', records: records.length, seen, drifted } as const;
   return [head, ...records].map((record) => `${encodeOrdered(zEstateFileRecord, record)}\n`);
 }
 
-function toFileRecords({ collections, minions, pillars, schemas, isOwned }: OwnedEstate): EstateFileRecord[] {
+function toFileRecords({
+  collections,
+  minions,
+  pillars,
+  schemas,
+  isOwned,
+  isForTeam,
+}: OwnedEstate): EstateFileRecord[] {
   return [
     ...[...collections.values()]
       .filter(({ id }) => isOwned({ kind: 'collection', id }))
-      .map(toCollectionFile),
+      .map((collection) => ({ ...toCollectionFile(collection), ...(isForTeam && { rule: undefined }) })),
     ...[...minions.values()]
       .map(
         (minion) =>

@@ -11,7 +11,7 @@ import {
 import type { ProtectionRecord } from '@colonnade/estate-store';
 import { stringifyOrdered, toOrderedObject, type Value } from '@colonnade/value';
 import { computeRecordFingerprint } from '../bulk/plan.ts';
-import { isBlockedByBrokenReference } from '../effects/tally.ts';
+import { getWithheldMinions, isBlockedByBrokenReference } from '../effects/tally.ts';
 import { buildChangeRows, buildMoveRow, getChangeOp, limitChangeRows, separateMoves } from './change-rows.ts';
 import type { ComparisonContext, FileDifference } from './comparison.ts';
 
@@ -42,6 +42,7 @@ export function buildPlanReport(
         ? undefined
         : protections.map(({ id, approvals, via }) => ({ id, approvals, via })),
     effects,
+    withheld: effects && getWithheldMinions(effects)?.count,
     outcome: buildPlanOutcome(comparison, outcome),
   };
 }

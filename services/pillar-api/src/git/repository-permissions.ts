@@ -1,8 +1,13 @@
 import {
   ColonnadeError,
+  findTeam,
   getRolePermissions,
+  listTeamGrantsWith,
   type Permission,
   type RepositoryTrust,
+  TEAM_ROLE_PERMISSIONS,
+  type Team,
+  type Teams,
 } from '@colonnade/contracts';
 import type { RepositoryRecord } from '@colonnade/estate-store';
 import { CI_USER_PREFIX } from '@colonnade/identity';
@@ -20,10 +25,62 @@ const JOB_PERMISSIONS: Readonly<Record<RepositoryTrust['allow'][number], Permiss
   'secret-refs': 'secret:reveal',
 };
 
+const TEAM_HINT =
+  'a team\'s role covers only the team\'s own repository, which "colonnade repository list" shows';
+
+type RepositoryTeam = NonNullable<RepositoryRecord['team']>;
+
+export function listTrusts(
+  repository: Pick<RepositoryRecord, 'trusts' | 'team'> | undefined,
+): readonly RepositoryTrust[] {
+  return (repository?.team ?? repository)?.trusts ?? [];
+}
+
+function listAppliers(repository: RepositoryRecord | undefined): RepositoryTrust[] {
+  return listTrusts(repository).filter(({ may }) => may === 'apply');
+}
+
 function findTrust({ sub, identity }: Principal, repository: RepositoryRecord | undefined) {
   return identity?.kind === 'ci'
-    ? repository?.trusts.find(({ ci }) => sub === CI_USER_PREFIX + ci)
+    ? listTrusts(repository).find(({ ci }) => sub === CI_USER_PREFIX + ci)
     : undefined;
+}
+
+/** Whether the caller's own roles have a permission in all of a repository's scopes. */
+export function hasRepositoryPermission(
+  { access }: Pick<Principal, 'access'>,
+  repository: RepositoryRecord | undefined,
+  permission: Permission,
+): boolean {
+  return (
+    access.estateWide.has(permission) ||
+    listTeamGrantsWith(access, permission).some(({ team }) => team === repository?.team?.name)
+  );
+}
+
+/**
+ * Returns the declaration of a repository's team.
+ * @throws ColonnadeError `conflict` if the repository has a scope that the team has lost
+ */
+export function requireCurrentTeam(
+  id: string,
+  { name, collections, minions }: RepositoryTeam,
+  teams: Teams,
+): Team {
+  const team = findTeam(teams, name);
+  if (team === undefined)
+    throw new ColonnadeError(
+      'conflict',
+      `the repository ${id} belongs to the team ${name}, which sign_in.teams no longer declares; an admin must declare it again, or change or delete the repository`,
+    );
+  const lost =
+    collections.find((collection) => !team.collections.includes(collection)) ??
+    minions.find((pattern) => !team.minions.includes(pattern));
+  if (lost === undefined) return team;
+  throw new ColonnadeError(
+    'conflict',
+    `the repository ${id} owns ${lost}, which the team ${name} no longer lists; an admin must run "colonnade repository set ${id} --team ${name}"`,
+  );
 }
 
 export function isTrustedToApply(principal: Principal, repository: RepositoryRecord): boolean {
@@ -35,41 +92,79 @@ export function isTrustedToApply(principal: Principal, repository: RepositoryRec
  * @throws ColonnadeError `forbidden`
  */
 export function requireRepositoryRead(principal: Principal, repository: RepositoryRecord | undefined): void {
-  if (findTrust(principal, repository) === undefined) requireOwnPermission(principal, 'estate:read', 'plan');
+  if (findTrust(principal, repository) === undefined)
+    requireOwnPermission(principal, repository, 'estate:read', 'plan');
 }
 
 /**
  * Returns the caller with the permissions to plan with. A CI job gets the permissions of the jobs that apply, so that a
  * forbidden write shows up in the plan. A person's plan never fails on permissions, since someone else may apply it.
- * @throws ColonnadeError `forbidden`
+ * A team's member gets only what anyone in the team could have, because a wider plan would show what they may not read.
+ * @throws ColonnadeError `forbidden` | `conflict`
  */
-export function authorizePlanner(principal: Principal, repository: RepositoryRecord | undefined): Principal {
+export function authorizePlanner(
+  principal: Principal,
+  repository: RepositoryRecord | undefined,
+  teams: Teams,
+): Principal {
   requireRepositoryRead(principal, repository);
-  const appliers = repository?.trusts.filter(({ may }) => may === 'apply') ?? [];
-  const isJob = findTrust(principal, repository) !== undefined && appliers.length > 0;
-  return withPermissions(principal, isJob ? listJobPermissions(appliers) : getRolePermissions(['admin']));
+  const appliers = listAppliers(repository);
+  if (findTrust(principal, repository) !== undefined && appliers.length > 0)
+    return borrowPermissions(principal, repository, teams, listJobPermissions(appliers));
+  const planner = borrowPermissions(principal, repository, teams, [...getRolePermissions(['admin'])]);
+  return principal.access.estateWide.has('estate:read')
+    ? withPermissions(planner, getRolePermissions(['admin']))
+    : planner;
 }
 
 /**
  * Returns the caller with its permissions in the repository's scopes.
- * @throws ColonnadeError `forbidden`
+ * @throws ColonnadeError `forbidden` | `conflict`
  */
-export function authorizeApplier(principal: Principal, repository: RepositoryRecord | undefined): Principal {
+export function authorizeApplier(
+  principal: Principal,
+  repository: RepositoryRecord | undefined,
+  teams: Teams,
+): Principal {
   const trust = findTrust(principal, repository);
-  if (trust?.may === 'apply') return withPermissions(principal, listJobPermissions([trust]));
+  if (trust?.may === 'apply')
+    return borrowPermissions(principal, repository, teams, listJobPermissions([trust]));
   // Don't suggest trusting this rule to apply, because pull requests probably sign in with it.
-  if (trust !== undefined && !principal.access.estateWide.has('pillar:write'))
+  if (trust !== undefined && !hasRepositoryPermission(principal, repository, 'pillar:write'))
     throw new ColonnadeError(
       'forbidden',
       `the repository "${repository?.id}" allows ${principal.sub} only to plan: sign in with the rule for the main branch`,
     );
-  requireOwnPermission(principal, 'pillar:write', 'apply');
-  return withPermissions(principal, []);
+  requireOwnPermission(principal, repository, 'pillar:write', 'apply');
+  if (repository?.team !== undefined) requireCurrentTeam(repository.id, repository.team, teams);
+  return principal.access.estateWide.has('pillar:write') ? withPermissions(principal, []) : principal;
+}
+
+/** Adds permissions to the caller. A team's repository lends the team's roles, and nothing for the whole estate. */
+function borrowPermissions(
+  principal: Principal,
+  repository: RepositoryRecord | undefined,
+  teams: Teams,
+  borrowed: readonly Permission[],
+): Principal {
+  if (repository?.team === undefined) return withPermissions(principal, borrowed);
+  const team = { ...requireCurrentTeam(repository.id, repository.team, teams), team: repository.team.name };
+  const roles = borrowed.includes('secret:reveal')
+    ? (['editor', 'secret-reader'] as const)
+    : (['editor'] as const);
+  const permissions = new Set([
+    ...principal.permissions,
+    ...roles.flatMap((role) => TEAM_ROLE_PERMISSIONS[role]),
+    // This has no scope of its own: it applies wherever the caller may write.
+    ...borrowed.filter((permission) => permission === 'pillar:salt-control'),
+  ]);
+  const grants = [...principal.access.teams, ...roles.map((role) => ({ ...team, role }))];
+  return { ...principal, permissions, access: { ...principal.access, teams: grants } };
 }
 
 /** Whether any of the repository's CI jobs may apply, and with this permission if one is given. */
 export function canCiJobsApply(repository: RepositoryRecord | undefined, permission?: Permission): boolean {
-  const appliers = repository?.trusts.filter(({ may }) => may === 'apply') ?? [];
+  const appliers = listAppliers(repository);
   return (
     appliers.length > 0 && (permission === undefined || listJobPermissions(appliers).includes(permission))
   );
@@ -77,18 +172,21 @@ export function canCiJobsApply(repository: RepositoryRecord | undefined, permiss
 
 /** Returns the caller with only an editor's permissions. */
 export function toEditorPrincipal(principal: Principal): Principal {
-  const access = { ...principal.access, estateWide: new Set<Permission>(), scoped: [] };
+  const teams = principal.access.teams.filter(({ role }) => role === 'editor');
+  const access = { ...principal.access, estateWide: new Set<Permission>(), scoped: [], teams };
   return withPermissions({ ...principal, access }, getRolePermissions(['editor']));
 }
 
 function requireOwnPermission(
   { access, identity, sub, permissions }: Principal,
+  repository: RepositoryRecord | undefined,
   permission: Permission,
   action: string,
 ): void {
-  const hint = permissions.has(permission) ? ONLY_SCOPED_HINT : undefined;
-  if (identity?.kind !== 'ci') requirePermission(access.estateWide, permission, hint);
-  if (access.estateWide.has(permission)) return;
+  if (hasRepositoryPermission({ access }, repository, permission)) return;
+  const hint = listTeamGrantsWith(access, permission).length > 0 ? TEAM_HINT : ONLY_SCOPED_HINT;
+  if (identity?.kind !== 'ci')
+    requirePermission(access.estateWide, permission, permissions.has(permission) ? hint : undefined);
   const command = `colonnade repository trust NAME --ci ${sub.slice(CI_USER_PREFIX.length)} --may ${action}`;
   throw new ColonnadeError(
     'forbidden',

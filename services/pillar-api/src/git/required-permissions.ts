@@ -9,7 +9,12 @@ import { toRecordChange } from '../bulk/planned-record.ts';
 import { authorizeRecordChange } from '../pipeline/checks/permissions.ts';
 import type { SecretPlacementDeps } from '../pipeline/checks/secret-placement.ts';
 import type { ComparisonContext, FileDifference } from './comparison.ts';
-import { canCiJobsApply, toEditorPrincipal, withPermissions } from './repository-permissions.ts';
+import {
+  canCiJobsApply,
+  hasRepositoryPermission,
+  toEditorPrincipal,
+  withPermissions,
+} from './repository-permissions.ts';
 import { describeSecretLocation } from './secret-origins.ts';
 
 type RequiredPermission = NonNullable<PlanOutcome['needs']>[number];
@@ -27,6 +32,7 @@ const ELEVATED_PERMISSIONS: readonly [Permission, (denial: Error) => string][] =
 export async function findRequiredPermissions(
   deps: SecretPlacementDeps,
   applier: Principal,
+  repository: RepositoryRecord | undefined,
   differences: readonly FileDifference[],
 ): Promise<RequiredPermission[]> {
   const needs: RequiredPermission[] = [];
@@ -34,10 +40,17 @@ export async function findRequiredPermissions(
     const advice = isMissing ? ' You do not have it, so someone else must apply these files.' : '';
     needs.push({ permission, missing: isMissing, detail: `${reason}.${advice}` });
   };
-  if (differences.length > 0 && !applier.access.estateWide.has('pillar:write'))
-    add('pillar:write', true, 'An apply needs the permission pillar:write for the whole estate');
+  const extent = repository?.team ? `in the team ${repository.team.name}` : 'for the whole estate';
+  if (differences.length > 0 && !hasRepositoryPermission(applier, repository, 'pillar:write'))
+    add('pillar:write', true, `An apply needs the permission pillar:write ${extent}`);
   const moves = differences.flatMap(({ assembly }) => assembly?.move ?? []);
-  if (moves.length > 0) needs.push(buildMoveRequirement(moves.some(({ waits }) => waits)));
+  if (moves.length > 0)
+    needs.push(
+      buildMoveRequirement(
+        moves.some(({ waits }) => waits),
+        extent,
+      ),
+    );
 
   const editor = toEditorPrincipal(applier);
   for (const { scope, pillar, planned, assembly } of differences) {
@@ -85,10 +98,10 @@ export function predictApprovals(
   });
 }
 
-function buildMoveRequirement(needsProposal: boolean): RequiredPermission {
+function buildMoveRequirement(needsProposal: boolean, extent: string): RequiredPermission {
   const advice = needsProposal
     ? ' Your apply will become a proposal (exit code 9), which a person with that permission must apply.'
     : '';
-  const detail = `Moving a secret needs the permission secret:reveal for the whole estate.${advice}`;
+  const detail = `Moving a secret needs the permission secret:reveal ${extent}.${advice}`;
   return { permission: 'secret:reveal', missing: needsProposal, detail };
 }

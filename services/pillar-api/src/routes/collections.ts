@@ -15,7 +15,7 @@ import type { Principal } from '../auth/authenticate.ts';
 import { createPermissionFilter, requirePermission, requirePermissionOn } from '../auth/rights.ts';
 import type { Estate } from '../estate/estate.ts';
 import { buildCollectionEvent } from '../estate/estate-events.ts';
-import { createOwnershipCheck } from '../git/ownership.ts';
+import { createOwnershipCheck, listRepositoryScopes } from '../git/ownership.ts';
 import { toCreatePreconditionError } from '../http/etag.ts';
 import { slicePage } from '../http/pagination.ts';
 import { prefersDetails } from '../http/prefer.ts';
@@ -237,8 +237,8 @@ async function readSafeguards({ store }: Estate, id: string, branch: readonly Co
   const protections = (await store.listProtections()).filter(
     ({ collection }) => collection === undefined || branch.some((ancestor) => ancestor.id === collection),
   );
-  const repository = (await store.listRepositories()).find(({ owns }) =>
-    createOwnershipCheck(owns, branch)({ kind: 'collection', id }),
+  const repository = (await store.listRepositories()).find((candidate) =>
+    createOwnershipCheck(listRepositoryScopes(candidate), branch)({ kind: 'collection', id }),
   );
   return { protections: protections.map((protection) => protection.id), repository: repository?.id ?? null };
 }

@@ -12,13 +12,20 @@ import { closeReplacedProposals } from '../approvals/cleanup.ts';
 import { canAuthorStillWrite } from '../approvals/current-rights.ts';
 import type { Principal } from '../auth/authenticate.ts';
 import { annotateAudit, recordAuditSummary } from '../estate/audit-annotations.ts';
+import { createFieldError } from '../estate/field-error.ts';
 import type { Actor } from '../estate/pipeline-types.ts';
 import { applyFiles } from '../git/apply.ts';
 import { addExistingSchemaViolationNotes } from '../git/existing-violations.ts';
+import { pullInheritedFiles } from '../git/inherited.ts';
 import { type FilesPlanDeps, planFiles } from '../git/plan.ts';
 import { pullFiles } from '../git/pull.ts';
 import { openUploadedFiles } from '../git/read-files.ts';
-import { authorizeApplier, authorizePlanner, requireRepositoryRead } from '../git/repository-permissions.ts';
+import {
+  authorizeApplier,
+  authorizePlanner,
+  requireCurrentTeam,
+  requireRepositoryRead,
+} from '../git/repository-permissions.ts';
 import { createRequestQueue } from '../git/request-queue.ts';
 import type { Route } from '../http/route.ts';
 import { implementStreamed } from '../http/streamed-route.ts';
@@ -29,6 +36,7 @@ type Body = { stream: Readable; disconnectSignal: AbortSignal } | undefined;
 /** Routes for keeping the estate as files in git: pull, plan and apply. */
 export function estateFileRoutes(deps: RouteDeps): readonly Route[] {
   const { estate } = deps;
+  const teams = deps.signInSettings?.teams ?? {};
   const enqueue = createRequestQueue();
 
   /** Checks permissions first, so that only an authorized caller learns that a repository does not exist. */
@@ -54,7 +62,7 @@ export function estateFileRoutes(deps: RouteDeps): readonly Route[] {
     // Do not destroy the stream if reading stops early, because the response uses the same connection.
     const { head, readRest } = await openUploadedFiles(body.stream.iterator({ destroyOnReturn: false }));
     const { repository, checked: principal } = await authorizeRepository(head.repository, (record) =>
-      authorize(caller, record),
+      authorize(caller, record, teams),
     );
     if (head.commit !== undefined) annotateAudit({ [COMMIT_ANNOTATION]: head.commit });
     return { readRest, request: { head, repository, principal, actor, signal: body.disconnectSignal } };
@@ -66,7 +74,13 @@ export function estateFileRoutes(deps: RouteDeps): readonly Route[] {
         requireRepositoryRead(principal, record),
       );
       const seenTick = query.seen === undefined ? undefined : Number(query.seen);
-      const lines = await enqueue(principal.rateKey, () => pullFiles(estate.store, repository, seenTick));
+      const team = repository?.team && requireCurrentTeam(repository.id, repository.team, teams);
+      const lines = await enqueue(principal.rateKey, () => {
+        if (query.inherited !== 'true') return pullFiles(estate.store, repository, seenTick);
+        if (repository !== undefined && team !== undefined)
+          return pullInheritedFiles(estate.store, repository, team);
+        throw createFieldError('inherited', "needs a team's repository");
+      });
       return {
         mediaType: `${BULK_MEDIA_TYPES.json}; charset=utf-8`,
         stream: Readable.from(lines, { objectMode: false }),
@@ -77,7 +91,7 @@ export function estateFileRoutes(deps: RouteDeps): readonly Route[] {
       const report = await enqueue(principal.rateKey, async () => {
         const plan = await planFiles(buildPlanDeps(deps, call), { ...request, records: await readRest() });
         return query.check === 'true'
-          ? await addExistingSchemaViolationNotes(buildPlanDeps(deps, call), plan, request.signal)
+          ? await addExistingSchemaViolationNotes(buildPlanDeps(deps, call), plan, request)
           : plan.report;
       });
       annotateAudit({ [PLAN_DIGEST_ANNOTATION]: report.digest });
@@ -116,6 +130,7 @@ export function estateFileRoutes(deps: RouteDeps): readonly Route[] {
 function buildPlanDeps(deps: RouteDeps, call: CallContext): FilesPlanDeps {
   return {
     ...buildBulkDeps(deps, call),
+    teams: deps.signInSettings?.teams ?? {},
     canStillWrite: (proposal, location) => canAuthorStillWrite(deps.estate.store, proposal, location),
   };
 }

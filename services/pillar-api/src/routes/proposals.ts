@@ -54,6 +54,7 @@ import { findDriftWarnings } from '../git/drift-warnings.ts';
 import { createRequestQueue } from '../git/request-queue.ts';
 import { encodeCursor, fillPage, parsePageOptions } from '../http/pagination.ts';
 import { implement, markIfFiltered, type OperationInput, type Route } from '../http/route.ts';
+import { isTeamViewer } from '../minions/merge-access.ts';
 import type { RouteDeps } from './deps.ts';
 
 type Input = Pick<OperationInput<'GET /proposals/:id'>, 'principal' | 'params'>;
@@ -67,7 +68,11 @@ export function proposalRoutes(deps: RouteDeps): readonly Route[] {
   const { estate, config, signInSettings } = deps;
   const enqueue = createRequestQueue();
   const readEmergencies = createUnacknowledgedEmergencyReader(estate);
-  const getPermissionDeps = () => ({ store: estate.store, references: deps.references });
+  const getPermissionDeps = () => ({
+    store: estate.store,
+    references: deps.references,
+    teams: deps.signInSettings?.teams,
+  });
   const plan = (proposal: Proposal) =>
     enqueue(proposal.id, () =>
       planWithCurrentRights(getPermissionDeps(), proposal, async (candidate) =>
@@ -183,7 +188,7 @@ export function proposalRoutes(deps: RouteDeps): readonly Route[] {
       const { fileSecrets } = proposal;
       const drift =
         outcomeView && proposal.repository === undefined
-          ? await findDriftWarnings(estate.store, pillars)
+          ? await findDriftWarnings(estate.store, pillars, !isTeamViewer(input.principal.access))
           : [];
       const outcome = outcomeView && {
         ...outcomeView,

@@ -4,7 +4,12 @@ import type { z } from 'zod';
 import { recordAuditSummary } from '../estate/audit-annotations.ts';
 import { requireServicesUpgraded } from '../estate/upgrade-checks.ts';
 import { assertNoOverlap } from '../git/ownership.ts';
-import { requireRepositoryRead } from '../git/repository-permissions.ts';
+import { hasRepositoryPermission, listTrusts, requireRepositoryRead } from '../git/repository-permissions.ts';
+import {
+  listVisibleScopes,
+  type RepositoryUpdate,
+  resolveRepositoryUpdate,
+} from '../git/repository-update.ts';
 import { buildEtag } from '../http/etag.ts';
 import { slicePage } from '../http/pagination.ts';
 import { createRecordHandlers } from '../http/record-handlers.ts';
@@ -18,18 +23,21 @@ export function repositoryRoutes({ estate, bus, signInSettings }: RouteDeps): re
     find: ({ id }: { id: string }) => estate.store.getRepository(id),
     view: toRepositoryView,
   });
-  const check = async (record: RepositoryDraft) => {
-    if (new Set(record.trusts.map(({ ci }) => ci)).size < record.trusts.length)
-      throw new ColonnadeError('unprocessable', 'trusts: a CI rule is named twice', { field: 'trusts' });
+  const buildDraft = async (
+    { id, owner }: Pick<RepositoryDraft, 'id' | 'owner'>,
+    update: RepositoryUpdate,
+    before?: RepositoryRecord,
+  ): Promise<RepositoryDraft> => {
+    const record = { id, owner, ...resolveRepositoryUpdate(update, before, signInSettings?.teams ?? {}) };
     assertNoOverlap(record, await estate.store.listRepositories(), await estate.store.listCollections());
+    if (update.team) await requireServicesUpgraded(bus, 'teams', "would not know a team's repository");
+    return record;
   };
   /** An unknown rule is only a warning, because it may be added to the settings later. */
-  const withWarnings = <V extends Pick<RepositoryDraft, 'trusts'>>(view: V): V & { warnings?: string[] } => {
-    const warnings = view.trusts
+  const listUnknownRules = (trusts: RepositoryDraft['trusts']): string[] =>
+    trusts
       .filter(({ ci }) => !signInSettings?.ci.some(({ name }) => name === ci))
       .map(({ ci }) => `sign_in has no CI rule "${ci}", so no job can sign in with it`);
-    return warnings.length === 0 ? view : { ...view, warnings };
-  };
   return [
     implement('GET /review', async () => ({ body: { enabled: await estate.store.hasReviews() } })),
     implement('PUT /review', async ({ principal, body: { enabled } }) => {
@@ -42,9 +50,8 @@ export function repositoryRoutes({ estate, bus, signInSettings }: RouteDeps): re
       });
       return { body: { enabled } };
     }),
-    implement('POST /repositories', async ({ principal, actor, body: { id, owns, trusts = [] } }) => {
-      const record = { id, owner: principal.sub, owns, trusts };
-      await check(record);
+    implement('POST /repositories', async ({ principal, actor, body: { id, ...update } }) => {
+      const record = await buildDraft({ id, owner: principal.sub }, update);
       const mutations = [{ kind: 'repository.put', expect: 'absent', record }] as const;
       const { clock } = await estate.submit({ door: 'settings', actor, mutations });
       return {
@@ -52,11 +59,13 @@ export function repositoryRoutes({ estate, bus, signInSettings }: RouteDeps): re
         location: `/repositories/${id}`,
       };
     }),
-    implement(
-      'GET /repositories',
-      repositories.list(async (page) =>
-        slicePage(await estate.store.listRepositories(), page, ({ id }) => id),
-      ),
+    implement('GET /repositories', ({ principal, permission, query }) =>
+      repositories.page({ principal, permission }, query, async (page) => {
+        principal.access.checks.count += 1;
+        const records = await estate.store.listRepositories();
+        const visible = records.filter((record) => hasRepositoryPermission(principal, record, permission));
+        return slicePage(visible, page, ({ id }) => id);
+      }),
     ),
     implement('GET /repositories/:id', async ({ principal, params: { id } }) => {
       const record = await estate.store.getRepository(id);
@@ -70,22 +79,22 @@ export function repositoryRoutes({ estate, bus, signInSettings }: RouteDeps): re
       return { body: toRepositoryView(record, await estate.incarnation()) };
     }),
     implement('PUT /repositories/:id', async (input) => {
-      const { body } = input;
-      const result = await repositories.change(async ({ tick: expect, ...before }) => {
-        const record = {
-          id: before.id,
-          owner: before.owner,
-          owns: body.owns,
-          trusts: body.trusts ?? before.trusts,
-        };
-        await check(record);
+      const warnings: string[] = [];
+      const result = await repositories.change(async (before) => {
+        const record = await buildDraft(before, input.body, before);
+        warnings.push(...listUnknownRules(listTrusts(record)));
+        if (before.team !== undefined && record.trusts.length > 0)
+          warnings.push(
+            `the trusted CI jobs are no longer limited to the team ${before.team.name}, so they can read every plain value`,
+          );
+        const { team: _, ...kept } = before;
         return {
-          record: { ...before, ...record },
+          record: { ...kept, ...record },
           door: 'settings',
-          mutations: [{ kind: 'repository.put', expect, record }],
+          mutations: [{ kind: 'repository.put', expect: before.tick, record }],
         };
       })(input);
-      return { ...result, body: result.body && withWarnings(result.body) };
+      return { ...result, body: result.body && { ...result.body, ...(warnings.length > 0 && { warnings }) } };
     }),
     implement(
       'DELETE /repositories/:id',
@@ -103,6 +112,7 @@ function toRepositoryView(
     owner,
     owns,
     trusts,
+    team,
     appliedCommit: commit,
     appliedTick: clock = 0,
     tick,
@@ -112,8 +122,9 @@ function toRepositoryView(
   return {
     id,
     owner,
-    owns: [...owns],
-    trusts: [...trusts],
+    owns: listVisibleScopes({ owns, team }),
+    ...(team && { team: team.name, minions: [...team.minions] }),
+    trusts: [...listTrusts({ trusts, team })],
     applied: commit === undefined ? null : { commit, clock },
     clock: tick,
     etag: buildEtag(id, incarnation, tick),

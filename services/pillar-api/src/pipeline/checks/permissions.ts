@@ -10,6 +10,7 @@ import {
 } from '@colonnade/contracts';
 import { getExplicitCollections, isEndState, type MinionRecord } from '@colonnade/estate-store';
 import type { Principal } from '../../auth/authenticate.ts';
+import { withNewCollections } from '../../auth/new-collections.ts';
 import {
   authorizeScopesOrTeams,
   createPermissionFilter,
@@ -207,8 +208,15 @@ export async function authorizeProposal(
   entryPoint: ChangeEntryPoint,
   { records, pillars, faults }: ChangeEvaluation,
 ): Promise<void> {
-  const caller = includeNewTasks(principal, records);
-  for (const record of records) await authorizeRecordChange(deps, caller, entryPoint, record);
+  // A team's files can create a collection together with what goes in it.
+  const created = records.flatMap(
+    (record) => (record.kind === 'collection' && !record.before && record.after) || [],
+  );
+  const author = withNewCollections(
+    includeNewTasks(principal, records),
+    new Map(created.map((collection) => [collection.id, collection])),
+  );
+  for (const record of records) await authorizeRecordChange(deps, author, entryPoint, record);
   const forcedProblem = isCheckEnforced(entryPoint, 'references') ? faults.find(isForcible) : undefined;
   if (forcedProblem !== undefined && !(await canForceBreakingChange(principal, pillars)))
     throw toForceDenial(forcedProblem).error;

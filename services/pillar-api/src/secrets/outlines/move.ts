@@ -41,14 +41,16 @@ export async function combineSecretFields(
 /**
  * Reads the pillars that a move takes its secrets from. The caller needs `secret:reveal` for the whole estate, because
  * the move also stands for every secret reference in the pillar that it writes.
+ * @param isAuthorized whether the move has passed the checks of a direct write instead
  * @throws ColonnadeError `forbidden` | `precondition_failed`
  */
 export async function readMoveSources(
   store: Pick<EstateStore, 'getPillar'>,
   principal: Principal,
   { sources }: DeferredSecretMove,
+  isAuthorized = false,
 ): Promise<(PillarRecord & SecretFieldSource)[]> {
-  requirePermission(principal.access.estateWide, 'secret:reveal');
+  if (!isAuthorized) requirePermission(principal.access.estateWide, 'secret:reveal');
   const sourcePillars: (PillarRecord & SecretFieldSource)[] = [];
   for (const { pid, tick, ids } of sources) {
     const pillar = await store.getPillar(pid);
@@ -68,12 +70,12 @@ export async function readMoveSources(
  */
 export async function moveSecrets(
   { store, kms }: { store: Pick<EstateStore, 'getPillar'>; kms: Pick<KmsClient, 'changeFields' | 'reseal'> },
-  { principal, call }: { principal: Principal; call: CallContext },
+  { principal, call, isAuthorized }: { principal: Principal; call: CallContext; isAuthorized?: boolean },
   move: DeferredSecretMove,
   draft: Value,
 ): Promise<Value> {
   const movedFields: SecretFieldSource[] = [];
-  for (const source of await readMoveSources(store, principal, move))
+  for (const source of await readMoveSources(store, principal, move, isAuthorized))
     movedFields.push({ value: await resealPillar(kms, principal, source, move.to, call), ids: source.ids });
   const outline = readOutline(draft);
   if (outline === undefined || movedFields.length === 0) return movedFields[0]?.value ?? draft;
