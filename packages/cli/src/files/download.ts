@@ -9,13 +9,17 @@ import {
 } from '@colonnade/contracts';
 import type { Session } from '../session.ts';
 
-/** Reads the stored records of a repository, or of the whole estate. */
+/**
+ * Reads the stored records of a repository, or of the whole estate.
+ * @param inherited asks for what a team's repository inherits instead
+ */
 export async function downloadEstateRecords(
   session: Session,
   repository: string | undefined,
   seenClock?: number,
+  inherited?: 'true',
 ) {
-  const query = { repository, seen: seenClock === undefined ? undefined : String(seenClock) };
+  const query = { repository, seen: seenClock === undefined ? undefined : String(seenClock), inherited };
   const truncatedError = (cause?: unknown) =>
     new ColonnadeError('unavailable', 'the response was cut off; nothing was written', { cause });
   const response = await session.api().stream('GET /estate-files', { query });

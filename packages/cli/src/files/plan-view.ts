@@ -147,13 +147,13 @@ function formatEffectRow(
 }
 
 function summarizePlan(
-  { problems, problems_more: omittedCount = 0, counts, effects }: PlanWithFileLocations,
+  { problems, problems_more: omittedCount = 0, counts, effects, withheld }: PlanWithFileLocations,
   total: number,
 ): string {
   if (problems.length > 0)
     return `The files cannot be applied: ${formatQuantity(problems.length + omittedCount, 'problem')}.`;
   if (counts === undefined || total === 0) return 'No changes. The files match the estate.';
-  const impactNote = effects?.affected === 0 ? ' The changes affect no existing minion.' : '';
+  const impactNote = effects?.affected === 0 && !withheld ? ' The changes affect no existing minion.' : '';
   return `${counts.created} to create, ${counts.updated} to change, ${counts.deleted} to delete.${impactNote}`;
 }
 

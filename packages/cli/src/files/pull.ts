@@ -18,6 +18,7 @@ import { canAsk, confirm, YES_OPTION } from '../terminal/prompt.ts';
 import { downloadEstateRecords } from './download.ts';
 import { readFolderAtCommit, readWorkingTree, writeFolderTexts } from './folder.ts';
 import { findChangedFiles } from './git.ts';
+import { computeInheritedChanges, readInheritedFolder } from './inherited.ts';
 import {
   createSuspectInRecordsPredicate,
   describeStoredSuspect,
@@ -34,7 +35,7 @@ export const pullCommand = defineCommand({
   path: 'pull',
   summary: 'write pillars and collections as YAML files for git, or update the files',
   details:
-    'Changes only what differs, and preserves comments. The files never contain secrets, only the !secret marker. Without a repository, it writes all scopes; you can then run "plan" on the files, but not "apply".',
+    'Changes only what differs, and preserves comments. The files never contain secrets, only the !secret marker. Without a repository, it writes all scopes; you can then run "plan" on the files, but not "apply". For a team’s repository, it also writes inherited/, which only "render" reads.',
   args: { folder: { help: 'the folder to write to; created if it does not exist' } },
   options: {
     repository: {
@@ -60,7 +61,17 @@ export const pullCommand = defineCommand({
       );
 
     const { head, records } = await downloadEstateRecords(session, repository, settings?.seen);
-    if (await reportSuspectedSecrets(session, folder, records, files)) return EXIT.refused;
+    const stored =
+      repository === undefined
+        ? undefined
+        : await session.api().call('GET /repositories/:id', { params: { id: repository } });
+    const inherited =
+      stored?.team === undefined
+        ? undefined
+        : (await downloadEstateRecords(session, repository, undefined, 'true')).records;
+    const allFiles = { ...files, records: [...files.records, ...readInheritedFolder(folder).records] };
+    if (await reportSuspectedSecrets(session, folder, [...records, ...(inherited ?? [])], allFiles))
+      return EXIT.refused;
     const pulled = computePullFileChanges(texts, files, records, {
       repository,
       seen: head.seen,
@@ -69,13 +80,13 @@ export const pullCommand = defineCommand({
     if (pulled.problems.length > 0) return await refuse(pulled.problems);
     if (files.scopes.size > 0)
       await protectUnappliedEdits(
-        session,
         folder,
-        repository,
+        stored?.applied ?? null,
         { texts, pulled: pulled.texts, hasDrifted: head.drifted === true },
         options.yes,
       );
-    const isPartial = await ownsPartialEstate(session, repository);
+    for (const [file, text] of computeInheritedChanges(folder, inherited)) pulled.texts.set(file, text);
+    const isPartial = inherited === undefined && stored?.owns.every(({ kind }) => kind !== 'all') === true;
     if (isPartial !== existsSync(path.join(folder, PARTIAL_ESTATE_MARKER_FILE)))
       pulled.texts.set(PARTIAL_ESTATE_MARKER_FILE, isPartial ? PARTIAL_TEXT : undefined);
     writeFolderTexts(folder, pulled.texts);
@@ -83,12 +94,6 @@ export const pullCommand = defineCommand({
     return EXIT.ok;
   },
 });
-
-async function ownsPartialEstate({ api }: Session, repository: string | undefined): Promise<boolean> {
-  if (repository === undefined) return false;
-  const { owns } = await api().call('GET /repositories/:id', { params: { id: repository } });
-  return !owns.some(({ kind }) => kind === 'all');
-}
 
 async function refusePull(
   { out, json }: Session,
@@ -150,18 +155,13 @@ type PullState = {
  * @throws ColonnadeError `conflict` | `misconfigured`
  */
 async function protectUnappliedEdits(
-  session: Session,
   folder: string,
-  repository: string | undefined,
+  applied: { commit: string } | null,
   { texts, pulled, hasDrifted }: PullState,
   yes: boolean,
 ) {
   const changed = [...pulled.keys()].filter((file) => file !== SETTINGS_FILE);
   if (changed.length === 0) return;
-  const { applied } =
-    repository === undefined
-      ? { applied: null }
-      : await session.api().call('GET /repositories/:id', { params: { id: repository } });
   const edited = await findChangedFiles(folder, applied?.commit ?? 'HEAD');
   if (applied === null) {
     const replaced = changed.filter((file) => texts.has(file));

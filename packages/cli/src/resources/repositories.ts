@@ -15,6 +15,10 @@ const SCOPE_OPTIONS = {
   env: { value: 'NAME', repeat: true, help: 'an environment; repeatable' },
   collection: { value: 'ID', repeat: true, help: 'a collection and its descendants; repeatable' },
   master: { value: 'ID', repeat: true, help: 'the minions of a master; repeatable' },
+  team: {
+    value: 'NAME',
+    help: 'the collections and minions of a team, whose members can then use the repository',
+  },
 } as const;
 const CI_OPTION = {
   ci: { value: 'RULE', required: true, help: 'the name of a CI rule under sign_in' },
@@ -58,10 +62,10 @@ export const REPOSITORY_COMMANDS = [
     options: SCOPE_OPTIONS,
     examples: [
       ['repository create main --all', 'for the whole estate'],
-      ['repository create shop --collection shop', "for one team's collections"],
+      ['repository create shop --collection shop', 'for one tree of collections'],
     ],
     calls: 'POST /repositories',
-    body: ({ args: { name }, options }) => ({ id: name, owns: parseScopeOptions(options) }),
+    body: ({ args: { name }, options }) => ({ id: name, ...parseScopeOptions(options) }),
     fields: getRepositoryFields,
   }),
   defineApiCommand('repository delete', {
@@ -87,21 +91,27 @@ export const REPOSITORY_COMMANDS = [
   defineCommand({
     path: 'repository set',
     summary: 'change the scopes that a repository owns',
-    details: 'List every scope that the repository should own. Pull its files again before the next plan.',
+    details:
+      'List every scope that the repository should own. Use --team again after the team’s collections or minions have changed. Pull the files again before the next plan.',
     args,
     options: SCOPE_OPTIONS,
     examples: [['repository set main --base --collection shop', 'only these two']],
     calls: ['PUT /repositories/:id'],
     run(session, { args: { name }, options }) {
-      const owns = parseScopeOptions(options);
-      return updateRepository(session, name, () => ({ owns }));
+      const scopes = parseScopeOptions(options);
+      // An earlier server refuses the field, so send it only if a team is involved.
+      return updateRepository(session, name, ({ team }) => ({
+        owns: undefined,
+        team: team === undefined ? undefined : null,
+        ...scopes,
+      }));
     },
   }),
   defineCommand({
     path: 'repository trust',
     summary: 'let jobs that match a CI rule plan or apply a repository’s files',
     details:
-      'A job that may plan can read all plain values, like a viewer. A job that may apply is an editor of the repository’s scopes. Neither can decrypt secrets.',
+      'A job that may plan can read all plain values, like a viewer. A job that may apply is an editor of the repository’s scopes. In a team’s repository, both are limited to what the team may read and write. Neither can decrypt secrets.',
     args,
     options: {
       ...CI_OPTION,
@@ -150,7 +160,11 @@ export const REPOSITORY_COMMANDS = [
 async function updateRepository(
   session: Session,
   id: string,
-  getChanges: (before: Repository) => Partial<Pick<Repository, 'owns' | 'trusts'>>,
+  getChanges: (before: Repository) => {
+    owns?: RepositoryScope[] | undefined;
+    team?: string | null | undefined;
+    trusts?: Repository['trusts'];
+  },
 ) {
   const api = session.api();
   const before = await api.call('GET /repositories/:id', { params: { id } });
@@ -170,19 +184,21 @@ function parseScopeOptions({
   env,
   collection,
   master,
-}: ParsedOptions<typeof SCOPE_OPTIONS>): RepositoryScope[] {
+  team,
+}: ParsedOptions<typeof SCOPE_OPTIONS>): { owns: RepositoryScope[] } | { team: string } {
   const scopes: RepositoryScope[] = [
     ...(base || env.includes('base') ? [{ kind: 'root' } as const] : []),
     ...env.filter((id) => id !== 'base').map((id) => ({ kind: 'env', id }) as const),
     ...collection.map((id) => ({ kind: 'collection', id }) as const),
     ...master.map((id) => ({ kind: 'master', id }) as const),
   ];
-  if (all === scopes.length > 0)
-    throw usageError('specify either --all, or any of --base, --env, --collection and --master');
-  return all ? [{ kind: 'all' }] : scopes;
+  if ([all, team !== undefined, scopes.length > 0].filter(Boolean).length !== 1)
+    throw usageError('specify either --all, or --team, or any of --base, --env, --collection and --master');
+  return team === undefined ? { owns: all ? [{ kind: 'all' }] : scopes } : { team };
 }
 
-function formatScopes({ owns }: Repository): string {
+function formatScopes({ owns, team }: Repository): string {
+  if (team !== undefined) return `team ${team}`;
   return owns
     .map((scope) => {
       if ('id' in scope) return `${scope.kind} ${scope.id}`;

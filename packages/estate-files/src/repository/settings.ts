@@ -7,6 +7,8 @@ export const SETTINGS_FILE = 'estate.yaml';
  * refuse an unknown setting but ignore a Markdown file.
  */
 export const PARTIAL_ESTATE_MARKER_FILE = 'PARTIAL.md';
+/** Holds what a team's repository inherits, in the same layout. Only `pull` writes it, and only `render` reads it. */
+export const INHERITED_FOLDER = 'inherited';
 export const FOLDER_FORMAT_VERSION = 1;
 
 const zPaths = z.array(z.string()).nullish();

@@ -11,7 +11,7 @@ import {
   MERGE_OPTIONS_PILLAR,
   minionEnv,
 } from '@colonnade/contracts';
-import { type FileProblem, PARTIAL_ESTATE_MARKER_FILE } from '@colonnade/estate-files';
+import { type FileProblem, type LocatedRecord, PARTIAL_ESTATE_MARKER_FILE } from '@colonnade/estate-files';
 import {
   assertOutlineAllowed,
   assertValidOutline,
@@ -30,6 +30,7 @@ import {
 } from '@colonnade/value/outline';
 import { usageErrorWithoutHelp } from '../../errors.ts';
 import { readWorkingTree } from '../../files/folder.ts';
+import { readInheritedFolder } from '../../files/inherited.ts';
 import { checkEstateFolder } from '../../files/send-files.ts';
 
 type FileRecordOfKind<K extends EstateFileRecord['kind']> = Extract<EstateFileRecord, { kind: K }>;
@@ -44,6 +45,8 @@ export type FileEstate = {
   /** Sorted by ID, which is the order in which a minion joins them. */
   rules: { id: string; rule: CollectionRule }[];
   minions: FileRecordOfKind<'minion'>[];
+  /** For a team's minions, by `master/id`: the collections that the team may not read, and that the files therefore lack. */
+  unreadable: ReadonlyMap<string, readonly string[]>;
   pillars: FilePillar[];
   byScope: ReadonlyMap<string, readonly FilePillar[]>;
 };
@@ -51,27 +54,35 @@ export type FileEstate = {
 /** The files don't say who owns a collection, and the merge only needs them all to agree. */
 const OWNER = 'files';
 
-/** @throws ColonnadeError `misconfigured` unless the folder holds a whole estate */
+/** @throws ColonnadeError `misconfigured` unless the folder holds a whole estate, or a team's part with what it inherits */
 export function readFileEstate(folder: string): FileEstate {
   if (existsSync(path.join(folder, PARTIAL_ESTATE_MARKER_FILE)))
     throw usageErrorWithoutHelp(
       `${folder} belongs to a repository that owns only part of the estate, so its pillars would be incomplete. To get the whole estate, run "colonnade pull" with a new folder and no --repository.`,
     );
   const files = checkEstateFolder(folder, readWorkingTree(folder));
-  const records = files.records.map(({ record }) => record);
+  const inherited = readInheritedFolder(folder);
+  const located = combineWithInherited(files.records, inherited.records);
+  const records = located.map(({ record }) => record);
+  const unreadable = new Map(
+    inherited.records.flatMap(({ record }) =>
+      record.kind === 'minion' ? [[`${record.master}/${record.id}`, record.collections]] : [],
+    ),
+  );
+  const readProblems = [...files.problems, ...inherited.problems];
   const collections = records
     .filter((record) => record.kind === 'collection')
     .sort((a, b) => compareCodePoints(a.id, b.id));
   const parents = new Map(collections.map(({ id, parent }) => [id, parent]));
   const pillars = records.filter((record) => record.kind === 'pillar');
   const findProblems = () =>
-    files.records.flatMap(({ record, file, findLine }) => {
-      const reason = findRecordProblem(record, parents);
+    located.flatMap(({ record, file, findLine }) => {
+      const reason = findRecordProblem(record, parents, unreadable);
       return reason === undefined ? [] : { file, line: findLine(), reason };
     });
   return {
     // A file that can't be read would also make every file that depends on it look wrong.
-    problems: files.problems.length > 0 ? files.problems : findProblems(),
+    problems: readProblems.length > 0 ? readProblems : findProblems(),
     notes: files.notes,
     collections: [...parents.keys()],
     tree: createCollectionTree(
@@ -79,9 +90,33 @@ export function readFileEstate(folder: string): FileEstate {
     ),
     rules: collections.flatMap(({ id, rule }) => (rule === undefined ? [] : { id, rule })),
     minions: records.filter((record) => record.kind === 'minion'),
+    unreadable,
     pillars,
     byScope: Map.groupBy(pillars, ({ scope }) => toPillarenv(scope)),
   };
+}
+
+/** For a collection that the team owns, the inherited record supplies only the rule. */
+function combineWithInherited(
+  own: readonly LocatedRecord[],
+  inherited: readonly LocatedRecord[],
+): LocatedRecord[] {
+  const getCollectionId = ({ record }: LocatedRecord) =>
+    record.kind === 'collection' ? record.id : undefined;
+  const ownIds = new Set(own.flatMap((entry) => getCollectionId(entry) ?? []));
+  const rules = new Map(
+    inherited.flatMap(({ record }) => (record.kind === 'collection' ? [[record.id, record.rule]] : [])),
+  );
+  return [
+    ...own.map((entry) => {
+      const { record } = entry;
+      const rule = record.kind === 'collection' ? rules.get(record.id) : undefined;
+      return rule === undefined ? entry : { ...entry, record: { ...record, rule } };
+    }),
+    ...inherited.filter(
+      (entry) => entry.record.kind !== 'minion' && !ownIds.has(getCollectionId(entry) ?? ''),
+    ),
+  ];
 }
 
 export function toPillarenv(scope: FileScope): string {
@@ -91,10 +126,16 @@ export function toPillarenv(scope: FileScope): string {
 
 type Parents = ReadonlyMap<string, string | undefined>;
 
-function findRecordProblem(record: EstateFileRecord, parents: Parents): string | undefined {
+function findRecordProblem(
+  record: EstateFileRecord,
+  parents: Parents,
+  unreadable: FileEstate['unreadable'],
+): string | undefined {
   if (record.kind === 'pillar') return findPillarProblem(record);
   if (record.kind === 'collection') return findParentProblem(record, parents);
-  const missing = record.kind === 'minion' ? record.collections.find((id) => !parents.has(id)) : undefined;
+  if (record.kind !== 'minion') return undefined;
+  const knownIds = unreadable.get(`${record.master}/${record.id}`);
+  const missing = record.collections.find((id) => !parents.has(id) && !knownIds?.includes(id));
   return missing && `collections: no file defines the collection ${missing}`;
 }
 

@@ -1,6 +1,7 @@
 import { isLookupPillar } from '@colonnade/api-client/lookups';
 import {
   type CollectionRule,
+  ColonnadeError,
   listRuleConditions,
   type RuleCondition,
   zMasterId,
@@ -106,14 +107,26 @@ export function chooseRenderTargets(
       'Only minions with their own pillars or explicit memberships have a file. Add the others with --grains.',
     );
 
-  const minions = ids.sort(compareCodePoints).map((id) => ({
-    master,
-    id,
-    explicitCollections: [
-      ...new Set([...(minionsWithFiles.get(id)?.collections ?? []), ...selection.collection]),
-    ],
-    grains: grains?.get(id),
-  }));
+  const sharedIds = ids.filter((id) => estate.unreadable.has(`${master}/${id}`));
+  if (sharedIds.length > 0) {
+    const collections = new Set(sharedIds.flatMap((id) => estate.unreadable.get(`${master}/${id}`) ?? []));
+    const reason = `${formatNameList(sharedIds)}, because the team may not read ${formatNameList([...collections])}. An admin can add that to the team's "uses"`;
+    if (hasExplicitMinions || sharedIds.length === ids.length)
+      throw new ColonnadeError('forbidden', `Cannot render ${reason}.`);
+    warnings.push(`Left out ${reason}.`);
+  }
+
+  const minions = ids
+    .filter((id) => !sharedIds.includes(id))
+    .sort(compareCodePoints)
+    .map((id) => ({
+      master,
+      id,
+      explicitCollections: [
+        ...new Set([...(minionsWithFiles.get(id)?.collections ?? []), ...selection.collection]),
+      ],
+      grains: grains?.get(id),
+    }));
   return {
     master,
     minions,
