@@ -25,9 +25,7 @@ type Carrier = {
 export type Delivery = { way: 'pillar' | 'lookup'; through: Carrier['pillar'] };
 
 export type DeliveryIndex = {
-  /** The audiences of the pillar's own scope. A minion must be in one of them. */
-  own: ReadonlySet<Audience>;
-  /** Those, and the audiences of the pillars that refer to it. */
+  /** The audiences of the pillar, and of those that refer to it. */
   all: ReadonlySet<Audience>;
   /** Returns the ways in which a minion in these audiences obtains the pillar: at most one of each kind. */
   find(audiences: Iterable<Audience>): Delivery[];
@@ -38,8 +36,7 @@ type Deps = { store: Pick<EstateStore, 'getTask' | 'listOutlines'>; references: 
 export async function readDeliveryIndex(deps: Deps, pillar: PillarRecord): Promise<DeliveryIndex> {
   const origin = toCarrier(pillar, []);
   const byAudience = new Map<Audience, Carrier[]>();
-  const own = new Set(await listAudiences(deps.store, pillar));
-  for (const audience of own) byAudience.set(audience, [origin]);
+  for (const audience of await listAudiences(deps.store, pillar)) byAudience.set(audience, [origin]);
   // Whoever has the scope of a visible pillar gets it anyway.
   for (const carrier of origin.way === 'pillar' ? [] : await readReferrers(deps, pillar))
     for (const audience of await listAudiences(deps.store, carrier.pillar)) {
@@ -47,7 +44,6 @@ export async function readDeliveryIndex(deps: Deps, pillar: PillarRecord): Promi
       byAudience.get(audience)?.push(carrier);
     }
   return {
-    own,
     all: new Set(byAudience.keys()),
     find(audiences) {
       const carriers = new Set([...audiences].flatMap((audience) => byAudience.get(audience) ?? []));

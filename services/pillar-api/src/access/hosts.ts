@@ -1,6 +1,6 @@
 // Finds the minions that can obtain a pillar today, and those that could by changing their grains.
 import { setImmediate } from 'node:timers/promises';
-import { type CollectionRule, minionEnv } from '@colonnade/contracts';
+import { type CollectionRule, minionEnv, parseEnv } from '@colonnade/contracts';
 import type { CollectionRecord, MasterRecord, MinionRecord, PillarRecord } from '@colonnade/estate-store';
 import {
   assumeChosenFields,
@@ -12,7 +12,6 @@ import {
 import { indexCollections } from '../estate/collection-index.ts';
 import { type Estate, iterateRows } from '../estate/estate.ts';
 import { parseRule } from '../minions/membership/rule.ts';
-import { createPillarRecipientReader } from '../minions/reach.ts';
 import type { Audience, Delivery, DeliveryIndex } from './deliveries.ts';
 
 /** `byRule` is set if the minion would first have to join that collection by changing its grains. */
@@ -40,17 +39,19 @@ export function createHostSearch(
   isTrusting: boolean,
 ): HostSearch {
   const { tree, withDescendants } = indexCollections(fleet.collections);
-  const listMembers = (audiences: ReadonlySet<Audience>) =>
-    withDescendants(fleet.collections.map(({ id }) => id).filter((id) => audiences.has(`collection ${id}`)));
-  const joinable = listMembers(index.all);
+  const joinable = withDescendants(
+    fleet.collections.map(({ id }) => id).filter((id) => index.all.has(`collection ${id}`)),
+  );
   const rules = fleet.collections.flatMap(({ id, rule }) =>
     rule !== undefined && joinable.has(id) ? [{ id, rule: parseRule(rule) }] : [],
   );
   const forgeable = rules.filter(({ rule }) => listRuleFields(rule).some(isInventoryField));
-  const testsId = ({ rule }: Rule) => listRuleFields(rule).includes('minion_id');
-  const matchById = createMatcher(forgeable.filter(testsId), isInventoryField);
+  const matchById = createMatcher(
+    forgeable.filter(({ rule }) => testsId(rule)),
+    isInventoryField,
+  );
   const matchByMaster = createMatcher(
-    forgeable.filter((rule) => !testsId(rule)),
+    forgeable.filter(({ rule }) => !testsId(rule)),
     isInventoryField,
   );
   const matchNewMinion = createMatcher(rules, (field) => field !== 'master');
@@ -80,30 +81,24 @@ export function createHostSearch(
     return { deliveries: forgedDeliveries, byRule: sufficient ?? candidates[0] };
   };
 
-  const ownMembers = listMembers(index.own);
-  const forgeableIds = new Set(forgeable.map(({ id }) => id));
   async function* scan() {
-    const readRecipients = await createPillarRecipientReader(store, pillar);
-    const needsEveryMinion = isTrusting || !ownMembers.isDisjointFrom(forgeableIds);
-    const minions = iterateRows(async (page) => {
-      // Yield between pages so that other requests are not starved.
-      await setImmediate();
-      if (needsEveryMinion) return await store.listMinions({}, page);
-      const { rows, next } = await readRecipients(page);
-      return { rows: rows.map(({ minion }) => minion), next };
-    });
     const verdicts = new Map<string, HostAccess>();
-    for await (const minion of minions) {
-      const { master, id, collections } = minion;
-      const own = keepRelevant([...toAudiences(collections), `minion ${minionEnv(id, master)}`]);
-      const idRuleIds = matchById(master, id);
+    const judge = (master: string, own: Audience[], idRuleIds: string[]) => {
       const key = `${master}\n${own}\n${idRuleIds}`;
       const verdict = verdicts.get(key) ?? evaluate(master, own, idRuleIds);
       verdicts.set(key, verdict);
+      return verdict;
+    };
+    for await (const minion of readCandidates(store, pillar, isTrusting)) {
+      const { master, id, collections } = minion;
+      const own = keepRelevant([...toAudiences(collections), `minion ${minionEnv(id, master)}`]);
+      const withoutId = judge(master, own, []);
+      const verdict = withoutId.deliveries.length > 0 ? withoutId : judge(master, own, matchById(master, id));
       if (verdict.deliveries.length > 0) yield { minion, ...verdict };
     }
   }
 
+  const forgeableIds = new Set(forgeable.map(({ id }) => id));
   const isDeliverable = index.find(index.all).length > 0;
   const newMinionRules = new Map(fleet.masters.map(({ id }) => [id, matchNewMinion(id)]));
   return {
@@ -120,10 +115,37 @@ export function createHostSearch(
   };
 }
 
+async function* readCandidates(
+  store: Estate['store'],
+  { pillarenv }: PillarRecord,
+  isTrusting: boolean,
+): AsyncGenerator<MinionRecord> {
+  const env = parseEnv(pillarenv);
+  if (env.kind === 'minion' && !isTrusting) {
+    const minion = await store.getMinion(env.master, env.minionId);
+    if (minion !== undefined) yield minion;
+    return;
+  }
+  yield* iterateRows(async (page) => {
+    // Yield between pages so that other requests are not starved.
+    await setImmediate();
+    return await store.listMinions({}, page);
+  });
+}
+
+function testsId(rule: CollectionRule): boolean {
+  return listRuleFields(rule).includes('minion_id');
+}
+
+/** The matcher indexes a rule by its first condition, and an ID excludes far more minions than a master does. */
+function putIdFirst(rule: CollectionRule): CollectionRule {
+  return 'all' in rule ? { all: rule.all.toSorted((a, b) => Number(testsId(b)) - Number(testsId(a))) } : rule;
+}
+
 /** Returns a function that lists the rules that a minion can match if it chooses these fields. */
 function createMatcher(rules: readonly Rule[], isChosen: (field: string) => boolean) {
   const match = createRuleMatcher(
-    rules.map(({ id, rule }) => ({ id, rule: assumeChosenFields(rule, isChosen) })),
+    rules.map(({ id, rule }) => ({ id, rule: putIdFirst(assumeChosenFields(rule, isChosen)) })),
   );
   return (master: string, id = '') => match({ master, id, facts: undefined });
 }

@@ -49,7 +49,7 @@ export function createRouteFinder({ pillar, place, getBranch, hosts }: RoleJudge
       ({ role, secret_refs }) =>
         role === 'secret-reader' && secret_refs.some((prefix) => pillar.name.startsWith(prefix)),
     );
-    if (canRefer && holdsSecret(pillar) && !can('secret:reveal', place)) return 'can write a reference to it';
+    if (canRefer && holdsSecret(pillar)) return 'can write a reference to it';
     if (hasSecretFields && can('pillar:write', place)) return 'can change the fields next to it';
     return undefined;
   };
