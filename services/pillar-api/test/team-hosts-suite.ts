@@ -312,6 +312,15 @@ export function defineTeamHostTests(prepareEnv?: () => Promise<Record<string, st
     assert.equal((await sendAs(web, restore, { tick: secret.clock }, IF_ABSENT)).status, 403);
   });
 
+  test('a team can restore the secrets of its own top collection after an admin recreates it', async () => {
+    const db = await teams.createMember('db');
+    await ok(addCollection(admin, 'db-next', 'linux'));
+    const { pid, clock } = await addSecret(db, inCollection('db-next'));
+    for (const path of [`/pillars/${pid}`, '/collections/db-next']) await ok(remove(admin, path));
+    await ok(addCollection(admin, 'db-next', 'linux'));
+    await sendOk(db, `POST /pillars/${pid}/restore`, { tick: clock }, IF_ABSENT);
+  });
+
   test("a team runs tasks on its own hosts, and not on another team's", async () => {
     await ok(addCollection(web, 'web-tasks', 'web'));
     await ok(addMinion(web, 'web-task', 'web-tasks'));

@@ -1,8 +1,10 @@
 // Histories with gaps, as retention and early releases leave them.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { may, minionTarget, type SignInSettings, type Team, zTeams } from '@colonnade/contracts';
 import type { EstateStore, PillarVersion } from '@colonnade/estate-store';
 import { computeRights } from './authenticate.ts';
+import { listCollectionHolders } from './collection-holders.ts';
 import { createPastTargetLocator } from './past-targets.ts';
 
 const createState = (parentId: string, tick: number, end?: { tick: number; isDeleted: boolean }) => ({
@@ -72,4 +74,60 @@ test('roles from an issuer that name an ID cover a deleted collection unless ano
   assert.deepEqual(await locate(9, createState('db', 5)), ['cache', 'db']);
   assert.deepEqual(await locate(9, createState('vendor', 5)), ['db']);
   assert.deepEqual(await locate(3, createState('vendor', 5)), ['cache', 'db']);
+});
+
+test('a role in the settings covers a deleted collection by its ID only if it did so at the deletion', async () => {
+  const viewer = { role: 'viewer', collections: ['cache'] };
+  const teams = zTeams.parse({ old: { collections: ['cache'] } });
+  const settings = {
+    teams,
+    people: { roles: [{ ...viewer, group: 'old' }] },
+    ci: [{ name: 'old', roles: [viewer] }],
+  } as unknown as SignInSettings;
+  const holders = listCollectionHolders('cache', settings);
+  const states = [{ ...createState('db', 1, { tick: 4, isDeleted: true }), holders }, createState('db', 5)];
+  const store = {
+    readStates: async (_table: string, id: string) => (id === 'cache' ? states : []),
+    getToken: async () => ({ tick: 9, identity: {} }),
+  } as unknown as EstateStore;
+  const canRead = async (caller: Parameters<typeof createPastTargetLocator>[1]) => {
+    const place = await createPastTargetLocator(store, { ...caller, tokenId: 'sign-in' }).locateVersion(
+      createVersion('create', 2),
+    );
+    return may(caller.access, 'estate:read', place, (id) => [id]);
+  };
+  const job = { kind: 'ci', issuer: '', subject: '' } as const;
+  for (const name of ['old', 'new']) {
+    const teamRoles = [{ role: 'viewer', team: name }] as const;
+    const member = computeRights({ roles: [], scopedRoles: [], teamRoles }, store, {
+      [name]: teams.old as Team,
+    });
+    const answers = [
+      await canRead({ ...asViewerOf('cache', store), groups: [name] }),
+      await canRead({ ...asViewerOf('cache', store), identity: job, sub: `ci/${name}` }),
+      await canRead(member),
+    ];
+    assert.deepEqual(answers, Array(3).fill(name === 'old'), name);
+  }
+  const promoted = computeRights({ roles: [], scopedRoles: [{ ...viewer, role: 'secret-reader' }] }, store);
+  assert.equal(await canRead({ ...promoted, groups: ['old', 'new'] }), false);
+});
+
+test("a team keeps a minion's history across a gap only for a pillar that stayed on the minion", async () => {
+  const onMaster = (master: string, op: string, tick: number) => ({
+    ...createVersion(op, tick),
+    ...minionTarget('web-1', master),
+  });
+  const isFormer = async (...later: PillarVersion[]) => {
+    const store = {
+      readStates: async () => [{ record: { tick: 8 } }],
+      listVersions: async () => [onMaster('m1', 'create', 2), ...later],
+    } as unknown as EstateStore;
+    const teamRoles = [{ role: 'viewer', team: 'web' }] as const;
+    const member = computeRights({ roles: [], scopedRoles: [], teamRoles }, store, zTeams.parse({ web: {} }));
+    return (await createPastTargetLocator(store, member).locateVersion(onMaster('m1', 'create', 2))).isFormer;
+  };
+  assert.equal(await isFormer(onMaster('m1', 'update', 3)), false);
+  for (const departure of [onMaster('m1', 'delete', 3), onMaster('m2', 'move', 3)])
+    assert.equal(await isFormer(departure), true);
 });
