@@ -342,4 +342,26 @@ export function defineTeamServiceTests(createStoreEnv: () => Promise<Record<stri
     ])
       await succeed(line);
   });
+
+  test("a team's subscription gets the events of its own proposals, and one with only a scope gets none", async () => {
+    await ok(admin, 'PUT /review', { enabled: true });
+    const events = ['proposal.*', 'pillar.*'];
+    const host = await client.register('web-review', {});
+    assert.equal((await subscribe(web, 'web-review', { events })).warnings, undefined);
+    const scoped = await client.register('chat', {
+      subscription: { events, scope: { collections: ['web'] } },
+    });
+    const propose = async (id: string) => {
+      const body = { name: 'proposed', value: 1, ...inCollection(id) };
+      return (await ok(admin, 'POST /pillars?propose=true', body, { 'colonnade-reason': 'Why' })).id;
+    };
+    for (const foreign of ['db', 'monitoring']) await propose(foreign);
+    const id = await propose('web');
+    const data = (await drain(host)).map((event) => event.data);
+    assert.deepEqual(
+      data.map((proposal) => [proposal.id, Object.keys(proposal).sort()]),
+      [[id, ['author', 'by', 'id', 'protections', 'reason']]],
+    );
+    assert.deepEqual(await drain(scoped), []);
+  });
 }

@@ -155,4 +155,10 @@ export type EmergencyChange = {
   reason: string | undefined;
   protections: string[];
 };
-export type StuckProtection = { id: string; approvals: number; usable: number; requiresSignIn: boolean };
+export type StuckProtection = {
+  id: string;
+  approvals: number;
+  usable: number;
+  requiresSignIn: boolean;
+  hasTeams?: boolean;
+};

@@ -99,6 +99,7 @@ export const FULL_RECORDS: FullRecords = {
     id: 'prod',
     collection: 'empty',
     approvers: ['ann', 'bob'],
+    approverGroups: ['web'],
     approvals: 2,
     via: 'main',
     trusted: ['ci'],

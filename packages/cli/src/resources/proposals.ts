@@ -226,11 +226,15 @@ function summarizeProposal(proposal: Proposal, plan: ProposalPlan): string {
   if (problems.length > 0) return 'It cannot be applied.';
   const lines = needs.map(({ protection, approvals, approvers, approved_by: approvedBy }) => {
     const approvalText = approvedBy.length === 0 ? 'none' : `been approved by ${approvedBy.join(' and ')}`;
-    const eligible = approvers.filter((name) => !authors.includes(name));
-    const type = approvals < eligible.length ? 'disjunction' : 'conjunction';
+    const groups = new Map(Object.entries(plan.approver_groups ?? {})).get(protection) ?? [];
+    const eligible = [
+      ...approvers.filter((name) => !authors.includes(name)),
+      ...groups.map((group) => `the group ${group}`),
+    ];
+    const type = approvals < eligible.length || groups.length > 0 ? 'disjunction' : 'conjunction';
     const approverText =
       eligible.length === 0 ? '' : ` (from ${new Intl.ListFormat('en', { type }).format(eligible)})`;
-    const isStuck = eligible.length < Math.min(approvals, approvers.length);
+    const isStuck = groups.length === 0 && eligible.length < Math.min(approvals, approvers.length);
     const caveat = isStuck ? ' Too few of its approvers are left, because an author cannot approve.' : '';
     return escapeLine(
       `Protection ${protection} needs ${formatQuantity(approvals, 'approval')}${approverText} and has ${approvalText}.${caveat}`,
@@ -244,8 +248,9 @@ function summarizeProposal(proposal: Proposal, plan: ProposalPlan): string {
   const reasons = proposal.approvals
     .filter((approval) => approval.digest === digest && approval.reason !== undefined)
     .map(({ by, at, reason }) => escapeLine(`${by} approved it at ${at}: ${reason}`));
-  const impactLines =
-    effects?.affected === 0 && effects.broken.length + notes.length === 0
+  const impactLines = plan.withheld
+    ? [`It also reaches ${formatQuantity(plan.withheld, 'minion')} that your team may not read.`]
+    : effects?.affected === 0 && effects.broken.length + notes.length === 0
       ? ['It does not change the pillar of any current minion.']
       : [];
   return [

@@ -29,6 +29,11 @@ export const PROTECTION_COMMANDS = [
       collection: { value: 'ID', help: 'protect the members of this collection and its descendants' },
       base: { alias: 'root', help: 'protect all minions' },
       approver: { value: 'USER', repeat: true, help: 'a user who may approve; repeatable' },
+      'approver-group': {
+        value: 'GROUP',
+        repeat: true,
+        help: 'a sign-in group whose members may approve or, if people don’t sign in, a team; repeatable',
+      },
       approvals: { value: 'N', help: 'number of approvals required (default: 1)' },
       via: { value: 'REPOSITORY', help: 'let this repository’s CI apply changes without approval' },
       trust: {
@@ -54,10 +59,13 @@ export const PROTECTION_COMMANDS = [
     body({ options }) {
       const { collection, base, approver, approvals, via, trust, token } = options;
       if (base === (collection !== undefined)) throw usageError('specify either --collection or --base');
-      if (approver.length === 0) throw usageError('name at least one --approver');
+      const groups = options['approver-group'];
+      if (approver.length + groups.length === 0)
+        throw usageError('name at least one --approver or --approver-group');
       return {
         collection: collection ?? null,
         approvers: [...approver],
+        approver_groups: groups.length === 0 ? undefined : [...groups],
         approvals: approvals === undefined ? undefined : BigInt(parseIntegerOption('approvals', approvals)),
         via,
         trusted: [...trust],
@@ -87,11 +95,11 @@ export const PROTECTION_COMMANDS = [
     async run(session, { args: { name: id, user }, options: { token } }) {
       const api = session.api();
       const before = await api.call('GET /protections/:id', { params: { id } });
-      const { collection, approvers, approvals, via, trusted, on_call, tokens } = before;
+      const { collection, approvers, approver_groups, approvals, via, trusted, on_call, tokens } = before;
       const added = { trusted: [...trusted, user], tokens: [...tokens, ...token] };
       const saved = await api.call('PUT /protections/:id', {
         params: { id },
-        body: { collection, approvers, approvals, via, on_call, ...added },
+        body: { collection, approvers, approver_groups, approvals, via, on_call, ...added },
         headers: buildConditionalHeaders(before.etag),
       });
       await showSavedProtection(session, saved);
@@ -125,7 +133,8 @@ export const PROTECTION_COMMANDS = [
       NAME: 'id',
       COVERS: describeCoverage,
       APPROVALS: { right: 'approvals' },
-      APPROVERS: 'approvers',
+      APPROVERS: ({ approvers, approver_groups = [] }) =>
+        formatValue([...approvers, ...approver_groups.map((group) => `group:${group}`)]),
       TRUSTS: 'trusted',
     },
   }),
@@ -145,7 +154,8 @@ function describeCoverage({ collection }: Protection): string {
 }
 
 function getProtectionFields(protection: Protection): OutputField[] {
-  const names = ['approvers', 'approvals', 'via', 'trusted', 'on_call', 'tokens'] as const;
+  const groups = protection.approver_groups === undefined ? [] : (['approver_groups'] as const);
+  const names = ['approvers', ...groups, 'approvals', 'via', 'trusted', 'on_call', 'tokens'] as const;
   return [
     ['name', protection.id],
     ['covers', describeCoverage(protection)],

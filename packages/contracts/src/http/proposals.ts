@@ -98,8 +98,10 @@ export const zProposalPlan = z.strictObject({
   moves: z.array(zPlannedMove).optional(),
   /** Consequences that `changes` and `effects` do not show. */
   notes: z.array(z.string()),
-  /** Omitted unless the caller may read the whole estate. */
+  /** Omitted unless the caller may read the whole estate, or the changes through a team. */
   effects: zEffects.optional(),
+  /** For a team: the number of minions that the change reaches, but whose pillars it may not read. */
+  withheld: int().optional(),
   /** The paths that change for protected minions but do not fit in `effects` or `newly_protected`. */
   more_paths: z.array(z.string()).optional(),
   /** The whole pillars of the minions that become protected, with one row for each name and value. */
@@ -120,7 +122,12 @@ export const zProposalPlan = z.strictObject({
   outcome: zPlanOutcome.optional(),
   /** The author, and anyone who supplied one of the secrets. Their approvals don't count. */
   authors: z.array(z.string()).optional(),
-  /** The protections that currently apply. `approved_by` lists the approvals that count. */
+  /** The groups whose members may approve, by protection. Omitted if there are none. */
+  approver_groups: z.record(z.string(), z.array(z.string())).optional(),
+  /**
+   * The protections that currently apply. `approved_by` lists the approvals that count. For a team, `(withheld)` stands
+   * for those that don't concern it.
+   */
   needs: z.array(
     z.strictObject({
       protection: z.string(),
@@ -140,8 +147,7 @@ const NOT_FOUND_EXAMPLE = { params: { id: 'mjn4k2x81f3a' }, refused: 404 };
 const SINGLE_PROPOSAL = {
   permission: 'self:read',
   scope: 'none',
-  team: 'never',
-  team: 'never',
+  team: 'own',
   answer: zProposalView,
   example: NOT_FOUND_EXAMPLE,
 } as const;
@@ -149,10 +155,10 @@ const SINGLE_PROPOSAL = {
 export const PROPOSAL_OPERATIONS = [
   defineOperation('GET /proposals', {
     summary:
-      'Lists proposals, newest first. Without `estate:read` for the whole estate, you see only your own',
+      'Lists proposals, newest first. Without `estate:read` for the whole estate, you see only your own and those of your teams',
     permission: 'self:read',
     scope: 'none',
-    team: 'never',
+    team: 'own',
     query: zPageQuery.extend({ state: z.enum(PROPOSAL_STATES).optional() }),
     answer: pageSchema(zProposalView),
     fields: { state: 'Only proposals in this state.' },
@@ -160,7 +166,8 @@ export const PROPOSAL_OPERATIONS = [
   }),
   defineOperation('GET /proposals/:id', {
     ...SINGLE_PROPOSAL,
-    summary: 'Shows a proposal to its author, or to anyone who can read the whole estate',
+    summary:
+      'Shows a proposal to its author, to the teams that it concerns, or to anyone who can read the whole estate',
   }),
   defineOperation('GET /proposals/:id/effects', {
     ...SINGLE_PROPOSAL,

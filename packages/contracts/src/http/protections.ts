@@ -18,7 +18,8 @@ const zTrusted = z
 
 const zProtectionUpdate = z.strictObject({
   collection: zCollectionId.nullable(),
-  approvers: boundedList(zUserSub).min(1, 'name at least one approver'),
+  approvers: boundedList(zUserSub),
+  approver_groups: boundedList(z.string().min(1).max(LIMITS.oidcGroupChars)).optional(),
   approvals: int({ min: 1, max: LIMITS.protectionEntries }).optional(),
   via: zRepositoryId.nullable().optional(),
   trusted: boundedList(zTrusted).optional(),
@@ -31,6 +32,8 @@ export const zProtectionView = z.strictObject({
   /** Null if the protection covers all minions. */
   collection: z.string().nullable(),
   approvers: z.array(z.string()),
+  /** Omitted if there are none. */
+  approver_groups: z.array(z.string()).optional(),
   approvals: int(),
   via: z.string().nullable(),
   trusted: z.array(z.string()),
@@ -57,7 +60,9 @@ export const PROTECTION_OPERATIONS = [
     conditions: UPSERT_PRECONDITION_HEADER_DOCS,
     fields: {
       collection: 'The collection to protect, including its descendants, or `null` for all minions.',
-      approvers: 'The users who may approve.',
+      approvers: 'The users who may approve. It may be empty if there are `approver_groups`.',
+      approver_groups:
+        'Groups whose members may approve. If people sign in, these are groups in `sign_in.people.roles`. Otherwise they are teams.',
       approvals: 'Number of approvals required. Default: 1.',
       via: 'A repository whose CI jobs can apply changes without approval.',
       trusted:
@@ -75,10 +80,10 @@ export const PROTECTION_OPERATIONS = [
     },
   }),
   defineOperation('GET /protections', {
-    summary: 'Lists protections',
+    summary: 'Lists protections. A team sees only those that concern it',
     permission: 'estate:read',
     scope: 'none',
-    team: 'never',
+    team: 'own',
     query: zPageQuery,
     answer: pageSchema(zProtectionView),
     example: {},
@@ -87,7 +92,7 @@ export const PROTECTION_OPERATIONS = [
     summary: 'Shows one protection',
     permission: 'estate:read',
     scope: 'none',
-    team: 'never',
+    team: 'own',
     answer: zProtectionView,
     example: { params: { id: 'prod' }, refused: 404 },
   }),

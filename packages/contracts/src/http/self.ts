@@ -34,6 +34,8 @@ export const zWhoami = z.strictObject({
   team_roles: z.array(zTeamRole).optional(),
   /** The declarations of those teams, by name. */
   teams: zTeams.optional(),
+  /** The caller's groups that a protection takes approvals from. Omitted if there are none. */
+  approver_groups: z.array(z.string()).optional(),
   /** The combined permissions of all roles. Those from a scoped role apply only within its scope. */
   permissions: z.array(z.string()),
   ...TOKEN_IDENTITY_FIELDS,

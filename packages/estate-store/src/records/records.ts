@@ -128,6 +128,8 @@ export type ProtectionRecord = {
   /** The protection covers the members of this collection and its descendants, or all minions if absent. */
   collection?: string;
   approvers: readonly string[];
+  /** Groups whose members may approve too. An earlier release ignores them, and so accepts fewer approvals. */
+  approverGroups?: readonly string[];
   approvals: number;
   /** The repository whose CI needs no approval. */
   via?: string;
@@ -337,6 +339,7 @@ const TABLES = {
     id: 'text',
     collection: 'text??',
     approvers: 'list',
+    approverGroups: 'list??',
     approvals: 'count',
     via: 'text??',
     trusted: 'list',

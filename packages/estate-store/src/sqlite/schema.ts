@@ -339,6 +339,7 @@ export const SCHEMA_ADDITIONS: Readonly<Record<string, string>> = {
     created_tick INTEGER NOT NULL,
     tick INTEGER NOT NULL
   ) STRICT`,
+  'protections.approver_groups': 'ALTER TABLE protections ADD COLUMN approver_groups TEXT',
   proposals: `CREATE TABLE proposals (
     id TEXT NOT NULL PRIMARY KEY,
     state TEXT NOT NULL,

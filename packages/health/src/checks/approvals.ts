@@ -39,11 +39,18 @@ export const approversCheck: HealthCheck = {
   run: async ({ findStuckProtections }) => (await findStuckProtections()).map(toApproversFinding),
 };
 
-function toApproversFinding({ id, approvals, usable, requiresSignIn }: StuckProtection): HealthFinding {
+function toApproversFinding({
+  id,
+  approvals,
+  usable,
+  requiresSignIn,
+  hasTeams,
+}: StuckProtection): HealthFinding {
   const title = `The protection ${id} needs ${formatQuantity(approvals, 'approval')}, but has ${formatQuantity(usable, 'usable approver')}`;
+  const readable = hasTeams ? 'its minions through a team, or the whole estate' : 'the whole estate';
   const requirement = requiresSignIn
-    ? 'Only people who sign in can approve, and they need a role that can read the whole estate'
-    : 'An approver needs a valid token that can read the whole estate, and that is older than the protection or listed with --token';
+    ? `Only people who sign in can approve, and they need a role that can read ${readable}`
+    : `An approver needs a valid token that can read ${readable}, and that is older than the protection or listed with --token`;
   const detail = `${requirement}. If they are gone, an admin can protect the same minions under another name, and then run "colonnade protection delete ${id} --emergency --reason TEXT".`;
   return { check: APPROVERS_PROBLEM.name, about: id, problem: { urgency: 'soon', title, detail } };
 }

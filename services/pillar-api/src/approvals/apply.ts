@@ -12,6 +12,7 @@ import { requirePermission } from '../auth/rights.ts';
 import { annotateAudit } from '../estate/audit-annotations.ts';
 import { recordAuditChange } from '../estate/audit-changes.ts';
 import type { Actor, ChangeRequest, ProposalContent } from '../estate/pipeline-types.ts';
+import { WITHHELD_PROTECTION } from '../estate/protection-visibility.ts';
 import {
   type AuthorityRotationDeps,
   requireRotatable,
@@ -23,7 +24,7 @@ import { runDeferredSteps } from './deferred.ts';
 import { describeChanges } from './describe.ts';
 import { summarizeChanges } from './draft.ts';
 import { toProtectionExemption } from './gate.ts';
-import { getPersonName } from './people.ts';
+import { getPersonName, listApproverNames } from './people.ts';
 import type { ApprovalRequirement, PlannedProposal } from './plan.ts';
 import { buildProposalWrite, endProposal, type Proposal } from './proposal.ts';
 
@@ -51,8 +52,7 @@ export async function prepareApply(
 ): Promise<ProposalTransition> {
   const { estate, config } = deps;
   const { content, change, outcome, needs, clock } = plan;
-  const unmet = needs.find((requirement) => !hasEnoughApprovals(requirement));
-  if (unmet !== undefined) throw missingApprovalsError(unmet, proposal, plan.digest);
+  requireApprovals(proposal, plan);
   const rotations = await requireRotations(deps, content, caller);
   const approvers = [...new Set(needs.flatMap(({ approvedBy }) => approvedBy))];
   const appliedBy = caller.principal.sub;
@@ -97,6 +97,14 @@ export async function prepareApply(
   };
 }
 
+/** @throws ColonnadeError `conflict` */
+export function requireApprovals(proposal: Proposal, { needs, digest }: PlannedProposal): void {
+  const unmet = needs.find((requirement) => !hasEnoughApprovals(requirement));
+  if (unmet?.protection === WITHHELD_PROTECTION)
+    throw new ColonnadeError('conflict', "the proposal still needs approval under another team's protection");
+  if (unmet !== undefined) throw missingApprovalsError(unmet, proposal, digest);
+}
+
 function missingApprovalsError(
   { protection, approvals, approvedBy }: ApprovalRequirement,
   { approvals: givenApprovals }: Proposal,
@@ -109,9 +117,12 @@ function missingApprovalsError(
   const sentences = [requirement];
   if (staleApprovers.length > 0)
     sentences.push(`Approvals of an earlier plan no longer count (${staleApprovers.join(', ')})`);
-  if (givenApprovals.length - staleApprovers.length > approvedBy.length)
+  if (givenApprovals.length - staleApprovers.length > approvedBy.length) {
     sentences.push('Approvals made with a token that was deleted or has expired do not count');
-  sentences.push(`Its approvers are ${protection.approvers.join(', ')}`);
+    if (protection.approverGroups !== undefined)
+      sentences.push('Nor do those of people who have left its group');
+  }
+  sentences.push(`Its approvers are ${listApproverNames(protection).join(', ')}`);
   return new ColonnadeError('conflict', sentences.join('. '));
 }
 

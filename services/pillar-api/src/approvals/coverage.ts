@@ -1,6 +1,6 @@
 // Tells a reviewer what a change to a protection does to the minions that it covers.
-import { formatQuantity } from '@colonnade/contracts';
-import type { EstateStore, ProtectionRecord } from '@colonnade/estate-store';
+import { formatQuantity, minionTarget, type TargetPlace } from '@colonnade/contracts';
+import { type EstateStore, type ProtectionRecord, splitMinionKey } from '@colonnade/estate-store';
 import { iterateRows } from '../estate/estate.ts';
 import { formatMinionKey } from '../minions/reach.ts';
 
@@ -9,19 +9,31 @@ type Coverage = Pick<ProtectionRecord, 'collection' | 'via'> | undefined;
 
 const MAX_LISTED_MINIONS = 10;
 
-/** `before` is undefined for a new protection, and `after` for a deleted one. */
+/**
+ * `before` is undefined for a new protection, and `after` for a deleted one.
+ * @param canRead the minions that it rejects are counted, but not named
+ */
 export async function describeCoverageChange(
   store: Store,
   id: string,
   before: Coverage,
   after: Coverage,
+  canRead: (place: TargetPlace) => boolean = () => true,
 ): Promise<string[]> {
   const notes: string[] = [];
   const previous = describeCoverage(before);
   const current = describeCoverage(after);
   if (previous !== current) {
     const uncovered = before === undefined ? [] : await findUncoveredMinions(store, before, after);
-    const minionList = `${uncovered.slice(0, MAX_LISTED_MINIONS).join(', ')}${uncovered.length > MAX_LISTED_MINIONS ? ' and others' : ''}`;
+    const listed = uncovered
+      .map(splitMinionKey)
+      .filter((minion) => canRead(minionTarget(minion.id, minion.master)))
+      .slice(0, MAX_LISTED_MINIONS)
+      .map(formatMinionKey);
+    const minionList =
+      listed.length === 0
+        ? ''
+        : `: ${listed.join(', ')}${uncovered.length > listed.length ? ' and others' : ''}`;
     const change =
       current === undefined
         ? `stop covering ${previous}`
@@ -29,7 +41,7 @@ export async function describeCoverageChange(
     const loss =
       uncovered.length === 0
         ? ''
-        : ` ${formatQuantity(uncovered.length, 'minion')} will lose this protection: ${minionList}.`;
+        : ` ${formatQuantity(uncovered.length, 'minion')} will lose this protection${minionList}.`;
     notes.push(`The protection ${id} will ${change}.${loss}`);
   }
   if (after?.via !== undefined && after.via !== before?.via)

@@ -1,33 +1,38 @@
 // A proposal can wait for days, so its author and approvers are checked again whenever it is planned.
-import { ColonnadeError, getRolePermissions, type Teams } from '@colonnade/contracts';
 import {
-  type ApiTokenRecord,
-  type EstateStore,
-  getDeferredSecretStep,
-  type PillarAddress,
-} from '@colonnade/estate-store';
+  ColonnadeError,
+  resolveTeamRoles,
+  type SignInSettings,
+  type TeamGrant,
+  type Teams,
+} from '@colonnade/contracts';
+import { type ApiTokenRecord, getDeferredSecretStep, type PillarAddress } from '@colonnade/estate-store';
 import type { GrantedRoles } from '@colonnade/identity';
 import { isForceExpired, isSignIn, isTokenLive } from '../auth/api-token.ts';
 import { computeRights, type Principal } from '../auth/authenticate.ts';
 import { isFromIssuer, isSameIdentity, listPersonNames } from '../auth/person.ts';
 import { isRevoked } from '../auth/revocations.ts';
-import { type CallerAccess, catchForbiddenError, requirePermissionOn } from '../auth/rights.ts';
+import { catchForbiddenError, requirePermissionOn } from '../auth/rights.ts';
+import type { Estate } from '../estate/estate.ts';
 import { authorizeApplier } from '../git/repository-permissions.ts';
 import { authorizeProposal } from '../pipeline/checks/permissions.ts';
 import type { SecretPlacementDeps } from '../pipeline/checks/secret-placement.ts';
+import { withApproverGroups } from './approver-groups.ts';
+import { isEstateReader } from './approver-roles.ts';
 import { getPersonName, isApprover, type Person } from './people.ts';
-import type { PlannedProposal } from './plan.ts';
+import { computeApprovalRequirement, type PlannedProposal } from './plan.ts';
 import type { Proposal } from './proposal.ts';
 import { findApplyRefusal, type Reviewer } from './rights.ts';
+import { findReviewableProtections } from './team-review.ts';
 
-type Deps = SecretPlacementDeps & {
-  store: Pick<EstateStore, 'getToken' | 'listTokens' | 'getRepository'> & CallerAccess['tree'];
-  teams?: Teams | undefined;
-};
+type Deps = SecretPlacementDeps & { store: Estate['store']; signInSettings?: SignInSettings | undefined };
 type OptionalRefusal = ColonnadeError | undefined;
 
 /** `deleted` is an API token that is gone. `unknown` is a sign-in whose roles 0.3.0 did not record. */
 type CredentialStatus = GrantedRoles | ApiTokenRecord | 'deleted' | 'revoked' | 'unknown';
+
+/** `teams` is set if the approver reads only through them. */
+type CurrentApproval = Proposal['approvals'][number] & { teams: readonly TeamGrant[] | undefined };
 
 /** Plans a proposal with only the approvals that still count, and reports it if the author has lost the right to it. */
 export async function planWithCurrentRights(
@@ -36,14 +41,46 @@ export async function planWithCurrentRights(
   plan: (proposal: Proposal) => Promise<PlannedProposal>,
 ): Promise<PlannedProposal> {
   const readStatus = createStatusReader(deps.store);
-  const statuses = await Promise.all(proposal.approvals.map(({ person, atMs }) => readStatus(person, atMs)));
-  const approvals = proposal.approvals.filter((_, index) =>
-    canStillApprove(statuses[index] as CredentialStatus),
+  const approvals: CurrentApproval[] = [];
+  for (const approval of proposal.approvals) {
+    const status = await readStatus(approval.person, approval.person.issuedAtMs ?? approval.atMs);
+    if (!isStillValid(status)) continue;
+    const granted = typeof status === 'string' ? undefined : status;
+    const person = withApproverGroups(approval.person, granted ?? {}, deps.signInSettings);
+    const needsTeam = granted !== undefined && !isEstateReader(granted);
+    const teams = needsTeam
+      ? resolveTeamRoles(deps.signInSettings?.teams ?? {}, granted.teamRoles)
+      : undefined;
+    if (teams?.length !== 0) approvals.push({ ...approval, person, teams });
+  }
+  const planned = await dropUnreviewedApprovals(
+    deps,
+    proposal,
+    approvals,
+    await plan({ ...proposal, approvals }),
   );
-  const planned = await plan({ ...proposal, approvals });
   if (planned.problem !== undefined) return planned;
   const status = await readStatus(proposal.author, proposal.createdAtMs);
   return { ...planned, problem: await findAuthorRefusal(deps, proposal, planned, status) };
+}
+
+/** A team's approval counts only under the protections where it can still review the plan. */
+async function dropUnreviewedApprovals(
+  { store }: Deps,
+  proposal: Proposal,
+  approvals: readonly CurrentApproval[],
+  planned: PlannedProposal,
+): Promise<PlannedProposal> {
+  const reviewable = new Map<CurrentApproval, ReadonlySet<string>>();
+  for (const approval of approvals)
+    if (approval.teams !== undefined && approval.digest === planned.digest)
+      reviewable.set(approval, await findReviewableProtections(store, approval.teams, planned.outcome));
+  if (reviewable.size === 0) return planned;
+  const needs = planned.needs.map(({ protection }) => {
+    const counted = approvals.filter((approval) => reviewable.get(approval)?.has(protection.id) ?? true);
+    return computeApprovalRequirement(protection, { ...proposal, approvals: counted }, planned.digest);
+  });
+  return { ...planned, needs };
 }
 
 /**
@@ -76,11 +113,12 @@ export async function canAuthorStillWrite(
   store: Deps['store'],
   { author, createdAtMs }: Pick<Proposal, 'author' | 'createdAtMs'>,
   address: PillarAddress,
+  teams?: Teams,
 ): Promise<boolean> {
   const status = await createStatusReader(store)(author, createdAtMs);
   if (typeof status === 'string') return status === 'unknown';
   return !(await catchForbiddenError(() =>
-    requirePermissionOn(computeRights(status, store), 'pillar:write', address),
+    requirePermissionOn(computeRights(status, store, teams), 'pillar:write', address),
   ));
 }
 
@@ -113,10 +151,9 @@ function createStatusReader(store: Deps['store']) {
 }
 
 /** An approval ends when its API token expires, whereas a proposal outlives the token of its author. */
-function canStillApprove(status: CredentialStatus): boolean {
+function isStillValid(status: CredentialStatus): boolean {
   if (typeof status === 'string') return status === 'unknown';
-  const hasExpired = 'hash' in status && !isSignIn(status) && !isTokenLive(status, Date.now());
-  return !hasExpired && getRolePermissions(status.roles).has('estate:read');
+  return !('hash' in status) || isSignIn(status) || isTokenLive(status, Date.now());
 }
 
 async function findAuthorRefusal(
@@ -135,7 +172,11 @@ async function findAuthorRefusal(
     return new ColonnadeError('forbidden', `${summary}: ${reason}. ${advice}`);
   }
   const identity = isFromIssuer(author.tokens[0]) ? author.identity : undefined;
-  const caller = { sub, identity, ...computeRights(status, deps.store) } as Principal;
+  const caller = {
+    sub,
+    identity,
+    ...computeRights(status, deps.store, deps.signInSettings?.teams),
+  } as Principal;
   const cause = await findMissingRight(deps, caller, proposal, planned);
   return cause && new ColonnadeError('forbidden', `${summary}: ${cause.message}. ${advice}`, { cause });
 }
@@ -150,7 +191,7 @@ function findMissingRight(
     const principal =
       repository === undefined
         ? caller
-        : authorizeApplier(caller, await deps.store.getRepository(repository), deps.teams ?? {});
+        : authorizeApplier(caller, await deps.store.getRepository(repository), deps.signInSettings?.teams ?? {});
     if (outcome !== undefined) await authorizeProposal(deps, principal, change.door, outcome);
   });
 }

@@ -172,7 +172,16 @@ function compareRecord(record: RecordChange): DescribedChange {
   return { kind, scope, before: null, after: null };
 }
 
-const PROTECTION_FIELDS = ['collection', 'approvers', 'approvals', 'via', 'trusted', 'onCall', 'tokens'];
+const PROTECTION_FIELDS = [
+  'collection',
+  'approvers',
+  'approverGroups',
+  'approvals',
+  'via',
+  'trusted',
+  'onCall',
+  'tokens',
+];
 
 /** Picks the named fields from a record and converts their names to the API's snake case. */
 function pickFields(record: object, names: readonly string[]): Value {

@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import {
   type ChangeRow,
   ColonnadeError,
@@ -11,7 +12,8 @@ import { toCanonicalBytes } from '@colonnade/value';
 import { getExistingPid } from '../effects/simulate-mutations.ts';
 import { getCurrentReason } from '../estate/audit-annotations.ts';
 import type { Estate } from '../estate/estate.ts';
-import type { ProposableWrite } from '../estate/pipeline-types.ts';
+import type { ProposableWrite, ProposalContent } from '../estate/pipeline-types.ts';
+import { listProposalPlaces } from '../estate/proposal-places.ts';
 import { readClockAndChangedKeys } from '../estate/read-snapshot.ts';
 import { readOpenProposals } from '../estate/stored-proposals.ts';
 import { separateMoves } from '../git/change-rows.ts';
@@ -69,6 +71,7 @@ export function draftProposal(
     expiresAtMs: createdAtMs + LIMITS.proposalMs,
     protections,
     ...summarizeChanges(rows, more),
+    places: more === 0 ? listProposalPlaces(draft.records) : undefined,
     trace: buildProposalWriteSummary(mutations, rows, draft.skipped),
     approvals: [],
     repository: repository?.id,
@@ -88,7 +91,7 @@ export async function createProposal(deps: DraftDeps, draft: ProposalDraft): Pro
   const since = (await deps.hasOlderApi()) ? undefined : (await readClockAndChangedKeys(store)).clock.tick;
   const by = getPersonName(draft.author);
   const mutations = await pinVersions(store, draft.content.mutations);
-  const text = serializeProposedWrite({ ...draft.content, mutations });
+  const text = serializeProposedWrite({ ...draft.content, mutations, salt: randomUUID() } as ProposalContent);
   // Compare with the pinned versions, because a scheduled rotation may already have replaced one.
   const rows = await describeChangesFromBase(
     store,

@@ -63,7 +63,7 @@ export function createUnacknowledgedEmergencyCheck(store: Store): () => Promise<
 }
 
 /**
- * Returns a protection without the approvers and tokens that unacknowledged emergency changes have added to it.
+ * Returns a protection without the approvers, groups and tokens that unacknowledged emergency changes have added to it.
  * Otherwise one emergency would let an admin approve and acknowledge everything that follows.
  */
 export function omitUnacknowledgedAdditions(
@@ -79,7 +79,16 @@ export function omitUnacknowledgedAdditions(
     const tokens = reviewed.tokens.filter((id) => previous.tokens.includes(id));
     // Deleting and recreating a protection would otherwise make it accept newer tokens.
     const createdTick = Math.min(reviewed.createdTick, previous.createdTick);
-    const narrowed = { ...reviewed, approvers, tokens, createdTick };
+    const approverGroups = reviewed.approverGroups?.filter((group) =>
+      previous.approverGroups?.includes(group),
+    );
+    const narrowed = {
+      ...reviewed,
+      approvers,
+      ...(approverGroups && { approverGroups }),
+      tokens,
+      createdTick,
+    };
     if (!isDeepStrictEqual(narrowed, reviewed)) reviewed = { ...narrowed, awaits: emergency.id };
   }
   return reviewed;

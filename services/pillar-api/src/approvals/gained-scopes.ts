@@ -42,6 +42,7 @@ const MAX_LISTED_NAMES = 50;
 
 /**
  * Finds the scopes and live tasks that protected minions gain, and that their protections have not been guarding.
+ * @param includesTask leaves out the tasks that a team may not read
  * @throws ColonnadeError `unavailable`
  */
 export async function findGainedScopesAndTasks(
@@ -50,6 +51,7 @@ export async function findGainedScopesAndTasks(
   mutations: readonly Mutation[],
   watch: WatcherFactory,
   secretIds: SecretVersionResolver,
+  includesTask: (task: TaskRecord) => boolean = () => true,
 ): Promise<GainedScopesAndTasks> {
   await using view = await store.openView();
   const change = await readEstateDiff(view, mutations);
@@ -58,7 +60,7 @@ export async function findGainedScopesAndTasks(
   for await (const page of streamAffectedMinions(view, change, []))
     members.push(...page.filter(watcher.shouldWatch));
 
-  const tasks = members.length === 0 ? [] : await readLiveTasks(store);
+  const tasks = members.length === 0 ? [] : (await readLiveTasks(store)).filter(includesTask);
   const finders = protections.map((protection) => createGainFinder(protection, change, tasks));
   const contents = new Map<Source, SourceContent | undefined>();
   const minions: GainedScopesAndTasks['minions'] = [];
@@ -86,7 +88,7 @@ export async function findGainedScopesAndTasks(
   };
 }
 
-async function readLiveTasks(store: Store): Promise<TaskRecord[]> {
+export async function readLiveTasks(store: Store): Promise<TaskRecord[]> {
   const lists = (['created', 'running'] as const).map((state) =>
     Array.fromAsync(iterateRows((page) => store.listTasks({ state }, page))),
   );
@@ -97,7 +99,7 @@ async function readLiveTasks(store: Store): Promise<TaskRecord[]> {
  * Returns a function that lists what a minion gains under one protection. A minion that enters the protection gains
  * everything it has.
  */
-function createGainFinder(
+export function createGainFinder(
   { collection: protectedRoot }: ProtectionRecord,
   { fleets }: EstateDiff,
   tasks: readonly TaskRecord[],

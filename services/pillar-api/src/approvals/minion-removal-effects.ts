@@ -1,6 +1,12 @@
 // A rename or a move deletes one minion and writes another, so the pipeline compares only the new one, with a blank.
 // Checks and approvals rely on that comparison. This one is only shown.
-import { type CompatibilityRelease, type Effects, LIMITS, minionEnv } from '@colonnade/contracts';
+import {
+  type CompatibilityRelease,
+  type Effects,
+  LIMITS,
+  minionEnv,
+  type Rights,
+} from '@colonnade/contracts';
 import { getExplicitCollections, type MinionRecord, type Mutation } from '@colonnade/estate-store';
 import { findEffects } from '../effects/effects.ts';
 import type { ReferenceCache } from '../effects/reference-cache.ts';
@@ -23,6 +29,7 @@ export async function withMinionRemovalEffects(
   records: readonly RecordChange[],
   effects: Effects,
   compatibility: CompatibilityRelease,
+  viewer?: Rights,
 ): Promise<{ effects: Effects; notes: string[] }> {
   const minions = filterChangesByKind(records, 'minion');
   const departed = minions.find(({ after }) => after === undefined)?.before;
@@ -33,6 +40,7 @@ export async function withMinionRemovalEffects(
     : simulateDeletion(store, departed));
   const hostEffects = await findEffects(store, references, mutations, {
     compatibility,
+    viewer,
     minionScopes: [minionEnv(departed.id, departed.master)],
   });
   // A minion that already has the new name may be another host, so its rows stay.

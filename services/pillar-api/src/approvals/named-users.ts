@@ -2,28 +2,30 @@
 import { getRolePermissions, type Permission, type SignInSettings } from '@colonnade/contracts';
 import type { ApiTokenRecord, ProtectionRecord } from '@colonnade/estate-store';
 import { API_TOKEN_NAME_PREFIX, CI_USER_PREFIX } from '@colonnade/identity';
-import { isTokenLive } from '../auth/api-token.ts';
-import { isRevocation } from '../auth/revocations.ts';
 import { suggestUserName } from '../auth/similar-users.ts';
+import {
+  canReview,
+  listGroupRoles,
+  listLiveCredentials,
+  listUserRoles,
+  type WithConcernedTeams,
+} from './approver-roles.ts';
 
-type NamedUsers = Pick<ProtectionRecord, 'approvers' | 'onCall'>;
+type NamedUsers = WithConcernedTeams<Pick<ProtectionRecord, 'approvers' | 'approverGroups' | 'onCall'>>;
 
 export function isProgramName(name: string): boolean {
   return name.startsWith(API_TOKEN_NAME_PREFIX) || name.startsWith(CI_USER_PREFIX);
 }
 
-/** Whether the user has credentials, and none of them can read the whole estate as an approver must. */
+/** Whether the user has credentials, and none of them can read what an approver must. */
 export function isUnableToReview(
+  protection: WithConcernedTeams<object>,
   name: string,
   tokens: readonly ApiTokenRecord[],
   signInSettings: SignInSettings | undefined,
 ): boolean {
-  // Once people sign in, an API token with the same name says nothing about the approver's roles.
-  const credentials = listCredentials(name, tokens).filter(
-    ({ identity }) => signInSettings?.people === undefined || identity !== undefined,
-  );
-  const canReview = ({ roles }: ApiTokenRecord) => getRolePermissions(roles).has('estate:read');
-  return credentials.length > 0 && !credentials.some(canReview);
+  const credentials = listUserRoles(name, tokens, signInSettings);
+  return credentials.length > 0 && !credentials.some((granted) => canReview(protection, granted));
 }
 
 /** Lists the people who are named but not signed in. Without sign-in, the protection's notes say who has no token. */
@@ -45,16 +47,22 @@ export function checkNamedUsers(
   signInSettings: SignInSettings | undefined,
   knownUsers: ReadonlySet<string> = new Set(),
 ): string[] {
-  const { approvers, onCall } = users;
+  const { approvers, approverGroups = [], onCall } = users;
   const people = signInSettings?.people;
+  const role =
+    signInSettings?.teams === undefined
+      ? 'a role for the whole estate, such as viewer'
+      : 'a role in the team that owns these minions, or for the whole estate';
   const warnings: string[] = [];
   for (const name of approvers) {
     if (people !== undefined && isProgramName(name))
       warnings.push(`${name} can't approve, because only people who sign in can`);
-    else if (isUnableToReview(name, tokens, signInSettings))
-      warnings.push(
-        `${name} can't see or approve proposals without a role for the whole estate, such as viewer`,
-      );
+    else if (isUnableToReview(users, name, tokens, signInSettings))
+      warnings.push(`${name} can't see or approve proposals without ${role}`);
+  }
+  for (const group of approverGroups) {
+    if (!listGroupRoles(group, tokens, signInSettings).some((granted) => canReview(users, granted)))
+      warnings.push(`the group ${group} can't see or approve proposals without ${role}`);
   }
   for (const name of onCall) {
     const credentials = listCredentials(name, tokens);
@@ -65,24 +73,22 @@ export function checkNamedUsers(
     if (knownUsers.has(name)) continue;
     warnings.push(
       people?.roles.some(({ group }) => group === name)
-        ? `${name} is a group in sign_in, but a protection names people`
+        ? `${name} is a group in sign_in, but a protection names people; to let its members approve, use --approver-group`
         : `nobody is signed in as ${name}, so the name can't be checked; ${suggestUserName(name, tokens)}`,
     );
   }
   return warnings;
 }
 
-/** A sign-in that was obtained with an API token has no roles of its own, so it is left out. */
 function listCredentials(name: string, tokens: readonly ApiTokenRecord[]): ApiTokenRecord[] {
-  return tokens.filter(
-    (token) =>
-      token.sub === name &&
-      token.parentId === undefined &&
-      !isRevocation(token) &&
-      isTokenLive(token, Date.now()),
-  );
+  return listLiveCredentials(tokens).filter(({ sub }) => sub === name);
 }
 
-function hasAnywhere({ roles, scopedRoles }: ApiTokenRecord, permission: Permission): boolean {
-  return getRolePermissions([...roles, ...scopedRoles.map(({ role }) => role)]).has(permission);
+function hasAnywhere(
+  { roles, scopedRoles, teamRoles = [] }: ApiTokenRecord,
+  permission: Permission,
+): boolean {
+  return getRolePermissions([...roles, ...[...scopedRoles, ...teamRoles].map(({ role }) => role)]).has(
+    permission,
+  );
 }

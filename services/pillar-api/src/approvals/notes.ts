@@ -1,4 +1,4 @@
-import { BOOTSTRAP_SUB, type SignInSettings } from '@colonnade/contracts';
+import { BOOTSTRAP_SUB, type SignInSettings, type TargetPlace } from '@colonnade/contracts';
 import {
   listApprovalExemptUsers,
   type PillarDraft,
@@ -13,14 +13,20 @@ import { reachesMinions } from '../effects/simulate-mutations.ts';
 import { describePillarenv } from '../estate/describe-pillarenv.ts';
 import type { Estate } from '../estate/estate.ts';
 import { filterChangesByKind, type RecordChange } from '../estate/pipeline-types.ts';
+import { WITHHELD_PROTECTION } from '../estate/protection-visibility.ts';
 import { listRecipeSources } from '../generated-values/slots.ts';
 import { isPathInsideList, toPillarFileForm } from '../git/file-form.ts';
 import { listSecretSupplierNames } from '../git/file-secrets.ts';
 import { getFieldAt, getSecretId, listSecretMarkers } from '../git/secret-markers.ts';
+import { hasEnoughApprovals } from './apply.ts';
+import { withApproverGroups } from './approver-groups.ts';
+import { findTeamOnlyApprovers, withConcernedTeams } from './approver-roles.ts';
 import { describeCoverageChange } from './coverage.ts';
 import { checkNamedUsers } from './named-users.ts';
-import { getNameIfCredentialAccepted } from './people.ts';
+import { getNameIfCredentialAccepted, hasApproverGroup, isInApproverGroup } from './people.ts';
+import type { PlannedProposal } from './plan.ts';
 import type { Proposal } from './proposal.ts';
+import { describeUnreviewable, findReviewableProtections } from './team-review.ts';
 
 // Warnings that a reviewer needs in addition to the changes and their effects.
 
@@ -34,10 +40,12 @@ const PURGE_NOTE = 'A purge permanently removes the pillar and its whole history
 const HISTORY_PURGE_NOTE =
   "Encrypting a plain field permanently removes the earlier values from the pillar's history.";
 
+/** @param canRead set for a team, which gets no warnings about other people's roles */
 export async function buildProposalNotes(
   deps: Deps,
   { fileSecrets, planned, renames, repository }: Proposal,
   records: readonly RecordChange[],
+  canRead?: (place: TargetPlace) => boolean,
 ): Promise<string[]> {
   const { store } = deps.estate;
   const notes = new Set(renames);
@@ -47,11 +55,13 @@ export async function buildProposalNotes(
     if (kind === 'authority')
       notes.add('All certificates from this CA will be reissued. The effects do not show this.');
     if (kind !== 'protection') continue;
-    for (const note of await describeCoverageChange(store, id, before, after)) notes.add(note);
+    for (const note of await describeCoverageChange(store, id, before, after, canRead)) notes.add(note);
     const createdTick = before?.createdTick ?? Number.POSITIVE_INFINITY;
     for (const note of after ? await buildProtectionNotes(deps, { ...after, createdTick }) : [])
       notes.add(note);
-    for (const warning of after ? checkNamedUsers(after, await store.listTokens(), deps.signInSettings) : [])
+    if (after === undefined || canRead !== undefined) continue;
+    const users = await withConcernedTeams(store, after, deps.signInSettings);
+    for (const warning of checkNamedUsers(users, await store.listTokens(), deps.signInSettings))
       notes.add(`Warning: ${warning}`);
   }
   for (const { before, after, deferred, isPurged, purgesHistory } of filterChangesByKind(records, 'pillar')) {
@@ -69,6 +79,35 @@ export async function buildProposalNotes(
   }
   if (planned !== undefined) notes.add(`The author's plan had the digest ${planned.split(' ')[0]}.`);
   return [...notes];
+}
+
+/**
+ * Says which protections can't be approved by the caller's team or, for other callers, by any of their approvers.
+ * @param reviewable set if the caller reads through a team
+ */
+export async function buildUnreviewableNotes(
+  { estate: { store }, signInSettings }: Deps,
+  { needs, outcome }: PlannedProposal,
+  reviewable: ReadonlySet<string> | undefined,
+): Promise<string[]> {
+  const waiting = needs.filter((need) => !hasEnoughApprovals(need)).map(({ protection }) => protection);
+  const toNote = (protection: ProtectionRecord, readers: string) =>
+    `Warning: ${describeUnreviewable(protection, readers)}.`;
+  if (reviewable !== undefined)
+    return waiting
+      .filter((protection) => protection !== WITHHELD_PROTECTION && !reviewable.has(protection.id))
+      .map((protection) => toNote(protection, 'your team'));
+  if (signInSettings?.teams === undefined || waiting.length === 0) return [];
+  const tokens = await store.listTokens();
+  const notes: string[] = [];
+  for (const protection of waiting) {
+    const approvers = findTeamOnlyApprovers(protection, tokens, signInSettings);
+    let isStuck = approvers.length > 0;
+    for (const teams of approvers)
+      isStuck &&= !(await findReviewableProtections(store, teams, outcome)).has(protection.id);
+    if (isStuck) notes.push(toNote(protection, "its approvers' teams"));
+  }
+  return notes;
 }
 
 /** Lists are skipped, because removing a secret from a list also moves a plain item into its position. */
@@ -104,20 +143,22 @@ export async function buildProtectionNotes(
   { estate, signInSettings }: Deps,
   protection: Omit<ProtectionRecord, 'tick'>,
 ): Promise<string[]> {
-  const { approvers, approvals, trusted, onCall } = protection;
+  const { approvers, approverGroups, approvals, trusted, onCall } = protection;
   const hasSignIn = signInSettings?.people !== undefined;
   const names = new Set([...(hasSignIn ? [] : approvers), ...listApprovalExemptUsers(protection), ...onCall]);
-  const tokens = (await estate.store.listTokens()).filter(
-    (token) => !isSignIn(token) && isTokenLive(token, Date.now()),
-  );
-  const namedTokens = tokens.filter(({ id, sub }) => names.has(sub) || protection.tokens.includes(id));
-  const notes = namedTokens.map((token) => {
-    const holder = getTokenHolder(token);
+  const allTokens = await estate.store.listTokens();
+  const tokens = allTokens.filter((token) => !isSignIn(token) && isTokenLive(token, Date.now()));
+  const notes = tokens.flatMap((token) => {
+    const holder = withApproverGroups(getTokenHolder(token), token, signInSettings);
+    const isNamed = names.has(token.sub) || protection.tokens.includes(token.id);
+    if (!isNamed && !hasApproverGroup(protection, holder)) return [];
     const creatorSuffix = holder.tokens[1] === undefined ? '' : ` (created by ${holder.tokens[1].sub})`;
-    const status =
-      getNameIfCredentialAccepted(protection, holder) === undefined
-        ? `does not count as ${token.sub} until the protection lists it`
-        : `counts as ${token.sub}`;
+    const counts = isNamed
+      ? getNameIfCredentialAccepted(protection, holder) !== undefined
+      : isInApproverGroup(protection, holder);
+    const status = counts
+      ? `counts as ${token.sub}`
+      : `does not count as ${token.sub} until the protection lists it`;
     return `Token ${token.id}${creatorSuffix} ${status}.`;
   });
   for (const name of hasSignIn ? [] : names.difference(new Set(tokens.map(({ sub }) => sub))))
@@ -132,7 +173,11 @@ export async function buildProtectionNotes(
     notes.push(
       `${name} is trusted with tasks, inventories and deletions, and deleting a minion takes it out of the protection. Grant only what is needed, such as ${name}:inventories.`,
     );
-  if (approvals === approvers.length)
+  if (findTeamOnlyApprovers(protection, allTokens, signInSettings).length > 0)
+    notes.push(
+      "Its approvers can't approve a change that their teams may not read, such as another collection's rule. Add an approver who can read the whole estate.",
+    );
+  if (approvals === approvers.length && approverGroups === undefined)
     notes.push(
       approvers.length === 1
         ? `${approvers[0]} is the only approver, so a proposal made by ${approvers[0]} or by CI can never be applied. Add a second approver.`

@@ -25,7 +25,7 @@ import { getExistingPid, getMutatedMinionKey, getNewValue } from '../effects/sim
 import { describePillarenv } from '../estate/describe-pillarenv.ts';
 import type { Estate } from '../estate/estate.ts';
 import { getMinionPath } from '../estate/estate-events.ts';
-import type { ProposalContent } from '../estate/pipeline-types.ts';
+import type { ProposalContent, RecordChange } from '../estate/pipeline-types.ts';
 import { readMinionScopePillars } from '../generated-values/find-slots.ts';
 import { isMinionGeneratedPillar } from '../generated-values/slots.ts';
 import { formatMinionKey } from '../minions/reach.ts';
@@ -64,12 +64,14 @@ export async function viewProposalWithFreshness(store: Store, proposal: Proposal
  * Describes an outdated proposal's changes, comparing each pillar with the version that it was based on.
  * @param canReadAll whether a pillar's current version may stand in for one that the history has lost. It may have
  * moved to a place that others cannot read
+ * @param isShown filters the other records, which are compared with the current ones
  */
 export async function describeChangesFromBase(
   store: Store,
   { mutations }: ProposalContent,
   canReadAll: boolean,
   compatibility: CompatibilityRelease,
+  isShown: (record: RecordChange) => boolean = () => true,
 ): Promise<ProposalChangeRow[]> {
   const pillars = new Map<string, PillarRecord | undefined>();
   for (const mutation of mutations) {
@@ -80,20 +82,27 @@ export async function describeChangesFromBase(
       pillars.set(pid, canReadAll ? await store.getPillar(pid) : undefined);
     else if (base.op !== 'delete') pillars.set(pid, base);
   }
-  return await describeChanges(store, await buildRecordChanges(store, mutations, { pillars }), compatibility);
+  const records = await buildRecordChanges(store, mutations, { pillars });
+  const shownRecords = records.filter((record) => record.kind === 'pillar' || isShown(record));
+  return await describeChanges(store, shownRecords, compatibility);
 }
 
 /**
  * Describes how the pillars of an outdated proposal have changed since it was made, so that its author doesn't undo
- * those changes unawares. The notes contain values, so they are only for callers who may read the whole estate.
+ * those changes unawares. The notes contain values, so they are only for callers who may read the proposal's changes.
+ * @param canRead leaves out the pillars that have moved out of a team's reach
  */
-export async function buildOutdatedNotes(store: Store, { mutations }: ProposalContent): Promise<string[]> {
+export async function buildOutdatedNotes(
+  store: Store,
+  { mutations }: ProposalContent,
+  canRead: (pillar: PillarRecord) => boolean = () => true,
+): Promise<string[]> {
   const pillars = await readStoredPillars(store, mutations);
   const notes: string[] = [];
   for (const mutation of mutations) {
     const current = pillars.get(getExistingPid(mutation) ?? '');
     const tick = 'expectTick' in mutation ? mutation.expectTick : undefined;
-    if (current === undefined || tick === undefined || tick === current.tick) continue;
+    if (current === undefined || tick === undefined || tick === current.tick || !canRead(current)) continue;
     const base = await store.getVersion(current.pid, tick);
     if (base !== undefined && !base.purged)
       notes.push(...describePillarChange(base, current).map(buildRowNote));

@@ -5,6 +5,9 @@ import { type CredentialChainLink, isSameIdentity, listPersonNames, type Person 
 
 export type { Person };
 
+/** A person, with the approver groups that they are in. See approver-groups.ts. */
+export type PersonWithGroups = Person & { groups?: readonly string[] | undefined };
+
 type TokenPolicy = Pick<ProtectionRecord, 'createdTick' | 'tokens'>;
 
 /**
@@ -25,8 +28,28 @@ export function isListedPerson(names: readonly string[], protection: TokenPolicy
   return name !== undefined && names.includes(name);
 }
 
-export function isApprover(protection: ProtectionRecord, person: Person): boolean {
-  return isListedPerson(protection.approvers, protection, person);
+export function isApprover(protection: ProtectionRecord, person: PersonWithGroups): boolean {
+  return isListedPerson(protection.approvers, protection, person) || isInApproverGroup(protection, person);
+}
+
+/** The protection must know this very credential, or an admin could join a team with a new token in their own name. */
+export function isInApproverGroup(
+  protection: TokenPolicy & Pick<ProtectionRecord, 'approverGroups'>,
+  person: PersonWithGroups,
+): boolean {
+  return isAccepted(protection, person.tokens[0]) && hasApproverGroup(protection, person);
+}
+
+export function hasApproverGroup(
+  { approverGroups = [] }: Pick<ProtectionRecord, 'approverGroups'>,
+  { groups = [] }: PersonWithGroups,
+): boolean {
+  return approverGroups.some((group) => groups.includes(group));
+}
+
+/** Names a protection's approvers and groups, for a message. */
+export function listApproverNames({ approvers, approverGroups = [] }: ProtectionRecord): string[] {
+  return [...approvers, ...approverGroups.map((group) => `the group ${group}`)];
 }
 
 /** Returns the other users who count as authors of whatever a token does, because the protection doesn't know it. */

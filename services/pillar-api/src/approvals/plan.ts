@@ -1,4 +1,10 @@
-import { ColonnadeError, type CompatibilityRelease, LIMITS, startCall } from '@colonnade/contracts';
+import {
+  ColonnadeError,
+  type CompatibilityRelease,
+  LIMITS,
+  type Rights,
+  startCall,
+} from '@colonnade/contracts';
 import {
   type Clock,
   type Mutation,
@@ -20,7 +26,7 @@ import { computePlanDigest } from '../git/report.ts';
 import type { KmsClient } from '../kms/kms.ts';
 import { omitUnacknowledgedAdditions } from './emergencies.ts';
 import { type CompatiblyChangedPillar, compareWithCurrent, withAutoRegisteredMinions } from './outdated.ts';
-import { getPersonName, isApprover, isSamePerson, type Person } from './people.ts';
+import { getPersonName, isApprover, isSamePerson, type Person, type PersonWithGroups } from './people.ts';
 import { findGitOnlyRefusal, listAuthors, type Proposal } from './proposal.ts';
 import { type ProtectedMinionEffects, previewProtectedMinionEffects } from './protected-effects.ts';
 import { toStoredValue } from './replay.ts';
@@ -54,12 +60,14 @@ type Deps = ReplayDeps & { references: ReferenceCache; config: { compatibility?:
 
 /**
  * @param emergencies those that are not acknowledged yet
+ * @param viewer limits what is shown to a team's view. The digest is the same for everyone
  * @throws ColonnadeError `conflict` if the proposal is not open | `unavailable` | errors from crypto-kms
  */
 export async function planProposal(
   deps: Deps,
   proposal: Proposal,
   emergencies: readonly Proposal[],
+  viewer?: Rights,
 ): Promise<PlannedProposal> {
   const { store } = deps.estate;
   const { clock } = await readClockAndChangedKeys(store, undefined);
@@ -92,7 +100,7 @@ export async function planProposal(
   if (content instanceof ColonnadeError) return await buildOutdatedPlan(content.message);
   const change = toChange(proposal, content);
   const preview = await catchRefusal(
-    previewProtectedMinionEffects(deps, change, proposal.since ?? clock.tick),
+    previewProtectedMinionEffects(deps, { ...change, viewer }, proposal.since ?? clock.tick),
   );
   if (preview instanceof ColonnadeError) {
     // The store's error for staged changes mentions an import, which would be confusing here.
@@ -226,6 +234,10 @@ export function computeApprovalRequirement(
 }
 
 /** Whether the person is an approver and is not one of `others`. */
-export function canApprove(protection: ProtectionRecord, others: readonly Person[], person: Person): boolean {
+export function canApprove(
+  protection: ProtectionRecord,
+  others: readonly Person[],
+  person: PersonWithGroups,
+): boolean {
   return isApprover(protection, person) && !others.some((other) => isSamePerson(protection, other, person));
 }

@@ -1,26 +1,42 @@
 // The facts that an approval covers: which protected minion gets what.
 
 import { createHash, hash } from 'node:crypto';
-import { type CompatibilityRelease, type Effects, LIMITS, minionEnv, startCall } from '@colonnade/contracts';
+import {
+  type CompatibilityRelease,
+  type Effects,
+  LIMITS,
+  minionEnv,
+  type Rights,
+  startCall,
+} from '@colonnade/contracts';
 import {
   getExplicitCollections,
   joinMemberships,
   type MinionRecord,
   type ProtectionRecord,
+  type TaskRecord,
 } from '@colonnade/estate-store';
 import { matchesRule } from '@colonnade/merge';
 import { compareCodePoints } from '@colonnade/value';
+import { createPermissionFilter } from '../auth/rights.ts';
 import { type ComparedMinion, findAffectedCollections } from '../effects/affected-minions.ts';
 import { type BeforeAfter, mapBeforeAfter } from '../effects/before-after.ts';
 import type { PillarComparison } from '../effects/compare.ts';
 import { getEffectRowKey } from '../effects/coverage.ts';
-import { reportWholePillarsToWatcher, type WatchedChange, type WatcherFactory } from '../effects/effects.ts';
-import { type EstateDiff, readMinions } from '../effects/estate-diff.ts';
+import {
+  findEffects,
+  reportWholePillarsToWatcher,
+  type WatchedChange,
+  type WatcherFactory,
+} from '../effects/effects.ts';
+import { type EstateDiff, readEstateDiff, readMinions } from '../effects/estate-diff.ts';
 import type { ReferenceCache } from '../effects/reference-cache.ts';
 import { getExistingPid, getMutatedMinionKey } from '../effects/simulate-mutations.ts';
 import { createEffectsTally, MAX_LISTED_MINIONS } from '../effects/tally.ts';
+import { createEffectsViewer } from '../effects/viewer.ts';
 import type { Estate } from '../estate/estate.ts';
 import type { ChangeEvaluation, ChangeRequest } from '../estate/pipeline-types.ts';
+import { buildTeamAccess } from '../estate/protection-visibility.ts';
 import type { KmsClient } from '../kms/kms.ts';
 import { parseRule } from '../minions/membership/rule.ts';
 import { formatMinionKey } from '../minions/reach.ts';
@@ -58,19 +74,58 @@ type Deps = {
 type Row = Effects['changes'][number];
 
 /**
- * Previews a change, and collects its facts.
+ * Previews a change, and collects its facts. If the change has a `viewer`, those that are shown cover only what it may read.
  * @param since minions that registered after this tick count only by their rows, and those deleted since count as they
  * last were, so that neither changes the hash
  * @throws ColonnadeError as for `Estate.preview`, or from crypto-kms
  */
 export async function previewProtectedMinionEffects(
-  { estate, references, kms, config }: Deps,
+  deps: Deps,
   change: ChangeRequest,
   since: number,
 ): Promise<{ outcome: ChangeEvaluation; facts: ProtectedMinionEffects }> {
-  const { store } = estate;
+  const { estate, references, config } = deps;
+  const collector = await createFactCollector(deps, change, since);
+  const watched: WatchedChange = { ...change, watch: collector.watch };
+  const outcome = await estate.preview(watched);
+  const facts = await collector.finish(outcome);
+  const { viewer } = change;
+  if (viewer === undefined) return { outcome, facts };
+
+  const { mutations } = withRuleMemberships(outcome);
+  const team = await readTeamFilter(estate.store, viewer, mutations);
+  const { watch, finish } = await createFactCollector(deps, change, since, team);
+  await findEffects(estate.store, references, mutations, {
+    watch,
+    viewer,
+    compatibility: config.compatibility,
+  });
+  const { effects, newlyProtected, morePaths, notes } = await finish(outcome);
+  return { outcome, facts: { ...facts, effects, newlyProtected, morePaths, notes } };
+}
+
+type TeamFilter = Awaited<ReturnType<typeof readTeamFilter>>;
+
+async function readTeamFilter(store: Estate['store'], viewer: Rights, mutations: ChangeRequest['mutations']) {
+  const canRead = await createPermissionFilter(
+    { access: buildTeamAccess(store, viewer.teams) },
+    'estate:read',
+  );
+  await using view = await store.openView();
+  const { canSee } = await createEffectsViewer(view, viewer, await readEstateDiff(view, mutations), []);
+  const canReadTask = (task: TaskRecord) => canRead({ tgtType: 'task', tgtId: task.id, targets: task });
+  return { viewer, canSee, canReadTask };
+}
+
+/** Pass `watch` to one comparison of the minions, and then call `finish`. */
+async function createFactCollector(
+  { estate: { store }, references, kms, config }: Deps,
+  change: ChangeRequest,
+  since: number,
+  team?: TeamFilter,
+) {
   const protections = await store.listProtections();
-  const deleted = await readDeletedMinions(store, since);
+  const deleted = team ? [] : await readDeletedMinions(store, since);
   const secretIds = createSecretVersionResolver(
     store,
     since,
@@ -90,61 +145,71 @@ export async function previewProtectedMinionEffects(
       return {
         ...secretIds,
         hypotheticalMembers: [...deleted.map((minion) => toDeletedMember(minion, estateChange)), ...future],
-        shouldWatch: (member) => matchesCoverage(listCovering(member)),
+        shouldWatch: (member) => matchesCoverage(listCovering(member)) && team?.canSee(member) !== false,
         add: ledger.add,
       };
     };
 
   const watch = createWatcherFactory(changed, (covering) => covering.flat().length > 0);
   const membershipNotes = createMembershipNoteCollector();
-  const watched: WatchedChange = {
-    ...change,
-    watch: (estateChange) => ({ ...watch(estateChange), addUnlisted: membershipNotes.add }),
-  };
-  const outcome = await estate.preview(watched);
-  const { mutations, records } = withRuleMemberships(outcome);
-  const unguarded: string[] = [];
-  if (protections.length > 0 && records.some(({ kind }) => kind === 'minion' || kind === 'collection')) {
-    const watchEntering = createWatcherFactory(entering, ([before, after]) =>
-      after.some((id) => !before.includes(id)),
-    );
-    const members = await reportWholePillarsToWatcher(store, references, mutations, watchEntering);
-    unguarded.push(...members.map(({ minion }) => minionEnv(minion.id, minion.master)));
+  const watchAll: WatcherFactory = (estateChange) => ({
+    ...watch(estateChange),
+    addUnlisted: membershipNotes.add,
+  });
+  return { watch: watchAll, finish };
+
+  async function finish(outcome: ChangeEvaluation): Promise<ProtectedMinionEffects> {
+    const { mutations, records } = withRuleMemberships(outcome);
+    const unguarded: string[] = [];
+    if (protections.length > 0 && records.some(({ kind }) => kind === 'minion' || kind === 'collection')) {
+      const watchEntering = createWatcherFactory(entering, ([before, after]) =>
+        after.some((id) => !before.includes(id)),
+      );
+      const members = await reportWholePillarsToWatcher(
+        store,
+        references,
+        mutations,
+        watchEntering,
+        team?.viewer,
+      );
+      unguarded.push(...members.map(({ minion }) => minionEnv(minion.id, minion.master)));
+    }
+
+    const gains =
+      protections.length > 0 && canChangeMinionScopes(records)
+        ? await findGainedScopesAndTasks(store, protections, mutations, watch, secretIds, team?.canReadTask)
+        : undefined;
+
+    // Read this last, so that a minion that changed during the comparison is not mistaken for a new one.
+    const previousStates = await store.listPreviousMinionStates(since);
+    const olderKeys = new Set(previousStates.filter(({ tick }) => tick <= since).map(formatMinionKey));
+    // A minion that the change itself adds counts too, even if it has registered in the meantime.
+    const writtenKeys = new Set(change.mutations.map(getMutatedMinionKey));
+    const existed = (key: string, tick: number) =>
+      tick <= since || olderKeys.has(key) || writtenKeys.has(key);
+    const changedResult = changed.result(existed);
+    const enteringResult = entering.result(existed);
+    const gainedLines = [...(gains?.contents ?? []), ...formatMinionLines(gains?.minions ?? [], existed)];
+    const display =
+      outcome.effects &&
+      (await withMinionRemovalEffects(
+        store,
+        references,
+        records,
+        prioritizeEffects(changedResult.shown, outcome.effects),
+        config.compatibility,
+        team?.viewer,
+      ));
+    return {
+      hash: hash('sha256', changedResult.hash + enteringResult.hash + gainedLines.join('\n')),
+      notes: [...(display?.notes ?? []), ...(gains?.notes ?? []), ...membershipNotes.result()],
+      effects: display?.effects,
+      newlyProtected: enteringResult.shown.affected > 0 ? enteringResult.shown : undefined,
+      morePaths: [...changedResult.omitted.union(enteringResult.omitted)].slice(0, LIMITS.proposalPaths),
+      pathCount: changedResult.paths.union(enteringResult.paths).size,
+      unguarded,
+    };
   }
-
-  const gains =
-    protections.length > 0 && canChangeMinionScopes(records)
-      ? await findGainedScopesAndTasks(store, protections, mutations, watch, secretIds)
-      : undefined;
-
-  // Read this last, so that a minion that changed during the comparison is not mistaken for a new one.
-  const previousStates = await store.listPreviousMinionStates(since);
-  const olderKeys = new Set(previousStates.filter(({ tick }) => tick <= since).map(formatMinionKey));
-  // A minion that the change itself adds counts too, even if it has registered in the meantime.
-  const writtenKeys = new Set(change.mutations.map(getMutatedMinionKey));
-  const existed = (key: string, tick: number) => tick <= since || olderKeys.has(key) || writtenKeys.has(key);
-  const changedResult = changed.result(existed);
-  const enteringResult = entering.result(existed);
-  const gainedLines = [...(gains?.contents ?? []), ...formatMinionLines(gains?.minions ?? [], existed)];
-  const display =
-    outcome.effects &&
-    (await withMinionRemovalEffects(
-      store,
-      references,
-      records,
-      prioritizeEffects(changedResult.shown, outcome.effects),
-      config.compatibility,
-    ));
-  const facts = {
-    hash: hash('sha256', changedResult.hash + enteringResult.hash + gainedLines.join('\n')),
-    notes: [...(display?.notes ?? []), ...(gains?.notes ?? []), ...membershipNotes.result()],
-    effects: display?.effects,
-    newlyProtected: enteringResult.shown.affected > 0 ? enteringResult.shown : undefined,
-    morePaths: [...changedResult.omitted.union(enteringResult.omitted)].slice(0, LIMITS.proposalPaths),
-    pathCount: changedResult.paths.union(enteringResult.paths).size,
-    unguarded,
-  };
-  return { outcome, facts };
 }
 
 type MinionRows = { key: string; tick: number; rows: string };
@@ -211,7 +276,7 @@ function getRowPath({ path }: Row): string {
 }
 
 /** Returns a function that lists the protections that cover a minion, before and after the change. */
-function createProtectionLookup(protections: readonly ProtectionRecord[], { fleets }: EstateDiff) {
+export function createProtectionLookup(protections: readonly ProtectionRecord[], { fleets }: EstateDiff) {
   const byCollection = Map.groupBy(protections, ({ collection }) => collection);
   const listCovering = (collections: readonly string[], side: 0 | 1) => {
     const covering = [...(byCollection.get(undefined) ?? [])];
@@ -229,10 +294,15 @@ function createProtectionLookup(protections: readonly ProtectionRecord[], { flee
 /**
  * A nameless member of each collection that the change can affect, so that the facts also cover a protected collection
  * that is still empty.
+ * @param scopes those whose contents change
  */
-function buildFutureMembers(change: EstateDiff): ComparedMinion[] {
+export function buildFutureMembers(
+  change: EstateDiff,
+  scopes: Iterable<string> = [...change.pillars.removed, ...change.pillars.added].map(
+    ({ pillarenv }) => pillarenv,
+  ),
+): ComparedMinion[] {
   const [before, after] = mapBeforeAfter(change.fleets, ({ collections }) => collections);
-  const scopes = [...change.pillars.removed, ...change.pillars.added].map(({ pillarenv }) => pillarenv);
   const reach = before === after ? findAffectedCollections(change, scopes) : 'all';
   const reachedIds = reach === 'all' ? after.keys() : reach;
   const memberships: string[][] = [[], ...Array.from(reachedIds, (id) => [id])];

@@ -5,17 +5,27 @@ import type { ProtectionWithoutEmergencyAdditions } from './emergencies.ts';
 import {
   getNameIfCredentialAccepted,
   getPersonName,
+  hasApproverGroup,
   isApprover,
   isSamePerson,
+  listApproverNames,
   listTokenCreators,
   type Person,
+  type PersonWithGroups,
 } from './people.ts';
 import { canApprove } from './plan.ts';
 import { listAuthors, listUnacknowledgedProtections, type Proposal } from './proposal.ts';
+import { describeUnreviewable } from './team-review.ts';
 
 // Permission checks for proposals. Each `find…Refusal` returns an error, or undefined if the action is allowed.
 
-export type Reviewer = { principal: Principal; person: Person; signInSettings: SignInSettings | undefined };
+export type Reviewer = {
+  principal: Principal;
+  person: PersonWithGroups;
+  signInSettings: SignInSettings | undefined;
+  /** For a caller who reads through a team: the IDs of the protections under which they can review the proposal. */
+  reviewable?: ReadonlySet<string> | undefined;
+};
 type OptionalRefusal = ColonnadeError | undefined;
 
 export function canReadEstate({ access }: Principal): boolean {
@@ -38,8 +48,10 @@ export function findApprovalRefusal(
   if (protections.length === 0)
     return new ColonnadeError('conflict', 'no protection holds this proposal, so it needs no approval');
   const refusal = findReviewerRefusal(reviewer);
-  if (refusal !== undefined || protections.some((protection) => canApprove(protection, authors, person)))
+  const eligible = protections.filter((protection) => canApprove(protection, authors, person));
+  if (refusal !== undefined || eligible.some((protection) => canReviewUnder(reviewer, protection)))
     return refusal;
+  if (eligible[0] !== undefined) return createForbiddenError(describeUnreviewable(eligible[0], 'your team'));
   const selfApprovedProtection = protections.find((protection) => isSamePerson(protection, author, person));
   if (selfApprovedProtection !== undefined)
     return createForbiddenError(
@@ -54,21 +66,26 @@ export function findApprovalRefusal(
     return createForbiddenError(
       `the emergency change ${unreviewedProtection.awaits} edited the protection ${unreviewedProtection.id}. Until it is acknowledged, only the approvers and tokens from before it count, and you are not among them`,
     );
-  const approvers = [...new Set(protections.flatMap((protection) => protection.approvers))].join(', ');
+  const approvers = [...new Set(protections.flatMap(listApproverNames))].join(', ');
   const olderProtection = protections.find(
-    (protection) => getNameIfCredentialAccepted(protection, person) === undefined,
+    (protection) =>
+      getNameIfCredentialAccepted(protection, person) === undefined || hasApproverGroup(protection, person),
   );
   const hint =
     olderProtection === undefined
       ? ''
       : ` Your token is newer than the protection ${olderProtection.id}, and counts only if the protection lists it with --token.`;
-  return createForbiddenError(`you are not among its approvers: ${approvers}.${hint}`);
+  return createForbiddenError(`you are not among its approvers${approvers && `: ${approvers}`}.${hint}`);
 }
 
-function findReviewerRefusal({ principal, signInSettings }: Reviewer): OptionalRefusal {
+function canReviewUnder({ reviewable }: Reviewer, { id }: ProtectionRecord): boolean {
+  return reviewable?.has(id) ?? true;
+}
+
+function findReviewerRefusal({ principal, signInSettings, reviewable }: Reviewer): OptionalRefusal {
   if (signInSettings?.people !== undefined && principal.identity?.kind !== 'person')
     return createForbiddenError('only a person who has signed in can do this: run "colonnade login"');
-  return canReadEstate(principal)
+  return canReadEstate(principal) || reviewable !== undefined
     ? undefined
     : createForbiddenError('an approver must be able to read the whole estate');
 }
@@ -129,6 +146,7 @@ export function findAcknowledgeableProtections(
     );
   };
   const ids = pending
+    .filter((protection) => canReviewUnder(reviewer, protection))
     .filter((protection) => canApprove(protection, authors, person) || (isLate && isSuccessor(protection)))
     .map(({ id }) => id);
   return (

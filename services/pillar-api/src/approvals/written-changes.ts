@@ -45,17 +45,21 @@ export function buildProposalWriteSummary(
   };
 }
 
-/** Returns undefined if the proposal wrote nothing, or predates 0.4.0. */
+/**
+ * Returns undefined if the proposal wrote nothing, or predates 0.4.0.
+ * @param isShared whether the caller's team may read all of its records
+ */
 export async function readWrittenChanges(
   store: Estate['store'],
   principal: Principal,
   proposal: Proposal,
   compatibility: CompatibilityRelease,
+  isShared = false,
 ): Promise<ProposalView['written']> {
   const { state, trace, changesMore, tick, writtenTick = tick } = proposal;
   if (trace === undefined || (state !== 'applied' && state !== 'overridden')) return undefined;
   const canRead = await createPermissionFilter(principal, 'estate:read');
-  const canReadAll = principal.access.estateWide.has('estate:read');
+  const canReadAll = isShared || principal.access.estateWide.has('estate:read');
   const rows = canReadAll ? trace.rows.map((text) => decodeTree(zChangeRow, parseValue(text))) : [];
   const pastTargets = createPastTargetLocator(store, principal);
   for (const pid of trace.pids) {

@@ -51,6 +51,7 @@ export async function reportWholePillarsToWatcher(
   references: ReferenceCache,
   mutations: readonly Mutation[],
   watch: WatcherFactory,
+  viewer?: EffectsOptions['viewer'],
 ): Promise<ComparedMinion[]> {
   await using view = await store.openView();
   const change = await readEstateDiff(view, mutations);
@@ -67,6 +68,7 @@ export async function reportWholePillarsToWatcher(
     againstEmpty: true,
     minionScopes,
     watch: () => watcher,
+    viewer,
   });
   return members;
 }

@@ -225,6 +225,8 @@ export type ProposalContent = ProposedWrite & {
   staged?: readonly ChangedObject[];
   /** Whether the author allowed the change to break references. */
   isForced: boolean;
+  /** Random, and never shown. The digest covers values that its reader may not see, so it must not confirm a guess. */
+  salt?: string;
 };
 
 /** The part of a write that fits in a proposal. */

@@ -4,6 +4,7 @@ import type { EstateStore, ProposalRecord, ProtectionRecord } from '@colonnade/e
 import type { Person } from '../auth/person.ts';
 import { iterateRows } from './estate.ts';
 import type { PlanSecretsSummary } from './pipeline-types.ts';
+import type { ProposalPlace } from './proposal-places.ts';
 
 type Store = Pick<EstateStore, 'listProposals'>;
 
@@ -29,6 +30,8 @@ type ProposalDetails = Pick<ProposalView, 'reason' | 'changes' | 'repository' | 
    */
   protections: readonly ProtectionRecord[];
   changesMore: number;
+  /** Where the changed records are. No team sees a proposal without them, such as one from before teams. */
+  places?: readonly ProposalPlace[] | undefined;
   /** The sources of the moves in `changes`. They are kept apart because earlier releases reject a row with a new field. */
   moves?: readonly PlannedMove[] | undefined;
   /** Missing in proposals from before 0.4.0. */

@@ -131,6 +131,7 @@ function buildPlanDeps(deps: RouteDeps, call: CallContext): FilesPlanDeps {
   return {
     ...buildBulkDeps(deps, call),
     teams: deps.signInSettings?.teams ?? {},
-    canStillWrite: (proposal, location) => canAuthorStillWrite(deps.estate.store, proposal, location),
+    canStillWrite: (proposal, location) =>
+      canAuthorStillWrite(deps.estate.store, proposal, location, deps.signInSettings?.teams),
   };
 }

@@ -6,8 +6,15 @@ import {
   type ProposalPlan,
   type ProposalView,
   RESULT_ANNOTATION,
+  type Rights,
 } from '@colonnade/contracts';
-import { hasEnoughApprovals, type ProposalTransition, prepareApply } from '../approvals/apply.ts';
+import {
+  hasEnoughApprovals,
+  type ProposalTransition,
+  prepareApply,
+  requireApprovals,
+} from '../approvals/apply.ts';
+import { resolvePersonWithGroups } from '../approvals/approver-groups.ts';
 import { findApplierRefusal, planWithCurrentRights } from '../approvals/current-rights.ts';
 import { canRunDeferredSteps } from '../approvals/deferred.ts';
 import { describeChanges } from '../approvals/describe.ts';
@@ -16,7 +23,7 @@ import {
   omitUnacknowledgedAdditions,
 } from '../approvals/emergencies.ts';
 import { annotateHeldWrite } from '../approvals/gate.ts';
-import { buildProposalNotes } from '../approvals/notes.ts';
+import { buildProposalNotes, buildUnreviewableNotes } from '../approvals/notes.ts';
 import {
   buildOutdatedNotes,
   describeChangesFromBase,
@@ -42,12 +49,15 @@ import {
   isAuthor,
   type Reviewer,
 } from '../approvals/rights.ts';
+import { findReviewableProtections } from '../approvals/team-review.ts';
+import { maskPlan, maskProposal } from '../approvals/team-view.ts';
 import { readWrittenChanges } from '../approvals/written-changes.ts';
 import type { Principal } from '../auth/authenticate.ts';
-import { resolvePerson } from '../auth/person.ts';
 import { viewPlanOutcome } from '../effects/coverage.ts';
+import { getWithheldMinions } from '../effects/tally.ts';
 import { annotateAudit, getCurrentReason } from '../estate/audit-annotations.ts';
 import { createRequestlessActor } from '../estate/pipeline-types.ts';
+import { createProposalVisibility, type ProposalVisibility } from '../estate/proposal-visibility.ts';
 import { parseProposal } from '../estate/stored-proposals.ts';
 import { separateMoves } from '../git/change-rows.ts';
 import { findDriftWarnings } from '../git/drift-warnings.ts';
@@ -59,109 +69,138 @@ import type { RouteDeps } from './deps.ts';
 
 type Input = Pick<OperationInput<'GET /proposals/:id'>, 'principal' | 'params'>;
 
+/** `team` is set if the caller reads through a team, and `isShared` if that team sees the proposal. */
+type FoundProposal = {
+  proposal: Proposal;
+  reviewer: Reviewer;
+  team: ProposalVisibility | undefined;
+  isShared: boolean;
+};
+
 /** Doesn't say whether the proposal exists. */
 const NOT_YOUR_PROPOSAL =
   "there is no such proposal among your own. To see or approve other people's, you need a role that can read the whole estate, such as viewer";
+const NOT_YOUR_TEAMS_PROPOSAL =
+  "there is no such proposal among your team's. One that changes anything that your team may not read needs an approver who can read the whole estate";
 
 /** Routes for proposals, which are writes that wait for a second person's approval. */
 export function proposalRoutes(deps: RouteDeps): readonly Route[] {
   const { estate, config, signInSettings } = deps;
   const enqueue = createRequestQueue();
   const readEmergencies = createUnacknowledgedEmergencyReader(estate);
-  const getPermissionDeps = () => ({
-    store: estate.store,
-    references: deps.references,
-    teams: deps.signInSettings?.teams,
-  });
-  const plan = (proposal: Proposal) =>
+  const getPermissionDeps = () => ({ store: estate.store, references: deps.references, signInSettings });
+  const plan = (proposal: Proposal, viewer?: Rights) =>
     enqueue(proposal.id, () =>
       planWithCurrentRights(getPermissionDeps(), proposal, async (candidate) =>
-        planProposal(deps, candidate, await readEmergencies()),
+        planProposal(deps, candidate, await readEmergencies(), viewer),
       ),
     );
-  const isVisible = (principal: Principal, proposal: Proposal) =>
-    canReadEstate(principal) || isAuthor(principal, proposal);
+  const readTeam = async ({ access }: Principal) =>
+    isTeamViewer(access) ? await createProposalVisibility(estate.store, access.teams) : undefined;
 
-  async function find({
-    principal,
-    params: { id },
-  }: Input): Promise<{ proposal: Proposal; reviewer: Reviewer }> {
+  async function find({ principal, params: { id } }: Input): Promise<FoundProposal> {
     const record = await estate.store.getProposal(id);
     const proposal = record && parseProposal(record);
-    if (proposal === undefined || !isVisible(principal, proposal))
-      throw new ColonnadeError(
-        'not_found',
-        canReadEstate(principal) ? 'there is no such proposal' : NOT_YOUR_PROPOSAL,
-        missingRecordErrorOptions('proposal'),
-      );
+    const team = await readTeam(principal);
+    const isShared = proposal !== undefined && (await team?.canSee(proposal)) === true;
+    if (proposal === undefined || !(isShared || canReadEstate(principal) || isAuthor(principal, proposal))) {
+      const explanation = team ? NOT_YOUR_TEAMS_PROPOSAL : NOT_YOUR_PROPOSAL;
+      const message = canReadEstate(principal) ? 'there is no such proposal' : explanation;
+      throw new ColonnadeError('not_found', message, missingRecordErrorOptions('proposal'));
+    }
     annotateAudit({ [PROPOSAL_ANNOTATION]: id });
-    return {
-      proposal,
-      reviewer: { principal, signInSettings, person: await resolvePerson(estate.store, principal) },
-    };
+    const person = await resolvePersonWithGroups(estate.store, principal, signInSettings);
+    return { proposal, reviewer: { principal, signInSettings, person }, team, isShared };
+  }
+
+  /** Returns the proposal as the caller may see it. */
+  const mask = ({ reviewer, team }: FoundProposal, proposal: Proposal) =>
+    maskProposal(team, proposal, isAuthor(reviewer.principal, proposal));
+
+  /** Tells a reviewer who reads through a team under which protections they can approve a plan. */
+  async function withReviewable(
+    { reviewer, isShared }: FoundProposal,
+    { outcome }: PlannedProposal,
+  ): Promise<Reviewer> {
+    if (!isShared) return reviewer;
+    const { teams } = reviewer.principal.access;
+    return { ...reviewer, reviewable: await findReviewableProtections(estate.store, teams, outcome) };
   }
 
   /** Updates a proposal, and retries if someone else changed it first. */
   async function updateProposal(
     input: Input,
-    buildTransition: (proposal: Proposal, reviewer: Reviewer) => Promise<ProposalTransition | ColonnadeError>,
+    buildTransition: (found: FoundProposal) => Promise<ProposalTransition | ColonnadeError>,
   ) {
+    let found!: FoundProposal;
     let transition!: ProposalTransition;
     const { clock } = await estate.submit(async () => {
-      const { proposal, reviewer } = await find(input);
-      const next = await buildTransition(proposal, reviewer);
+      found = await find(input);
+      const next = await buildTransition(found);
       if (next instanceof ColonnadeError) throw next;
       transition = next;
       return transition.change;
     });
     await transition.finish?.();
-    return { body: viewProposal({ ...transition.proposal, tick: clock.tick }) };
+    return { body: viewProposal(await mask(found, { ...transition.proposal, tick: clock.tick })) };
   }
 
   /**
    * Plans a proposal before it is approved or applied, and adds the plan's digest and protections to the audit record.
+   * Refusals must come from `shown`.
    */
-  async function planAndAnnotate(proposal: Proposal, { person }: Reviewer) {
+  async function planAndAnnotate({ proposal, reviewer, team }: FoundProposal) {
     const planned = await plan(proposal);
-    const protections = planned.needs.map(({ protection }) => protection);
     annotateAudit({ [PLAN_DIGEST_ANNOTATION]: planned.digest });
-    annotateHeldWrite(protections, person);
-    return { planned, protections };
+    annotateHeldWrite(listProtections(planned), reviewer.person);
+    return { planned, shown: await maskPlan(team, planned, false) };
   }
 
   return [
     implement('GET /proposals', async ({ principal, query }, reply) => {
       markIfFiltered(reply, principal, 'estate:read');
+      const team = await readTeam(principal);
       const { rows, next } = await fillPage<Proposal, string>(
         parsePageOptions(query),
         async (page) => {
           const storedPage = await estate.store.listProposals(query.state, page);
           return { ...storedPage, rows: storedPage.rows.map(parseProposal) };
         },
-        (proposal) => isVisible(principal, proposal),
+        async (proposal) =>
+          canReadEstate(principal) ||
+          isAuthor(principal, proposal) ||
+          (await team?.canSee(proposal)) === true,
         ({ id }) => id,
         ({ changes }) => changes.map(({ scope, path }) => scope + path),
       );
       const items: ProposalView[] = [];
-      for (const proposal of rows) items.push(await viewProposalWithFreshness(estate.store, proposal));
+      for (const proposal of rows) {
+        const shown = await maskProposal(team, proposal, isAuthor(principal, proposal));
+        items.push(await viewProposalWithFreshness(estate.store, shown));
+      }
       return { body: { items, next_cursor: encodeCursor(next) } };
     }),
     implement('GET /proposals/:id', async (input) => {
-      const { proposal } = await find(input);
+      const found = await find(input);
+      const proposal = await mask(found, found.proposal);
       const writtenChanges = await readWrittenChanges(
         estate.store,
         input.principal,
         proposal,
         config.compatibility,
+        found.isShared,
       );
       return {
         body: { ...(await viewProposalWithFreshness(estate.store, proposal)), written: writtenChanges },
       };
     }),
     implement('GET /proposals/:id/effects', async (input) => {
-      const { proposal, reviewer } = await find(input);
-      const planned = await plan(proposal);
+      const found = await find(input);
+      const { proposal, team, isShared } = found;
+      const planned = await maskPlan(team, await plan(proposal, team && input.principal.access), true);
+      const reviewer = await withReviewable(found, planned);
       const { mutations = [], records = [], pillars = [] } = planned.outcome ?? {};
+      const showsDetails = isShared || canReadEstate(input.principal);
       const rows = planned.outcome
         ? await describeChanges(estate.store, records, config.compatibility)
         : await describeChangesFromBase(
@@ -169,12 +208,17 @@ export function proposalRoutes(deps: RouteDeps): readonly Route[] {
             planned.content,
             canReadEstate(input.principal),
             config.compatibility,
+            team && ((record) => team.canReadRecords([record])),
           );
-      const notes = canReadEstate(input.principal)
-        ? [...(await buildProposalNotes(deps, proposal, records)), ...(planned.facts?.notes ?? [])]
+      const notes = showsDetails
+        ? [
+            ...(await buildProposalNotes(deps, proposal, records, team?.canRead)),
+            ...(planned.facts?.notes ?? []),
+            ...(await buildUnreviewableNotes(deps, planned, reviewer.reviewable)),
+          ]
         : [];
-      if (!planned.outcome && canReadEstate(input.principal))
-        notes.push(...(await buildOutdatedNotes(estate.store, planned.content)));
+      if (!planned.outcome && showsDetails)
+        notes.push(...(await buildOutdatedNotes(estate.store, planned.content, team?.canRead)));
       // An outdated proposal's pillars may have moved to places that its author cannot read.
       const visibleMutations =
         planned.outcome || !canReadEstate(input.principal) ? mutations : planned.content.mutations;
@@ -183,7 +227,7 @@ export function proposalRoutes(deps: RouteDeps): readonly Route[] {
         !planned.problem &&
         !(await findApplierRefusal(getPermissionDeps(), reviewer, proposal, planned)) &&
         (await canRunDeferredSteps(estate.store, input.principal, mutations));
-      const view = toPlanView(planned, proposal, reviewer, canApply);
+      const view = toPlanView(planned, proposal, reviewer, { canApply, showsDetails });
       const outcomeView = viewPlanOutcome(view.effects, planned.outcome);
       const { fileSecrets } = proposal;
       const drift =
@@ -199,10 +243,12 @@ export function proposalRoutes(deps: RouteDeps): readonly Route[] {
       return { body: { ...separateMoves(rows), notes, secrets, ...view, outcome } };
     }),
     implement('POST /proposals/:id/approve', (input) =>
-      updateProposal(input, async (proposal, reviewer) => {
-        const { planned, protections } = await planAndAnnotate(proposal, reviewer);
-        const { digest, problem } = planned;
-        const refusal = problem ?? findApprovalRefusal(reviewer, proposal, protections);
+      updateProposal(input, async (found) => {
+        const { proposal } = found;
+        const { shown } = await planAndAnnotate(found);
+        const reviewer = await withReviewable(found, shown);
+        const { digest, problem } = shown;
+        const refusal = problem ?? findApprovalRefusal(reviewer, proposal, listProtections(shown));
         if (refusal !== undefined) return refusal;
         if (digest !== input.body.digest)
           return new ColonnadeError(
@@ -221,15 +267,18 @@ export function proposalRoutes(deps: RouteDeps): readonly Route[] {
       }),
     ),
     implement('POST /proposals/:id/apply', (input) =>
-      updateProposal(input, async (proposal, reviewer) => {
-        const { planned } = await planAndAnnotate(proposal, reviewer);
+      updateProposal(input, async (found) => {
+        const { proposal, reviewer } = found;
+        const { planned, shown } = await planAndAnnotate(found);
         const refusal =
-          planned.problem ?? (await findApplierRefusal(getPermissionDeps(), reviewer, proposal, planned));
-        return refusal ?? (await prepareApply(deps, proposal, planned, input));
+          shown.problem ?? (await findApplierRefusal(getPermissionDeps(), reviewer, proposal, shown));
+        if (refusal !== undefined) return refusal;
+        requireApprovals(await mask(found, proposal), shown);
+        return await prepareApply(deps, proposal, planned, input);
       }),
     ),
     implement('POST /proposals/:id/close', (input) =>
-      updateProposal(input, async (proposal, reviewer) => {
+      updateProposal(input, async ({ proposal, reviewer }) => {
         if (proposal.state !== 'open') return createNotOpenError(proposal);
         const by = input.principal.sub;
         const resolution = isAuthor(input.principal, proposal) ? 'withdrawn' : 'rejected';
@@ -240,7 +289,8 @@ export function proposalRoutes(deps: RouteDeps): readonly Route[] {
       }),
     ),
     implement('POST /proposals/:id/acknowledge', (input) =>
-      updateProposal(input, async (proposal, reviewer) => {
+      updateProposal(input, async (found) => {
+        const { proposal, reviewer, isShared } = found;
         if (proposal.state !== 'overridden' || !isAwaitingReview(proposal))
           return new ColonnadeError(
             'conflict',
@@ -248,12 +298,15 @@ export function proposalRoutes(deps: RouteDeps): readonly Route[] {
           );
         const by = input.principal.sub;
         const emergencies = await readEmergencies();
-        const protections = proposal.protections.map((protection) =>
+        const shown = await mask(found, proposal);
+        const protections = shown.protections.map((protection) =>
           omitUnacknowledgedAdditions(protection, emergencies),
         );
+        // An emergency has no plan, so reading its changes is all there is to reviewing it.
+        const reviewable = isShared ? new Set(protections.map(({ id }) => id)) : undefined;
         const ids = findAcknowledgeableProtections(
-          reviewer,
-          { ...proposal, protections },
+          { ...reviewer, reviewable },
+          { ...shown, protections },
           await estate.store.listProtections(),
         );
         if (ids instanceof ColonnadeError) return ids;
@@ -279,21 +332,31 @@ function transitionTo(
   };
 }
 
+function listProtections({ needs }: PlannedProposal) {
+  return needs.map(({ protection }) => protection);
+}
+
 function toPlanView(
-  { digest, facts, needs, problem }: PlannedProposal,
+  planned: PlannedProposal,
   proposal: Proposal,
   reviewer: Reviewer,
-  canApply: boolean,
+  { canApply, showsDetails }: { canApply: boolean; showsDetails: boolean },
 ): Omit<ProposalPlan, 'changes' | 'notes'> {
-  const protections = needs.map(({ protection }) => protection);
+  const { digest, facts, needs, problem, outcome } = planned;
+  const protections = listProtections(planned);
+  const groups = protections.flatMap(({ id, approverGroups }) =>
+    approverGroups ? [[id, [...approverGroups]]] : [],
+  );
   const hasApproved = needs.some(({ approvedBy }) => approvedBy.includes(getPersonName(reviewer.person)));
-  const visibleFacts = canReadEstate(reviewer.principal) ? facts : undefined;
+  const visibleFacts = showsDetails ? facts : undefined;
   return {
     digest,
     effects: visibleFacts?.effects,
+    withheld: visibleFacts && getWithheldMinions(outcome?.effects)?.count,
     newly_protected: visibleFacts?.newlyProtected,
     more_paths: visibleFacts?.morePaths.length ? visibleFacts.morePaths : undefined,
     authors: [...new Set(listAuthors(proposal).map(getPersonName))],
+    approver_groups: groups.length === 0 ? undefined : Object.fromEntries(groups),
     needs: needs.map(({ protection: { id, approvers }, approvals, approvedBy }) => {
       return { protection: id, approvals, approvers: [...approvers], approved_by: approvedBy };
     }),

@@ -1,15 +1,21 @@
-import { ColonnadeError, type zProtectionView } from '@colonnade/contracts';
+import { ColonnadeError, missingRecordErrorOptions, type zProtectionView } from '@colonnade/contracts';
 import { type ProtectionDraft, type ProtectionRecord, requireAllFields } from '@colonnade/estate-store';
 import type { z } from 'zod';
+import { requireKnownGroups } from '../approvals/approver-groups.ts';
+import { withConcernedTeams } from '../approvals/approver-roles.ts';
 import { checkNamedUsers, listAbsentUsers } from '../approvals/named-users.ts';
 import { buildProtectionNotes } from '../approvals/notes.ts';
 import { findAuditedUsers } from '../audit/known-users.ts';
 import { isTokenLive } from '../auth/api-token.ts';
+import type { Principal } from '../auth/authenticate.ts';
 import { buildEstateEvent } from '../estate/estate-events.ts';
+import { createProtectionVisibility } from '../estate/protection-visibility.ts';
+import { requireServicesUpgraded } from '../estate/upgrade-checks.ts';
 import { buildEtag, checkPutPreconditions } from '../http/etag.ts';
 import { slicePage } from '../http/pagination.ts';
 import { createRecordHandlers } from '../http/record-handlers.ts';
-import { type DecodedOperationPart, implement, type Route } from '../http/route.ts';
+import { type DecodedOperationPart, implement, markIfFiltered, type Route } from '../http/route.ts';
+import { isTeamViewer } from '../minions/merge-access.ts';
 import type { RouteDeps } from './deps.ts';
 
 /** Routes for protections, which require approval for any change that affects certain minions. */
@@ -20,6 +26,12 @@ export function protectionRoutes(deps: RouteDeps): readonly Route[] {
     find: ({ id }: { id: string }) => estate.store.getProtection(id),
     view: toProtectionView,
   });
+  /** A role with a scope sees all protections. */
+  const hasOnlyTeamRoles = ({ access }: Principal) => isTeamViewer(access) && access.scoped.length === 0;
+  const filterVisible = async (principal: Principal, records: readonly ProtectionRecord[]) =>
+    hasOnlyTeamRoles(principal)
+      ? await (await createProtectionVisibility(estate.store, principal.access.teams)).filter(records)
+      : records;
   return [
     implement('PUT /protections/:id', async ({ actor, params: { id }, body, conditions, call }) => {
       const before = await estate.store.getProtection(id);
@@ -29,7 +41,10 @@ export function protectionRoutes(deps: RouteDeps): readonly Route[] {
         before && toProtectionView(before, await estate.incarnation()).etag,
       );
       const record = draftProtection(id, body);
+      requireKnownGroups(record, deps.signInSettings);
       await requireApprovers(deps, record);
+      if (record.approverGroups !== undefined)
+        await requireServicesUpgraded(deps.bus, 'teams', 'would ignore the approver groups');
       const { clock } = await estate.submit({
         actor,
         door: 'settings',
@@ -40,7 +55,8 @@ export function protectionRoutes(deps: RouteDeps): readonly Route[] {
       const tokens = await estate.store.listTokens();
       const absent = listAbsentUsers(saved, tokens, deps.signInSettings);
       const known = await findAuditedUsers(deps.bus, absent, call);
-      const warnings = checkNamedUsers(saved, tokens, deps.signInSettings, known);
+      const users = await withConcernedTeams(estate.store, saved, deps.signInSettings);
+      const warnings = checkNamedUsers(users, tokens, deps.signInSettings, known);
       const view = {
         ...toProtectionView(saved, clock.incarnation),
         notes: await buildProtectionNotes(deps, saved),
@@ -50,11 +66,22 @@ export function protectionRoutes(deps: RouteDeps): readonly Route[] {
         ? { body: view, location: `/protections/${id}` }
         : { body: view, status: 200 };
     }),
-    implement(
-      'GET /protections',
-      protections.list(async (page) => slicePage(await estate.store.listProtections(), page, ({ id }) => id)),
-    ),
-    implement('GET /protections/:id', protections.get),
+    implement('GET /protections', async (input, reply) => {
+      const { principal, query } = input;
+      if (hasOnlyTeamRoles(principal)) markIfFiltered(reply, principal, 'estate:read');
+      const visible = await filterVisible(principal, await estate.store.listProtections());
+      return await protections.page(input, query, async (page) => slicePage(visible, page, ({ id }) => id));
+    }),
+    implement('GET /protections/:id', async (input) => {
+      const [protection] = await filterVisible(input.principal, [await protections.find(input)]);
+      if (protection === undefined)
+        throw new ColonnadeError(
+          'not_found',
+          'there is no such protection',
+          missingRecordErrorOptions('protection'),
+        );
+      return { body: toProtectionView(protection, await estate.incarnation()) };
+    }),
     implement(
       'DELETE /protections/:id',
       protections.remove(async ({ id, tick: expect }) => ({
@@ -78,7 +105,12 @@ function draftProtection(
   const distinct = (names: readonly string[] = []) => [...new Set(names)];
   const { collection, approvals = 1, via } = body;
   const approvers = distinct(body.approvers);
-  if (approvals > approvers.length)
+  const approverGroups = distinct(body.approver_groups);
+  if (approvers.length + approverGroups.length === 0)
+    throw new ColonnadeError('unprocessable', 'approvers: name at least one approver', {
+      field: 'approvers',
+    });
+  if (approvals > approvers.length && approverGroups.length === 0)
     throw new ColonnadeError('unprocessable', 'approvals: cannot exceed the number of approvers', {
       field: 'approvals',
     });
@@ -86,6 +118,7 @@ function draftProtection(
     id,
     ...(collection === null ? {} : { collection }),
     approvers,
+    ...(approverGroups.length > 0 ? { approverGroups } : {}),
     approvals,
     ...(via ? { via } : {}),
     trusted: distinct(body.trusted),
@@ -100,7 +133,7 @@ function draftProtection(
  */
 async function requireApprovers(
   { estate, signInSettings, oidc }: RouteDeps,
-  { approvers, approvals }: ProtectionDraft,
+  { approvers, approverGroups, approvals }: ProtectionDraft,
 ) {
   const toError = (reason: string) =>
     new ColonnadeError('unprocessable', `approvers: ${reason}`, { field: 'approvers' });
@@ -113,10 +146,20 @@ async function requireApprovers(
   if (people !== undefined || oidc !== undefined) return;
   const liveTokens = (await estate.store.listTokens()).filter((token) => isTokenLive(token, Date.now()));
   const unknownApprovers = approvers.filter((name) => !liveTokens.some(({ sub }) => sub === name));
-  if (approvers.length - unknownApprovers.length < approvals)
+  const members = liveTokens.filter(({ teamRoles }) =>
+    teamRoles?.some(({ team }) => approverGroups?.includes(team)),
+  );
+  const knownNames = new Set([...approvers, ...members.map(({ sub }) => sub)]).difference(
+    new Set(unknownApprovers),
+  );
+  if (knownNames.size >= approvals) return;
+  if (unknownApprovers.length === 0)
     throw toError(
-      `there would be too few approvers, because no token is named ${unknownApprovers.join(' or ')}; create their tokens first`,
+      `there would be too few approvers; first create more tokens with a role in the team ${approverGroups?.join(' or ')}`,
     );
+  throw toError(
+    `there would be too few approvers, because no token is named ${unknownApprovers.join(' or ')}; create their tokens first`,
+  );
 }
 
 function toProtectionView(
@@ -128,6 +171,7 @@ function toProtectionView(
     id,
     collection,
     approvers: [...protection.approvers],
+    ...(protection.approverGroups && { approver_groups: [...protection.approverGroups] }),
     approvals,
     via,
     trusted: [...protection.trusted],

@@ -1,5 +1,6 @@
 import { LIMITS } from '@colonnade/contracts';
 import { BACKUP_PROBLEM, DISK_PROBLEM, TOKEN_PROBLEM, WEBHOOK_PROBLEM } from '@colonnade/health';
+import { findCallerApproverGroups } from '../approvals/approver-groups.ts';
 import { parseEventId } from '../estate/live-feed/stream.ts';
 import { decodeInput } from '../http/body.ts';
 import { type DecodedOperationPart, getOperation, implement, type Route } from '../http/route.ts';
@@ -17,7 +18,7 @@ const HEALTH_LIMITS = {
 };
 
 /** Routes that support user interfaces: the change stream, the caller's identity and the limits. */
-export function selfRoutes({ changes, config }: RouteDeps): readonly Route[] {
+export function selfRoutes({ changes, config, estate, signInSettings }: RouteDeps): readonly Route[] {
   return [
     changesRoute(changes),
     implement('GET /whoami', async ({ principal }) => {
@@ -31,6 +32,7 @@ export function selfRoutes({ changes, config }: RouteDeps): readonly Route[] {
           team_roles: access.teams.map(({ role, team }) => ({ role, team })),
           teams: Object.fromEntries(access.teams.map(({ role: _, team, ...owned }) => [team, owned])),
         }),
+        approver_groups: await findCallerApproverGroups(estate.store, principal, signInSettings),
         permissions: [...permissions].sort(),
         identity: principal.identity,
         made_by: principal.madeBy,

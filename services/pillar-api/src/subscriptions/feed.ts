@@ -24,13 +24,14 @@ import { createSubjectMatcher, selectEvents } from './select.ts';
 import { isSourceWanted } from './start.ts';
 import { type PageBus, readStreamPage } from './stream-pages.ts';
 import { SOURCE_STREAMS, type SourceStream, type Subscriber } from './subscriber.ts';
+import { readTeamProposals, type TeamProposalStore } from './team-proposal-events.ts';
 import { dropPredecessorEvents, type PredecessorStore } from './team-replay.ts';
 import { getTeamRights } from './team-rights.ts';
 import { serializeWithTrace, traceEnqueue } from './trace.ts';
 
 export type InboxFeedDeps = CollectionAncestryDeps & {
   bus: PageBus;
-  store: PredecessorStore;
+  store: PredecessorStore & TeamProposalStore;
   teams: Teams;
   telemetry: DeliveryTelemetry;
   /** The maximum number of events and dead letters in one inbox. */
@@ -92,7 +93,8 @@ export async function openInboxFeed(
       const getBranch = needsTree
         ? await readCollectionAncestryLookup({ bus, store }, position[source].seq, { isReplay })
         : () => [];
-      const events = selectEvents(wants, messages, getBranch, teamRights);
+      const proposals = teamRights && (await readTeamProposals(store, teamRights, messages));
+      const events = selectEvents(wants, messages, getBranch, teamRights, proposals);
       selected.push(...(isReplay && teamRights ? await dropPredecessorEvents(store, events) : events));
     }
     return selected.map(({ message, event }) => ({

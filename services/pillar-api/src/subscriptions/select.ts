@@ -17,6 +17,7 @@ import {
 import { parseEnvTarget } from '@colonnade/merge';
 import { isMapping, type Value, type ValueObject } from '@colonnade/value';
 import { filterMinionEventToTeam } from './team-minion-events.ts';
+import { isProposalEvent, type TeamProposals } from './team-proposal-events.ts';
 
 export type SelectedEvent = { message: StoredMessage; event: ValueObject };
 
@@ -76,12 +77,14 @@ export function createSubjectMatcher(patterns: readonly string[]): (subject: str
 /**
  * Selects the events that match a subscriber's patterns and that a viewer with its scope may see.
  * @param teamRights for a team's subscription, the rights that must also allow each event
+ * @param teamProposals the proposals whose events that team gets
  */
 export function selectEvents(
   { events: patterns, scope }: Subscription,
   messages: readonly StoredMessage[],
   getBranch: CollectionAncestryLookup,
   teamRights?: Rights,
+  teamProposals?: TeamProposals,
 ): SelectedEvent[] {
   return messages.flatMap((message) => {
     const { service, type } = parseEventSubject(message.subject);
@@ -101,6 +104,9 @@ export function selectEvents(
     const data = isMapping(event.data) ? event.data : {};
     if (!isDirectMatch && type === 'collection.updated' && !crossesScope(data, canSee)) return [];
     if (scope === undefined && !teamRights) return [{ message, event }];
+    const proposal = isProposalEvent(type) ? teamProposals?.get(String(data.id)) : undefined;
+    if (proposal?.places.some((place) => isSelected(place)))
+      return [{ message, event: { ...event, data: { ...data, protections: proposal.protections } } }];
     if (teamRights && type.startsWith('minion.')) {
       const teamEvent = filterMinionEventToTeam(event, data, mayRead);
       return teamEvent && filterToScope(type, data, isSelected) ? [{ message, event: teamEvent }] : [];

@@ -10,6 +10,7 @@ import type { EstateStore, OutsideServiceRecord } from '@colonnade/estate-store'
 import { getEventTypes } from '../service-events/event-types.ts';
 import { canBeInScope } from './select.ts';
 import { readServices, toSubscriber } from './subscriber.ts';
+import { isProposalEvent } from './team-proposal-events.ts';
 
 const MAX_LISTED_NAMES = 20;
 
@@ -34,7 +35,11 @@ export async function checkUnmatchedPatterns(
     return [
       ...warnings,
       ...events
-        .filter((pattern) => !pattern.includes(':') && !listEstateTypes(pattern).some(canBeInScope))
+        .filter(
+          (pattern) =>
+            !pattern.includes(':') &&
+            !listEstateTypes(pattern).some((type) => canBeInScope(type) || isProposalEvent(type)),
+        )
         .map(
           (pattern) =>
             `no event that matches ${pattern} will arrive, because such events belong to no team; ask an admin to set the subscription`,

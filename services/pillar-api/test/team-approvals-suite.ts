@@ -1,0 +1,254 @@
+// Teams review their own changes, and learn nothing about each other's.
+import assert from 'node:assert/strict';
+import { after, before, test } from 'node:test';
+import { runInProcess } from '@colonnade/test-support/cli/in-process';
+import {
+  type ApiUser,
+  acknowledge,
+  apply,
+  approve,
+  assertRefused,
+  createToken,
+  IF_ABSENT,
+  IF_MATCH_ANY,
+  type JsonRow,
+  propose,
+  sendAs,
+  sendOk,
+  writePillar,
+} from '@colonnade/test-support/pillar-api/review-requests';
+import { moveSecrets, startTeamsWorld, type TeamsWorld } from '@colonnade/test-support/pillar-api/teams';
+
+const FOREIGN = /db-prod|db-1|db-value|dblead|colonnade_secret/u;
+
+export function defineTeamApprovalTests(prepareEnv?: () => Promise<Record<string, string>>): void {
+  let teams: TeamsWorld;
+  let admin: ApiUser;
+  let dev: ApiUser;
+  let lead: ApiUser;
+  let dbDev: ApiUser;
+  let dbLead: ApiUser;
+  /** Reads the whole estate. */
+  let boss: ApiUser;
+  /** Has a role with a scope instead of a team. */
+  let scoped: ApiUser;
+
+  const putMinion = (user: ApiUser, id: string, collections: string[], query = '') =>
+    sendOk(user, `PUT /masters/m1/minions/${id}${query}`, { collections }, IF_ABSENT);
+  const listIds = async (user: ApiUser, path: string) =>
+    ((await sendOk(user, `GET ${path}`)).items as JsonRow[]).map(({ id }) => id);
+  const readPlan = (user: ApiUser, id: unknown) => sendOk(user, `GET /proposals/${id}/effects`);
+  const run = ({ url, token }: ApiUser, line: string) =>
+    runInProcess(line.split(' '), {
+      cwd: teams.world.dir,
+      env: { HOME: teams.world.dir, COLONNADE_URL: url, COLONNADE_TOKEN: String(token) },
+    });
+  const proposeInBase = async (name: string) =>
+    (await sendOk(admin, 'POST /pillars?propose=true', { tgt_type: 'root', name, value: 1 })).id;
+
+  before(async () => {
+    teams = await startTeamsWorld({ env: await prepareEnv?.() });
+    ({ admin } = teams);
+    await sendOk(admin, 'PUT /review', { enabled: true });
+    for (const [id, parent_id] of [
+      ['web-prod', 'web'],
+      ['web-shared', 'web'],
+      ['db-prod', 'db'],
+    ])
+      await sendOk(admin, 'POST /collections', { id, name: id, parent_id });
+    await moveSecrets(teams);
+    await putMinion(admin, 'web-1', ['web-prod']);
+    await putMinion(admin, 'web-2', ['web-shared', 'db']);
+    await putMinion(admin, 'db-1', ['db-prod']);
+    await writePillar(admin, 'db', '', { name: 'port', value: 'db-value' });
+    dev = await teams.createMember('web', undefined, 'dev');
+    lead = await teams.createMember('web', ['viewer'], 'lead');
+    dbDev = await teams.createMember('db', undefined, 'dbdev');
+    dbLead = await teams.createMember('db', ['viewer'], 'dblead');
+    boss = await createToken(admin, 'boss', 'viewer');
+    scoped = await createToken(admin, 'scoped', { role: 'editor', collections: ['web'] });
+    const protect = (id: string, body: object) =>
+      sendOk(admin, `PUT /protections/${id}`, { collection: id, ...body }, IF_ABSENT);
+    await protect('web-prod', { approvers: ['lead', 'dev', 'scoped'], on_call: ['dev'] });
+    await protect('web-shared', { approvers: ['lead', 'boss'] });
+    await protect('db-prod', { approvers: ['dblead', 'boss'] });
+  });
+  after(() => teams[Symbol.asyncDispose]());
+
+  test('a second member reviews and applies a change from the CLI', async () => {
+    const id = await propose(dev, 'web-prod');
+    assert.ok((await listIds(lead, '/proposals')).includes(id));
+    assertRefused(await approve(dev, id), 403, /you are its author/u);
+    const { code, stdout, stderr } = await run(lead, `proposal approve ${id} --apply --yes`);
+    assert.equal(code, 0, stderr);
+    assert.match(stdout, /m1\/web-1/u);
+    const { state, written } = await sendOk(lead, `GET /proposals/${id}`);
+    assert.equal(state, 'applied');
+    assert.equal((written as { changes: JsonRow[] }).changes[0]?.after, 1);
+  });
+
+  test("a team neither sees another team's proposal nor learns that it exists", async () => {
+    const id = await propose(dbDev, 'db-prod');
+    assert.ok((await listIds(dbLead, '/proposals')).includes(id));
+    assert.ok(!(await listIds(lead, '/proposals')).includes(id));
+    const { detail } = await sendAs(lead, 'GET /proposals/000000000000');
+    for (const request of ['GET ID', 'GET ID/effects', 'POST ID/apply', 'POST ID/close']) {
+      const refusal = await sendAs(lead, request.replace('ID', `/proposals/${id}`));
+      assert.deepEqual([refusal.status, refusal.detail], [404, detail]);
+    }
+    assert.equal(((await sendOk(dbLead, `POST /proposals/${id}/close`)).ended as JsonRow).how, 'rejected');
+  });
+
+  test('a scoped role gains nothing', async () => {
+    assert.equal((await sendAs(scoped, `GET /proposals/${await propose(dev, 'web-prod')}`)).status, 404);
+    assert.deepEqual(await listIds(scoped, '/protections'), ['db-prod', 'web-prod', 'web-shared']);
+  });
+
+  test('a team sees only the protections that concern it', async () => {
+    assert.deepEqual(await listIds(lead, '/protections'), ['web-prod', 'web-shared']);
+    // A web host is in `db` too, so this one can hold the database team's changes.
+    assert.deepEqual(await listIds(dbLead, '/protections'), ['db-prod', 'web-shared']);
+    const { detail } = await sendAs(lead, 'GET /protections/none');
+    const refusal = await sendAs(lead, 'GET /protections/db-prod');
+    assert.deepEqual([refusal.status, refusal.detail], [404, detail]);
+  });
+
+  test('a change that reaches an unreadable merge needs an approver who reads the whole estate', async () => {
+    const { id } = await writePillar(dev, 'web-shared', '?propose=true', { name: 'port' });
+    const plan = await readPlan(lead, id);
+    assert.doesNotMatch(JSON.stringify(plan), FOREIGN);
+    assert.deepEqual([plan.withheld, (plan.may as JsonRow).approve], [1, false]);
+    assert.match(String(plan.notes), /web-shared needs an approver who can read the whole estate/u);
+    assertRefused(await approve(lead, id), 403, /needs an approver who can read the whole estate/u);
+    assert.equal((await approve(boss, id)).status, 200);
+    assert.equal((await apply(dev, id)).status, 200);
+  });
+
+  test('each team approves a change to base for its own hosts, and sees no others', async () => {
+    const id = await proposeInBase('ntp');
+    const responses = [await readPlan(lead, id), await approve(lead, id), await apply(lead, id)];
+    assert.doesNotMatch(JSON.stringify([responses, await sendOk(lead, 'GET /proposals')]), FOREIGN);
+    const needs = (await readPlan(lead, id)).needs as JsonRow[];
+    assert.deepEqual(
+      needs.map(({ protection, approved_by }) => `${protection}:${approved_by}`),
+      ['web-prod:lead', 'web-shared:', '(withheld):'],
+    );
+    assert.equal((await approve(boss, id)).status, 200);
+    assert.equal((await apply(lead, id)).status, 200);
+  });
+
+  test("a proposal's digest can't be computed from what it changes", async () => {
+    const { pid } = await sendOk(admin, 'POST /pillars?emergency=true', {
+      tgt_type: 'collection',
+      collection_id: 'web-shared',
+      name: 'guess',
+      value: 1,
+    });
+    const readDigest = async () => {
+      const { id } = await sendOk(dev, `DELETE /pillars/${pid}?propose=true`, undefined, IF_MATCH_ANY);
+      return (await readPlan(dev, id)).digest;
+    };
+    assert.notEqual(await readDigest(), await readDigest());
+  });
+
+  test("the author is told when no approver can read the proposal, and can't get past that", async () => {
+    const { id } = await putMinion(admin, 'db-2', ['web-prod'], '?propose=true');
+    assert.match(String((await readPlan(admin, id)).notes), /web-prod needs an approver who can read/u);
+    assertRefused(await sendAs(lead, `GET /proposals/${id}`), 404, /can read the whole estate/u);
+  });
+
+  test('a team reviews the arrival and the departure of its host', async () => {
+    const { id } = await putMinion(dev, 'web-3', ['web-prod'], '?propose=true');
+    const plan = JSON.stringify(await readPlan(lead, id));
+    assert.match(plan, /"newly_protected".*m1\/web-3/u);
+    assert.doesNotMatch(plan, FOREIGN);
+    await approve(lead, id);
+    assert.equal((await apply(dev, id)).status, 200);
+    const deletion = 'DELETE /masters/m1/minions/web-3?propose=true';
+    const { id: deletionId } = await sendOk(dev, deletion, undefined, IF_MATCH_ANY);
+    assert.equal((await approve(lead, deletionId)).status, 200);
+    assert.equal((await apply(lead, deletionId)).status, 200);
+    assert.equal((await sendOk(lead, `GET /proposals/${deletionId}`)).state, 'applied');
+  });
+
+  test("a reused ID doesn't hand over the proposals of the deleted collection", async () => {
+    await sendOk(dbDev, 'POST /collections', { id: 'cache', name: 'cache', parent_id: 'db' });
+    const id = await propose(dbDev, 'cache');
+    await sendOk(dbDev, 'DELETE /collections/cache', undefined, IF_MATCH_ANY);
+    await sendOk(dev, 'POST /collections', { id: 'cache', name: 'cache', parent_id: 'web' });
+    assert.equal((await sendAs(lead, `GET /proposals/${id}`)).status, 404);
+    assert.equal((await sendAs(dbLead, `GET /proposals/${id}`)).status, 200);
+  });
+
+  test('a member who is on call writes in an emergency, and a second member acknowledges it', async () => {
+    assert.equal((await writePillar(dev, 'web-prod', '?emergency=true')).status, 201);
+    const [id] = await listIds(lead, '/proposals?state=overridden');
+    assertRefused(await acknowledge(dev, id), 403, /you are its author/u);
+    assert.equal((await acknowledge(dbLead, id)).status, 404);
+    assert.equal((await acknowledge(lead, id)).waiting, false);
+  });
+
+  test("a held write doesn't name a protection that doesn't concern the team", async () => {
+    await sendOk(admin, 'POST /tasks/templates', { id: 'deploy', name: 'deploy', schema: {} });
+    await putMinion(dev, 'web-gone', []);
+    const minions = [{ master: 'm1', minion_id: 'web-gone' }];
+    const { id } = await sendOk(dev, 'POST /tasks', { tpl_id: 'deploy', pillars: [], minions });
+    // A minion that registers under this name later may be under any protection.
+    await sendOk(dev, 'DELETE /masters/m1/minions/web-gone', undefined, IF_MATCH_ANY);
+    const refusal = await sendAs(dev, `POST /tasks/${id}/state`, { state: 'running' });
+    assertRefused(refusal, 409, /held by the protections web-prod, web-shared, \(withheld\)\./u);
+    assert.doesNotMatch(JSON.stringify(refusal), FOREIGN);
+  });
+
+  test("a team's name is a group of the tokens that the protection knows", async () => {
+    await sendOk(dev, 'POST /collections', { id: 'shop', name: 'shop', parent_id: 'web' });
+    const unknown = await run(admin, 'protection set shop --collection shop --approver-group wbe');
+    assert.match(unknown.stderr, /there is no team wbe.*db, web/u);
+    const { code, stdout, stderr } = await run(
+      admin,
+      'protection set shop --collection shop --approver-group web',
+    );
+    assert.equal(code, 0, stderr);
+    assert.match(stdout, /approver_groups\s+web/u);
+    assert.match(stderr, /counts as lead/u);
+    assert.deepEqual((await sendOk(lead, 'GET /whoami')).approver_groups, ['web']);
+
+    const id = await propose(dev, 'shop');
+    assert.match((await run(dev, `proposal get ${id}`)).stdout, /1 approval \(from the group web\)/u);
+    assertRefused(await approve(dev, id), 403, /you are its author/u);
+    assertRefused(await approve(boss, id), 403, /not among its approvers: the group web/u);
+    // An admin can create tokens under any name, including their own.
+    for (const name of ['puppet', String((await sendOk(admin, 'GET /whoami')).sub)]) {
+      const team_roles = [{ role: 'viewer', team: 'web' }];
+      const { token } = await sendOk(admin, 'POST /tokens', { sub: name, team_roles });
+      assertRefused(await approve({ ...admin, token }, id), 403, /newer than the protection shop/u);
+    }
+    assert.equal((await approve(lead, id)).status, 200);
+    assert.equal((await apply(dev, id)).status, 200);
+  });
+
+  test('a group approves a change to its protection, but not one that an emergency added it to', async () => {
+    const { code } = await run(admin, 'protection trust shop dev:tasks --propose --reason Deploys');
+    assert.equal(code, 9);
+    const [id] = await listIds(lead, '/proposals?state=open');
+    await approve(lead, id);
+    assert.equal((await apply(lead, id)).status, 200);
+    assert.deepEqual((await sendOk(lead, 'GET /protections/shop')).approver_groups, ['web']);
+
+    const body = { collection: 'db-prod', approvers: ['boss'], approver_groups: ['db'] };
+    await sendOk(admin, 'PUT /protections/db-prod?emergency=true', body, IF_MATCH_ANY);
+    assertRefused(await approve(dbLead, await propose(dbDev, 'db-prod')), 403, /Until it is acknowledged/u);
+  });
+
+  test("warnings and health know which teams' approvers can act", async () => {
+    await sendOk(dev, 'POST /collections', { id: 'locked', name: 'locked', parent_id: 'web' });
+    const body = { collection: 'locked', approvers: ['lead', 'dblead'], approvals: 2, on_call: ['dev'] };
+    const { warnings } = await sendOk(admin, 'PUT /protections/locked', body, IF_ABSENT);
+    assert.deepEqual(warnings, [
+      "dblead can't see or approve proposals without a role in the team that owns these minions, or for the whole estate",
+    ]);
+    const health = JSON.stringify(await sendAs(admin, 'GET /health'));
+    assert.match(health, /protection locked needs 2 approvals, but has 1/u);
+    assert.doesNotMatch(health, /protection (?:web-prod|shop) needs/u);
+  });
+}
