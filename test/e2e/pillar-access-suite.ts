@@ -360,6 +360,17 @@ export function definePillarAccessTests(prepareEnv?: () => Promise<Record<string
     assert.equal(answers.get('web/shared')?.by_grains.count, 2);
   });
 
+  test("a repository's CI is listed for the secrets that it could route", async () => {
+    await sendOk(admin, 'PUT /review', { enabled: true });
+    const trust = (ci: string) => [{ ci, may: 'apply', allow: [] }];
+    await sendOk(admin, 'POST /repositories', { id: 'web', team: 'web', trusts: trust('web-ci') });
+    const owns = [{ kind: 'collection', id: 'db' }];
+    await sendOk(admin, 'POST /repositories', { id: 'db', owns, trusts: trust('db-ci') });
+    const listJobs = async (name: string) =>
+      listNames((await fetchAccess(name)).editors).filter((editor) => editor.endsWith('-ci'));
+    assert.deepEqual(await Promise.all(['web_key', 'db_password'].map(listJobs)), [['web-ci'], ['db-ci']]);
+  });
+
   soakTest('a long list is cut, and says so', async () => {
     const lines = Array.from({ length: 1000 }, (_, i) =>
       JSON.stringify({ kind: 'minion', master: 'm2', id: `host-${i}`, collections: ['web'] }),

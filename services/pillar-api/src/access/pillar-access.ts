@@ -14,11 +14,12 @@ import {
   type Teams,
   type Vitals,
 } from '@colonnade/contracts';
-import type { CollectionRecord, PillarRecord } from '@colonnade/estate-store';
+import type { CollectionRecord, PillarRecord, RepositoryRecord } from '@colonnade/estate-store';
 import { computeRights } from '../auth/authenticate.ts';
 import type { ReferenceCache } from '../effects/reference-cache.ts';
 import type { Estate } from '../estate/estate.ts';
 import { buildParentMap } from '../git/ownership.ts';
+import { listTrusts } from '../git/repository-permissions.ts';
 import { formatMinionKey } from '../minions/reach.ts';
 import { addEntry, createAccessList } from './access-list.ts';
 import { holdsSecret, readDeliveryIndex } from './deliveries.ts';
@@ -147,11 +148,20 @@ async function addRepositories(
   store: Deps['store'],
   collections: readonly CollectionRecord[],
 ): Promise<void> {
+  const findRoute = createRouteFinder(question);
+  const canRoute = (repository: RepositoryRecord, canRefer: boolean) => {
+    const team = repository.team?.name;
+    if (team === undefined) return canRefer || canRepositoryRoute(repository, collections, question);
+    // A team's repository lends its jobs the team's roles.
+    const roles = canRefer ? (['editor', 'secret-reader'] as const) : (['editor'] as const);
+    const granted = { roles: [], scopedRoles: [], teamRoles: roles.map((role) => ({ role, team })) };
+    return findRoute(computeRights(granted, store, question.teams).access) !== undefined;
+  };
   for (const repository of await store.listRepositories())
-    for (const { ci, may: action, allow } of repository.trusts) {
+    for (const { ci, may: action, allow } of listTrusts(repository)) {
       if (action !== 'apply') continue;
       const canRefer = allow.includes('secret-refs');
-      if (!canRefer && !canRepositoryRoute(repository, collections, question)) continue;
+      if (!canRoute(repository, canRefer)) continue;
       const name = question.viewer.isAuditor ? `the repository ${repository.id}` : 'a repository';
       const reason = `applies ${name}${canRefer ? ', and may write secret references' : ''}`;
       addEntry(editors, true, () => ({ kind: 'ci_rule', name: ci, reason }));
