@@ -160,6 +160,13 @@ export function defineTeamCredentialTests(
       );
   });
 
+  test('`login` names the team roles', async () => {
+    const stdin = await issuer.sign({ sub: 'job', aud: PUBLIC_URL });
+    const args = ['login', '--url', admin.url, '--ci', 'web'];
+    const { stdout, stderr } = await runInProcess(args, { cwd: home, env: { HOME: home }, stdin });
+    assert.match(stdout + stderr, /Signed in as ci\/web \(editor of team web; secret-reader of team web\)/u);
+  });
+
   test("`health` warns once a team's collection is missing", async () => {
     const readWarnings = async () =>
       ((await sendOk(admin, 'GET /health')).warnings as string[] | undefined)?.filter((text) =>
