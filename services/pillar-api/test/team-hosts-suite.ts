@@ -19,7 +19,7 @@ import { tempDir } from '@colonnade/test-support/temp';
 const TEAMS = {
   web: {
     collections: ['web'],
-    minions: ['m1/web-*', 'm2/*-www'],
+    minions: ['m1/web-*', 'm1/web-1', 'm1/www', 'm2/*-www'],
     uses: ['monitoring', 'env:prod', 'planned'],
     secret_refs: ['web/'],
   },
@@ -366,6 +366,7 @@ export function defineTeamHostTests(prepareEnv?: () => Promise<Record<string, st
         os: { name: 'x' },
       });
     }
+    for (const id of ['wiki', 'www', 'www2']) await ok(addMinion(admin, id));
     const toKey = ({ master, id, minion_id }: JsonRow) => `${master}/${id ?? minion_id}`;
     for (const path of ['/minions?', '/minions?collection=monitoring&', '/inventories?']) {
       const keys: string[] = [];
@@ -378,7 +379,7 @@ export function defineTeamHostTests(prepareEnv?: () => Promise<Record<string, st
       const all = (await list(admin, `${path}limit=500`)).map(toKey);
       assert.deepEqual(
         keys,
-        all.filter((key) => /^m1\/web-|^m2\/.*-www$/u.test(key)),
+        all.filter((key) => /^m1\/(?:web-|www$)|^m2\/.*-www$/u.test(key)),
       );
     }
     const masters = await list(web, '/masters');

@@ -39,7 +39,9 @@ export async function readOwnPage<R extends MinionKey>(
   const rows: R[] = [];
   for (const range of masters.flatMap(({ id }) => listRanges(rights, id))) {
     if (cursor !== undefined && compareKeys(range.master, cursor.master) < 0) continue;
-    let next = range.master === cursor?.master ? after : undefined;
+    // A cursor before the range could make the store start its scan there.
+    const isReached = range.master === cursor?.master && compareKeys(cursor.id, range.idPrefix) >= 0;
+    let next = isReached ? after : undefined;
     do {
       const page = await read(range, { after: next, limit: Math.min(limit + 1, LIMITS.pageRows) });
       rows.push(...page.rows.filter((row) => isOwn(row) && accepts(row)));

@@ -20,15 +20,15 @@ import {
   requireSaltControlNamePermission,
 } from '../../auth/rights.ts';
 import { withNewTasks } from '../../auth/task-places.ts';
-import type {
-  ChangeEntryPoint,
-  ChangeEvaluation,
-  ChangeProblem,
-  MinionRecordChange,
-  PillarRecordChange,
-  RecordChange,
+import {
+  type ChangeEntryPoint,
+  type ChangeEvaluation,
+  type ChangeProblem,
+  filterChangesByKind,
+  type MinionRecordChange,
+  type PillarRecordChange,
+  type RecordChange,
 } from '../../estate/pipeline-types.ts';
-import { filterChangesByKind } from '../../estate/pipeline-types.ts';
 import { isMinionGeneratedPillar } from '../../generated-values/slots.ts';
 import { ENTRY_POINT_RULES, isCheckEnforced } from '../entry-points.ts';
 import type { ChangeCheck } from './check.ts';
