@@ -1,5 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
+import { OPERATIONS } from '@colonnade/contracts';
 import type { Metafile } from 'esbuild';
 
 const ROOT = path.dirname(import.meta.dirname);
@@ -23,6 +24,7 @@ export async function buildConsole(): Promise<ConsoleBuild> {
       entryPoints: ['index.html', 'icon.svg', 'main.tsx', 'style.css', 'theme.css'],
       loader: { '.html': 'copy', '.svg': 'copy', '.woff2': 'file' },
       tsconfigRaw: { compilerOptions: { jsx: 'react-jsx', jsxImportSource: 'preact' } },
+      define: { OPERATION_ACCESS: JSON.stringify(listOperationAccess()) },
       bundle: true,
       splitting: true,
       minify: true,
@@ -39,6 +41,13 @@ export async function buildConsole(): Promise<ConsoleBuild> {
   }));
   const licenses = { name: 'licences.txt', bytes: Buffer.from(await readLicenses(metafile, dir)) };
   return { files: [...builtFiles, licenses], metafile, dir };
+}
+
+/** The console needs to know who may call each operation, but must not bundle the operations' schemas. */
+function listOperationAccess() {
+  return Object.fromEntries(
+    OPERATIONS.map(({ name, permission, scope, team }) => [name, [permission, scope, team]]),
+  );
 }
 
 /** Collects the license of each third-party package in the bundle. */

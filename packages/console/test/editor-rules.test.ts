@@ -235,6 +235,10 @@ test('the initial bundle includes neither CodeMirror nor the YAML parser, and bo
     first.filter((source) => /codemirror|lezer|\/yaml\/|^editor\/.*-form\.tsx/u.test(source)),
     [],
   );
+  assert.deepEqual(
+    Object.keys(metafile.inputs).filter((source) => source.includes('/zod/')),
+    [],
+  );
   const licenses = String(files.find(({ name }) => name === 'licences.txt')?.bytes).split('\n');
   for (const name of ['@codemirror/view', 'style-mod', 'yaml', 'preact'])
     assert.ok(licenses.includes(name), name);

@@ -1,4 +1,4 @@
-// Writes to collections and memberships. Each write succeeds only against the version that the user saw.
+// Reads and writes collections and memberships. Each write succeeds only against the version that the user saw.
 import type { CollectionRule } from '@colonnade/contracts';
 import { collectionEnv, minionEnv } from '@colonnade/contracts/pillarenv';
 import { formatName } from '@colonnade/value/json';
@@ -11,6 +11,16 @@ export type Minion = ListItem<'GET /minions'>;
 export type Inventory = ListItem<'GET /inventories'>;
 /** The fields of a collection that a user can set. A collection without a parent is at the top level. */
 export type EditableCollectionFields = Pick<Collection, 'name' | 'parent_id'>;
+
+/** @throws ApiError */
+export function readMinion({ master, id }: Pick<Minion, 'master' | 'id'>, signal?: AbortSignal) {
+  return callApi('GET /masters/:master/minions/:id', { params: { master, id }, signal });
+}
+
+/** Returns the collections that a minion is in directly, in the order in which they apply. */
+export function listMemberships({ rule_collections = [], collections }: Minion): string[] {
+  return [...rule_collections, ...collections];
+}
 
 /** @throws the errors of `submitWrite` */
 export function createCollection(

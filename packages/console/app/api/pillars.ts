@@ -1,8 +1,9 @@
 import type { PillarView } from '@colonnade/contracts';
 import { formatName, type Value } from '@colonnade/value/json';
 import { describeScope, toApiTarget } from '../lib/scopes.ts';
-import { ApiError, callApi, canReadEstate, type ListItem } from './client.ts';
+import { ApiError, callApi, type ListItem } from './client.ts';
 import { useLoad } from './load.ts';
+import { canCall } from './permissions.ts';
 import { submitWrite, type WriteTarget } from './write.ts';
 
 export type PillarVersionView = ListItem<'GET /pillars/:pid/versions'>;
@@ -29,7 +30,9 @@ export function readVersions(pid: string, cursor?: string, signal?: AbortSignal)
 export function usePillarMinionCounts(pid: string | undefined) {
   return useLoad(
     (signal) =>
-      pid && canReadEstate() ? callApi('GET /pillars/:pid/impact', { params: { pid }, signal }) : undefined,
+      pid && canCall('GET /pillars/:pid/impact')
+        ? callApi('GET /pillars/:pid/impact', { params: { pid }, signal })
+        : undefined,
     [pid],
   );
 }

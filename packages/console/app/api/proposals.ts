@@ -1,7 +1,7 @@
 import type { ProposalState, ProposalView } from '@colonnade/contracts';
 import { callApi } from './client.ts';
 import { PAGE_SIZE, readPages } from './load.ts';
-import { isCurrentUser, listProtections } from './protections.ts';
+import { isApproverOf, isCurrentUser, listProtections } from './protections.ts';
 
 /**
  * Reads all waiting proposals, emergencies first. It queries by state, because a waiting proposal may be older than
@@ -35,7 +35,7 @@ export async function readProposalsWithUserAction(
   const protections = waiting.length > 0 ? await listProtections(signal) : [];
   const findAction = ({ author, state, approvals, for_git, protections: ids }: ProposalView) => {
     const applicable = protections.filter(({ id }) => ids.includes(id));
-    const isApprover = applicable.some(({ approvers }) => approvers.some(isCurrentUser));
+    const isApprover = applicable.some(isApproverOf);
     if (state === 'overridden') return isApprover && !isCurrentUser(author) ? 'Acknowledge' : undefined;
     if (ids.length === 0 && !for_git && isCurrentUser(author)) return 'Apply';
     const isApproved =

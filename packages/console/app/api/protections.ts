@@ -1,6 +1,7 @@
 import type { ProposalView } from '@colonnade/contracts';
-import { callApi, canReadEstate, hasPermission, isAdmin, type ListItem, user } from './client.ts';
+import { callApi, canReadEstate, isAdmin, type ListItem, user } from './client.ts';
 import { PAGE_SIZE, readPages } from './load.ts';
+import { canCall, isTeamMember } from './permissions.ts';
 
 // Works out which actions to offer when the API doesn't say. The API still enforces permissions.
 
@@ -23,10 +24,19 @@ export async function canBypassAnyProtection(): Promise<boolean> {
 export async function canAcknowledgeEmergency(proposal: ProposalView): Promise<boolean> {
   const { author, changes, unacknowledged: protections = proposal.protections } = proposal;
   if (protections.length === 0) return isAdmin();
-  if (isCurrentUser(author) || !canReadEstate()) return false;
+  if (isCurrentUser(author) || !(canReadEstate() || isTeamMember())) return false;
   if (changes.some(({ kind }) => kind === 'protection')) return true;
-  return (await readProtections(protections)).some(
-    (protection) => protection?.approvers.some(isCurrentUser) ?? true,
+  return (await readProtections(protections)).some((protection) =>
+    protection === undefined ? canReadEstate() : isApproverOf(protection),
+  );
+}
+
+export type Approvers = { approvers: readonly string[]; approver_groups?: readonly string[] | undefined };
+
+/** Whether the user is an approver, by name or through a group. */
+export function isApproverOf({ approvers, approver_groups: groups = [] }: Approvers): boolean {
+  return (
+    approvers.some(isCurrentUser) || groups.some((group) => user.value?.approver_groups?.includes(group))
   );
 }
 
@@ -46,7 +56,7 @@ function listProtectionsOrNone() {
 
 /** Reads all protections, or none if the user may not list them. @throws ApiError */
 export async function listProtections(signal?: AbortSignal): Promise<ListItem<'GET /protections'>[]> {
-  if (!hasPermission('estate:read')) return [];
+  if (!canCall('GET /protections')) return [];
   return await readPages((cursor) =>
     callApi('GET /protections', { query: { cursor, limit: PAGE_SIZE }, signal }),
   );

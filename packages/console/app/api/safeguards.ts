@@ -4,7 +4,9 @@ import { parseEnv } from '@colonnade/contracts/pillarenv';
 import { formatReference } from '@colonnade/value/outline';
 import { callApi, canReadEstate, isApiErrorWithStatus, type ListItem } from './client.ts';
 import { readScopedSafeguards } from './collection-safeguards.ts';
+import { listMemberships, readMinion } from './fleet.ts';
 import { PAGE_SIZE, readPages, useLoad } from './load.ts';
+import { canOpenMinion } from './merge-access.ts';
 import { getCollectionAncestry, hasCollectionPermission, readCollections } from './permissions.ts';
 import { readOpenProposals } from './proposals.ts';
 import { listProtections } from './protections.ts';
@@ -26,6 +28,7 @@ export type ScopeSafeguards = {
 
 /** @throws ApiError */
 export async function readScopeSafeguards(pillarenv: string, signal: AbortSignal): Promise<ScopeSafeguards> {
+  const env = parseEnv(pillarenv);
   const [protections = [], schemas = [], proposals = [], scoped, repository] = await Promise.all([
     listProtections(signal).catch(ignoreNotFound),
     readPages((cursor) => callApi('GET /schemas', { query: { cursor, limit: PAGE_SIZE }, signal })).catch(
@@ -33,9 +36,10 @@ export async function readScopeSafeguards(pillarenv: string, signal: AbortSignal
     ),
     readOpenProposals(signal).catch(ignoreNotFound),
     readScopedSafeguards(pillarenv, signal),
-    canReadEstate() ? findOwningRepository(pillarenv).catch(ignoreNotFound) : undefined,
+    canReadEstate() || env.kind !== 'collection'
+      ? findOwningRepository(pillarenv).catch(ignoreNotFound)
+      : undefined,
   ]);
-  const env = parseEnv(pillarenv);
   const inheritedCollections =
     protections.length + schemas.length > 0 ? await readInheritedCollections(pillarenv, signal) : [];
   const isAbove = (id: string | null) => id === null || inheritedCollections.includes(id);
@@ -97,14 +101,17 @@ function toPlanScopeName(pillarenv: string): string {
 }
 
 /** Returns the collections that every minion of a scope belongs to. */
-async function readInheritedCollections(pillarenv: string, signal: AbortSignal): Promise<string[]> {
+async function readInheritedCollections(pillarenv: string, signal: AbortSignal): Promise<readonly string[]> {
   const env = parseEnv(pillarenv);
-  if (env.kind !== 'collection' && (env.kind !== 'minion' || !canReadEstate())) return [];
+  if (
+    env.kind !== 'collection' &&
+    (env.kind !== 'minion' || !canOpenMinion({ master: env.master, id: env.minionId }))
+  )
+    return [];
   await readCollections(signal);
   if (env.kind === 'collection') return getCollectionAncestry(env.collectionId);
-  const params = { master: env.master, id: env.minionId };
-  const minion = await callApi('GET /masters/:master/minions/:id', { params, signal }).catch(ignoreNotFound);
-  return [...(minion?.rule_collections ?? []), ...(minion?.collections ?? [])].flatMap(getCollectionAncestry);
+  const minion = await readMinion({ master: env.master, id: env.minionId }, signal).catch(ignoreNotFound);
+  return minion === undefined ? [] : listMemberships(minion).flatMap(getCollectionAncestry);
 }
 
 /** An older pillar-api lacks some of these routes, and a deleted pillar may have outlived its minion. */

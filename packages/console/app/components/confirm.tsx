@@ -93,5 +93,6 @@ export function ConfirmForm({
 /** Returns a label such as `Save for 209 minions` once the count has loaded. */
 export function useMinionCountSaveLabel(pid: string | undefined): string {
   const { data } = usePillarMinionCounts(pid);
-  return data === undefined ? 'Save' : `Save for ${formatCount(data.reached - data.overridden, 'minion')}`;
+  if (data === undefined) return 'Save';
+  return `Save for ${data.withheld ? 'up to ' : ''}${formatCount(data.reached - data.overridden, 'minion')}`;
 }

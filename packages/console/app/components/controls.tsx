@@ -1,5 +1,6 @@
 import { formatName } from '@colonnade/value/json';
 import type { ComponentChildren } from 'preact';
+import { canCall, hasCollectionPermission, hasPermissionOn } from '../api/permissions.ts';
 import { formatDateTime, formatNumber, formatShortTime } from '../lib/format.ts';
 import { focusOn } from '../lib/keyboard.ts';
 import type { PolicyDefinitionSummary } from '../lib/policies.ts';
@@ -84,14 +85,27 @@ export function PillarNameLabel({
 
 export function ScopeLink({ pillarenv }: { pillarenv: string }) {
   const { name, link } = describeScope(pillarenv);
-  return link === undefined ? <span>{name}</span> : <a href={link}>{name}</a>;
+  return link === undefined || !hasPermissionOn('estate:read', { pillarenv }) ? (
+    <span>{name}</span>
+  ) : (
+    <a href={link}>{name}</a>
+  );
+}
+
+/** Links to the list of generations if the user may read it. */
+export function GenerationsLink({ children }: { children: ComponentChildren }) {
+  return canCall('GET /generations') ? (
+    <a href={linkTo(['activity'], { show: 'generations' })}>{children}</a>
+  ) : (
+    children
+  );
 }
 
 export function CollectionLinks({ ids }: { ids: readonly string[] }) {
   return ids.map((id, index) => (
     <span key={id}>
       {index > 0 && ', '}
-      <a href={linkTo(['collections', id])}>{id}</a>
+      {hasCollectionPermission('estate:read', id) ? <a href={linkTo(['collections', id])}>{id}</a> : id}
     </span>
   ));
 }

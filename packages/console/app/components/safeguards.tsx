@@ -91,11 +91,16 @@ function Row({ term, count, children }: { term: string; count: number; children:
   );
 }
 
-function ProtectionSummary({ id, approvals, approvers }: Protection) {
+function ProtectionSummary({ id, approvals, approvers, approver_groups: groups = [] }: Protection) {
+  const names = [...approvers, ...groups.map((group) => `the group ${group}`)];
   return (
     <p>
       <b>{id}</b> requires {formatCount(approvals, 'approval')} from{' '}
-      {formatNameList(approvers, approvals < approvers.length ? 'disjunction' : 'conjunction')}.
+      {formatNameList(
+        names,
+        groups.length > 0 || approvals < approvers.length ? 'disjunction' : 'conjunction',
+      )}
+      .
     </p>
   );
 }

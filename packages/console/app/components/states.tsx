@@ -3,6 +3,7 @@ import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
 import { ApiError, getErrorDetails, isApiErrorWithStatus, user } from '../api/client.ts';
 import { isTransient, type LoadState, RETRY_SECONDS } from '../api/load.ts';
+import { isTeamMember } from '../api/permissions.ts';
 import { formatRoles } from '../lib/roles.ts';
 import { Button } from './controls.tsx';
 
@@ -114,7 +115,9 @@ export function ActionError({ error, lead }: { error: Error | undefined; lead?: 
 function describeError(error: Error): string {
   const { permission, place } = getErrorDetails(error, 'needs_right') ?? {};
   // For other kinds of denial, keep the API's message, which explains why the permission is needed.
-  if (place !== 'target' && place !== 'estate') return escapeInvisible(error.message);
+  // A team member is told which collection keeps them from reading a merge.
+  const namesScope = isTeamMember() && permission === 'estate:read' && place === 'target';
+  if (namesScope || (place !== 'target' && place !== 'estate')) return escapeInvisible(error.message);
   return `you lack the permission ${permission} ${place === 'target' ? 'here' : 'for the whole estate'}`;
 }
 

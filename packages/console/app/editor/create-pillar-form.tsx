@@ -11,8 +11,8 @@ import {
   stripGeneratedState,
 } from '@colonnade/value/outline';
 import { useMemo } from 'preact/hooks';
-import { canReadEstate } from '../api/client.ts';
 import { useLoad } from '../api/load.ts';
+import { canReadMerge } from '../api/merge-access.ts';
 import { hasPermissionOn } from '../api/permissions.ts';
 import { showToast } from '../components/toast.tsx';
 import { formatCount } from '../lib/format.ts';
@@ -97,6 +97,10 @@ export function CreatePillarForm({
     typeWarning.isSettled &&
     plaintextWarning.isSettled;
   const minion = getScopeMinion(pillarenv) ?? shownMinion;
+  const { data: showsMerge } = useLoad(
+    (signal) => minion && canReadMerge({ master: minion.master, id: minion.minion_id }, signal),
+    [minion?.master, minion?.minion_id],
+  );
   const save = async (newPillar: PillarCreation, reason: string) => {
     const undo = await createPillar(newPillar, reason);
     const valueSuffix = isSecret ? `: ${describeValueShape(value ?? null)}` : '';
@@ -129,7 +133,7 @@ export function CreatePillarForm({
           {typeWarning.notice}
           {plaintextWarning.notice}
           {merge.notice}
-          {creation && minion && task.name !== undefined && choices.sort === 'plain' && canReadEstate() && (
+          {creation && minion && task.name !== undefined && choices.sort === 'plain' && showsMerge && (
             <MergedValuePreview minion={minion} creation={creation} options={merge.options} />
           )}
           {value !== undefined && !isSecret && (

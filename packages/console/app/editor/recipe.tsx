@@ -1,5 +1,6 @@
 import { toOrderedObject, type Value } from '@colonnade/value/json';
 import { createMarker } from '@colonnade/value/outline';
+import { hasGlobalPermission } from '../api/permissions.ts';
 import { Checkbox, RadioGroup } from './choices.tsx';
 
 /** The form's values, keyed by recipe option. */
@@ -8,7 +9,9 @@ type Option = { id: string; label: string; hint?: string; validation?: InputPatt
 /** The browser shows `title` when the input does not match `pattern`. */
 type InputPattern = { pattern: string; title: string };
 
-const TYPES = { password: 'Password', 'ssh-key': 'SSH key', certificate: 'Certificate' };
+const TYPES = { password: 'Password', 'ssh-key': 'SSH key' };
+/** A certificate can name any host, so its recipe needs `secret:reveal` for the whole estate. */
+const ALL_TYPES = { ...TYPES, certificate: 'Certificate' };
 const DURATION: InputPattern = {
   pattern: '[1-9][0-9]*[smhd]',
   title: 'A number followed by s, m, h or d, such as 90d',
@@ -61,7 +64,7 @@ export function GeneratedValueRecipeFields({
     <div class="recipe">
       <RadioGroup<string>
         label="Type"
-        options={TYPES}
+        options={hasGlobalPermission('secret:reveal') ? ALL_TYPES : TYPES}
         value={type}
         onChange={(chosen) => setOption('type', chosen)}
       />

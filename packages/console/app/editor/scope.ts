@@ -3,8 +3,10 @@ import type { PillarView } from '@colonnade/contracts';
 import { collectionEnv, minionEnv, parseEnv } from '@colonnade/contracts/pillarenv';
 import { orderedEntries, type Value } from '@colonnade/value/json';
 import { formatReference, isGeneratedPillarName, valueToOutline } from '@colonnade/value/outline';
-import { callApi, canReadEstate } from '../api/client.ts';
+import { callApi } from '../api/client.ts';
 import { PAGE_SIZE, readPages } from '../api/load.ts';
+import { canReadMerge } from '../api/merge-access.ts';
+import { canCall } from '../api/permissions.ts';
 import { toPolicyDefinitionSummary } from '../lib/policies.ts';
 import { isMergeableMapping } from './field-merge.ts';
 import type { MasterAndMinionId } from './task.ts';
@@ -41,7 +43,7 @@ export async function readOwnAndInheritedPillars(pillarenv: string, name?: strin
 async function readScopes(pillarenv: string): Promise<string[]> {
   const env = parseEnv(pillarenv);
   const minion = getScopeMinion(pillarenv);
-  if (minion !== undefined && canReadEstate())
+  if (minion !== undefined && (await canReadMerge({ master: minion.master, id: minion.minion_id })))
     return (await callApi('GET /explain', { query: { ...minion, values: 'omit' } })).scopes;
   if (env.kind !== 'collection') return [...new Set(['base', pillarenv])];
   const { ancestors, owner } = await callApi('GET /collections/:id', { params: { id: env.collectionId } });
@@ -85,7 +87,7 @@ function listPaths(name: string, outline: Value, steps: string[]): string[] {
 export async function countMinions(pillarenv: string, signal: AbortSignal): Promise<number | undefined> {
   const env = parseEnv(pillarenv);
   if (env.kind === 'minion') return 1;
-  if (!canReadEstate()) return undefined;
+  if (!canCall('GET /counts')) return undefined;
   const { minions, collections } = await callApi('GET /counts', { signal });
   if (env.kind === 'collection') return collections.find(({ id }) => id === env.collectionId)?.minions;
   return pillarenv === 'base' ? minions : undefined;

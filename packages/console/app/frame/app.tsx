@@ -13,7 +13,7 @@ import { focusOn, useShortcuts } from '../lib/keyboard.ts';
 import { linkTo, navigate, route } from '../lib/router.ts';
 import { ActivityScreen } from '../screens/activity/activity.tsx';
 import { CollectionsScreen } from '../screens/collections/collections.tsx';
-import { MinionScreen } from '../screens/minion/minion.tsx';
+import { GuardedMinionScreen } from '../screens/minion/guard.tsx';
 import { Minions } from '../screens/minions/minions.tsx';
 import { OverviewScreen } from '../screens/overview/overview.tsx';
 import { PillarScreen } from '../screens/pillar/pillar.tsx';
@@ -22,7 +22,7 @@ import { ProposalsScreen } from '../screens/proposals/proposals.tsx';
 import { SystemScreen } from '../screens/system/system.tsx';
 import { isSystemView } from '../screens/system/views.ts';
 import { TokensScreen } from '../screens/tokens/tokens.tsx';
-import { listShortcutScreens } from './screens.ts';
+import { canOpenView, getScreenShortcuts } from './screens.ts';
 import { SignIn } from './sign-in.tsx';
 import { TopBar } from './top-bar.tsx';
 import { WritePromptDialog } from './write-dialog.tsx';
@@ -63,7 +63,7 @@ function Console() {
   return (
     <>
       <TopBar
-        screen={view === undefined ? screen : 'system'}
+        screen={view === undefined ? screen : canReadEstate() ? 'system' : view}
         counts={{
           system: health.data && toCondensedReport(health.data).problems.length,
           proposals: waitingProposals.data?.length,
@@ -97,12 +97,15 @@ function Screen({ path, health }: { path: string[]; health: LoadState<HealthRepo
     );
   }
   const view = findSystemView(path);
-  if (view && !canReadEstate()) return <AccessDenied subject="the state of the installation" />;
-  if (screen === 'minions' && second && !canReadEstate())
-    return <AccessDenied subject="everything a minion gets" />;
+  if (view && !canOpenView(view)) return <AccessDenied subject="the state of the installation" />;
+
   if (screen === 'overview') return <OverviewScreen health={health} />;
   if (screen === 'minions')
-    return first && second ? <MinionScreen key={linkTo(path)} master={first} id={second} /> : <Minions />;
+    return first && second ? (
+      <GuardedMinionScreen key={linkTo(path)} master={first} id={second} />
+    ) : (
+      <Minions />
+    );
   if (screen === 'pillars' && first) return <PillarScreen key={first} pid={first} />;
   if (screen === 'collections') return <CollectionsScreen id={first} />;
   if (screen === 'proposals') return first ? <ProposalScreen key={first} id={first} /> : <ProposalsScreen />;
@@ -120,10 +123,9 @@ function useScreenShortcuts(): void {
   const lastKey = useRef('');
   useShortcuts((event) => {
     const { key, target } = event;
-    const targetScreen =
-      lastKey.current === 'g' ? listShortcutScreens().find((id) => id[0] === key) : undefined;
+    const link = lastKey.current === 'g' ? getScreenShortcuts().get(key) : undefined;
     lastKey.current = key;
-    if (targetScreen !== undefined) navigate(linkTo([targetScreen]));
+    if (link !== undefined) navigate(link);
     if (key === '/') {
       event.preventDefault();
       focusOn('main [type=search]');

@@ -44,10 +44,8 @@ export async function searchEverything(text: string, signal: AbortSignal): Promi
 /** The views of the System screen appear only once the user has typed something. */
 function findScreens(searchTerm: string): SearchHit[] {
   const screens = listAvailableScreens()
-    .filter(({ id }) => id.startsWith(searchTerm))
-    .map(
-      ({ id, title }): SearchHit => ({ icon: id, kind: 'screen', name: title, note: '', link: linkTo([id]) }),
-    );
+    .filter(({ title }) => title.toLowerCase().startsWith(searchTerm))
+    .map(({ icon, title, link }): SearchHit => ({ icon, kind: 'screen', name: title, note: '', link }));
   const views = Object.keys(SYSTEM_VIEWS)
     .filter(isSystemView)
     .filter((id) => searchTerm !== '' && canReadEstate() && id.startsWith(searchTerm))

@@ -8,7 +8,7 @@ import { DraftsMenu } from '../editor/drafts-menu.tsx';
 import { formatTimeOfDay } from '../lib/format.ts';
 import { focusOn } from '../lib/keyboard.ts';
 import { linkTo } from '../lib/router.ts';
-import { listAvailableScreens, listShortcutScreens } from './screens.ts';
+import { getScreenShortcuts, listAvailableScreens } from './screens.ts';
 import { Search } from './search.tsx';
 
 const SHORTCUTS = {
@@ -31,9 +31,9 @@ export function TopBar({ screen, counts }: { screen: string; counts: Record<stri
         Colonnade
       </a>
       <nav id="nav" aria-label="Screens">
-        {listAvailableScreens().map(({ id, title }) => (
-          <a key={id} href={linkTo([id])} aria-current={id === screen ? 'page' : undefined}>
-            <Icon name={id} />
+        {listAvailableScreens().map(({ id, title, icon, link }) => (
+          <a key={id} href={link} aria-current={id === screen ? 'page' : undefined}>
+            <Icon name={icon} />
             {title} {Boolean(counts[id]) && <em class={id}>{counts[id]}</em>}
           </a>
         ))}
@@ -63,7 +63,7 @@ function Account() {
           <span class="faint">{describeCurrentUserRoles()}.</span>
         </p>
         <ul>
-          {Object.entries({ ...SHORTCUTS, 'Screens: g, then': listShortcutScreens().map((id) => id[0]) }).map(
+          {Object.entries({ ...SHORTCUTS, 'Screens: g, then': [...getScreenShortcuts().keys()] }).map(
             ([label, keys]) => (
               <li key={label}>
                 <span>{label}</span>

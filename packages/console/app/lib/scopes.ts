@@ -40,6 +40,15 @@ export function getShortHostname(minionId: string): string {
   return /^[^.]*[^\d.][^.]*/u.exec(minionId)?.[0] ?? minionId;
 }
 
+export function toScopeTarget(pillarenv: string): { tgtType: TgtType; tgtId: string } {
+  const env = parseEnv(pillarenv);
+  if (env.kind === 'collection') return { tgtType: env.kind, tgtId: env.collectionId };
+  if (env.kind === 'minion') return { tgtType: env.kind, tgtId: env.minionId };
+  if (env.kind === 'task') return { tgtType: env.kind, tgtId: env.taskId };
+  if (env.kind === 'task_tpl') return { tgtType: env.kind, tgtId: env.templateId };
+  return { tgtType: 'root', tgtId: 'root' };
+}
+
 /** Converts a scope to the target fields of an API request. */
 export function toApiTarget(pillarenv: string) {
   const env = parseEnv(pillarenv);

@@ -3,7 +3,7 @@ import { useMemo, useState } from 'preact/hooks';
 import { canReadEstate } from '../../api/client.ts';
 import { type Collection, type EditableCollectionFields, updateCollection } from '../../api/fleet.ts';
 import { useLoad } from '../../api/load.ts';
-import { hasGlobalPermission } from '../../api/permissions.ts';
+import { canPlaceCollection, hasGlobalPermission } from '../../api/permissions.ts';
 import { useIsHeldByProtection } from '../../api/safeguards.ts';
 import { ConfirmForm } from '../../components/confirm.tsx';
 import { TextField } from '../../components/form-fields.tsx';
@@ -52,7 +52,8 @@ export function EditCollectionDialog({ tree, collection, onClose }: Props) {
     );
     onClose();
   };
-  const title = `Rename or move ${displayId}`;
+  const canMove = canPlaceCollection(collection.id);
+  const title = `${canMove ? 'Rename or move' : 'Rename'} ${displayId}`;
   return (
     <Modal label={title} onClose={onClose}>
       <ConfirmForm
@@ -73,11 +74,13 @@ export function EditCollectionDialog({ tree, collection, onClose }: Props) {
             {problem}
           </p>
         )}
-        <ParentChoice
-          parents={parents}
-          value={parent}
-          onChange={(id) => setDraft({ ...draft, parent_id: id })}
-        />
+        {canMove && (
+          <ParentChoice
+            parents={parents}
+            value={parent}
+            onChange={(id) => setDraft({ ...draft, parent_id: id })}
+          />
+        )}
         {isMoved && (
           <MoveSummary
             from={getPathFromRoot(tree, collection.parent_id)}

@@ -6,6 +6,7 @@ import {
   hasCollectionPermission,
   hasPermissionOn,
   listRoleCollections,
+  listTeams,
   readCollections,
 } from '../../api/permissions.ts';
 import { Button } from '../../components/controls.tsx';
@@ -97,7 +98,13 @@ function CollectionLine({ collection, depth, count }: CollectionRow & { count?: 
     <div class="branch" style={{ '--depth': depth }}>
       <span>{formatName(collection?.id ?? 'base')}</span>
       {collection?.rule !== undefined && <small>rule</small>}
-      {collection && listRoleCollections().includes(collection.id) && <small>your role</small>}
+      {collection && listRoleCollections().includes(collection.id) && (
+        <small>
+          {listTeams().some(({ collections }) => collections.includes(collection.id))
+            ? 'your team'
+            : 'your role'}
+        </small>
+      )}
       <em>{count !== undefined && formatNumber(count)}</em>
     </div>
   );

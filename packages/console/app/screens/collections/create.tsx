@@ -1,7 +1,7 @@
 import { formatName } from '@colonnade/value/json';
 import { useMemo, useState } from 'preact/hooks';
 import { createCollection, deleteCollection } from '../../api/fleet.ts';
-import { hasCollectionPermission, listRoleCollections } from '../../api/permissions.ts';
+import { canPlaceCollection, hasCollectionPermission, listRoleCollections } from '../../api/permissions.ts';
 import { ConfirmForm } from '../../components/confirm.tsx';
 import { TextField } from '../../components/form-fields.tsx';
 import { Modal } from '../../components/modal.tsx';
@@ -19,7 +19,7 @@ export function canCreateCollection(tree: CollectionsById): boolean {
 /** A role may name a collection that does not exist yet, in which case the user may create it. */
 function canCreateAtTopLevel(tree: CollectionsById): boolean {
   const missing = listRoleCollections().filter((id) => !tree.has(id));
-  return [undefined, ...missing].some((id) => hasCollectionPermission('collection:write', id));
+  return [undefined, ...missing].some((id) => canPlaceCollection(id));
 }
 
 type Props = { tree: CollectionsById; initialParent: string | undefined; onClose: () => void };

@@ -1,7 +1,8 @@
 import { formatName } from '@colonnade/value/json';
 import { callApi } from '../../api/client.ts';
 import { type Collection, deleteCollection } from '../../api/fleet.ts';
-import { PAGE_SIZE, readPages, useLoad } from '../../api/load.ts';
+import { useLoad } from '../../api/load.ts';
+import { listProtections } from '../../api/protections.ts';
 import { ConfirmForm } from '../../components/confirm.tsx';
 import { Modal, ReadOnlyDialogBody } from '../../components/modal.tsx';
 import { ActionError } from '../../components/states.tsx';
@@ -59,7 +60,7 @@ async function findBlockers(
   const [{ pillars }, members, protections] = await Promise.all([
     callApi('GET /collections/:id', { params: { id }, signal }),
     callApi('GET /minions', { query: { collection: id, limit: String(MAX_NAMES_SHOWN + 1) }, signal }),
-    readPages((cursor) => callApi('GET /protections', { query: { cursor, limit: PAGE_SIZE }, signal })),
+    listProtections(signal),
   ]);
   const toIds = (records: readonly { id: string }[]) => records.map((record) => record.id);
   const hasRule = tree.get(id)?.rule !== undefined;

@@ -1,8 +1,9 @@
 import type { CollectionRule } from '@colonnade/contracts';
 import { formatName } from '@colonnade/value/json';
 import { useState } from 'preact/hooks';
+import { canReadEstate } from '../../api/client.ts';
 import type { Collection } from '../../api/fleet.ts';
-import { hasCollectionPermission, hasGlobalPermission, hasMinionPermission } from '../../api/permissions.ts';
+import { canPlaceCollection, canWriteInScope, hasCollectionPermission, hasGlobalPermission, hasMinionPermission, listTeams } from '../../api/permissions.ts';
 import { Button } from '../../components/controls.tsx';
 import { SafeguardsSummary } from '../../components/safeguards.tsx';
 import { formatCount } from '../../lib/format.ts';
@@ -10,11 +11,13 @@ import { linkTo } from '../../lib/router.ts';
 import { EditCollectionDialog } from './change.tsx';
 import { DeleteCollectionDialog } from './delete.tsx';
 import { Members } from './members.tsx';
-import { CollectionPillars } from './pillars.tsx';
+import { ScopePillars } from './pillars.tsx';
 import { MembershipRuleDialog } from './rule-dialog.tsx';
 import { describeRule } from './rules.ts';
 import { ScopeRestore } from './scope-restore.tsx';
 import type { CollectionsById } from './tree.ts';
+import { isOwnedByTeam } from '../../api/permissions.ts';
+import { canReadAsTeam } from '../../api/permissions.ts';
 
 type Props = { tree: CollectionsById; collection?: Collection; count?: number };
 
@@ -57,7 +60,8 @@ export function CollectionDetail({ tree, collection, count }: Props) {
             <Button onClick={() => setRestoring(true)}>Put all pillars back…</Button>
           )}
         </div>
-        {canChange && !hasMinionPermission('estate:read') && (
+        <ReadOnlyNote id={id} pillarenv={pillarenv} />
+        {canChange && canPlaceCollection(id) && !hasMinionPermission('estate:read') && (
           <p class="rule">
             Only a collection without members can be deleted, and your role does not let you see its members.
             An editor for the whole estate can delete it.
@@ -68,10 +72,19 @@ export function CollectionDetail({ tree, collection, count }: Props) {
         {isRestoring && <ScopeRestore pillarenv={pillarenv} onClose={() => setRestoring(false)} />}
       </div>
       <div class="duo">
-        <CollectionPillars id={id} pillarenv={pillarenv} />
+        <ScopePillars pillarenv={pillarenv} />
         <Members collection={id} />
       </div>
     </div>
+  );
+}
+
+/** Tells a team member why a scope that the team doesn't own has no buttons. */
+function ReadOnlyNote({ id, pillarenv }: { id: string | undefined; pillarenv: string }) {
+  if (canReadEstate() || !canReadAsTeam(pillarenv) || isOwnedByTeam(pillarenv) || canWriteInScope(pillarenv)) return null;
+  const isUsed = listTeams().some(({ uses }) => id !== undefined && uses.includes(id));
+  return (
+    <p class="rule">Your team {isUsed ? 'uses' : 'inherits'} these pillars, so they are read-only for you.</p>
   );
 }
 
@@ -80,12 +93,16 @@ function Actions({ tree, collection }: { tree: CollectionsById; collection: Coll
   const props = { tree, collection, onClose: () => setDialog(undefined) };
   return (
     <>
-      <Button onClick={() => setDialog('change')}>Rename or move…</Button>
+      <Button onClick={() => setDialog('change')}>
+        {canPlaceCollection(collection.id) ? 'Rename or move…' : 'Rename…'}
+      </Button>
       {/* A rule selects from all minions, so it needs a role for the whole estate. */}
       {hasGlobalPermission('minion:write') && (
         <Button onClick={() => setDialog('rule')}>Membership rule…</Button>
       )}
-      {hasMinionPermission('estate:read') && <Button onClick={() => setDialog('delete')}>Delete…</Button>}
+      {canPlaceCollection(collection.id) && hasMinionPermission('estate:read') && (
+        <Button onClick={() => setDialog('delete')}>Delete…</Button>
+      )}
       {dialog === 'change' && <EditCollectionDialog {...props} />}
       {dialog === 'rule' && <MembershipRuleDialog {...props} />}
       {dialog === 'delete' && <DeleteCollectionDialog {...props} />}

@@ -2,14 +2,16 @@ import { formatName } from '@colonnade/value/json';
 import { useState } from 'preact/hooks';
 import { callApi } from '../../api/client.ts';
 import type { Minion } from '../../api/fleet.ts';
+import { readMinion } from '../../api/fleet.ts';
 import { useLoad } from '../../api/load.ts';
+import { hasMinionPermission, seesOnlyTeamMinions } from '../../api/permissions.ts';
 import { useIsHeldByProtection } from '../../api/safeguards.ts';
 import { ConfirmForm } from '../../components/confirm.tsx';
 import { Modal } from '../../components/modal.tsx';
 import { SearchPicker } from '../../components/picker.tsx';
 import { ActionError } from '../../components/states.tsx';
 import { MembershipPreviewList, useMembershipPreview } from '../minions/membership-preview.tsx';
-import { readMinion, saveMembershipsWithUndo } from '../minions/memberships.tsx';
+import { saveMembershipsWithUndo } from '../minions/memberships.tsx';
 
 /** Fetch more results than the picker shows, so that an exact match is likely to be among them. */
 const SEARCH_LIMIT = '100';
@@ -80,7 +82,7 @@ export function AddOrRemoveMemberDialog({ collection, action, onClose }: Props) 
           options={matches.isStale ? undefined : matches.data}
           describe={({ id, master }) => ({ name: formatName(id), note: `on ${master}` })}
           onPick={(choice) => choose(choice, choice.id)}
-          empty={labels.empty}
+          empty={seesOnlyTeamMinions() ? 'None of your team’s minions matches.' : labels.empty}
         />
         <ActionError error={matches.error ?? current.error} />
         {minion && (
@@ -107,10 +109,11 @@ function useMatches(search: string, collection: string | undefined) {
 }
 
 function findProblem(
-  { collections, rule_collections }: Minion,
+  { master, id, collections, rule_collections }: Minion,
   collection: string,
   action: MemberAction,
 ): string | undefined {
+  if (!hasMinionPermission('minion:write', { master, id })) return 'is not one of your team’s minions.';
   if (collections.includes(collection)) return action === 'add' ? 'is already a member.' : undefined;
   if (action === 'add') return undefined;
   return rule_collections?.includes(collection)

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks';
-import { hasCollectionPermission, hasMinionPermission } from '../../api/permissions.ts';
+import { hasCollectionPermission, hasMinionPermission, seesOnlyTeamMinions } from '../../api/permissions.ts';
 import { Button, FilterInput } from '../../components/controls.tsx';
 import { MinionList } from '../minions/minion-list.tsx';
 import { AddOrRemoveMemberDialog, type MemberAction } from './member-dialog.tsx';
@@ -26,6 +26,7 @@ export function Members({ collection }: { collection: string | undefined }) {
         )}
         {isCovered && <FilterInput label="Filter by name" />}
       </header>
+      {seesOnlyTeamMinions() && <p class="partial">Only your team’s minions are listed.</p>}
       {isCovered ? (
         <MinionList collection={collection} />
       ) : (

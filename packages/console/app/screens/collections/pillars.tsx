@@ -9,11 +9,13 @@ import { Await, describeCurrentUserRoles } from '../../components/states.tsx';
 import { formatNumber } from '../../lib/format.ts';
 import { toPolicyDefinitionSummary } from '../../lib/policies.ts';
 import { linkTo, navigate } from '../../lib/router.ts';
+import { toScopeTarget } from '../../lib/scopes.ts';
 import { formatShortValue } from '../../lib/values.ts';
 
-/** Lists the pillars of a collection, or those of `base` if no ID is given. */
-export function CollectionPillars({ id, pillarenv }: { id?: string; pillarenv: string }) {
-  const target = { tgt_type: id ? 'collection' : 'root', tgt_id: id ?? 'root', pillarenv } as const;
+/** Lists the pillars that are set in one scope. */
+export function ScopePillars({ pillarenv }: { pillarenv: string }) {
+  const { tgtType, tgtId } = toScopeTarget(pillarenv);
+  const target = { tgt_type: tgtType, tgt_id: tgtId, pillarenv };
   // The API lists pillars by pid, so sorting by name requires reading every page.
   const loaded = useLoad(
     async (signal) => {

@@ -6,10 +6,10 @@ import { formatShortList } from '@colonnade/contracts/short-list';
 import { formatName } from '@colonnade/value/json';
 import { callApi, canReadEstate } from '../../api/client.ts';
 import type { Minion } from '../../api/fleet.ts';
+import { readMinion } from '../../api/fleet.ts';
 import type { LoadState } from '../../api/load.ts';
 import { formatCount, formatNumber } from '../../lib/format.ts';
 import { findBrokenReferences } from '../minions/compare.ts';
-import { readMinion } from '../minions/memberships.tsx';
 import { type CollectionsById, getPathFromRoot } from './tree.ts';
 
 /** The sample is small because each minion requires a merge. */

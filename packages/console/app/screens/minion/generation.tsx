@@ -2,8 +2,8 @@ import type { ExplainResponse } from '@colonnade/contracts';
 import { useMemo, useState } from 'preact/hooks';
 import { callApi } from '../../api/client.ts';
 import { useLoad } from '../../api/load.ts';
+import { GenerationsLink } from '../../components/controls.tsx';
 import { formatCount, formatDateTime } from '../../lib/format.ts';
-import { linkTo } from '../../lib/router.ts';
 
 type Generation = ExplainResponse['generation'];
 
@@ -54,7 +54,7 @@ export function GenerationLagNotice({ generation }: { generation: NonNullable<Ge
       </b>{' '}
       The minion {waiting.length > 0 && id !== null && 'still '}gets{' '}
       {id === null ? 'no pillar before its first ' : 'the '}
-      <a href={linkTo(['activity'], { show: 'generations' })}>generation</a>
+      <GenerationsLink>generation</GenerationsLink>
       {id !== null && ` of ${formatDateTime(id)}`}. {reason && `Cause: ${reason}`}
     </p>
   );

@@ -3,21 +3,17 @@ import { formatName } from '@colonnade/value/json';
 import { useMemo } from 'preact/hooks';
 import { hasChangedSinceClock } from '../../api/change-stream.ts';
 import { refreshScreen } from '../../api/load.ts';
-import {
-  CollectionLinks,
-  FilterInput,
-  ShowUpdatesButton,
-  ViewFilterChip,
-} from '../../components/controls.tsx';
+import { FilterInput, ShowUpdatesButton, ViewFilterChip } from '../../components/controls.tsx';
 import { NewPillarButton } from '../../components/new-pillar.tsx';
 import { linkTo, route } from '../../lib/router.ts';
-import { describeScope, getShortHostname } from '../../lib/scopes.ts';
+import { describeScope } from '../../lib/scopes.ts';
 import { isExportStopMarker } from '../../lib/values.ts';
 import { EditMembershipsButton } from '../minions/memberships.tsx';
 import { PillarDeliveryStatusLine } from '../minions/state.tsx';
 import { DraftTray, type PreviewedDrafts, usePreviewedDrafts } from './drafts.tsx';
 import { ExplainPanel } from './explain-panel.tsx';
 import { GenerationLagNotice } from './generation.tsx';
+import { MinionHeading } from './heading.tsx';
 import { Policies } from './policies.tsx';
 import { buildMissingRow, type MinionPillarRow, type MinionPillars } from './rows.ts';
 import { selectPillar } from './selection.ts';
@@ -141,7 +137,6 @@ type TitleProps = {
 };
 
 function Title({ master, id, current, rows, policies }: TitleProps) {
-  const host = getShortHostname(id);
   const memberships = current?.pillarenv.split(',').filter((env) => env.startsWith('collection:')) ?? [];
   // Count pillars that the minion doesn't have only in the waiting view, because a deletion can be waiting for a
   // generation.
@@ -149,20 +144,11 @@ function Title({ master, id, current, rows, policies }: TitleProps) {
     rows?.filter((row) => matches(row) && (row.shown !== undefined || id === 'waiting')).length;
   return (
     <div class="title">
-      <h1>
-        {host}
-        <small>{id.slice(host.length)}</small>
-      </h1>
-      <p class="facts">
-        <span>
-          on <a href={linkTo(['minions'], { master })}>{master}</a>
-        </span>
-        {memberships.length > 0 && (
-          <span>
-            in <CollectionLinks ids={memberships.map((env) => describeScope(env).name)} />
-          </span>
-        )}
-      </p>
+      <MinionHeading
+        master={master}
+        id={id}
+        collections={memberships.map((env) => describeScope(env).name)}
+      />
       <div class="tools">
         <FilterInput
           label="Filter pillars"

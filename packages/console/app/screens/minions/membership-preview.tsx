@@ -1,8 +1,9 @@
 import { formatShortList } from '@colonnade/contracts/short-list';
 import { formatName } from '@colonnade/value/json';
 import { useState } from 'preact/hooks';
-import { callApi, canReadEstate, isApiErrorWithStatus } from '../../api/client.ts';
+import { callApi, isApiErrorWithStatus } from '../../api/client.ts';
 import { type LoadState, useLoad } from '../../api/load.ts';
+import { canOpenMinion, canReadMerge } from '../../api/merge-access.ts';
 import { Button } from '../../components/controls.tsx';
 import { formatCount, formatNumber } from '../../lib/format.ts';
 import { describeScope } from '../../lib/scopes.ts';
@@ -32,16 +33,20 @@ type PreviewResult = ReturnType<typeof diffMergedPillars> & {
   hasValues: boolean;
 };
 
-/** `isSettled` is true once loading has finished. A failed preview does not prevent saving. */
-export type MembershipPreview = LoadState<PreviewResult> & { isSettled: boolean };
+/**
+ * `isSettled` is true once loading has finished, and `data` is null if the user may not read the merge. A failed preview
+ * does not prevent saving.
+ */
+export type MembershipPreview = LoadState<PreviewResult | null> & { isSettled: boolean };
 
 /** Previews what a minion would gain and lose with different memberships. */
 export function useMembershipPreview(change: MembershipChange | undefined): MembershipPreview {
   const loaded = useLoad(
-    (signal) => {
-      if (change === undefined || !canReadEstate()) return undefined;
+    async (signal) => {
+      if (change === undefined) return undefined;
+      if (!(await (change.isNew ? canOpenMinion(change) : canReadMerge(change, signal)))) return null;
       // The values may not fit in one response.
-      return loadPreview(change, 'show', signal).catch((error) =>
+      return await loadPreview(change, 'show', signal).catch((error) =>
         isApiErrorWithStatus(error, 422) ? loadPreview(change, 'omit', signal) : Promise.reject(error),
       );
     },
@@ -73,7 +78,8 @@ async function loadPreview(
 
 /** Lists the pillars that a minion would gain, lose, or get a different value for. */
 export function MembershipPreviewList({ preview: { data, error, isStale } }: { preview: MembershipPreview }) {
-  if (!canReadEstate())
+  // A rule may put a new minion in a collection that the user can't read.
+  if (data === null || isApiErrorWithStatus(error, 403))
     return <p class="faint">Your role does not let you see what this minion gains and loses.</p>;
   if (error) return <p class="alarm">Could not preview what the minion gains and loses: {error.message}.</p>;
   if (data === undefined) return isStale ? <p class="faint">Comparing…</p> : null;

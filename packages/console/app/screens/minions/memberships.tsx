@@ -1,7 +1,6 @@
 import { formatName } from '@colonnade/value/json';
 import { useState } from 'preact/hooks';
-import { callApi } from '../../api/client.ts';
-import { type Minion, saveMemberships } from '../../api/fleet.ts';
+import { type Minion, readMinion, saveMemberships } from '../../api/fleet.ts';
 import { useAction, useLoad } from '../../api/load.ts';
 import { hasMinionPermission } from '../../api/permissions.ts';
 import { useIsHeldByProtection } from '../../api/safeguards.ts';
@@ -20,7 +19,7 @@ type Draft = { original: readonly string[]; desired: readonly string[] };
 export function EditMembershipsButton({ master, id }: { master: string; id: string }) {
   const [opened, setOpened] = useState<Minion>();
   const { run, error } = useAction();
-  if (!hasMinionPermission('minion:write')) return null;
+  if (!hasMinionPermission('minion:write', { master, id })) return null;
   return (
     <>
       <Button onClick={() => run(() => readMinion({ master, id }).then(setOpened))}>Collections…</Button>
@@ -28,11 +27,6 @@ export function EditMembershipsButton({ master, id }: { master: string; id: stri
       {opened && <Dialog opened={opened} onClose={() => setOpened(undefined)} />}
     </>
   );
-}
-
-/** @throws ApiError */
-export function readMinion({ master, id }: Pick<Minion, 'master' | 'id'>, signal?: AbortSignal) {
-  return callApi('GET /masters/:master/minions/:id', { params: { master, id }, signal });
 }
 
 /**

@@ -2,6 +2,7 @@ import { formatName } from '@colonnade/value/json';
 import { callApi, hasPermission } from '../../api/client.ts';
 import type { Minion } from '../../api/fleet.ts';
 import { PAGE_SIZE, usePages } from '../../api/load.ts';
+import { seesOnlyTeamMinions } from '../../api/permissions.ts';
 import { VirtualList } from '../../components/list.tsx';
 import { Await, EmptyState } from '../../components/states.tsx';
 import { linkTo, navigate, route } from '../../lib/router.ts';
@@ -29,7 +30,14 @@ export function MinionList({ collection }: { collection?: string }) {
   );
   if (loaded.data?.length === 0 && loaded.loadMore === undefined) {
     if (search || master || state || host) return <p class="none">No minions match this filter.</p>;
-    if (collection) return <p class="none">This collection has no direct members.</p>;
+    if (collection)
+      return (
+        <p class="none">
+          {seesOnlyTeamMinions()
+            ? 'None of your team’s minions is a direct member.'
+            : 'This collection has no direct members.'}
+        </p>
+      );
     return <NoMinions />;
   }
   return (

@@ -1,7 +1,13 @@
+import { formatShortList } from '@colonnade/contracts/short-list';
 import { useState } from 'preact/hooks';
 import { callApi, canReadEstate } from '../../api/client.ts';
 import { useLoad } from '../../api/load.ts';
-import { hasMinionPermission } from '../../api/permissions.ts';
+import {
+  canCall,
+  hasMinionPermission,
+  listTeamMinionPatterns,
+  seesOnlyTeamMinions,
+} from '../../api/permissions.ts';
 import { Button, FilterInput, ViewFilterChip } from '../../components/controls.tsx';
 import { AccessDenied } from '../../components/states.tsx';
 import { formatCount, formatNumber } from '../../lib/format.ts';
@@ -11,9 +17,12 @@ import { PendingList, PendingMinionsFilterChip, usePendingMinions } from './pend
 import { RegisterMinion } from './register.tsx';
 import { StateFilters } from './state.tsx';
 
+const MAX_PATTERNS_SHOWN = 5;
+
 /** Loads the number of minions in each master and collection, if the user may see them. */
 export function useMinionCounts() {
-  return useLoad((signal) => (canReadEstate() ? callApi('GET /counts', { signal }) : undefined), []).data;
+  return useLoad((signal) => (canCall('GET /counts') ? callApi('GET /counts', { signal }) : undefined), [])
+    .data;
 }
 
 export function Minions() {
@@ -41,6 +50,11 @@ function AllMinions() {
     <div class="page">
       <div class="title">
         <h1>Minions</h1>
+        {seesOnlyTeamMinions() && (
+          <p class="facts">
+            Your team owns {formatShortList(listTeamMinionPatterns('estate:read'), MAX_PATTERNS_SHOWN)}
+          </p>
+        )}
         {counts && (
           <p class="facts">
             {formatNumber(counts.minions)} on {formatCount(counts.masters.length, 'master')}

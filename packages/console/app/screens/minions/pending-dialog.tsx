@@ -19,7 +19,7 @@ export function PendingMinionDialog({ inventory, onClose }: Props) {
   const title = `Pending minion ${formatName(inventory.minion_id)}`;
   return (
     <Modal label={title} onClose={onClose}>
-      {!hasMinionPermission('minion:write') ? (
+      {!hasMinionPermission('minion:write', { master: inventory.master, id: inventory.minion_id }) ? (
         <ReadOnlyDialogBody title={title} onClose={onClose}>
           <Facts {...inventory} />
           <p class="faint">Your role does not let you accept or refuse it.</p>

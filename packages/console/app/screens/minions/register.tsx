@@ -1,6 +1,7 @@
 import { formatName } from '@colonnade/value/json';
 import { useState } from 'preact/hooks';
 import { saveMemberships } from '../../api/fleet.ts';
+import { hasMinionPermission, listTeamMinionPatterns } from '../../api/permissions.ts';
 import { ConfirmForm } from '../../components/confirm.tsx';
 import { SelectField, TextField } from '../../components/form-fields.tsx';
 import { Modal } from '../../components/modal.tsx';
@@ -15,7 +16,7 @@ const TITLE = 'Register a minion';
 /** Registers a minion before its first request. A user who may not list `masters` types the master's ID instead. */
 export function RegisterMinion({ masters, onClose }: { masters?: readonly string[]; onClose: () => void }) {
   const [idInput, setIdInput] = useState('');
-  const [master, setMaster] = useState(route.value.query.master ?? masters?.[0] ?? '');
+  const [master, setMaster] = useState(route.value.query.master ?? masters?.[0] ?? findTeamMaster() ?? '');
   const [collections, setCollections] = useState<string[]>([]);
   const id = idInput.trim();
   const debouncedId = useDebounced(id);
@@ -27,7 +28,8 @@ export function RegisterMinion({ masters, onClose }: { masters?: readonly string
     showToast(`${formatName(id)} was registered on ${master}.`);
     onClose();
   };
-  const isReady = id !== '' && master !== '' && id === debouncedId && preview.isSettled;
+  const isCovered = hasMinionPermission('minion:write', { master, id });
+  const isReady = id !== '' && master !== '' && isCovered && id === debouncedId && preview.isSettled;
   return (
     <Modal label={TITLE} onClose={onClose}>
       <ConfirmForm title={TITLE} action="Register" onConfirm={isReady ? save : undefined} onCancel={onClose}>
@@ -45,8 +47,20 @@ export function RegisterMinion({ masters, onClose }: { masters?: readonly string
           )}
         </div>
         <OrderedCollectionsEditor ids={collections} onChange={setCollections} />
-        {debouncedId && <MembershipPreviewList preview={preview} />}
+        {debouncedId && isCovered && <MembershipPreviewList preview={preview} />}
+        {debouncedId && !isCovered && (
+          <p class="alarm" role="alert">
+            Your team can register only minions that match {listTeamMinionPatterns('minion:write').join(', ')}
+            .
+          </p>
+        )}
       </ConfirmForm>
     </Modal>
   );
+}
+
+function findTeamMaster(): string | undefined {
+  return listTeamMinionPatterns('minion:write')
+    .map((pattern) => pattern.slice(0, pattern.indexOf('/')))
+    .find((master) => !master.includes('*'));
 }

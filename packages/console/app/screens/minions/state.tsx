@@ -2,8 +2,9 @@ import type { MinionStateName } from '@colonnade/contracts';
 import { callApi } from '../../api/client.ts';
 import type { Minion } from '../../api/fleet.ts';
 import { useLoad } from '../../api/load.ts';
+import { GenerationsLink } from '../../components/controls.tsx';
 import { formatAgo, formatDateTime } from '../../lib/format.ts';
-import { linkTo, route, setQuery } from '../../lib/router.ts';
+import { route, setQuery } from '../../lib/router.ts';
 
 const POLL_INTERVAL_MS = 10_000;
 
@@ -102,9 +103,9 @@ export function PillarDeliveryStatusLine({ master, id }: { master: string; id: s
       {lastRequestAt &&
         `Last request: ${formatDateTime(lastRequestAt)}${pillarenv ? `, for ${pillarenv}` : ''}. `}
       {generation && (
-        <a href={linkTo(['activity'], { show: 'generations' })}>
+        <GenerationsLink>
           {rejectingGeneration ? 'Rejected' : 'Changed'} on {formatDateTime(generation)}
-        </a>
+        </GenerationsLink>
       )}
       <KeyNotes {...minion} />
     </section>

@@ -1,12 +1,19 @@
 import { toCondensedReport } from '@colonnade/api-client/condensed-health';
-import type { HealthReport } from '@colonnade/contracts';
+import type { HealthReport, ProposalView } from '@colonnade/contracts';
 import { pluralize } from '@colonnade/contracts/plural';
 import { DAY_MS } from '@colonnade/contracts/time';
 import { useMemo } from 'preact/hooks';
 import { latestClock } from '../../api/change-stream.ts';
 import { callApi, canReadEstate, isApiErrorWithStatus } from '../../api/client.ts';
 import { type LoadState, PAGE_SIZE, readPages, refreshScreen, useLoad } from '../../api/load.ts';
-import { hasGlobalPermission, listRoleCollections } from '../../api/permissions.ts';
+import {
+  hasGlobalPermission,
+  hasMinionPermission,
+  isTeamMember,
+  listRoleCollections,
+  listTeamMinionPatterns,
+  listTeams,
+} from '../../api/permissions.ts';
 import { readProposalsWithUserAction } from '../../api/proposals.ts';
 import { CollectionLinks, ShowUpdatesButton, Time } from '../../components/controls.tsx';
 import { formatCount, formatDate, formatDateTime } from '../../lib/format.ts';
@@ -17,6 +24,7 @@ import { EntryLine } from '../activity/entry-line.tsx';
 import { listFindings } from '../health/findings.ts';
 import { MAX_CARD_ROWS, OverviewListCard } from './card.tsx';
 import { RegisterFirstMasterPrompt } from './first-step.tsx';
+import { TeamMinionsCard } from './team-minions.tsx';
 
 const POLL_INTERVAL_MS = 60_000;
 const LOOKAHEAD_DAYS = 30;
@@ -35,7 +43,9 @@ export function OverviewScreen({ health }: { health: LoadState<HealthReport> }) 
       }
     : undefined;
   const expirations = useExpirations(health);
-  const otherCount = actions.data?.otherCount ?? 0;
+  const otherCount = actions.data?.otherProposals.length ?? 0;
+  const teams = listTeams().map(({ name }) => name);
+  const isTeamView = isTeamMember() && !canReadEstate();
   const roleCollections = listRoleCollections();
   return (
     <div class="page flowing">
@@ -43,6 +53,11 @@ export function OverviewScreen({ health }: { health: LoadState<HealthReport> }) 
         <h1>Overview</h1>
         <p class="facts">
           <span>{formatDate(Date.now())}</span>
+          {teams.length > 0 && (
+            <span>
+              Your {pluralize(teams.length, 'team')}: {teams.join(', ')}
+            </span>
+          )}
           {roleCollections.length > 0 && (
             <span>
               Your {pluralize(roleCollections.length, 'collection')}:{' '}
@@ -53,11 +68,12 @@ export function OverviewScreen({ health }: { health: LoadState<HealthReport> }) 
       </div>
       <RegisterFirstMasterPrompt report={health.data} />
       <div class="sheets">
+        {listTeamMinionPatterns('estate:read').length > 0 && <TeamMinionsCard />}
         <OverviewListCard
           title="Waiting for you"
           link={linkTo(['proposals'])}
           loaded={{ ...actions, data: actions.data?.userActions }}
-          empty={describeNoActions(otherCount)}
+          empty={isTeamView ? 'Nothing is waiting for you.' : describeNoActions(otherCount)}
         >
           {({ text, link, note }) => (
             <li key={link}>
@@ -65,35 +81,52 @@ export function OverviewScreen({ health }: { health: LoadState<HealthReport> }) 
             </li>
           )}
         </OverviewListCard>
-        <OverviewListCard
-          title="Health"
-          link={linkTo(['health'])}
-          loaded={problems}
-          empty={describeNoProblems(health.data)}
-        >
-          {({ text, problem, remedy }) => (
-            <li>
-              <a href={remedy?.link ?? linkTo(['health'])}>{text}</a>{' '}
-              <small class="urgent">{problem?.urgency}</small>
-            </li>
-          )}
-        </OverviewListCard>
-        <OverviewListCard
-          title="Expires"
-          link={linkTo(['health'])}
-          loaded={expirations}
-          empty={
-            hasGlobalPermission('token:read')
-              ? `No certificates or tokens expire in the next ${LOOKAHEAD_DAYS} days.`
-              : `No certificates expire in the next ${LOOKAHEAD_DAYS} days. Your role does not cover other users' tokens.`
-          }
-        >
-          {({ text, at }) => (
-            <li>
-              <span>{text}</span> <Time at={at} format={formatDateTime} />
-            </li>
-          )}
-        </OverviewListCard>
+        {isTeamView ? (
+          <OverviewListCard
+            title="Waiting for others"
+            link={linkTo(['proposals'])}
+            loaded={{ ...actions, data: actions.data?.otherProposals }}
+            empty="None of your team’s proposals is waiting for someone else."
+          >
+            {({ id, reason, author }) => (
+              <li key={id}>
+                <a href={linkTo(['proposals', id])}>{reason}</a> <small>{author}</small>
+              </li>
+            )}
+          </OverviewListCard>
+        ) : (
+          <>
+            <OverviewListCard
+              title="Health"
+              link={linkTo(['health'])}
+              loaded={problems}
+              empty={describeNoProblems(health.data)}
+            >
+              {({ text, problem, remedy }) => (
+                <li>
+                  <a href={remedy?.link ?? linkTo(['health'])}>{text}</a>{' '}
+                  <small class="urgent">{problem?.urgency}</small>
+                </li>
+              )}
+            </OverviewListCard>
+            <OverviewListCard
+              title="Expires"
+              link={linkTo(['health'])}
+              loaded={expirations}
+              empty={
+                hasGlobalPermission('token:read')
+                  ? `No certificates or tokens expire in the next ${LOOKAHEAD_DAYS} days.`
+                  : `No certificates expire in the next ${LOOKAHEAD_DAYS} days. Your role does not cover other users' tokens.`
+              }
+            >
+              {({ text, at }) => (
+                <li>
+                  <span>{text}</span> <Time at={at} format={formatDateTime} />
+                </li>
+              )}
+            </OverviewListCard>
+          </>
+        )}
       </div>
       <div class="sheets changed">
         <OverviewListCard
@@ -128,7 +161,7 @@ function describeNoActions(otherCount: number): string {
 
 async function readPendingActions(
   signal: AbortSignal,
-): Promise<{ userActions: PendingAction[]; otherCount: number }> {
+): Promise<{ userActions: PendingAction[]; otherProposals: ProposalView[] }> {
   const [proposals, pending] = await Promise.all([
     readProposalsWithUserAction(signal),
     readPendingMinionActions(signal),
@@ -140,14 +173,20 @@ async function readPendingActions(
       link: linkTo(['proposals', proposal.id]),
       note: proposal.author,
     }));
-  return { userActions: [...pending, ...actions], otherCount: proposals.length - actions.length };
+  const otherProposals = proposals
+    .filter(({ action }) => action === undefined)
+    .map(({ proposal }) => proposal);
+  return { userActions: [...pending, ...actions], otherProposals };
 }
 
 async function readPendingMinionActions(signal: AbortSignal): Promise<PendingAction[]> {
-  if (!hasGlobalPermission('minion:write')) return [];
+  if (!hasGlobalPermission('minion:write') && listTeamMinionPatterns('minion:write').length === 0) return [];
   const { items, next_cursor } = await callApi('GET /inventories', { query: { state: 'pending' }, signal });
-  if (items.length === 0) return [];
-  const text = `Accept or refuse ${next_cursor ? 'more than ' : ''}${formatCount(items.length, 'pending minion')}`;
+  const { length } = items.filter(({ master, minion_id: id }) =>
+    hasMinionPermission('minion:write', { master, id }),
+  );
+  if (length === 0) return [];
+  const text = `Accept or refuse ${next_cursor ? 'more than ' : ''}${formatCount(length, 'pending minion')}`;
   return [{ text, link: linkTo(['minions'], { show: 'pending' }), note: '' }];
 }
 

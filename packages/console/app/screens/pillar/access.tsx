@@ -1,14 +1,13 @@
 import { ACCESS_KIND_LABELS, ACCESS_LIST_TITLES } from '@colonnade/contracts/access-text';
-import { may, resolveTeamRoles } from '@colonnade/contracts/may';
-import { parseEnv } from '@colonnade/contracts/pillarenv';
 import { formatName } from '@colonnade/value/json';
 import { useState } from 'preact/hooks';
-import { callApi, user } from '../../api/client.ts';
+import { callApi } from '../../api/client.ts';
 import { useLoad } from '../../api/load.ts';
-import { getCollectionAncestry, hasGlobalPermission } from '../../api/permissions.ts';
+import { hasGlobalPermission } from '../../api/permissions.ts';
 import { Button } from '../../components/controls.tsx';
 import { Await } from '../../components/states.tsx';
 import { formatNumber } from '../../lib/format.ts';
+import { isOwnedByTeam } from '../../api/permissions.ts';
 
 const ROWS_AT_FIRST = 8;
 
@@ -26,20 +25,6 @@ export function AccessPanel({ pid, pillarenv }: { pid: string; pillarenv: string
       {isOpen ? <AccessLists pid={pid} /> : <Button onClick={() => setOpen(true)}>Check access</Button>}
     </section>
   );
-}
-
-/** A team owns the places where its editors may write, whatever the user's role in it. */
-function isOwnedByTeam(pillarenv: string): boolean {
-  const env = parseEnv(pillarenv);
-  if (env.kind !== 'collection' && env.kind !== 'minion') return false;
-  const roles = user.value?.team_roles?.map(({ team }) => ({ team, role: 'editor' as const }));
-  const teams = resolveTeamRoles(user.value?.teams ?? {}, roles);
-  const place = {
-    tgtType: env.kind,
-    tgtId: env.kind === 'minion' ? env.minionId : env.collectionId,
-    pillarenv,
-  };
-  return may({ estateWide: new Set(), scoped: [], teams }, 'pillar:write', place, getCollectionAncestry);
 }
 
 function AccessLists({ pid }: { pid: string }) {

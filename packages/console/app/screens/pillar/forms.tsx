@@ -161,7 +161,7 @@ function ImpactSummary({ pillar, text }: { pillar: FormProps['pillar']; text: st
   const { data } = usePillarMinionCounts(pillar.pid);
   const isLookup = isLookupPillar(pillar);
   if (data === undefined && !isLookup) return null;
-  const { reached = 0, overridden = 0, used_by: referrers = [] } = data ?? {};
+  const { reached = 0, overridden = 0, withheld, used_by: referrers = [] } = data ?? {};
   return (
     <>
       {isLookup ? (
@@ -170,7 +170,7 @@ function ImpactSummary({ pillar, text }: { pillar: FormProps['pillar']; text: st
         <p>
           {reached === overridden
             ? 'No minion gets this value.'
-            : `It is in force on ${formatCount(reached - overridden, 'minion')}. ${text}`}
+            : `It is in force on ${withheld ? 'up to ' : ''}${formatCount(reached - overridden, 'minion')}. ${text}`}
         </p>
       )}
       {referrers.length > 0 && (

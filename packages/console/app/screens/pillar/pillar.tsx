@@ -3,6 +3,7 @@ import { formatName } from '@colonnade/value/json';
 import { useEffect } from 'preact/hooks';
 import { callApi } from '../../api/client.ts';
 import { useLoad, usePages } from '../../api/load.ts';
+import { useTaskForPermissions } from '../../api/permissions.ts';
 import { type PillarVersionView, readVersions } from '../../api/pillars.ts';
 import { Button, ScopeLink, Time } from '../../components/controls.tsx';
 import { EmergencyLabel } from '../../components/emergency-label.tsx';
@@ -35,6 +36,7 @@ export function PillarScreen({ pid }: { pid: string }) {
   const loaded = usePages((cursor, signal) => readVersions(pid, cursor, signal), [pid]);
   const { data: versions = [], loadMore } = loaded;
   const [current] = versions;
+  useTaskForPermissions(current?.pillarenv);
   const { version } = route.value.query;
   const requestedIndex = versions.findIndex(({ clock }) => String(clock) === version);
   // A link may point to a version on a later page, and the diff also needs the version before that.

@@ -1,5 +1,7 @@
 import { callApi, canReadEstate, isApiErrorWithStatus } from '../../api/client.ts';
 import { PAGE_SIZE, usePages } from '../../api/load.ts';
+import { canOpenMinion } from '../../api/merge-access.ts';
+import { seesOnlyTeamMinions } from '../../api/permissions.ts';
 import { usePillarMinionCounts } from '../../api/pillars.ts';
 import { VirtualList } from '../../components/list.tsx';
 import { Await } from '../../components/states.tsx';
@@ -23,10 +25,10 @@ export function ReachedMinionList({ pid, name, isLookup }: { pid: string; name: 
     impact?.overrides.map((override) => [linkToMinion(override), describeScope(override.pillarenv).short]),
   );
   /**
-   * The API lists only the first few overridden minions. If there are more, the status of the unlisted minions is
+   * The API lists only the first few overridden minions. If there are more, or some are withheld, the status of the unlisted minions is
    * unknown.
    */
-  const otherMark = impact?.overridden === winners.size ? 'won' : 'unknown';
+  const otherMark = impact?.overridden === winners.size && !impact.withheld ? 'won' : 'unknown';
   return (
     <section class="reach">
       <h2>
@@ -39,15 +41,30 @@ export function ReachedMinionList({ pid, name, isLookup }: { pid: string; name: 
             <i class="won" />
             {isLookup ? 'Would get' : 'Get'} this value
           </dt>
-          <dd>{formatNumber(impact.reached - impact.overridden)}</dd>
+          <dd>{formatNumber(impact.reached - impact.overridden - (impact.withheld ?? 0))}</dd>
           <dt>
             <i />
             {isLookup ? 'Would get' : 'Get'} another scope's value
           </dt>
           <dd>{formatNumber(impact.overridden)}</dd>
+          {impact.withheld !== undefined && (
+            <>
+              <dt>
+                <i class="unknown" />
+                Can’t be read by your team
+              </dt>
+              <dd>{formatNumber(impact.withheld)}</dd>
+            </>
+          )}
         </dl>
       )}
-      {!canReadEstate() && <p class="faint">Your role does not cover all minions with this pillar.</p>}
+      {!canReadEstate() && (
+        <p class="faint">
+          {seesOnlyTeamMinions()
+            ? 'Only your team’s minions are listed.'
+            : 'Your role does not cover all minions with this pillar.'}
+        </p>
+      )}
       {canReadEstate() && loaded.data?.length === 0 && <p class="faint">No minions.</p>}
       <Await loaded={loaded} subject="the minions">
         {(minions) =>
@@ -58,7 +75,10 @@ export function ReachedMinionList({ pid, name, isLookup }: { pid: string; name: 
               label="Minions"
               rows={minions}
               loadMore={loaded.loadMore}
-              onOpen={(minion) => canReadEstate() && navigate(linkToMinion(minion))}
+              onOpen={(minion) =>
+                canOpenMinion({ master: minion.master, id: minion.minion_id }) &&
+                navigate(linkToMinion(minion))
+              }
             >
               {(minion) => (
                 <div class="member">

@@ -2,7 +2,7 @@ import type { ProposalPlan, ProposalView } from '@colonnade/contracts';
 import { useLayoutEffect, useState } from 'preact/hooks';
 import { callApi, isAdmin, withReasonHeader } from '../../api/client.ts';
 import { isTransient, refreshScreen, useAction, useLoad } from '../../api/load.ts';
-import { canAcknowledgeEmergency, isCurrentUser } from '../../api/protections.ts';
+import { canAcknowledgeEmergency, isApproverOf, isCurrentUser } from '../../api/protections.ts';
 import { ConfirmForm } from '../../components/confirm.tsx';
 import { Button } from '../../components/controls.tsx';
 import { ActionError } from '../../components/states.tsx';
@@ -127,13 +127,14 @@ export function ProposalDecisionButtons({ proposal, plan, isStale }: Props) {
 }
 
 /** Whether the user's approval would be the last one that the plan needs, given that the user may approve it. */
-function lacksOnlyOwnApproval({ needs }: ProposalPlan): boolean {
+function lacksOnlyOwnApproval({ needs, approver_groups: groups }: ProposalPlan): boolean {
   const unmet = needs.filter(({ approvals, approved_by }) => approved_by.length < approvals);
   return (
     unmet.length > 0 &&
     unmet.every(
-      ({ approvals, approvers, approved_by }) =>
-        approved_by.length + 1 === approvals && (needs.length === 1 || approvers.some(isCurrentUser)),
+      ({ protection, approvals, approvers, approved_by }) =>
+        approved_by.length + 1 === approvals &&
+        (needs.length === 1 || isApproverOf({ approvers, approver_groups: groups?.[protection] })),
     )
   );
 }
@@ -147,7 +148,7 @@ type ConfirmStepProps = {
 
 function ConfirmStep({ step, plan, onConfirm, onCancel }: ConfirmStepProps) {
   const isApply = STEPS[step].route === 'apply';
-  const affected = plan && !hasUnlistedEffects(plan) ? plan.effects?.affected : undefined;
+  const affected = plan && !hasUnlistedEffects(plan) && !plan.withheld ? plan.effects?.affected : undefined;
   return (
     <ConfirmForm
       title={`${step} this ${step === 'Acknowledge' ? 'emergency' : 'proposal'}`}

@@ -8,6 +8,7 @@ import type {
 import type { ProposalPlan } from '@colonnade/contracts';
 import { type BeforeAfterOutlines, describeMinionsByCollection } from '@colonnade/value/changes';
 import { escapeInvisible } from '@colonnade/value/json';
+import { canOpenMinion } from '../../api/merge-access.ts';
 import { FilterInput } from '../../components/controls.tsx';
 import { RevealableSecret } from '../../components/secret.tsx';
 import { ValueDiff } from '../../components/value-diff.tsx';
@@ -117,11 +118,11 @@ function Effect({
 }
 
 /**
- * Whether it could be misleading to say that no minions are affected, because the plan's notes mention something that
- * its effects leave out.
+ * Whether it could be misleading to say that no minions are affected, because the plan's notes or its withheld
+ * minions cover something that its effects leave out.
  */
 export function hasUnlistedEffects(plan: ProposalPlan): boolean {
-  return plan.notes.length > 0 && hasNoEffects(plan);
+  return (plan.notes.length > 0 || plan.withheld !== undefined) && hasNoEffects(plan);
 }
 
 export function hasNoEffects({ effects }: ProposalPlan): boolean {
@@ -165,11 +166,16 @@ function Minions({ affected, isLookup }: Pick<MinionEffectRow, 'affected' | 'isL
       {isLookup ? 'May be looked up by ' : coverage !== undefined && 'For '}
       {coverage ?? formatCount(count, 'minion')}
       {minions.map((minion, index) => {
-        const [master = '', ...id] = minion.split('/');
+        const [master = '', ...idParts] = minion.split('/');
+        const id = idParts.join('/');
         return (
           <>
             {index > 0 ? ', ' : coverage === undefined ? ': ' : '. Minions: '}
-            <a href={linkTo(['minions', master, id.join('/')])}>{escapeInvisible(minion)}</a>
+            {canOpenMinion({ master, id }) ? (
+              <a href={linkTo(['minions', master, id])}>{escapeInvisible(minion)}</a>
+            ) : (
+              escapeInvisible(minion)
+            )}
           </>
         );
       })}

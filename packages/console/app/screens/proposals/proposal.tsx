@@ -168,6 +168,16 @@ function Warnings({ proposal, plan }: { proposal: ProposalView; plan: ProposalPl
   );
 }
 
+function describeApprovers(plan: ProposalPlan, protection: string, approvers: readonly string[]): string {
+  const names = [
+    ...approvers.map((name) =>
+      plan.authors?.includes(name) ? `${name} (an author, so cannot approve)` : name,
+    ),
+    ...(plan.approver_groups?.[protection] ?? []).map((group) => `the group ${group}`),
+  ];
+  return names.length === 0 ? 'Your team can’t see its approvers.' : `Approvers: ${names.join(', ')}`;
+}
+
 function Approvals({ proposal, plan }: { proposal: ProposalView; plan?: ProposalPlan }) {
   if (proposal.for_git) return null;
   if (plan?.needs.length === 0 && plan.problems.length > 0 && proposal.approvals.length === 0) return null;
@@ -181,16 +191,7 @@ function Approvals({ proposal, plan }: { proposal: ProposalView; plan?: Proposal
               The protection <b>{protection}</b> needs {formatCount(approvals, 'approval')}, and has{' '}
               {approved_by.length}.
             </p>
-            <p class="faint">
-              Approvers:{' '}
-              {escapeInvisible(
-                approvers
-                  .map((name) =>
-                    plan.authors?.includes(name) ? `${name} (an author, so cannot approve)` : name,
-                  )
-                  .join(', '),
-              )}
-            </p>
+            <p class="faint">{escapeInvisible(describeApprovers(plan, protection, approvers))}</p>
           </li>
         ))}
         {plan?.needs.length === 0 && plan.problems.length === 0 && <li>No protection applies to it now.</li>}

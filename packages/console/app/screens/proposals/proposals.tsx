@@ -3,6 +3,7 @@ import { escapeInvisible } from '@colonnade/value/json';
 import { useMemo } from 'preact/hooks';
 import { callApi, canReadEstate, isApiErrorWithStatus } from '../../api/client.ts';
 import { useLoad, usePages } from '../../api/load.ts';
+import { isTeamMember } from '../../api/permissions.ts';
 import { readWaitingProposals } from '../../api/proposals.ts';
 import { FilterInput, Time } from '../../components/controls.tsx';
 import { VirtualList } from '../../components/list.tsx';
@@ -40,8 +41,9 @@ export function ProposalsScreen() {
             <span>{formatNumber(waiting.data.length)} waiting</span>
             {!canReadEstate() && (
               <span>
-                Your roles let you see only your own proposals. Approving needs a role that can read the whole
-                estate.
+                {isTeamMember()
+                  ? 'You see your own proposals, and those whose changes your team can read.'
+                  : 'Your roles let you see only your own proposals. Approving needs a role that can read the whole estate.'}
               </span>
             )}
           </p>

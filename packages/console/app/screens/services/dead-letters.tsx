@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks';
 import { callApi, type ListItem, withReasonHeader } from '../../api/client.ts';
 import { refreshScreen, useAction, usePages } from '../../api/load.ts';
-import { hasGlobalPermission } from '../../api/permissions.ts';
+import { hasServicePermission } from '../../api/permissions.ts';
 import { ConfirmForm } from '../../components/confirm.tsx';
 import { Button, Time } from '../../components/controls.tsx';
 import { Modal } from '../../components/modal.tsx';
@@ -11,6 +11,7 @@ import { showToast } from '../../components/toast.tsx';
 import { formatAgo, formatCount, formatDateTime } from '../../lib/format.ts';
 import { focusOn } from '../../lib/keyboard.ts';
 import { EventDialog, formatEventAttribute, OpenEventButton } from './event.tsx';
+import { describeServiceManagers } from './inboxes.ts';
 
 type DeadLetter = ListItem<'GET /services/:id/dead-letters'>;
 type LetterSelection = DeadLetter | 'all';
@@ -20,13 +21,14 @@ const LETTER_PAGE_SIZE = '20';
 
 /** The events that a subscriber never acknowledged. */
 export function DeadLetters({ service, count }: Props) {
-  if (count > 0 && hasGlobalPermission('service:write')) return <Letters service={service} count={count} />;
+  if (count > 0 && hasServicePermission('service:write', service))
+    return <Letters service={service} count={count} />;
   return (
     <Panel title="Dead letters" count={count}>
       <p class="faint">
         {count === 0
           ? 'None. An event becomes a dead letter when every attempt to deliver it has failed.'
-          : 'Your role does not cover dead letters. An admin can read, redeliver and discard them.'}
+          : `Your role does not cover dead letters. ${describeServiceManagers(service)} can read, redeliver and discard them.`}
       </p>
     </Panel>
   );

@@ -1,6 +1,8 @@
+import { ownsService } from '@colonnade/contracts/team-ownership';
 import { formatName } from '@colonnade/value/json';
 import { ApiError, type ApiResponse, callApi, type ListItem } from '../../api/client.ts';
 import { PAGE_SIZE, readPages } from '../../api/load.ts';
+import { listTeams } from '../../api/permissions.ts';
 import { formatAgo, formatNumber } from '../../lib/format.ts';
 
 /** `inbox` is missing if the service has no subscription, and `inboxError` says why it could not be read. */
@@ -8,6 +10,11 @@ export type ServiceWithInbox = ListItem<'GET /services'> & {
   inbox?: ApiResponse<'GET /services/:id/subscription'>;
   inboxError?: string;
 };
+
+/** Says whom to ask, at the start of a sentence. */
+export function describeServiceManagers(id: string): string {
+  return listTeams().some((team) => ownsService(team, id)) ? 'An editor in your team' : 'An admin';
+}
 
 export function formatEventTypes({ types }: ServiceWithInbox): string {
   return types.map(({ type }) => type).join(', ');

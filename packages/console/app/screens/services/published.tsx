@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks';
 import { callApi, type ListItem } from '../../api/client.ts';
 import { useLoad, usePages } from '../../api/load.ts';
-import { hasGlobalPermission } from '../../api/permissions.ts';
+import { hasServicePermission } from '../../api/permissions.ts';
 import { Button, FilterInput, Time } from '../../components/controls.tsx';
 import { Await } from '../../components/states.tsx';
 import { Panel, Table } from '../../components/table.tsx';
@@ -9,6 +9,7 @@ import { useDebounced } from '../../lib/debounced.ts';
 import { formatAgo, formatDateTime } from '../../lib/format.ts';
 import { route } from '../../lib/router.ts';
 import { EventDialog, formatEventAttribute, OpenEventButton } from './event.tsx';
+import { describeServiceManagers } from './inboxes.ts';
 
 type RefusedEvent = ListItem<'GET /services/:id/refusals'>;
 type Props = { service: string; search: string };
@@ -26,11 +27,14 @@ const REASON_LABELS: Partial<Record<RefusedEvent['reason'], string>> = {
 /** The events that a service sent. Even one that only subscribes may have tried to publish, and been refused. */
 export function PublishedEvents({ service, isPublisher }: { service: string; isPublisher: boolean }) {
   const search = useDebounced(route.value.query.q?.trim() ?? '');
-  if (!hasGlobalPermission('service:write')) {
+  if (!hasServicePermission('service:write', service)) {
     return (
       isPublisher && (
         <Panel title="Recent events">
-          <p class="faint">Your role does not cover events. An admin can see the stored and refused ones.</p>
+          <p class="faint">
+            Your role does not cover events. {describeServiceManagers(service)} can see the stored and refused
+            ones.
+          </p>
         </Panel>
       )
     );

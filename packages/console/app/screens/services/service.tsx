@@ -1,6 +1,6 @@
 import type { HealthReport } from '@colonnade/contracts';
 import { matchesEvent } from '@colonnade/contracts/event-names';
-import { callApi } from '../../api/client.ts';
+import { callApi, canReadEstate } from '../../api/client.ts';
 import { useLoad } from '../../api/load.ts';
 import { RecordFieldList } from '../../components/modal.tsx';
 import { Await } from '../../components/states.tsx';
@@ -98,7 +98,8 @@ function Subscribers({ id, types, etag }: ServiceWithInbox) {
         {(rows) =>
           rows.length === 0 ? (
             <p class="faint">
-              No service receives these events. To subscribe one, run <code>colonnade subscription set</code>.
+              {canReadEstate() ? 'No service' : 'None of your team’s services'} receives these events. To
+              subscribe one, run <code>colonnade subscription set</code>.
             </p>
           ) : (
             <Table

@@ -1,4 +1,5 @@
 import type { ComponentChildren } from 'preact';
+import { canReadEstate } from '../../api/client.ts';
 import { Tabs } from '../../components/tabs.tsx';
 import { formatTimeOfDay } from '../../lib/format.ts';
 import { linkToView, SYSTEM_VIEWS, type ViewId } from './views.ts';
@@ -26,24 +27,29 @@ export function SystemFrame({
         <h1>
           {item && (
             <small>
-              <a href={linkToView(view)}>{SYSTEM_VIEWS[view].tab}</a> /{' '}
+              <a href={linkToView(view)}>
+                {view === 'events' && !canReadEstate() ? 'Services' : SYSTEM_VIEWS[view].tab}
+              </a>{' '}
+              /{' '}
             </small>
           )}
           {item ?? title}
         </h1>
         {checkedAt && <p class="facts">checked at {formatTimeOfDay(checkedAt)}</p>}
-        <Tabs label="System views" current={view}>
-          {Object.entries(SYSTEM_VIEWS).map(([id, { tab }]) => (
-            <a
-              key={id}
-              class="chip"
-              href={linkToView(id as ViewId)}
-              aria-current={id === view ? 'page' : undefined}
-            >
-              {tab}
-            </a>
-          ))}
-        </Tabs>
+        {canReadEstate() && (
+          <Tabs label="System views" current={view}>
+            {Object.entries(SYSTEM_VIEWS).map(([id, { tab }]) => (
+              <a
+                key={id}
+                class="chip"
+                href={linkToView(id as ViewId)}
+                aria-current={id === view ? 'page' : undefined}
+              >
+                {tab}
+              </a>
+            ))}
+          </Tabs>
+        )}
       </div>
       {children}
     </div>

@@ -1,11 +1,15 @@
 import { toCondensedReport } from '@colonnade/api-client/condensed-health';
 import type { HealthReport } from '@colonnade/contracts';
+import { formatName } from '@colonnade/value/json';
 import type { ComponentChildren } from 'preact';
+import { canReadEstate } from '../../api/client.ts';
 import { type LoadState, useLoad } from '../../api/load.ts';
-import { Await } from '../../components/states.tsx';
+import { hasServicePermission } from '../../api/permissions.ts';
+import { AccessDenied, Await } from '../../components/states.tsx';
 import { listFindings } from '../health/findings.ts';
 import { formatHealthHeadline, Health } from '../health/health.tsx';
 import { Problems } from '../health/problems.tsx';
+import { ServiceDetail } from '../services/service.tsx';
 import { Services } from '../services/services.tsx';
 import { AuditBackends } from './audit.tsx';
 import { CertificateRotationsView } from './certificates.tsx';
@@ -23,7 +27,19 @@ type SystemProps = { view: ViewId; item: string | undefined; health: LoadState<H
 /** The System screen: the diagram, or one of the views that it leads to. `item` is a task, a service or a master. */
 export function SystemScreen({ view, item, health }: SystemProps) {
   if (view === 'tasks' && item) return <TaskDetail key={item} id={item} />;
-  if (view === 'events' && item) return <ServicePage key={item} id={item} report={health.data} />;
+  if (view === 'events' && item)
+    return hasServicePermission('estate:read', item) ? (
+      <ServicePage key={item} id={item} report={health.data} />
+    ) : (
+      <AccessDenied subject={`the service ${formatName(item)}`} />
+    );
+  if (view === 'events' && !canReadEstate()) {
+    return (
+      <SystemFrame view={view}>
+        <Services />
+      </SystemFrame>
+    );
+  }
   if (view === 'health') {
     return (
       <SystemFrame view={view} title={formatHealthHeadline(health.data)} checkedAt={health.data?.at}>

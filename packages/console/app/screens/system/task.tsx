@@ -2,6 +2,7 @@ import type { PillarView } from '@colonnade/contracts';
 import { formatName } from '@colonnade/value/json';
 import { type ApiResponse, callApi } from '../../api/client.ts';
 import { PAGE_SIZE, readPages, useLoad } from '../../api/load.ts';
+import { readTask } from '../../api/permissions.ts';
 import { CopyButton } from '../../components/copy.tsx';
 import { RecordFieldList } from '../../components/modal.tsx';
 import { RevealableSecret } from '../../components/secret.tsx';
@@ -19,11 +20,7 @@ type Task = ApiResponse<'GET /tasks/:task_id'>;
 
 /** One task: the values that it gives, the minions that get them, and the pillarenv to ask for. */
 export function TaskDetail({ id }: { id: string }) {
-  const loaded = useLoad(
-    (signal) => callApi('GET /tasks/:task_id', { params: { task_id: id }, signal }),
-    [id],
-    TASK_POLL_INTERVAL_MS,
-  );
+  const loaded = useLoad((signal) => readTask(id, signal), [id], TASK_POLL_INTERVAL_MS);
   return (
     <SystemFrame view="tasks" item={formatName(loaded.data?.tpl_id ?? '…')}>
       <Await loaded={loaded} subject="this task">

@@ -21,6 +21,7 @@ import {
   ScopedRoleFields,
   toScopedRole,
 } from './scoped-role.tsx';
+import { isCompleteTeamDraft, type TeamRolesDraft, TeamRolesEditor, toTeamRoles } from './team-roles.tsx';
 
 const TITLE = 'New token';
 /** The longest lifetime that pillar-api accepts. */
@@ -46,9 +47,17 @@ function Form({ onCreated, onClose }: { onCreated: (created: CreatedToken) => vo
   const [sub, setSub] = useState('');
   const [roles, setRoles] = useState<Role[]>([]);
   const [scopes, setScopes] = useState<ScopedRoleDraft[]>([]);
+  const [teams, setTeams] = useState<TeamRolesDraft[]>([]);
   const [days, setDays] = useState('30');
-  const grantedRoles = { roles, scoped_roles: scopes.map(toScopedRole) };
-  const hasRoles = roles.length + scopes.length > 0 && !scopes.some(findScopedRoleProblem);
+  const grantedRoles = {
+    roles,
+    scoped_roles: scopes.map(toScopedRole),
+    team_roles: teams.length > 0 ? teams.flatMap(toTeamRoles) : undefined,
+  };
+  const hasRoles =
+    roles.length + scopes.length + teams.length > 0 &&
+    !scopes.some(findScopedRoleProblem) &&
+    teams.every(isCompleteTeamDraft);
   const isValidLifetime = /^(?:[1-9]\d*)?$/u.test(days.trim()) && Number(days) <= MAX_DAYS;
   const create = async (reason: string) => {
     const expires_in_s = days.trim() ? BigInt((Number(days) * DAY_MS) / 1000) : undefined;
@@ -84,6 +93,7 @@ function Form({ onCreated, onClose }: { onCreated: (created: CreatedToken) => vo
         onChange={setRoles}
       />
       <ScopedRoles scopes={scopes} onChange={setScopes} />
+      <TeamRolesEditor drafts={teams} onChange={setTeams} />
       <p role="status">{hasRoles ? `Roles: ${formatRoles(grantedRoles)}.` : 'A token needs a role.'}</p>
     </ConfirmForm>
   );
