@@ -22,7 +22,7 @@ import {
 
 const LOOKUP = 'colonnade_secret/db/password';
 /** Matches every name and value that only the database team may read. */
-const FOREIGN = /dbonly|db-1|db\/password|api_key/u;
+const FOREIGN = /dbonly|db-1\b|db\/password|api_key/u;
 
 export function defineTeamMergeTests(prepareEnv?: () => Promise<Record<string, string>>): void {
   const resources = new AsyncDisposableStack();
@@ -366,6 +366,92 @@ export function defineTeamMergeTests(prepareEnv?: () => Promise<Record<string, s
     assert.match(await runCli('minion changes m1 web-1'), /workers/u);
     await runCli('schema set workers --collection web-own --required');
     await runCli('schema delete workers --collection web-own --yes');
+  });
+
+  test('a cursor says nothing about the rows that a team may not read', async () => {
+    const { pid } = await create('web-mixed', 'guess', 'dbonly');
+    await create('web-mixed', 'control', 'webonly');
+    // A page of one row is full, so its cursor would tell whether anything else matches.
+    for (const value of ['dbonly', 'webonly']) {
+      const { items, next_cursor } = await sendOk(web, 'POST /pillars/search', { value, limit: 1 });
+      assert.deepEqual([(items as JsonRow[]).length, next_cursor], [1, null]);
+    }
+    await addMinion('xdb-1', ['web-mixed']);
+    assert.equal((await sendOk(web, `GET /pillars/${pid}/reach?limit=1`)).next_cursor, null);
+    await sendOk(admin, 'DELETE /masters/m1/minions/xdb-1', undefined, IF_MATCH_ANY);
+    const first = await sendOk(web, 'POST /pillars/search', { value: 'only', limit: 1 });
+    const second = await sendOk(web, 'POST /pillars/search', {
+      value: 'only',
+      limit: 1,
+      cursor: first.next_cursor,
+    });
+    const names = [first, second].flatMap(({ items }) => (items as JsonRow[]).map(({ name }) => name));
+    assert.deepEqual([names.sort(), second.next_cursor], [['control', 'guess'], null]);
+  });
+
+  test("a refusal names a minion's collections, but not their place in another team's tree", async () => {
+    await createCollection('dbonly-parent', 'db');
+    await createCollection('replicas', 'dbonly-parent');
+    await createCollection('web-replicas', 'web');
+    const { clock } = await addMinion('web-replica', ['web-replicas', 'replicas']);
+    const refusals = [
+      await explain('web-replica'),
+      await explain('web-replica', `&at=${clock}`),
+      await putSchema(web, 'collection:web-replicas:ntp', { required: true }),
+    ];
+    for (const refusal of refusals) assertRefused(refusal, 403, /includes replicas, which/u);
+  });
+
+  test("a check that times out doesn't quote another team's schema", async () => {
+    await putSchema(admin, 'collection:db:slow', { schema: { pattern: '^(a+)+$|dbonly' } });
+    const refusal = await write(web, 'web-mixed', 'slow', { value: `${'a'.repeat(60)}!` });
+    assertRefused(refusal, 422, /schema.*that your team may not read/u);
+    assertNothingForeign(refusal);
+  });
+
+  test("the checks of recipes don't describe what a team may not read", async () => {
+    const createRecipes = async (id: string, outline: object) => {
+      await createCollection(id, 'web');
+      await sendOk(admin, 'POST /pillars', { ...inCollection(id), name: id, outline });
+    };
+    const findWarnings = async (collections: string[]) => String((await preview({ collections })).warnings);
+    const password = { '!generate': { type: 'password', per: 'minion' } };
+    for (const id of ['many-1', 'many-2'])
+      await createRecipes(id, Object.fromEntries(Array.from({ length: 501 }, (_, i) => [`p${i}`, password])));
+    const join = (id: string, collections: string[]) =>
+      sendAs(web, `PUT /masters/m1/minions/${id}`, { collections }, IF_MATCH_ANY);
+    assertRefused(await join('web-2', ['many-1', 'many-2']), 422, /m1\/web-2 would have too many recipes/u);
+
+    const certificate = (ca: string, options = {}) => ({
+      '!generate': { type: 'certificate', per: 'minion', ca, ...options },
+    });
+    await sendOk(admin, 'POST /authorities', { name: 'other', hosts: ['m1/other-*'] });
+    await createRecipes('web-tls', certificate('other'));
+    assert.match(await findWarnings(['web-tls']), /m1\/web-1 would get no pillar: web-tls/u);
+    const { warnings } = await preview({ moved: { collection_id: 'web-mixed', parent_id: 'web-tls' } });
+    assert.match(
+      String(warnings),
+      /a minion would get no pillar: the CA would refuse one of its certificates/u,
+    );
+
+    await sendOk(admin, 'POST /authorities', { name: 'mesh', hosts: ['m1/*'] });
+    await createRecipes('web-mesh', certificate('mesh', { names: ['db-vault'] }));
+    await createCollection('vault', 'db');
+    await sendOk(admin, 'POST /pillars', {
+      ...inCollection('vault'),
+      name: 'tls',
+      outline: certificate('mesh'),
+    });
+    await addMinion('db-vault', ['vault']);
+    await sendOk(
+      admin,
+      'PUT /protections/dbonly',
+      { collection: 'vault', approvers: ['lead', 'deputy'] },
+      IF_ABSENT,
+    );
+    const conflict = await findWarnings(['web-mesh']);
+    assert.match(conflict, /a certificate with a protected minion's name/u);
+    assertNothingForeign([conflict]);
   });
 
   test('`MASTER.secrets` blocks a merge once it has an ordinary pillar', async () => {

@@ -32,7 +32,8 @@ export type VisiblePillarNames = readonly string[] | undefined;
 
 const isVisible = (path: string, visibleNames: readonly string[]) =>
   visibleNames.some((name) => path === name || path.startsWith(`${name}:`));
-export const FULL_ACCESS_HINT = 'For details, ask someone who can read the whole estate';
+const FULL_ACCESS_HINT = 'For details, ask someone who can read the whole estate';
+export const UNREADABLE_MERGES = `for a minion or an environment that your team may not read. ${FULL_ACCESS_HINT}`;
 
 /** Describes the first few schema violations on one line. */
 export function describeSchemaViolations(

@@ -30,7 +30,7 @@ export type EffectsOptions = {
   watch?: WatcherFactory | undefined;
   /**
    * Shows only what these team roles may read, and counts the other minions that the change reaches as withheld. The
-   * result can't tell whether the change breaks those. Don't combine it with `watch`.
+   * result can't tell whether the change breaks those. A watcher isn't given them either.
    */
   viewer?: Rights | undefined;
   /** With `0.4`, memberships are neither listed nor counted. The same minions are compared and checked. */

@@ -16,7 +16,7 @@ import { explainOutlines } from './outlines.ts';
 import { readPastMemberships } from './past-memberships.ts';
 import { openPastView } from './past-view.ts';
 import type { FindPillar, ResolvedPreviewChange } from './preview-changes.ts';
-import type { ExplainGuard } from './team-guard.ts';
+import type { ExplainGuard, MergedScopes } from './team-guard.ts';
 
 type ExplainRequest = z.output<typeof mergerExplain.request>;
 type Key = ExplainResponse['keys'][number];
@@ -57,7 +57,7 @@ export async function explainCurrentPillar(
   const { store } = deps;
   const changes = await resolveChanges((...address) => store.findPillar(...address));
   const explanation = await fetchExplanation(deps, { ...request, ...withoutValues(changes) });
-  await deps.guard?.requireMerge(explanation.scopes);
+  await deps.guard?.requireMerge(explanation);
   const keys = explanation.keys.map((key) => toDisplayKey(key, key.value, changes, request));
   return await withMerges(deps, { ...explanation, keys }, changes, request);
 }
@@ -74,15 +74,17 @@ export async function explainPastPillar(
   at: z.output<typeof zScopeRestore>['at'],
 ): Promise<ExplainResponse> {
   const placement = await readPastMemberships(deps.store, currentRequest, at);
-  const { request, scopes, gap } = await findScopes(deps, currentRequest, placement.memberships);
+  const { request, merge, gap } = await findScopes(deps, currentRequest, placement.memberships);
+  const { scopes } = merge;
   const past = await openPastView(deps.store, at, scopes, placement.nextChanges);
   const gaps = gap === undefined ? placement.listGaps(past.tick) : [gap];
   const marksByScope = new Map<string, readonly VersionMetadata[]>();
   for (const scope of scopes) marksByScope.set(scope, await past.readScope(scope));
-  await deps.guard?.requirePastMerge(marksByScope, past.tick);
+  await deps.guard?.requireMerge(merge, past.tick);
+  await deps.guard?.requireVersions([...marksByScope.values()].flat());
   const changes = await resolveChanges(async (tgtType, tgtId, name, pillarenv) => {
     const marks = await past.readScope(pillarenv);
-    await deps.guard?.requirePastMerge(new Map([[pillarenv, marks]]), past.tick);
+    await deps.guard?.requireVersions(marks);
     return marks.find((mark) => mark.tgtType === tgtType && mark.tgtId === tgtId && mark.name === name);
   });
   const explanation = await fetchExplanation(deps, {
@@ -118,12 +120,12 @@ async function findScopes(
   deps: Deps,
   currentRequest: ExplainRequest,
   former: ExplainRequest['former'],
-): Promise<{ request: ExplainRequest; scopes: readonly string[]; gap?: string }> {
+): Promise<{ request: ExplainRequest; merge: MergedScopes; gap?: string }> {
   const request = former === undefined ? currentRequest : { ...currentRequest, former };
   try {
     return {
       request,
-      scopes: (await fetchExplanation(deps, { ...request, omit_values: true })).scopes,
+      merge: await fetchExplanation(deps, { ...request, omit_values: true }),
     };
   } catch (error) {
     if (former === undefined || !(error instanceof ColonnadeError) || error.code !== 'bad_request')

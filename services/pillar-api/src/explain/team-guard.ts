@@ -11,16 +11,19 @@ import {
   type TargetPlace,
   TEAM_ENV_PREFIX,
   taskEnv,
+  taskTarget,
 } from '@colonnade/contracts';
-import type { EstateStore, VersionMetadata } from '@colonnade/estate-store';
+import type { VersionMetadata } from '@colonnade/estate-store';
 import { AUTO_ENV } from '@colonnade/merge';
 import type { Principal } from '../auth/authenticate.ts';
 import { createPastTargetLocator } from '../auth/past-targets.ts';
 import { requirePermissionOn } from '../auth/rights.ts';
+import { locateTask } from '../auth/task-places.ts';
 import type { Estate } from '../estate/estate.ts';
 import { createMergeAccess, createUnreadableMergeError, isTeamViewer } from '../minions/merge-access.ts';
 
 type Key = ExplainResponse['keys'][number];
+export type MergedScopes = Pick<ExplainResponse, 'pillarenv' | 'scopes'>;
 type Subject = { master: string; minion_id: string; pillarenv?: string | undefined };
 
 export type ExplainGuard = NonNullable<Awaited<ReturnType<typeof createExplainGuard>>>;
@@ -50,10 +53,11 @@ export async function createExplainGuard(store: Estate['store'], principal: Prin
   const isLookup = ({ pillarenv: scope }: Key['winner']) => isLookupScope(scope);
 
   async function canReadScope(scope: string, tick?: number): Promise<boolean> {
-    const place = await findScopePlace(store, scope);
+    const place = findScopePlace(scope);
     if (place === undefined) return false;
     return (
-      access.canRead(place) || (tick !== undefined && access.canRead(await pastTargets.locateAt(place, tick)))
+      access.canRead(await locateTask(teamOnly, place)) ||
+      (tick !== undefined && access.canRead(await pastTargets.locateAt(place, tick)))
     );
   }
 
@@ -74,18 +78,27 @@ export async function createExplainGuard(store: Estate['store'], principal: Prin
   return {
     canReadVersion,
     omitLookupScopes,
-    /** @throws ColonnadeError `forbidden` */
-    requireMerge: (scopes: readonly string[]) => requireScopes(merge, omitLookupScopes(scopes)),
     /**
-     * Checks the versions too, because a scope's name may have belonged to another team at that time.
+     * Names only the minion's own memberships, because their ancestors are part of another team's tree.
      * @throws ColonnadeError `forbidden`
      */
-    async requirePastMerge(versionsByScope: ReadonlyMap<string, readonly VersionMetadata[]>, tick: number) {
-      if (!access.canRead(await pastTargets.locateAt(minion, tick))) throw createPastError(minionId);
-      const scopes = omitLookupScopes([...versionsByScope.keys()]);
-      await requireScopes(`at that time, ${merge}`, scopes, tick);
-      for (const version of scopes.flatMap((scope) => versionsByScope.get(scope) ?? []))
-        if (!(await canReadVersion(version))) throw createPastError(minionId);
+    async requireMerge({ pillarenv: envs, scopes }: MergedScopes, tick?: number) {
+      if (tick !== undefined && !access.canRead(await pastTargets.locateAt(minion, tick)))
+        throw createPastError(minionId);
+      const what = tick === undefined ? merge : `at that time, ${merge}`;
+      await requireScopes(what, omitLookupScopes(envs.split(',')), tick);
+      for (const scope of omitLookupScopes(scopes))
+        if (!(await canReadScope(scope, tick)))
+          throw createUnreadableMergeError(what, ['a parent collection']);
+    },
+    /**
+     * A past merge needs this too, because a scope's name may have belonged to another team at that time.
+     * @throws ColonnadeError `forbidden`
+     */
+    async requireVersions(versions: readonly VersionMetadata[]) {
+      for (const version of versions)
+        if (!isLookupScope(version.pillarenv) && !(await canReadVersion(version)))
+          throw createPastError(minionId);
     },
     /** @throws ColonnadeError `forbidden` unless the team may read everything that a preview names */
     requirePreview: (changes: readonly PreviewChange[], collections: readonly string[]) =>
@@ -114,10 +127,7 @@ export function redactGeneration(explanation: ExplainResponse): ExplainResponse 
 }
 
 /** Returns undefined for a scope that no team may read. */
-async function findScopePlace(
-  store: Pick<EstateStore, 'getTask'>,
-  scope: string,
-): Promise<TargetPlace | undefined> {
+function findScopePlace(scope: string): TargetPlace | undefined {
   const env = parseEnv(scope);
   switch (env.kind) {
     case 'plain':
@@ -127,7 +137,7 @@ async function findScopePlace(
     case 'minion':
       return minionTarget(env.minionId, env.master);
     case 'task':
-      return { tgtType: 'task', tgtId: env.taskId, targets: await store.getTask(env.taskId) };
+      return taskTarget(env.taskId);
     default:
       return undefined;
   }

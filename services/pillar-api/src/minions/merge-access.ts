@@ -11,7 +11,7 @@ import {
   type TargetPlace,
 } from '@colonnade/contracts';
 import type { BatchLookups, EstateStore, MinionRecord } from '@colonnade/estate-store';
-import { type CollectionTree, withAncestors } from '@colonnade/merge';
+import type { CollectionTree } from '@colonnade/merge';
 import { indexCollections } from '../estate/collection-index.ts';
 import { isLookupCollection } from './lookup-collections.ts';
 
@@ -20,7 +20,7 @@ type Minion = Pick<MinionRecord, 'master' | 'id' | 'collections'>;
 export type MergeAccess = {
   /** Whether the caller may see a minion's merge for `auto`. Other environments need `canReadEnv` too. */
   canSee(minion: Minion): boolean;
-  /** Returns those of the collections and their ancestors that keep the caller from seeing a member's merge. */
+  /** Returns those of the collections that keep the caller from seeing a member's merge. A team reads all ancestors of the others. */
   listUnreadable(collections: readonly string[]): readonly string[];
   canReadEnv(env: string): boolean;
   canRead(place: TargetPlace): boolean;
@@ -51,9 +51,10 @@ export async function createMergeAccess(
 
   const lookupCollections = new Set<string>();
   for (const collection of collections.records) {
-    const { id } = collection;
-    if (isForOwnMaster(rights, id) && !canReadCollection(id) && (await isLookupCollection(store, collection)))
-      lookupCollections.add(id);
+    const { id, parentId } = collection;
+    if (!isForOwnMaster(rights, id) || canReadCollection(id)) continue;
+    if (parentId !== undefined && !canReadCollection(parentId)) continue;
+    if (await isLookupCollection(store, collection)) lookupCollections.add(id);
   }
 
   const unreadableByMemberships = new Map<string, readonly string[]>();
@@ -61,9 +62,7 @@ export async function createMergeAccess(
     const key = ids.join();
     const unreadable =
       unreadableByMemberships.get(key) ??
-      [...new Set([...ids, ...withAncestors(ids, collections)])]
-        .filter((id) => !lookupCollections.has(id) && !canReadCollection(id))
-        .sort();
+      ids.filter((id) => !lookupCollections.has(id) && !canReadCollection(id)).sort();
     unreadableByMemberships.set(key, unreadable);
     return unreadable;
   };

@@ -1,5 +1,6 @@
 // The checks must see every minion, but a team may be told only about its own. So for a team, the minions are compared twice.
-import { type Effects, formatFileScope, type Rights } from '@colonnade/contracts';
+import { ColonnadeError, type Effects, formatFileScope, type Rights } from '@colonnade/contracts';
+import { UNREADABLE_MERGES } from '../effects/describe.ts';
 import type { WatchedChange } from '../effects/effects.ts';
 import { getSchemaScope } from '../effects/read-schemas.ts';
 import { type ChangeEvaluation, type ChangeRequest, filterChangesByKind } from '../estate/pipeline-types.ts';
@@ -41,9 +42,14 @@ export async function compareForCaller(
       : comparison.effects;
     return { ...comparison, checked: { effects } };
   };
-  const full = await compare();
   const viewer = getTeamViewer(change);
-  if (viewer === undefined) return full;
+  if (viewer === undefined) return await compare();
+  const full = await compare().catch(async (error: unknown) => {
+    if (!(error instanceof ColonnadeError) || error.code !== 'unprocessable') throw error;
+    // The error quotes a schema that couldn't be evaluated. If the team may read that schema, this throws it again.
+    await compare(viewer);
+    throw new ColonnadeError('unprocessable', `a schema cannot be checked ${UNREADABLE_MERGES}`);
+  });
   const { effects } = full.checked;
   if (!change.showsEffects && !effects?.broken.length && !effects?.misfits)
     return { ...full, effects: undefined };

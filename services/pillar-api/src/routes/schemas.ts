@@ -1,6 +1,5 @@
 import { parseSchemaId, toIsoTime } from '@colonnade/contracts';
 import type { SchemaRecord } from '@colonnade/estate-store';
-import { requirePermissionOn } from '../auth/rights.ts';
 import { draftSchema, toSchemaRequirements } from '../estate/schema-form.ts';
 import { buildEtag, checkPutPreconditions, toCreatePreconditionError } from '../http/etag.ts';
 import { createRecordHandlers } from '../http/record-handlers.ts';
@@ -18,6 +17,7 @@ export function schemaRoutes({ estate, schemas }: RouteDeps): readonly Route[] {
     find: ({ id }: { id: string }) => estate.store.getSchema(id),
     view: toSchemaView,
     target: getSchemaPlace,
+    namedPlace: ({ id }) => getSchemaPlace(parseSchemaId(id)),
     large: { getCursor: ({ id }) => id, getSizedValue: ({ document }) => document },
   });
   const remove = records.remove(async ({ id, tick: expect }) => ({
@@ -48,16 +48,7 @@ export function schemaRoutes({ estate, schemas }: RouteDeps): readonly Route[] {
       'GET /schemas',
       records.list((page) => estate.store.listSchemas(page)),
     ),
-    implement('GET /schemas/:id', async (input) => {
-      // A team gets the same answer whether or not another team's schema exists.
-      if (input.principal.access.teams.length > 0)
-        await requirePermissionOn(
-          input.principal,
-          input.permission,
-          getSchemaPlace(parseSchemaId(input.params.id)),
-        );
-      return await records.get(input);
-    }),
+    implement('GET /schemas/:id', records.get),
     implement('DELETE /schemas/:id', async (input) => {
       await requireSchemaOwner(input.principal, parseSchemaId(input.params.id));
       return await remove(input);

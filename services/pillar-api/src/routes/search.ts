@@ -5,13 +5,15 @@ import {
   minionTarget,
   type PillarListRequest,
   type PillarSearchBody,
+  type Rights,
   TGT_TYPES,
 } from '@colonnade/contracts';
-import type { PillarFilter, PillarSearchFilter } from '@colonnade/estate-store';
+import type { MinionRecord, PillarFilter, PillarSearchFilter } from '@colonnade/estate-store';
 import { createPermissionFilter } from '../auth/rights.ts';
 import { addOwnerToCollectionScope } from '../history/find-scope.ts';
 import { encodeCursor, fillPage, parsePageOptions } from '../http/pagination.ts';
 import { type DecodedOperationPart, implement, type Route } from '../http/route.ts';
+import { readOwnPage, seesOnlyTeamMinions } from '../minions/own-pages.ts';
 import { createPillarRecipientReader, formatMinionKey } from '../minions/reach.ts';
 import type { RouteDeps } from './deps.ts';
 import { createPillarHandlers } from './pillars.ts';
@@ -35,7 +37,7 @@ export function searchRoutes({ estate }: RouteDeps): readonly Route[] {
       const isVisible = await createPermissionFilter(input.principal, input.permission);
       const { rows, next } = await fillPage(
         parsePageOptions(input.query),
-        await createPillarRecipientReader(estate.store, pillar),
+        await createPillarRecipientReader(narrowToOwnMinions(estate.store, input.principal.access), pillar),
         ({ minion }) => isVisible(minionTarget(minion.id, minion.master)),
         ({ minion }) => formatMinionKey(minion),
         () => null,
@@ -62,6 +64,20 @@ export function searchRoutes({ estate }: RouteDeps): readonly Route[] {
       });
     }),
   ];
+}
+
+/** Lets a team page through a large collection by reading only its own minions. */
+function narrowToOwnMinions(store: RouteDeps['estate']['store'], rights: Rights): typeof store {
+  if (!seesOnlyTeamMinions(rights)) return store;
+  return {
+    ...store,
+    listMinions({ collections }, page) {
+      const ids = collections && new Set(collections);
+      const accepts = (minion: MinionRecord) =>
+        ids === undefined || minion.collections.some((id) => ids.has(id));
+      return readOwnPage(store, rights, { read: (...query) => store.listMinions(...query), accepts }, page);
+    },
+  };
 }
 
 function toPillarFilter(body: PillarListRequest): PillarFilter {

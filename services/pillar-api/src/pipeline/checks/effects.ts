@@ -4,12 +4,10 @@ import { BROKEN_REFERENCES_WARNING, ColonnadeError, type Effects } from '@colonn
 import {
   describeBrokenReferences,
   describeSchemaViolations,
-  FULL_ACCESS_HINT,
+  UNREADABLE_MERGES,
 } from '../../effects/describe.ts';
 import { isCheckEnforced } from '../entry-points.ts';
 import { type ChangeCheck, getVisiblePillarNames } from './check.ts';
-
-const UNREADABLE_MERGES = `for a minion or an environment that your team may not read. ${FULL_ACCESS_HINT}`;
 
 export const referenceCheck: ChangeCheck = {
   name: 'references',
