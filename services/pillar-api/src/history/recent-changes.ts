@@ -15,7 +15,7 @@ export async function listRecentChanges(
   store: Store,
   scopes: readonly string[],
   span: { sinceMs: number; untilMs: number },
-  page: { after: string | undefined; limit: number },
+  page: { after: string | undefined; limit: number; hidesSkipped?: boolean },
   isVisible: (version: VersionMetadata) => Promise<boolean> = async () => true,
 ) {
   const period = { ...span, untilMs: span.untilMs === Infinity ? undefined : span.untilMs };

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ColonnadeError } from '@colonnade/contracts';
 import { fc } from '@colonnade/test-support/property';
-import { decodeCursor, encodeCursor, parsePageOptions, slicePage } from './pagination.ts';
+import { decodeCursor, encodeCursor, fillPage, parsePageOptions, slicePage } from './pagination.ts';
 
 test('a cursor survives a round trip', () => {
   fc.assert(
@@ -54,4 +54,24 @@ test('paging through a changing list returns each remaining row exactly once', (
       },
     ),
   );
+});
+
+test("a team's cursor is the key of a row that it sees, however many hidden rows follow", async () => {
+  const keys = Array.from({ length: 12_000 }, (_, index) => index);
+  const visibleKeys = [3, 6000];
+  const read = async ({ after = -1, limit }: { after: number | undefined; limit: number }) => {
+    const rows = keys.slice(after + 1, after + 1 + limit);
+    return { rows, next: rows.at(-1) === keys.at(-1) ? undefined : rows.at(-1) };
+  };
+  const readPage = (after: number | undefined, limit: number) =>
+    fillPage(
+      { after, limit, hidesSkipped: true },
+      read,
+      (key) => visibleKeys.includes(key),
+      (key) => key,
+      () => null,
+    );
+  assert.deepEqual(await readPage(undefined, 1), { rows: [3], next: 3 });
+  assert.deepEqual(await readPage(3, 1), { rows: [6000], next: undefined });
+  assert.deepEqual(await readPage(undefined, 100), { rows: visibleKeys, next: undefined });
 });

@@ -1,4 +1,5 @@
-import { ColonnadeError, LIMITS } from '@colonnade/contracts';
+import { setImmediate } from 'node:timers/promises';
+import { ColonnadeError, LIMITS, type Rights } from '@colonnade/contracts';
 import { toCanonicalBytes, type Value } from '@colonnade/value';
 
 const DEFAULT_PAGE_ROWS = 100;
@@ -31,6 +32,14 @@ export function parsePageOptions(query: {
   return { after: decodeCursor(query.cursor), limit: Number(query.limit ?? DEFAULT_PAGE_ROWS) };
 }
 
+/** Like `parsePageOptions`, for `fillPage`. A team's cursors must not show the rows that it can't read. */
+export function parseFilteredPageOptions(
+  query: Parameters<typeof parsePageOptions>[0],
+  { teams, estateWide }: Rights,
+) {
+  return { ...parsePageOptions(query), hidesSkipped: teams.length > 0 && !estateWide.has('estate:read') };
+}
+
 /** Takes one page from a list that is already in memory. Rows are sorted by key, in code unit order. */
 export function slicePage<T>(
   allRows: readonly T[],
@@ -57,9 +66,10 @@ export type RowPage<T, K> = { rows: readonly T[]; next: K | undefined };
 /**
  * Fills a page chunk by chunk until it reaches the row, byte or chunk limit. A short page may therefore still have a
  * next page.
+ * @param page with `hidesSkipped`, there is no chunk limit, and a cursor is set only if an included row follows it
  */
 export async function fillPage<T, K>(
-  page: { after: K | undefined; limit: number },
+  page: { after: K | undefined; limit: number; hidesSkipped?: boolean },
   read: (page: { after: K | undefined; limit: number }) => Promise<RowPage<T, K>>,
   shouldInclude: (row: T) => boolean | Promise<boolean>,
   getKey: (row: T) => K,
@@ -68,13 +78,18 @@ export async function fillPage<T, K>(
   const rows: T[] = [];
   let bytes = 0;
   let { after } = page;
-  for (let chunkIndex = 0; chunkIndex < MAX_CHUNKS; chunkIndex += 1) {
-    const chunk = await read({ after, limit: Math.min(page.limit, CHUNK_ROWS) });
+  const { limit, hidesSkipped = false } = page;
+  const isFull = () => rows.length >= limit || bytes >= MAX_PAGE_BYTES;
+  for (let chunkIndex = 0; hidesSkipped || chunkIndex < MAX_CHUNKS; chunkIndex += 1) {
+    // SQLite reads on this thread, so let other requests run.
+    if (hidesSkipped && chunkIndex > 0) await setImmediate();
+    const chunk = await read({ after, limit: hidesSkipped ? CHUNK_ROWS : Math.min(limit, CHUNK_ROWS) });
     for (const [index, row] of chunk.rows.entries()) {
       if (!(await shouldInclude(row))) continue;
+      if (isFull()) return { rows, next: getKey(rows.at(-1) as T) };
       rows.push(row);
       bytes += toCanonicalBytes(getSizedValue(row)).length;
-      if (rows.length < page.limit && bytes < MAX_PAGE_BYTES) continue;
+      if (hidesSkipped || !isFull()) continue;
       const isLast = index === chunk.rows.length - 1 && chunk.next === undefined;
       return { rows, next: isLast ? undefined : getKey(row) };
     }

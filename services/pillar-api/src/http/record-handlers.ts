@@ -5,7 +5,13 @@ import { createPermissionFilter, requirePermissionOn, requireTeamPermissionOn } 
 import type { Estate } from '../estate/estate.ts';
 import type { ChangeRequest } from '../estate/pipeline-types.ts';
 import { checkIfMatch, requireIfMatch } from './etag.ts';
-import { encodeCursor, fillPage, parsePageOptions, type RowPage } from './pagination.ts';
+import {
+  encodeCursor,
+  fillPage,
+  parseFilteredPageOptions,
+  type parsePageOptions,
+  type RowPage,
+} from './pagination.ts';
 import type { HandlerInput, HandlerResult } from './route.ts';
 
 /** A kind of record that the API lists, shows, changes and deletes. */
@@ -87,12 +93,12 @@ export function createRecordHandlers<P, R extends { tick: number }, V extends { 
     const isPermitted =
       target === undefined ? undefined : await createPermissionFilter(principal, permission);
     const isVisible = (record: R) => target === undefined || isPermitted?.(target(record)) === true;
-    const options = parsePageOptions(query);
+    const { hidesSkipped, ...options } = parseFilteredPageOptions(query, principal.access);
     const { rows, next } =
       large === undefined
         ? await readPage(options, isVisible)
         : await fillPage(
-            options,
+            { ...options, hidesSkipped },
             (chunk) => readPage(chunk, isVisible),
             async (record) =>
               large.locate === undefined

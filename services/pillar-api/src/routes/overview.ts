@@ -7,7 +7,7 @@ import { createExplainGuard } from '../explain/team-guard.ts';
 import { forgetService } from '../health/optional-services.ts';
 import { buildHealthReport } from '../health/report.ts';
 import { listRecentChanges } from '../history/recent-changes.ts';
-import { encodeCursor, parsePageOptions } from '../http/pagination.ts';
+import { encodeCursor, parseFilteredPageOptions, parsePageOptions } from '../http/pagination.ts';
 import { implement, type Route } from '../http/route.ts';
 import { createMinionCounter, measurePillarImpact } from '../minions/counts.ts';
 import { createMergeAccess, isTeamViewer } from '../minions/merge-access.ts';
@@ -93,7 +93,7 @@ export function overviewRoutes({ estate, bus, examine, installation }: RouteDeps
         store,
         guard?.omitLookupScopes(scopes) ?? scopes,
         { sinceMs, untilMs },
-        parsePageOptions(query),
+        parseFilteredPageOptions(query, principal.access),
         guard?.canReadVersion,
       );
       const items = rows.map(({ version, previous }) => ({

@@ -62,7 +62,7 @@ import { parseProposal } from '../estate/stored-proposals.ts';
 import { separateMoves } from '../git/change-rows.ts';
 import { findDriftWarnings } from '../git/drift-warnings.ts';
 import { createRequestQueue } from '../git/request-queue.ts';
-import { encodeCursor, fillPage, parsePageOptions } from '../http/pagination.ts';
+import { encodeCursor, fillPage, parseFilteredPageOptions } from '../http/pagination.ts';
 import { implement, markIfFiltered, type OperationInput, type Route } from '../http/route.ts';
 import { isTeamViewer } from '../minions/merge-access.ts';
 import type { RouteDeps } from './deps.ts';
@@ -161,7 +161,7 @@ export function proposalRoutes(deps: RouteDeps): readonly Route[] {
       markIfFiltered(reply, principal, 'estate:read');
       const team = await readTeam(principal);
       const { rows, next } = await fillPage<Proposal, string>(
-        parsePageOptions(query),
+        parseFilteredPageOptions(query, principal.access),
         async (page) => {
           const storedPage = await estate.store.listProposals(query.state, page);
           return { ...storedPage, rows: storedPage.rows.map(parseProposal) };

@@ -11,7 +11,7 @@ import {
 import type { MinionRecord, PillarFilter, PillarSearchFilter } from '@colonnade/estate-store';
 import { createPermissionFilter } from '../auth/rights.ts';
 import { addOwnerToCollectionScope } from '../history/find-scope.ts';
-import { encodeCursor, fillPage, parsePageOptions } from '../http/pagination.ts';
+import { encodeCursor, fillPage, parseFilteredPageOptions } from '../http/pagination.ts';
 import { type DecodedOperationPart, implement, type Route } from '../http/route.ts';
 import { readOwnPage, seesOnlyTeamMinions } from '../minions/own-pages.ts';
 import { createPillarRecipientReader, formatMinionKey } from '../minions/reach.ts';
@@ -36,7 +36,7 @@ export function searchRoutes({ estate }: RouteDeps): readonly Route[] {
       const pillar = await pillars.find(input);
       const isVisible = await createPermissionFilter(input.principal, input.permission);
       const { rows, next } = await fillPage(
-        parsePageOptions(input.query),
+        parseFilteredPageOptions(input.query, input.principal.access),
         await createPillarRecipientReader(narrowToOwnMinions(estate.store, input.principal.access), pillar),
         ({ minion }) => isVisible(minionTarget(minion.id, minion.master)),
         ({ minion }) => formatMinionKey(minion),

@@ -14,7 +14,7 @@ import { withReasons } from '../estate/audit-annotations.ts';
 import { toDisplayContent, toDisplayValue, toOutlineFields } from '../estate/view-fields.ts';
 import { diffValues } from '../history/diff.ts';
 import { buildEtag, checkIfMatch } from '../http/etag.ts';
-import { encodeCursor, fillPage, parsePageOptions } from '../http/pagination.ts';
+import { encodeCursor, fillPage, parseFilteredPageOptions } from '../http/pagination.ts';
 import { implement, type Route } from '../http/route.ts';
 import type { RouteDeps } from './deps.ts';
 import { requireDeletable } from './pillars.ts';
@@ -37,9 +37,9 @@ export function versionRoutes({ estate, retention }: RouteDeps): readonly Route[
     implement('GET /pillars/:pid/versions', async ({ principal, permission, params: { pid }, query }) => {
       const isVisible = await createPermissionFilter(principal, permission);
       const pastTargets = createPastTargetLocator(estate.store, principal);
-      const { after, limit } = parsePageOptions(query);
+      const { after, ...pageOptions } = parseFilteredPageOptions(query, principal.access);
       const { rows, next } = await fillPage(
-        { after: parseCursorTick(after), limit },
+        { after: parseCursorTick(after), ...pageOptions },
         (page) => readVersions(estate.store, pid, { ...page, newestFirst: query.order === 'newest' }),
         async (version) => isVisible(await pastTargets.locateVersion(version)),
         ({ tick }) => tick,
@@ -99,7 +99,7 @@ export function versionRoutes({ estate, retention }: RouteDeps): readonly Route[
       const isVisible = await createPermissionFilter(principal, permission);
       const pastTargets = createPastTargetLocator(estate.store, principal);
       const { rows, next } = await fillPage<PillarVersion, string>(
-        parsePageOptions(query),
+        parseFilteredPageOptions(query, principal.access),
         // Yield between slices of the history so that other requests can run.
         (page) => setImmediate().then(() => estate.store.listDeleted({ name: query.name }, page)),
         async (version) => isVisible(await pastTargets.locateVersion(version)),
