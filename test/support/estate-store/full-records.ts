@@ -5,8 +5,12 @@ import * as h from './harness.ts';
 type Bookkeeping = 'proposals' | 'proposed' | 'former' | 'notes' | 'minion_states' | 'reports';
 /** The ticks are left out, because they depend on the order of the writes. */
 type TickField = 'tick' | 'createdTick' | 'ownsSince' | 'appliedTick';
+/** A repository has either `owns` or a team. The adapter suite's tests of reviews store one with a team. */
+type ExclusiveField<T> = T extends 'repositories' ? 'team' : never;
 export type FullRecords = {
-  [T in Exclude<keyof RecordByTable, Bookkeeping>]: Required<Omit<RecordByTable[T], TickField>>;
+  [T in Exclude<keyof RecordByTable, Bookkeeping>]: Required<
+    Omit<RecordByTable[T], TickField | ExclusiveField<T>>
+  >;
 };
 
 const writeMetadata = { createdBy: 'ada', updatedBy: 'ada', createdAtMs: h.NOW_MS, updatedAtMs: h.NOW_MS };
@@ -84,14 +88,8 @@ export const FULL_RECORDS: FullRecords = {
   repositories: {
     id: 'main',
     owner: 'ada',
-    owns: [],
+    owns: [{ kind: 'all' }],
     trusts: [{ ci: 'github', may: 'plan', allow: [] }],
-    team: {
-      name: 'web',
-      collections: ['web'],
-      minions: ['east/web-*'],
-      trusts: [{ ci: 'gitlab', may: 'apply', allow: ['secret-refs'] }],
-    },
     appliedCommit: 'a'.repeat(40),
     comparedTick: 1,
   },

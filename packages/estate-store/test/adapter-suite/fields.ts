@@ -17,7 +17,7 @@ export function testFields(create: h.CreateHarness): void {
         FULL_RECORDS,
       );
       const { rule, ...collection } = FULL_RECORDS.collections;
-      const { id, owner, owns, trusts, team } = FULL_RECORDS.repositories;
+      const { id, owner, owns, trusts } = FULL_RECORDS.repositories;
       const { name, schema } = FULL_RECORDS.templates;
       const expect = undefined;
       const rewrites: Mutation[] = [
@@ -25,7 +25,7 @@ export function testFields(create: h.CreateHarness): void {
         { kind: 'collection.put', expect, record: collection },
         { kind: 'minion.ruled', expect, master: 'east', id: 'web-1', collections: ['web'] },
         { kind: 'template.put', expect, record: { id: 'deploy', name, schema } },
-        { kind: 'repository.put', expect, record: { id, owner, owns, trusts, team } },
+        { kind: 'repository.put', expect, record: { id, owner, owns, trusts } },
       ];
       for (const rewrite of rewrites) await h.writeTick(store, rewrite);
       await h.writeTick(store, {

@@ -118,6 +118,30 @@ export function testReviews(create: h.CreateHarness): void {
     });
   });
 
+  test('a repository keeps its team through an apply, and loses it when it is put without one', async () => {
+    await h.withStore(create, async (store) => {
+      const trusts = [{ ci: 'a', may: 'apply' as const, allow: ['secret-refs' as const] }];
+      const team = { name: 'web', collections: ['web'], minions: ['m1/web-*'], trusts };
+      const record = { ...MAIN, owns: [] };
+      await h.writeTick(store, switchReviews(true));
+      let expect = await h.writeTick(store, {
+        kind: 'repository.put',
+        expect: 'absent',
+        record: { ...record, team },
+      });
+      expect = await h.writeTick(store, {
+        kind: 'repository.applied',
+        id: 'main',
+        expect,
+        commit: 'c1',
+        comparedTick: expect,
+      });
+      assert.deepEqual((await store.getRepository('main'))?.team, team);
+      await h.writeTick(store, { kind: 'repository.put', expect, record });
+      assert.equal((await store.getRepository('main'))?.team, undefined);
+    });
+  });
+
   test('a repository requires reviews, keeps its applied commit, and records when its scopes changed', async () => {
     await h.withStore(create, async (store) => {
       const put = (expect: number | 'absent', overrides: Partial<RepositoryDraft> = {}): Mutation => ({
