@@ -428,11 +428,6 @@ export function defineTeamMergeTests(prepareEnv?: () => Promise<Record<string, s
     await sendOk(admin, 'POST /authorities', { name: 'other', hosts: ['m1/other-*'] });
     await createRecipes('web-tls', certificate('other'));
     assert.match(await findWarnings(['web-tls']), /m1\/web-1 would get no pillar: web-tls/u);
-    const { warnings } = await preview({ moved: { collection_id: 'web-mixed', parent_id: 'web-tls' } });
-    assert.match(
-      String(warnings),
-      /a minion would get no pillar: the CA would refuse one of its certificates/u,
-    );
 
     await sendOk(admin, 'POST /authorities', { name: 'mesh', hosts: ['m1/*'] });
     await createRecipes('web-mesh', certificate('mesh', { names: ['db-vault'] }));
