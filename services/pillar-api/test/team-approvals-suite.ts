@@ -1,5 +1,8 @@
 // Teams review their own changes, and learn nothing about each other's.
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
 import { after, before, test } from 'node:test';
 import { runInProcess } from '@colonnade/test-support/cli/in-process';
 import {
@@ -35,13 +38,18 @@ export function defineTeamApprovalTests(prepareEnv?: () => Promise<Record<string
 
   const putMinion = (user: ApiUser, id: string, collections: string[], query = '') =>
     sendOk(user, `PUT /masters/m1/minions/${id}${query}`, { collections }, IF_ABSENT);
-  const listIds = async (user: ApiUser, path: string) =>
-    ((await sendOk(user, `GET ${path}`)).items as JsonRow[]).map(({ id }) => id);
+  const listIds = async (user: ApiUser, route: string) =>
+    ((await sendOk(user, `GET ${route}`)).items as JsonRow[]).map(({ id }) => id);
   const readPlan = (user: ApiUser, id: unknown) => sendOk(user, `GET /proposals/${id}/effects`);
   const run = ({ url, token }: ApiUser, line: string) =>
     runInProcess(line.split(' '), {
       cwd: teams.world.dir,
-      env: { HOME: teams.world.dir, COLONNADE_URL: url, COLONNADE_TOKEN: String(token) },
+      env: {
+        PATH: process.env.PATH,
+        HOME: teams.world.dir,
+        COLONNADE_URL: url,
+        COLONNADE_TOKEN: String(token),
+      },
     });
   const proposeInBase = async (name: string) =>
     (await sendOk(admin, 'POST /pillars?propose=true', { tgt_type: 'root', name, value: 1 })).id;
@@ -250,5 +258,38 @@ export function defineTeamApprovalTests(prepareEnv?: () => Promise<Record<string
     const health = JSON.stringify(await sendAs(admin, 'GET /health'));
     assert.match(health, /protection locked needs 2 approvals, but has 1/u);
     assert.doesNotMatch(health, /protection (?:web-prod|shop) needs/u);
+  });
+
+  test("the team's secret-reader finishes a move of its secret, but not of a reference to another's", async () => {
+    const editor = await teams.createMember('web', ['editor'], 'editor');
+    await sendOk(dev, 'POST /collections', { id: 'vault', name: 'vault', parent_id: 'web' });
+    for (const [name, outline] of Object.entries({
+      key: { '!secret': 'kept' },
+      link: { '!secret-ref': 'shared' },
+    }))
+      await sendOk(admin, 'POST /pillars', { tgt_type: 'collection', collection_id: 'vault', name, outline });
+    assert.equal((await run(admin, 'repository create web --team web')).code, 0);
+    const cwd = path.join(teams.world.dir, 'files');
+    const git = (line: string) =>
+      execFileSync('git', `-c user.name=Test -c user.email=test@example.com ${line}`.split(' '), { cwd });
+    assert.equal((await run(editor, 'pull files --repository web')).code, 0);
+    git('init --quiet');
+    async function proposeRename(name: string): Promise<unknown> {
+      const file = path.join(cwd, 'collections/vault.yaml');
+      writeFileSync(file, readFileSync(file, 'utf8').replace(`${name}:`, `new_${name}:`));
+      const move = `  - {from: collection vault ${name}, to: collection vault new_${name}}\n`;
+      appendFileSync(path.join(cwd, 'estate.yaml'), name === 'key' ? `moved:\n${move}` : move);
+      git('add .');
+      git('commit --quiet --message Rename');
+      const { code, stdout, stderr } = await run(editor, 'apply files --json');
+      assert.equal(code, 9, stdout + stderr);
+      return JSON.parse(stdout).id;
+    }
+    const id = await proposeRename('key');
+    for (const user of [editor, lead]) assert.equal((await apply(user, id)).status, 403);
+    assert.equal(((await readPlan(dev, id)).may as JsonRow).apply, true);
+    assert.equal((await apply(dev, id)).status, 200);
+    assert.match((await run(dev, 'pillar reveal new_key --collection vault')).stdout, /kept/u);
+    assert.equal((await apply(dev, await proposeRename('link'))).status, 403);
   });
 }

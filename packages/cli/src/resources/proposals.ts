@@ -248,9 +248,8 @@ function summarizeProposal(proposal: Proposal, plan: ProposalPlan): string {
   const reasons = proposal.approvals
     .filter((approval) => approval.digest === digest && approval.reason !== undefined)
     .map(({ by, at, reason }) => escapeLine(`${by} approved it at ${at}: ${reason}`));
-  const impactLines = plan.withheld
-    ? [`It also reaches ${formatQuantity(plan.withheld, 'minion')} that your team may not read.`]
-    : effects?.affected === 0 && effects.broken.length + notes.length === 0
+  const impactLines =
+    !plan.withheld && effects?.affected === 0 && effects.broken.length + notes.length === 0
       ? ['It does not change the pillar of any current minion.']
       : [];
   return [

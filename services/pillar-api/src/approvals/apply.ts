@@ -28,7 +28,8 @@ import { getPersonName, listApproverNames } from './people.ts';
 import type { ApprovalRequirement, PlannedProposal } from './plan.ts';
 import { buildProposalWrite, endProposal, type Proposal } from './proposal.ts';
 
-type Caller = { principal: Principal; actor: Actor; call: CallContext };
+/** `isAuthorized` is the result of `canFinishMoves`. */
+type Caller = { principal: Principal; actor: Actor; call: CallContext; isAuthorized?: boolean };
 
 /** A proposal's next state and the change that stores it. Call `finish` after the commit. */
 export type ProposalTransition = { proposal: Proposal; change: ChangeRequest; finish?(): Promise<void> };

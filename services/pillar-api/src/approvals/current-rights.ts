@@ -6,7 +6,7 @@ import {
   type TeamGrant,
   type Teams,
 } from '@colonnade/contracts';
-import { type ApiTokenRecord, getDeferredSecretStep, type PillarAddress } from '@colonnade/estate-store';
+import type { ApiTokenRecord, PillarAddress } from '@colonnade/estate-store';
 import type { GrantedRoles } from '@colonnade/identity';
 import { isForceExpired, isSignIn, isTokenLive } from '../auth/api-token.ts';
 import { computeRights, type Principal } from '../auth/authenticate.ts';
@@ -19,6 +19,7 @@ import { authorizeProposal } from '../pipeline/checks/permissions.ts';
 import type { SecretPlacementDeps } from '../pipeline/checks/secret-placement.ts';
 import { withApproverGroups } from './approver-groups.ts';
 import { isEstateReader } from './approver-roles.ts';
+import { canFinishMoves } from './deferred.ts';
 import { getPersonName, isApprover, type Person } from './people.ts';
 import { computeApprovalRequirement, type PlannedProposal } from './plan.ts';
 import type { Proposal } from './proposal.ts';
@@ -94,9 +95,7 @@ export async function findApplierRefusal(
   planned: PlannedProposal,
 ): Promise<OptionalRefusal> {
   const protections = planned.needs.map(({ protection }) => protection);
-  const finishesMove =
-    reviewer.principal.access.estateWide.has('secret:reveal') &&
-    planned.content.mutations.some((mutation) => getDeferredSecretStep(mutation)?.step === 'move');
+  const finishesMove = await canFinishMoves(deps, reviewer.principal, planned.outcome);
   if (finishesMove || protections.some((protection) => isApprover(protection, reviewer.person)))
     return undefined;
   return (
@@ -191,7 +190,11 @@ function findMissingRight(
     const principal =
       repository === undefined
         ? caller
-        : authorizeApplier(caller, await deps.store.getRepository(repository), deps.signInSettings?.teams ?? {});
+        : authorizeApplier(
+            caller,
+            await deps.store.getRepository(repository),
+            deps.signInSettings?.teams ?? {},
+          );
     if (outcome !== undefined) await authorizeProposal(deps, principal, change.door, outcome);
   });
 }

@@ -1,6 +1,6 @@
 // A step that needs a grant for crypto-kms runs when its proposal is applied, with the grant of whoever applies it.
 // Until then, the proposal holds a placeholder mutation that names the step.
-import { type CallContext, ColonnadeError } from '@colonnade/contracts';
+import { type CallContext, ColonnadeError, listTeamGrantsWith } from '@colonnade/contracts';
 import {
   type DeferredSecretStep,
   type DeferredUnseal,
@@ -9,16 +9,50 @@ import {
   type PillarRecord,
 } from '@colonnade/estate-store';
 import type { Principal } from '../auth/authenticate.ts';
+import { withNewCollections } from '../auth/new-collections.ts';
 import { requirePermission, requirePermissionOn } from '../auth/rights.ts';
 import { getExistingPid, getNewValue, withDeferredStepValue } from '../effects/simulate-mutations.ts';
 import type { Estate } from '../estate/estate.ts';
-import type { ChangeRequest } from '../estate/pipeline-types.ts';
+import { type ChangeEvaluation, type ChangeRequest, filterChangesByKind } from '../estate/pipeline-types.ts';
+import { canMoveSecrets } from '../git/move-rights.ts';
 import type { KmsClient } from '../kms/kms.ts';
+import type { SecretPlacementDeps } from '../pipeline/checks/secret-placement.ts';
 import { moveSecrets, readMoveSources } from '../secrets/outlines/move.ts';
 import { unsealValue } from '../secrets/unseal.ts';
 
-type Caller = { principal: Principal; call: CallContext };
+/** `isAuthorized` is the result of `canFinishMoves`. */
+type Caller = { principal: Principal; call: CallContext; isAuthorized?: boolean };
 type Deps = { store: Estate['store']; kms: KmsClient };
+
+/**
+ * Whether a change moves secrets, and the caller may finish that. A team's secret-reader may if they could make each
+ * move in a direct write.
+ */
+export async function canFinishMoves(
+  deps: SecretPlacementDeps & { store: Estate['store'] },
+  principal: Principal,
+  { records = [] }: Partial<Pick<ChangeEvaluation, 'records'>> = {},
+): Promise<boolean> {
+  const moves = filterChangesByKind(records, 'pillar').flatMap((change) =>
+    change.deferred?.step === 'move' ? { change, sources: change.deferred.sources } : [],
+  );
+  if (moves.length === 0) return false;
+  if (principal.access.estateWide.has('secret:reveal')) return true;
+  if (listTeamGrantsWith(principal.access, 'secret:reveal').length === 0) return false;
+  const created = filterChangesByKind(records, 'collection').flatMap(({ id, before, after }) =>
+    before === undefined && after !== undefined ? [[id, after] as const] : [],
+  );
+  const mover = withNewCollections(
+    { ...principal, access: { ...principal.access, scoped: [] } },
+    new Map(created),
+  );
+  for (const { change, sources } of moves) {
+    const pillars = await Promise.all(sources.map(({ pid }) => deps.store.getPillar(pid)));
+    const existing = pillars.filter((pillar) => pillar !== undefined);
+    if (!(await canMoveSecrets(deps, mover, change, existing))) return false;
+  }
+  return true;
+}
 
 /** Returns the mutation that replaces a placeholder. */
 async function runStep(
@@ -29,7 +63,7 @@ async function runStep(
 ): Promise<Mutation> {
   if (deferred.step === 'move') {
     const hint = 'this proposal moves secrets, so ask someone who has that permission to apply it';
-    requirePermission(caller.principal.access.estateWide, 'secret:reveal', hint);
+    if (!caller.isAuthorized) requirePermission(caller.principal.access.estateWide, 'secret:reveal', hint);
     return withDeferredStepValue(mutation, await moveSecrets(deps, caller, deferred, getNewValue(mutation)));
   }
   const pillar = await requireRevealablePillar(deps.store, caller.principal, mutation, deferred);
@@ -68,13 +102,13 @@ export async function runDeferredSteps(
 /** Whether the caller could run all deferred steps now. */
 export async function canRunDeferredSteps(
   store: Estate['store'],
-  principal: Principal,
+  { principal, isAuthorized }: Omit<Caller, 'call'>,
   mutations: readonly Mutation[],
 ): Promise<boolean> {
   try {
     for (const mutation of mutations) {
       const deferred = getDeferredSecretStep(mutation);
-      if (deferred?.step === 'move') await readMoveSources(store, principal, deferred);
+      if (deferred?.step === 'move') await readMoveSources(store, principal, deferred, isAuthorized);
       else if (deferred !== undefined) await requireRevealablePillar(store, principal, mutation, deferred);
     }
     return true;

@@ -36,6 +36,8 @@ const GENERATED_NOTE = 'Minions may get new generated values, and the effects do
 const TASKS_NOTE = 'The effects do not show the pillars of tasks and templates.';
 const MOVE_NOTE =
   'This moves secrets, so only a user who may reveal all secrets can apply it. Check who will receive them.';
+const TEAM_MOVE_NOTE =
+  'This moves secrets, so only a user who may reveal them, and all that they refer to, can apply it. Check who will receive them.';
 const PURGE_NOTE = 'A purge permanently removes the pillar and its whole history. It cannot be undone.';
 const HISTORY_PURGE_NOTE =
   "Encrypting a plain field permanently removes the earlier values from the pillar's history.";
@@ -49,6 +51,7 @@ export async function buildProposalNotes(
 ): Promise<string[]> {
   const { store } = deps.estate;
   const notes = new Set(renames);
+  const moveNote = canRead === undefined ? MOVE_NOTE : TEAM_MOVE_NOTE;
   for (const name of listSecretSupplierNames(fileSecrets))
     notes.add(`${name} supplied a secret, and so counts as an author and cannot approve.`);
   for (const { kind, id, before, after } of records) {
@@ -69,7 +72,7 @@ export async function buildProposalNotes(
     if (isPurged) notes.add(PURGE_NOTE);
     if (purgesHistory) notes.add(HISTORY_PURGE_NOTE);
     if (deferred !== undefined)
-      notes.add(deferred.step === 'move' ? MOVE_NOTE : buildUnsealNote(deferred.except ?? []));
+      notes.add(deferred.step === 'move' ? moveNote : buildUnsealNote(deferred.except ?? []));
     else if (repository !== undefined && before && after)
       for (const note of buildPlainValueNotes(before, after)) notes.add(note);
     if (!collectRecipes(pillar, fileSecrets?.reused).isSubsetOf(collectRecipes(before)))

@@ -59,7 +59,6 @@ export async function maskPlan(
   const fault = planned.outcome?.faults.find(({ error }) => error === planned.problem);
   if (fault === undefined || (hasViewer && VIEWER_AWARE_CHECKS.includes(fault.check)))
     return { ...planned, needs };
-  const reader = VIEWER_AWARE_CHECKS.includes(fault.check) ? 'you' : 'someone who can read the whole estate';
-  const message = `the proposal no longer passes the check "${fault.check}"; ${reader} can see why with "colonnade proposal get"`;
+  const message = `the proposal no longer passes the check "${fault.check}"; someone who can read the whole estate can see why with "colonnade proposal get"`;
   return { ...planned, needs, problem: new ColonnadeError(fault.error.code, message) };
 }

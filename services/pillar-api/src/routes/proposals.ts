@@ -7,6 +7,7 @@ import {
   type ProposalView,
   RESULT_ANNOTATION,
   type Rights,
+  resolveTeamRoles,
 } from '@colonnade/contracts';
 import {
   hasEnoughApprovals,
@@ -16,7 +17,7 @@ import {
 } from '../approvals/apply.ts';
 import { resolvePersonWithGroups } from '../approvals/approver-groups.ts';
 import { findApplierRefusal, planWithCurrentRights } from '../approvals/current-rights.ts';
-import { canRunDeferredSteps } from '../approvals/deferred.ts';
+import { canFinishMoves, canRunDeferredSteps } from '../approvals/deferred.ts';
 import { describeChanges } from '../approvals/describe.ts';
 import {
   createUnacknowledgedEmergencyReader,
@@ -53,6 +54,7 @@ import { findReviewableProtections } from '../approvals/team-review.ts';
 import { maskPlan, maskProposal } from '../approvals/team-view.ts';
 import { readWrittenChanges } from '../approvals/written-changes.ts';
 import type { Principal } from '../auth/authenticate.ts';
+import { listCollectionHolders } from '../auth/collection-holders.ts';
 import { viewPlanOutcome } from '../effects/coverage.ts';
 import { getWithheldMinions } from '../effects/tally.ts';
 import { annotateAudit, getCurrentReason } from '../estate/audit-annotations.ts';
@@ -88,7 +90,12 @@ export function proposalRoutes(deps: RouteDeps): readonly Route[] {
   const { estate, config, signInSettings } = deps;
   const enqueue = createRequestQueue();
   const readEmergencies = createUnacknowledgedEmergencyReader(estate);
-  const getPermissionDeps = () => ({ store: estate.store, references: deps.references, signInSettings });
+  const getPermissionDeps = () => ({
+    store: estate.store,
+    references: deps.references,
+    signInSettings,
+    listCollectionHolders: (id: string) => listCollectionHolders(id, signInSettings, deps.oidc?.groupRoles),
+  });
   const plan = (proposal: Proposal, viewer?: Rights) =>
     enqueue(proposal.id, () =>
       planWithCurrentRights(getPermissionDeps(), proposal, async (candidate) =>
@@ -97,6 +104,15 @@ export function proposalRoutes(deps: RouteDeps): readonly Route[] {
     );
   const readTeam = async ({ access }: Principal) =>
     isTeamViewer(access) ? await createProposalVisibility(estate.store, access.teams) : undefined;
+
+  /** A CI job has no roles of its own, and is shown no more than its repository's team. */
+  async function readBorrowedTeam(principal: Principal, { repository }: Proposal) {
+    if (repository === undefined || canReadEstate(principal)) return undefined;
+    const team = (await estate.store.getRepository(repository))?.team?.name;
+    if (team === undefined) return undefined;
+    const grants = resolveTeamRoles(signInSettings?.teams ?? {}, [{ role: 'viewer', team }]);
+    return await createProposalVisibility(estate.store, grants);
+  }
 
   async function find({ principal, params: { id } }: Input): Promise<FoundProposal> {
     const record = await estate.store.getProposal(id);
@@ -110,7 +126,12 @@ export function proposalRoutes(deps: RouteDeps): readonly Route[] {
     }
     annotateAudit({ [PROPOSAL_ANNOTATION]: id });
     const person = await resolvePersonWithGroups(estate.store, principal, signInSettings);
-    return { proposal, reviewer: { principal, signInSettings, person }, team, isShared };
+    return {
+      proposal,
+      reviewer: { principal, signInSettings, person },
+      team: team ?? (await readBorrowedTeam(principal, proposal)),
+      isShared,
+    };
   }
 
   /** Returns the proposal as the caller may see it. */
@@ -197,7 +218,8 @@ export function proposalRoutes(deps: RouteDeps): readonly Route[] {
     implement('GET /proposals/:id/effects', async (input) => {
       const found = await find(input);
       const { proposal, team, isShared } = found;
-      const planned = await maskPlan(team, await plan(proposal, team && input.principal.access), true);
+      const viewer = isTeamViewer(input.principal.access) ? input.principal.access : undefined;
+      const planned = await maskPlan(team, await plan(proposal, viewer), viewer !== undefined);
       const reviewer = await withReviewable(found, planned);
       const { mutations = [], records = [], pillars = [] } = planned.outcome ?? {};
       const showsDetails = isShared || canReadEstate(input.principal);
@@ -223,10 +245,11 @@ export function proposalRoutes(deps: RouteDeps): readonly Route[] {
       const visibleMutations =
         planned.outcome || !canReadEstate(input.principal) ? mutations : planned.content.mutations;
       const secrets = await listProposedSecrets(estate.store, visibleMutations);
+      const isAuthorized = await canFinishMoves(getPermissionDeps(), input.principal, planned.outcome);
       const canApply =
         !planned.problem &&
         !(await findApplierRefusal(getPermissionDeps(), reviewer, proposal, planned)) &&
-        (await canRunDeferredSteps(estate.store, input.principal, mutations));
+        (await canRunDeferredSteps(estate.store, { ...input, isAuthorized }, mutations));
       const view = toPlanView(planned, proposal, reviewer, { canApply, showsDetails });
       const outcomeView = viewPlanOutcome(view.effects, planned.outcome);
       const { fileSecrets } = proposal;
@@ -274,7 +297,8 @@ export function proposalRoutes(deps: RouteDeps): readonly Route[] {
           shown.problem ?? (await findApplierRefusal(getPermissionDeps(), reviewer, proposal, shown));
         if (refusal !== undefined) return refusal;
         requireApprovals(await mask(found, proposal), shown);
-        return await prepareApply(deps, proposal, planned, input);
+        const isAuthorized = await canFinishMoves(getPermissionDeps(), input.principal, planned.outcome);
+        return await prepareApply(deps, proposal, planned, { ...input, isAuthorized });
       }),
     ),
     implement('POST /proposals/:id/close', (input) =>
