@@ -438,6 +438,7 @@ export function defineTeamMergeTests(prepareEnv?: () => Promise<Record<string, s
       outline: certificate('mesh'),
     });
     await addMinion('db-vault', ['vault']);
+    for (const name of ['lead', 'deputy']) await createToken(admin, name, 'editor');
     await sendOk(
       admin,
       'PUT /protections/dbonly',
