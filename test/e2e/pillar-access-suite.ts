@@ -17,10 +17,13 @@ import {
   sendOk,
 } from '@colonnade/test-support/pillar-api/review-requests';
 import { SAMPLE_TEAMS } from '@colonnade/test-support/pillar-api/teams';
+import { startTestRedis } from '@colonnade/test-support/servers';
 import { soakTest } from '@colonnade/test-support/soak-test';
 import { startTestStack } from '@colonnade/test-support/stack';
 import { tempDir } from '@colonnade/test-support/temp';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { stringifyOrdered } from '@colonnade/value';
+import { connectAdmin } from '../salt-box/channel.ts';
 
 type Entry = { kind: string; name: string; reason: string; team?: string; token_id?: string };
 type List = { count: number; withheld: number; cut: number; entries: Entry[] };
@@ -34,6 +37,11 @@ const GROUP_ROLES = [
   { group: 'web', role: 'secret-reader', team: 'web' },
   { group: 'db', role: 'secret-reader', team: 'db' },
   { group: 'typo', role: 'secret-reader', collections: ['wbe'] },
+];
+const BEARER_ROLES = [
+  { group: 'deployers', role: 'editor', name_prefixes: ['spare'] },
+  { group: 'keepers', role: 'secret-reader', name_prefixes: ['spare'] },
+  { group: 'keepers', role: 'viewer', collections: ['replicas'] },
 ];
 const CI_ROLES = [{ role: 'secret-reader', name_prefixes: ['db_'] }];
 const PARENTS = {
@@ -88,9 +96,18 @@ const TOKENS = {
   'm1-inventories': { inventories_of: 'm1' },
   'm2-inventories': { inventories_of: 'm2' },
 };
+const TEMPLATE = { id: 'deploy', name: 'Deploy', schema: { type: 'object' } };
+const TASK_SECRET = { name: 'password', value: 'hunter2', is_secret: true };
 
+const getFirst = (pillars: unknown) => (pillars as [{ pid: string; pillarenv: string }])[0];
 const listNames = ({ entries }: List) => entries.map(({ name }) => name).sort();
 const toMinionPath = (key: string) => `/masters/${key.replace('/', '/minions/')}`;
+
+/** Returns a minion's pillar as text, or nothing if the request is refused. */
+async function requestText(bridge: BridgeClient | undefined, minionId: string, pillarenv: unknown) {
+  const reply = await bridge?.requestPillar({ minionId, pillarenv: String(pillarenv) });
+  return reply?.ok ? stringifyOrdered(reply.pillar) : '';
+}
 
 export function definePillarAccessTests(prepareEnv?: () => Promise<Record<string, string>>): void {
   const resources = new AsyncDisposableStack();
@@ -100,6 +117,7 @@ export function definePillarAccessTests(prepareEnv?: () => Promise<Record<string
   /** Everyone who may try to reveal a secret, by the kind and name that the list would show. */
   const callers = new Map<string, ApiUser>();
   let admin: ApiUser;
+  let bearerUser: ApiUser;
   let dir: string;
 
   before(async () => {
@@ -113,7 +131,10 @@ export function definePillarAccessTests(prepareEnv?: () => Promise<Record<string
       ci: [{ name: 'backup', issuer: issuer.url, claims: { sub: 'job' }, roles: CI_ROLES }],
     };
     await writeFile(SIGN_IN_FILE, JSON.stringify(settings), { mode: 0o600 });
-    const env = { ...(await prepareEnv?.()), SIGN_IN_FILE, DENIALS_PER_MINUTE: '10000' };
+    const OIDC_ROLES_FILE = path.join(dir, 'roles.json');
+    await writeFile(OIDC_ROLES_FILE, JSON.stringify(BEARER_ROLES));
+    const bearer = { OIDC_ISSUER: issuer.url, OIDC_AUDIENCE: 'colonnade', OIDC_ROLES_FILE };
+    const env = { ...(await prepareEnv?.()), ...bearer, SIGN_IN_FILE, DENIALS_PER_MINUTE: '10000' };
     const world = resources.use(await startTestStack({ env }));
     admin = { url: world.stack.api.url, token: world.stack.secrets.adminToken };
     bridges.set('m1', world.bridge(await world.addMaster('m1', ['prod'])));
@@ -161,6 +182,7 @@ export function definePillarAccessTests(prepareEnv?: () => Promise<Record<string
     }
     const token = await issuer.sign({ sub: 'job', aud: PUBLIC_URL });
     callers.set('ci_rule backup', await signIn({ ci: 'backup', token }));
+    bearerUser = { ...admin, token: await issuer.sign({ sub: 'bea', groups: ['deployers', 'keepers'] }) };
   }
 
   const fetchAccess = async (name: string, user = users.auditor) =>
@@ -276,14 +298,15 @@ export function definePillarAccessTests(prepareEnv?: () => Promise<Record<string
   });
 
   test('automatic registration is flagged where a new host could get it, and so is a misspelled collection', async () => {
-    const [registration, typo, ...others] = (await getAnswer('db_password')).warnings;
+    const [registration, typo, bearerTypo, ...others] = (await getAnswer('db_password')).warnings;
     assert.match(String(registration), /^unknown minions are registered automatically on m1, so/u);
     assert.equal(
       typo,
       "the group typo has a role for the collection wbe, which doesn't exist; did you mean web?",
     );
+    assert.match(String(bearerTypo), /^the group keepers .* replicas, .* did you mean replica\?$/u);
     assert.deepEqual(others, []);
-    assert.deepEqual((await getAnswer('web_key')).warnings, [typo]);
+    assert.deepEqual((await getAnswer('web_key')).warnings, [typo, bearerTypo]);
   });
 
   test('the owning team sees foreign hosts as counts, and everyone else is refused', async () => {
@@ -371,6 +394,61 @@ export function definePillarAccessTests(prepareEnv?: () => Promise<Record<string
     assert.deepEqual(await Promise.all(['web_key', 'db_password'].map(listJobs)), [['web-ci'], ['db-ci']]);
   });
 
+  test("a bearer token's group can't reveal a secret, but is listed because it can deliver it", async () => {
+    const secret = { ...BASE, name: 'spare', hidden: true, outline: { '!secret': '<spare>' } };
+    const { pid } = await sendOk(admin, 'POST /pillars', secret);
+    pids.set('spare', pid);
+    const { readers, minions, editors } = await fetchAccess('spare');
+    assert.equal((await sendAs(bearerUser, `POST /pillars/${pid}/reveal`)).status, 403);
+    const copy = { ...SECRETS.host_key, name: 'spare_copy', outline: { '!secret-ref': 'spare' } };
+    await sendOk(bearerUser, 'POST /pillars', copy);
+    assert.match(await requestText(bridges.get('m1'), 'web-1', 'auto'), /<spare>/u);
+    assert.deepEqual([minions.count, listNames(readers).includes('keepers')], [0, false]);
+    assert.deepEqual(listNames(editors), ['keepers']);
+  });
+
+  test("a task's secret is listed for its targets until it ends, and a template's for no minion", async () => {
+    await sendOk(admin, 'POST /tasks/templates', TEMPLATE);
+    const task = await sendOk(admin, 'POST /tasks', {
+      tpl_id: TEMPLATE.id,
+      minions: [{ master: 'm1', minion_id: 'web-1' }],
+      collections: ['monitoring'],
+      pillars: [TASK_SECRET],
+      save_as_defaults: true,
+    });
+    const defaults = await sendOk(admin, `GET /tasks/template/${TEMPLATE.id}/defaults`);
+    pids.set('task', getFirst(task.pillars).pid).set('template', getFirst(defaults.items).pid);
+    const listReceivers = async (pillarenv: unknown) => {
+      const receivers: string[] = [];
+      for (const key of Object.keys(MINIONS)) {
+        const [master = '', id = ''] = key.split('/');
+        if ((await requestText(bridges.get(master), id, pillarenv)).includes('hunter2')) receivers.push(key);
+      }
+      return receivers.sort();
+    };
+    const [ofTask, ofTemplate] = await Promise.all([fetchAccess('task'), fetchAccess('template')]);
+    assert.deepEqual(listNames(ofTask.minions), await listReceivers(task.pillarenv));
+    assert.deepEqual(listNames(ofTask.minions), ['m1/db-1', 'm1/db-2', 'm1/web-1', 'm1/web-2']);
+    assert.match(String(ofTask.warnings), /the task's identity can read it/u);
+    assert.deepEqual(await listReceivers(getFirst(defaults.items).pillarenv), []);
+    assert.equal(ofTemplate.minions.count, 0);
+    assert.match(String(ofTemplate.warnings), /the identity of each task .* can read it/u);
+    for (const { readers } of [ofTask, ofTemplate])
+      assert.deepEqual(listNames(readers), [BOOTSTRAP_SUB, 'token/reader']);
+    await sendOk(admin, `POST /tasks/${task.id}/state`, { state: 'succeeded' });
+    assert.deepEqual(
+      [await listReceivers(task.pillarenv), (await fetchAccess('task')).minions.count],
+      [[], 0],
+    );
+  });
+
+  test("a team's editor is listed for the lookup secrets that any new host gets", async () => {
+    await sendOk(users.web, `PUT ${toMinionPath('m1/web-3')}`, { collections: [] }, IF_ABSENT);
+    assert.ok((await obtainSecrets('m1/web-3')).includes('colonnade_secret/token'));
+    const editors = listNames((await getAnswer('colonnade_secret/token')).editors);
+    assert.ok(editors.includes('token/web'), String(editors));
+  });
+
   soakTest('a long list is cut, and says so', async () => {
     const lines = Array.from({ length: 1000 }, (_, i) =>
       JSON.stringify({ kind: 'minion', master: 'm2', id: `host-${i}`, collections: ['web'] }),
@@ -389,10 +467,29 @@ export function definePillarAccessTests(prepareEnv?: () => Promise<Record<string
     const { pillarenv } = await sendOk(user, 'POST /collections', { id: 'db', name: 'db' });
     const secret = { ...inCollection('db'), name: 'password', value: 'hunter2', is_secret: true };
     const { pid } = await sendOk(user, 'POST /pillars', secret);
-    const reply = await bridge.requestPillar({ minionId: 'other', pillarenv: String(pillarenv) });
-    assert.match(reply.ok ? stringifyOrdered(reply.pillar) : '', /hunter2/u);
+    assert.match(await requestText(bridge, 'other', pillarenv), /hunter2/u);
     const access = (await sendOk(user, `GET /pillars/${pid}/access`)) as unknown as Access;
     assert.deepEqual(listNames(access.minions), ['m1/other']);
     assert.match(String(access.warnings), /has PILLARENV_POLICY=trust/u);
+  });
+
+  soakTest('the Salt.Box channel is flagged, even if the merger may not count its subscribers', async () => {
+    await using redis = await startTestRedis();
+    using cleanup = new DisposableStack();
+    const client = cleanup.adopt(connectAdmin(redis), (opened) => opened.disconnect());
+    await client.acl('SETUSER', 'merger', 'on', '>password', '+@all', '-pubsub', '~*', '&*');
+    await using tokens = await tempDir('salt-box-tokens');
+    const env = {
+      SALT_BOX_REDIS_URL: `redis://${redis.host}:${redis.port}`,
+      SALT_BOX_REDIS_USER: 'merger',
+      SALT_BOX_REDIS_PASSWORD: 'password',
+      SALT_BOX_TOKENS_DIR: tokens.path,
+    };
+    await using world = await startTestStack({ env });
+    await waitFor('the subscription', async () => (await client.pubsub('CHANNELS')).length > 0);
+    const user = { url: world.stack.api.url, token: world.stack.secrets.adminToken };
+    const { pid } = await sendOk(user, 'POST /pillars', { ...BASE, ...TASK_SECRET });
+    const { warnings } = await sendOk(user, `GET /pillars/${pid}/access`);
+    assert.match(String(warnings), /the Salt\.Box channel is on/u);
   });
 }

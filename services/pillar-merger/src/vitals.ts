@@ -51,6 +51,7 @@ export function createMergerVitalsTracker(
       return {
         ...(await readCertificateVitals()),
         pillarenv_policy: config.pillarenvPolicy,
+        uses_salt_box: saltBoxUrl !== '',
         bridge_keys: [...keyUses.values()],
         master_tokens: Array.from(tokenUses.values(), ({ token, atMs }) => ({ ...token, used_at_ms: atMs })),
         ...readChannelVitals(),

@@ -153,6 +153,8 @@ export const zVitals = z.object({
   unregistered_masters: z.array(zUnregisteredMaster).optional(),
   /** Sent only by pillar-merger, after 0.6.0: its PILLARENV_POLICY. */
   pillarenv_policy: z.string().optional(),
+  /** Sent only by pillar-merger, after 0.6.0: whether it listens on Salt.Box's channel. */
+  uses_salt_box: z.boolean().optional(),
   /** Sent only by pillar-merger: why it cannot respond on Salt.Box's channel. */
   salt_box_fault: z.string().optional(),
   /** Sent only by pillar-merger, since 0.4.0: how many clients subscribe to that channel, including the mergers. */

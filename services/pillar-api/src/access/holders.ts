@@ -13,7 +13,7 @@ import { isRevocation } from '../auth/revocations.ts';
 
 export type RoleHolder = Pick<AccessEntry, 'kind' | 'name' | 'token_id'> & {
   granted: GrantedRoles;
-  /** A bearer token from OIDC_ISSUER can't sign a grant, and so can't reveal anything. */
+  /** A bearer token from OIDC_ISSUER can't sign a grant, so it can place secrets but not reveal them. */
   isBearer?: boolean;
   inventoriesOf?: string | undefined;
 };

@@ -189,8 +189,9 @@ function addHolders(
     for (const role of listSingleRoles(granted)) {
       const { access: rights } = computeRights(role.granted, store, teams);
       const isAllowed = may(rights, isSecret ? 'secret:reveal' : 'estate:read', place, getBranch);
-      if (isAllowed && !(isSecret && isBearer)) reads.push(role.label);
-      const route = findRoute(rights);
+      const canOnlyPlace = isAllowed && isSecret && isBearer;
+      if (isAllowed && !canOnlyPlace) reads.push(role.label);
+      const route = findRoute(rights) ?? (canOnlyPlace ? 'can unhide it or refer to it' : undefined);
       if (route !== undefined) routes.push(`${role.label}: ${route}`);
     }
     if (inventoriesOf !== undefined && hosts.openToInventories.has(inventoriesOf))

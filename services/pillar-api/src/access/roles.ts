@@ -2,6 +2,7 @@
 // roles of several groups, so holding one of two necessary permissions is enough to be listed.
 import {
   type BranchLookup,
+  LOOKUP_COLLECTION_SUFFIX,
   may,
   minionTarget,
   type Permission,
@@ -29,6 +30,10 @@ export function createRouteFinder({ pillar, place, getBranch, hosts }: RoleJudge
   const tops = [...joinable].filter(
     (id) => getBranch(id).filter((other) => joinable.has(other)).length === 1,
   );
+  // Apart from `MASTER.secrets`, a rule adds a team's host only to collections that the team may join anyway.
+  const openToTeams = openToNewMinions.filter(
+    ({ id }) => pillar.tgtType === 'root' || joinable.has(id + LOOKUP_COLLECTION_SUFFIX),
+  );
   const hasSecretFields = listPillarSecrets(pillar).some(({ field }) => field !== '');
   return (rights: Rights): string | undefined => {
     const can = (permission: Permission, target: Place) => may(rights, permission, target, getBranch);
@@ -41,8 +46,7 @@ export function createRouteFinder({ pillar, place, getBranch, hosts }: RoleJudge
       return 'can add a host to a collection that gets it';
     if (openToInventories.size > 0 && can('inventory:send', ANY_MINION))
       return 'can send an inventory that matches a rule';
-    // A team's host gets a rule's collection only if the team may join it, which was checked above.
-    const teamHosts = pillar.tgtType === 'root' ? listSampleHosts(rights, openToNewMinions) : [];
+    const teamHosts = listSampleHosts(rights, openToTeams);
     if (openToNewMinions.length > 0 && [ANY_MINION, ...teamHosts].some((host) => can('minion:write', host)))
       return 'can register a host that gets it';
     const canRefer = rights.teams.some(
