@@ -471,6 +471,14 @@ export function definePillarAccessTests(prepareEnv?: () => Promise<Record<string
     const access = (await sendOk(user, `GET /pillars/${pid}/access`)) as unknown as Access;
     assert.deepEqual(listNames(access.minions), ['m1/other']);
     assert.match(String(access.warnings), /has PILLARENV_POLICY=trust/u);
+
+    await sendOk(user, 'POST /tasks/templates', TEMPLATE);
+    const body = { tpl_id: TEMPLATE.id, collections: ['db'], pillars: [TASK_SECRET] };
+    const task = await sendOk(user, 'POST /tasks', body);
+    await sendOk(user, `POST /tasks/${task.id}/state`, { state: 'succeeded' });
+    assert.match(await requestText(bridge, 'other', task.pillarenv), /hunter2/u);
+    const ended = await sendOk(user, `GET /pillars/${getFirst(task.pillars).pid}/access`);
+    assert.deepEqual(listNames(ended.minions as List), ['m1/other']);
   });
 
   soakTest('the Salt.Box channel is flagged, even if the merger may not count its subscribers', async () => {

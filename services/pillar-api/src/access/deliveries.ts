@@ -116,7 +116,8 @@ async function listAudiences(
       return [`minion ${pillarenv}`];
     case 'task': {
       const task = await store.getTask(tgtId);
-      if (task === undefined || !isLiveTask(task, Date.now())) return [];
+      // With PILLARENV_POLICY=trust, a minion can still request the environment of a task that has ended.
+      if (task === undefined || !isLiveTask(task, Date.now())) return [`env ${pillarenv}`];
       return [
         ...task.minions.map(({ master, id }) => `minion ${minionEnv(id, master)}` as const),
         ...task.collections.map((id) => `collection ${id}` as const),
