@@ -23,6 +23,14 @@ function formatRolesWith(permission: Permission): string {
   return roles.map(([role]) => role).join(', ');
 }
 
+/** Explains a refusal to a caller whose roles cover only part of the estate. */
+function describeRoleLimits({ scoped, teams }: Rights): string | undefined {
+  if (scoped.length > 0) return "the caller's roles are for other targets, collections or names";
+  const names = [...new Set(teams.map(({ team }) => team))];
+  if (names.length === 0) return undefined;
+  return `your roles in the ${names.length === 1 ? 'team' : 'teams'} ${names.join(', ')} don't cover it`;
+}
+
 /** @throws ColonnadeError `forbidden` naming the permission and the roles that have it */
 export function requirePermission(
   permissions: ReadonlySet<Permission>,
@@ -70,9 +78,7 @@ export async function requirePermissionOn(
   caller: { access: CallerAccess; sub?: string },
   permission: Permission,
   place: Place,
-  hint = caller.access.scoped.length + caller.access.teams.length === 0
-    ? undefined
-    : "the caller's roles are for other targets, collections or names",
+  hint = describeRoleLimits(caller.access),
 ): Promise<void> {
   const { access } = caller;
   access.checks.count += 1;
