@@ -28,6 +28,7 @@ export async function startTestStack(
     StackOptions,
     | 'mergers'
     | 'maxSharedFilesBytes'
+    | 'httpPort'
     | 'exchangePort'
     | 'env'
     | 'syncAlways'

@@ -12,11 +12,15 @@ export const KEYCLOAK_CLAIMS = { scopes: ['openid', 'profile'], name_claim: 'pre
 /** The reason to skip tests that need Keycloak, or false if they can run. */
 export const skipWithoutKeycloak = findOnPath('mvn', process.env).length === 0 && 'there is no mvn on PATH';
 
-/** Starts Keycloak in a folder, with a client that requires PKCE and the user `ann` in the group `admins`. */
+/**
+ * Starts Keycloak in a folder, with a client that requires PKCE.
+ * @param userGroups each user's groups. Everyone's password is `any`
+ */
 export async function startKeycloak(
   dir: string,
   redirectUris: string[],
   resources: AsyncDisposableStack,
+  userGroups: Readonly<Record<string, readonly string[]>> = { ann: ['admins'] },
 ): Promise<string> {
   const artifact = `-Dartifact=org.keycloak:keycloak-quarkus-dist:${VERSION}:tar.gz`;
   await runCommand('mvn', ['-q', 'dependency:copy', artifact, `-DoutputDirectory=${dir}`], { cwd: dir });
@@ -39,24 +43,21 @@ export async function startKeycloak(
     attributes,
     protocolMappers: [groups],
   };
-  const profile = {
-    username: 'ann',
-    email: 'ann@example.com',
-    firstName: 'Ann',
+  const users = Object.entries(userGroups).map(([username, memberships]) => ({
+    username,
+    email: `${username}@example.com`,
+    firstName: username,
     lastName: 'Example',
-  };
-  const ann = {
-    ...profile,
     enabled: true,
-    groups: ['admins'],
+    groups: memberships,
     credentials: [{ type: 'password', value: 'any' }],
-  };
+  }));
   const realm = {
     realm: 'test',
     enabled: true,
-    groups: [{ name: 'admins' }],
+    groups: [...new Set(Object.values(userGroups).flat())].map((name) => ({ name })),
     clients: [client],
-    users: [ann],
+    users,
   };
   await mkdir(path.join(home, 'data', 'import'), { recursive: true });
   await writeFile(path.join(home, 'data', 'import', 'test-realm.json'), JSON.stringify(realm));
