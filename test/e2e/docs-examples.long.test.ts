@@ -1,5 +1,8 @@
 // Follows each page of the manual from top to bottom, as a reader would with `colonnade start` running.
+import assert from 'node:assert/strict';
+import { readFile } from 'node:fs/promises';
 import { describe, test } from 'node:test';
+import { zSignInBlock } from '@colonnade/contracts';
 import { loadSample } from '@colonnade/embedded';
 import { createBundledCli, getStackEnv, writePrivateFile } from '@colonnade/test-support/cli/harness';
 import { openShell } from '@colonnade/test-support/cli/shell';
@@ -7,8 +10,10 @@ import { isSoakTest } from '@colonnade/test-support/generated-cases';
 import { areGenerationsIdle } from '@colonnade/test-support/generations-idle';
 import { skipWithoutMongod } from '@colonnade/test-support/mongo';
 import { startTestStack, type TestStack } from '@colonnade/test-support/stack';
+import { tempDir } from '@colonnade/test-support/temp';
 import { runPageExamples, type TranscriptOptions } from '@colonnade/test-support/transcript';
 import { waitFor } from '@colonnade/test-support/wait-for';
+import { parse } from 'yaml';
 import { runInForwardingShell } from '../examples/forwarding-shell.ts';
 import { startSaltBox } from '../examples/servers.ts';
 
@@ -60,8 +65,9 @@ const mongodSkipReason = await skipWithoutMongod();
 /** Starts a new installation with the sample estate, and a shell set up as in docs/pillars/command-line.md. */
 async function openSample(
   resources: AsyncDisposableStack,
+  env: Record<string, string> = {},
 ): Promise<{ world: TestStack; reader: TranscriptOptions }> {
-  const world = resources.use(await startTestStack({ env: { GENERATION_DEBOUNCE_MS: '50' } }));
+  const world = resources.use(await startTestStack({ env: { GENERATION_DEBOUNCE_MS: '50', ...env } }));
   const { dir, redis } = world.stack;
   await loadSample(world.api, redis, `${dir}/secrets/masters`);
   await waitFor('the first generations', () => areGenerationsIdle(world.api), { limitMs: 60_000 });
@@ -84,6 +90,20 @@ describe('the examples in the manual', { timeout: 1_200_000 }, () => {
         await t.test(page, () => runPageExamples(page, { ...reader, ...getPageOptions(page) }));
     });
   }
+
+  test('with the settings in security/teams.md', async () => {
+    await using resources = new AsyncDisposableStack();
+    const page = await readFile(new URL('../../docs/security/teams.md', import.meta.url), 'utf8');
+    const [, json = '', yaml = ''] = /^```json\n(.*?)^```$.*^```yaml\n(.*?)^```$/msu.exec(page) ?? [];
+    const { sign_in } = parse(yaml);
+    assert.deepEqual(sign_in.teams, JSON.parse(json).teams);
+    assert.ifError(zSignInBlock.safeParse(sign_in).error);
+    const dir = resources.use(await tempDir('teams')).path;
+    const { reader } = await openSample(resources, {
+      SIGN_IN_FILE: await writePrivateFile(dir, 'teams.json', json),
+    });
+    await runPageExamples('security/teams.md', reader);
+  });
 
   test('with additional or stopped servers', async (t) => {
     await using resources = new AsyncDisposableStack();
