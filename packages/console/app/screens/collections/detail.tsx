@@ -3,7 +3,16 @@ import { formatName } from '@colonnade/value/json';
 import { useState } from 'preact/hooks';
 import { canReadEstate } from '../../api/client.ts';
 import type { Collection } from '../../api/fleet.ts';
-import { canPlaceCollection, canWriteInScope, hasCollectionPermission, hasGlobalPermission, hasMinionPermission, listTeams } from '../../api/permissions.ts';
+import {
+  canPlaceCollection,
+  canReadAsTeam,
+  canWriteInScope,
+  hasCollectionPermission,
+  hasGlobalPermission,
+  hasMinionPermission,
+  isOwnedByTeam,
+  listTeams,
+} from '../../api/permissions.ts';
 import { Button } from '../../components/controls.tsx';
 import { SafeguardsSummary } from '../../components/safeguards.tsx';
 import { formatCount } from '../../lib/format.ts';
@@ -16,8 +25,6 @@ import { MembershipRuleDialog } from './rule-dialog.tsx';
 import { describeRule } from './rules.ts';
 import { ScopeRestore } from './scope-restore.tsx';
 import type { CollectionsById } from './tree.ts';
-import { isOwnedByTeam } from '../../api/permissions.ts';
-import { canReadAsTeam } from '../../api/permissions.ts';
 
 type Props = { tree: CollectionsById; collection?: Collection; count?: number };
 
@@ -52,7 +59,7 @@ export function CollectionDetail({ tree, collection, count }: Props) {
         <p class="facts">
           {name !== id && <span>{formatName(name)}</span>}
           {count !== undefined && <span>{formatCount(count, 'minion')}</span>}
-          {owner && <span>owned by {formatName(owner)}</span>}
+          {owner && <span>owned by {isOwnedByTeam(pillarenv) ? 'your team' : formatName(owner)}</span>}
         </p>
         <div class="tools spaced">
           {canChange && <Actions tree={tree} collection={collection} />}
@@ -81,7 +88,8 @@ export function CollectionDetail({ tree, collection, count }: Props) {
 
 /** Tells a team member why a scope that the team doesn't own has no buttons. */
 function ReadOnlyNote({ id, pillarenv }: { id: string | undefined; pillarenv: string }) {
-  if (canReadEstate() || !canReadAsTeam(pillarenv) || isOwnedByTeam(pillarenv) || canWriteInScope(pillarenv)) return null;
+  if (canReadEstate() || !canReadAsTeam(pillarenv) || isOwnedByTeam(pillarenv) || canWriteInScope(pillarenv))
+    return null;
   const isUsed = listTeams().some(({ uses }) => id !== undefined && uses.includes(id));
   return (
     <p class="rule">Your team {isUsed ? 'uses' : 'inherits'} these pillars, so they are read-only for you.</p>

@@ -3,6 +3,7 @@ import { formatName } from '@colonnade/value/json';
 import { useMemo } from 'preact/hooks';
 import { hasChangedSinceClock } from '../../api/change-stream.ts';
 import { refreshScreen } from '../../api/load.ts';
+import { canReadAsTeam } from '../../api/permissions.ts';
 import { FilterInput, ShowUpdatesButton, ViewFilterChip } from '../../components/controls.tsx';
 import { NewPillarButton } from '../../components/new-pillar.tsx';
 import { linkTo, route } from '../../lib/router.ts';
@@ -75,7 +76,10 @@ function Keys({ minion, drafts }: { minion: ReturnType<typeof useMinionPillars>;
   const selected = isMissing
     ? buildMissingRow(key)
     : (visible.find(({ name }) => name === key) ?? visible[0]);
-  const scopes = useMemo(() => omitEmptyScopes(current?.scopes ?? [], rows.data ?? []), [current, rows.data]);
+  const scopes = useMemo(
+    () => omitEmptyScopes(current?.scopes.filter(isShownScope) ?? [], rows.data ?? []),
+    [current, rows.data],
+  );
   return (
     <>
       <MinionPillarTable
@@ -172,6 +176,11 @@ function Title({ master, id, current, rows, policies }: TitleProps) {
       </div>
     </div>
   );
+}
+
+/** A team sees the merge without the layer of `MASTER.secrets`, which it can't read. */
+function isShownScope(pillarenv: string): boolean {
+  return !pillarenv.startsWith('collection:') || canReadAsTeam(pillarenv);
 }
 
 /** With more than eight scopes, the empty ones get no column. */
