@@ -1,0 +1,156 @@
+import assert from 'node:assert/strict';
+import { after, afterEach, before, describe, test } from 'node:test';
+import { sendOk } from '@colonnade/test-support/pillar-api/review-requests';
+import { browserSkipReason, type ConsoleTab, launchBrowser, openTab, waitUntilLoaded } from './browser.ts';
+import { getEditorField } from './editor.ts';
+import { startTeamsEstate, type TeamsEstate } from './teams-estate.ts';
+import { createWalker } from './walk.ts';
+
+const WRITE_BUTTON = /…$|^(Change|Set here|Rename|Move|Seal|Delete|New pillar|Put back .*|Redeliver.*)$/u;
+
+describe('the console of a team member', { skip: browserSkipReason, timeout: 900_000 }, () => {
+  const resources = new AsyncDisposableStack();
+  let estate: TeamsEstate;
+  let tab: ConsoleTab;
+  /** The screens that the editor's walk found. */
+  let screens: string[] = [];
+  let walker: ReturnType<typeof createWalker>;
+  const region = (name: string) => tab.page.getByRole('region', { name, exact: true });
+  const listLinks = (name: string) => region(name).locator('li a').allTextContents();
+  const submit = () => tab.page.getByRole('dialog').last().locator('[type=submit]').click();
+  const takeFailures = () => walker.failures.splice(0).map((failure) => failure.slice(0, 3));
+
+  async function signIn(token: string, screen = ''): Promise<void> {
+    await tab.signIn(token, screen);
+    await waitUntilLoaded(tab.page);
+    await walker.check();
+  }
+
+  before(async () => {
+    estate = resources.use(await startTeamsEstate());
+    tab = await openTab(resources.use(await launchBrowser()), estate.url);
+    walker = createWalker(tab);
+  });
+  afterEach(() => assert.deepEqual([...tab.problems.splice(0), ...walker.failures.splice(0)], []));
+  after(() => resources.disposeAsync());
+
+  test("it opens on the team's minions, and has screens for its tasks and services", async () => {
+    await signIn(estate.editor.token);
+    assert.deepEqual(await listLinks('Your minions'), ['web-1', 'web-2', 'web-3']);
+    assert.deepEqual(await tab.page.locator('#nav a').allInnerTexts(), [
+      'Overview',
+      'Minions',
+      'Collections',
+      'Proposals',
+      'Activity',
+      'Tasks',
+      'Services',
+    ]);
+  });
+
+  test("an editor registers only the team's minions", async () => {
+    await walker.open('minions');
+    await tab.button('Register a minion…').click();
+    await tab.page.getByLabel('Minion ID').fill('db-9');
+    await tab.waitForText('Your team can register only minions that match m1/web-*.');
+    assert.ok(await tab.button('Register').isDisabled());
+    await tab.page.getByLabel('Minion ID').fill('web-4');
+    await tab.page.getByLabel('Add a collection').click();
+    assert.deepEqual(await tab.page.locator('.picker [role=option] b').allTextContents(), [
+      'monitoring',
+      'web',
+      'web-prod',
+    ]);
+    await tab.page.getByRole('option', { name: 'web', exact: true }).click();
+    await tab.waitForText('Gains 4 pillars');
+    await submit();
+    await tab.waitForText('web-4 was registered on m1.');
+  });
+
+  test('a collection shows its protection and repository, and an inherited one says why it is read-only', async () => {
+    await sendOk(estate.admin, 'POST /repositories', { id: 'web-files', team: 'web' });
+    await walker.open('collections/web-prod');
+    await tab.waitForText('web-prod requires 1 approval from the group web.');
+    await tab.waitForText('Managed in git by web-files.');
+    await walker.open('minions/m1/web-2');
+    await tab.button('New pillar').click();
+    await tab.waitForText('Managed in git by web-files.');
+    await tab.button('Cancel').click();
+    await walker.open('collections/linux');
+    await tab.waitForText('Your team inherits these pillars, so they are read-only for you.');
+  });
+
+  test('a shared minion names the collection that hides its merge, and lists its own pillars', async () => {
+    await walker.open('minions/m1/web-3');
+    await tab.waitForText('because it is also in db, which your team can’t read');
+    await tab.row('motd').waitFor();
+  });
+
+  test("a held change waits for the team's approver group, and counts the minions that it can't show", async () => {
+    await walker.open(`pillars/${estate.pids.workers}`);
+    await tab.waitForText(/Can’t be read by your team\s*2/u);
+    await tab.button('Change').click();
+    await getEditorField(tab.page).fill('8');
+    await tab.page.getByLabel(/^Reason/u).fill('More workers');
+    await submit();
+    await tab.page.getByRole('dialog', { name: 'Owned by the repository web-files' }).waitFor();
+    await submit();
+    await tab.page.getByRole('dialog', { name: /^Held by the protection.*web-prod/u }).waitFor();
+    await submit();
+    await tab.page.getByRole('dialog').first().waitFor({ state: 'detached' });
+    assert.deepEqual(takeFailures(), ['409']);
+    await walker.open('overview');
+    assert.deepEqual(await listLinks('Waiting for others'), ['More workers']);
+    await region('Waiting for others').getByRole('link', { name: 'More workers' }).click();
+    await tab.waitForText('Approvers: the group web');
+    await tab.waitForText(/also reaches 2 minions/u);
+  });
+
+  test('nothing that an editor is offered is refused', async () => {
+    const buttons = await walker.walk(['overview']);
+    screens = [...buttons.keys()];
+    for (const screen of [
+      'minions/m1/web-1',
+      'minions/m1/web-3',
+      'system/events/web-billing',
+      'activity?show=deleted',
+      `pillars/${estate.pids.agent_key}`,
+    ])
+      assert.ok(buttons.has(screen), screen);
+    assert.ok([...buttons.keys()].some((screen) => screen.startsWith('system/tasks/')));
+    const listWrites = (screen: string) => buttons.get(screen)?.filter((label) => WRITE_BUTTON.test(label));
+    assert.deepEqual(listWrites('collections/web'), ['New…', 'Rename…', 'New pillar', 'Add…', 'Remove…']);
+    assert.deepEqual(listWrites('collections/monitoring'), ['New…', 'Add…', 'Remove…']);
+    assert.deepEqual(listWrites('collections/linux'), ['New…']);
+    assert.deepEqual(listWrites(`pillars/${estate.pids.ntp}`), []);
+    assert.deepEqual(listWrites('system/events/web-billing'), ['Redeliver', 'Discard…']);
+  });
+
+  test('a viewer is offered no write, and approves for the team', async () => {
+    await signIn(estate.viewer.token);
+    assert.deepEqual(await listLinks('Waiting for you'), ['Approve: More workers']);
+    const buttons = await walker.walk(screens, false);
+    assert.ok(buttons.has('minions/m1/web-1'));
+    assert.deepEqual(
+      [...buttons.values()].flat().filter((label) => WRITE_BUTTON.test(label)),
+      [],
+    );
+    await walker.open('overview');
+    await tab.page.getByRole('link', { name: 'Approve: More workers' }).click();
+    await tab.button('Approve').click();
+    await tab.waitForText('You approved it.');
+  });
+
+  test('an admin creates and lists a token for a team', async () => {
+    await signIn(estate.admin.token, 'tokens');
+    await tab.button('New token…').click();
+    await tab.page.getByLabel('User', { exact: true }).fill('token/db-ci');
+    await tab.button('Add roles in a team').click();
+    await tab.page.getByLabel('Team', { exact: true }).fill('db');
+    await tab.page.getByRole('group', { name: 'Roles in the team' }).getByLabel('secret-reader').check();
+    await submit();
+    await tab.waitForText('Copy it now.');
+    await tab.button('Close').click();
+    await tab.row(/token\/db-ci\s*editor and secret-reader in the team db/u).waitFor();
+  });
+});
