@@ -36,8 +36,6 @@ export function resolveTeamRights(teams: Teams, teamRoles: readonly TeamRole[] =
         case 'reveal':
         case 'reseal':
           return readers.length > 0;
-        case 'task.issue':
-          return listTeamGrantsWith(rights, 'pillar:write').length > 0;
         case 'enrolment.make':
           return service !== undefined && mayOn('service:write', { service });
         case 'master.revoke':
@@ -55,7 +53,11 @@ export function resolveTeamRights(teams: Teams, teamRoles: readonly TeamRole[] =
         case 'collection':
           return readers.some(({ collections }) => collections.length > 0);
         case 'task':
-          return readers.some(({ collections, minions }) => collections.length + minions.length > 0);
+          // Without an ID, the request is for a task's identity, which teams don't get.
+          return (
+            tgt_id !== '' &&
+            readers.some(({ collections, minions }) => collections.length + minions.length > 0)
+          );
         case 'minion':
           // The parts of an AAD are joined with ":", so any other form could spell another minion's.
           return (

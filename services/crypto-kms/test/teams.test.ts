@@ -9,6 +9,7 @@ import {
   deriveGrantKey,
   encodeTree,
   type GrantedEndpoint,
+  generateServiceEnrollmentId,
   kmsCreateEnrollment,
   kmsDeleteGrantKey,
   kmsIssueMasterToken,
@@ -20,6 +21,7 @@ import {
   kmsSeal,
   type RequestWithoutGrant,
   type TeamRole,
+  taskEnv,
   toColonnadeError,
   zEnc,
 } from '@colonnade/contracts';
@@ -77,7 +79,7 @@ async function seal(context: DecryptContext) {
 }
 const reveal = async (holder: Holder, context: DecryptContext, sealedIn = context) =>
   await attempt(holder, kmsRevealSecret, { context, enc: await seal(sealedIn) });
-const enroll = (holder: Holder, service: string, sid = randomUUID()) =>
+const enroll = (holder: Holder, service: string, sid: string = generateServiceEnrollmentId()) =>
   attempt(holder, kmsCreateEnrollment, { workload: { kind: 'service', service }, sid, lifetime_s: 60 });
 const revoke = (holder: Holder, jti: string) => attempt(holder, kmsRevokeIdentity, { jti });
 
@@ -99,13 +101,23 @@ test('an editor, or a role in a team that crypto-kms does not know, reveals noth
   );
 });
 
-test("a task's identity needs both roles, as it does outside teams", async () => {
-  const issue = async (...roles: TeamRole['role'][]) =>
-    await attempt(await register('web', roles), kmsIssueTaskToken, { task: 'task1', template: 'deploy' });
+test("no team role helps to get a task's identity", async () => {
+  const issue = async (roles: TeamRole['role'][], others: Parameters<typeof register>[2]) =>
+    await attempt(await register('web', roles, others), kmsIssueTaskToken, {
+      task: 'task1',
+      template: 'deploy',
+    });
   assert.deepEqual(
-    [await issue('editor'), await issue('secret-reader'), await issue('editor', 'secret-reader')],
-    ['forbidden', 'forbidden', 'ok'],
+    [
+      await issue(['editor', 'secret-reader'], {}),
+      await issue(['editor'], { rights: ['reveal'] }),
+      await issue(['secret-reader'], { rights: ['task'] }),
+      await issue(['editor'], { rights: ['task', 'reveal'] }),
+    ],
+    ['forbidden', 'forbidden', 'forbidden', 'ok'],
   );
+  const secret = { tgt_type: 'task', tgt_id: 'task1', pillarenv: taskEnv('task1'), name: 'pw' } as const;
+  assert.equal(await reveal(await register('web', ['secret-reader']), secret), 'ok');
 });
 
 test('a token with other rights has both, and `readers/` has only what 0.6.0 may grant', async () => {
@@ -141,8 +153,8 @@ test('a deleted team token leaves nothing behind, and a live one keeps its ID', 
 
 test("a team's editor enrolls and revokes only its own services", async () => {
   const web = await register('web', ['editor']);
-  const ownSid = randomUUID();
-  const foreignSid = randomUUID();
+  const ownSid = generateServiceEnrollmentId();
+  const foreignSid = generateServiceEnrollmentId();
   assert.deepEqual(
     [await enroll(web, 'web-shop', ownSid), await enroll(web, 'db-cron')],
     ['ok', 'forbidden'],
@@ -161,7 +173,7 @@ test("a team's editor enrolls and revokes only its own services", async () => {
 
 test("a team's editor cannot trust an issuer, or act for a master", async () => {
   const web = await register('web', ['editor']);
-  const request = { sid: randomUUID(), lifetime_s: 60 };
+  const request = { sid: generateServiceEnrollmentId(), lifetime_s: 60 };
   const trust = { issuer: 'https://127.0.0.1', audience: 'colonnade', subject: 'shop' };
   const results = [
     await attempt(web, kmsCreateEnrollment, {
@@ -175,14 +187,24 @@ test("a team's editor cannot trust an issuer, or act for a master", async () => 
   assert.deepEqual(results, ['forbidden', 'forbidden', 'forbidden']);
 });
 
-test('an enrollment from 0.6.0 is judged by the service that its token names', async () => {
+test("a team's editor cannot claim the ID of a master's token, and so cannot revoke it", async () => {
+  const web = await register('web', ['editor']);
+  const request = await withGrant(admin, kmsIssueMasterToken, { master: 'm1', lifetime_s: 3600 });
+  const { jti } = await api.request(kmsIssueMasterToken, request, call());
+  assert.deepEqual([await enroll(web, 'web-shop', jti), await revoke(web, jti)], ['forbidden', 'forbidden']);
+});
+
+test('an enrollment from 0.6.0, or one whose entry is lost, is judged by the service that its token names', async () => {
   const web = await register('web', ['editor']);
   const results = [];
-  for (const service of ['web-old', 'db-old']) {
-    const sid = randomUUID();
+  for (const [service, sid] of [
+    ['web-old', randomUUID()],
+    ['db-old', randomUUID()],
+    ['db-lost', generateServiceEnrollmentId()],
+  ] as const) {
     assert.equal(await enroll(admin, service, sid), 'ok');
     await rm(path.join(kms.stateDir, 'enrolled-services', `${sid}.json`));
     results.push(await enroll(web, 'web-shop', sid), await revoke(web, sid));
   }
-  assert.deepEqual(results, ['conflict', 'ok', 'conflict', 'forbidden']);
+  assert.deepEqual(results, ['forbidden', 'ok', 'forbidden', 'forbidden', 'conflict', 'forbidden']);
 });

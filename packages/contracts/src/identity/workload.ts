@@ -241,7 +241,23 @@ export const ENROLLMENT_TOKEN_PATTERN = /^cole_([A-Za-z0-9-]{16,64})_([A-Za-z0-9
 /** The maximum lifetime of a one-time token. */
 export const ENROLLMENT_LIFETIME_MAX_S = 7 * 86_400;
 
-/** Creates a one-time token. Requires an admin's grant. The token is shown once, and only its hash is stored. */
+/**
+ * Returns a UUID of version 8. Revocations share one set of IDs, and every other credential has a UUID of version 4, so a
+ * team that enrolls a service can't claim the ID of a master's token and then revoke it.
+ */
+export function generateServiceEnrollmentId(): string {
+  const uuid = crypto.randomUUID();
+  return `${uuid.slice(0, 14)}8${uuid.slice(15)}`;
+}
+
+export function isServiceEnrollmentId(sid: string): boolean {
+  return /^[0-9a-f]{8}-[0-9a-f]{4}-8[0-9a-f]{3}-[0-9a-f]{4}-[0-9a-f]{12}$/u.test(sid);
+}
+
+/**
+ * Creates a one-time token. Requires the grant of an admin, or of an editor in the service's team. The token is shown
+ * once, and only its hash is stored.
+ */
 export const kmsCreateEnrollment = defineGrantedEndpoint({
   subject: buildSubject('kms', 'enrolment-make.api'),
   sealedReply: true,

@@ -4,6 +4,7 @@ import {
   ColonnadeError,
   canWorkloadReadScope,
   type Endpoint,
+  isServiceEnrollmentId,
   kmsCreateEnrollment,
   kmsDecryptForWorkload,
   kmsEnroll,
@@ -150,8 +151,8 @@ function createEnrollmentRoute({
       endpoint: kmsCreateEnrollment,
       message,
       call,
-      // Only an admin may name an issuer that this service will contact.
-      service: trust === undefined ? service : undefined,
+      // Only an admin may name an issuer that this service will contact, or an ID that a master's token could have.
+      service: trust === undefined && isServiceEnrollmentId(sid) ? service : undefined,
       objectRef: { ...toObjectRef(workload), subresource: 'enrolments' },
     };
     return guard(request, runAuditedChange, async () => {

@@ -3,6 +3,7 @@ import {
   type CallContext,
   ColonnadeError,
   type CredentialKind,
+  generateServiceEnrollmentId,
   LIMITS,
   missingRecordErrorOptions,
   toIsoTime,
@@ -282,7 +283,7 @@ export async function createEnrollment(
   expiresInS: number | undefined,
   call: CallContext,
 ) {
-  const sid = randomUUID();
+  const sid = workload.kind === 'service' ? generateServiceEnrollmentId() : randomUUID();
   const request = { workload, sid, lifetime_s: expiresInS ?? ENROLLMENT_LIFETIME_S };
   const { token, expires_at_ms } = await kms.createEnrollment(principal, request, call);
   return { id: sid, token, expires_at: toIsoTime(expires_at_ms) };
