@@ -10,6 +10,7 @@ import { readAuditRecords } from '@colonnade/test-support/pillar-api/harness';
 import {
   type ApiUser,
   assertRefused,
+  IF_ABSENT,
   IF_MATCH_ANY,
   sendAs,
   sendOk,
@@ -138,17 +139,6 @@ export function defineTeamCredentialTests(
     assert.ok(!(await listKmsEntries()).includes(`${ann.id}.json`));
   });
 
-  test('a sign-in ends when a later one lacks one of its team roles or groups', async () => {
-    const isLive = async (user: ApiUser) => (await sendAs(user, 'GET /whoami')).status === 200;
-    const member = await signIn('bob', 'web');
-    const lead = await signIn('bob', 'web', 'web-leads');
-    assert.equal(await isLive(member), true);
-    await signIn('bob', 'web');
-    assert.deepEqual([await isLive(member), await isLive(lead)], [true, false]);
-    await signIn('bob', 'db');
-    assert.equal(await isLive(member), false);
-  });
-
   test('a CI job and a bearer token get team roles, and nothing wider', async () => {
     const proof = await issuer.sign({ sub: 'job', aud: PUBLIC_URL });
     const { token } = await sendOk(toUser(''), 'POST /sign-in', { ci: 'web', token: proof });
@@ -178,5 +168,22 @@ export function defineTeamCredentialTests(
       String(await readWarnings()),
       /^The team web names the collection monitoring, which does not exist/u,
     );
+  });
+
+  // This comes last, because its protection would refuse the other tests' writes.
+  test('a sign-in ends when a later one lacks one of its team roles or approver groups', async () => {
+    const isLive = async (user: ApiUser) => (await sendAs(user, 'GET /whoami')).status === 200;
+    const member = await signIn('bob', 'web');
+    const lead = await signIn('bob', 'web', 'web-leads');
+    await signIn('bob', 'web');
+    assert.deepEqual([await isLive(member), await isLive(lead)], [true, true]);
+    await sendOk(admin, 'PUT /review', { enabled: true });
+    await sendOk(admin, 'POST /collections', { id: 'web-prod', name: 'web-prod', parent_id: 'web' });
+    const protection = { collection: 'web-prod', approvers: [], approver_groups: ['web-leads'] };
+    await sendOk(admin, 'PUT /protections/prod', protection, IF_ABSENT);
+    await signIn('bob', 'web');
+    assert.deepEqual([await isLive(member), await isLive(lead)], [true, false]);
+    await signIn('bob', 'db');
+    assert.equal(await isLive(member), false);
   });
 }

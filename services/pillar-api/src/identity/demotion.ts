@@ -15,8 +15,8 @@ import type { Estate } from '../estate/estate.ts';
 const SCOPE_FIELDS = ['tgt_types', 'collections', 'name_prefixes'] as const;
 
 /**
- * Ends the person's sign-ins that have a right or a group which `current` lacks. A group counts because it may be an
- * approver. crypto-kms keeps its entries until they expire, because only their holder or an admin can remove them.
+ * Ends the person's sign-ins that have a right or an approver group which `current` lacks. crypto-kms keeps its entries
+ * until they expire, because only their holder or an admin can remove them.
  * @throws ColonnadeError if the store fails
  */
 export async function endWiderSignIns(
@@ -24,13 +24,18 @@ export async function endWiderSignIns(
   identity: SignInIdentity,
   current: GrantedRoles,
 ): Promise<void> {
-  const wider = (await store.listTokens()).filter(
-    (token) =>
-      isSameIdentity(token.identity, identity) &&
-      isTokenLive(token, Date.now()) &&
-      !(
-        hasAllRights(current, token) && (token.groups ?? []).every((group) => current.groups?.includes(group))
-      ),
+  const signIns = (await store.listTokens()).filter(
+    (token) => isSameIdentity(token.identity, identity) && isTokenLive(token, Date.now()),
+  );
+  const leftGroups = new Set(signIns.flatMap(({ groups = [] }) => groups)).difference(
+    new Set(current.groups),
+  );
+  const protections = leftGroups.size === 0 ? [] : await store.listProtections();
+  const leftApproverGroups = leftGroups.intersection(
+    new Set(protections.flatMap(({ approverGroups = [] }) => approverGroups)),
+  );
+  const wider = signIns.filter(
+    (token) => !hasAllRights(current, token) || token.groups?.some((group) => leftApproverGroups.has(group)),
   );
   const [first] = wider;
   if (first === undefined) return;
