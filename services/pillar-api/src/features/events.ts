@@ -25,6 +25,7 @@ export function addEventsFeature(base: BaseContext) {
     readInboxes: (streamEnds) => subscriptions.readInboxReaders(streamEnds),
     wake: () => jobs.wake('makeRoom'),
     requestBudgetMs: config.requestBudgetMs,
+    teams: base.signInSetup.signInSettings?.teams,
   });
   const onEventStored = (): void => subscriptions.announceStored(SERVICE_EVENTS_STREAM);
   const deps = { streamCapacity, eventSchemas, eventRates, pace: createEventLoopPacer(), onEventStored };

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { serviceEventSubject, startCall } from '@colonnade/contracts';
+import { serviceEventSubject, startCall, type Teams } from '@colonnade/contracts';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import { createStreamCapacityManager, type StreamCapacityManagerDeps } from './stream-capacity.ts';
 import { estimateEventBytes } from './usage.ts';
@@ -12,7 +12,11 @@ const buildMessage = (service: string) => ({
 });
 
 /** A full stream of ten events. An event's sequence number is its position in `services`, starting at 1. */
-function setUpCapacity(services: readonly string[], inboxUntil: (service: string) => number) {
+function setUpCapacity(
+  services: readonly string[],
+  inboxUntil: (service: string) => number,
+  teams: Teams = {},
+) {
   const world = {
     stored: services.map((service, index) => ({ ...buildMessage(service), seq: index + 1 })),
     hooksUntil: 10,
@@ -46,7 +50,8 @@ function setUpCapacity(services: readonly string[], inboxUntil: (service: string
   };
   const capacity = createStreamCapacityManager({
     bus: bus as unknown as StreamCapacityManagerDeps['bus'],
-    readInboxes: async () => [{ why: 'billing is behind', handledUntil: inboxUntil }],
+    readInboxes: async () => [{ why: 'billing is behind', subscriber: 'billing', handledUntil: inboxUntil }],
+    teams,
     wake: () => void world.wakes++,
     requestBudgetMs: 5000,
   });
@@ -107,4 +112,16 @@ test('a new process refuses only the service that fills the stream, before it ha
   assert.equal(await world.store('mill', 1), 'stored');
   assert.equal((await world.reclaimSpace()).length, 8);
   await assert.rejects(world.store('shop', 1), /is full for shop/u);
+});
+
+test("a team's service is told which subscriber is behind only if that is the team's too", async () => {
+  const refuse = async (...services: string[]) => {
+    const web = { collections: [], minions: [], services, uses: [], secret_refs: [] };
+    const world = setUpCapacity(Array(10).fill('shop'), () => 0, { web });
+    await world.reclaimSpace();
+    return await world.store('shop', 1).catch(String);
+  };
+  assert.match(await refuse('shop'), /is full for shop: a reader has not taken its events yet/u);
+  assert.match(await refuse('shop', 'billing'), /billing is behind/u);
+  assert.match(await refuse('billing'), /billing is behind/u);
 });

@@ -4,10 +4,12 @@ import {
   type CallContext,
   ColonnadeError,
   getStreamCapacityAdvice,
+  ownsService,
   parseEventSubject,
   remainingMs,
   SERVICE_EVENTS_STREAM,
   serviceEventHooksConsumer,
+  type Teams,
   toColonnadeError,
 } from '@colonnade/contracts';
 import type { NextRound } from '@colonnade/service-kit/jobs';
@@ -21,6 +23,7 @@ export type StreamCapacityManagerDeps = {
   /** Wakes the job that calls `reclaim`. */
   wake(): void;
   requestBudgetMs: number;
+  teams?: Teams | undefined;
 };
 
 /** Manages the space in the service event stream. */
@@ -75,6 +78,7 @@ export function createStreamCapacityManager({
   readInboxes,
   wake,
   requestBudgetMs,
+  teams = {},
 }: StreamCapacityManagerDeps): StreamCapacityManager {
   const measure = createStreamUsageMeter(bus);
   const startedBytes = new Map<string, number>();
@@ -104,7 +108,7 @@ export function createStreamCapacityManager({
   };
 
   const streamFullError = (service: string) =>
-    new NoRoom(service, forbidden?.error.message ?? describeSlowReader(findSlowestReader(readers, service)));
+    new NoRoom(service, forbidden?.error.message ?? describeSlowReader(readers, service, teams));
 
   /**
    * Waits until the stream has room for a service's event.
@@ -209,8 +213,12 @@ function addBytes(totals: Map<string, number>, service: string, bytes: number): 
   for (const key of [service, ALL_SERVICES]) totals.set(key, (totals.get(key) ?? 0) + bytes);
 }
 
-function describeSlowReader(reader: EventReaderProgress | undefined): string {
-  return `${reader?.why ?? 'a reader has not taken its events yet'}; "colonnade health" shows why`;
+/** A team's service isn't told of a subscriber outside that team. */
+function describeSlowReader(readers: readonly EventReaderProgress[], service: string, teams: Teams): string {
+  const { why, subscriber } = findSlowestReader(readers, service) ?? {};
+  const team = Object.values(teams).find((candidate) => ownsService(candidate, service));
+  const isForeign = team !== undefined && subscriber !== undefined && !ownsService(team, subscriber);
+  return `${why === undefined || isForeign ? 'a reader has not taken its events yet' : why}; "colonnade health" shows why`;
 }
 
 export class NoRoom extends ColonnadeError {

@@ -5,6 +5,8 @@ import { parseEventSubject, SERVICE_EVENTS_STREAM, serviceEventSubject } from '@
 export type EventReaderProgress = {
   /** The explanation that a publisher gets if this reader is the slowest. */
   why: string;
+  /** Set if `why` is about a subscriber. */
+  subscriber?: string;
   /** Returns the sequence number up to which the reader no longer needs this service's events. */
   handledUntil(service: string): number;
 };

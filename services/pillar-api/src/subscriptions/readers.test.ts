@@ -64,6 +64,11 @@ test('without an exchange, no subscriber is blamed', async () => {
   assert.match(reader?.why ?? '', /^the exchange /u);
 });
 
+test('a reader names its subscriber, so that it can be withheld from other teams', async () => {
+  const [reader] = await readInboxReaders(createStore(), undefined, { createdMs: 0 } as StreamBounds);
+  assert.equal(reader?.subscriber, 'billing');
+});
+
 test('a position in an earlier stream frees no events in the current one', async () => {
   assert.deepEqual(
     await readHandledSeqs(async () => ({ subscription: 'now', incarnation: 'one' }), 60_000),

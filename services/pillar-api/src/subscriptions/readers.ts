@@ -64,6 +64,7 @@ function toEventReader(
   const patterns = [wants.events, ...(progress.backlog[SOURCE] ?? []).map((range) => range.patterns)].flat();
   return {
     why: `the subscriber ${name} has not taken its events yet (if it is gone: "colonnade subscription delete ${name}")`,
+    subscriber: name,
     handledUntil(service) {
       if (isReplaced) return 0;
       const isNamed = hasPatternForService(patterns, service);
