@@ -26,6 +26,7 @@ const RESPONSES: StubResponses = {
       subscription: { events: ['pillar.*', 'task.*'] },
     },
   },
+  'GET /services?limit=500': { body: { items: [], next_cursor: null } },
   'PUT /services/shop/subscription': { body: {} },
   'PUT /services/shop': { body: {} },
   'GET /collections/debian': {
