@@ -45,7 +45,6 @@ const MASTER_OPERATION = {
   permission: 'identity:minions',
   scope: 'none',
   team: 'never',
-  team: 'never',
   fields: {
     source: 'The minion that shares the file.',
     source_master: "The source's master. Default: the caller.",
