@@ -164,11 +164,17 @@ export function defineApiCommand<
       const requestQuery = query?.(input);
       const note = session.isHumanReadable ? await listNote?.(api, ids[0] ?? '') : undefined;
       if (note !== undefined) session.out.note(note);
+      const preference = wantsDetails && { prefer: 'details' };
       if (columns !== undefined) {
         await fetchAndShowList(
           session,
           calls,
-          { params, query: requestQuery ?? (filters as OperationQuery<Name>), limit },
+          {
+            params,
+            query: requestQuery ?? (filters as OperationQuery<Name>),
+            headers: { ...preference },
+            limit,
+          },
           (session.isHumanReadable && terminalColumns) || columns,
         );
         if (mustBeComplete) warnIfFiltered(session);
@@ -185,7 +191,7 @@ export function defineApiCommand<
       if (question !== undefined && warnsFirst) await confirm(question, yes === true);
       const conditions =
         ifMatch === undefined && etag === undefined ? {} : buildConditionalHeaders(etag ?? before?.etag);
-      const headers = wantsDetails ? { ...conditions, prefer: 'details' } : conditions;
+      const headers = { ...conditions, ...preference };
       const confirmSideEffect = () =>
         confirmLoss(
           session.out,
