@@ -206,7 +206,7 @@ export async function authorizeProposal(
   deps: SecretPlacementDeps,
   principal: Principal,
   entryPoint: ChangeEntryPoint,
-  { records, pillars, faults }: ChangeEvaluation,
+  { records, ruled, pillars, faults }: ChangeEvaluation,
 ): Promise<void> {
   // A team's files can create a collection together with what goes in it.
   const created = records.flatMap(
@@ -216,7 +216,10 @@ export async function authorizeProposal(
     includeNewTasks(principal, records),
     new Map(created.map((collection) => [collection.id, collection])),
   );
-  for (const record of records) await authorizeRecordChange(deps, author, entryPoint, record);
+  // Files don't list the memberships that rules cause, but a team needs the right to those too.
+  const byRule =
+    entryPoint === 'git' && !principal.access.estateWide.has('minion:write') ? ruled.records : [];
+  for (const record of [...records, ...byRule]) await authorizeRecordChange(deps, author, entryPoint, record);
   const forcedProblem = isCheckEnforced(entryPoint, 'references') ? faults.find(isForcible) : undefined;
   if (forcedProblem !== undefined && !(await canForceBreakingChange(principal, pillars)))
     throw toForceDenial(forcedProblem).error;
