@@ -58,6 +58,10 @@ function listProtectionsOrNone() {
 export async function listProtections(signal?: AbortSignal): Promise<ListItem<'GET /protections'>[]> {
   if (!canCall('GET /protections')) return [];
   return await readPages((cursor) =>
-    callApi('GET /protections', { query: { cursor, limit: PAGE_SIZE }, signal }),
+    callApi('GET /protections', {
+      query: { cursor, limit: PAGE_SIZE },
+      headers: { prefer: 'details' },
+      signal,
+    }),
   );
 }

@@ -10,9 +10,10 @@ import { isTokenLive } from '../auth/api-token.ts';
 import type { Principal } from '../auth/authenticate.ts';
 import { buildEstateEvent } from '../estate/estate-events.ts';
 import { createProtectionVisibility } from '../estate/protection-visibility.ts';
-import { requireServicesUpgraded } from '../estate/upgrade-checks.ts';
+import { requireTeamsSupported } from '../estate/upgrade-checks.ts';
 import { buildEtag, checkPutPreconditions } from '../http/etag.ts';
 import { slicePage } from '../http/pagination.ts';
+import { prefersDetails } from '../http/prefer.ts';
 import { createRecordHandlers } from '../http/record-handlers.ts';
 import { type DecodedOperationPart, implement, markIfFiltered, type Route } from '../http/route.ts';
 import { isTeamViewer } from '../minions/merge-access.ts';
@@ -43,8 +44,7 @@ export function protectionRoutes(deps: RouteDeps): readonly Route[] {
       const record = draftProtection(id, body);
       requireKnownGroups(record, deps.signInSettings);
       await requireApprovers(deps, record);
-      if (record.approverGroups !== undefined)
-        await requireServicesUpgraded(deps.bus, 'teams', 'would ignore the approver groups');
+      if (record.approverGroups !== undefined) await requireTeamsSupported(deps.bus, 'approver groups');
       const { clock } = await estate.submit({
         actor,
         door: 'settings',
@@ -67,10 +67,12 @@ export function protectionRoutes(deps: RouteDeps): readonly Route[] {
         : { body: view, status: 200 };
     }),
     implement('GET /protections', async (input, reply) => {
-      const { principal, query } = input;
+      const { principal, query, prefer } = input;
       if (hasOnlyTeamRoles(principal)) markIfFiltered(reply, principal, 'estate:read');
       const visible = await filterVisible(principal, await estate.store.listProtections());
-      return await protections.page(input, query, async (page) => slicePage(visible, page, ({ id }) => id));
+      // The CLI of 0.6.0 rejects a list whose items have an unknown field.
+      const shown = prefersDetails(prefer) ? visible : visible.map(({ approverGroups: _, ...rest }) => rest);
+      return await protections.page(input, query, async (page) => slicePage(shown, page, ({ id }) => id));
     }),
     implement('GET /protections/:id', async (input) => {
       const [protection] = await filterVisible(input.principal, [await protections.find(input)]);
