@@ -163,6 +163,14 @@ export function defineTeamMergeTests(prepareEnv?: () => Promise<Record<string, s
     assertRefused(await sendAs(web, 'GET /masters/m1/minions/web-shared/changes'), 403, /includes db,/u);
   });
 
+  test("a reused minion ID shows nothing of its predecessor's past", async () => {
+    const { clock } = await addMinion('web-reused', ['monitoring']);
+    await sendOk(admin, 'DELETE /masters/m1/minions/web-reused', undefined, IF_MATCH_ANY);
+    const later = await addMinion('web-reused', []);
+    assertRefused(await explain('web-reused', `&at=${clock}`), 403, /at that time, web-reused or/u);
+    assert.equal((await explain('web-reused', `&at=${later.clock}`)).status, 200);
+  });
+
   test('a preview may name only what the team reads', async () => {
     const set = (id: string, content: object) => ({
       changes: [{ op: 'set', ...inCollection(id), name: 'ntp', ...content }],
@@ -409,6 +417,22 @@ export function defineTeamMergeTests(prepareEnv?: () => Promise<Record<string, s
     assertNothingForeign(refusal);
   });
 
+  test('`MASTER.secrets` blocks a merge for as long as it has an ordinary pillar, also in the past', async () => {
+    const { pid, clock } = await sendOk(admin, 'POST /pillars', {
+      ...inCollection('m1.secrets'),
+      name: 'ordinary',
+      value: 'dbonly',
+      hidden: true,
+    });
+    assertRefused(await explain('web-1'), 403, /includes m1\.secrets,/u);
+    await sendOk(admin, `DELETE /pillars/${pid}`, undefined, IF_MATCH_ANY);
+    assert.equal((await explain('web-1')).status, 200);
+    const changes = [{ op: 'set', ...inCollection('web'), name: 'probe', outline: { '!ref': 'ordinary' } }];
+    const past = await preview({ at: clock, changes });
+    assertNothingForeign(past);
+    assertRefused(past, 403, /at that time/u);
+  });
+
   test("the checks of recipes don't describe what a team may not read", async () => {
     const createRecipes = async (id: string, outline: object) => {
       await createCollection(id, 'web');
@@ -448,15 +472,5 @@ export function defineTeamMergeTests(prepareEnv?: () => Promise<Record<string, s
     const conflict = await findWarnings(['web-mesh']);
     assert.match(conflict, /a certificate with a protected minion's name/u);
     assertNothingForeign([conflict]);
-  });
-
-  test('`MASTER.secrets` blocks a merge once it has an ordinary pillar', async () => {
-    await sendOk(admin, 'POST /pillars', {
-      ...inCollection('m1.secrets'),
-      name: 'dbonly',
-      value: 1,
-      hidden: true,
-    });
-    assertRefused(await explain('web-1'), 403, /includes m1\.secrets,/u);
   });
 }

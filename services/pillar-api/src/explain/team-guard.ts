@@ -3,6 +3,7 @@ import {
   ColonnadeError,
   collectionEnv,
   type ExplainResponse,
+  getLookupName,
   minionEnv,
   minionTarget,
   type PreviewChange,
@@ -17,7 +18,7 @@ import type { VersionMetadata } from '@colonnade/estate-store';
 import { AUTO_ENV } from '@colonnade/merge';
 import type { Principal } from '../auth/authenticate.ts';
 import { createPastTargetLocator } from '../auth/past-targets.ts';
-import { requirePermissionOn } from '../auth/rights.ts';
+import { requirePermissionOn, withoutScopes } from '../auth/rights.ts';
 import { locateTask } from '../auth/task-places.ts';
 import type { Estate } from '../estate/estate.ts';
 import { createMergeAccess, createUnreadableMergeError, isTeamViewer } from '../minions/merge-access.ts';
@@ -36,7 +37,7 @@ export async function createExplainGuard(store: Estate['store'], principal: Prin
   if (!isTeamViewer(principal.access)) return undefined;
   const { master, minion_id: minionId, pillarenv = AUTO_ENV } = subject;
   const minion = minionTarget(minionId, master);
-  const teamOnly = { ...principal, access: { ...principal.access, scoped: [] } };
+  const teamOnly = withoutScopes(principal);
   await requirePermissionOn(
     teamOnly,
     'estate:read',
@@ -70,6 +71,9 @@ export async function createExplainGuard(store: Estate['store'], principal: Prin
 
   const canReadVersion = async (version: VersionMetadata) =>
     access.canRead(await pastTargets.locateVersion(version));
+  // `MASTER.secrets` may once have held ordinary pillars, which a reference would show.
+  const isLookupVersion = ({ pillarenv: scope, name, isSecret }: VersionMetadata) =>
+    isLookupScope(scope) && isSecret && getLookupName(name) !== undefined;
   const omitLookupScopes = (scopes: readonly string[]) => scopes.filter((scope) => !isLookupScope(scope));
   const merge = `the pillar of ${minionId}`;
   const requested = pillarenv.split(',').filter((env) => env !== AUTO_ENV);
@@ -97,8 +101,7 @@ export async function createExplainGuard(store: Estate['store'], principal: Prin
      */
     async requireVersions(versions: readonly VersionMetadata[]) {
       for (const version of versions)
-        if (!isLookupScope(version.pillarenv) && !(await canReadVersion(version)))
-          throw createPastError(minionId);
+        if (!isLookupVersion(version) && !(await canReadVersion(version))) throw createPastError(minionId);
     },
     /** @throws ColonnadeError `forbidden` unless the team may read everything that a preview names */
     requirePreview: (changes: readonly PreviewChange[], collections: readonly string[]) =>

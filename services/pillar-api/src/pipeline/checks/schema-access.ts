@@ -9,7 +9,7 @@ import {
 } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 import type { Principal } from '../../auth/authenticate.ts';
-import { requirePermission, requirePermissionOn } from '../../auth/rights.ts';
+import { requirePermission, requirePermissionOn, withoutScopes } from '../../auth/rights.ts';
 import { forEachRow } from '../../minions/counts.ts';
 import { createMergeAccess, createUnreadableMergeError } from '../../minions/merge-access.ts';
 import { includeDescendants } from '../../minions/reach.ts';
@@ -26,12 +26,7 @@ export function getSchemaPlace({ collectionId, name }: SchemaTarget): TargetPlac
 export async function requireSchemaOwner({ access }: Principal, schema: SchemaTarget): Promise<void> {
   if (access.teams.length === 0) return requirePermission(access.estateWide, 'pillar:write');
   const hint = 'a team can change only the schemas of its own collections';
-  await requirePermissionOn(
-    { access: { ...access, scoped: [] } },
-    'pillar:write',
-    getSchemaPlace(schema),
-    hint,
-  );
+  await requirePermissionOn(withoutScopes({ access }), 'pillar:write', getSchemaPlace(schema), hint);
 }
 
 /** @throws ColonnadeError `forbidden` */
