@@ -138,6 +138,17 @@ export function defineTeamMergeTests(prepareEnv?: () => Promise<Record<string, s
     assert.equal((await putSchema(both, 'collection:web-own:x', { required: false })).status, 403);
   });
 
+  test('a scoped role gains no impact beside a team role', async () => {
+    const { pid } = await create('db', 'scoped', 1);
+    const { token } = await sendOk(admin, 'POST /tokens', {
+      sub: 'token/mixed',
+      scoped_roles: [{ role: 'viewer', collections: ['db'] }],
+      team_roles: [{ role: 'viewer', team: 'web' }],
+    });
+    await sendOk({ url: admin.url, token }, `GET /pillars/${pid}`);
+    assert.equal((await sendAs({ url: admin.url, token }, `GET /pillars/${pid}/impact`)).status, 403);
+  });
+
   test('a past explanation is judged by the memberships of that time', async () => {
     const { clock } = await addMinion('web-past', ['db']);
     const later = await setCollections('web-past', ['linux']);

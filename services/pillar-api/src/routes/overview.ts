@@ -1,6 +1,6 @@
 import { ColonnadeError, LIMITS, zTime } from '@colonnade/contracts';
 import { searchAudit } from '../audit/search.ts';
-import { createPermissionFilter } from '../auth/rights.ts';
+import { createPermissionFilter, withoutScopes } from '../auth/rights.ts';
 import { listReferrers } from '../effects/referrers.ts';
 import { explainCurrentPillar } from '../explain/explain.ts';
 import { createExplainGuard } from '../explain/team-guard.ts';
@@ -65,10 +65,10 @@ export function overviewRoutes({ estate, bus, examine, installation }: RouteDeps
     }),
     implement('GET /counts', async () => ({ body: await countMinions() })),
     implement('GET /pillars/:pid/impact', async (input) => {
-      const pillar = await createPillarHandlers(estate).find(input);
+      const principal = withoutScopes(input.principal);
+      const pillar = await createPillarHandlers(estate).find({ ...input, principal });
       const page = { after: undefined, limit: LIMITS.pageRows };
-      const { principal, permission } = input;
-      const isVisible = await createPermissionFilter(principal, permission);
+      const isVisible = await createPermissionFilter(principal, input.permission);
       const { rows } = await listReferrers(estate.store, pillar.name, page, isVisible);
       const access = isTeamViewer(principal.access)
         ? await createMergeAccess(estate.store, principal.access)
