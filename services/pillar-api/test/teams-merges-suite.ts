@@ -328,6 +328,37 @@ export function defineTeamMergeTests(prepareEnv?: () => Promise<Record<string, s
     await sendOk(web, 'DELETE /schemas/collection:web-own:tier', undefined, IF_MATCH_ANY);
   });
 
+  test("a schema that is set first can't probe the merges that join it later", async () => {
+    const guesses = { right: 'dbonly', wrong: 'other' };
+    for (const [suffix, guess] of Object.entries(guesses)) {
+      const id = `web-probe-${suffix}`;
+      await sendOk(web, 'POST /collections', { id, name: id, parent_id: 'web' });
+      for (const name of ['port', 'tier'])
+        assert.equal(
+          (await putSchema(web, `collection:${id}:${name}`, { schema: { not: { const: guess } } })).status,
+          201,
+        );
+      // `port` is in db, and `tier` is in the environment stage.
+      const warnings = [
+        await preview({ moved: { collection_id: 'web-lent', parent_id: id } }),
+        await preview({ collections: ['web-own', id] }),
+      ].map((answer) => [answer.status, answer.warnings]);
+      assert.deepEqual(warnings, [
+        [200, undefined],
+        [200, undefined],
+      ]);
+      const join = (collections: string[]) =>
+        sendOk(web, 'PUT /masters/m1/minions/web-shared', { collections }, IF_MATCH_ANY);
+      await join(['web-mixed', 'db', id]);
+      await join(['web-mixed', 'db']);
+    }
+    await putSchema(web, 'collection:web-probe-wrong:ntp', { schema: { type: 'number' } });
+    assert.match(
+      String((await preview({ collections: ['web-probe-wrong'] })).warnings),
+      /refused.*m1\/web-1/u,
+    );
+  });
+
   test("a team can't reveal, refer to or probe the tree's secrets", async () => {
     const { items } = await sendOk(admin, 'POST /pillars/search', { name: LOOKUP });
     assert.equal((await sendAs(web, `POST /pillars/${(items as JsonRow[])[0]?.pid}/reveal`)).status, 403);

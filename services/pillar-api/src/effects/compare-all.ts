@@ -26,7 +26,7 @@ import type { ReferenceGraph } from './reference-graph.ts';
 import { createBatchSchemaValidator } from './schema-violations.ts';
 import { createScopeLoader, type ScopeLoader } from './scope-loader.ts';
 import { createEffectsTally, type EffectsTally, MAX_LISTED_MINIONS } from './tally.ts';
-import { createEffectsViewer } from './viewer.ts';
+import { createEffectsViewer, type EffectsViewer } from './viewer.ts';
 
 /** MongoDB keeps a view's snapshot for one minute. */
 const COMPARE_TIMEOUT_MS = 60_000;
@@ -45,6 +45,7 @@ type Comparers = {
 /** The state that the steps of one comparison share. */
 type ComparisonRun = ComparisonPlan &
   Comparers & {
+    author: EffectsViewer | undefined;
     loader: ScopeLoader;
     tally: EffectsTally;
     validator: ReturnType<typeof createBatchSchemaValidator>;
@@ -83,6 +84,8 @@ export async function compareAll(
   const plan = planComparison({ view, change, graphs, options, schemaChange, watcher, viewer });
   if (plan === undefined) return tally.result();
 
+  const author =
+    options.schemas && options.author && (await createEffectsViewer(view, options.author, change, graphs));
   const loader = createScopeLoader(plan);
   const hypotheticalMembers = watcher?.hypotheticalMembers.filter(watcher.shouldWatch) ?? [];
   await loader.loadShared([
@@ -90,7 +93,7 @@ export async function compareAll(
     ...listCollections(hypotheticalMembers),
   ]);
   const { comparer, exactComparer } = createComparers(plan, loader);
-  const run: ComparisonRun = { ...plan, comparer, exactComparer, loader, tally, validator, pause };
+  const run: ComparisonRun = { ...plan, author, comparer, exactComparer, loader, tally, validator, pause };
   for (const member of hypotheticalMembers) {
     notifyWatcher(run, member, []);
     await pause();
@@ -229,7 +232,7 @@ function compareMinion(
   ownScope: BeforeAfter<ScopePillars> | undefined,
   grains: BeforeAfter<ValueObject> | undefined,
 ): void {
-  const { options, comparer, watcher, viewer, tally, validator, coverage, warningFinder } = run;
+  const { options, comparer, watcher, viewer, author, tally, validator, coverage, warningFinder } = run;
   const { minion } = member;
   const hidesMemberships = isCompatibleWith(options.compatibility, '0.4');
   const allOutcomes = comparer.compare(groups, ownScope, grains);
@@ -242,7 +245,7 @@ function compareMinion(
     coverage?.createCounter(minion.collections),
   );
   if (outcomes.some(({ broken }) => broken.length > 0)) options.onBroken?.(scope);
-  validator.add(minion, outcomes);
+  validator.add(minion, author?.omitProbingChecks(member, outcomes) ?? outcomes);
   warningFinder?.add(groups[0]?.scopes[1] ?? [], ownScope?.[1]);
   notifyWatcher(run, member, outcomes, ownScope, grains);
 }

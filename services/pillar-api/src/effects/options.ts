@@ -33,6 +33,11 @@ export type EffectsOptions = {
    * result can't tell whether the change breaks those. A watcher isn't given them either.
    */
   viewer?: Rights | undefined;
+  /**
+   * The team that makes the change. Its own schemas are tested only against the merges that it may read, because it
+   * could write one that confirms a guess about the others.
+   */
+  author?: Rights | undefined;
   /** With `0.4`, memberships are neither listed nor counted. The same minions are compared and checked. */
   compatibility?: CompatibilityRelease;
   /** Skips comparing values, and stops once more minions are broken than a message can list. */

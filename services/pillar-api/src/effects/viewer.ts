@@ -6,7 +6,7 @@ import { createMergeAccess } from '../minions/merge-access.ts';
 import { formatMinionKey } from '../minions/reach.ts';
 import type { ComparedMinion } from './affected-minions.ts';
 import { mapBeforeAfter } from './before-after.ts';
-import type { PillarComparison } from './compare.ts';
+import type { PendingSchemaCheck, PillarComparison } from './compare.ts';
 import type { EstateDiff } from './estate-diff.ts';
 import type { ScopePillars } from './merging.ts';
 import type { ReferenceGraph } from './reference-graph.ts';
@@ -24,10 +24,14 @@ export async function createEffectsViewer(
     fleets[0].tree === fleets[1].tree ? before : await createMergeAccess(view, rights, fleets[1].tree);
   const referencedLookups = new Set<string>();
   const canReadCollection = (tgtId: string) => after.canRead({ tgtType: 'collection', tgtId });
+  const canSee = ({ minion, collections }: ComparedMinion) =>
+    after.canSee(minion) && before.listUnreadable(collections[0]).length === 0;
+  const canReadEnv = (env: string | undefined) => env === undefined || after.canReadEnv(env);
+  const isForeignSchema = ({ schemas: [, { collectionId }] }: PendingSchemaCheck) =>
+    collectionId === undefined || !after.ownsCollection(collectionId);
   return {
     canReadCollection,
-    canSee: ({ minion, collections }: ComparedMinion) =>
-      after.canSee(minion) && before.listUnreadable(collections[0]).length === 0,
+    canSee,
     canReadSharedScope(scope: string): boolean {
       const env = parseEnv(scope);
       return env.kind === 'collection' ? canReadCollection(env.collectionId) : after.canReadEnv(scope);
@@ -59,8 +63,13 @@ export async function createEffectsViewer(
       return new Map(referenced);
     },
     filterOutcomes: (outcomes: readonly PillarComparison[]) =>
-      outcomes.filter(
-        ({ name, env }) => !referencedLookups.has(name) && (env === undefined || after.canReadEnv(env)),
+      outcomes.filter(({ name, env }) => !referencedLookups.has(name) && canReadEnv(env)),
+    /** Drops the checks of the team's own schemas from the merges that it may not read. */
+    omitProbingChecks: (member: ComparedMinion, outcomes: readonly PillarComparison[]) =>
+      outcomes.map((outcome) =>
+        outcome.schemaChecks.length === 0 || (canSee(member) && canReadEnv(outcome.env))
+          ? outcome
+          : { ...outcome, schemaChecks: outcome.schemaChecks.filter(isForeignSchema) },
       ),
   };
 }

@@ -24,6 +24,8 @@ export type MergeAccess = {
   listUnreadable(collections: readonly string[]): readonly string[];
   canReadEnv(env: string): boolean;
   canRead(place: TargetPlace): boolean;
+  /** Whether an editor of the caller's teams may change the collection, whatever the caller's own role is. */
+  ownsCollection(id: string): boolean;
   /** The unreadable collections that hold only lookup secrets. They block nothing, but their pillars must not be shown. */
   lookupCollections: ReadonlySet<string>;
 };
@@ -45,6 +47,10 @@ export async function createMergeAccess(
   const collections = tree ?? indexCollections(await store.listCollections()).tree;
   // A scoped role shows no merges, and may cover only some of a scope's names.
   const teamRights = { ...rights, scoped: [] };
+  const editorRights: Rights = {
+    ...teamRights,
+    teams: rights.teams.map((grant) => ({ ...grant, role: 'editor' })),
+  };
   const getBranch = (id: string) => (collections.get(id) ? collections.branch(id).toReversed() : [id]);
   const canRead = (place: TargetPlace) => may(teamRights, 'estate:read', place, getBranch);
   const canReadCollection = (tgtId: string) => canRead({ tgtType: 'collection', tgtId });
@@ -72,6 +78,7 @@ export async function createMergeAccess(
     listUnreadable,
     canReadEnv: (pillarenv) => canRead({ ...rootTarget, pillarenv }),
     canRead,
+    ownsCollection: (tgtId) => may(editorRights, 'pillar:write', { tgtType: 'collection', tgtId }, getBranch),
     lookupCollections,
   };
 }

@@ -1,9 +1,9 @@
 // The checks must see every minion, but a team may be told only about its own. So for a team, the minions are compared twice.
-import { ColonnadeError, type Effects, formatFileScope, type Rights } from '@colonnade/contracts';
+import { ColonnadeError, type Effects, type Rights } from '@colonnade/contracts';
 import { UNREADABLE_MERGES } from '../effects/describe.ts';
 import type { WatchedChange } from '../effects/effects.ts';
-import { getSchemaScope } from '../effects/read-schemas.ts';
-import { type ChangeEvaluation, type ChangeRequest, filterChangesByKind } from '../estate/pipeline-types.ts';
+import type { EffectsOptions } from '../effects/options.ts';
+import type { ChangeEvaluation, ChangeRequest } from '../estate/pipeline-types.ts';
 import { isTeamViewer } from '../minions/merge-access.ts';
 import type { CheckSubject } from './checks/check.ts';
 import {
@@ -33,42 +33,33 @@ export async function compareForCaller(
   change: Change,
   verdicts: CheckEnforcementLevels,
 ): Promise<MinionComparison & { checked: Pick<CheckSubject, 'effects' | 'teamEffects'> }> {
-  const compare = async (viewer?: Rights) => {
-    const comparison = await compareMinions(deps, change, verdicts, viewer);
+  const compare = async (team: Pick<EffectsOptions, 'viewer' | 'author'> = {}) => {
+    const comparison = await compareMinions(deps, change, verdicts, team);
     const needsWarning =
       verdicts.references === 'warn' && !change.showsEffects && comparison.effects?.misfits === undefined;
     const effects = needsWarning
-      ? await findReferencesBrokenByScopes(deps, change, change.signal, viewer)
+      ? await findReferencesBrokenByScopes(deps, change, change.signal, team.viewer)
       : comparison.effects;
     return { ...comparison, checked: { effects } };
   };
   const viewer = getTeamViewer(change);
   if (viewer === undefined) return await compare();
-  const full = await compare().catch(async (error: unknown) => {
+  const full = await compare({ author: viewer }).catch(async (error: unknown) => {
     if (!(error instanceof ColonnadeError) || error.code !== 'unprocessable') throw error;
     // The error quotes a schema that couldn't be evaluated. If the team may read that schema, this throws it again.
-    await compare(viewer);
+    await compare({ viewer });
     throw new ColonnadeError('unprocessable', `a schema cannot be checked ${UNREADABLE_MERGES}`);
   });
   const { effects } = full.checked;
   if (!change.showsEffects && !effects?.broken.length && !effects?.misfits)
     return { ...full, effects: undefined };
 
-  const shown = await compare(viewer);
+  const shown = await compare({ viewer });
   const teamEffects: Pick<Effects, 'broken' | 'misfits'> = shown.checked.effects ?? { broken: [] };
   return {
     ...shown,
     clock: full.clock,
     dependencies: full.dependencies,
-    checked: { effects: effects && limitWrittenSchemas(change, effects, teamEffects.misfits), teamEffects },
+    checked: { effects, teamEffects },
   };
-}
-
-/** A schema that a team writes is tested only against what the team may read, or its refusal would confirm a guess. */
-function limitWrittenSchemas({ records }: Change, effects: Effects, shown: Effects['misfits'] = []): Effects {
-  const written = filterChangesByKind(records, 'schema').flatMap(({ after }) => after ?? []);
-  const isWritten = ({ name, scope }: (typeof shown)[number]) =>
-    written.some((schema) => schema.name === name && formatFileScope(getSchemaScope(schema)) === scope);
-  const misfits = [...shown.filter(isWritten), ...(effects.misfits ?? []).filter((row) => !isWritten(row))];
-  return { ...effects, misfits: misfits.length > 0 ? misfits : undefined };
 }

@@ -10,6 +10,7 @@ import type { CollectionCoverageLookup } from '../effects/coverage.ts';
 import type { ValidationDependencies } from '../effects/dependencies.ts';
 import { findEffects, type WatchedChange } from '../effects/effects.ts';
 import { batchKeys } from '../effects/key-batches.ts';
+import type { EffectsOptions } from '../effects/options.ts';
 import { hasOutlines, type ReferenceCache } from '../effects/reference-cache.ts';
 import {
   createReferenceGraph,
@@ -58,7 +59,7 @@ export async function compareMinions(
   }: Pick<WatchedChange, 'mutations' | 'showsEffects' | 'watch' | 'signal'> &
     Pick<ChangeEvaluation, 'records'>,
   verdicts: CheckEnforcementLevels,
-  viewer?: Rights,
+  { viewer, author }: Pick<EffectsOptions, 'viewer' | 'author'> = {},
 ): Promise<MinionComparison> {
   const { store, references, schemas, compatibility } = deps;
   let readGraph = createGraphReader(deps);
@@ -94,6 +95,7 @@ export async function compareMinions(
     firstBroken: checksReferences,
     watch: viewer ? undefined : watch,
     viewer,
+    author,
     signal,
     onDependencies,
     ...schemaOptions,
