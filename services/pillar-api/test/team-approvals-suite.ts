@@ -51,6 +51,17 @@ export function defineTeamApprovalTests(prepareEnv?: () => Promise<Record<string
         COLONNADE_TOKEN: String(token),
       },
     });
+  const git = (line: string) =>
+    execFileSync('git', `-c user.name=Test -c user.email=test@example.com ${line}`.split(' '), {
+      cwd: path.join(teams.world.dir, 'files'),
+    });
+  async function proposeFiles(user: ApiUser): Promise<unknown> {
+    git('add .');
+    git('commit --quiet --message Change');
+    const { code, stdout, stderr } = await run(user, 'apply files --json');
+    assert.equal(code, 9, stdout + stderr);
+    return JSON.parse(stdout).id;
+  }
   const proposeInBase = async (name: string) =>
     (await sendOk(admin, 'POST /pillars?propose=true', { tgt_type: 'root', name, value: 1 })).id;
 
@@ -179,6 +190,70 @@ export function defineTeamApprovalTests(prepareEnv?: () => Promise<Record<string
     assert.equal((await sendOk(lead, `GET /proposals/${deletionId}`)).state, 'applied');
   });
 
+  test("a team's ordinary changes need no approver from outside it", async () => {
+    await sendOk(dev, 'POST /collections', { id: 'web-canary', name: 'canary', parent_id: 'web' });
+    const own = { tgt_type: 'minion', master: 'm1', minion_id: 'web-1' };
+    const inProd = { tgt_type: 'collection', collection_id: 'web-prod' };
+    for (const [request, body, headers] of [
+      ['POST /pillars', { ...inProd, name: 'web/key', outline: { '!secret': 'own' } }],
+      ['POST /pillars', { ...own, name: 'rack', value: 'a' }],
+      ['PUT /masters/m1/minions/web-1', { collections: ['web-prod', 'monitoring'] }, IF_MATCH_ANY],
+      ['PATCH /collections/web-canary', { parent_id: 'web-prod' }, IF_MATCH_ANY],
+      ['PUT /masters/m1/minions/web-1', { collections: ['web-canary'] }, IF_MATCH_ANY],
+      ['PUT /masters/m1/minions/web-1', { collections: ['web-prod'] }, IF_MATCH_ANY],
+      ['DELETE /collections/web-canary', undefined, IF_MATCH_ANY],
+    ] as const) {
+      const { id } = await sendOk(dev, `${request}?propose=true`, body, headers);
+      const approval = await approve(lead, id);
+      assert.equal(approval.status, 200, `${request}: ${approval.detail}`);
+      assert.equal((await apply(dev, id)).state, 'applied', request);
+    }
+  });
+
+  test("a host that would gain another team's task needs an approver who reads the whole estate", async () => {
+    await sendOk(admin, 'POST /tasks/templates', { id: 'scan', name: 'scan', schema: {} });
+    const task = await sendOk(admin, 'POST /tasks', {
+      tpl_id: 'scan',
+      pillars: [{ name: 'depth', value: 1 }],
+      collections: ['monitoring'],
+    });
+    const join = { collections: ['web-prod', 'monitoring'] };
+    const { id } = await sendOk(dev, 'PUT /masters/m1/minions/web-1?propose=true', join, IF_MATCH_ANY);
+    assert.match(String((await readPlan(boss, id)).notes), new RegExp(String(task.id), 'u'));
+    assert.doesNotMatch(JSON.stringify(await readPlan(lead, id)), new RegExp(String(task.id), 'u'));
+    assertRefused(await approve(lead, id), 403, /needs an approver who can read the whole estate/u);
+  });
+
+  test("an approval doesn't count under a protection whose minions the team may not read", async () => {
+    // Both protections name `lead`, but only `web-shared` covers a host that is also in `db`.
+    const id = await propose(dev, 'web');
+    assert.equal((await approve(lead, id)).status, 200);
+    assertRefused(await apply(dev, id), 409, /web-shared needs 1 approval, and has 0/u);
+  });
+
+  test("a team doesn't see the proposals of an earlier minion with the same name", async () => {
+    await putMinion(admin, 'web-old', []);
+    const body = { tgt_type: 'minion', master: 'm1', minion_id: 'web-old', name: 'rack', value: 'a' };
+    const { id } = await sendOk(admin, 'POST /pillars?propose=true', body);
+    assert.equal((await sendAs(lead, `GET /proposals/${id}`)).status, 200);
+    await sendOk(admin, 'DELETE /masters/m1/minions/web-old', undefined, IF_MATCH_ANY);
+    await putMinion(dev, 'web-old', []);
+    assert.equal((await sendAs(lead, `GET /proposals/${id}`)).status, 404);
+  });
+
+  test("a team can't approve lifting the protection of a collection that it only uses", async () => {
+    await sendOk(
+      admin,
+      'PUT /protections/agents',
+      { collection: 'monitoring', approvers: ['lead', 'boss'] },
+      IF_ABSENT,
+    );
+    const { id } = await sendOk(admin, 'DELETE /protections/agents?propose=true', undefined, IF_MATCH_ANY);
+    assert.equal((await sendAs(lead, `GET /proposals/${id}`)).status, 404);
+    await approve(boss, id);
+    assert.equal((await apply(boss, id)).status, 200);
+  });
+
   test("a reused ID doesn't hand over the proposals of the deleted collection", async () => {
     await sendOk(dbDev, 'POST /collections', { id: 'cache', name: 'cache', parent_id: 'db' });
     const id = await propose(dbDev, 'cache');
@@ -220,6 +295,9 @@ export function defineTeamApprovalTests(prepareEnv?: () => Promise<Record<string
     assert.match(stdout, /approver_groups\s+web/u);
     assert.match(stderr, /counts as lead/u);
     assert.deepEqual((await sendOk(lead, 'GET /whoami')).approver_groups, ['web']);
+    assert.match((await run(lead, 'protection list')).stdout, /group:web/u);
+    // The CLI of 0.6.0 rejects a list whose items have an unknown field.
+    assert.doesNotMatch(JSON.stringify(await sendOk(admin, 'GET /protections')), /approver_groups/u);
 
     const id = await propose(dev, 'shop');
     assert.match((await run(dev, `proposal get ${id}`)).stdout, /1 approval \(from the group web\)/u);
@@ -270,8 +348,6 @@ export function defineTeamApprovalTests(prepareEnv?: () => Promise<Record<string
       await sendOk(admin, 'POST /pillars', { tgt_type: 'collection', collection_id: 'vault', name, outline });
     assert.equal((await run(admin, 'repository create web --team web')).code, 0);
     const cwd = path.join(teams.world.dir, 'files');
-    const git = (line: string) =>
-      execFileSync('git', `-c user.name=Test -c user.email=test@example.com ${line}`.split(' '), { cwd });
     assert.equal((await run(editor, 'pull files --repository web')).code, 0);
     git('init --quiet');
     async function proposeRename(name: string): Promise<unknown> {
@@ -279,11 +355,7 @@ export function defineTeamApprovalTests(prepareEnv?: () => Promise<Record<string
       writeFileSync(file, readFileSync(file, 'utf8').replace(`${name}:`, `new_${name}:`));
       const move = `  - {from: collection vault ${name}, to: collection vault new_${name}}\n`;
       appendFileSync(path.join(cwd, 'estate.yaml'), name === 'key' ? `moved:\n${move}` : move);
-      git('add .');
-      git('commit --quiet --message Rename');
-      const { code, stdout, stderr } = await run(editor, 'apply files --json');
-      assert.equal(code, 9, stdout + stderr);
-      return JSON.parse(stdout).id;
+      return await proposeFiles(editor);
     }
     const id = await proposeRename('key');
     for (const user of [editor, lead]) assert.equal((await apply(user, id)).status, 403);
@@ -291,5 +363,15 @@ export function defineTeamApprovalTests(prepareEnv?: () => Promise<Record<string
     assert.equal((await apply(dev, id)).status, 200);
     assert.match((await run(dev, 'pillar reveal new_key --collection vault')).stdout, /kept/u);
     assert.equal((await apply(dev, await proposeRename('link'))).status, 403);
+  });
+
+  test('a proposed apply is refused if a newer rule would put its host in a foreign collection', async () => {
+    git('reset --quiet --hard HEAD^');
+    writeFileSync(path.join(teams.world.dir, 'files/minions/m1/web-9.yaml'), 'collections: [web-prod]\n');
+    const id = await proposeFiles(dev);
+    await sendOk(admin, 'POST /collections', { id: 'backup', name: 'backup' });
+    const rule = { field: 'minion_id', op: 'glob', pattern: 'web-9' };
+    await sendOk(admin, 'PUT /collections/backup/rule?emergency=true', rule, IF_MATCH_ANY);
+    assertRefused(await apply(dev, id), 403, /can no longer make this change.*the collection backup/u);
   });
 }
