@@ -72,4 +72,5 @@ test("0.6.0 shares proposals with this release, and counts no group's or team's 
     execFileSync(process.execPath, [path.join(lib, 'colonnade.cjs'), ...args], { env, encoding: 'utf8' });
   assert.match(runOldCli('proposal', 'get', String(await propose(editor, 'web'))), /needs 1 approval/u);
   assert.match(runOldCli('protection', 'list'), /boss/u);
+  assert.match(runOldCli('token', 'list'), /lead/u);
 });

@@ -164,17 +164,11 @@ export function defineApiCommand<
       const requestQuery = query?.(input);
       const note = session.isHumanReadable ? await listNote?.(api, ids[0] ?? '') : undefined;
       if (note !== undefined) session.out.note(note);
-      const preference = wantsDetails && { prefer: 'details' };
       if (columns !== undefined) {
         await fetchAndShowList(
           session,
           calls,
-          {
-            params,
-            query: requestQuery ?? (filters as OperationQuery<Name>),
-            headers: { ...preference },
-            limit,
-          },
+          { params, query: requestQuery ?? (filters as OperationQuery<Name>), limit },
           (session.isHumanReadable && terminalColumns) || columns,
         );
         if (mustBeComplete) warnIfFiltered(session);
@@ -191,7 +185,7 @@ export function defineApiCommand<
       if (question !== undefined && warnsFirst) await confirm(question, yes === true);
       const conditions =
         ifMatch === undefined && etag === undefined ? {} : buildConditionalHeaders(etag ?? before?.etag);
-      const headers = { ...conditions, ...preference };
+      const headers = wantsDetails ? { ...conditions, prefer: 'details' } : conditions;
       const confirmSideEffect = () =>
         confirmLoss(
           session.out,

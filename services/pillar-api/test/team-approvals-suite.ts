@@ -296,8 +296,6 @@ export function defineTeamApprovalTests(prepareEnv?: () => Promise<Record<string
     assert.match(stderr, /counts as lead/u);
     assert.deepEqual((await sendOk(lead, 'GET /whoami')).approver_groups, ['web']);
     assert.match((await run(lead, 'protection list')).stdout, /group:web/u);
-    // The CLI of 0.6.0 rejects a list whose items have an unknown field.
-    assert.doesNotMatch(JSON.stringify(await sendOk(admin, 'GET /protections')), /approver_groups/u);
 
     const id = await propose(dev, 'shop');
     assert.match((await run(dev, `proposal get ${id}`)).stdout, /1 approval \(from the group web\)/u);

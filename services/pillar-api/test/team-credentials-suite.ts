@@ -86,8 +86,6 @@ export function defineTeamCredentialTests(
     assert.match((await pipe(admin, 'token list')).stdout, /token\/shop.*"team": ?"web"/u);
     assert.match(await runOnTerminal(toUser(token), 'whoami'), /team web.*minions: m1\/web-\*/iu);
     assert.doesNotMatch((await pipe(admin, 'whoami')).stdout, /team/u);
-    // The CLI of 0.6.0 doesn't ask for details, and would reject the field.
-    assert.doesNotMatch(JSON.stringify(await sendOk(admin, 'GET /tokens')), /team_roles/u);
 
     assert.ok((await listKmsEntries()).includes(`${id}.json`));
     await sendOk(admin, `DELETE /tokens/${id}`);

@@ -129,7 +129,6 @@ export const PROTECTION_COMMANDS = [
     summary: 'list protections',
     examples: [['protection list', 'all of them']],
     calls: 'GET /protections',
-    wantsDetails: true,
     columns: {
       NAME: 'id',
       COVERS: describeCoverage,

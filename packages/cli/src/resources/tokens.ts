@@ -126,7 +126,6 @@ export const TOKEN_COMMANDS = [
     summary: 'list API tokens and sign-ins, without their secrets',
     examples: [['token list', 'all of them']],
     calls: 'GET /tokens',
-    wantsDetails: true,
     columns: {
       ID: 'id',
       USER: 'sub',

@@ -58,10 +58,6 @@ function listProtectionsOrNone() {
 export async function listProtections(signal?: AbortSignal): Promise<ListItem<'GET /protections'>[]> {
   if (!canCall('GET /protections')) return [];
   return await readPages((cursor) =>
-    callApi('GET /protections', {
-      query: { cursor, limit: PAGE_SIZE },
-      headers: { prefer: 'details' },
-      signal,
-    }),
+    callApi('GET /protections', { query: { cursor, limit: PAGE_SIZE }, signal }),
   );
 }

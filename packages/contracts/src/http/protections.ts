@@ -32,7 +32,7 @@ export const zProtectionView = z.strictObject({
   /** Null if the protection covers all minions. */
   collection: z.string().nullable(),
   approvers: z.array(z.string()),
-  /** Omitted if there are none. A list has them only with `Prefer: details`. */
+  /** Omitted if there are none. */
   approver_groups: z.array(z.string()).optional(),
   approvals: int(),
   via: z.string().nullable(),
@@ -86,7 +86,6 @@ export const PROTECTION_OPERATIONS = [
     team: 'own',
     query: zPageQuery,
     answer: pageSchema(zProtectionView),
-    detailFields: ['approver_groups'],
     example: {},
   }),
   defineOperation('GET /protections/:id', {

@@ -148,7 +148,7 @@ export const zTokenView = z.strictObject({
   /** The roles that apply to the whole estate. */
   roles: z.array(zRole),
   scoped_roles: z.array(zScopedRole),
-  /** Present if the token has a role in a team. A list has them only with `Prefer: details`. */
+  /** Present if the token has a role in a team. */
   team_roles: z.array(zTeamRole).optional(),
   /** Present if the token can only send the inventories of this master's minions. */
   inventories_of: z.string().optional(),
@@ -231,7 +231,6 @@ export const TOKEN_OPERATIONS = [
     floor: true,
     query: zPageQuery,
     answer: zTokenPage,
-    detailFields: ['team_roles'],
   }),
   defineOperation('DELETE /tokens/:id', {
     summary:

@@ -13,7 +13,6 @@ import { createProtectionVisibility } from '../estate/protection-visibility.ts';
 import { requireTeamsSupported } from '../estate/upgrade-checks.ts';
 import { buildEtag, checkPutPreconditions } from '../http/etag.ts';
 import { slicePage } from '../http/pagination.ts';
-import { prefersDetails } from '../http/prefer.ts';
 import { createRecordHandlers } from '../http/record-handlers.ts';
 import { type DecodedOperationPart, implement, markIfFiltered, type Route } from '../http/route.ts';
 import { isTeamViewer } from '../minions/merge-access.ts';
@@ -67,12 +66,10 @@ export function protectionRoutes(deps: RouteDeps): readonly Route[] {
         : { body: view, status: 200 };
     }),
     implement('GET /protections', async (input, reply) => {
-      const { principal, query, prefer } = input;
+      const { principal, query } = input;
       if (hasOnlyTeamRoles(principal)) markIfFiltered(reply, principal, 'estate:read');
       const visible = await filterVisible(principal, await estate.store.listProtections());
-      // The CLI of 0.6.0 rejects a list whose items have an unknown field.
-      const shown = prefersDetails(prefer) ? visible : visible.map(({ approverGroups: _, ...rest }) => rest);
-      return await protections.page(input, query, async (page) => slicePage(shown, page, ({ id }) => id));
+      return await protections.page(input, query, async (page) => slicePage(visible, page, ({ id }) => id));
     }),
     implement('GET /protections/:id', async (input) => {
       const [protection] = await filterVisible(input.principal, [await protections.find(input)]);

@@ -14,7 +14,7 @@ import { prefersDetails } from '../http/prefer.ts';
 import { implement, type Route } from '../http/route.ts';
 import { buildExpiredTokenDeletions, endSignIns } from '../identity/sign-ins.ts';
 import type { RouteDeps } from './deps.ts';
-import { toListedTokenView, toRevocationView } from './views.ts';
+import { toRevocationView, toTokenView } from './views.ts';
 
 /** Routes that revoke OpenID Connect tokens before they expire and end a user's sign-ins. */
 export function revocationRoutes({
@@ -61,9 +61,7 @@ export function revocationRoutes({
         ],
       );
       await endSignIns({ estate, kms }, principal, person?.signIns ?? [], call);
-      const api_tokens = person?.apiTokens
-        .filter((token) => isTokenLive(token, nowMs))
-        .map((token) => toListedTokenView(token, prefersDetails(prefer)));
+      const api_tokens = person?.apiTokens.filter((token) => isTokenLive(token, nowMs)).map(toTokenView);
       const view = { ...toRevocationView(record), api_tokens };
       const location = `/revocations/${record.id}`;
       if (!prefersDetails(prefer)) return { body: view, location };

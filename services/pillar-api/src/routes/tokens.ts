@@ -34,12 +34,11 @@ import { recordAuditSummary } from '../estate/audit-annotations.ts';
 import type { BookkeepingMutation, Estate } from '../estate/estate.ts';
 import { requireTeamsSupported } from '../estate/upgrade-checks.ts';
 import { encodeCursor, parsePageOptions, slicePage } from '../http/pagination.ts';
-import { prefersDetails } from '../http/prefer.ts';
 import { implement, type Route } from '../http/route.ts';
 import { isRetiredBootstrapToken } from '../identity/retired-token.ts';
 import { removeSignInsFromKms } from '../identity/sign-ins.ts';
 import type { RouteDeps } from './deps.ts';
-import { toListedTokenView, toTokenView } from './views.ts';
+import { toTokenView } from './views.ts';
 
 /**
  * Routes for API tokens. The store keeps only their hashes, and crypto-kms keeps the grant keys of tokens that may
@@ -78,11 +77,10 @@ export function tokenRoutes({ estate, kms, bus, signInSettings }: RouteDeps): re
       await registerToken({ estate, kms }, { principal, call }, record, token);
       return { body: { ...toTokenView(record), token }, location: `/tokens/${record.id}` };
     }),
-    implement('GET /tokens', async ({ query, prefer }) => {
+    implement('GET /tokens', async ({ query }) => {
       const tokens = (await estate.store.listTokens()).filter(isListed);
       const { rows, next } = slicePage(tokens, parsePageOptions(query), ({ id }) => id);
-      const items = rows.map((token) => toListedTokenView(token, prefersDetails(prefer)));
-      return { body: { items, next_cursor: encodeCursor(next) } };
+      return { body: { items: rows.map(toTokenView), next_cursor: encodeCursor(next) } };
     }),
     implement('DELETE /tokens/:id', async ({ principal, params: { id }, call }) => {
       const token = await estate.store.getToken(id);

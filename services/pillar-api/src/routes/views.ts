@@ -132,11 +132,6 @@ export function toTokenView(token: Omit<ApiTokenRecord, 'tick'>): z.output<typeo
   };
 }
 
-/** For a token inside a list, where the CLI of 0.6.0 rejects an unknown field. */
-export function toListedTokenView(token: Omit<ApiTokenRecord, 'tick'>, hasDetails: boolean) {
-  return toTokenView(hasDetails ? token : { ...token, teamRoles: undefined });
-}
-
 export function toRevocationView(record: Omit<ApiTokenRecord, 'tick'>): z.output<typeof zRevocationView> {
   const isUser = getRevocationKind(record) === 'sub';
   return {

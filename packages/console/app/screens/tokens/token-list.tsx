@@ -19,7 +19,7 @@ const EXPIRY_WARNING_MS = 14 * DAY_MS;
 export function TokenList() {
   const loaded = useLoad(async (signal) => {
     const tokens = await readPages((cursor) =>
-      callApi('GET /tokens', { query: { cursor, limit: PAGE_SIZE }, headers: { prefer: 'details' }, signal }),
+      callApi('GET /tokens', { query: { cursor, limit: PAGE_SIZE }, signal }),
     );
     return tokens.sort((a, b) => a.sub.localeCompare(b.sub) || a.created_at.localeCompare(b.created_at));
   }, []);
