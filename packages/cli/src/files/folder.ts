@@ -1,7 +1,12 @@
 import { mkdirSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { LIMITS } from '@colonnade/contracts';
-import { classifyEstateFile, type FileProblem, SETTINGS_FILE } from '@colonnade/estate-files';
+import {
+  classifyEstateFile,
+  type FileProblem,
+  INHERITED_FOLDER,
+  SETTINGS_FILE,
+} from '@colonnade/estate-files';
 import { replaceFileSync } from '@colonnade/service-kit/replace-file';
 import { isUtf16 } from '@colonnade/value';
 import { createFileErrorHandler, usageErrorWithoutHelp } from '../errors.ts';
@@ -12,6 +17,10 @@ import { toEstateGitFolder } from './git.ts';
 
 /** File contents by relative path. `problems` lists the files that cannot be read as text. */
 export type FolderTexts = { texts: Map<string, string>; problems: FileProblem[] };
+
+/** The first line of each file that `pull` writes in inherited/. */
+export const INHERITED_HEADER =
+  '# "colonnade pull" writes this file for "colonnade render". Editing it changes nothing in Colonnade.';
 
 const MAX_FILE_BYTES = 16 * 1024 * 1024;
 const LINK_REASON = 'a link or a submodule, whose content git does not store; copy the files here instead';
@@ -25,12 +34,18 @@ function canAffectPlan(file: string, isRegularFile: boolean): boolean {
   return isRead(file) || (!isRegularFile && classifyEstateFile(`${file}/a.yaml`).kind === 'scope');
 }
 
+export function isInInheritedFolder(file: string): boolean {
+  return file.startsWith(`${INHERITED_FOLDER}/`);
+}
+
+/** Skips the inherited files. Any other file in their folder is misplaced, and ignoring it could delete its pillars. */
 function addText({ texts, problems }: FolderTexts, file: string, size: number, read: () => Buffer): void {
   if (size > MAX_FILE_BYTES)
     return void problems.push({ file, reason: `it is larger than ${MAX_FILE_BYTES} bytes; split it` });
   const bytes = read();
   try {
-    texts.set(file, UTF8.decode(bytes));
+    const text = UTF8.decode(bytes);
+    if (!isInInheritedFolder(file) || !text.startsWith(INHERITED_HEADER)) texts.set(file, text);
   } catch {
     problems.push({ file, reason: `it is ${isUtf16(bytes) ? 'UTF-16' : 'not UTF-8'}; save it as UTF-8` });
   }

@@ -10,14 +10,12 @@ import {
   SETTINGS_FILE,
 } from '@colonnade/estate-files';
 import { usageErrorWithoutHelp } from '../errors.ts';
-import { type FolderTexts, readWorkingTree } from './folder.ts';
-
-const HEADER =
-  '# "colonnade pull" writes this file for "colonnade render". Editing it changes nothing in Colonnade.\n';
+import { type FolderTexts, INHERITED_HEADER, readWorkingTree } from './folder.ts';
 
 /** The paths in the result are relative to the estate's folder. It is empty if nothing is inherited. */
 export function readInheritedFolder(folder: string): Pick<EstateFolder, 'records' | 'problems'> {
   const { texts, problems } = readInheritedTexts(folder);
+  if (texts.size === 0) return { records: [], problems: [] };
   const files = readEstateFolder(texts);
   const relocate = <T extends { file: string }>(item: T): T => ({
     ...item,
@@ -36,12 +34,7 @@ export function computeInheritedChanges(
   records: readonly EstateFileRecord[] | undefined,
 ): Map<string, string | undefined> {
   const { texts, problems } = readInheritedTexts(folder);
-  texts.delete(SETTINGS_FILE);
-  const changes = new Map<string, string | undefined>();
-  if (records === undefined) {
-    for (const [file, text] of texts) if (text.startsWith(HEADER)) changes.set(toEstatePath(file), undefined);
-    return changes;
-  }
+  if (records === undefined) return new Map([...texts.keys()].map((file) => [toEstatePath(file), undefined]));
   const head = { repository: undefined, seen: 0, drifted: false };
   const files = readEstateFolder(texts);
   const pulled = files.problems.length > 0 ? undefined : computePullFileChanges(texts, files, records, head);
@@ -51,15 +44,19 @@ export function computeInheritedChanges(
       `${path.join(folder, INHERITED_FOLDER)} has links or invalid files, so nothing was written; delete it, and pull again`,
     );
   pulled.texts.delete(SETTINGS_FILE);
-  for (const [file, text] of pulled.texts)
-    changes.set(toEstatePath(file), text === undefined || texts.has(file) ? text : HEADER + text);
-  return changes;
+  return new Map([...pulled.texts].map(([file, text]) => [toEstatePath(file), text && withHeader(text)]));
 }
 
+/** An edit drops the comment above a key that it removes. */
+function withHeader(text: string): string {
+  return text.startsWith(INHERITED_HEADER) ? text : `${INHERITED_HEADER}\n${text}`;
+}
+
+/** Returns only the files that a pull wrote. */
 function readInheritedTexts(folder: string): FolderTexts {
-  return isLinkOrFile(folder)
-    ? { texts: new Map(), problems: [] }
-    : readWorkingTree(path.join(folder, INHERITED_FOLDER));
+  if (isLinkOrFile(folder)) return { texts: new Map(), problems: [] };
+  const { texts, problems } = readWorkingTree(path.join(folder, INHERITED_FOLDER));
+  return { texts: new Map([...texts].filter(([, text]) => text.startsWith(INHERITED_HEADER))), problems };
 }
 
 function isLinkOrFile(folder: string): boolean {

@@ -9,7 +9,7 @@ import type { Session } from '../session.ts';
 import { canAsk, confirm } from '../terminal/prompt.ts';
 import { createSuspectedSecretRowPredicate } from './conceal.ts';
 import { assertValidDigest } from './digest.ts';
-import { readFolderAtCommit, readWorkingTree } from './folder.ts';
+import { isInInheritedFolder, readFolderAtCommit, readWorkingTree } from './folder.ts';
 import { findChangedFiles, isAncestor, readHead } from './git.ts';
 import { formatPlanMarkdown } from './plan-markdown.ts';
 import { buildPlanView, formatPlanText, type PlanWithFileLocations, toPlanJson } from './plan-view.ts';
@@ -190,7 +190,7 @@ function subjectToReason(subject: string): string {
 
 async function warnAboutUncommittedEdits({ out }: Session, folder: string): Promise<void> {
   const edited = ((await findChangedFiles(folder, 'HEAD')) ?? []).filter(
-    (file) => classifyEstateFile(file).kind !== 'ignored',
+    (file) => classifyEstateFile(file).kind !== 'ignored' && !isInInheritedFolder(file),
   );
   if (edited.length > 0)
     out.note(

@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
 import type { FileScope } from '@colonnade/contracts';
-import { INHERITED_FOLDER, SETTINGS_FILE } from './settings.ts';
+import { SETTINGS_FILE } from './settings.ts';
 
 // Maps scopes to files. Paths are relative to the estate folder and use `/` as the separator.
 
@@ -76,7 +76,6 @@ const LAYOUT = 'estate.yaml, base.yaml, envs/NAME.yaml, collections/ID.yaml and 
  */
 export function classifyEstateFile(path: string): FileClassification {
   if (path === SETTINGS_FILE) return { kind: 'settings' };
-  if (path.startsWith(`${INHERITED_FOLDER}/`)) return { kind: 'ignored' };
   const names = path.split('/');
   const fileName = names.at(-1) ?? '';
   const top = (names.length === 1 ? fileName.split('.')[0] : names[0]) ?? '';
