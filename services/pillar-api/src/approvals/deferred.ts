@@ -62,7 +62,10 @@ async function runStep(
   deferred: DeferredSecretStep,
 ): Promise<Mutation> {
   if (deferred.step === 'move') {
-    const hint = 'this proposal moves secrets, so ask someone who has that permission to apply it';
+    const isTeamReader = listTeamGrantsWith(caller.principal.access, 'secret:reveal').length > 0;
+    const hint = isTeamReader
+      ? "this proposal moves more than your team's secrets, so ask someone who has that permission for the whole estate to apply it"
+      : 'this proposal moves secrets, so ask someone who has that permission to apply it';
     if (!caller.isAuthorized) requirePermission(caller.principal.access.estateWide, 'secret:reveal', hint);
     return withDeferredStepValue(mutation, await moveSecrets(deps, caller, deferred, getNewValue(mutation)));
   }

@@ -17,9 +17,8 @@ import { resolvePerson } from '../auth/person.ts';
 import { annotateAudit, recordAuditResult } from '../estate/audit-annotations.ts';
 import { catchHeldError, waitForTrialWrite } from '../estate/held-writes.ts';
 import { type ApprovalGate, type GatedWrite, NoEmergency, Waiting } from '../estate/pipeline-types.ts';
-import { createProtectionVisibility } from '../estate/protection-visibility.ts';
+import { maskProtections } from '../estate/protection-visibility.ts';
 import { isTrustedToApply } from '../git/repository-permissions.ts';
-import { isTeamViewer } from '../minions/merge-access.ts';
 import { describeChanges } from './describe.ts';
 import { createProposal, type DraftDeps, draftProposal } from './draft.ts';
 import { describeHeldWrite } from './held-message.ts';
@@ -31,13 +30,6 @@ type CallerRequest = NonNullable<GatedWrite<unknown>['actor']['request']>;
 /** Decides whether a user's write is committed, held, turned into a proposal or committed as an emergency. */
 export function createApprovalGate(estate: DraftDeps): ApprovalGate {
   const { store } = estate;
-
-  /** Returns the protections as the caller may see them. */
-  async function mask({ actor }: GatedWrite<unknown>, protections: readonly ProtectionRecord[]) {
-    const access = actor.request?.principal.access;
-    if (access === undefined || !isTeamViewer(access)) return protections;
-    return await (await createProtectionVisibility(store, access.teams)).mask(protections);
-  }
 
   /**
    * Stores the write as a proposal.
@@ -51,7 +43,12 @@ export function createApprovalGate(estate: DraftDeps): ApprovalGate {
     const { isForGit } = attempt.actor;
     const proposal = await createProposal(estate, { ...attempt.offer(), author, protections, isForGit });
     annotateAudit({ [PROPOSAL_ANNOTATION]: proposal.id });
-    throw new Waiting(viewProposal({ ...proposal, protections: await mask(attempt, proposal.protections) }));
+    throw new Waiting(
+      viewProposal({
+        ...proposal,
+        protections: await maskProtections(store, attempt.viewer, proposal.protections),
+      }),
+    );
   }
 
   async function writeEmergency<R>(
@@ -67,7 +64,7 @@ export function createApprovalGate(estate: DraftDeps): ApprovalGate {
       !isAdmin &&
       !protections.every((protection) => isListedPerson(protection.onCall, protection, author))
     ) {
-      const ids = (await mask(attempt, protections)).map(({ id }) => id);
+      const ids = (await maskProtections(store, attempt.viewer, protections)).map(({ id }) => id);
       const allowedUsers = `an admin or someone on call for ${ids.join(' and ')}`;
       throw new ColonnadeError('forbidden', `only ${allowedUsers} can write in an emergency`, {
         field: 'emergency',
@@ -107,7 +104,7 @@ export function createApprovalGate(estate: DraftDeps): ApprovalGate {
     if (repository !== undefined) return await holdAsProposal(attempt, person, protections);
     recordAuditResult('held');
     const holding = protections.filter(({ id }) => outcome.protections.includes(id));
-    const shown = await mask(attempt, holding);
+    const shown = await maskProtections(store, attempt.viewer, holding);
     const cause = shown === holding ? outcome : new HeldError(shown.map(({ id }) => id));
     throw new ColonnadeError('conflict', describeHeldWrite(cause, protections, attempt, person), {
       field: 'protection',

@@ -258,6 +258,8 @@ export type PlanSecretsSummary = Pick<PlanOutcome, 'secrets' | 'secrets_more'> &
 /** A change that has passed its checks, as the gate sees it. */
 export type GatedWrite<R> = {
   actor: Actor;
+  /** The team roles that limit what the caller is shown. */
+  viewer?: Rights | undefined;
   offer(): ProposableWrite;
   /** Describes the problems for which the change would be refused if it were not an emergency. It never fails. */
   findSkipped(): Promise<string[]>;

@@ -1,5 +1,5 @@
 // A team sees only the protections that concern it.
-import { minionTarget, type TeamGrant } from '@colonnade/contracts';
+import { minionTarget, type Rights, type TeamGrant } from '@colonnade/contracts';
 import { type EstateStore, type ProtectionRecord, splitMinionKey } from '@colonnade/estate-store';
 import { type CallerAccess, createPermissionFilter } from '../auth/rights.ts';
 import { indexCollections } from './collection-index.ts';
@@ -21,6 +21,16 @@ export const WITHHELD_PROTECTION: ProtectionRecord = {
 /** Returns rights that consist of these team roles alone, because a role with a scope reviews nothing. */
 export function buildTeamAccess(tree: CallerAccess['tree'], teams: readonly TeamGrant[]): CallerAccess {
   return { estateWide: new Set(), scoped: [], teams, checks: { count: 0 }, tree };
+}
+
+/** Returns the protections as a team may see them, or all of them without a `viewer`. */
+export async function maskProtections(
+  store: Store,
+  viewer: Rights | undefined,
+  protections: readonly ProtectionRecord[],
+): Promise<readonly ProtectionRecord[]> {
+  if (viewer === undefined) return protections;
+  return await (await createProtectionVisibility(store, viewer.teams)).mask(protections);
 }
 
 /** The result caches its verdicts, so use it for one request only. */

@@ -33,8 +33,10 @@ import type {
   ChangeRequest,
   RecordChange,
 } from '../estate/pipeline-types.ts';
+import { maskProtections } from '../estate/protection-visibility.ts';
 import type { KmsClient } from '../kms/kms.ts';
 import { formatMinionKey } from '../minions/reach.ts';
+import { getTeamViewer } from '../pipeline/compare-for-caller.ts';
 import { assertCertificateAuthoritiesExist } from '../secrets/outlines/write.ts';
 import { compareCollections, planCollectionDeletions } from './compare-collections.ts';
 import { compareMinionMemberships } from './compare-minions.ts';
@@ -163,9 +165,13 @@ export async function planFiles(deps: FilesPlanDeps, request: FilesPlanOptions):
   if (problems.length > problemCount) return { report: buildPlanReport(comparison), estate, steps };
   problems.push(...outcome.faults.flatMap((problem) => toPlanProblems(problem, outcome)));
   const { effects } = outcome;
-  const protections = predictApprovals(outcome.held, applier, repository, comparison);
+  const protections = await maskProtections(
+    store,
+    getTeamViewer(change),
+    predictApprovals(outcome.held, applier, repository, comparison),
+  );
   const needs = await findRequiredPermissions(
-    { store, references: deps.references },
+    { store, references: deps.references, teams: deps.teams },
     applier,
     repository,
     comparison.differences,

@@ -177,6 +177,16 @@ export function toEditorPrincipal(principal: Principal): Principal {
   return withPermissions({ ...principal, access }, getRolePermissions(['editor']));
 }
 
+/** Returns the caller with only the roles of an editor and secret-reader in the repository's team. */
+export function toTeamSecretReader(
+  principal: Principal,
+  repository: RepositoryRecord,
+  teams: Teams,
+): Principal {
+  const access = { ...principal.access, estateWide: new Set<Permission>(), scoped: [], teams: [] };
+  return borrowPermissions({ ...principal, access }, repository, teams, ['secret:reveal']);
+}
+
 function requireOwnPermission(
   { access, identity, sub, permissions }: Principal,
   repository: RepositoryRecord | undefined,

@@ -1,22 +1,26 @@
 // Names the permissions that an apply will need. A person's plan doesn't fail without them, because someone else may
 // apply it.
 
-import { PERMISSIONS, type Permission, type PlanOutcome } from '@colonnade/contracts';
+import { PERMISSIONS, type Permission, type PlanOutcome, type Teams } from '@colonnade/contracts';
 import type { ProtectionRecord, RepositoryRecord } from '@colonnade/estate-store';
 import type { Principal } from '../auth/authenticate.ts';
 import { catchForbiddenError } from '../auth/rights.ts';
 import { toRecordChange } from '../bulk/planned-record.ts';
+import { filterChangesByKind } from '../estate/pipeline-types.ts';
 import { authorizeRecordChange } from '../pipeline/checks/permissions.ts';
 import type { SecretPlacementDeps } from '../pipeline/checks/secret-placement.ts';
 import type { ComparisonContext, FileDifference } from './comparison.ts';
+import { canMoveSecrets } from './move-rights.ts';
 import {
   canCiJobsApply,
   hasRepositoryPermission,
   toEditorPrincipal,
+  toTeamSecretReader,
   withPermissions,
 } from './repository-permissions.ts';
 import { describeSecretLocation } from './secret-origins.ts';
 
+type Deps = SecretPlacementDeps & { teams: Teams };
 type RequiredPermission = NonNullable<PlanOutcome['needs']>[number];
 
 const MAX_LISTED_PERMISSIONS = 20;
@@ -30,7 +34,7 @@ const ELEVATED_PERMISSIONS: readonly [Permission, (denial: Error) => string][] =
  * @param applier the caller, with the permissions that their own apply would have
  */
 export async function findRequiredPermissions(
-  deps: SecretPlacementDeps,
+  deps: Deps,
   applier: Principal,
   repository: RepositoryRecord | undefined,
   differences: readonly FileDifference[],
@@ -40,17 +44,10 @@ export async function findRequiredPermissions(
     const advice = isMissing ? ' You do not have it, so someone else must apply these files.' : '';
     needs.push({ permission, missing: isMissing, detail: `${reason}.${advice}` });
   };
-  const extent = repository?.team ? `in the team ${repository.team.name}` : 'for the whole estate';
   if (differences.length > 0 && !hasRepositoryPermission(applier, repository, 'pillar:write'))
-    add('pillar:write', true, `An apply needs the permission pillar:write ${extent}`);
-  const moves = differences.flatMap(({ assembly }) => assembly?.move ?? []);
-  if (moves.length > 0)
-    needs.push(
-      buildMoveRequirement(
-        moves.some(({ waits }) => waits),
-        extent,
-      ),
-    );
+    add('pillar:write', true, `An apply needs the permission pillar:write ${describeExtent(repository)}`);
+  const moves = differences.filter(({ assembly }) => assembly?.move !== undefined);
+  if (moves.length > 0) needs.push(await buildMoveRequirement(deps, applier, repository, moves));
 
   const editor = toEditorPrincipal(applier);
   for (const { scope, pillar, planned, assembly } of differences) {
@@ -98,7 +95,36 @@ export function predictApprovals(
   });
 }
 
-function buildMoveRequirement(needsProposal: boolean, extent: string): RequiredPermission {
+function describeExtent(repository: RepositoryRecord | undefined): string {
+  return repository?.team ? `in the team ${repository.team.name}` : 'for the whole estate';
+}
+
+async function canTeamMove(
+  deps: Deps,
+  applier: Principal,
+  repository: RepositoryRecord | undefined,
+  moves: readonly FileDifference[],
+): Promise<boolean> {
+  if (repository?.team === undefined) return false;
+  const reader = toTeamSecretReader(applier, repository, deps.teams);
+  for (const change of filterChangesByKind(
+    moves.map(({ planned }) => toRecordChange(planned)),
+    'pillar',
+  ))
+    if (!(await canMoveSecrets(deps, reader, change, []))) return false;
+  return true;
+}
+
+async function buildMoveRequirement(
+  deps: Deps,
+  applier: Principal,
+  repository: RepositoryRecord | undefined,
+  moves: readonly FileDifference[],
+): Promise<RequiredPermission> {
+  const extent = describeExtent(
+    (await canTeamMove(deps, applier, repository, moves)) ? repository : undefined,
+  );
+  const needsProposal = moves.some(({ assembly }) => assembly?.move?.waits);
   const advice = needsProposal
     ? ' Your apply will become a proposal (exit code 9), which a person with that permission must apply.'
     : '';

@@ -11,6 +11,7 @@ import {
 } from '../estate/pipeline-types.ts';
 import type { MinionLifecycle } from '../minions/lifecycle.ts';
 import { commitChange } from './commit.ts';
+import { getTeamViewer } from './compare-for-caller.ts';
 import { ENTRY_POINT_RULES } from './entry-points.ts';
 import { describeSkippedChecks } from './evaluate.ts';
 
@@ -44,6 +45,7 @@ export function createGatedCommit(
       bulk?.offer ?? (() => ({ content: { mutations, events, door, isForced }, records, more: 0 }));
     return gate({
       actor,
+      viewer: getTeamViewer(change),
       offer,
       findSkipped: () => describeSkippedChecks(deps, change, outcome),
       commit: write,
