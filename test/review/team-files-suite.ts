@@ -23,6 +23,8 @@ import { tempDir } from '@colonnade/test-support/temp';
 import { toPlain, valueFromSaltYaml } from '@colonnade/value';
 
 const AUDIENCE = 'https://pillars.example';
+/** The team `lab` has no minions yet. */
+const TEAMS = { ...SAMPLE_TEAMS, lab: { collections: ['lab'], minions: ['m1/lab-*'] } };
 const WEB = 'estate/collections/web.yaml';
 /** Matches whatever the team may not learn. */
 const FOREIGN = /private|db-1|m1\.secrets|colonnade_secret/u;
@@ -43,7 +45,7 @@ export function testTeamFiles(getStoreEnv: () => Promise<Record<string, string>>
     const SIGN_IN_FILE = await writePrivateFile(
       cwd,
       'sign-in.json',
-      JSON.stringify({ url: AUDIENCE, teams: SAMPLE_TEAMS, ci }),
+      JSON.stringify({ url: AUDIENCE, teams: TEAMS, ci }),
     );
     const env = { ...(await getStoreEnv()), SIGN_IN_FILE, DENIALS_PER_MINUTE: '1000' };
     const { stack } = resources.use(await startTestStack({ env }));
@@ -255,6 +257,37 @@ export function testTeamFiles(getStoreEnv: () => Promise<Record<string, string>>
     rmSync(resolve('estate/inherited'));
   });
 
+  test('a file in inherited/ that no pull wrote is never overwritten, or taken for a deletion', async () => {
+    save('estate/inherited/base.yaml', 'pillars: {mine: 1}');
+    assert.match(await run('viewer', 'pull estate', 2), /inherited\/base.yaml: this path does not belong/u);
+    assert.equal(read('estate/inherited/base.yaml'), 'pillars: {mine: 1}');
+    git('checkout', '--quiet', '--', 'estate');
+    git('mv', 'estate/minions/m1/web-1.yaml', 'estate/inherited/minions/m1');
+    assert.match(await apply('editor', 2), /web-1.yaml: this path does not belong/u);
+  });
+
+  test('a pull still knows its files with other line endings, and after it has edited them', async () => {
+    const file = 'estate/inherited/base.yaml';
+    const pulled = read(file);
+    save(file, pulled.replaceAll('\n', '\r\n'));
+    assert.match(await run('viewer', 'pull estate'), /files match/u);
+    save(file, pulled.replace('\n', '\nschemas: {ntp: {schema: {type: string}}}\n'));
+    await run('viewer', 'pull estate');
+    assert.equal(read(file), pulled);
+  });
+
+  test('without a team, inherited/ is a folder like any other', async () => {
+    save('all/inherited/collections/notes.txt', 'mine');
+    await run('admin', 'pull all');
+    await run('admin', 'render all --out pillar-all --minion web-1');
+    save('all/inherited/base.yaml', 'pillars: {mine: 1}');
+    for (const line of ['pull all', 'plan all', 'render all --out pillar-all'])
+      assert.match(await run('admin', line, 2), /inherited\/base.yaml.*this path does not belong/u);
+    save('all/inherited/base.yaml', read('estate/inherited/base.yaml'));
+    await run('admin', 'pull all');
+    assert.deepEqual(globSync('**/*.*', { cwd: resolve('all/inherited') }), ['collections/notes.txt']);
+  });
+
   test('render agrees with explain, and refuses the hosts that the team may not explain', async () => {
     for (const env of [undefined, 'prod']) {
       const output = await run('viewer', `render estate --out pillar${env ? ` --env ${env}` : ''}`);
@@ -389,7 +422,10 @@ export function testTeamFiles(getStoreEnv: () => Promise<Record<string, string>>
     await apply('reader');
     assert.match(await run('reader', 'pillar reveal supplier --collection shop'), /kept/u);
     rename('database', 'banner');
-    await apply('reader', 9);
+    for (const user of ['editor', 'reader'] as const)
+      assert.match(await run(user, 'plan estate'), /secret:reveal for the whole estate. Your apply will/u);
+    const id = /Proposal (\w+)/u.exec(await apply('reader', 9))?.[1];
+    assertRefused(await sendAs(users.reader, `POST /proposals/${id}/apply`), 403, /for the whole estate/u);
     assert.equal('banner' in (await explain('web-new')), false);
   });
 
@@ -452,5 +488,50 @@ export function testTeamFiles(getStoreEnv: () => Promise<Record<string, string>>
     const output = await run('editor', 'plan estate --check', 8);
     assert.match(output, /Existing problem.*web-1/u);
     assert.doesNotMatch(output, /db-1|web-shared/u);
+  });
+
+  test('a host that reuses a name takes no secret that was proposed for the earlier one', async () => {
+    await asAdmin('PUT /masters/m1/minions/web-gone', { collections: [] }, IF_ABSENT);
+    const target = { tgt_type: 'minion', master: 'm1', minion_id: 'web-gone' };
+    const secret = { ...target, name: 'token', outline: { key: { '!secret': 'private' } } };
+    const { sealed } = await asAdmin('POST /pillars?propose=true', secret);
+    await asAdmin('DELETE /masters/m1/minions/web-gone', undefined, IF_MATCH_ANY);
+    await pull();
+    const id = (sealed as { fields: JsonRow[] }).fields[0]?.id;
+    save('estate/minions/m1/web-gone.yaml', `collections: []\npillars: {token: {key: !sealed "${id}"}}`);
+    assert.match(await run('editor', 'plan estate', 2), /web-gone.yaml:2/u);
+  });
+
+  test('files never delete a collection that the team has gained since the last pull', async () => {
+    await asAdmin('POST /collections', { id: 'gained', name: 'gained', parent_id: 'linux' });
+    await createPillar(inCollection('gained'), 'kept', { value: 1 });
+    await pull();
+    await run('admin', 'collection set gained --parent web');
+    assert.match(await apply('editor', 5), /collection gained was/u);
+  });
+
+  test("a plan and a job's apply withhold a protection that doesn't concern the team", async () => {
+    await asAdmin('POST /collections', { id: 'lab', name: 'lab' });
+    await run('admin', 'repository create lab --team lab');
+    await run('admin', 'repository trust lab --ci ci-apply --may apply');
+    const protect = (approver: string) =>
+      run(
+        'admin',
+        `protection set private --collection m1.secrets --approver bootstrap-admin --approver ${approver} --emergency --reason Protect`,
+      );
+    await protect('token/db');
+    await run('ci-apply', 'pull lab --repository lab');
+    save('lab/minions/m1/lab-1.yaml', 'collections: [lab]');
+    git('add', 'lab');
+    git('commit', '--quiet', '--message', 'Add a host');
+    const plan = async (user: UserName) => JSON.parse(await run(user, 'plan lab --json'));
+    const { protections, digest } = await plan('ci-apply');
+    assert.deepEqual(protections, [{ id: '(withheld)', approvals: 1 }]);
+    assert.equal((await plan('admin')).protections[0].id, 'private');
+    await protect('token/viewer');
+    assert.equal((await plan('ci-apply')).digest, digest);
+    const held = await run('ci-apply', 'apply lab --json', 9);
+    assert.match(held, /\(withheld\)/u);
+    assert.doesNotMatch(held, /private|token\/viewer/u);
   });
 }

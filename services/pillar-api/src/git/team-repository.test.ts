@@ -5,11 +5,12 @@ import { test } from 'node:test';
 import { type EstateStore, type EstateView, type Mutation, openSqliteStore } from '@colonnade/estate-store';
 import { putCollection, putMaster, putMinion, writeTick } from '@colonnade/test-support/estate-store/harness';
 import { tempDir } from '@colonnade/test-support/temp';
+import { computeRights, type Principal } from '../auth/authenticate.ts';
 import { findEffects } from '../effects/effects.ts';
 import { createReferenceGraph } from '../effects/reference-graph.ts';
 import { readOwnedEstate } from './owned-estate.ts';
 import { assertNoOverlap } from './ownership.ts';
-import { requireCurrentTeam } from './repository-permissions.ts';
+import { authorizeApplier, authorizePlanner, requireCurrentTeam } from './repository-permissions.ts';
 
 const TRUSTS = [{ ci: 'web', may: 'apply' as const, allow: [] }];
 
@@ -133,6 +134,16 @@ test('a repository stops working when its team loses a scope, but not when it ga
   assert.throws(() => check({ collections: ['web'] }), /owns m1\/web-\*.*repository set web --team web/u);
   assert.throws(() => check({ minions: ['m1/web-*'] }), /owns web, which/u);
   assert.throws(() => requireCurrentTeam('web', team, {}), /no longer declares/u);
+});
+
+test('not even an admin plans or applies the files of a scope that the team has lost', async () => {
+  await using stack = new AsyncDisposableStack();
+  const { store } = await openStore(stack);
+  const admin = { sub: 'ada', ...computeRights({ roles: ['admin'], scopedRoles: [] }, store) } as Principal;
+  const repository = { ...buildRepository('web', 'm1/web-*'), ownsSince: 0, tick: 1 };
+  const web = { collections: ['web'], minions: [], services: [], uses: [], secret_refs: [] };
+  for (const authorize of [authorizePlanner, authorizeApplier])
+    assert.throws(() => authorize(admin, repository, { web }), /no longer lists/u);
 });
 
 test('repositories overlap if one minion could belong to both', () => {
