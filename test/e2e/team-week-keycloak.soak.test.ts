@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import path from 'node:path';
 import { describe } from 'node:test';
 import { KEYCLOAK_CLAIMS, skipWithoutKeycloak, startKeycloak } from '@colonnade/test-support/oidc/keycloak';
 import { waitFor } from '@colonnade/test-support/wait-for';
@@ -20,7 +21,7 @@ async function startAuthenticator(resources: AsyncDisposableStack, dir: string):
     people: { issuer, client_id: 'colonnade', ...KEYCLOAK_CLAIMS, device: true, roles },
     async logIn(name, team, world, cli) {
       const args = ['login', '--device', '--profile', name, '--url', world.stack.api.url];
-      const child = spawn('colonnade', args, { env: cli.env });
+      const child = spawn(process.execPath, [path.join(cli.dir, 'colonnade.cjs'), ...args], { env: cli.env });
       resources.defer(() => void child.kill());
       const closed = once(child, 'close');
       let output = '';

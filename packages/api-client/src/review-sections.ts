@@ -77,7 +77,7 @@ export function buildReviewSections(input: ReviewInput, refusalTitle = 'Refused'
     secrets: proposedSecrets = [],
     ...remainingFields
   } = otherFields;
-  // The summary and the approvals show the last six, the notes repeat `misfits`, and the rows repeat `moves`.
+  // The summary and the approvals show the last seven, the notes repeat `misfits`, and the rows repeat `moves`.
   const {
     protections = [],
     notes = [],
@@ -87,6 +87,7 @@ export function buildReviewSections(input: ReviewInput, refusalTitle = 'Refused'
     digest,
     counts,
     authors,
+    approver_groups,
     needs,
     may,
     ...unhandledFields

@@ -8,6 +8,7 @@ import {
   EVENTS_DEAD_STREAM,
   encode,
   eventsDeadSubject,
+  getRolePermissions,
   HEADER_HOOKS_SUCCEEDED,
   LIMITS,
   OPERATIONS,
@@ -502,7 +503,8 @@ describe('outside services', () => {
 
   test('without permission to read refusals, the error says how to get it', async () => {
     const service = { id: 'shop', types: [], enrolmentIds: [], tick: 1 };
-    await assert.rejects(listRefusedEvents(await world.bus.connectAs('hook-runner'), service), {
+    const rights = { estateWide: getRolePermissions(['admin']), scoped: [], teams: [] };
+    await assert.rejects(listRefusedEvents(await world.bus.connectAs('hook-runner'), service, rights), {
       code: 'conflict',
     });
   });

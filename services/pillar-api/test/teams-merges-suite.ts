@@ -87,10 +87,8 @@ export function defineTeamMergeTests(prepareEnv?: () => Promise<Record<string, s
   after(() => resources.disposeAsync());
 
   test("explain shows an own minion as an admin sees it, without the tree's secrets", async () => {
-    const [own, full] = [
-      await explain('web-1', '&layers=show'),
-      await explain('web-1', '&layers=show', admin),
-    ];
+    const own = await explain('web-1', '&layers=show');
+    const full = await explain('web-1', '&layers=show', admin);
     const keys = (full.keys as JsonRow[]).filter(({ name }) => !String(name).startsWith('colonnade_secret/'));
     assert.ok(LOOKUP in getValues(full));
     assert.deepEqual(own, { ...full, keys });
@@ -229,7 +227,8 @@ export function defineTeamMergeTests(prepareEnv?: () => Promise<Record<string, s
     });
     assert.equal(((outcome as JsonRow).affected as JsonRow).count, 2);
     const key = ((await explain('web-1')).keys as JsonRow[]).find(({ name }) => name === LOOKUP);
-    assert.deepEqual([(key?.winner as JsonRow).pid, key?.overrode], [pid, []]);
+    assert.ok(key);
+    assert.deepEqual([(key.winner as JsonRow).pid, key.overrode], [pid, []]);
     await sendOk(web, `DELETE /pillars/${pid}`, undefined, IF_MATCH_ANY);
   });
 
@@ -384,7 +383,9 @@ export function defineTeamMergeTests(prepareEnv?: () => Promise<Record<string, s
       outline: { '!secret-ref': 'colonnade_secret/web/api_key' },
     });
     const explanation = await explain('web-1');
-    const [field] = (explanation.keys as JsonRow[]).find(({ name }) => name === 'key')?.fields as JsonRow[];
+    const key = (explanation.keys as JsonRow[]).find(({ name }) => name === 'key');
+    assert.ok(key);
+    const [field] = key.fields as JsonRow[];
     assert.deepEqual([field?.is_secret, field?.fault], [true, undefined]);
     assert.deepEqual(
       Object.keys(getValues(explanation)).filter((name) => name.startsWith('colonnade_secret/')),

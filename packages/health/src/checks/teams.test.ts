@@ -4,7 +4,11 @@ import type { Subscription, Team } from '@colonnade/contracts';
 import { checkTeams } from './teams.ts';
 
 const buildTeam = (fields: Partial<Team>): Team => ({
-  ...{ collections: [], minions: [], services: [], uses: [], secret_refs: [] },
+  collections: [],
+  minions: [],
+  services: [],
+  uses: [],
+  secret_refs: [],
   ...fields,
 });
 const PARENTS = new Map([

@@ -23,9 +23,9 @@ import type { GrantedRoles } from '@colonnade/identity';
 import { decodeProtectedHeader, SignJWT } from 'jose';
 import type { z } from 'zod';
 import { isForceExpired, isSignIn, isTokenLive } from './api-token.ts';
+import type { CallerAccess } from './caller-access.ts';
 import { looksLikeJwt, type OidcVerifier } from './oidc.ts';
 import { isRevoked } from './revocations.ts';
-import type { CallerAccess } from './rights.ts';
 import { TokenRefusal } from './token-refusal.ts';
 import type { createTokenUseRecorder } from './token-use.ts';
 import {

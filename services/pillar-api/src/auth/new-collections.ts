@@ -1,6 +1,6 @@
 import { LIMITS } from '@colonnade/contracts';
 import type { CollectionRecord } from '@colonnade/estate-store';
-import type { CallerAccess } from './rights.ts';
+import type { CallerAccess } from './caller-access.ts';
 
 /**
  * Returns the caller with a tree that also has the collections that a change creates, so that the same change can give

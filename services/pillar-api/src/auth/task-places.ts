@@ -1,13 +1,7 @@
 // A team owns a task if it owns all of the task's targets. Tasks name them by IDs, which may since have been reused.
-import {
-  LIMITS,
-  ownsMinion,
-  type Place,
-  type TargetPlace,
-  taskTarget,
-} from '@colonnade/contracts';
+import { LIMITS, ownsMinion, type Place, type TargetPlace, taskTarget } from '@colonnade/contracts';
 import type { RecordState, TaskRecord, TaskTargets } from '@colonnade/estate-store';
-import type { CallerAccess } from './rights.ts';
+import type { CallerAccess } from './caller-access.ts';
 
 type Caller = { access: CallerAccess; sub?: string };
 

@@ -1,7 +1,8 @@
 // A team sees only the protections that concern it.
 import { minionTarget, type Rights, type TeamGrant } from '@colonnade/contracts';
 import { type EstateStore, type ProtectionRecord, splitMinionKey } from '@colonnade/estate-store';
-import { type CallerAccess, createPermissionFilter } from '../auth/rights.ts';
+import type { CallerAccess } from '../auth/caller-access.ts';
+import { createPermissionFilter } from '../auth/rights.ts';
 import { indexCollections } from './collection-index.ts';
 
 type Store = CallerAccess['tree'] & Pick<EstateStore, 'pickMinionKeys'>;

@@ -3,11 +3,10 @@ import { formatName } from '@colonnade/value/json';
 import { useState } from 'preact/hooks';
 import { callApi } from '../../api/client.ts';
 import { useLoad } from '../../api/load.ts';
-import { hasGlobalPermission } from '../../api/permissions.ts';
+import { hasGlobalPermission, isOwnedByTeam } from '../../api/permissions.ts';
 import { Button } from '../../components/controls.tsx';
 import { Await } from '../../components/states.tsx';
 import { formatNumber } from '../../lib/format.ts';
-import { isOwnedByTeam } from '../../api/permissions.ts';
 
 const ROWS_AT_FIRST = 8;
 

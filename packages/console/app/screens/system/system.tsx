@@ -9,7 +9,6 @@ import { AccessDenied, Await } from '../../components/states.tsx';
 import { listFindings } from '../health/findings.ts';
 import { formatHealthHeadline, Health } from '../health/health.tsx';
 import { Problems } from '../health/problems.tsx';
-import { ServiceDetail } from '../services/service.tsx';
 import { Services } from '../services/services.tsx';
 import { AuditBackends } from './audit.tsx';
 import { CertificateRotationsView } from './certificates.tsx';
