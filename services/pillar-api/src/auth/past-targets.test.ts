@@ -1,7 +1,7 @@
 // Histories with gaps, as retention and early releases leave them.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { may, minionTarget, type SignInSettings, type Team, zTeams } from '@colonnade/contracts';
+import { may, minionTarget, type SignInSettings, type Team, taskTarget, zTeams } from '@colonnade/contracts';
 import type { EstateStore, PillarVersion } from '@colonnade/estate-store';
 import { computeRights } from './authenticate.ts';
 import { listCollectionHolders } from './collection-holders.ts';
@@ -111,6 +111,20 @@ test('a role in the settings covers a deleted collection by its ID only if it di
   }
   const promoted = computeRights({ roles: [], scopedRoles: [{ ...viewer, role: 'secret-reader' }] }, store);
   assert.equal(await canRead({ ...promoted, groups: ['old', 'new'] }), false);
+});
+
+test("a team's task doesn't bring it the pillars of an earlier task with the same ID", async () => {
+  const task = { id: 't1', createdAtMs: 50, minions: [{ master: 'm1', id: 'web-1' }], collections: [] };
+  const store = { getTask: async () => task, readStates: async () => [] } as unknown as EstateStore;
+  const teamRoles = [{ role: 'viewer', team: 'web' }] as const;
+  const teams = zTeams.parse({ web: { minions: ['m1/web-*'] } });
+  const member = { ...computeRights({ roles: [], scopedRoles: [], teamRoles }, store, teams), sub: 'dev' };
+  const canRead = async (updatedAtMs: number) => {
+    const version = { ...createVersion('create', 2), ...taskTarget(task.id), updatedAtMs };
+    const place = await createPastTargetLocator(store, member).locateVersion(version);
+    return may(member.access, 'estate:read', place, (id) => [id]);
+  };
+  assert.deepEqual([await canRead(49), await canRead(50)], [false, true]);
 });
 
 test("a team keeps a minion's history across a gap only for a pillar that stayed on the minion", async () => {
