@@ -125,6 +125,20 @@ export function defineTeamHostTests(prepareEnv?: () => Promise<Record<string, st
     );
   });
 
+  test("a team can't tell which environments the masters list by moving a pillar there", async () => {
+    await sendOk(admin, 'POST /masters', { id: 'm4', envs: ['db-lab'] });
+    const { pid } = await sendOk(web, 'POST /pillars', { ...inCollection('web'), name: 'probe', value: 1 });
+    for (const env of ['db-lab', 'absent']) {
+      const response = await sendAs(
+        web,
+        `POST /pillars/${pid}/move`,
+        { tgt_type: 'root', env },
+        IF_MATCH_ANY,
+      );
+      assert.equal(response.status, 403, env);
+    }
+  });
+
   test("a team can't delete another team's host, or tell whether it exists", async () => {
     for (const path of [minionPath('db-s1'), minionPath('db-absent'), minionPath('web-1', 'm9')]) {
       assert.equal((await remove(web, path)).status, 403, path);

@@ -10,6 +10,7 @@ import {
   REVEALED_CLOCK_ANNOTATION,
   REVEALED_FIELDS_ANNOTATION,
   readOutline,
+  rootTarget,
 } from '@colonnade/contracts';
 import type { Clock, PillarAddress, PillarRecord } from '@colonnade/estate-store';
 import { fromPlain, getValueType, type Value } from '@colonnade/value';
@@ -172,13 +173,14 @@ async function draftPillar(
   return { pid: randomUUID(), ...context, value, isSecret };
 }
 
-/** Like `resolveTarget`, but doesn't tell a team whether another team's minion exists. */
+/** Like `resolveTarget`, but doesn't tell a team whether another team's minion or an environment exists. */
 export async function resolveWritableTarget(
   { store }: Estate,
   principal: Principal,
   request: Parameters<typeof resolveTarget>[1],
 ) {
   const { tgt_type, master, minion_id: id = request.tgt_id } = request;
+  if (tgt_type === 'root') await requireTeamPermissionOn(principal, 'pillar:write', rootTarget);
   if (tgt_type === 'minion' && id !== undefined && master !== undefined)
     await requireTeamPermissionOn(principal, 'pillar:write', minionTarget(id, master));
   return await resolveTarget(store, request, principal.sub);
