@@ -43,6 +43,8 @@ export {
 export type { RecordState, RecordsWithHistory } from './records/record-history.ts';
 export type * from './records/records.ts';
 export type { MasterReportRow, RefusedMinion } from './records/reports.ts';
+export { checkTreePosition } from './rules/collection-tree.ts';
+export { checkNoDependents } from './rules/expect.ts';
 export { digestInventory } from './rules/inventory-digest.ts';
 export { listKids } from './rules/key-use.ts';
 export { getExplicitCollections, joinMemberships } from './rules/memberships.ts';

@@ -1,6 +1,7 @@
 // A team manages its own hosts, collections and tasks, and can't capture another team's.
 import assert from 'node:assert/strict';
-import { after, before, test } from 'node:test';
+import { after, before, describe, test } from 'node:test';
+import { LIMITS } from '@colonnade/contracts';
 import { poll } from '@colonnade/service-kit/retry';
 import { runInProcess } from '@colonnade/test-support/cli/in-process';
 import {
@@ -421,5 +422,58 @@ export function defineTeamHostTests(prepareEnv?: () => Promise<Record<string, st
       /^data: (.*"changed".*)$/mu.exec(await read({ 'last-event-id': since }))?.[1] ?? '',
     );
     assert.deepEqual(changed.sort(), ['minion:m1/web-live', `scope:task:${own.id}`, `task:${own.id}`]);
+  });
+
+  describe('a change that would break the tree, where protections and schemas make the checks simulate it', () => {
+    before(async () => {
+      await ok(addCollection(web, 'web-top', 'web'));
+      await ok(addCollection(web, 'web-leaf', 'web-top'));
+      await ok(addMinion(web, 'web-tree', 'web-top', 'web-leaf'));
+      for (let level = 3; level <= LIMITS.collectionDepth; level += 1)
+        await ok(addCollection(web, `web-${level}`, level === 3 ? 'web' : `web-${level - 1}`));
+      await sendOk(web, 'POST /pillars', { ...inCollection('web'), name: 'size', value: 1, hidden: true });
+      await sendOk(admin, 'PUT /review', { enabled: true });
+      await sendOk(admin, 'PUT /schemas/root:size', { schema: { type: 'number' } }, IF_ABSENT);
+      for (const sub of ['ann', 'bob']) await sendOk(admin, 'POST /tokens', { sub, roles: ['viewer'] });
+      await ok(addCollection(admin, 'pci'));
+      await sendOk(admin, 'PUT /protections/pci', { collection: 'pci', approvers: ['ann', 'bob'] }, IF_ABSENT);
+    });
+    const deepest = `web-${LIMITS.collectionDepth}`;
+    const cases: [string, object | undefined, RegExp][] = [
+      ['POST /collections', { id: 'web-top', name: 'a', parent_id: 'web-top' }, /already exists/u],
+      ['POST /collections', { id: 'web-top', name: 'a', parent_id: 'web-leaf' }, /already exists/u],
+      ['POST /collections', { id: 'web-deep', name: 'a', parent_id: deepest }, /^parent_id: .* deeper than/u],
+      ['PATCH /collections/web-top', { parent_id: 'web-top' }, /^parent_id: .* below itself/u],
+      ['PATCH /collections/web-top', { parent_id: 'web-leaf' }, /^parent_id: .* below itself/u],
+      ['PATCH /collections/web-top', { parent_id: deepest }, /^parent_id: .* deeper than/u],
+      ['DELETE /collections/web-top', undefined, /has children: GET/u],
+      ['DELETE /collections/web-leaf', undefined, /has members: GET/u],
+    ];
+    for (const [route, body, detail] of cases)
+      test(`${route} ${JSON.stringify(body ?? {})} gets the store's refusal`, async () => {
+        const headers = route.startsWith('POST') ? {} : IF_MATCH_ANY;
+        for (const user of [web, admin])
+          for (const query of ['', '?propose=true'])
+            assertRefused(await sendAs(user, route + query, body, headers), 409, detail);
+      });
+
+    test("an import with a cycle gets the store's refusal", async () => {
+      const response = await fetch(`${admin.url}/import`, {
+        method: 'POST',
+        headers: { authorization: `Bearer ${admin.token}`, 'content-type': 'application/x-ndjson' },
+        body: `${JSON.stringify({ kind: 'collection', id: 'web-top', name: 'a', parent_id: 'web-leaf' })}\n`,
+      });
+      assert.match(`${response.status} ${await response.text()}`, /^409 .* below itself/u);
+    });
+
+    test("a move below a missing parent gets the store's refusal", async () => {
+      const response = await sendAs(
+        admin,
+        'PATCH /collections/web-top',
+        { parent_id: 'absent' },
+        IF_MATCH_ANY,
+      );
+      assertRefused(response, 422, /no such parent/u);
+    });
   });
 }

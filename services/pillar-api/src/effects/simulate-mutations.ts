@@ -11,6 +11,7 @@ import {
 import { isMapping, type Value } from '@colonnade/value';
 import { type CollectionIndex, indexCollections } from '../estate/collection-index.ts';
 import { formatMinionKey } from '../minions/reach.ts';
+import { checkSimulatedTree } from './simulated-tree.ts';
 
 // Computes what the store would contain after a set of mutations. Only the store decides whether they are allowed.
 
@@ -122,6 +123,7 @@ export function listAffectedNames(pillars: Iterable<Pick<PillarRecord, 'name' | 
   });
 }
 
+/** @throws ColonnadeError as for `checkSimulatedTree` */
 export function computeCollectionsAndEnvsAfter(
   mutations: readonly Mutation[],
   before: CollectionsAndEnvs,
@@ -132,7 +134,9 @@ export function computeCollectionsAndEnvsAfter(
   const changed = computeCollectionChanges(mutations, before.collections);
   if (changed.size === 0) return { ...before, envs };
   const collections = [...new Map([...before.collections, ...changed]).values()];
-  return { ...indexCollections(collections.filter((collection) => collection !== undefined)), envs };
+  const index = indexCollections(collections.filter((collection) => collection !== undefined));
+  checkSimulatedTree(index, [...changed.keys()]);
+  return { ...index, envs };
 }
 
 /** Returns the changed collections by ID. Deleted collections map to undefined. */
@@ -160,6 +164,8 @@ export function computeCollectionAfter(
 ): CollectionRecord | undefined {
   if (mutation.kind === 'collection.delete') return undefined;
   if (mutation.kind === 'collection.rule') return before && { ...before, rule: mutation.rule };
+  // The store will refuse the taken ID. Simulating a move instead would run the checks on somebody else's collection.
+  if (mutation.expect === 'absent' && before !== undefined) return before;
   const rule = mutation.rule === undefined ? before?.rule : (mutation.rule ?? undefined);
   return { ...mutation.record, rule, tick: 0 };
 }

@@ -1,4 +1,4 @@
-import { ColonnadeError, LIMITS } from '@colonnade/contracts';
+import { LIMITS } from '@colonnade/contracts';
 import {
   type EstateStore,
   HeldError,
@@ -9,6 +9,7 @@ import {
 import { withSpan } from '@colonnade/service-kit/spans';
 import { getCurrentReason } from '../estate/audit-annotations.ts';
 import type { CommittedWrite } from '../estate/estate.ts';
+import { toHttpError } from '../estate/field-error.ts';
 import { withTrace } from '../estate/outbox-trace.ts';
 import {
   type ChangeEvaluation,
@@ -92,15 +93,4 @@ function stampBatch<T extends Pick<WriteBatch, 'events' | 'reason'>>(batch: T) {
     atMs: Date.now(),
     reason: getCurrentReason() ?? batch.reason,
   };
-}
-
-/**
- * Converts field names (`parentId` → `parent_id`). If the body refers to a missing record, the status is 422 rather
- * than 404.
- */
-function toHttpError(error: unknown): unknown {
-  if (!(error instanceof ColonnadeError) || error.field === undefined) return error;
-  const field = error.field.replace(/[A-Z]/gu, (letter) => `_${letter.toLowerCase()}`);
-  const code = error.code === 'not_found' || error.code === 'bad_request' ? 'unprocessable' : error.code;
-  return new ColonnadeError(code, `${field}: ${error.message}`, { field, cause: error });
 }
