@@ -6,6 +6,8 @@ import { startOidcIssuer } from '@colonnade/test-support/oidc/issuer';
 import {
   type ApiUser,
   assertRefused,
+  IF_ABSENT,
+  IF_MATCH_ANY,
   sendAs,
   sendOk,
   writePillar,
@@ -65,6 +67,16 @@ test('0.6.0 starts on the state that teams leave, and grants their roles nothing
   const reveal = (user: ApiUser) => sendAs(user, `POST /pillars/${pid}/reveal`);
   assert.deepEqual(await sendAsEach(admin.url, reveal), [200, 200, 200]);
 
+  // The deletion of a collection records the team that held it, and so does a proposal to delete one.
+  const minionPath = '/masters/m1/minions/db-1';
+  await sendOk(admin, `PUT ${minionPath}`, { collections: ['db'] }, IF_ABSENT);
+  const lost = await writePillar(admin, 'db', '', { name: 'lost', is_secret: true });
+  for (const record of [`/pillars/${lost.pid}`, minionPath, '/collections/db'])
+    await sendOk(admin, `DELETE ${record}`, undefined, IF_MATCH_ANY);
+  await sendOk(admin, 'POST /collections', { id: 'db', name: 'db', parent_id: 'linux' });
+  await sendOk(admin, 'PUT /review', { enabled: true });
+  const proposal = await sendOk(admin, 'DELETE /collections/db?propose=true', undefined, IF_MATCH_ANY);
+
   // Today's pillar-api allows the reveals, so these refusals are the old crypto-kms's own.
   await world.kms[Symbol.asyncDispose]();
   await world.api[Symbol.asyncDispose]();
@@ -85,6 +97,11 @@ test('0.6.0 starts on the state that teams leave, and grants their roles nothing
   assert.deepEqual(await sendAsEach(oldApi.url, (user) => writePillar(user, 'web')), [403, 201, 403]);
   assert.equal((await reveal(oldAdmin)).status, 200);
   await sendOk(oldAdmin, 'GET /tokens');
+  await sendOk(oldAdmin, `POST /proposals/${proposal.id}/apply`);
+  await sendOk(oldAdmin, 'POST /collections', { id: 'db', name: 'db', parent_id: 'linux' });
+  await sendOk(oldAdmin, `POST /pillars/${lost.pid}/restore`, { tick: lost.clock }, IF_ABSENT);
+  const exposure = await sendOk(oldAdmin, 'GET /exposure?master=m1&minion_id=db-1');
+  assert.match(JSON.stringify(exposure), /"name":"lost"/u);
   await sendOk(oldAdmin, `DELETE /services/web-shop/enrolments/${enrollment.id}`);
   await sendOk(oldAdmin, `DELETE /tokens/${editor.id}`);
 
