@@ -120,9 +120,14 @@ export async function startTwinEstate(hiddenPart: HiddenPart, storeEnv: Record<s
   await addCollection('db-prod', 'db', hidden);
 
   // The IDs `cache` and `web-reused` had earlier owners.
+  const moveWeb1 = (...collections: string[]) =>
+    sendOk(admin, 'PUT /masters/m1/minions/web-1', { collections }, IF_MATCH_ANY);
+  await addMinion('web-1');
   for (const id of ['cache', 'db-gone']) {
     await addCollection(id, 'db', hidden);
+    await moveWeb1(id);
     await fillAndEmpty(id, inCollection(id), hidden);
+    await moveWeb1('web-app', 'monitoring');
     await remove(`/collections/${id}`);
   }
   await addCollection('cache', 'web');
@@ -131,7 +136,7 @@ export async function startTwinEstate(hiddenPart: HiddenPart, storeEnv: Record<s
   await remove('/masters/m1/minions/web-reused');
   await addMinion('web-reused', 'cache');
 
-  await addMinion('web-1', 'web-app', 'monitoring');
+  await addMinion('web-movable', 'web-app');
   await addMinion('web-2', 'web-prod');
   await addMinion('web-spare', 'web');
   await addMinion('web-shared', 'web-app', 'db');
@@ -158,7 +163,7 @@ export async function startTwinEstate(hiddenPart: HiddenPart, storeEnv: Record<s
     await addPillar(handle, target, 'port', { value: 'shared' });
     await addPillar(`${handle}-secret`, target, 'shared/password', { value: hidden, is_secret: true });
   }
-  await fill('stage', inEnv('stage'), hidden, 'web/stage');
+  await fill('stage', inEnv('stage'), hiddenPart.guessable, 'web/stage');
   await fill('db-1', onMinion('db-1'), hidden, 'db/key');
   await addPillar('db', inCollection('db'), 'port', { value: hiddenPart.guessable });
   await addPillar('db-secret', inCollection('db'), 'db/password', { value: hidden, is_secret: true });

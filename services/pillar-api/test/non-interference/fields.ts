@@ -1,5 +1,6 @@
 // What the web team tries in each input field. The first value is one of its own, and the others are used, foreign,
-// deleted, reused or absent. A string that starts with `$` is a handle of the estate.
+// deleted, reused or absent. A string that starts with `$` is a handle of the estate, and `#` makes a name
+// unique, so that a request isn't refused just because an earlier one took the name.
 import type { Operation } from '@colonnade/contracts';
 import { GUESS, inCollection, inEnv, onMinion, SERVICE_TYPES, toTaskMinions } from './estate.ts';
 
@@ -42,7 +43,7 @@ const PILLARS = [
   '$db-reference',
   '$lookup',
 ];
-const NAMES = ['workers', 'port', 'db/password', 'shared/password', 'web/old'];
+const NAMES = ['workers-#', 'port', 'db/password', 'shared/password', 'web/old'];
 const PILLARENVS = [
   ...ENVS,
   ...COLLECTIONS.map((id) => `collection:${id}`),
@@ -75,6 +76,13 @@ const SCOPES = [
 ];
 const TIMES = ['2020-01-01T00:00:00.000Z'];
 
+/** The times at which a host received the values of an ID's earlier owner. */
+const PAST_MERGES = [
+  { at: '$cache.tick' },
+  { at: '$web-reused.tick', minion_id: 'web-reused' },
+  { at: '$web-1.tick' },
+];
+
 const VALUES: Readonly<Record<string, readonly unknown[]>> = {
   'collections/:id': ['web-bare', ...COLLECTIONS],
   'masters/:id': ['m1', 'm2'],
@@ -88,11 +96,11 @@ const VALUES: Readonly<Record<string, readonly unknown[]>> = {
   'services/:id': ['web-shop', 'db-sync', 'web-absent', 'db-absent'],
   'POST /pillars/list tgt_type': ['root', 'minion'],
   'GET /services/:id/dead-letters services/:id': ['web-listener', 'db-sync'],
-  'POST /collections id': ['web-child', 'db-gone', 'db', 'monitoring'],
-  'POST /services id': ['web-cart', 'db-cart', 'db-sync'],
+  'POST /collections id': ['web-child-#', 'db-gone', 'db', 'monitoring'],
+  'POST /services id': ['web-cart-#', 'db-cart', 'db-sync'],
+  'POST /masters/:master/minions/:id/move minions/:id': ['web-movable', 'web-shared', 'db-1'],
   'POST /masters/:master/minions/:id/move id': ['web-moved', 'db-moved', 'db-1'],
   'GET /pillars/for-target tgt_id': [...COLLECTIONS, ...MINIONS, ...TASKS, 'root'],
-  at: TIMES,
   changes: [
     ...TARGETS.map((target) => [{ op: 'set', ...target, name: 'port', value: GUESS }]),
     ...OUTLINES.map((outline) => [{ op: 'set', ...inCollection('web-app'), name: 'probe', outline }]),
@@ -105,6 +113,7 @@ const VALUES: Readonly<Record<string, readonly unknown[]>> = {
   force: ['true'],
   from_defaults: [[], ['version']],
   inherited: ['true'],
+  limit: [1],
   master: ['m1', 'm2'],
   match: ['web-shop:*', 'db-sync:*', '*:*', 'pillar.*'],
   minion: ['m1/web-1', 'm1/db-1'],
@@ -155,7 +164,7 @@ export const TARGET_FIELDS = [
 /** The fields that name no record, or that the request's builder fills in. They keep the example's value, if any. */
 const NEUTRAL_FIELDS = new Set(
   `algorithm audience confirm created_by cursor digest drop_previous emergency except expires_in_s field file from
-  gone gone_s hidden identity is_secret layers limit number once order owner rekeyed required safeguards
+  gone gone_s hidden identity is_secret layers number once order owner rekeyed required safeguards
   save_as_defaults seen state tick to unseen_s until updated_by user_sub values webhook with_rules`.split(
     /\s+/u,
   ),
@@ -173,6 +182,7 @@ export function listFieldValues(
   const name = field.replace(/^.*:/u, '');
   if (siblings.includes('collection_id') && TARGET_FIELDS.includes(name))
     return name === 'tgt_type' ? TARGETS : [];
+  if (name === 'at') return PAST_MERGES;
   const values = VALUES[`${operation.name} ${field}`] ?? VALUES[field] ?? VALUES[name];
   if (values !== undefined) return values.map((value) => ({ [name]: value }));
   if (NEUTRAL_FIELDS.has(name)) return [];

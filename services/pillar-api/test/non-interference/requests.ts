@@ -43,8 +43,9 @@ export function listRequests(operation: Operation): GeneratedRequest[] {
     values.map((fields) => vary(base, part, fields)),
   );
   const files = operation.accepts ? FILE_RECORDS.map((fileRecord) => ({ ...base, fileRecord })) : [];
-  const requests = [base, ...variations, ...files];
-  return [...new Map(requests.map((request) => [describeRequest(request), request])).values()];
+  // The team's own values come last, because a write can use up what the other requests need.
+  const others = variations.reverse().filter((request) => describeRequest(request) !== describeRequest(base));
+  return [...others, ...files, base];
 }
 
 /** Generates requests that vary all fields at once. */
@@ -81,7 +82,6 @@ function vary(request: GeneratedRequest, part: Part, fields: Fields): GeneratedR
 /** Takes the operation's example, and points it at the team's own records. */
 function buildBaseRequest(operation: Operation, positions: readonly Position[]): GeneratedRequest {
   const { params = {}, query = {}, body = {} } = operation.example ?? {};
-  // Which rows fit in a short page can depend on random IDs.
   const dropLimit = ({ limit: _, ...fields }: Fields) => fields;
   let request: GeneratedRequest = { operation, params, query: dropLimit(query), body: dropLimit(body) };
   for (const {

@@ -4,7 +4,7 @@ import type { TwinEstate } from './estate.ts';
 import { describeRequest, type GeneratedRequest } from './requests.ts';
 
 /** Everything that a caller sees, without times and random IDs. */
-export type Observation = { status: number; text: string };
+export type Observation = { status: number; text: string; digest: string | undefined };
 
 const IGNORED_HEADERS = new Set(['date', 'content-length', 'x-request-id', 'retry-after']);
 const MASKS: readonly (readonly [RegExp, string])[] = [
@@ -64,17 +64,21 @@ export async function observe(
     body: text,
   });
   const shownHeaders = [...response.headers].filter(([name]) => !IGNORED_HEADERS.has(name));
+  const responseText = await response.text();
   return {
     status: response.status,
-    text: `${normalize(estate, await response.text())}\n${normalize(estate, shownHeaders.join('\n'))}`,
+    digest: /"digest":"(\w+)"/u.exec(responseText)?.[1],
+    text: `${normalize(estate, responseText)}\n${normalize(estate, shownHeaders.join('\n'))}`,
   };
 }
 
-function resolveHandles({ handles }: TwinEstate, { params, query, body }: GeneratedRequest) {
+function resolveHandles({ handles }: TwinEstate, request: GeneratedRequest) {
+  const { params, query, body } = request;
+  const suffix = hash('sha1', describeRequest(request)).slice(0, 6);
   // An example's tick is that of the pillar which the request names.
   const resolve = (name: string) =>
     handles.get(name === 'key_clock' ? `${String(params.pid).slice(1)}.tick` : name) ?? 'absent';
-  return JSON.parse(JSON.stringify({ params, query, body }), (_, value) => {
+  return JSON.parse(JSON.stringify({ params, query, body }).replaceAll('#', suffix), (_, value) => {
     if (typeof value !== 'string') return value;
     return value.startsWith('$')
       ? resolve(value.slice(1))

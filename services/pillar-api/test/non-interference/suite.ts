@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { OPERATIONS, type Operation } from '@colonnade/contracts';
 import { getCaseCount, isSoakTest } from '@colonnade/test-support/generated-cases';
-import { sendOk } from '@colonnade/test-support/pillar-api/review-requests';
+import { IF_MATCH_ANY, sendOk } from '@colonnade/test-support/pillar-api/review-requests';
 import { fc } from '@colonnade/test-support/property';
 import { soakTest } from '@colonnade/test-support/soak-test';
 import { EXTRA_KINDS, GUESS, HIDDEN, MAX_EXTRAS, startTwinEstate, type TwinEstate } from './estate.ts';
@@ -14,6 +14,9 @@ import { normalize, observe } from './send.ts';
 type Member = keyof TwinEstate['members'];
 const MEMBERS: readonly Member[] = ['viewer', 'editor', 'reader', 'member', 'ci'];
 const HIDDEN_MARK = `${HIDDEN}-`;
+/** Foreign records that both estates share. Only a refusal may repeat their names. */
+const FOREIGN_NAMES =
+  /\$(?:db|mixed|lookup|stage)|db-1|db-sync|db-prod|"id":"db"|moved-(?:db|web)|colonnade_secret\/\w/u;
 const operations = (OPERATIONS as readonly Operation[]).filter(
   ({ permission }) => permission !== 'anonymous',
 );
@@ -33,7 +36,7 @@ const CANNOT_SUCCEED: Readonly<Record<string, string>> = {
 
 export function defineNonInterferenceTests(prepareEnv?: () => Promise<Record<string, string>>): void {
   const resources = new AsyncDisposableStack();
-  const succeeded: GeneratedRequest[] = [];
+  const successes: (readonly [Member, GeneratedRequest])[] = [];
   let first: TwinEstate;
   let second: TwinEstate;
   let foreignBefore: string[];
@@ -58,21 +61,51 @@ export function defineNonInterferenceTests(prepareEnv?: () => Promise<Record<str
       ]);
       const report = (problem: string) =>
         violations.push(`${member}: ${describeRequest(request)} ${problem}`);
-      if (seen.status < 300) succeeded.push(request);
+      // A plan reports its refusals with status 200.
+      const isRefusal = seen.status >= 300 || seen.text.includes('"problems":[{');
+      const foreignName = isRefusal ? null : FOREIGN_NAMES.exec(seen.text);
+      if (seen.status < 300) successes.push([member, request]);
       if (seen.text.includes(HIDDEN_MARK))
         report(`shows a foreign record: ${excerpt(seen.text, seen.text.indexOf(HIDDEN_MARK))}`);
+      else if (foreignName) report(`names a foreign record: ${excerpt(seen.text, foreignName.index)}`);
       else if (seen.status !== twin.status) report(`gives ${seen.status} or ${twin.status}`);
-      else if (seen.text !== twin.text) report(`differs: ${describeDifference(seen.text, twin.text)}`);
-      else if (seen.status === 500) report(`fails: ${excerpt(seen.text, 100)}`);
+      else if (toComparable(request, seen.text) !== toComparable(request, twin.text))
+        report(`differs: ${describeDifference(seen.text, twin.text)}`);
+      else if (seen.status >= 500) report(`fails: ${excerpt(seen.text, 100)}`);
       else if (request.operation.team === 'never' && seen.status !== 403) report(`gives ${seen.status}`);
     }
     assertNone(violations);
+  }
+  async function assertForeignStateKept(): Promise<void> {
+    assertNone([...new Set(await readForeignState(first)).symmetricDifference(new Set(foreignBefore))]);
   }
   const sweep = (list: readonly Operation[], member: Member = 'member') =>
     assertSameAnswers(list.flatMap(listRequests).map((request) => [member, request] as const));
 
   test('every read gets the same answer', async () => {
     for (const member of isSoakTest ? MEMBERS : ['member' as const]) await sweep(READS, member);
+  });
+
+  // Digests cover random IDs, so they can't be compared between the estates.
+  test('a change to a hidden value changes no digest', async () => {
+    const plans = READS.filter(({ name }) => /\/(?:plan|effects)$/u.test(name)).flatMap(listRequests);
+    const readDigests = async () => {
+      const digests = [];
+      for (const request of plans) digests.push((await observe(first, first.members.member, request)).digest);
+      return digests;
+    };
+    const setHiddenPort = (estate: TwinEstate, value: string) =>
+      sendOk(
+        estate.admin,
+        `PUT /pillars/${estate.handles.get('db')}?emergency=true`,
+        { value },
+        IF_MATCH_ANY,
+      );
+    const previous = await readDigests();
+    assert.ok(new Set(previous).size > 2);
+    await Promise.all([setHiddenPort(first, 'changed'), setHiddenPort(second, 'changed')]);
+    assert.deepEqual(await readDigests(), previous);
+    await Promise.all([setHiddenPort(first, GUESS), setHiddenPort(second, 'another')]);
   });
 
   test('every write gets the same answer, and leaves the same to read', async () => {
@@ -82,8 +115,8 @@ export function defineNonInterferenceTests(prepareEnv?: () => Promise<Record<str
 
   soakTest("the team's writes store what an admin's would", async () => {
     const third = await start(firstPart);
-    for (const request of succeeded.filter(({ operation }) => !isRead(operation)))
-      await observe(third, third.adminNamesake, request);
+    for (const [, request] of successes.filter(([, { operation }]) => !isRead(operation)))
+      assert.ok((await observe(third, third.adminNamesake, request)).status < 300, describeRequest(request));
     // Ciphertexts differ, and only a member's subscription is limited to the team.
     const readPlainRecords = async (estate: TwinEstate) =>
       new Set(
@@ -105,31 +138,47 @@ export function defineNonInterferenceTests(prepareEnv?: () => Promise<Record<str
     await assertSameAnswers(fc.sample(fc.tuple(fc.constantFrom(...MEMBERS), requests), getCaseCount(4000)));
   });
 
-  test('every deletion gets the same answer', () => sweep(DELETIONS));
-
   test("foreign records are unchanged, and the team's hosts gained no foreign secret", async () => {
-    assertNone([...new Set(await readForeignState(first)).symmetricDifference(new Set(foreignBefore))]);
-    const gains = (await readRecords(first)).filter(
-      (record) => isOwn(record) && !record.includes('"web-shared"'),
+    assert.ok(foreignBefore.some((record) => record.includes('"db/password"')));
+    await assertForeignStateKept();
+    const ownRecords = (await readRecords(first))
+      .filter(isOwn)
+      .map((record) => (record.includes('"web-shared"') ? record.replace('"db"', '') : record));
+    assertNone(
+      ownRecords.filter((record) => /"(?:db|db-prod|m1\.secrets)"|"!secret-ref":"(?!web\/)/u.test(record)),
     );
-    assertNone(gains.filter((record) => /"db(?:-prod)?"|"!secret-ref":"(?!web\/)/u.test(record)));
+  });
+
+  test('every deletion gets the same answer, and leaves foreign records alone', async () => {
+    await sweep(DELETIONS);
+    await assertForeignStateKept();
   });
 
   test("the team's subscription gets the same events", async () => {
     const read = async (estate: TwinEstate) =>
       (await estate.drainEvents()).map((event) => normalize(estate, event));
     const [events, twins] = await Promise.all([read(first), read(second)]);
-    assertNone(events.filter((event) => event.includes(HIDDEN_MARK)));
+    assertNone(events.filter((event) => event.includes(HIDDEN_MARK) || FOREIGN_NAMES.test(event)));
     assertNone([...new Set(events).symmetricDifference(new Set(twins))]);
   });
 
   test('the team can use every operation that is meant for it', () => {
-    const used = new Set(succeeded.map(({ operation }) => operation.name));
+    assert.ok(
+      successes.some(
+        ([member, { operation }]) => member === 'ci' && operation.path === '/estate-files/apply',
+      ),
+    );
+    const used = new Set(successes.map(([, { operation }]) => operation.name));
     const unused = operations.filter(({ name, team }) => team === 'own' && !used.has(name));
     assertNone([
       ...new Set(unused.map(({ name }) => name)).symmetricDifference(new Set(Object.keys(CANNOT_SUCCEED))),
     ]);
   });
+}
+
+/** Which row comes first can depend on random IDs, so a short page only shows whether another follows. */
+function toComparable({ query, body }: GeneratedRequest, text: string): string {
+  return 'limit' in query || 'limit' in body ? String(text.includes('"next_cursor":null')) : text;
 }
 
 function assertNone(violations: readonly string[]): void {
@@ -146,10 +195,10 @@ async function readRecords(estate: TwinEstate): Promise<string[]> {
     .filter((record) => !record.includes('"kind":"estate"'));
 }
 
-/** Judges by the names in the test, and not by the code under test. */
+/** Judges by the names in the test, and not by the code under test. The team takes the free ID `db-gone`. */
 function isOwn(record: string): boolean {
   return (
-    /"(?:id|collection_id|minion_id)":"(?:web|cache)|"parent(?:_id)?":"(?:web|cache)|\$web-task|RANDOM/u.test(
+    /"(?:id|collection_id|minion_id)":"(?:web|cache|db-gone)|"parent(?:_id)?":"(?:web|cache)|\$web-task|"tgt_id":"RANDOM/u.test(
       record,
     ) && !record.includes(HIDDEN_MARK)
   );
