@@ -436,7 +436,12 @@ export function defineTeamHostTests(prepareEnv?: () => Promise<Record<string, st
       await sendOk(admin, 'PUT /schemas/root:size', { schema: { type: 'number' } }, IF_ABSENT);
       for (const sub of ['ann', 'bob']) await sendOk(admin, 'POST /tokens', { sub, roles: ['viewer'] });
       await ok(addCollection(admin, 'pci'));
-      await sendOk(admin, 'PUT /protections/pci', { collection: 'pci', approvers: ['ann', 'bob'] }, IF_ABSENT);
+      await sendOk(
+        admin,
+        'PUT /protections/pci',
+        { collection: 'pci', approvers: ['ann', 'bob'] },
+        IF_ABSENT,
+      );
     });
     const deepest = `web-${LIMITS.collectionDepth}`;
     const cases: [string, object | undefined, RegExp][] = [
