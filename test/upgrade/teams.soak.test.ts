@@ -1,20 +1,25 @@
 import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
 import path from 'node:path';
 import { test } from 'node:test';
+import { renderExchangeAccounts } from '@colonnade/bus';
 import { startService } from '@colonnade/embedded';
 import { startOidcIssuer } from '@colonnade/test-support/oidc/issuer';
 import {
   type ApiUser,
+  approve,
   assertRefused,
   IF_ABSENT,
   IF_MATCH_ANY,
+  propose,
   sendAs,
   sendOk,
   writePillar,
 } from '@colonnade/test-support/pillar-api/review-requests';
-import { startTeamsWorld } from '@colonnade/test-support/pillar-api/teams';
+import { startMerger, startTeamsWorld } from '@colonnade/test-support/pillar-api/teams';
 import { installRelease, RELEASES } from '@colonnade/test-support/releases';
-import { skipWithout } from '@colonnade/test-support/servers';
+import { skipWithout, startTestNats } from '@colonnade/test-support/servers';
+import { runInPipe } from '@colonnade/test-support/terminal';
 
 const skip = await skipWithout('nats');
 const TEAM_ROLES = ['editor', 'secret-reader'].map((role) => ({ role, team: 'web' }));
@@ -109,4 +114,51 @@ test('0.6.0 starts on the state that teams leave, and grants their roles nothing
   await oldKms[Symbol.asyncDispose]();
   await start('crypto-kms', 'new');
   assert.deepEqual(await sendAsEach((await start('pillar-api', 'new')).url, reveal), [200, 401, 200]);
+});
+
+test("an admin's 0.6.0 CLI reads an installation that uses teams", {
+  skip: await skipWithout('nats', 'redis'),
+  timeout: 600_000,
+}, async (t) => {
+  const cli = path.join(await installRelease(RELEASES['0.6']), 'lib/colonnade.cjs');
+  const EXCHANGE_KEY = randomBytes(32).toString('base64url');
+  await using exchange = await startTestNats({ configText: renderExchangeAccounts(EXCHANGE_KEY) });
+  await using teams = await startTeamsWorld({ env: { EXCHANGE_URL: exchange.url, EXCHANGE_KEY } });
+  const { world, admin } = teams;
+  await using _ = await startMerger(world);
+  const member = await teams.createMember('web');
+  const lead = await teams.createMember('web', ['viewer'], 'lead');
+  await sendOk(admin, 'PUT /review', { enabled: true });
+  await sendOk(admin, 'POST /repositories', { id: 'web', team: 'web' });
+  await sendOk(member, 'PUT /masters/m1/minions/web-1', { collections: ['web'] }, IF_ABSENT);
+  const subscription = { events: ['pillar.*'] };
+  await sendOk(member, 'POST /services', { id: 'web-shop', types: [], subscription });
+  const protection = { collection: 'web', approvers: [], approver_groups: ['web'] };
+  await sendOk(admin, 'PUT /protections/shop', protection, IF_ABSENT);
+  const proposal = await propose(member, 'web');
+  assert.equal((await approve(lead, proposal)).status, 200);
+
+  const env = { HOME: world.dir, COLONNADE_URL: admin.url, COLONNADE_TOKEN: world.adminToken };
+  for (const [command, expected] of [
+    ['token list', /token\/web/u],
+    ['repository list', /^web +collection web/mu],
+    ['repository get web', /collection web/u],
+    ['protection list', /^shop /mu],
+    ['protection get shop', /shop/u],
+    ['proposal list', /token\/web/u],
+    [`proposal get ${proposal}`, /lead/u],
+    ['service list', /web-shop/u],
+    ['service get web-shop', /web-shop/u],
+    ['subscription list', /web-shop/u],
+    ['subscription get web-shop', /pillar\.\*/u],
+    ['minion list', /web-1/u],
+    ['export', /^team: web$/mu],
+    ['health', /pillar-merger/u],
+  ] as const)
+    await t.test(command.replace(proposal, 'ID'), async () => {
+      const argv = [process.execPath, cli, ...command.split(' ')] as const;
+      const { code, stdout, stderr } = await runInPipe(argv, { env, cwd: world.dir });
+      assert.equal(code, 0, stdout + stderr);
+      assert.match(stdout, expected);
+    });
 });
