@@ -135,7 +135,7 @@ test("an admin's 0.6.0 CLI reads an installation that uses teams", {
   await sendOk(member, 'POST /services', { id: 'web-shop', types: [], subscription });
   const protection = { collection: 'web', approvers: [], approver_groups: ['web'] };
   await sendOk(admin, 'PUT /protections/shop', protection, IF_ABSENT);
-  const proposal = await propose(member, 'web');
+  const proposal = String(await propose(member, 'web'));
   assert.equal((await approve(lead, proposal)).status, 200);
 
   const env = { HOME: world.dir, COLONNADE_URL: admin.url, COLONNADE_TOKEN: world.adminToken };
