@@ -52,7 +52,7 @@ test('suggests a correction for a mistyped command or option', async () => {
   for (const [line, hint] of [
     ['pilar list', /no command "pilar"; did you mean "pillar"\?/u],
     ['pillar lst', /did you mean "list"\?/u],
-    ['pillar frobnicate', /it has: create, delete/u],
+    ['pillar frobnicate', /it has: access, create, delete/u],
     ['undo motd --base', /no command "undo"; did you mean "pillar undo"\?/u],
     ['undo motd', /did you mean "pillar undo"\?/u],
     ['restore motd --base', /put one of these before it: .*pillar, scope/u],

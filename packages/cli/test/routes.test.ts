@@ -5,11 +5,7 @@ import { test } from 'node:test';
 import { OPERATIONS, WORKLOAD_PERMISSIONS } from '@colonnade/contracts';
 
 /** The console's counterparts of `events list`, `events dead` and `service get`. */
-const CONSOLE_OPERATIONS = [
-  'GET /services/:id/events',
-  'GET /services/:id/refusals',
-  'GET /services/:id/enrolments',
-];
+const CONSOLE_OPERATIONS = ['GET /services/:id/events', 'GET /services/:id/enrolments'];
 
 // The types ensure that a command calls an operation that exists. This test covers the other direction.
 test('every user-facing operation is called by a command', () => {

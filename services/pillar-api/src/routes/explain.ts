@@ -28,17 +28,22 @@ const EMPTY_MEMBERSHIPS: PastMemberships = { collections: [], tree: [] };
  * result.
  */
 export function explainRoutes({ estate, bus }: RouteDeps): readonly Route[] {
-  const { store } = estate;
   const respond = async (query: ExplainQuery, explanation: ExplainResponse) => {
     const body = withPolicyOrder(explanation, toExplainRequest(query));
     return {
-      body: query.layers === 'show' ? await addLayerDetails(store, body, query.values === 'omit') : body,
+      body:
+        query.layers === 'show' ? await addLayerDetails(estate.store, body, query.values === 'omit') : body,
     };
   };
   return [
     // Explains the current pillar, or a past one if `at` is given.
     implement('GET /explain', async ({ principal, query: { at, ...query }, call }) => {
-      const deps = { store, bus, call, guard: await createExplainGuard(store, principal, query) };
+      const deps = {
+        store: estate.store,
+        bus,
+        call,
+        guard: await createExplainGuard(estate.store, principal, query),
+      };
       const noChanges = async () => [];
       if (at === undefined) {
         const current = await explainCurrentPillar(deps, toExplainRequest(query), noChanges);
@@ -53,15 +58,15 @@ export function explainRoutes({ estate, bus }: RouteDeps): readonly Route[] {
       const { at, changes = [], collections, with_rules: withRules, moved, ...rest } = body;
       if (moved && (at !== undefined || collections || withRules))
         throw createFieldError('moved', 'cannot be combined with at, collections or with_rules');
-      const guard = await createExplainGuard(store, principal, rest);
-      const deps = { store, bus, call, guard };
+      const guard = await createExplainGuard(estate.store, principal, rest);
+      const deps = { store: estate.store, bus, call, guard };
       const movedIds = moved ? [moved.collection_id, moved.parent_id ?? []].flat() : [];
       await guard?.requirePreview(changes, [...(collections ?? []), ...movedIds]);
       const viewer = guard && principal.access;
-      if (collections !== undefined) await requireCollections(store, collections);
+      if (collections !== undefined) await requireCollections(estate.store, collections);
       let previewChanges: readonly ResolvedPreviewChange[] = [];
       const resolveChanges = async (find: Parameters<typeof resolvePreviewChanges>[1]) => {
-        previewChanges = await resolvePreviewChanges(store, find, changes, principal.sub);
+        previewChanges = await resolvePreviewChanges(estate.store, find, changes, principal.sub);
         if (guard)
           for (const { outline = null } of previewChanges) requireLookupReferences(principal, outline);
         return previewChanges;
@@ -75,7 +80,7 @@ export function explainRoutes({ estate, bus }: RouteDeps): readonly Route[] {
         ...toExplainRequest(rest),
         ...(collections && { collections }),
         ...(minionWithRules && { collections: [...minionWithRules.collections], former: EMPTY_MEMBERSHIPS }),
-        ...(moved && { former: await computeMembershipsAfterMove(store, rest, moved) }),
+        ...(moved && { former: await computeMembershipsAfterMove(estate.store, rest, moved) }),
       };
       const explanation = await (at === undefined
         ? explainCurrentPillar(deps, request, resolveChanges)
@@ -101,9 +106,9 @@ export function explainRoutes({ estate, bus }: RouteDeps): readonly Route[] {
       const warnings: string[] = [];
       if (at === undefined) {
         warnings.push(...(membershipPreview?.warnings ?? []));
-        const moveMutations = moved ? await buildCollectionMoveMutations(store, moved) : [];
+        const moveMutations = moved ? await buildCollectionMoveMutations(estate.store, moved) : [];
         warnings.push(...(await findWarnings('membership', moveMutations)));
-        const pillarMutations = await buildPreviewMutations(store, previewChanges);
+        const pillarMutations = await buildPreviewMutations(estate.store, previewChanges);
         warnings.push(...(await findWarnings('pillar', pillarMutations, minionScopes)));
       }
       return respond(rest, {

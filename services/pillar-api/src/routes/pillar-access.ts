@@ -12,17 +12,22 @@ export function pillarAccessRoutes({
   signInSettings,
   oidc,
 }: RouteDeps): readonly Route[] {
-  const { store } = estate;
-  const deps = { store, bus, references, signInSettings, bearerRoles: oidc?.groupRoles ?? [] };
   return [
     implement('GET /pillars/:pid/access', async ({ principal, permission, params }) => {
       const { access } = principal;
       const isAuditor = access.estateWide.has('token:read');
       if (!isAuditor && access.teams.length === 0) throw createRefusal();
-      const pillar = await store.getPillar(params.pid);
+      const deps = {
+        store: estate.store,
+        bus,
+        references,
+        signInSettings,
+        bearerRoles: oidc?.groupRoles ?? [],
+      };
+      const pillar = await estate.store.getPillar(params.pid);
       if (pillar === undefined)
         throw new ColonnadeError('not_found', 'there is no such pillar', missingRecordErrorOptions('pillar'));
-      const targets = pillar.tgtType === 'task' ? await store.getTask(pillar.tgtId) : undefined;
+      const targets = pillar.tgtType === 'task' ? await estate.store.getTask(pillar.tgtId) : undefined;
       const place = { ...pillar, targets };
       // A team owns the places where its editors may write, whatever this caller's role in it.
       const teams = access.teams.map((grant) => ({ ...grant, role: 'editor' as const }));
