@@ -331,6 +331,26 @@ export function definePillarAccessTests(prepareEnv?: () => Promise<Record<string
     assert.equal((await sendAs(users.scoped, `GET /pillars/${pids.get('web_key')}/access`)).status, 403);
   });
 
+  test('a team that gets it through a shared host is named to auditors, and counted for the owner', async () => {
+    const share = (collections: string[]) =>
+      sendOk(admin, `PUT ${toMinionPath('m1/web-1')}`, { collections }, IF_MATCH_ANY);
+    const pickWarnings = ({ warnings }: Access) => warnings.filter((text) => /control/u.test(text));
+    await share(['web', 'db']);
+    const answers = await Promise.all(
+      [users.auditor, users.db].map((user) => fetchAccess('db_password', user)),
+    );
+    await share(['web']);
+    assert.deepEqual(answers.map(pickWarnings), [
+      ['the team web can obtain it too, because it controls 1 minion that can request it'],
+      ['another team can obtain it too, because it controls 1 minion that can request it'],
+    ]);
+    assert.deepEqual(pickWarnings(await getAnswer('prod_key')), [
+      'the teams db, web can obtain it too, because they control 4 minions that can request it',
+    ]);
+    for (const name of ['db_password', 'web_key', 'host_key'])
+      assert.deepEqual(pickWarnings(await getAnswer(name)), [], name);
+  });
+
   test('the CLI prints the lists for a person, and one table for a script', async () => {
     const args = ['pillar', 'access', 'db_password', '--collection', 'db'];
     const [{ output }, piped] = await Promise.all([

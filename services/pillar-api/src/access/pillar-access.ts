@@ -7,7 +7,6 @@ import {
   type GroupRole,
   may,
   minionTarget,
-  ownsMinion,
   type PillarAccess,
   type Place,
   type SignInSettings,
@@ -26,6 +25,7 @@ import { holdsSecret, readDeliveryIndex } from './deliveries.ts';
 import { listRoleHolders, listSingleRoles, type RoleHolder } from './holders.ts';
 import { createHostSearch, type HostAccess } from './hosts.ts';
 import { canRepositoryRoute, createRouteFinder, type RoleJudgeDeps } from './roles.ts';
+import { createMinionTeamLookup, describeOtherTeams } from './team-hosts.ts';
 import {
   describeMergerRisks,
   describeMissingCollections,
@@ -98,14 +98,19 @@ async function fetchMergerVitals(bus: Deps['bus']): Promise<Vitals[]> {
 }
 
 async function addHosts(access: PillarAccess, question: Question): Promise<void> {
-  const { hosts, viewer, teams } = question;
+  const { pillar, hosts, viewer, teams } = question;
+  const findMinionTeam = createMinionTeamLookup(teams);
+  const hostCounts = new Map<string, number>();
   const masters = new Map<string, { count: number; isVisible: boolean; hasLookups: boolean }>();
   for await (const { minion, ...host } of hosts.scan()) {
     const isVisible = viewer.canRead(minionTarget(minion.id, minion.master));
+    const team = findMinionTeam(minion.master, minion.id);
+    if (team !== undefined && host.byRule === undefined)
+      hostCounts.set(team, (hostCounts.get(team) ?? 0) + 1);
     addEntry(host.byRule === undefined ? access.minions : access.by_grains, isVisible, () => ({
       kind: 'minion',
       name: formatMinionKey(minion),
-      team: Object.entries(teams).find(([, team]) => ownsMinion(team, minion.master, minion.id))?.[0],
+      team,
       reason: describeHostAccess(host, question),
     }));
     const master = masters.get(minion.master) ?? { count: 0, isVisible: false, hasLookups: false };
@@ -114,6 +119,8 @@ async function addHosts(access: PillarAccess, question: Question): Promise<void>
     master.isVisible ||= isVisible;
     master.hasLookups ||= host.deliveries.some(({ way }) => way === 'lookup');
   }
+  if (holdsSecret(pillar))
+    access.warnings.push(...describeOtherTeams(hostCounts, question, viewer.isAuditor));
   for (const [name, { count, isVisible, hasLookups }] of masters) {
     const reason = `requests it for ${formatQuantity(count, 'minion')}`;
     if (count > 0) addEntry(access.masters, isVisible, () => ({ kind: 'master', name, reason }));
