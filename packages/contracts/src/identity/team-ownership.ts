@@ -35,7 +35,7 @@ export function ownsMinion({ minions }: Pick<Team, 'minions'>, master: string, i
 }
 
 /** Whether a team may have minions on a master. */
-export function namesMaster({ minions }: Team, master: string): boolean {
+export function namesMaster({ minions }: Pick<Team, 'minions'>, master: string): boolean {
   return minions.some((pattern) => matchesTeamPattern(pattern.split('/')[0] ?? '', master));
 }
 

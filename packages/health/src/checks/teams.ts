@@ -2,6 +2,7 @@ import {
   type BranchLookup,
   createBranchLookup,
   formatShortList,
+  namesMaster,
   ownsService,
   type Subscription,
   TEAM_ENV_PREFIX,
@@ -17,11 +18,12 @@ export const teamsCheck: HealthCheck = {
   name: 'teams',
   skipWithout: ['store'],
   warnsWhen:
-    "a team names a collection that is missing or inside another team's, or one of its services has a subscription that isn't limited to the team",
+    "a team names a collection that is missing or inside another team's, one of its `minions` patterns matches no master, or one of its services has a subscription that isn't limited to the team",
   async run({ teams = {}, store, listSubscriptions }) {
     if (Object.keys(teams).length === 0) return [];
     const parents = new Map((await store.listCollections()).map(({ id, parentId }) => [id, parentId]));
-    return checkTeams(teams, parents, await listSubscriptions());
+    const masters = (await store.listMasters()).map(({ id }) => id);
+    return checkTeams(teams, parents, masters, await listSubscriptions());
   },
 };
 
@@ -29,6 +31,7 @@ export const teamsCheck: HealthCheck = {
 export function checkTeams(
   teams: Teams,
   parents: ReadonlyMap<string, string | undefined>,
+  masters: readonly string[],
   subscriptions: readonly SubscriptionEvidence[],
 ): { about: string; warning: string }[] {
   const getBranch = createBranchLookup(parents);
@@ -38,6 +41,9 @@ export function checkTeams(
   return Object.entries(teams).flatMap(([name, team]) => {
     const missing = [...team.collections, ...team.uses].filter(
       (id) => !id.startsWith(TEAM_ENV_PREFIX) && !parents.has(id),
+    );
+    const unmatched = team.minions.filter(
+      (pattern) => !masters.some((master) => namesMaster({ minions: [pattern] }, master)),
     );
     const nestings = team.collections.flatMap((id) => {
       const outer = getBranch(id).find((ancestor) => (owners.get(ancestor) ?? name) !== name);
@@ -51,6 +57,7 @@ export function checkTeams(
     );
     const warnings = [
       ...(missing.length > 0 ? [describeMissing(name, missing)] : []),
+      ...(unmatched.length > 0 ? [describeUnmatched(name, unmatched)] : []),
       ...nestings,
       ...wide.map(
         ({ service }) =>
@@ -66,6 +73,13 @@ function describeMissing(team: string, ids: readonly string[]): string {
   return ids.length === 1
     ? `The team ${team} names the collection ${list}, which does not exist. Create it, or correct sign_in.teams.`
     : `The team ${team} names the collections ${list}, which do not exist. Create them, or correct sign_in.teams.`;
+}
+
+function describeUnmatched(team: string, patterns: readonly string[]): string {
+  const list = formatShortList(patterns, MAX_EXAMPLES);
+  return patterns.length === 1
+    ? `The team ${team} has the pattern ${list}, which matches no master. Create the master, or correct sign_in.teams.`
+    : `The team ${team} has the patterns ${list}, which match no master. Create the masters, or correct sign_in.teams.`;
 }
 
 /** A scope doesn't filter the events of services. */
