@@ -347,7 +347,14 @@ export function defineTeamHostTests(prepareEnv?: () => Promise<Record<string, st
     await sendOk(web, `GET /pillars/${pid}/versions`);
     await sendOk(web, 'GET /tasks/template/deploy/with-defaults');
 
-    await ok(addMinion(admin, 'db-task', 'web-tasks'));
+    await ok(addCollection(web, 'web-tasks-lent', 'web-tasks'));
+    await ok(addMinion(admin, 'db-task', 'web-tasks-lent'));
+    assertRefused(
+      await addTask(web, { collections: ['web-tasks'] }),
+      403,
+      /an admin .*: colonnade minion list --collection web-tasks-lent$/u,
+    );
+    await ok(setCollections(admin, 'db-task', 'web-tasks'));
     const refused = [['db'], ['monitoring'], ['web-tasks']].map((collections) => ({ collections }));
     for (const targets of [...refused, forMinions('web-1', 'db-s1'), forMinions('db-absent')])
       assert.equal((await addTask(web, targets)).status, 403, JSON.stringify(targets));

@@ -293,7 +293,7 @@ export function defineTeamMergeTests(prepareEnv?: () => Promise<Record<string, s
     assertRefused(
       await putSchema(web, 'collection:web-lent:port', body),
       403,
-      /1 minion is not your team's/u,
+      /1 minion is not your team's.* an admin .*: colonnade minion list --collection web-lent$/u,
     );
     for (const id of [
       'root:ntp',

@@ -13,6 +13,7 @@ import { requirePermission, requirePermissionOn, withoutScopes } from '../../aut
 import { forEachRow } from '../../minions/counts.ts';
 import { createMergeAccess, createUnreadableMergeError } from '../../minions/merge-access.ts';
 import { includeDescendants } from '../../minions/reach.ts';
+import { describeHowToListForeignMembers } from './foreign-members.ts';
 
 export type SchemaAccessStore = Pick<EstateStore, 'listCollections' | 'listMinions' | 'pickPillars'>;
 
@@ -39,21 +40,27 @@ export async function authorizeSchemaChange(
   const { collectionId } = schema;
   if (collectionId === undefined || principal.access.estateWide.has('estate:read')) return;
   const access = await createMergeAccess(store, principal.access);
-  const collections = [...(await includeDescendants(store, [collectionId]))];
+  const reached = await includeDescendants(store, [collectionId]);
+  const collections = [...reached];
   const unreadable = new Set<string>();
+  const withForeignMembers = new Set<string>();
   let foreignCount = 0;
   await forEachRow(
     (page) => store.listMinions({ collections }, page),
     (minion) => {
-      if (!access.canRead(minionTarget(minion.id, minion.master))) foreignCount += 1;
-      else for (const id of access.listUnreadable(minion.collections)) unreadable.add(id);
+      if (access.canRead(minionTarget(minion.id, minion.master))) {
+        for (const id of access.listUnreadable(minion.collections)) unreadable.add(id);
+        return;
+      }
+      foreignCount += 1;
+      for (const id of minion.collections) if (reached.has(id)) withForeignMembers.add(id);
     },
   );
   const reason = `changing a schema needs read access to the pillar of every minion in ${collectionId}, but`;
   if (foreignCount > 0)
     throw new ColonnadeError(
       'forbidden',
-      `${reason} ${formatQuantity(foreignCount, 'minion is', 'minions are')} not your team's. Ask an editor of the whole estate`,
+      `${reason} ${formatQuantity(foreignCount, 'minion is', 'minions are')} not your team's. Ask an editor of the whole estate. ${describeHowToListForeignMembers(withForeignMembers)}`,
       { reason: 'needs_right', details: { permission: 'estate:read', place: 'target' } },
     );
   if (unreadable.size > 0) throw createUnreadableMergeError(`${reason} at least one`, [...unreadable]);

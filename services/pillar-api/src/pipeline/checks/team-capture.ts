@@ -14,6 +14,7 @@ import { iterateRows } from '../../estate/estate.ts';
 import type { RecordChange } from '../../estate/pipeline-types.ts';
 import { includeDescendants } from '../../minions/reach.ts';
 import type { ChangeCheckDeps } from './check.ts';
+import { describeHowToListForeignMembers } from './foreign-members.ts';
 
 export type TeamCaptureDeps = Pick<ChangeCheckDeps, 'listCollectionHolders'> & {
   store: Pick<
@@ -80,15 +81,20 @@ export async function checkTeamTaskMembers(
   principal: Principal,
   targets: Partial<TaskTargets>,
 ): Promise<void> {
-  const collections = [...(await includeDescendants(store, targets.collections ?? []))];
+  const reached = await includeDescendants(store, targets.collections ?? []);
+  const collections = [...reached];
   if (collections.length === 0) return;
   const canWrite = await createPermissionFilter(principal, 'pillar:write');
-  for await (const { id, master } of iterateRows((page) => store.listMinions({ collections }, page)))
-    if (!canWrite(minionTarget(id, master)))
-      throw createRefusal(
-        "the task's collections have members that your team doesn't own, so name your own minions instead",
-        'pillar:write',
-      );
+  const withForeignMembers = new Set<string>();
+  for await (const minion of iterateRows((page) => store.listMinions({ collections }, page))) {
+    if (canWrite(minionTarget(minion.id, minion.master))) continue;
+    for (const id of minion.collections) if (reached.has(id)) withForeignMembers.add(id);
+  }
+  if (withForeignMembers.size > 0)
+    throw createRefusal(
+      `the task's collections have members that your team doesn't own, so name your own minions instead. ${describeHowToListForeignMembers(withForeignMembers)}`,
+      'pillar:write',
+    );
 }
 
 function createRefusal(message: string, permission = 'collection:write'): ColonnadeError {
