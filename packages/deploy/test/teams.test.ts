@@ -130,3 +130,9 @@ test('SIGN_IN_FILE is checked in the same way', () => {
     [`"ci": [{${rule}, "roles": [{"role": "editor", "team": null}]}]`]: /ci.0.roles.0.team: must be/u,
   });
 });
+
+test('SIGN_IN_FILE may start with a byte order mark', () => {
+  const text = '{"url": "https://pillars.example", "teams": {"web": {"minions": ["m1/web-*"]}}}';
+  const settings = readSignInSettings(writeFile('sign-in.json', `\ufeff${text}`));
+  assert.deepEqual(settings?.teams?.web?.minions, ['m1/web-*']);
+});

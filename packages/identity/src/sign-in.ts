@@ -98,24 +98,22 @@ export function readSignInSettings(file: string | undefined): SignInSettings | u
 }
 
 function readJson(file: string): unknown {
-  let text = '';
   try {
-    text = readFileSync(file, 'utf8');
+    const text = readFileSync(file, 'utf8').replace(/^\ufeff/u, '');
     const settings = JSON.parse(text);
     // Of two teams with one name, JSON.parse would silently keep the last. Files without teams were never this strict.
     if (settings?.teams !== undefined) parseMessage(text);
     return settings;
   } catch (cause) {
-    throw new ColonnadeError('misconfigured', `SIGN_IN_FILE: ${file}${describeReadFailure(cause, text)}`, {
+    throw new ColonnadeError('misconfigured', `SIGN_IN_FILE: ${file}${describeReadFailure(cause)}`, {
       cause,
     });
   }
 }
 
-function describeReadFailure(cause: unknown, text: string): string {
+function describeReadFailure(cause: unknown): string {
   if (cause instanceof ColonnadeError) return `: ${cause.message}`;
   if (!(cause instanceof SyntaxError)) return ' cannot be read';
-  if (text.startsWith('\uFEFF')) return ' is not JSON: save it as UTF-8 without a byte order mark';
   return ` is not JSON${/ \(line \d+ column \d+\)$/u.exec(cause.message)?.[0] ?? ''}`;
 }
 

@@ -9,3 +9,13 @@ test('credentials that may be deleted after their first use are not needed', () 
   const paths = listSettingFiles(Object.fromEntries(settings), env).map(({ path }) => path);
   assert.deepEqual(paths, ['/ca']);
 });
+
+test('a byte order mark counts as damage only in a file whose reader refuses it', () => {
+  const check = (name: string, text: string) => {
+    const settings = { file: optionalSetting(name, String, { help: '' }) };
+    return listSettingFiles(settings, { [name]: '/file' })[0]?.check?.(Buffer.from(text), Buffer.from('{}'));
+  };
+  assert.doesNotThrow(() => check('SIGN_IN_FILE', '\ufeff{}'));
+  assert.throws(() => check('SIGN_IN_FILE', '{'), SyntaxError);
+  assert.throws(() => check('OIDC_ROLES_FILE', '\ufeff{}'), SyntaxError);
+});
