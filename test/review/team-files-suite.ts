@@ -248,6 +248,22 @@ export function testTeamFiles(getStoreEnv: () => Promise<Record<string, string>>
     );
   });
 
+  test('before the first apply, a pull names the committed files that it changes', async () => {
+    const pulled = read(WEB);
+    edit(WEB, 'workers: 4', 'workers: 5');
+    commit();
+    const env = { ...context.env, COLONNADE_TOKEN: String(users.viewer.token) };
+    const { code, stdout, stderr } = await runInProcess(['pull', 'estate'], { ...context, env });
+    commit();
+    assert.deepEqual([code, read(WEB)], [0, pulled]);
+    assert.doesNotMatch(stdout, /warning/u);
+    assert.match(
+      stderr,
+      /^warning: .* replaced whatever differed .* in collections\/web\.yaml\. .*git diff/u,
+    );
+    assert.doesNotMatch(await run('viewer', 'pull estate'), /warning/u);
+  });
+
   test('a pull writes nothing through a link in place of inherited/', async () => {
     save('outside/base.yaml', 'pillars: {kept: 1}');
     rmSync(resolve('estate/inherited'), { recursive: true });

@@ -78,6 +78,7 @@ export const pullCommand = defineCommand({
       drifted: head.drifted === true,
     });
     if (pulled.problems.length > 0) return await refuse(pulled.problems);
+    const replaced = [...pulled.texts.keys()].filter((file) => file !== SETTINGS_FILE && texts.has(file));
     if (files.scopes.size > 0)
       await protectUnappliedEdits(
         folder,
@@ -90,6 +91,10 @@ export const pullCommand = defineCommand({
     if (isPartial !== existsSync(path.join(folder, PARTIAL_ESTATE_MARKER_FILE)))
       pulled.texts.set(PARTIAL_ESTATE_MARKER_FILE, isPartial ? PARTIAL_TEXT : undefined);
     writeFolderTexts(folder, pulled.texts);
+    if (stored?.applied === null && replaced.length > 0)
+      session.out.note(
+        `warning: the repository has never been applied, so the pull replaced whatever differed from the estate, including any edits, in ${formatFileList(replaced)}. Check "git diff" before you commit`,
+      );
     await printPullSummary(session, folder, pulled.texts, head.seen);
     return EXIT.ok;
   },
