@@ -17,6 +17,7 @@ const FREE_FORM_FIELDS: Readonly<Record<string, string>> = {
   before: 'of a diff, which leaves out what is a secret',
   after: 'of a diff, which leaves out what is a secret',
   approver_groups: 'group names, by protection, which an admin sets',
+  teams: "the settings of the caller's own teams",
   parameters: 'what a hook run by hand is told: what was done',
   environment: 'the same with what the runner adds, which hides what its own environment gives',
 };

@@ -137,8 +137,10 @@ export function testReviews(create: h.CreateHarness): void {
         comparedTick: expect,
       });
       assert.deepEqual((await store.getRepository('main'))?.team, team);
-      await h.writeTick(store, { kind: 'repository.put', expect, record });
+      expect = await h.writeTick(store, { kind: 'repository.put', expect, record });
       assert.equal((await store.getRepository('main'))?.team, undefined);
+      await h.writeTick(store, { kind: 'repository.delete', id: 'main', expect });
+      await h.writeTick(store, switchReviews(false));
     });
   });
 
