@@ -229,6 +229,7 @@ export function testTeamFiles(getStoreEnv: () => Promise<Record<string, string>>
       'minions/m1/web-shared',
     ];
     assert.deepEqual(files, [
+      'PARTIAL.md',
       'collections/edge.yaml',
       'collections/web.yaml',
       'estate.yaml',
@@ -324,8 +325,15 @@ export function testTeamFiles(getStoreEnv: () => Promise<Record<string, string>>
     assert.match(read('pillar/minions/web-2.sls'), /cache: large/u);
     assert.match(
       await run('viewer', 'render estate --out pillar --minion web-shared', 4),
-      /may not read db/u,
+      /may not read db.*"uses", which gives the team its secrets/u,
     );
+  });
+
+  test("render refuses a team's folder without inherited/", async () => {
+    rmSync(resolve('estate/inherited'), { recursive: true });
+    assert.match(await run('viewer', 'render estate --out pillar', 2), /lacks inherited\/.*colonnade pull/u);
+    await run('viewer', 'pull estate');
+    await run('viewer', 'render estate --out pillar');
   });
 
   test('a plan counts the hosts that the team may not read, whatever their values are', async () => {
@@ -549,5 +557,23 @@ export function testTeamFiles(getStoreEnv: () => Promise<Record<string, string>>
     const held = await run('ci-apply', 'apply lab --json', 9);
     assert.match(held, /\(withheld\)/u);
     assert.doesNotMatch(held, /private|token\/viewer/u);
+  });
+
+  test("a job's list of proposals withholds that protection too", async () => {
+    const { items } = await sendOk(users['ci-apply'], 'GET /proposals?state=open');
+    assert.match(JSON.stringify(items), /\(withheld\)/u);
+    assert.doesNotMatch(JSON.stringify(items), /private/u);
+  });
+
+  test("a member's preview withholds that protection too", async () => {
+    const team_roles = [{ role: 'editor', team: 'lab' }];
+    const { token } = await asAdmin('POST /tokens', { sub: 'token/lab', team_roles });
+    const body = { master: 'm1', minion_id: 'lab-2', collections: ['lab'], with_rules: true };
+    const preview = async (user: ApiUser) =>
+      String((await sendOk(user, 'POST /explain/preview', body)).warnings);
+    assert.match(await preview(users.admin), /the protection private holds/u);
+    const warnings = await preview({ ...users.admin, token });
+    assert.match(warnings, /the protection \(withheld\) holds/u);
+    assert.doesNotMatch(warnings, /private/u);
   });
 }

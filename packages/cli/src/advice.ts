@@ -11,6 +11,8 @@ export type ErrorContext = {
   isFromApi: boolean;
   /** Whether the command takes `--propose`. */
   canPropose?: boolean;
+  /** Whether the caller has a role in a team. It is looked up only after a refusal. */
+  isMember?: boolean;
   hasCommand(commandName: string): boolean;
 };
 
@@ -52,13 +54,15 @@ const ADVICE_BY_CODE: Readonly<Record<ErrorCode, Advice>> = {
     isFromApi && !isSignInError(error)
       ? 'use a valid token, with "colonnade login" or in COLONNADE_TOKEN_FILE'
       : undefined,
-  forbidden(error, { isFromApi, command }) {
+  forbidden(error, { isFromApi, command, isMember }) {
     // Don't suggest another role, because being an approver does not depend on roles.
     if (command.startsWith('proposal ')) return undefined;
     if (!isFromApi || isSignInError(error)) return undefined;
     if (error.field === 'emergency') return PROPOSE;
-    return error.reason === 'needs_api_token'
-      ? 'ask an admin for an API token from "colonnade token create", and use it with "colonnade login"'
+    if (error.reason === 'needs_api_token')
+      return 'ask an admin for an API token from "colonnade token create", and use it with "colonnade login"';
+    return isMember
+      ? '"colonnade whoami" shows your roles and what your team owns; for anything else, ask an admin'
       : 'ask for a token whose role allows this; "colonnade whoami" shows yours';
   },
   not_found: suggestListCommand,

@@ -4,6 +4,7 @@ import { decodeOutlineKey, describeFieldPath, parsePath } from '@colonnade/value
 import { type Command, type CommandInput, listCommandApiOperations } from './command.ts';
 import { EXIT, usageError } from './errors.ts';
 import type { Session } from './session.ts';
+import { isTeamMember } from './team-member.ts';
 import { escapeLine } from './terminal/escape.ts';
 
 export const REVIEW_OPTIONS = {
@@ -49,7 +50,7 @@ export function parseReviewMode(
  * @returns the exit code
  */
 export async function printProposalCreated(
-  { out, json }: Session,
+  { out, json, api }: Session,
   { proposal }: ProposalCreated,
   missingPermission?: string,
 ): Promise<number> {
@@ -57,9 +58,19 @@ export async function printProposalCreated(
   const state = isForGit ? 'holds the secret until the files are applied' : 'is pending';
   if (json) await out.json(proposal);
   else await out.line(escapeLine(`Nothing was written. Proposal ${id} ${state}.`));
+  if (!isForGit && protections.length > 0) await printTeamWarnings({ out, api }, id);
   if (!isForGit) printNextStep(out, { id, protections }, missingPermission);
   if (sealed !== undefined) printSealedLines(out, sealed, isForGit ? 'Set' : 'Or set');
   return EXIT.proposed;
+}
+
+/** Tells a member if their team can't approve the proposal. It is stored by now, so a failed lookup is not an error. */
+async function printTeamWarnings({ out, api }: Pick<Session, 'out' | 'api'>, id: string): Promise<void> {
+  if (!(await isTeamMember({ api }))) return;
+  const plan = await api()
+    .call('GET /proposals/:id/effects', { params: { id } })
+    .catch(() => undefined);
+  for (const note of plan?.notes ?? []) if (note.startsWith('Warning: ')) out.note(escapeLine(note));
 }
 
 function printNextStep(

@@ -6,6 +6,7 @@ import { NotFoundWithHint } from './errors.ts';
 import { fillInMasters } from './find-master.ts';
 import { printEmergencyWriteNotices, printProposalCreated } from './review.ts';
 import type { Session } from './session.ts';
+import { isTeamMember } from './team-member.ts';
 import type { ParsedCommandLine } from './terminal/command-line.ts';
 import { getNextStepSuggester } from './terminal/next-steps.ts';
 import { fetchResourceNames, getArgumentResourceKind } from './terminal/resource-names.ts';
@@ -31,7 +32,7 @@ export async function runCommandWithHints(session: Session, parsed: ParsedComman
     const isMissing = NOT_FOUND_CODES.includes(code) || isCollectionError;
     // The CLI concluded this from a list. The API answers 403 for a record that the role doesn't cover.
     if (isMissing && session.lists.mayBeFiltered && !(error instanceof RefusedRequest))
-      error.message = `as far as your scoped role can see, ${error.message}`;
+      error.message = `as far as your ${(await isTeamMember(session)) ? 'team' : 'scoped role'} can see, ${error.message}`;
     const hint =
       isMissing && !(error instanceof NotFoundWithHint)
         ? await findNameHint(session, parsed, isCollectionError ? 'collection' : undefined)

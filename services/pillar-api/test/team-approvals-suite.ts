@@ -143,6 +143,18 @@ export function defineTeamApprovalTests(prepareEnv?: () => Promise<Record<string
     assert.equal((await apply(dev, id)).status, 200);
   });
 
+  test('the author and the approver learn which shared host is in the way, but of no foreign host', async () => {
+    const explanation = /whole estate.*such as the shared minion m1\/web-2\. Its approvers are lead, boss/u;
+    const line = 'pillar create shared --value 1 --propose --reason Test --json --collection';
+    const { stdout, stderr } = await run(dev, `${line} web-shared`);
+    assert.match(stderr, explanation);
+    assertRefused(await approve(lead, JSON.parse(stdout).id), 403, explanation);
+    assert.doesNotMatch((await run(dev, `${line} web-prod`)).stderr, /whole estate/u);
+    const foreign = (await run(dbDev, `${line} db`)).stderr;
+    assert.match(foreign, /web-shared needs an approver/u);
+    assert.doesNotMatch(foreign, /web-2/u);
+  });
+
   test('each team approves a change to base for its own hosts, and sees no others', async () => {
     const id = await proposeInBase('ntp');
     const responses = [await readPlan(lead, id), await approve(lead, id), await apply(lead, id)];

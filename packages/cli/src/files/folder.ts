@@ -113,7 +113,7 @@ export function writeFolderTexts(folder: string, texts: ReadonlyMap<string, stri
   }
 }
 
-function withFileErrors(fullPath: string, problem: string, work: () => unknown): void {
+export function withFileErrors(fullPath: string, problem: string, work: () => unknown): void {
   try {
     work();
   } catch (error) {

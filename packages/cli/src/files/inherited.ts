@@ -24,6 +24,11 @@ export function readInheritedFolder(folder: string): Pick<EstateFolder, 'records
   return { records: files.records.map(relocate), problems: [...problems, ...files.problems].map(relocate) };
 }
 
+/** Even a team that inherits nothing has a file there. */
+export function hasInheritedFiles(folder: string): boolean {
+  return readInheritedTexts(folder).texts.size > 0;
+}
+
 /**
  * Returns the files to write, with undefined for those to delete. Edits are overwritten, because nothing applies them.
  * @param records undefined for a repository that doesn't belong to a team

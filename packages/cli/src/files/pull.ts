@@ -1,4 +1,3 @@
-import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { ColonnadeError, type EstateFileRecord, formatQuantity, formatShortList } from '@colonnade/contracts';
 import {
@@ -19,6 +18,7 @@ import { downloadEstateRecords } from './download.ts';
 import { readFolderAtCommit, readWorkingTree, writeFolderTexts } from './folder.ts';
 import { findChangedFiles } from './git.ts';
 import { computeInheritedChanges, readInheritedFolder } from './inherited.ts';
+import { PARTIAL_TEXTS, readPartialMarker } from './partial-marker.ts';
 import {
   createSuspectInRecordsPredicate,
   describeStoredSuspect,
@@ -27,9 +27,6 @@ import {
 } from './suspected-secrets.ts';
 
 const MAX_FILES_LISTED = 20;
-const PARTIAL_TEXT = `These files hold only part of the estate, so \`colonnade render\` refuses them.
-\`colonnade pull\` removes this file once the repository owns the whole estate.
-`;
 
 export const pullCommand = defineCommand({
   path: 'pull',
@@ -87,9 +84,10 @@ export const pullCommand = defineCommand({
         options.yes,
       );
     for (const [file, text] of computeInheritedChanges(folder, inherited)) pulled.texts.set(file, text);
-    const isPartial = inherited === undefined && stored?.owns.every(({ kind }) => kind !== 'all') === true;
-    if (isPartial !== existsSync(path.join(folder, PARTIAL_ESTATE_MARKER_FILE)))
-      pulled.texts.set(PARTIAL_ESTATE_MARKER_FILE, isPartial ? PARTIAL_TEXT : undefined);
+    const ownedPart = stored?.owns.every(({ kind }) => kind !== 'all') ? 'scopes' : undefined;
+    const part = inherited === undefined ? ownedPart : 'team';
+    if (part !== readPartialMarker(folder))
+      pulled.texts.set(PARTIAL_ESTATE_MARKER_FILE, part && PARTIAL_TEXTS[part]);
     writeFolderTexts(folder, pulled.texts);
     if (stored?.applied === null && replaced.length > 0)
       session.out.note(

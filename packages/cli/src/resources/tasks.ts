@@ -5,6 +5,7 @@ import { describeTask, formatTaskState } from '../descriptions/tasks.ts';
 import { usageError } from '../errors.ts';
 import { type MinionRef, resolveMinion } from '../find-master.ts';
 import { assertCanCreateFiles, saveToken } from '../host/token-files.ts';
+import { isTeamMember } from '../team-member.ts';
 import {
   NAMED_VALUES_OPTIONS,
   printSavedSecretSummaries,
@@ -88,9 +89,16 @@ export const TASK_COMMANDS = [
         ...task
       } = await api.call('POST /tasks', { body });
       printSavedSecretSummaries(session.out, body.pillars);
-      if (identity === null)
-        session.out.note(`the task has no identity: ${formatValue(identityRefusal?.detail)}`);
-      else if (save !== undefined) {
+      if (identity === null) {
+        // A team's tasks never have one.
+        const isExpected =
+          save === undefined &&
+          body.identity === undefined &&
+          identityRefusal?.code === 'forbidden' &&
+          (await isTeamMember(session));
+        if (!isExpected)
+          session.out.note(`the task has no identity: ${formatValue(identityRefusal?.detail)}`);
+      } else if (save !== undefined) {
         await saveToken(session, save, identity.token);
       }
       const usage = `Its minions get its pillars with pillarenv=auto,${task.pillarenv}`;

@@ -75,7 +75,10 @@ async function dropUnreviewedApprovals(
   const reviewable = new Map<CurrentApproval, ReadonlySet<string>>();
   for (const approval of approvals)
     if (approval.teams !== undefined && approval.digest === planned.digest)
-      reviewable.set(approval, await findReviewableProtections(store, approval.teams, planned.outcome));
+      reviewable.set(
+        approval,
+        (await findReviewableProtections(store, approval.teams, planned.outcome)).reviewable,
+      );
   if (reviewable.size === 0) return planned;
   const needs = planned.needs.map(({ protection }) => {
     const counted = approvals.filter((approval) => reviewable.get(approval)?.has(protection.id) ?? true);

@@ -26,7 +26,12 @@ import { checkNamedUsers } from './named-users.ts';
 import { getNameIfCredentialAccepted, hasApproverGroup, isInApproverGroup } from './people.ts';
 import type { PlannedProposal } from './plan.ts';
 import type { Proposal } from './proposal.ts';
-import { describeUnreviewable, findReviewableProtections } from './team-review.ts';
+import type { Reviewer } from './rights.ts';
+import {
+  describeUnreviewable,
+  describeUnreviewableToTeam,
+  findReviewableProtections,
+} from './team-review.ts';
 
 // Warnings that a reviewer needs in addition to the changes and their effects.
 
@@ -84,22 +89,18 @@ export async function buildProposalNotes(
   return [...notes];
 }
 
-/**
- * Says which protections can't be approved by the caller's team or, for other callers, by any of their approvers.
- * @param reviewable set if the caller reads through a team
- */
+/** Says which protections can't be approved by the caller's team or, for other callers, by any of their approvers. */
 export async function buildUnreviewableNotes(
   { estate: { store }, signInSettings }: Deps,
   { needs, outcome }: PlannedProposal,
-  reviewable: ReadonlySet<string> | undefined,
+  reviewer: Reviewer,
 ): Promise<string[]> {
   const waiting = needs.filter((need) => !hasEnoughApprovals(need)).map(({ protection }) => protection);
-  const toNote = (protection: ProtectionRecord, readers: string) =>
-    `Warning: ${describeUnreviewable(protection, readers)}.`;
+  const { reviewable } = reviewer;
   if (reviewable !== undefined)
     return waiting
       .filter((protection) => protection !== WITHHELD_PROTECTION && !reviewable.has(protection.id))
-      .map((protection) => toNote(protection, 'your team'));
+      .map((protection) => `Warning: ${describeUnreviewableToTeam(protection, reviewer)}.`);
   if (signInSettings?.teams === undefined || waiting.length === 0) return [];
   const tokens = await store.listTokens();
   const notes: string[] = [];
@@ -107,8 +108,8 @@ export async function buildUnreviewableNotes(
     const approvers = findTeamOnlyApprovers(protection, tokens, signInSettings);
     let isStuck = approvers.length > 0;
     for (const teams of approvers)
-      isStuck &&= !(await findReviewableProtections(store, teams, outcome)).has(protection.id);
-    if (isStuck) notes.push(toNote(protection, "its approvers' teams"));
+      isStuck &&= !(await findReviewableProtections(store, teams, outcome)).reviewable.has(protection.id);
+    if (isStuck) notes.push(`Warning: ${describeUnreviewable(protection, "its approvers' teams")}.`);
   }
   return notes;
 }

@@ -15,11 +15,11 @@ import {
 } from './people.ts';
 import { canApprove } from './plan.ts';
 import { listAuthors, listUnacknowledgedProtections, type Proposal } from './proposal.ts';
-import { describeUnreviewable } from './team-review.ts';
+import { describeUnreviewableToTeam, type TeamReview } from './team-review.ts';
 
 // Permission checks for proposals. Each `find…Refusal` returns an error, or undefined if the action is allowed.
 
-export type Reviewer = {
+export type Reviewer = Pick<TeamReview, 'sharedMinions'> & {
   principal: Principal;
   person: PersonWithGroups;
   signInSettings: SignInSettings | undefined;
@@ -51,7 +51,8 @@ export function findApprovalRefusal(
   const eligible = protections.filter((protection) => canApprove(protection, authors, person));
   if (refusal !== undefined || eligible.some((protection) => canReviewUnder(reviewer, protection)))
     return refusal;
-  if (eligible[0] !== undefined) return createForbiddenError(describeUnreviewable(eligible[0], 'your team'));
+  if (eligible[0] !== undefined)
+    return createForbiddenError(describeUnreviewableToTeam(eligible[0], reviewer));
   const selfApprovedProtection = protections.find((protection) => isSamePerson(protection, author, person));
   if (selfApprovedProtection !== undefined)
     return createForbiddenError(

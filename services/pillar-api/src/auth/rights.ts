@@ -2,14 +2,18 @@ import {
   type BranchLookup,
   ColonnadeError,
   createBranchLookup,
+  formatShortList,
   isSaltControlName,
   listScopedRolesWith,
   listTeamGrantsWith,
   may,
+  ownsMinion,
   type Permission,
   type Place,
+  parseEnv,
   type Rights,
   ROLE_PERMISSIONS,
+  type Team,
 } from '@colonnade/contracts';
 import type { CallerAccess } from './caller-access.ts';
 import { locateTask } from './task-places.ts';
@@ -28,6 +32,45 @@ function describeRoleLimits({ scoped, teams }: Rights): string | undefined {
   const names = [...new Set(teams.map(({ team }) => team))];
   if (names.length === 0) return undefined;
   return `your roles in the ${names.length === 1 ? 'team' : 'teams'} ${names.join(', ')} don't cover it`;
+}
+
+/** Lists the patterns that a minion or a service fails to match. A pillar gets none, because its target may be foreign. */
+function describeTeamPatterns(grants: readonly Team[], place: Place): string | undefined {
+  const describe = (key: 'minions' | 'services') => {
+    const patterns = [...new Set(grants.flatMap((team) => team[key]))];
+    return patterns.length === 0
+      ? `your team owns no ${key}`
+      : `your team's ${key} must match ${patterns.length === 1 ? '' : 'one of '}${formatShortList(patterns, 10)}`;
+  };
+  if (grants.length === 0) return undefined;
+  if ('service' in place) return describe('services');
+  if (!('tgtType' in place) || place.tgtType !== 'minion' || place.name !== undefined) return undefined;
+  const env = parseEnv(place.pillarenv ?? '');
+  return env.kind !== 'minion' || grants.some((team) => ownsMinion(team, env.master, place.tgtId))
+    ? undefined
+    : describe('minions');
+}
+
+/** The refusal of a member who has a permission only within their team. It lists no roles, because they have one. */
+export function createBeyondTeamError(
+  permission: Permission,
+  hint = 'a role in a team does not allow this, so ask an admin',
+): ColonnadeError {
+  return new ColonnadeError(
+    'forbidden',
+    `this needs the permission ${permission} for the whole estate: ${hint}`,
+    {
+      reason: 'needs_right',
+      details: { permission, place: 'estate' },
+    },
+  );
+}
+
+/** @throws ColonnadeError `forbidden` unless the caller has the permission for the whole estate */
+export function requireEstatePermission(rights: Rights, permission: Permission, hint?: string): void {
+  if (!rights.estateWide.has(permission) && listTeamGrantsWith(rights, permission).length > 0)
+    throw createBeyondTeamError(permission, hint);
+  requirePermission(rights.estateWide, permission, hint);
 }
 
 /** @throws ColonnadeError `forbidden` naming the permission and the roles that have it */
@@ -59,15 +102,18 @@ export async function requirePermissionOn(
   caller: { access: CallerAccess; sub?: string },
   permission: Permission,
   place: Place,
-  hint = describeRoleLimits(caller.access),
+  hint?: string,
 ): Promise<void> {
   const { access } = caller;
   access.checks.count += 1;
   if (access.estateWide.has(permission)) return;
   const located = await locateTask(caller, place);
   if (may(access, permission, located, await readBranches(access, permission, located))) return;
-  const message = `this needs the permission ${permission} here (roles: ${formatRolesWith(permission)})`;
-  throw new ColonnadeError('forbidden', hint === undefined ? message : `${message}; ${hint}`, {
+  const grants = listTeamGrantsWith(access, permission);
+  const roles = grants.length > 0 ? '' : ` (roles: ${formatRolesWith(permission)})`;
+  const message = `this needs the permission ${permission} here${roles}`;
+  const cause = hint ?? describeTeamPatterns(grants, place) ?? describeRoleLimits(access);
+  throw new ColonnadeError('forbidden', cause === undefined ? message : `${message}; ${cause}`, {
     reason: 'needs_right',
     details: { permission, place: 'target' },
   });

@@ -1,6 +1,7 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import type { Estate } from './estate.ts';
 import { type ChangeEvaluation, type ChangeRequest, createRequestlessActor } from './pipeline-types.ts';
+import { maskProtections } from './protection-visibility.ts';
 
 /** Someone may be typing, so the answer should not wait for a comparison of many minions. */
 const PREVIEW_TIMEOUT_MS = 2000;
@@ -17,7 +18,7 @@ type PreviewRequest = Pick<
  * must be able to read the whole estate.
  */
 export async function previewWarnings(
-  estate: Pick<Estate, 'preview'>,
+  estate: Pick<Estate, 'preview' | 'store'>,
   by: string,
   change: PreviewRequest,
 ): Promise<string[]> {
@@ -33,7 +34,7 @@ export async function previewWarnings(
  * @throws ColonnadeError if the records cannot be compared
  */
 export async function previewWithWarnings(
-  estate: Pick<Estate, 'preview'>,
+  estate: Pick<Estate, 'preview' | 'store'>,
   by: string,
   change: PreviewRequest,
 ): Promise<{ outcome: ChangeEvaluation; warnings: string[] }> {
@@ -52,9 +53,10 @@ export async function previewWithWarnings(
       signal: controller.signal,
       onRecords,
     });
+    const held = await maskProtections(estate.store, change.viewer, outcome.held);
     const warnings = [
       ...outcome.faults.map(({ isRefused, detail }) => (isRefused ? describeRefusal(detail) : detail)),
-      ...outcome.held.map(({ id }) => `the protection ${id} holds this change, so it needs approval`),
+      ...held.map(({ id }) => `the protection ${id} holds this change, so it needs approval`),
       ...outcome.warnings.map(({ detail }) => detail),
     ];
     return { outcome, warnings };

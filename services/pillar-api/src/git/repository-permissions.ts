@@ -12,7 +12,7 @@ import {
 import type { RepositoryRecord } from '@colonnade/estate-store';
 import { CI_USER_PREFIX } from '@colonnade/identity';
 import type { Principal } from '../auth/authenticate.ts';
-import { requirePermission } from '../auth/rights.ts';
+import { requireEstatePermission } from '../auth/rights.ts';
 
 const ONLY_SCOPED_HINT = 'the caller has it only within a scope, but files need it for the whole estate';
 
@@ -26,7 +26,7 @@ const JOB_PERMISSIONS: Readonly<Record<RepositoryTrust['allow'][number], Permiss
 };
 
 const TEAM_HINT =
-  'a team\'s role covers only the team\'s own repository, which "colonnade repository list" shows';
+  'a team\'s role covers only the team\'s own repository, which "colonnade repository list" shows. For the first pull, add --repository NAME';
 
 type RepositoryTeam = NonNullable<RepositoryRecord['team']>;
 
@@ -196,7 +196,7 @@ function requireOwnPermission(
   if (hasRepositoryPermission({ access }, repository, permission)) return;
   const hint = listTeamGrantsWith(access, permission).length > 0 ? TEAM_HINT : ONLY_SCOPED_HINT;
   if (identity?.kind !== 'ci')
-    requirePermission(access.estateWide, permission, permissions.has(permission) ? hint : undefined);
+    requireEstatePermission(access, permission, permissions.has(permission) ? hint : undefined);
   const command = `colonnade repository trust NAME --ci ${sub.slice(CI_USER_PREFIX.length)} --may ${action}`;
   throw new ColonnadeError(
     'forbidden',

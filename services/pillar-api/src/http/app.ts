@@ -28,7 +28,7 @@ import {
   type Principal,
 } from '../auth/authenticate.ts';
 import { readConsoleCookie } from '../auth/console-cookie.ts';
-import { createInventoryOnlyError, requirePermission } from '../auth/rights.ts';
+import { createBeyondTeamError, createInventoryOnlyError, requirePermission } from '../auth/rights.ts';
 import { collectAnnotations } from '../estate/audit-annotations.ts';
 import { collectAuditChanges } from '../estate/audit-changes.ts';
 import { Waiting } from '../estate/pipeline-types.ts';
@@ -276,14 +276,9 @@ function authorize(request: FastifyRequest): void {
   const grantedPermissions = scope === 'estate' ? access.estateWide : permissions;
   if (access.inventoriesOf !== undefined && !grantedPermissions.has(permission))
     throw createInventoryOnlyError(access.inventoriesOf);
-  const hint = isTeamPermission
-    ? 'a role in a team does not allow this, so ask an admin'
-    : 'the caller has it only within a scope, not for the whole estate';
-  requirePermission(
-    grantedPermissions,
-    permission,
-    isTeamPermission || permissions.has(permission) ? hint : undefined,
-  );
+  if (isTeamPermission && !grantedPermissions.has(permission)) throw createBeyondTeamError(permission);
+  const hint = 'the caller has it only within a scope, not for the whole estate';
+  requirePermission(grantedPermissions, permission, permissions.has(permission) ? hint : undefined);
 }
 
 function registerRoute(

@@ -95,7 +95,7 @@ function isForOwnMaster({ teams }: Rights, collectionId: string): boolean {
 export function createUnreadableMergeError(subject: string, unreadable: readonly string[]): ColonnadeError {
   const message = `${subject} includes ${formatShortList(unreadable, 10)}, which your team may not read`;
   const advice =
-    'Ask someone who can read the whole estate. An admin can also share a collection or an environment through the team\'s "uses"';
+    'Ask someone who can read the whole estate. An admin can also share a collection or an environment through the team\'s "uses", but sharing a collection gives the team its secrets';
   return new ColonnadeError('forbidden', `${message}. ${advice}`, {
     reason: 'needs_right',
     details: { permission: 'estate:read', place: 'target' },

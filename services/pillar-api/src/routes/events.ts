@@ -13,7 +13,7 @@ import {
   toColonnadeError,
 } from '@colonnade/contracts';
 import type { Principal } from '../auth/authenticate.ts';
-import { requirePermission, requirePermissionOn } from '../auth/rights.ts';
+import { requireEstatePermission, requirePermissionOn } from '../auth/rights.ts';
 import { createDisconnectSignal } from '../http/client-disconnect.ts';
 import { implement, type Route } from '../http/route.ts';
 import { identifySendingService } from '../service-events/accept.ts';
@@ -96,7 +96,7 @@ async function requireListableEvents(
   const { estateWide } = principal.access;
   const [service = '', type] = match.split(':');
   const hint = 'a team can list the events of one of its services, with the pattern SERVICE:*';
-  if (type === undefined || service === '*') requirePermission(estateWide, 'service:write', hint);
+  if (type === undefined || service === '*') requireEstatePermission(principal.access, 'service:write', hint);
   await requirePermissionOn(principal, 'service:write', { service }, hint);
   if (estateWide.has('service:write')) return { sinceMs: 0 };
   const record = await store.getService(service);

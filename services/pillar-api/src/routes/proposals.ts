@@ -145,7 +145,7 @@ export function proposalRoutes(deps: RouteDeps): readonly Route[] {
   ): Promise<Reviewer> {
     if (!isShared) return reviewer;
     const { teams } = reviewer.principal.access;
-    return { ...reviewer, reviewable: await findReviewableProtections(estate.store, teams, outcome) };
+    return { ...reviewer, ...(await findReviewableProtections(estate.store, teams, outcome)) };
   }
 
   /** Updates a proposal, and retries if someone else changed it first. */
@@ -196,7 +196,8 @@ export function proposalRoutes(deps: RouteDeps): readonly Route[] {
       );
       const items: ProposalView[] = [];
       for (const proposal of rows) {
-        const shown = await maskProposal(team, proposal, isAuthor(principal, proposal));
+        const viewer = team ?? (await readBorrowedTeam(principal, proposal));
+        const shown = await maskProposal(viewer, proposal, isAuthor(principal, proposal));
         items.push(await viewProposalWithFreshness(estate.store, shown));
       }
       return { body: { items, next_cursor: encodeCursor(next) } };
@@ -236,7 +237,7 @@ export function proposalRoutes(deps: RouteDeps): readonly Route[] {
         ? [
             ...(await buildProposalNotes(deps, proposal, records, team?.canRead)),
             ...(planned.facts?.notes ?? []),
-            ...(await buildUnreviewableNotes(deps, planned, reviewer.reviewable)),
+            ...(await buildUnreviewableNotes(deps, planned, reviewer)),
           ]
         : [];
       if (!planned.outcome && showsDetails)

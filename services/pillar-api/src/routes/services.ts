@@ -27,8 +27,6 @@ import type { RouteDeps } from './deps.ts';
 import { createEnrollment } from './masters.ts';
 import { toServiceView } from './views.ts';
 
-const UNOWNED_NAME_HINT = `the name must match one of the team's "services" patterns`;
-
 /** Shared lookup, ETag handling and response format for the routes that act on one service. */
 export function createServiceHandlers(estate: Estate) {
   return createRecordHandlers(estate, {
@@ -44,7 +42,7 @@ export function serviceRoutes({ estate, kms, schemas, subscriptions }: RouteDeps
   const services = createServiceHandlers(estate);
   return [
     implement('POST /services', async ({ principal, body: { id, types, subscription } }) => {
-      await requirePermissionOn(principal, 'service:write', { service: id }, UNOWNED_NAME_HINT);
+      await requirePermissionOn(principal, 'service:write', { service: id });
       const team = subscription && requireSubscriptionTeam(principal.access, id, subscription);
       await checkEventTypeSchemas(schemas, principal.rateKey, types);
       const subscriptionField = subscription && {

@@ -10,7 +10,7 @@ import {
 import type { EstateStore, TaskRecord } from '@colonnade/estate-store';
 import type { z } from 'zod';
 import { dropTeamRoles, type Principal } from '../auth/authenticate.ts';
-import { requirePermission, requirePermissionOn } from '../auth/rights.ts';
+import { createBeyondTeamError, requirePermission, requirePermissionOn } from '../auth/rights.ts';
 import type { KmsClient } from '../kms/kms.ts';
 import type { Telemetry } from '../telemetry.ts';
 import type { TaskStatePublisher } from './task-states.ts';
@@ -74,8 +74,9 @@ async function tryIssueToken(
 /** @throws ColonnadeError `forbidden` */
 export async function authorizeTaskIdentity(principal: Principal, task: string): Promise<void> {
   const caller = dropTeamRoles(principal);
-  const hint = caller === principal ? undefined : 'a role in a team does not allow this';
-  requirePermission(caller.permissions, 'secret:reveal', hint);
+  if (caller !== principal && !caller.permissions.has('secret:reveal'))
+    throw createBeyondTeamError('secret:reveal');
+  requirePermission(caller.permissions, 'secret:reveal');
   await requirePermissionOn(caller, 'secret:reveal', taskTarget(task));
 }
 

@@ -1,5 +1,3 @@
-import { existsSync } from 'node:fs';
-import path from 'node:path';
 import {
   type CollectionRule,
   ColonnadeError,
@@ -11,7 +9,7 @@ import {
   MERGE_OPTIONS_PILLAR,
   minionEnv,
 } from '@colonnade/contracts';
-import { type FileProblem, type LocatedRecord, PARTIAL_ESTATE_MARKER_FILE } from '@colonnade/estate-files';
+import { type FileProblem, INHERITED_FOLDER, type LocatedRecord } from '@colonnade/estate-files';
 import {
   assertOutlineAllowed,
   assertValidOutline,
@@ -30,7 +28,8 @@ import {
 } from '@colonnade/value/outline';
 import { usageErrorWithoutHelp } from '../../errors.ts';
 import { readWorkingTree } from '../../files/folder.ts';
-import { readInheritedFolder } from '../../files/inherited.ts';
+import { hasInheritedFiles, readInheritedFolder } from '../../files/inherited.ts';
+import { readPartialMarker } from '../../files/partial-marker.ts';
 import { checkEstateFolder } from '../../files/send-files.ts';
 
 type FileRecordOfKind<K extends EstateFileRecord['kind']> = Extract<EstateFileRecord, { kind: K }>;
@@ -56,7 +55,12 @@ const OWNER = 'files';
 
 /** @throws ColonnadeError `misconfigured` unless the folder holds a whole estate, or a team's part with what it inherits */
 export function readFileEstate(folder: string): FileEstate {
-  if (existsSync(path.join(folder, PARTIAL_ESTATE_MARKER_FILE)))
+  const part = readPartialMarker(folder);
+  if (part === 'team' && !hasInheritedFiles(folder))
+    throw usageErrorWithoutHelp(
+      `${folder} belongs to a team's repository but lacks ${INHERITED_FOLDER}/, so its pillars would be incomplete. Run "colonnade pull ${folder}", and commit that folder too.`,
+    );
+  if (part === 'scopes')
     throw usageErrorWithoutHelp(
       `${folder} belongs to a repository that owns only part of the estate, so its pillars would be incomplete. To get the whole estate, run "colonnade pull" with a new folder and no --repository.`,
     );

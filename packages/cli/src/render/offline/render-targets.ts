@@ -110,7 +110,7 @@ export function chooseRenderTargets(
   const sharedIds = ids.filter((id) => estate.unreadable.has(`${master}/${id}`));
   if (sharedIds.length > 0) {
     const collections = new Set(sharedIds.flatMap((id) => estate.unreadable.get(`${master}/${id}`) ?? []));
-    const reason = `${formatNameList(sharedIds)}, because the team may not read ${formatNameList([...collections])}. An admin can add that to the team's "uses"`;
+    const reason = `${formatNameList(sharedIds)}, because the team may not read ${formatNameList([...collections])}. An admin can add that to the team's "uses", which gives the team its secrets`;
     if (hasExplicitMinions || sharedIds.length === ids.length)
       throw new ColonnadeError('forbidden', `Cannot render ${reason}.`);
     warnings.push(`Left out ${reason}.`);

@@ -14,6 +14,7 @@ import { withNewCollections } from '../../auth/new-collections.ts';
 import {
   authorizeScopesOrTeams,
   createPermissionFilter,
+  requireEstatePermission,
   requireInventorySender,
   requirePermission,
   requirePermissionOn,
@@ -149,13 +150,13 @@ async function authorizeCollection(
   const requireWrite = (tgtId: string) =>
     requirePermissionOn(principal, 'collection:write', { tgtType: 'collection', tgtId });
   if (isRule || (after !== undefined && after.rule !== before?.rule))
-    requirePermission(principal.access.estateWide, 'minion:write');
+    requireEstatePermission(principal.access, 'minion:write');
   // A child inherits its owner.
   if (before === undefined && after && after.parentId === undefined && after.owner !== principal.sub)
     requirePermission(principal.permissions, 'collection:assign-owner');
   await requireWrite(before?.id ?? after?.parentId ?? id);
   if (before === undefined || after === undefined || before.parentId === after.parentId) return;
-  if (after.parentId === undefined) requirePermission(principal.access.estateWide, 'collection:write');
+  if (after.parentId === undefined) requireEstatePermission(principal.access, 'collection:write');
   else await requireWrite(after.parentId);
 }
 
@@ -182,7 +183,9 @@ async function authorizeMinion(
       if (id !== member.master + LOOKUP_COLLECTION_SUFFIX) changedIds.add(id);
   }
   for (const tgtId of changedIds) {
-    const advice = isTeam ? '. Ask an admin to make this change, or to add it to the team\'s "uses"' : '';
+    const advice = isTeam
+      ? '. Ask an admin to make this change, or to add it to the team\'s "uses", which gives the team its secrets'
+      : '';
     const hint = `the minion would join or leave the collection ${tgtId}${advice}`;
     await requirePermissionOn(principal, 'minion:write', { tgtType: 'collection', tgtId, member }, hint);
   }
