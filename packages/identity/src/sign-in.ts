@@ -101,7 +101,7 @@ function readJson(file: string): unknown {
   try {
     const text = readFileSync(file, 'utf8').replace(/^\ufeff/u, '');
     const settings = JSON.parse(text);
-    // Of two teams with one name, JSON.parse would silently keep the last. Files without teams were never this strict.
+    // JSON.parse would silently drop a team whose name is repeated. Files without teams were never this strict.
     if (settings?.teams !== undefined) parseMessage(text);
     return settings;
   } catch (cause) {

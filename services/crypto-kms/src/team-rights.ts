@@ -1,4 +1,4 @@
-// What team roles allow here. This service knows who owns a minion or a service, because that depends on names alone.
+// Checks the rights of team roles. This service knows who owns a minion or a service, because that depends on names alone.
 // It knows neither the collection tree nor a task's targets, so pillar-api does the exact check for those.
 import {
   type DecryptContext,

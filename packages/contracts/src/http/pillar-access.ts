@@ -27,13 +27,13 @@ export type AccessList = z.infer<typeof zAccessList>;
 
 /** `GET /pillars/{pid}/access`. The lists may name someone who could not really obtain the value. */
 const zPillarAccess = z.strictObject({
-  /** Who can reveal the secret, or read the value if it isn't one. */
+  /** Those who can reveal the secret, or read the value if it isn't one. */
   readers: zAccessList,
   /** The minions that can request it, even if another scope overrides it. */
   minions: zAccessList,
   /** The masters of those minions. */
   masters: zAccessList,
-  /** Who could have it delivered to a host. */
+  /** Those who could have it delivered to a host. */
   editors: zAccessList,
   /** The other minions that could get it by changing their own grains. */
   by_grains: zAccessList,

@@ -33,7 +33,7 @@ const READ: Permission[] = ['estate:read'];
 const JOIN: Permission[] = [...READ, 'minion:write'];
 const OWN: Permission[] = [...JOIN, 'pillar:write', 'secret:reveal'];
 
-/** What web's members may do in each place, out of `OWN`. */
+/** The permissions of web's members in each place, out of `OWN`. */
 const EXPECTED: [Place, Permission[]][] = [
   [rootTarget, READ],
   [{ ...rootTarget, pillarenv: 'prod' }, READ],

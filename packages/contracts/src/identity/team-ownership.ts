@@ -1,4 +1,4 @@
-// What a team owns. This file also runs in the browser, so it imports no schemas.
+// Matches names against a team's patterns. This file also runs in the browser, so it imports no schemas.
 import type { Team, Teams } from './teams.ts';
 
 /** Marks an entry of `uses` as a plain environment. A collection's ID never contains a colon. */

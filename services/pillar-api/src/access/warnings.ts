@@ -1,4 +1,4 @@
-// What the lists of `pillar access` can't show: settings that widen access, and roles that miss their target.
+// Warnings that accompany the lists of `pillar access`: settings that widen access, and roles that miss their target.
 import { formatShortList, readOutline, shortenList, type Vitals } from '@colonnade/contracts';
 import { findClosestName } from '@colonnade/contracts/closest';
 import type { MasterRecord, PillarRecord } from '@colonnade/estate-store';

@@ -1,4 +1,4 @@
-// What the settings and the stored credentials say about the roles of a protection's approvers.
+// Finds the roles of a protection's approvers in the settings and the stored credentials.
 import { getRolePermissions, resolveTeamRoles, type SignInSettings } from '@colonnade/contracts';
 import type { ApiTokenRecord, ProtectionRecord } from '@colonnade/estate-store';
 import { type GrantedRoles, splitRolesByScope } from '@colonnade/identity';

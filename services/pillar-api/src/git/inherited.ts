@@ -1,4 +1,4 @@
-// What a team's files need besides themselves to be rendered. It ends up in git, so it depends on the team's rights and
+// The inherited records that `render` needs. They end up in git, so they depend on the team's rights and
 // not on the caller's.
 import {
   collectionEnv,
