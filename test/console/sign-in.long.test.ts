@@ -163,6 +163,8 @@ describe(`sign-in with ${isSoakTest ? 'Keycloak' : 'oidc-provider'}`, { skip, ti
     await click(second, 'Sign out');
     for (const signedOutPage of [page, second]) await signedOutPage.getByLabel('API token').waitFor();
     assert.ok(!JSON.stringify(toPlainBody(await world.admin.send('GET', '/tokens'))).includes('"ann"'));
+    // Until the page learns of the issuer, the token's button is the one called "Sign in".
+    await second.getByRole('button', { name: 'Use the token' }).waitFor();
     await click(second, 'Sign in');
     await second.locator('[name=password]').waitFor();
     await second.close();
