@@ -51,14 +51,14 @@ export async function signIn(token: string): Promise<string | undefined> {
 
 /** Ends the cookie's sign-in in all tabs. A pasted API token stays valid. */
 export async function signOut(): Promise<void> {
-  const isFromIssuer = user.value?.identity !== undefined;
+  // Do this first, because any request that meets the ended sign-in brings up the sign-in page.
+  if (user.value?.identity !== undefined) askForAccountNextTime();
   clearToken();
   const signOutFailure = await captureFailure(callApi('DELETE /sign-in'));
   const cookieFailure = await captureFailure(sendRequest(COOKIE_PATH, { method: 'DELETE' }));
   tabChannel.postMessage('changed');
   const failure = signOutFailure ?? cookieFailure;
   clearUser(failure && `Your sign-in may still be valid: ${failure.message}. Reload, and sign out again.`);
-  if (isFromIssuer) askForAccountNextTime();
 }
 
 /** Ignores a sign-in that has already ended (401) or that an older pillar-api never created (404). */
