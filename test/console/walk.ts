@@ -1,4 +1,4 @@
-// Follows everything that the console offers a user, as far as that changes nothing.
+// Visits every screen that the console offers a user, and opens its forms without submitting them.
 import { eventually } from '@colonnade/test-support/eventually';
 import type { Request } from 'playwright-core';
 import type { ConsoleTab } from './browser.ts';

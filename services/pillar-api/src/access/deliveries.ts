@@ -1,5 +1,5 @@
-// Works out which scopes a minion needs in order to obtain a pillar. A minion can request each of its scopes alone, so
-// overrides are ignored.
+// Works out which scopes give a minion a pillar. Overrides don't matter here, because a minion can request any one of
+// its scopes separately and see the value that was overridden.
 import { setImmediate } from 'node:timers/promises';
 import { isLookupSecret, minionEnv, readOutline } from '@colonnade/contracts';
 import { type EstateStore, isLiveTask, type PillarRecord } from '@colonnade/estate-store';
@@ -37,7 +37,7 @@ export async function readDeliveryIndex(deps: Deps, pillar: PillarRecord): Promi
   const origin = toCarrier(pillar, []);
   const byAudience = new Map<Audience, Carrier[]>();
   for (const audience of await listAudiences(deps.store, pillar)) byAudience.set(audience, [origin]);
-  // Whoever has the scope of a visible pillar gets it anyway.
+  // References add no readers to a visible pillar, because they resolve only for minions that already get it.
   for (const carrier of origin.way === 'pillar' ? [] : await readReferrers(deps, pillar))
     for (const audience of await listAudiences(deps.store, carrier.pillar)) {
       if (!byAudience.has(audience)) byAudience.set(audience, []);

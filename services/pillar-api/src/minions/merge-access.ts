@@ -45,7 +45,7 @@ export async function createMergeAccess(
   tree?: CollectionTree,
 ): Promise<MergeAccess> {
   const collections = tree ?? indexCollections(await store.listCollections()).tree;
-  // A scoped role shows no merges, and may cover only some of a scope's names.
+  // A role shows no merges, and may cover only some of a scope's names.
   const teamRights = { ...rights, scoped: [] };
   const editorRights: Rights = {
     ...teamRights,

@@ -27,7 +27,10 @@ export type Subscriber = {
   rotation?: SecretRotation | undefined;
 };
 
-/** What 0.6.0 finds in a team's subscription, which it would not filter. A root pillar is in no collection. */
+/**
+ * Version 0.6.0 doesn't filter events by team, so after a rollback it reads this selection instead of the team's. It
+ * matches no event, because root pillars belong to no collection.
+ */
 const EMPTY_SELECTION = {
   events: ['pillar.created'],
   scope: { tgt_types: ['root'], collections: ['none'] },

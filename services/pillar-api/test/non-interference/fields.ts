@@ -1,6 +1,6 @@
-// What the web team tries in each input field. The first value is one of its own, and the others are used, foreign,
-// deleted, reused or absent. A string that starts with `$` is a handle of the estate, and `#` makes a name
-// unique, so that a request isn't refused just because an earlier one took the name.
+// The values that the web team tries in each input field. The first names a record that it owns. The rest name records
+// that it only uses, or that are foreign, deleted, reused or missing. `$NAME` stands for the generated ID of a record,
+// and `#` for a unique suffix, so that a request isn't refused just because an earlier one took the name.
 import type { Operation } from '@colonnade/contracts';
 import { GUESS, inCollection, inEnv, onMinion, SERVICE_TYPES, toTaskMinions } from './estate.ts';
 

@@ -35,16 +35,16 @@ export type ChangeCheckDeps = {
   checkSyntax(records: ChangeEvaluation['records']): Promise<string | undefined>;
   /** The roles that the settings give to groups and CI jobs. */
   listSignInRoles(): readonly (RoleScope & { holder: string })[];
-  /** Who has rights to a collection because the settings name its ID. */
+  /** Lists the teams, groups and CI jobs whose roles name this collection in the settings. */
   listCollectionHolders?(id: string): readonly string[];
 };
 
 export type CheckSubject = Pick<ChangeRequest, 'door' | 'actor' | 'bulk' | 'proposal' | 'showsEffects'> & {
   signal?: AbortSignal | undefined;
 } & Pick<ChangeEvaluation, 'records' | 'mutations' | 'effects'> & {
-    /** Set if a team is shown the findings. */
+    /** The rights of the team that will read the result. Undefined for other callers. */
     viewer?: Rights | undefined;
-    /** Set for a team: the part of `effects` that messages may describe. */
+    /** The effects that this team may read. Error messages must describe no others. */
     teamEffects?: Pick<Effects, 'broken' | 'misfits'> | undefined;
     /** The caller whose rights the change needs. Undefined for jobs and stored proposals. */
     principal: Principal | undefined;

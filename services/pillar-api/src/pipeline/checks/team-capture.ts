@@ -1,4 +1,4 @@
-// What a team may not do to its own records, because it would reach somebody else's that way.
+// Stops a team from using its own collections and tasks to reach another team's secrets or hosts.
 import {
   ColonnadeError,
   LOOKUP_COLLECTION_SUFFIX,
