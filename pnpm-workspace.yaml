@@ -17,7 +17,9 @@ catalog:
   "@opentelemetry/api": 1.10.0
   "@opentelemetry/sdk-node": 0.302.0
   "@peculiar/x509": 3.1.0
+  "@scure/base": 2.4.0
   "@types/ssh2": 1.15.6
+  age-encryption: 0.3.1
   ajv: 8.20.0
   commander: 15.1.0
   csv-parse: 7.0.3

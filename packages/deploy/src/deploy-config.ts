@@ -5,6 +5,7 @@ import { findClosestName } from '@colonnade/contracts/closest';
 import { findYamlMistake } from '@colonnade/value';
 import { parse, type YAMLError } from 'yaml';
 import { z } from 'zod';
+import { listDefaultRecipientProblems, zBackupConfig } from './backup/schema.ts';
 import { KUBERNETES_CONFIG_FIELDS } from './kubernetes-schema.ts';
 import { findMongoUrlProblem } from './mongodb-url.ts';
 import { PORT_NAMES, resolvePorts, SERVICES, THIRD_PARTY_SERVERS } from './parts.ts';
@@ -111,6 +112,7 @@ const zFields = z.strictObject({
     })
     .prefault({}),
   root_key: zRootKey.optional(),
+  backup: zBackupConfig.optional(),
   exchange: z.stringbool('must be true or false').default(false),
   scale_on_backlog: z.stringbool('must be true or false').default(false),
   sign_in: zSignInBlock.optional(),
@@ -177,6 +179,9 @@ const zDeployConfig = zFields
     for (const key of Object.keys(KUBERNETES_CONFIG_FIELDS))
       if (config.hosts && key in config)
         context.addIssue(`"${key}" is only for Kubernetes, so it cannot be used with "hosts"`);
+  })
+  .superRefine((config, context) => {
+    for (const problem of listDefaultRecipientProblems(config)) context.addIssue(problem);
   })
   .refine(
     (config) => !config.outside?.exchange || config.exchange,
