@@ -1,5 +1,6 @@
 import path from 'node:path';
 import { type DeployConfig, readDeployConfig } from './deploy-config.ts';
+import { findJobHost } from './jobs/job.ts';
 import {
   EVENTS_WORKLOAD,
   isService,
@@ -42,6 +43,8 @@ export type Installation = CallerContext & {
   decryptedKeys: Map<string, string>;
   /** Empty with Kubernetes. */
   hosts: readonly string[];
+  /** Set if this process is a job that runs on one of the hosts. */
+  jobHost?: string | undefined;
   ports: Ports;
   /** The results of `checkHosts` for each host. Empty for commands that do not contact the hosts. */
   facts: Map<string, HostFacts>;
@@ -117,6 +120,7 @@ export function openInstallation(
     secrets,
     decryptedKeys: new Map(),
     hosts,
+    jobHost: findJobHost(dir),
     ports,
     facts: new Map(),
     missing: new Map(),

@@ -1,4 +1,5 @@
 import type { Readable } from 'node:stream';
+import { ColonnadeError } from '@colonnade/contracts';
 import { shellQuote } from '@colonnade/contracts/shell-quote';
 import { type RunningProgram, startProgram } from '@colonnade/service-kit/subprocess';
 import type { Installation } from '../installation.ts';
@@ -20,6 +21,7 @@ const PRELUDE = 'export PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/
  * failure, `ended` rejects with ColonnadeError `unavailable` and the tail of the script's standard error.
  */
 export function startOnHost(site: Installation, host: string, script: string): RunningProgram {
+  if (site.jobHost !== undefined) return startLocally(site, host, script);
   const command = `exec $([ "$(id -u)" = 0 ] || echo sudo -n) sh -ec ${shellQuote(`${PRELUDE}\n${script}`)}`;
   return startProgram(
     'ssh',
@@ -28,6 +30,13 @@ export function startOnHost(site: Installation, host: string, script: string): R
     (reason, code) =>
       `${host}: ${reason}${code === 255 ? ` ("ssh ${host}" must work without prompting)` : ''}`,
   );
+}
+
+/** A job runs its scripts under its own account, and never on another host. */
+function startLocally({ jobHost, signal }: Installation, host: string, script: string): RunningProgram {
+  if (host !== jobHost)
+    throw new ColonnadeError('misconfigured', `a job on ${jobHost} cannot run commands on ${host}`);
+  return startProgram('sh', ['-ec', `${PRELUDE}\n${script}`], { signal }, (reason) => `${host}: ${reason}`);
 }
 
 /** Runs a script as `startOnHost` does, and returns its output. */

@@ -1,0 +1,45 @@
+// What a job on a host is, and where it keeps its files.
+import { existsSync, readFileSync } from 'node:fs';
+import path from 'node:path';
+import type { DeployConfig } from '../deploy-config.ts';
+import { CONFIG_ROOT, STATE_ROOT } from '../parts.ts';
+import type { FileMap } from '../text.ts';
+
+/** Each job is named after the key of colonnade.yaml that turns it on. */
+export const JOB_NAMES = ['backup', 'notify'] as const;
+export type JobName = (typeof JOB_NAMES)[number];
+
+/** A command of the CLI that a systemd timer runs in a job folder: a small copy of the operator's folder. */
+export type HostJob = {
+  name: JobName;
+  host: string;
+  /** The command, such as `backup run`. */
+  args: readonly string[];
+  /** The settings of the timer's `[Timer]` section. */
+  timer: readonly string[];
+  /** The job's own settings for its `[Service]` section. */
+  service: readonly string[];
+  /** Otherwise the job gets an account of its own. */
+  isRoot: boolean;
+  /** Its keys of colonnade.yaml, besides those that say where the parts run. */
+  config: Partial<DeployConfig>;
+  /** The files of its `secrets` folder. */
+  secrets: FileMap;
+  /** Other files for its folder. */
+  files?: FileMap;
+  /** Shell commands that run before the CLI, in the same process. */
+  prelude?: string;
+};
+
+export const JOBS_ROOT = `${CONFIG_ROOT}/jobs`;
+export const getJobDir = (name: JobName): string => `${JOBS_ROOT}/${name}`;
+export const getJobStateDir = (name: JobName): string => `${STATE_ROOT}/${name}`;
+
+/** Marks a job folder, and names its host. */
+export const JOB_HOST_FILE = '.job-host';
+
+/** Returns the host that this process runs on, if `dir` is a job folder. */
+export function findJobHost(dir: string): string | undefined {
+  const file = path.join(dir, JOB_HOST_FILE);
+  return existsSync(file) ? readFileSync(file, 'utf8').trim() : undefined;
+}
