@@ -4,16 +4,15 @@ import { AUDIT_ANCHOR_STREAM, decode, encodeOrdered, int, type Vitals, zVitals }
 import { jetstreamManager, type StreamInfo } from '@nats-io/jetstream';
 import type { NatsConnection } from '@nats-io/transport-node';
 import { z } from 'zod';
+import { applyBackupUpdate, type BackupUpdate, findLastBackup, type LastBackup } from './backup-status.ts';
 import { undefinedIfNotFound } from './not-found.ts';
 import { requireColonnadeStream } from './ownership.ts';
 import { fromNatsError } from './wire-error.ts';
 
-const BACKUP_KEY = 'colonnade.last-backup';
 const CERTIFICATES_KEY = 'colonnade.certificates';
 const PLACEMENT_KEY = 'colonnade.placement';
 const MINIMUMS_KEY = 'colonnade.minimums';
 const SERVERS_KEY = 'colonnade.nats-servers';
-const NEVER = 'never';
 
 const zMinimums = z.record(z.string(), int({ min: 0 }));
 const zProcessPlacement = z.array(z.object({ service: z.string(), host: z.string() }));
@@ -24,12 +23,7 @@ const zProcessPlacement = z.array(z.object({ service: z.string(), host: z.string
  */
 export type ProcessPlacement = z.infer<typeof zProcessPlacement>;
 
-/** `sinceMs` is the time of the last backup, or of the installation if there is no backup yet. */
-export type LastBackup = { exists: boolean; sinceMs: number };
-
-export type DeployMetadata = {
-  /** The time of a backup, as RFC 3339 in UTC. Ignored if a later backup is already recorded. */
-  backupAt?: string | undefined;
+export type DeployMetadata = BackupUpdate & {
   /** The certificates that no service can report on. This replaces the recorded list. */
   certificates?: Vitals['certificates'];
   /** Replaces the recorded placement. */
@@ -47,15 +41,12 @@ export type DeployMetadata = {
  */
 export async function writeDeployNotes(
   connection: NatsConnection,
-  { backupAt, certificates, placement, minimums, servers }: DeployMetadata,
+  { certificates, placement, minimums, servers, ...backup }: DeployMetadata,
 ): Promise<void> {
   const { streams } = await jetstreamManager(connection, { checkAPI: false });
   const { metadata = {} } = requireColonnadeStream(await streams.info(AUDIT_ANCHOR_STREAM)).config;
-  const backupTimes = [metadata[BACKUP_KEY], backupAt].filter(
-    (backupTime) => backupTime !== undefined && backupTime !== NEVER,
-  );
   const notes = {
-    [BACKUP_KEY]: backupTimes.sort().at(-1) ?? NEVER,
+    ...applyBackupUpdate(metadata, backup),
     ...(certificates && { [CERTIFICATES_KEY]: encodeOrdered(zVitals.shape.certificates, certificates) }),
     ...(placement && { [PLACEMENT_KEY]: encodeOrdered(zProcessPlacement, placement) }),
     ...(minimums && { [MINIMUMS_KEY]: encodeOrdered(zMinimums, minimums) }),
@@ -81,19 +72,16 @@ export async function readDeployMetadata(connection: NatsConnection): Promise<{
     .catch(undefinedIfNotFound)
     .catch((error) => Promise.reject(fromNatsError(error, AUDIT_ANCHOR_STREAM)));
   const {
-    [BACKUP_KEY]: backupTime,
     [CERTIFICATES_KEY]: certificatesJson = '[]',
     [PLACEMENT_KEY]: placementJson = '[]',
     [MINIMUMS_KEY]: minimumsJson = '{}',
   } = info?.config.metadata ?? {};
-  const lists = {
+  return {
+    lastBackup: info ? findLastBackup(info.config.metadata ?? {}, info.created) : undefined,
     certificates: decode(zVitals.shape.certificates, certificatesJson),
     placement: decode(zProcessPlacement, placementJson),
     minimums: decode(zMinimums, minimumsJson),
   };
-  if (info === undefined || backupTime === undefined) return { lastBackup: undefined, ...lists };
-  const exists = backupTime !== NEVER;
-  return { lastBackup: { exists, sinceMs: Date.parse(exists ? backupTime : info.created) }, ...lists };
 }
 
 /** Finds the recorded names of the NATS servers among streams that have already been read. */

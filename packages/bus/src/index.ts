@@ -1,4 +1,5 @@
 export { findStalledStreams } from './ack-tracker.ts';
+export { type BackupUpdate, findLastBackup, keepOnlyBackupDates, type LastBackup } from './backup-status.ts';
 export type { BucketEntry, NewEntry } from './bucket-entries.ts';
 export { type Bus, connectBus } from './bus.ts';
 export { createBusFitnessChecks } from './bus-checks.ts';
@@ -7,7 +8,7 @@ export { type BusConfig, connectService } from './connect-service.ts';
 export { type ConsumeOptions, type ConsumerState, DONE_VERDICT, type MessageVerdict } from './consume.ts';
 export type { MessageTask } from './consume-window.ts';
 export { backOffWhileDenied } from './denial-backoff.ts';
-export type { LastBackup, ProcessPlacement } from './deploy-metadata.ts';
+export type { ProcessPlacement } from './deploy-metadata.ts';
 export type { ExchangeClientIdentity, IncomingPublication } from './exchange/clients.ts';
 export { INBOX_STREAM_PREFIX, renderExchangeAccounts } from './exchange/config.ts';
 export { type ConnectedExchange, connectExchange, type Inbox } from './exchange/exchange.ts';

@@ -8,7 +8,7 @@ import {
   TOKEN_PROBLEM,
 } from '@colonnade/health';
 import type { StreamInfo } from '@nats-io/jetstream';
-import { LAST_BACKUP_FILE, LAST_PROVEN_BACKUP_FILE } from './backup/manifest.ts';
+import { findBackupDates } from './backup/status.ts';
 import { checkOutdatedBridgeKeys } from './bridge-key-usage.ts';
 import { checkCertificateExpiry, readHostCertificates } from './certificate-files.ts';
 import { daysUntil } from './certificates.ts';
@@ -260,13 +260,12 @@ export function checkLeftoverPlainRootKeys(site: Installation): DoctorFinding[] 
 
 /** If there is no backup yet, uses the age of the installation, taken from its oldest stream. */
 async function checkBackups(
-  { secrets }: Installation,
+  site: Installation,
   streamsPromise: Promise<StreamInfo[]>,
 ): Promise<DoctorFinding[]> {
   const streams = await streamsPromise.catch(() => []);
   const installedMs = Math.min(Date.now(), ...streams.map(({ created }) => Date.parse(created)));
-  const checkAge = (check: string, file: string, command: string): DoctorFinding => {
-    const lastBackupAt = secrets.find(file);
+  const checkAge = (check: string, lastBackupAt: string | undefined, command: string): DoctorFinding => {
     const sinceMs = lastBackupAt ? Date.parse(lastBackupAt) : installedMs;
     const days = Math.max(0, Math.floor((Date.now() - sinceMs) / DAY_MS));
     const ok = checkBackupAge({ exists: Boolean(lastBackupAt), sinceMs })[0]?.problem === undefined;
@@ -276,8 +275,6 @@ async function checkBackups(
     if (ok && lastBackupAt) return { check, ok, detail: summary };
     return { check, ok, warning: ok, detail: `${summary}: run "colonnade backup ${command}"` };
   };
-  return [
-    checkAge('backup', LAST_BACKUP_FILE, 'create'),
-    checkAge('proven backup', LAST_PROVEN_BACKUP_FILE, 'drill'),
-  ];
+  const { backupAt, provenAt } = findBackupDates(site, streams);
+  return [checkAge('backup', backupAt, 'create'), checkAge('proven backup', provenAt, 'drill')];
 }

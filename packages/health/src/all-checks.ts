@@ -1,7 +1,7 @@
 import type { HealthCheck } from './check.ts';
 import { approversCheck, emergenciesCheck } from './checks/approvals.ts';
 import { auditRetentionCheck } from './checks/audit-retention.ts';
-import { backupAgeCheck } from './checks/backup.ts';
+import { backupAgeCheck, failedBackupCheck } from './checks/backup.ts';
 import { bridgeCheck } from './checks/bridge.ts';
 import { bridgeKeysCheck } from './checks/bridge-keys.ts';
 import { changingGrainsCheck } from './checks/changing-grains.ts';
@@ -101,6 +101,7 @@ export const ALL_CHECKS: readonly HealthCheck[] = [
   missingAuditFilesCheck,
   ownCertificatesCheck,
   backupAgeCheck,
+  failedBackupCheck,
   provisionedStreamsCheck,
   stalledStreamsCheck,
   streamUsageCheck,

@@ -8,7 +8,7 @@ import { filterReachable, type Installation, listInstances } from '../installati
 import { waitUntilReady } from '../roll-out.ts';
 import { getRootKeyId } from '../root-key/keys.ts';
 import { fetchMetrics } from '../servers/http.ts';
-import { listRunningProcesses, recordBackupTime } from '../servers/nats.ts';
+import { listRunningProcesses } from '../servers/nats.ts';
 import { getErrorMessage } from '../text.ts';
 import { saveEstate } from './estate.ts';
 import { describeMissingFolders, HOOK_LEADER_METRIC_PATTERN, listFoldersToSave } from './folders.ts';
@@ -23,6 +23,7 @@ import {
 import { runPreflight } from './preflight.ts';
 import { saveEncryptedRootKeys } from './root-keys.ts';
 import type { BackupSource } from './source.ts';
+import { recordBackupStatus } from './status.ts';
 import { listSavedStreams, saveStreams } from './streams.ts';
 
 /**
@@ -31,6 +32,16 @@ import { listSavedStreams, saveStreams } from './streams.ts';
  * @throws ColonnadeError `misconfigured` if the folder is not empty; `unavailable`
  */
 export async function createBackup(site: Installation, dir: string): Promise<BackupManifest> {
+  try {
+    return await writeBackup(site, dir);
+  } catch (error) {
+    await recordBackupStatus(site, { failure: getErrorMessage(error) });
+    throw error;
+  }
+}
+
+/** Like `createBackup`, for a caller that records its own failures. */
+export async function writeBackup(site: Installation, dir: string): Promise<BackupManifest> {
   const rootKey = getRootKeyId(site);
   await mkdir(dir, { recursive: true, mode: 0o700 });
   if ((await readdir(dir)).length > 0)
@@ -46,12 +57,7 @@ export async function createBackup(site: Installation, dir: string): Promise<Bac
   saveEncryptedRootKeys(site, dir);
   const manifest = await writeManifest(dir, { version: site.version, root_key: rootKey, ...metadata });
   await source.recordForDoctor(manifest.created_at);
-  // The backup is complete even if NATS does not answer now.
-  await source
-    .recordForHealth(manifest.created_at)
-    .catch((error) =>
-      site.print(`could not record this backup for "colonnade health": ${getErrorMessage(error)}`),
-    );
+  await recordBackupStatus(site, { backupAt: manifest.created_at });
   site.print('resuming audit-sink, hook-runner and pillar-api');
   await source.waitUntilReady(PAUSED_SERVICES);
   return manifest;
@@ -116,7 +122,6 @@ function createHostsSource(site: Installation): BackupSource {
     },
     saveFolder: ({ host, pack }, file) => downloadFromHost(site, host, pack, file),
     recordForDoctor: async (timestamp) => site.secrets.put(LAST_BACKUP_FILE, timestamp),
-    recordForHealth: (timestamp) => recordBackupTime(site, timestamp),
     async waitUntilReady(parts) {
       for (const instance of filterReachable(site, listInstances(site, parts)))
         await waitUntilReady(

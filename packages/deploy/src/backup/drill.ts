@@ -4,6 +4,7 @@ import { getErrorMessage } from '../text.ts';
 import { recordInOperatorSecret, requireMatchingClusterRootKey } from './kubernetes.ts';
 import { type BackupManifest, LAST_PROVEN_BACKUP_FILE, readManifest, verifyFiles } from './manifest.ts';
 import { requireRootKey } from './root-keys.ts';
+import { isInsideCluster, recordBackupStatus } from './status.ts';
 import { runTestRestore, type TestRestoreResult } from './trial-restore.ts';
 
 /**
@@ -18,6 +19,7 @@ export async function runRestoreDrill(
   await requireRootKey(site, dir, manifest);
   const testResult = await verifyByTestRestore(site, dir, manifest);
   await recordProvenBackup(site, manifest);
+  await recordBackupStatus(site, { provenAt: manifest.created_at });
   return { created_at: manifest.created_at, ...testResult };
 }
 
@@ -35,6 +37,7 @@ export async function verifyByTestRestore(
     return await runTestRestore(site, dir, manifest);
   } catch (error) {
     const isDamaged = error instanceof ColonnadeError && error.code === 'unprocessable';
+    if (isDamaged) await recordBackupStatus(site, { damagedAt: manifest.created_at });
     // Report the damage even if the cluster is unreachable.
     if (isDamaged && site.secrets.find(LAST_PROVEN_BACKUP_FILE) === manifest.created_at)
       await writeLastProven(site, '').catch((error) =>
@@ -54,6 +57,8 @@ export async function recordProvenBackup(site: Installation, { created_at }: Bac
 }
 
 async function writeLastProven(site: Installation, timestamp: string): Promise<void> {
+  // A pod's folder is read-only.
+  if (isInsideCluster(site)) return;
   site.secrets.put(LAST_PROVEN_BACKUP_FILE, timestamp);
   if (!site.config.kubernetes) return;
   site.print('recording the result for the doctor CronJob');

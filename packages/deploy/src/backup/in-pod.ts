@@ -8,7 +8,7 @@ import { retryWithProgress } from '../retry.ts';
 import { BACKUP_HEARTBEAT_FILE, POD_CONFIG_FILE, SERVICE_ACCOUNT_DIR } from '../runtimes/kubernetes/pods.ts';
 import { runProvisioner } from '../runtimes/kubernetes/provisioner.ts';
 import { requireEmptyDatabase, requireExternalMongodbUsers } from '../servers/external-mongodb.ts';
-import { provisionStreams, recordBackupTime } from '../servers/nats.ts';
+import { provisionStreams, writeBackupUpdate } from '../servers/nats.ts';
 import { probeInstance } from '../servers/probe.ts';
 import { getErrorMessage } from '../text.ts';
 import { isEstateRestored, restoreEstate, saveEstate } from './estate.ts';
@@ -87,7 +87,9 @@ const STEPS: Record<string, (...args: string[]) => Promise<unknown>> = {
   guard: runWatchdog,
   check: async () => process.stdout.write((await runPreflight(openSite())).join('\n')),
   save,
-  note: (timestamp) => recordBackupTime(openSite(), timestamp),
+  // Version 0.6.0's CLI passes only the time of its backup.
+  note: (update) =>
+    writeBackupUpdate(openSite(), update.startsWith('{') ? JSON.parse(update) : { backupAt: update }),
   'require-empty': requireEmpty,
   load,
   provision: runProvisioner,

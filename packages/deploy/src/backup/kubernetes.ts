@@ -102,7 +102,6 @@ export async function openKubernetesBackupSource(site: Installation): Promise<Ba
       await readOutput(startProgram('gzip', ['-t', path.resolve(file)], { signal: site.signal }));
     },
     recordForDoctor: (timestamp) => recordInOperatorSecret(site, LAST_BACKUP_FILE, timestamp),
-    recordForHealth: (timestamp) => readOutput(pod.start(`node ${IN_POD_PROGRAM} note ${timestamp}`)),
     waitUntilReady: (parts) => waitUntilReady(site, parts),
     [Symbol.asyncDispose]: async () => (paused.size > 0 ? pod.detach() : await pod[Symbol.asyncDispose]()),
   };

@@ -14,7 +14,5 @@ export type BackupSource = AsyncDisposable & {
   saveFolder(folder: StateFolder, file: string): Promise<void>;
   /** Records the time of the last backup for `doctor`. */
   recordForDoctor(timestamp: string): Promise<unknown>;
-  /** Records the time of the last backup for `colonnade health`. */
-  recordForHealth(timestamp: string): Promise<unknown>;
   waitUntilReady(parts: readonly Part[]): Promise<void>;
 };

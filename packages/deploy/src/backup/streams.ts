@@ -2,7 +2,12 @@
 import { createReadStream } from 'node:fs';
 import { open, readdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { INBOX_STREAM_PREFIX, isNoResponders, ORIGINAL_CREATION_TIME_KEY } from '@colonnade/bus';
+import {
+  INBOX_STREAM_PREFIX,
+  isNoResponders,
+  keepOnlyBackupDates,
+  ORIGINAL_CREATION_TIME_KEY,
+} from '@colonnade/bus';
 import { ColonnadeError, formatQuantity, SERVICE_EVENTS_STREAM } from '@colonnade/contracts';
 import { retry } from '@colonnade/service-kit/retry';
 import type { StreamInfo } from '@nats-io/jetstream';
@@ -83,7 +88,7 @@ async function saveStream(nats: NatsConnection, name: string, created: string, d
   const chunks = nats.subscribe(createInbox('_INBOX.backup'));
   const request = JSON.stringify({ deliver_subject: chunks.getSubject() });
   const { config, state } = await callJetStream(nats, `$JS.API.STREAM.SNAPSHOT.${name}`, request);
-  config.metadata = { [ORIGINAL_CREATION_TIME_KEY]: created, ...config.metadata };
+  config.metadata = { [ORIGINAL_CREATION_TIME_KEY]: created, ...keepOnlyBackupDates(config.metadata ?? {}) };
   await writeFile(path.join(dir, `${name}.json`), JSON.stringify({ config, state }), { mode: 0o600 });
   await using file = await open(path.join(dir, `${name}.snapshot`), 'wx', 0o600);
   using idleTimer = setTimeout(() => chunks.unsubscribe(), IDLE_TIMEOUT_MS);

@@ -1,4 +1,5 @@
 import {
+  type BackupUpdate,
   connectBus,
   connectInspector,
   deriveExchangeUserKey,
@@ -17,7 +18,8 @@ import {
 import { poll } from '@colonnade/service-kit/retry';
 import { jetstreamManager, type StreamInfo } from '@nats-io/jetstream';
 import { AuthorizationError, connect, type NatsConnection, nkeyAuthenticator } from '@nats-io/transport-node';
-import { LAST_BACKUP_FILE } from '../backup/manifest.ts';
+import { LAST_BACKUP_FILE, LAST_PROVEN_BACKUP_FILE } from '../backup/manifest.ts';
+import { parseSchedule } from '../backup/schedule.ts';
 import { DEFAULT_EVENTS_STREAM_MIB, PEER_REMOVAL_USER, REMOVE_PEER_SUBJECT } from '../config/nats.ts';
 import {
   filterReachable,
@@ -206,13 +208,10 @@ export async function checkStalledStreams(site: Installation): Promise<string> {
   throw new Error(`NATS stores nothing in ${stalledStreams.join(', ')}. ${RESTART_NATS_ADVICE}`);
 }
 
-/**
- * Records the time of a backup for `colonnade health`.
- * @throws Error if NATS does not answer
- */
-export async function recordBackupTime(site: Installation, timestamp: string): Promise<void> {
+/** @throws Error if NATS does not answer */
+export async function writeBackupUpdate(site: Installation, update: BackupUpdate): Promise<void> {
   await using bus = await connectBus({ ...buildConnectionOptions(site, 'provisioner'), user: 'provisioner' });
-  await bus.writeDeployNotes({ backupAt: timestamp });
+  await bus.writeDeployNotes(update);
 }
 
 function buildConnectionOptions(site: Installation, user: 'operator' | 'provisioner') {
@@ -231,7 +230,7 @@ function buildConnectionOptions(site: Installation, user: 'operator' | 'provisio
  * @throws ColonnadeError `misconfigured` if that would remove space or a reader and `canRemove` is false
  */
 export async function provisionStreams(site: Installation, canRemove: boolean): Promise<void> {
-  const { streams, settings } = site.config;
+  const { streams, settings, backup } = site.config;
   await using bus = await connectBus({ ...buildConnectionOptions(site, 'provisioner'), user: 'provisioner' });
   const plan = await bus.planStreams({
     replicas: listHostsRunningPart(site, 'nats').length,
@@ -259,6 +258,8 @@ export async function provisionStreams(site: Installation, canRemove: boolean): 
   for (const warning of plan.warnings) site.print(`warning: ${warning}`);
   await bus.writeDeployNotes({
     backupAt: site.secrets.find(LAST_BACKUP_FILE) || undefined,
+    knownProvenAt: site.secrets.find(LAST_PROVEN_BACKUP_FILE) || undefined,
+    backupIntervalMs: backup ? parseSchedule(backup.at).intervalHours * 3_600_000 : null,
     certificates: listUnmonitoredCertificates(site),
     // Kubernetes schedules and replaces pods itself, so there is no placement to record.
     placement: site.config.kubernetes

@@ -15,6 +15,24 @@ export const BACKUP_PROBLEM = {
     'Take [a backup](../operate/backup.md) now. Then [schedule backups](../operate/backup.md#schedule-backups), or find out why your schedule has stopped.',
 } as const satisfies ProblemDefinition;
 
+const FAILED_BACKUP_PROBLEM = {
+  name: 'failed_backup',
+  kind: 'service',
+  needs: ['streams'],
+  limits: { graceMs: 2 * 3_600_000 },
+  when: 'the last `backup create` or `backup run` failed, or a scheduled backup is {graceMs} late',
+  alert: 'BackupFailed',
+  summary: 'The last @ failed or is overdue.',
+  remedy:
+    '`colonnade health` shows the reason. Fix that, and repeat the command that failed. If a backup is overdue, find out why [its schedule](../operate/backup.md#schedule-backups) has stopped, and run `colonnade backup run`.',
+} as const satisfies ProblemDefinition;
+
+export const failedBackupCheck: HealthCheck = {
+  name: FAILED_BACKUP_PROBLEM.name,
+  defines: [FAILED_BACKUP_PROBLEM],
+  run: ({ notes }) => checkFailedBackups(notes.lastBackup),
+};
+
 export const backupAgeCheck: HealthCheck = {
   name: 'backup',
   defines: [BACKUP_PROBLEM],
@@ -32,4 +50,27 @@ export function checkBackupAge(lastBackup: LastBackup | undefined): HealthFindin
   return [
     { check: BACKUP_PROBLEM.name, about: 'installation', expiresAtMs, problem: isOld ? problem : undefined },
   ];
+}
+
+/** The titles contain no times, so that a failure that repeats stays the same problem. */
+export function checkFailedBackups(lastBackup: LastBackup | undefined): HealthFinding[] {
+  const { failure, runFailure, schedule } = lastBackup ?? {};
+  const report = (about: string, title: string, detail: string): HealthFinding => ({
+    check: FAILED_BACKUP_PROBLEM.name,
+    about,
+    problem: { urgency: 'soon', title, detail },
+  });
+  const describe = ({ at, reason }: { at: string; reason: string }, command: string) =>
+    `At ${at}: ${reason.replace(/\.$/u, '')}. Fix that, and run "colonnade backup ${command}".`;
+  const findings = failure ? [report('backup', 'The last backup failed', describe(failure, 'create'))] : [];
+  if (runFailure)
+    return [
+      ...findings,
+      report('scheduled backup', 'The scheduled backup failed', describe(runFailure, 'run')),
+    ];
+  if (schedule === undefined) return findings;
+  const dueMs = Date.parse(schedule.since) + schedule.intervalMs;
+  if (Date.now() < dueMs + FAILED_BACKUP_PROBLEM.limits.graceMs) return findings;
+  const detail = `None has finished since ${schedule.since}. Find out why the schedule has stopped, and run "colonnade backup run".`;
+  return [...findings, report('scheduled backup', 'The scheduled backup is overdue', detail)];
 }

@@ -1,0 +1,105 @@
+// What is known about backups, as it is kept in a stream's metadata. Times are RFC 3339 in UTC.
+import { z } from 'zod';
+
+const LAST_BACKUP_KEY = 'colonnade.last-backup';
+const STATUS_KEY = 'colonnade.backup-status';
+const NEVER = 'never';
+const MAX_REASON_LENGTH = 500;
+
+const zFailure = z.object({ at: z.string(), reason: z.string() });
+const zBackupStatus = z
+  .object({
+    /** The time of the newest backup that passed a drill. */
+    provenAt: z.string(),
+    /** The time of a backup that passed a drill once, and failed a later one. */
+    damagedAt: z.string(),
+    /** The last `backup create`, if it failed. */
+    failure: zFailure,
+    /** The last `backup run`, if it failed. A manual backup doesn't clear it, because that sends nothing. */
+    runFailure: zFailure,
+    /** `since` is when the schedule was set, or when `backup run` last succeeded. */
+    schedule: z.object({ intervalMs: z.number(), since: z.string() }),
+  })
+  .partial();
+
+export type BackupStatus = z.infer<typeof zBackupStatus>;
+
+/** `sinceMs` is the time of the last backup, or of the installation if there is no backup yet. */
+export type LastBackup = BackupStatus & { exists: boolean; sinceMs: number };
+
+export type BackupUpdate = {
+  /** The time of a backup. Ignored if a later one is recorded. */
+  backupAt?: string | undefined;
+  /** The time of a backup that passed a drill. Ignored if a later one is recorded. */
+  provenAt?: string | undefined;
+  /** Like `provenAt`, but from an operator's own record, so it is also ignored if that backup was found damaged. */
+  knownProvenAt?: string | undefined;
+  /** The time of a backup that failed a drill. */
+  damagedAt?: string;
+  /** Why `backup create` failed. */
+  failure?: string;
+  /** Why `backup run` failed, or null if it succeeded. */
+  runFailure?: string | null;
+  /** The longest time between two scheduled backups, or null without a schedule. */
+  backupIntervalMs?: number | null;
+};
+
+type Metadata = Readonly<Record<string, string>>;
+
+function parseStatus(metadata: Metadata): BackupStatus {
+  return zBackupStatus.parse(JSON.parse(metadata[STATUS_KEY] ?? '{}'));
+}
+
+/** @returns undefined if the installation does not expect backups */
+export function findLastBackup(metadata: Metadata, installedAt: string): LastBackup | undefined {
+  const backupAt = metadata[LAST_BACKUP_KEY];
+  if (backupAt === undefined) return undefined;
+  const exists = backupAt !== NEVER;
+  const { failure, ...status } = parseStatus(metadata);
+  // Version 0.6.0 records a backup without clearing the failure.
+  const isCurrent = failure !== undefined && (!exists || failure.at > backupAt);
+  return {
+    exists,
+    sinceMs: Date.parse(exists ? backupAt : installedAt),
+    ...status,
+    ...(isCurrent && { failure }),
+  };
+}
+
+/** @returns the keys of the metadata that concern backups */
+export function applyBackupUpdate(metadata: Metadata, update: BackupUpdate): Metadata {
+  const now = new Date().toISOString();
+  const toFailure = (reason: string) => ({ at: now, reason: reason.slice(0, MAX_REASON_LENGTH) });
+  const status = parseStatus(metadata);
+  const recordedAt = metadata[LAST_BACKUP_KEY] === NEVER ? undefined : metadata[LAST_BACKUP_KEY];
+  const backupAt = findLatest(recordedAt, update.backupAt);
+  if (backupAt !== recordedAt && findLatest(backupAt, status.failure?.at) === backupAt) delete status.failure;
+  if (update.failure !== undefined) status.failure = toFailure(update.failure);
+
+  if (update.damagedAt !== undefined && update.damagedAt === status.provenAt) {
+    status.damagedAt = update.damagedAt;
+    delete status.provenAt;
+  }
+  if (update.provenAt !== undefined && update.provenAt === status.damagedAt) delete status.damagedAt;
+  const knownProvenAt = update.knownProvenAt === status.damagedAt ? undefined : update.knownProvenAt;
+  status.provenAt = findLatest(status.provenAt, update.provenAt, knownProvenAt);
+
+  const { backupIntervalMs: intervalMs, runFailure } = update;
+  if (intervalMs === null && status.schedule) {
+    delete status.schedule;
+    delete status.runFailure;
+  }
+  if (intervalMs && intervalMs !== status.schedule?.intervalMs) status.schedule = { intervalMs, since: now };
+  if (runFailure !== undefined) status.runFailure = runFailure === null ? undefined : toFailure(runFailure);
+  if (runFailure === null && status.schedule) status.schedule.since = now;
+  return { [LAST_BACKUP_KEY]: backupAt ?? NEVER, [STATUS_KEY]: JSON.stringify(zBackupStatus.parse(status)) };
+}
+
+/** Drops the failures and the schedule, which say nothing about an installation that is restored from a backup. */
+export function keepOnlyBackupDates(metadata: Metadata): Metadata {
+  if (metadata[STATUS_KEY] === undefined) return metadata;
+  const { provenAt, damagedAt } = parseStatus(metadata);
+  return { ...metadata, [STATUS_KEY]: JSON.stringify({ provenAt, damagedAt }) };
+}
+
+const findLatest = (...times: (string | undefined)[]) => times.filter(Boolean).sort().at(-1);
