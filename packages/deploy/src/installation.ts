@@ -26,6 +26,8 @@ type CallerContext = {
   print(text: string): void;
   /** The file passed to `--recovery-key`. */
   recoveryKey?: string | undefined;
+  /** Set by `--production`, which ends a rehearsal. */
+  isProduction?: boolean | undefined;
   /**
    * Returns the operator's token and the address it belongs to.
    * @throws ColonnadeError `misconfigured` if there is no token
@@ -36,6 +38,8 @@ type CallerContext = {
 /** A parsed colonnade.yaml, its secrets, and the values derived from them. */
 export type Installation = CallerContext & {
   config: DeployConfig;
+  /** The path of colonnade.yaml, which may have another name. */
+  configFile: string;
   /** The folder that contains colonnade.yaml. */
   dir: string;
   secrets: SecretsFolder;
@@ -116,6 +120,7 @@ export function openInstallation(
   return {
     ...caller,
     config,
+    configFile: path.resolve(file),
     dir,
     secrets,
     decryptedKeys: new Map(),

@@ -15,7 +15,7 @@ export const readKnownRevisionIds = ({ secrets }: Installation): string[] =>
 
 export function recordLatestRevision(site: Installation, revisions: readonly Revision[]): void {
   const ids = new Set([...readKnownRevisionIds(site), ...revisions.slice(-1).map(({ id }) => id)]);
-  writeRecord(site, REVISIONS_FILE, [...ids].slice(-MAX_REVISIONS).join('\n'));
+  writeFolderRecord(site, REVISIONS_FILE, [...ids].slice(-MAX_REVISIONS).join('\n'));
 }
 
 /** Whether an installation has run with these secrets. Up to 0.6.0, only other files show that. */
@@ -28,9 +28,9 @@ export function wasDeployed(site: Installation): boolean {
 }
 
 export const recordDeployed = (site: Installation, isDeployed: boolean): void =>
-  writeRecord(site, DEPLOYED_FILE, isDeployed ? 'yes' : 'no');
+  writeFolderRecord(site, DEPLOYED_FILE, isDeployed ? 'yes' : 'no');
 
-function writeRecord({ secrets }: Installation, file: string, text: string): void {
+export function writeFolderRecord({ secrets }: Installation, file: string, text: string): void {
   try {
     if (secrets.find(file) !== text) secrets.put(file, text);
   } catch (error) {

@@ -1,0 +1,78 @@
+// A copy of an installation has production's credentials for its backup storage and its heartbeat. The folder therefore
+// records where production runs, and anywhere else is a rehearsal until the operator says otherwise.
+import { z } from 'zod';
+import { writeFolderRecord } from './history/folder-record.ts';
+import type { Installation } from './installation.ts';
+
+const PRODUCTION_FILE = '.production';
+
+const zProduction = z.looseObject({
+  /** The hosts, or the namespace. */
+  places: z.array(z.string()),
+  /** The addresses that clients use, keyed by their settings in colonnade.yaml. */
+  addresses: z.record(z.string(), z.string()),
+});
+
+type Production = z.infer<typeof zProduction>;
+
+function describeInstallation({ config, hosts, url }: Installation): Production {
+  const outside = Object.entries(config.outside ?? {}).flatMap(([name, endpoint]) =>
+    endpoint ? [[`outside.${name}`, endpoint.address]] : [],
+  );
+  return {
+    places: config.kubernetes === undefined ? [...hosts] : [`the namespace ${config.kubernetes}`],
+    addresses: { url: new URL(url).host, ...Object.fromEntries(outside) },
+  };
+}
+
+/** A damaged record counts as none, because it must never stop production's backups. */
+function readProduction({ secrets }: Installation): Production | undefined {
+  try {
+    return zProduction.parse(JSON.parse(secrets.find(PRODUCTION_FILE) ?? ''));
+  } catch {
+    return undefined;
+  }
+}
+
+/** Whether this installation must send no backup and no heartbeat. A cluster that keeps any host is still production. */
+export function isRehearsal(site: Installation): boolean {
+  const production = readProduction(site);
+  if (production === undefined || site.isProduction) return false;
+  return !describeInstallation(site).places.some((place) => production.places.includes(place));
+}
+
+/** The files of `secrets` that a job folder needs for `isRehearsal`. */
+export const listRehearsalSecretFiles = (site: Installation): string[] =>
+  isRehearsal(site) ? [PRODUCTION_FILE] : [];
+
+/** Call this only once the hosts have passed their checks, so that a mistyped name doesn't become production. */
+export function recordProduction(site: Installation): void {
+  const { config, secrets } = site;
+  const isNeeded = config.backup !== undefined || 'notify' in config || secrets.has(PRODUCTION_FILE);
+  if (isNeeded && !isRehearsal(site))
+    writeFolderRecord(site, PRODUCTION_FILE, JSON.stringify(describeInstallation(site)));
+}
+
+/**
+ * Prints that this is a rehearsal, if it is one, and which of production's addresses it uses.
+ * @returns the effects that an operator at a terminal should confirm, each of which completes "this would"
+ */
+export function warnAboutRehearsal(site: Installation): string[] {
+  const production = readProduction(site);
+  if (production === undefined || !isRehearsal(site)) return [];
+  const { kubernetes } = site.config;
+  site.print(
+    `warning: production is recorded as ${production.places.join(', ')}, so this is a rehearsal, and sends no backups or heartbeats. If it replaces production, run "colonnade deploy ${kubernetes ? 'files DIR' : 'apply'} --production"`,
+  );
+  const claimed = Object.entries(describeInstallation(site).addresses)
+    .filter(([, address]) => Object.values(production.addresses).includes(address))
+    .map(([setting, address]) => `${address} (${setting})`);
+  if (claimed.length === 0) return [];
+  const risk = kubernetes
+    ? "Its gateway, or an ingress for it, can take over production's traffic"
+    : 'Commands and masters that you set up from this folder would reach production';
+  site.print(
+    `warning: this rehearsal uses production's address ${claimed.join(' and ')}. ${risk}, so give it its own in colonnade.yaml`,
+  );
+  return ["give a rehearsal production's addresses"];
+}
