@@ -1,6 +1,7 @@
 export { SETTING_NAMES } from '@colonnade/embedded';
 export { applyPlan, provision } from './apply.ts';
 export { createBackup } from './backup/create.ts';
+export { runBackupCycle } from './backup/cycle.ts';
 export { runRestoreDrill } from './backup/drill.ts';
 export { verifyBackupChecksums } from './backup/manifest.ts';
 export { restoreBackup } from './backup/restore.ts';

@@ -124,7 +124,7 @@ export type RunningProgram = { input: Writable; output: Readable; ended: Promise
 export function startProgram(
   name: string,
   args: readonly string[],
-  options: { cwd?: string; signal?: AbortSignal },
+  options: { cwd?: string; signal?: AbortSignal; detached?: boolean },
   formatError = (reason: string, _code: number) => `${name}: ${reason}`,
 ): RunningProgram {
   const child = spawn(name, args, options);

@@ -244,6 +244,31 @@ export const DEPLOY_COMMANDS = [
     },
   }),
   defineCommand({
+    path: 'backup run',
+    summary: 'create, test, encrypt, send and prune a backup, as "backup" in colonnade.yaml says',
+    details:
+      'A single host and Kubernetes run this on a schedule. With several hosts or containers, schedule it on your own machine. It checks the free space, creates and drills a backup in TMPDIR, and encrypts it into one file, colonnade-TIME.tar.age. It then runs "send", and deletes its own older backups, except for the newest "keep". While sending fails, it keeps the sent backups and only the newest unsent one. A failure appears in "health" until a later run succeeds.',
+    args: {
+      dir: {
+        help: 'where to keep the encrypted backups (default: ~/.local/state/colonnade/backups/HOST)',
+        optional: true,
+      },
+    },
+    options: { ...FILE_OPTION, ...RECOVERY_KEY_OPTION },
+    examples: [
+      ['backup run', 'use colonnade.yaml in the current folder'],
+      ['backup run /mnt/backups', 'keep the files on another volume'],
+    ],
+    async run(session, { args, options }) {
+      const { deploy, site } = await openDeployment(session, options);
+      await printResult(
+        session,
+        'Created and tested the backup',
+        await deploy.runBackupCycle(site, args.dir),
+      );
+    },
+  }),
+  defineCommand({
     path: 'backup drill',
     summary: 'test a backup by restoring it on this machine',
     details:

@@ -6,6 +6,7 @@ import {
   type CopyReport,
   copyStore,
   type EstateLocation,
+  INSTALLATION_NOTE_ID,
   openSqliteSource,
   TargetLockedError,
 } from '@colonnade/estate-store';
@@ -52,6 +53,16 @@ async function copyFromHost(site: Installation, dir: string): Promise<CopyReport
     );
   }
   return await copyStore(toSqliteLocation(copy.dir), toSqliteLocation(dir));
+}
+
+/** Reads which installation a backup is from. The ID survives a restore and a change of the root key. */
+export async function readBackupInstallationId(dir: string): Promise<string | undefined> {
+  await using source = await openSqliteSource(toSqliteLocation(dir).path);
+  for await (const notes of source.readRows('notes')) {
+    const mark = notes.find(({ id }) => id === INSTALLATION_NOTE_ID);
+    if (mark) return JSON.parse(mark.reason).installation;
+  }
+  return undefined;
 }
 
 /** Copies the estate of a backup into the empty store. */

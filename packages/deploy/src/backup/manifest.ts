@@ -6,7 +6,7 @@ import { hashFile } from '../hash-file.ts';
 import { writePrivateFile } from '../secrets.ts';
 import { getErrorMessage } from '../text.ts';
 
-const MANIFEST_FILE = 'backup.json';
+export const MANIFEST_FILE = 'backup.json';
 export const ESTATE_FILE = 'estate.db';
 /** The file in `secrets` that records the time of the last backup. */
 export const LAST_BACKUP_FILE = 'last-backup';
