@@ -8,6 +8,7 @@ import { z } from 'zod';
 import { listDefaultRecipientProblems, zBackupConfig } from './backup/schema.ts';
 import { KUBERNETES_CONFIG_FIELDS } from './kubernetes-schema.ts';
 import { findMongoUrlProblem } from './mongodb-url.ts';
+import { zNotify } from './notify/schema.ts';
 import { PORT_NAMES, resolvePorts, SERVICES, THIRD_PARTY_SERVERS } from './parts.ts';
 import { findPlacementProblem, PLACEMENT_KEYS, zInstances } from './placement.ts';
 import { getErrorMessage } from './text.ts';
@@ -116,6 +117,7 @@ const zFields = z.strictObject({
   exchange: z.stringbool('must be true or false').default(false),
   scale_on_backlog: z.stringbool('must be true or false').default(false),
   sign_in: zSignInBlock.optional(),
+  notify: zNotify.optional(),
   settings: z.partialRecord(z.enum(['all', ...SERVICES]), zVariables).default({}),
 });
 

@@ -11,6 +11,8 @@ export { getReachableApiUrl } from './hosts/unreachable-hosts.ts';
 export { type Installation, openInstallation } from './installation.ts';
 export { signInWithRootKey } from './key-sign-ins.ts';
 export { addMaster, buildModuleOptions } from './masters.ts';
+export { openFileStateStore } from './notify/state.ts';
+export { runWatcher } from './notify/watcher.ts';
 export { buildConfirmationPrompt, listDeploymentChanges, planDeployment } from './plan.ts';
 export { recoverFilesFromHosts } from './recover.ts';
 export { adviseOnDeletedPlainKey, adviseOnSafeCopy } from './root-key/advice.ts';

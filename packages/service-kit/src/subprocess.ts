@@ -35,15 +35,24 @@ type AsyncProgramOptions = ProgramOptions & {
   maxOutputBytes?: number;
   /** Receives both streams, in order of arrival. */
   onOutput?: (chunk: Buffer) => void;
+  /** When to send SIGKILL to the program and its children. They get a session of their own, without a terminal. */
+  killGroupAfterMs?: number;
 };
 
 /** Runs a program to its end. The caller must check the result for a failure. */
 export async function runProgram(
   name: string,
   args: readonly string[],
-  { maxOutputBytes = Number.POSITIVE_INFINITY, onOutput, ...options }: AsyncProgramOptions = {},
+  {
+    maxOutputBytes = Number.POSITIVE_INFINITY,
+    onOutput,
+    killGroupAfterMs,
+    ...options
+  }: AsyncProgramOptions = {},
 ): Promise<ProgramResult> {
-  const child = spawn(name, args, toSpawnOptions(options));
+  const detached = killGroupAfterMs !== undefined;
+  const child = spawn(name, args, { ...toSpawnOptions(options), detached });
+  const killTimer = detached ? setTimeout(() => killGroup(child.pid), killGroupAfterMs) : undefined;
   let error: ProgramResult['error'];
   const capture = (stream: 'stdout' | 'stderr') => {
     const chunks: Buffer[] = [];
@@ -67,6 +76,7 @@ export async function runProgram(
   await once(child, 'close').catch((cause: Error) => {
     error = cause;
   });
+  clearTimeout(killTimer);
   return {
     exitCode: error === undefined ? child.exitCode : null,
     signal: child.signalCode,
@@ -142,6 +152,14 @@ export function startProgram(
     },
   );
   return { input: child.stdin, output: child.stdout, ended };
+}
+
+function killGroup(leaderPid: number | undefined): void {
+  try {
+    if (leaderPid !== undefined) process.kill(-leaderPid, 'SIGKILL');
+  } catch {
+    // The group has just ended.
+  }
 }
 
 function toSpawnOptions({ cwd, env, input, timeoutMs, attachTo }: ProgramOptions): SpawnOptions {

@@ -199,6 +199,22 @@ export const DEPLOY_COMMANDS = [
     },
   }),
   defineCommand({
+    path: 'deploy notify',
+    summary: 'check health once, and run the command in "notify" if there is news',
+    details:
+      'With "notify" in colonnade.yaml, a job on the hosts or in Kubernetes runs this every minute. It reports a problem once three checks have seen it, and again when it is fixed. The first run sends a message that says notifications are on. What has been reported is saved in $STATE_DIRECTORY, or else next to colonnade.yaml, with a copy in $RUNTIME_DIRECTORY. Exits with 6 if the message or the heartbeat could not be sent.',
+    options: FILE_OPTION,
+    examples: [['deploy notify', 'what the job runs']],
+    async run(session, { options }) {
+      const { deploy, site } = await openDeployment(session, options);
+      const { STATE_DIRECTORY, RUNTIME_DIRECTORY } = session.env;
+      const dirs = [STATE_DIRECTORY || site.dir, ...(RUNTIME_DIRECTORY ? [RUNTIME_DIRECTORY] : [])];
+      const message = await deploy.runWatcher(site, deploy.openFileStateStore(dirs));
+      if (session.json) await session.out.json({ message: message ?? null });
+      else if (message !== undefined) session.out.note(`sent: ${message.split('\n')[0]}`);
+    },
+  }),
+  defineCommand({
     path: 'doctor',
     summary: 'check the hosts that "deploy" installed',
     details:

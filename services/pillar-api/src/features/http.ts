@@ -1,3 +1,4 @@
+import { deriveHealthToken } from '@colonnade/contracts';
 import { createOpsRoutes } from '@colonnade/service-kit';
 import { createTokenUseRecorder } from '../auth/token-use.ts';
 import { createWorkloadAuthenticator } from '../auth/workload.ts';
@@ -63,6 +64,7 @@ export async function serveHttp(
       isBootstrapRetired: isRetired,
       teams: base.signInSetup.signInSettings?.teams,
     },
+    healthToken: deriveHealthToken(config.natsNkeySeed.reveal()),
     publicUrl,
     rates,
     routes: api?.routes ?? implementPublishAndPull({ ...base, ...eventsFeature, estate: { store } }),

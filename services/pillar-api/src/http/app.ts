@@ -29,6 +29,7 @@ import {
 } from '../auth/authenticate.ts';
 import { readConsoleCookie } from '../auth/console-cookie.ts';
 import { createBeyondTeamError, createInventoryOnlyError, requirePermission } from '../auth/rights.ts';
+import { findWatcher } from '../auth/watcher.ts';
 import { collectAnnotations } from '../estate/audit-annotations.ts';
 import { collectAuditChanges } from '../estate/audit-changes.ts';
 import { Waiting } from '../estate/pipeline-types.ts';
@@ -84,6 +85,8 @@ declare module 'fastify' {
 
 export type AppOptions = {
   authenticator: AuthenticationDeps;
+  /** The watcher's token, which is valid only for `GET /health`. */
+  healthToken?: string;
   /** The `url` in SIGN_IN_FILE. */
   publicUrl: string | undefined;
   routes: readonly (Route | OpenRoute)[];
@@ -240,11 +243,13 @@ async function identifyCaller(options: AppOptions, request: FastifyRequest): Pro
 }
 
 /** A token in a header takes precedence over the console's cookie. */
-function authenticateRequest(
-  { authenticator, publicUrl }: AppOptions,
+async function authenticateRequest(
+  { authenticator, publicUrl, healthToken }: AppOptions,
   request: FastifyRequest,
 ): Promise<Principal> {
   const { headers } = request;
+  const watcher = healthToken && findWatcher(request, healthToken, authenticator.store);
+  if (watcher) return watcher;
   const hasToken = headers.authorization !== undefined || headers['x-colonnade-token'] !== undefined;
   const cookieToken = hasToken ? undefined : readConsoleCookie(request, publicUrl)?.token;
   if (cookieToken !== undefined) return authenticateCookie(authenticator, cookieToken, Date.now());

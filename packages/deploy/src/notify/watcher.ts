@@ -1,0 +1,61 @@
+import { ColonnadeError } from '@colonnade/contracts';
+import type { Installation } from '../installation.ts';
+import { computeDigest } from '../text.ts';
+import { deliverMessage, sendHeartbeat } from './deliver.ts';
+import { formatMessage } from './message.ts';
+import { observeProblems } from './observe.ts';
+import { findSendingHost } from './sender.ts';
+import { type NotifyStateStore, readState, writeState } from './state.ts';
+import { isOpen, recordDelivered, recordUndelivered, selectNews, trackProblems } from './track.ts';
+
+/** A command that hangs may have delivered its message, so after this many attempts it runs only once in as many checks. */
+const RETRY_CHECKS = 10;
+
+/**
+ * Checks the installation once, and runs the command in `notify` if there is news. A job calls this every minute.
+ * @returns the message that was delivered, if any
+ * @throws ColonnadeError `misconfigured` without `notify`, or `unavailable` if the message, the heartbeat or the state
+ * could not be sent or saved
+ */
+export async function runWatcher(site: Installation, store: NotifyStateStore): Promise<string | undefined> {
+  const { notify } = site.config;
+  const host = site.jobHost;
+  if (notify === undefined)
+    throw new ColonnadeError(
+      'misconfigured',
+      'colonnade.yaml has no "notify". Add one, such as "notify: mail -s Colonnade ops@example.org"',
+    );
+  const [state, observation, isSender] = await Promise.all([
+    readState(store),
+    observeProblems(site),
+    host === undefined || findSendingHost(site, host).then((sender) => sender === host),
+  ]);
+  state.problems = trackProblems(state.problems, observation);
+  const news = selectNews(state.problems, site.isCluster);
+  const ownNews = isSender ? news : { appeared: [], fixed: news.fixed.filter(({ isOwn }) => isOwn) };
+  const commandDigest = computeDigest(notify.command);
+  const isFirst = isSender && state.announcedCommand !== commandDigest;
+  let message: string | undefined;
+  if (isFirst || ownNews.appeared.length + ownNews.fixed.length > 0) {
+    const mentioned = [...news.appeared, ...news.fixed];
+    const open = state.problems.filter((problem) => isOpen(problem) && !mentioned.includes(problem));
+    const installation = site.config.kubernetes ? `${site.url} (${site.config.kubernetes})` : site.url;
+    message = formatMessage({ ...ownNews, installation, open, observed: observation.problems, isFirst });
+    const attempt = state.failure?.command === commandDigest ? state.failure.checks : 0;
+    state.failure = { command: commandDigest, checks: attempt + 1 };
+    recordUndelivered(ownNews);
+    // If nothing can be saved, stop here. Otherwise the same message would go out every minute.
+    await writeState(store, state);
+    if (attempt >= RETRY_CHECKS && attempt % RETRY_CHECKS !== 0)
+      throw new ColonnadeError(
+        'unavailable',
+        'the command in "notify" keeps failing, and will be tried again soon',
+      );
+    await deliverMessage(notify.command, message);
+  }
+  recordDelivered(news, isSender);
+  await writeState(store, Object.assign(state, { announcedCommand: commandDigest, failure: undefined }));
+  // A failure above skips the heartbeat, so its receiver also raises the alarm if messages don't get through.
+  if (isSender && notify.heartbeat !== undefined) await sendHeartbeat(notify.heartbeat);
+  return message;
+}

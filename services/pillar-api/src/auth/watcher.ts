@@ -1,0 +1,31 @@
+import { createHash, timingSafeEqual } from 'node:crypto';
+import { ColonnadeError } from '@colonnade/contracts';
+import type { FastifyRequest } from 'fastify';
+import { computeRights, type Principal } from './authenticate.ts';
+import type { CallerAccess } from './caller-access.ts';
+
+const hash = (text: string): Buffer => createHash('sha256').update(text).digest();
+
+/**
+ * Recognizes the job behind `notify`, on `GET /health` only. It needs neither the store nor crypto-kms, so that it can
+ * report their outages. As an auditor, it sees every problem, including other users' expiring tokens.
+ */
+export function findWatcher(
+  { method, routeOptions, headers }: FastifyRequest,
+  healthToken: string,
+  tree: CallerAccess['tree'],
+): Principal | undefined {
+  if (method !== 'GET' || routeOptions.url !== '/health') return undefined;
+  if (!timingSafeEqual(hash(headers.authorization ?? ''), hash(`Bearer ${healthToken}`))) return undefined;
+  const watcher: Principal = {
+    sub: 'system:watcher',
+    isWatcher: true,
+    tokenId: undefined,
+    rateKey: 'watcher',
+    workload: undefined,
+    ...computeRights({ roles: ['auditor'], scopedRoles: [] }, tree),
+    withGrant: () => Promise.reject(new ColonnadeError('forbidden', 'this needs an API token')),
+    renew: async () => watcher,
+  };
+  return watcher;
+}
