@@ -21,10 +21,10 @@ if [ ! -d etc ]; then
   cp "$key.pub" etc/key.pub
   printf 'HostKey /etc/key\nAuthorizedKeysFile /etc/key.pub\nKexAlgorithms curve25519-sha256\n' >etc/sshd_config
   printf '[Journal]\nReadKMsg=no\nAudit=\n' >etc/systemd/journald.conf
-  for target in sysinit basic multi-user shutdown umount slices sockets network-online; do
+  for target in sysinit basic multi-user shutdown umount slices sockets timers network-online; do
     printf '[Unit]\nDefaultDependencies=no\n' >units/$target.target
   done
-  printf 'Wants=sshd.service systemd-journald.service\n' >>units/multi-user.target
+  printf 'Wants=sshd.service systemd-journald.service timers.target\n' >>units/multi-user.target
   printf '[Service]\nRuntimeDirectory=sshd\nExecStart=/usr/sbin/sshd -D -e -f /etc/sshd_config\n' >units/sshd.service
   cp /usr/lib/systemd/system/systemd-journald.s* units/
 fi

@@ -24,6 +24,9 @@ import {
   listInstances,
   usesSqlite,
 } from './installation.ts';
+import { installJobs, removeSurplusJobs } from './jobs/install.ts';
+import { adviseOnUnscheduledJobs } from './jobs/list.ts';
+import { lockHosts } from './jobs/lock.ts';
 import { signInAsDoctor } from './key-sign-ins.ts';
 import { type Part, SERVICES, THIRD_PARTY_SERVERS } from './parts.ts';
 import { type DeploymentPlan, isUpToDate } from './plan.ts';
@@ -65,6 +68,8 @@ const STOP_FIRST: readonly Part[] = ['exchange', ...STATE_FOLDER_SERVICES];
  */
 export async function applyPlan(site: Installation, plan: DeploymentPlan): Promise<string[]> {
   const { release, installed, replaced } = plan;
+  await removeSurplusJobs(site, plan.jobs);
+  await using _lock = await lockHosts(site);
   await installProgramsOrPullImages(site, release);
   renewSecrets(site.secrets, plan.renewed);
   const isDeployed = wasDeployed(site);
@@ -119,10 +124,12 @@ export async function applyPlan(site: Installation, plan: DeploymentPlan): Promi
     site,
     surplus.filter(({ part }) => !STOP_FIRST.includes(part)),
   );
+  await installJobs(site, plan.jobs, release);
   if (plan.records.some(({ restore }) => restore !== undefined)) await clearRestoreMarks(site);
   return [
     ...cleanupSteps,
     ...adviseOnUnreachableHosts(site),
+    ...adviseOnUnscheduledJobs(site),
     ...(plan.droppedHosts.some((host) => wasNatsClusterMember(host, installed))
       ? [
           'A Sentinel has moved. Run "colonnade deploy master ID --installer FILE" for each master, and run that file on its hosts (docs/salt/salt-master.md#update-the-connection).',

@@ -7,6 +7,7 @@ import { listMastersLosingKey } from './bridge-key-usage.ts';
 import { requirePreviousCaStepApplied } from './ca-rotation.ts';
 import { compareSecrets, listInstalledCredentials } from './compare-secrets.ts';
 import { keepKnownAddresses } from './config/hosts-file.ts';
+import { readOperatorFiles } from './config/operator-files.ts';
 import { compareWithHosts } from './history/compare.ts';
 import { type HostRecord, readHostRecords } from './history/host-records.ts';
 import { assertAuditLogHostsNotSwapped } from './hosts/audit-roles.ts';
@@ -32,6 +33,8 @@ import {
   listHostsRunningPart,
   listInstances,
 } from './installation.ts';
+import { type InstalledJob, listJobChanges, readInstalledJobs } from './jobs/install.ts';
+import { JOB_NAMES } from './jobs/job.ts';
 import { extractOperatorFiles, reportLostOperatorFiles } from './lost-operator-files.ts';
 import { listMastersRejectingNewCertificates, warnAboutOldCa } from './master-trust.ts';
 import { assertNoMasterLockedOut } from './masters.ts';
@@ -51,6 +54,7 @@ import { checkBootstrapTokenRetirement, listRetiredAdminTokenFiles } from './tok
 export type DeploymentPlan = {
   release: ReleaseLocation;
   installed: readonly InstalledInstance[];
+  jobs: readonly InstalledJob[];
   records: readonly HostRecord[];
   /** Effects that an operator confirms on a terminal. A script gets only their warnings. */
   doubtfulEffects: readonly string[];
@@ -124,6 +128,8 @@ export async function planDeployment(
     site,
     'Add them, or correct the names. "colonnade deploy recover" fetches any that the hosts still have',
   );
+  // The jobs are installed last, so refuse their files now.
+  for (const name of JOB_NAMES) if (site.config[name]) readOperatorFiles(site, name);
   reportLostOperatorFiles(site, installed);
   await assertNoMasterLockedOut(site, credentials);
   const replaced = [...new Set([...changed, ...renewed])];
@@ -141,6 +147,7 @@ export async function planDeployment(
   const plan = {
     release,
     installed,
+    jobs: await readInstalledJobs(site),
     records,
     doubtfulEffects: findings.flatMap(({ effect }) => effect ?? []),
     renewed,
@@ -281,6 +288,7 @@ export async function listDeploymentChanges(
       what: getInstanceName(instance),
       change: describeRemoval(instance.part),
     })),
+    ...listJobChanges(site, plan.jobs, plan.release),
     ...[...listLeftoverPlainKeys(realSite), ...listRetiredAdminTokenFiles(realSite)].map((what) => ({
       where: 'secrets',
       what,
@@ -305,9 +313,12 @@ function listProcessChanges(
 
 /** Whether the reachable hosts already match colonnade.yaml. The secrets must exist. */
 export const isUpToDate = (site: Installation, plan: DeploymentPlan): boolean =>
-  [plan.droppedHosts, listSurplusInstances(site, plan.installed), listProcessChanges(site, plan)].every(
-    ({ length }) => length === 0,
-  );
+  [
+    plan.droppedHosts,
+    listSurplusInstances(site, plan.installed),
+    listProcessChanges(site, plan),
+    listJobChanges(site, plan.jobs, plan.release),
+  ].every(({ length }) => length === 0);
 
 function describeRemoval(part: Part): string {
   if (part === 'crypto-kms') return 'remove, and delete its copy of the keys';

@@ -4,7 +4,11 @@ import { ColonnadeError } from '@colonnade/contracts';
 import { createBridgeKeyOnFirstInstall } from './bridge-keys.ts';
 import { buildInstanceFiles } from './config/files.ts';
 import { getHostRuntime } from './hosts/install.ts';
+import { CODE_ROOT } from './hosts/release.ts';
 import { type Installation, listInstances } from './installation.ts';
+import { buildJobFiles } from './jobs/files.ts';
+import { getJobAccountFile, getJobDir, getJobUnitPath, JOB_NAMES } from './jobs/job.ts';
+import { adviseOnUnscheduledJobs, listHostJobs } from './jobs/list.ts';
 import { warnAboutOldCa } from './master-trust.ts';
 import { getConfigDir, SERVICES } from './parts.ts';
 import { keepNewerPreviousImages } from './previous-images.ts';
@@ -77,11 +81,19 @@ export function writeDeploymentFiles(
     `*${getConfigDir(service)}`,
     `*/etc/systemd/system/colonnade-${service}*.service`,
   ]);
-  for (const name of globSync([...services, `${GITOPS_DIR}/*.yaml`], { cwd: dir }))
+  const jobs = JOB_NAMES.flatMap((name) =>
+    [
+      getJobDir(name),
+      getJobUnitPath(name, 'service'),
+      getJobUnitPath(name, 'timer'),
+      getJobAccountFile(name),
+    ].map((file) => `*${file}`),
+  );
+  for (const name of globSync([...services, ...jobs, `${GITOPS_DIR}/*.yaml`], { cwd: dir }))
     rmSync(path.join(dir, name), { recursive: true });
   for (const [name, text] of files) writePrivateFile(path.join(dir, name), text);
   site.secrets.remove(UNUSED_KEY_ID_FILE);
-  for (const note of upgrade.notes) site.print(note);
+  for (const note of [...upgrade.notes, ...adviseOnUnscheduledJobs(site)]) site.print(note);
   if (kubernetes !== undefined && !isNew) warnAboutPreviousKeys(site);
   warnAboutOldCa(site);
   warnIfSaltRejectsCa(site);
@@ -105,7 +117,11 @@ function warnAboutUnknownKey(site: Installation, gitops: string): void {
 function buildHostFiles(site: Installation): FileMap {
   const folders = listInstances(site).flatMap((instance) => [
     prefixPaths(instance.host + getConfigDir(instance.part), buildInstanceFiles(site, instance)),
-    prefixPaths(instance.host, getHostRuntime(site, instance.host).files(instance, '/opt/colonnade')),
+    prefixPaths(instance.host, getHostRuntime(site, instance.host).files(instance, CODE_ROOT)),
   ]);
-  return Object.assign({}, ...folders);
+  const jobs = listHostJobs(site, CODE_ROOT).map((job) => {
+    const { files, units } = buildJobFiles(site, job, CODE_ROOT);
+    return prefixPaths(job.host, { ...files, ...units });
+  });
+  return Object.assign({}, ...folders, ...jobs);
 }

@@ -5,6 +5,8 @@ import { pauseParts } from '../hosts/pause.ts';
 import { downloadFromHost } from '../hosts/shell.ts';
 import { recordUnreachableHosts } from '../hosts/unreachable-hosts.ts';
 import { filterReachable, type Installation, listInstances } from '../installation.ts';
+import { lockHosts } from '../jobs/lock.ts';
+import { waitForPartsInJob } from '../jobs/wait-for-parts.ts';
 import { waitUntilReady } from '../roll-out.ts';
 import { getRootKeyId } from '../root-key/keys.ts';
 import { fetchMetrics } from '../servers/http.ts';
@@ -47,6 +49,8 @@ export async function writeBackup(site: Installation, dir: string): Promise<Back
   if ((await readdir(dir)).length > 0)
     throw new ColonnadeError('misconfigured', `${dir} is not empty: name a new folder`);
   await recordUnreachableHosts(site);
+  await using _lock = await lockHosts(site);
+  await waitForPartsInJob(site);
   await using source = site.config.kubernetes
     ? await openKubernetesBackupSource(site)
     : createHostsSource(site);

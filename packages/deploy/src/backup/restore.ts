@@ -22,6 +22,9 @@ import {
 } from '../hosts/prepare.ts';
 import { runOnHost } from '../hosts/shell.ts';
 import { type Installation, isBootstrapTokenRetired } from '../installation.ts';
+import { installJobs, readInstalledJobs } from '../jobs/install.ts';
+import { adviseOnUnscheduledJobs } from '../jobs/list.ts';
+import { lockHosts } from '../jobs/lock.ts';
 import { warnAboutOldCa } from '../master-trust.ts';
 import { adviseOnRestoredMasters } from '../masters.ts';
 import { CONFIG_ROOT, PARTS, STATE_ROOT } from '../parts.ts';
@@ -110,6 +113,7 @@ async function restoreOnHosts(
   { replace, verify, unprotects }: RestoreOptions & { unprotects: boolean },
 ) {
   const release = await runPreflightChecks(site, true);
+  await using _lock = await lockHosts(site);
   const id = computeRestoreId(site, manifest);
   const records = await readHostRecords(site);
   for (const { warning } of checkDowngrade(site, records)) site.print(`warning: ${warning}`);
@@ -150,7 +154,9 @@ async function restoreOnHosts(
   await startThirdPartyServers(site, rollout);
   if (!isLoaded) await loadBackup(site, dir, manifest, { verify, keepsEstate });
   await startServices(site, rollout);
-  for (const notice of await cleanUpRootKeys(site)) site.print(notice);
+  await installJobs(site, await readInstalledJobs(site), release);
+  for (const notice of [...(await cleanUpRootKeys(site)), ...adviseOnUnscheduledJobs(site)])
+    site.print(notice);
 }
 
 /** Marks every host, and moves the data of some aside. */

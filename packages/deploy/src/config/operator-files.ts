@@ -4,6 +4,7 @@ import { globSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { ColonnadeError, shellQuote } from '@colonnade/contracts';
 import { getStateDir, type Installation } from '../installation.ts';
+import type { JobName } from '../jobs/job.ts';
 import { getConfigDir, type Service } from '../parts.ts';
 import type { FileMap } from '../text.ts';
 
@@ -29,7 +30,7 @@ export const getOperatorFilePath = (service: Service, file: string): string => `
 export const toFileSettingName = (file: string): string => `${file.toUpperCase().replaceAll('-', '_')}_FILE`;
 
 /** The files of `files/SERVICE`, such as an audit policy. @throws ColonnadeError `misconfigured` */
-export function readOperatorFiles(site: Installation, service: Service): FileMap {
+export function readOperatorFiles(site: Installation, service: Service | JobName): FileMap {
   const files = readTextFiles(path.join(site.dir, 'files', service));
   const invalidFile = files.find(({ name }) => !/^[\w.-]+$/u.test(name));
   if (invalidFile)

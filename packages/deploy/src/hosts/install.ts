@@ -3,6 +3,7 @@ import { stripPermissions } from '@colonnade/bus';
 import { buildInstanceFiles } from '../config/files.ts';
 import { TPM_DIR } from '../config/root-key.ts';
 import { getInstanceName, getStateDir, type Installation, type Instance } from '../installation.ts';
+import { buildRemoveJobScript, JOB_NAMES } from '../jobs/job.ts';
 import { CONFIG_ROOT, getConfigDir, isNats, PARTS, type Part } from '../parts.ts';
 import { createComposeRuntime } from '../runtimes/compose.ts';
 import { type HostRuntime, TRIAL_RUN_DIR } from '../runtimes/runtime.ts';
@@ -177,7 +178,8 @@ rm -rf ${pathsToDelete.join(' ')}`;
 
 /** A script that permanently stops everything that is installed on a host, the servers last. */
 export const buildStopAllScript = (site: Installation, host: string): string =>
-  `for file in ${STOP_ORDER}; do
+  `${JOB_NAMES.map(buildRemoveJobScript).join('\n')}
+for file in ${STOP_ORDER}; do
   name=\${file##*/}; [ ! -e $file ] || ${getHostRuntime(site, host).remove('$name')}
 done`;
 
@@ -201,7 +203,7 @@ export async function replaceFiles(
 }
 
 /** The braces make the shell read the whole script before it runs any of it. */
-const runPrivately = (site: Installation, host: string, script: string) =>
+export const runPrivately = (site: Installation, host: string, script: string): Promise<string> =>
   runOnHost(site, host, 'sh -e', `{\n${script}\n} </dev/null\n`);
 
 /**
@@ -238,7 +240,7 @@ function buildWriteConfigScript(
   return [`mkdir -p ${dir}`, 'umask 077', ...writes].join('\n');
 }
 
-function buildWriteFileScript(file: string, text: string, owner = '0:0'): string {
+export function buildWriteFileScript(file: string, text: string, owner = '0:0'): string {
   const tempFile = `${file}.$$`;
   return `mkdir -p ${path.posix.dirname(file)}; echo ${Buffer.from(text).toString('base64')} | base64 -d >${tempFile}; chown ${owner} ${tempFile}; mv ${tempFile} ${file}`;
 }

@@ -16,9 +16,9 @@ export type HostJob = {
   /** The command, such as `backup run`. */
   args: readonly string[];
   /** The settings of the timer's `[Timer]` section. */
-  timer: readonly string[];
+  timer: string;
   /** The job's own settings for its `[Service]` section. */
-  service: readonly string[];
+  service: string;
   /** Otherwise the job gets an account of its own. */
   isRoot: boolean;
   /** Its keys of colonnade.yaml, besides those that say where the parts run. */
@@ -31,7 +31,7 @@ export type HostJob = {
   prelude?: string;
 };
 
-export const JOBS_ROOT = `${CONFIG_ROOT}/jobs`;
+const JOBS_ROOT = `${CONFIG_ROOT}/jobs`;
 export const getJobDir = (name: JobName): string => `${JOBS_ROOT}/${name}`;
 export const getJobStateDir = (name: JobName): string => `${STATE_ROOT}/${name}`;
 
@@ -42,4 +42,30 @@ export const JOB_HOST_FILE = '.job-host';
 export function findJobHost(dir: string): string | undefined {
   const file = path.join(dir, JOB_HOST_FILE);
   return existsSync(file) ? readFileSync(file, 'utf8').trim() : undefined;
+}
+
+/** The script in a job folder that prints a root key. */
+export const getRootKeyScriptName = (keyName: string): string => `print-${keyName}`;
+
+/**
+ * A line of a host's installation marker. Version 0.6.0 doesn't know how to remove the jobs, but it rewrites the marker
+ * without this line, which turns them off.
+ */
+export const HAS_JOBS_MARK = 'with jobs';
+
+type UnitKind = 'service' | 'timer';
+export const getJobUnitName = (name: JobName, kind: UnitKind): string => `colonnade-${name}.${kind}`;
+export const getJobUnitPath = (name: JobName, kind: UnitKind): string =>
+  `/etc/systemd/system/${getJobUnitName(name, kind)}`;
+export const getJobAccountFile = (name: JobName): string => `/etc/sysusers.d/colonnade-${name}.conf`;
+
+/** Returns a script that stops a job, if it is installed, and deletes its units and secrets. Backups stay. */
+export function buildRemoveJobScript(name: JobName): string {
+  const [service, timer] = [getJobUnitName(name, 'service'), getJobUnitName(name, 'timer')];
+  const state = name === 'notify' ? `${getJobStateDir(name)} /run/colonnade-${name}` : '';
+  return `(cd /etc/systemd/system 2>/dev/null || exit 0
+[ ! -e ${timer} ] || systemctl disable --quiet --now ${timer}
+[ ! -e ${service} ] || { systemctl stop ${service}; systemctl reset-failed ${service} 2>/dev/null || true; }
+rm -f ${timer} ${service} /var/lib/systemd/timers/stamp-${timer})
+rm -rf ${getJobDir(name)} ${getJobAccountFile(name)} ${state}`;
 }

@@ -4,7 +4,7 @@ import { ColonnadeError } from '@colonnade/contracts';
 import { type Installation, isBootstrapTokenRetired } from '../installation.ts';
 import { formatRecoverHint } from '../secrets.ts';
 import { computeDigest, getErrorMessage } from '../text.ts';
-import { decryptWithRecovery, runWrapOrUnwrapCommand } from './programs.ts';
+import { decryptWithRecovery, runRootKeyScript, runWrapOrUnwrapCommand } from './programs.ts';
 
 /** The old key exists only during a rotation. */
 export const ROOT_KEY_NAMES = ['root-key', 'old-root-key'] as const;
@@ -91,6 +91,7 @@ export const loadRootKeys = (site: Installation) => ({
 });
 
 function decryptRootKey(site: Installation, name: RootKeyName): string {
+  if (site.jobHost !== undefined) return runRootKeyScript(site, name);
   const { secrets, recoveryKey, config } = site;
   const age = `${name}.age`;
   const wrapped = `${name}.wrapped`;

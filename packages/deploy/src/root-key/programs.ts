@@ -7,6 +7,7 @@ import { describeKeyCommandFailure, KEY_COMMAND_TIMEOUT_S } from '@colonnade/key
 import { PACKAGE_ROOT } from '@colonnade/service-kit/programs';
 import { type ProgramOptions, runProgramSync } from '@colonnade/service-kit/subprocess';
 import type { Installation } from '../installation.ts';
+import { getRootKeyScriptName } from '../jobs/job.ts';
 
 /** The folder of the recipes in a release. `wrap` and `unwrap` find it as `$RECIPES`. */
 export const PROTECTOR_RECIPES_DIR = 'infra/root-key';
@@ -48,6 +49,16 @@ export function runWrapOrUnwrapCommand(site: Installation, verb: 'wrap' | 'unwra
     'misconfigured',
     `root_key.${verb} printed nothing: it must write to standard output`,
   );
+}
+
+/**
+ * In a job on a host, gets a root key from where crypto-kms does.
+ * @throws ColonnadeError `misconfigured`
+ */
+export function runRootKeyScript({ dir }: Installation, keyName: string): string {
+  const options = { cwd: dir, timeoutMs: KEY_COMMAND_TIMEOUT_S * 1000 };
+  const label = 'the command that gets the root key for the drill';
+  return String(run(label, '/bin/sh', ['-e', getRootKeyScriptName(keyName)], options)).trim();
 }
 
 function run(label: string, program: string, args: readonly string[], options: ProgramOptions): Buffer {

@@ -1,0 +1,82 @@
+// The job that runs `backup run` on a single host.
+import { shellQuote } from '@colonnade/contracts/shell-quote';
+import { KEY_COMMAND_TIMEOUT_S } from '@colonnade/keyring';
+import { parseSchedule } from '../backup/schedule.ts';
+import { getKeyCommandSetting, getTpmFileName, TPM_DIR } from '../config/root-key.ts';
+import { buildServiceFiles } from '../config/services.ts';
+import { getStateDir, type Installation } from '../installation.ts';
+import { CONFIG_ROOT, getConfigDir } from '../parts.ts';
+import { findKeyId, listRootKeysInUse, type RootKeyName } from '../root-key/keys.ts';
+import { getRootKeyScriptName, type HostJob } from './job.ts';
+import { TAKE_LOCK_SCRIPT } from './lock.ts';
+
+/** Starts over with the lock, because an `apply` may have replaced this script while it waited. */
+const PRELUDE = `if [ $# = 0 ]; then
+${TAKE_LOCK_SCRIPT}
+exec sh -e "$0" locked
+fi
+`;
+
+/** If the job is killed, so are the scripts that would resume the parts that it has paused. */
+const RESUME_SCRIPT = `for file in ${CONFIG_ROOT}/*.paused; do
+  [ -e "$file" ] || continue
+  flock -n "$file" sh -c 'systemctl start --no-block "colonnade-$(basename "$0" .paused)" && rm "$0"' "$file"
+done
+`;
+
+/** `send` runs as root and without a sandbox, so that it finds root's own configuration and can write to any mount. */
+const SERVICE = `ExecStopPost=-/bin/sh resume
+TimeoutStartSec=12h
+KillMode=mixed
+# systemd deletes the unencrypted copy, however the job ends. /tmp may be in memory.
+PrivateTmp=yes
+Environment=TMPDIR=/var/tmp
+`;
+
+export function buildBackupJob(site: Installation, host: string, releaseDir: string): HostJob {
+  const { secrets, config } = site;
+  const { backup, root_key, sign_in } = config;
+  const keyNames = listRootKeysInUse(site);
+  const secretNames = [
+    'ca.crt',
+    ...['backup', 'operator', 'provisioner'].map((user) => `${user}.nk`),
+    // pillar-api answers its readiness probe only to a proxy.
+    `proxy-${host}.crt`,
+    `proxy-${host}.key`,
+    ...(config.exchange ? ['exchange-key'] : []),
+    ...(root_key ? keyNames.map((name) => `${name}.age`) : []),
+  ];
+  return {
+    name: 'backup',
+    host,
+    args: ['backup', 'run'],
+    timer: `OnCalendar=${parseSchedule(backup?.at ?? '').onCalendar}\nPersistent=yes\n`,
+    service: SERVICE,
+    isRoot: true,
+    config: { backup, root_key, sign_in },
+    secrets: Object.fromEntries([
+      ...secretNames.map((name) => [name, secrets.get(name)]),
+      ...keyNames.map((name) => [`${name}.id`, findKeyId(site, name)]),
+    ]),
+    files: Object.fromEntries([
+      ['resume', RESUME_SCRIPT],
+      ...keyNames.map((name) => [getRootKeyScriptName(name), buildKeyScript(site, host, name, releaseDir)]),
+    ]),
+    prelude: PRELUDE,
+  };
+}
+
+/** Returns a script that gets a root key from where crypto-kms does, and prints it. The job has no copy of its own. */
+function buildKeyScript(site: Installation, host: string, name: RootKeyName, releaseDir: string): string {
+  const { root_key } = site.config;
+  if (root_key === undefined) return `cat ${getConfigDir('crypto-kms')}/kms-${name}\n`;
+  if (root_key.tpm) return `systemd-creds decrypt ${TPM_DIR}/${getTpmFileName(site, name)} -\n`;
+  const unwrap = `exec timeout ${KEY_COMMAND_TIMEOUT_S} sh -c "$${getKeyCommandSetting(name)}" </dev/null\n`;
+  const { start = '' } = buildServiceFiles(site, 'crypto-kms', host, unwrap);
+  // As root, `unwrap` could leave files that crypto-kms cannot open. The settings go through a pipe, because other
+  // accounts can see arguments.
+  return `cd ${releaseDir}
+printf %s ${shellQuote(start)} |
+  setpriv --reuid=colonnade-crypto-kms --regid=colonnade-crypto-kms --init-groups --no-new-privs env -i PATH="$PATH" HOME=${getStateDir(site, 'crypto-kms')} sh -e
+`;
+}

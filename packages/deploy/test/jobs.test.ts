@@ -1,0 +1,134 @@
+import assert from 'node:assert/strict';
+import { globSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { tempDir } from '@colonnade/test-support/temp';
+import { runOnHost } from '../src/hosts/shell.ts';
+import { openInstallation, writeDeploymentFiles } from '../src/index.ts';
+import { listInstances } from '../src/installation.ts';
+import { getRootKeyId, loadRootKeys } from '../src/root-key/keys.ts';
+import { writePrivateFile } from '../src/secrets.ts';
+
+const RECIPIENT = 'age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p';
+const SEND = 'rclone copy "$BACKUP" \'vault:100%h\'\necho sent';
+const JOBS = `backup: {at: Sun 4:30, to: [${RECIPIENT}], send: ${JSON.stringify(SEND)}}
+notify: {command: 'curl https://chat.example/hook-secret', heartbeat: 'https://beat.example/beat-secret'}
+settings: {all: {VAULT_TOKEN: setting-secret}}
+`;
+
+async function createFolder(t: TestContext) {
+  const dir = await tempDir('jobs');
+  t.after(() => dir[Symbol.asyncDispose]());
+  const out = path.join(dir.path, 'out');
+  const notes: string[] = [];
+  const open = (folder: string, createSecrets = false) =>
+    openInstallation(path.join(folder, 'colonnade.yaml'), {
+      version: '1',
+      signal: t.signal,
+      print: (text) => notes.push(text),
+      createSecrets,
+    });
+  const list = (pattern: string) =>
+    globSync(pattern, { cwd: out })
+      .filter((name) => statSync(path.join(out, name)).isFile())
+      .sort();
+  return {
+    dir: dir.path,
+    out,
+    notes,
+    list,
+    write(config: string) {
+      writeFileSync(path.join(dir.path, 'colonnade.yaml'), config);
+      const site = open(dir.path, true);
+      writeDeploymentFiles(site, out);
+      return site;
+    },
+    read: (pattern: string) =>
+      list(pattern)
+        .map((name) => readFileSync(path.join(out, name), 'utf8'))
+        .join('\n'),
+    openJob: (host: string, name: string) => open(path.join(out, host, 'etc/colonnade/jobs', name)),
+  };
+}
+
+test('each job gets only its own secrets and files, and no copy of the root key', async (t) => {
+  const folder = await createFolder(t);
+  writePrivateFile(path.join(folder.dir, 'files/backup/rclone.conf'), 'storage-secret');
+  const site = folder.write(`hosts: [a]\n${JOBS}`);
+  const backup = folder.openJob('a', 'backup');
+  assert.deepEqual(readdirSync(backup.secrets.path('')).sort(), [
+    'backup.nk',
+    'ca.crt',
+    'operator.nk',
+    'provisioner.nk',
+    'proxy-a.crt',
+    'proxy-a.key',
+    'root-key.id',
+  ]);
+  assert.equal(getRootKeyId(backup), getRootKeyId(site));
+  assert.equal(backup.config.backup?.send, SEND);
+  assert.equal(folder.read('a/etc/colonnade/jobs/backup/files/backup/*'), 'storage-secret');
+  assert.deepEqual(readdirSync(folder.openJob('a', 'notify').secrets.path('')).sort(), [
+    'ca.crt',
+    'health-token',
+  ]);
+  for (const secret of [site.secrets.rootKey(), site.secrets.adminToken(), 'setting-secret'])
+    assert.ok(!folder.read('a/etc/colonnade/jobs/**').includes(secret));
+  assert.doesNotMatch(folder.read('a/etc/colonnade/jobs/notify/**'), /rclone|storage-secret/u);
+  assert.doesNotMatch(folder.read('a/etc/colonnade/jobs/backup/**'), /hook-secret|beat-secret/u);
+  assert.doesNotMatch(folder.read('a/etc/systemd/**'), /rclone|-secret/u, 'every account can read a unit');
+  assert.match(
+    folder.read('a/etc/systemd/system/colonnade-backup.timer'),
+    /^OnCalendar=Sun \*-\*-\* 04:30:00 UTC\nPersistent=yes$/mu,
+  );
+});
+
+test('a job runs scripts on its own host only, and refuses a root key that is not the one it knows', async (t) => {
+  const folder = await createFolder(t);
+  const site = folder.write(`hosts: [a]\n${JOBS}`);
+  const job = folder.openJob('a', 'backup');
+  assert.equal(await runOnHost(job, 'a', 'pwd; cat', 'input'), '/\ninput');
+  assert.throws(() => runOnHost(job, 'b', 'true'), /a job on a cannot run commands on b/u);
+  const script = path.join(job.dir, 'print-root-key');
+  writeFileSync(script, readFileSync(script, 'utf8').replace('/etc/', `${folder.out}/a/etc/`));
+  assert.equal(loadRootKeys(job).key, site.secrets.rootKey());
+  writeFileSync(path.join(folder.out, 'a/etc/colonnade/crypto-kms/kms-root-key'), 'another key');
+  assert.throws(() => loadRootKeys(folder.openJob('a', 'backup')), /two different keys/u);
+});
+
+test('several hosts each get the notify timer, but the operator schedules their backups', async (t) => {
+  const folder = await createFolder(t);
+  const site = folder.write(
+    `hosts: [a, b, c]\nports: {api: 443}\nexchange: true\ninstances: {pillar-merger: [a, a, c], events: 2}\n${JOBS}`,
+  );
+  assert.deepEqual(
+    folder.list('**/*.timer'),
+    site.hosts.map((host) => `${host}/etc/systemd/system/colonnade-notify.timer`),
+  );
+  assert.deepEqual(folder.list('*/etc/colonnade/jobs/backup/**'), []);
+  assert.match(
+    folder.notes.join('\n'),
+    /Several hosts get no backup timer\. Schedule "colonnade backup run"/u,
+  );
+  const job = folder.openJob('b', 'notify');
+  assert.deepEqual([job.jobHost, job.url, listInstances(job)], ['b', site.url, listInstances(site)]);
+});
+
+test('hosts that run containers get no timers, and the operator is told what to schedule', async (t) => {
+  const folder = await createFolder(t);
+  folder.write(`hosts: [a]\nimage: colonnade\n${JOBS}`);
+  assert.deepEqual(folder.list('a/etc/{systemd,colonnade/jobs}/**'), []);
+  assert.match(folder.notes.join('\n'), /"colonnade backup run".*\n.*"colonnade deploy notify"/u);
+});
+
+test('the jobs change no other file, and removing their keys removes their files', async (t) => {
+  const folder = await createFolder(t);
+  const settings = JOBS.slice(JOBS.indexOf('settings'));
+  folder.write(`hosts: [a]\n${settings}`);
+  const [names, parts] = [folder.list('**'), folder.read('a/etc/colonnade/*/*')];
+  folder.write(`hosts: [a]\n${JOBS}`);
+  assert.equal(folder.list('**/*.timer').length, 2);
+  assert.equal(folder.read('a/etc/colonnade/*/*'), parts);
+  folder.write(`hosts: [a]\n${settings}`);
+  assert.deepEqual(folder.list('**'), names);
+});
