@@ -52,7 +52,9 @@ export async function startTwinEstate(hiddenPart: HiddenPart, storeEnv: Record<s
   };
   const platform = stack.use(await startOidcIssuer('https://pillars.example'));
   const ci = [{ name: 'web-ci', issuer: platform.url, claims: { sub: 'job' }, roles: [] }];
-  const teams = stack.use(await startTeamsWorld({ env, start: inProcess, signIn: { ci } }));
+  // No audit-sink runs, so the queue must hold the record of every request.
+  const bus = { maxAuditBytes: 2 ** 28, maxFileBytes: 2 ** 30 };
+  const teams = stack.use(await startTeamsWorld({ env, bus, start: inProcess, signIn: { ci } }));
   stack.use(await startMerger(teams.world, storeEnv));
   const { admin } = teams;
   const hidden = `${HIDDEN}-${hiddenPart.word}`;

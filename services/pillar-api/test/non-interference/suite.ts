@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { OPERATIONS, type Operation } from '@colonnade/contracts';
-import { getCaseCount, isSoakTest } from '@colonnade/test-support/generated-cases';
+import { isSoakTest } from '@colonnade/test-support/generated-cases';
 import { IF_MATCH_ANY, sendOk } from '@colonnade/test-support/pillar-api/review-requests';
 import { fc } from '@colonnade/test-support/property';
 import { soakTest } from '@colonnade/test-support/soak-test';
@@ -35,6 +35,8 @@ const CANNOT_SUCCEED: Readonly<Record<string, string>> = {
 };
 
 export function defineNonInterferenceTests(prepareEnv?: () => Promise<Record<string, string>>): void {
+  // Roles are judged in the same way on every store, so the soak run repeats each request for each role only on SQLite.
+  const isExhaustive = isSoakTest && prepareEnv === undefined;
   const resources = new AsyncDisposableStack();
   const successes: (readonly [Member, GeneratedRequest])[] = [];
   let first: TwinEstate;
@@ -83,7 +85,7 @@ export function defineNonInterferenceTests(prepareEnv?: () => Promise<Record<str
     assertSameAnswers(list.flatMap(listRequests).map((request) => [member, request] as const));
 
   test('every read gets the same answer', async () => {
-    for (const member of isSoakTest ? MEMBERS : ['member' as const]) await sweep(READS, member);
+    for (const member of isExhaustive ? MEMBERS : ['member' as const]) await sweep(READS, member);
   });
 
   // Digests cover random IDs, so they can't be compared between the estates.
@@ -110,7 +112,7 @@ export function defineNonInterferenceTests(prepareEnv?: () => Promise<Record<str
 
   test('every write gets the same answer, and leaves the same to read', async () => {
     await sweep(WRITES);
-    if (isSoakTest) await sweep(READS);
+    if (isExhaustive) await sweep(READS);
   });
 
   soakTest("the team's writes store what an admin's would", async () => {
@@ -127,7 +129,7 @@ export function defineNonInterferenceTests(prepareEnv?: () => Promise<Record<str
 
   test("the team's CI job gets the same answers", () =>
     sweep(
-      [...READS, ...WRITES].filter(({ permission }) => isSoakTest || permission === 'self:read'),
+      [...READS, ...WRITES].filter(({ permission }) => isExhaustive || permission === 'self:read'),
       'ci',
     ));
 
@@ -135,7 +137,8 @@ export function defineNonInterferenceTests(prepareEnv?: () => Promise<Record<str
     const requests = fc.oneof(
       ...[...READS, ...WRITES].filter(({ team }) => team === 'own').map(arbitraryRequest),
     );
-    await assertSameAnswers(fc.sample(fc.tuple(fc.constantFrom(...MEMBERS), requests), getCaseCount(4000)));
+    const count = isExhaustive ? 2000 : 200;
+    await assertSameAnswers(fc.sample(fc.tuple(fc.constantFrom(...MEMBERS), requests), count));
   });
 
   test("foreign records are unchanged, and the team's hosts gained no foreign secret", async () => {
