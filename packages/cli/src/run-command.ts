@@ -40,6 +40,7 @@ export async function runCommandWithHints(session: Session, parsed: ParsedComman
     if (hint !== undefined) error.message += `; ${hint}`;
     throw error;
   } finally {
+    for (const finalize of session.finalizers.splice(0)) await finalize();
     await printEmergencyWriteNotices(session);
   }
 }

@@ -28,6 +28,8 @@ export type Session = {
   readonly outcomes: Value[];
   /** Set once the command has read a list that the user's scoped roles may have shortened, until it says so. */
   readonly lists: { mayBeFiltered: boolean };
+  /** What to run when the command ends, even if it fails. */
+  readonly finalizers: (() => Promise<void>)[];
   /** Describes this command's write, given the response. */
   readonly formatConfirmation?: ((response: ValueObject) => string) | undefined;
   /** Suggests the command to run after this one's write, given the response. */
@@ -63,6 +65,7 @@ export function createSession(
   emergencies: string[] = [],
   outcomes: Value[] = [],
   lists = { mayBeFiltered: false },
+  finalizers: Session['finalizers'] = [],
 ): Session {
   const selection = { profile: options.profile, url: options.url };
   let api: TypedApiClient | undefined;
@@ -73,6 +76,7 @@ export function createSession(
     isHumanReadable,
     outcomes,
     lists,
+    finalizers,
     json: options.json,
     signal,
     env,
@@ -110,6 +114,7 @@ export function createSession(
         emergencies,
         outcomes,
         lists,
+        finalizers,
       ),
     async openInspector(timeoutMs) {
       const { url, ...credentials } = resolveBusSettings(env, selection);

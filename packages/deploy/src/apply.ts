@@ -3,6 +3,8 @@ import { assertNoPartialRestore, parseRestoreMark, RESTORE_MARK_KEY } from './ba
 import { BRIDGE_KEY_FILE } from './bridge-keys.ts';
 import { adviseOnCaRotation } from './ca-rotation.ts';
 import { writeCliAndPrometheusConfigs } from './client-configs.ts';
+import { deleteHostCopies } from './folder-copy/store.ts';
+import { saveFolderCopy, updateFolderCopy } from './folder-copy/update.ts';
 import { recordDeployed, wasDeployed } from './history/folder-record.ts';
 import { clearRestoreMarks, recordRevision } from './history/host-records.ts';
 import { dropHost, wasNatsClusterMember } from './hosts/drop.ts';
@@ -30,6 +32,7 @@ import { lockHosts } from './jobs/lock.ts';
 import { signInAsDoctor } from './key-sign-ins.ts';
 import { type Part, SERVICES, THIRD_PARTY_SERVERS } from './parts.ts';
 import { type DeploymentPlan, isUpToDate } from './plan.ts';
+import { recordProduction } from './rehearsal.ts';
 import { renewSecrets } from './renew.ts';
 import { retryWithProgress } from './retry.ts';
 import { type RolloutContext, rollOut } from './roll-out.ts';
@@ -88,6 +91,9 @@ export async function applyPlan(site: Installation, plan: DeploymentPlan): Promi
   }
   await markHostsAndUploadRelease(site, release);
   await recordRevision(site, plan.records);
+  recordProduction(site);
+  // The copy needs a new root key before the data does. A failure is reported at the end, if it happens again.
+  await (site.config.backup ? saveFolderCopy(site, 'applied').catch(() => {}) : deleteHostCopies(site));
   if (isUpToDate(site, plan))
     site.print('nothing to change on the hosts; checking that every process is ready');
   const surplus = listSurplusInstances(site, installed);
@@ -126,7 +132,7 @@ export async function applyPlan(site: Installation, plan: DeploymentPlan): Promi
   );
   await installJobs(site, plan.jobs, release);
   if (plan.records.some(({ restore }) => restore !== undefined)) await clearRestoreMarks(site);
-  return [
+  const steps = [
     ...cleanupSteps,
     ...adviseOnUnreachableHosts(site),
     ...adviseOnUnscheduledJobs(site),
@@ -161,6 +167,8 @@ export async function applyPlan(site: Installation, plan: DeploymentPlan): Promi
       ? ['If you run tls-rotator, give it the new secrets/tls-rotator.nk.']
       : []),
   ];
+  await updateFolderCopy(site, 'applied');
+  return steps;
 }
 
 /** Sets up running servers: the replica set, its users, and the streams. @throws ColonnadeError */

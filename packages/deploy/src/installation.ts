@@ -18,7 +18,7 @@ import { openSecrets, type SecretsFolder } from './secrets.ts';
 import type { PinnedProgram } from './shipped/pins.ts';
 
 /** The context that the calling command provides. */
-type CallerContext = {
+export type CallerContext = {
   /** The CLI's version. The CLI writes the services' permissions, so it can only install its own version. */
   version: string;
   signal: AbortSignal;

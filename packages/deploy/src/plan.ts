@@ -8,6 +8,7 @@ import { requirePreviousCaStepApplied } from './ca-rotation.ts';
 import { compareSecrets, listInstalledCredentials } from './compare-secrets.ts';
 import { keepKnownAddresses } from './config/hosts-file.ts';
 import { readOperatorFiles } from './config/operator-files.ts';
+import { requireRecoveryKeyProof } from './folder-copy/proof.ts';
 import { compareWithHosts } from './history/compare.ts';
 import { type HostRecord, readHostRecords } from './history/host-records.ts';
 import { assertAuditLogHostsNotSwapped } from './hosts/audit-roles.ts';
@@ -40,6 +41,7 @@ import { listMastersRejectingNewCertificates, warnAboutOldCa } from './master-tr
 import { assertNoMasterLockedOut } from './masters.ts';
 import { isService, type Part, THIRD_PARTY_SERVERS } from './parts.ts';
 import { requireReferencedFiles } from './referenced-files.ts';
+import { warnAboutRehearsal } from './rehearsal.ts';
 import { renewSecrets, requireRenewableSecrets } from './renew.ts';
 import { listLeftoverPlainKeys } from './root-key/protect.ts';
 import { openSecrets } from './secrets.ts';
@@ -94,6 +96,7 @@ export async function planDeployment(
   renewed: readonly string[] = [],
 ): Promise<DeploymentPlan> {
   rejectIfKubernetes(site);
+  await requireRecoveryKeyProof(site);
   site.print(`checking ${site.hosts.join(', ')}`);
   await recordUnreachableHosts(site);
   const release = await runPreflightChecks(site);
@@ -149,7 +152,7 @@ export async function planDeployment(
     installed,
     jobs: await readInstalledJobs(site),
     records,
-    doubtfulEffects: findings.flatMap(({ effect }) => effect ?? []),
+    doubtfulEffects: [...findings.flatMap(({ effect }) => effect ?? []), ...warnAboutRehearsal(site)],
     renewed,
     replaced,
     droppedHosts,

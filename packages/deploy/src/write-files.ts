@@ -13,6 +13,7 @@ import { warnAboutOldCa } from './master-trust.ts';
 import { getConfigDir, SERVICES } from './parts.ts';
 import { keepNewerPreviousImages } from './previous-images.ts';
 import { listMissingReferencedFiles } from './referenced-files.ts';
+import { recordProduction } from './rehearsal.ts';
 import { getRootKeyId, hasRootKey, ROOT_KEY_NAMES } from './root-key/keys.ts';
 import { assertRootKeysMatchConfig, protectRootKeys } from './root-key/protect.ts';
 import { buildKubernetesFiles, GITOPS_DIR } from './runtimes/kubernetes/files.ts';
@@ -93,6 +94,7 @@ export function writeDeploymentFiles(
     rmSync(path.join(dir, name), { recursive: true });
   for (const [name, text] of files) writePrivateFile(path.join(dir, name), text);
   site.secrets.remove(UNUSED_KEY_ID_FILE);
+  recordProduction(site);
   for (const note of [...upgrade.notes, ...adviseOnUnscheduledJobs(site)]) site.print(note);
   if (kubernetes !== undefined && !isNew) warnAboutPreviousKeys(site);
   warnAboutOldCa(site);

@@ -23,7 +23,13 @@ const FILE_OPTION = {
   file: { value: 'FILE', help: 'file that describes the installation (default: colonnade.yaml)' },
 } as const;
 const RECOVERY_KEY_OPTION = {
-  'recovery-key': { value: 'FILE', help: 'age private key, for a root key protected with "root_key"' },
+  'recovery-key': { value: 'FILE', help: 'age private key, for "root_key" and for scheduled backups' },
+} as const;
+const PRODUCTION_OPTION = {
+  production: { help: 'end a rehearsal, so that these hosts or this namespace send backups and heartbeats' },
+} as const;
+const BACKUP_ARGUMENT = {
+  dir: { help: 'a folder written by "backup create", or the .tar.age file of a scheduled backup' },
 } as const;
 const MANUAL_MASTER_NOTES = [
   'Copy the folder to /etc/salt/colonnade on the master, and its colonnade.conf to /etc/salt/master.d.',
@@ -36,10 +42,11 @@ export const DEPLOY_COMMANDS = [
     group: 'install or upgrade Colonnade on the hosts in colonnade.yaml',
     summary: 'install, reconfigure or upgrade Colonnade on the hosts in colonnade.yaml',
     details:
-      'Connects over SSH, as root or with sudo. Unless you set "release" or "image", it installs the same version as this CLI. It also installs Node.js and nats-server on hosts that lack them, and prints the commands for any other missing program. The first run creates secrets and certificates in a "secrets" folder next to colonnade.yaml. It restarts only what changed, one process at a time, and stops if one does not become ready. Cluster hosts that are down are skipped. It asks before it replaces a credential, drops a host or a bridge key that may be in use, moves an audit log, restarts a server while another is down, or gives Redis a certificate that a master cannot verify. It warns if the hosts have lost their data or this folder is out of date, and on a terminal it asks first. It is always safe to run again. With --recovery-key, it protects the root key as configured in "root_key" and deletes the unprotected copies. Later runs need the recovery key only for a new host, TPM or HSM.',
+      'Connects over SSH, as root or with sudo. Unless you set "release" or "image", it installs the same version as this CLI. It also installs Node.js and nats-server on hosts that lack them, and prints the commands for any other missing program. The first run creates secrets and certificates in a "secrets" folder next to colonnade.yaml. It restarts only what changed, one process at a time, and stops if one does not become ready. Cluster hosts that are down are skipped. It asks before it replaces a credential, drops a host or a bridge key that may be in use, moves an audit log, restarts a server while another is down, or gives Redis a certificate that a master cannot verify. It warns if the hosts have lost their data or this folder is out of date, and on a terminal it asks first. It is always safe to run again. With --recovery-key, it protects the root key as configured in "root_key" and deletes the unprotected copies. With "backup", the first run needs it too, to prove that it decrypts the backups. Later runs need the recovery key only for a new host, TPM or HSM, or if no proven key is left in backup.to.',
     options: {
       ...FILE_OPTION,
       ...RECOVERY_KEY_OPTION,
+      ...PRODUCTION_OPTION,
       'dry-run': { help: 'list what would change, and change nothing' },
       renew: {
         value: 'NAME',
@@ -67,13 +74,27 @@ export const DEPLOY_COMMANDS = [
   }),
   defineCommand({
     path: 'deploy recover',
-    summary: 'rebuild a lost "secrets" folder from the hosts',
+    summary: 'rebuild the operator’s folder from a scheduled backup, or from the hosts',
     details:
-      'Copies each missing file back from the hosts, including the root key and the contents of "files" and "hooks.d". The hosts don\'t have the CA keys or the operator\'s own keys and passwords, so the command asks, regenerates those, and applies colonnade.yaml, which restarts the servers. Salt masters keep their credentials.',
-    options: { ...FILE_OPTION, ...YES_OPTION },
-    examples: [['deploy recover --yes', 'with only colonnade.yaml in this folder']],
-    async run(session, { options }) {
+      'With "backup" and --recovery-key, takes the missing files from the encrypted copy of the folder, which is in the installation and in every scheduled backup. That changes nothing in the installation, so other operators can keep working. Without such a copy, it fetches each missing file back from the hosts, including the root key and the contents of "files" and "hooks.d". The hosts don\'t have the CA keys or the operator\'s own keys and passwords, so the command asks, regenerates those, and applies colonnade.yaml, which restarts the servers. Salt masters keep their credentials.',
+    args: { backup: { help: 'the .tar.age file of a scheduled backup', optional: true } },
+    options: { ...FILE_OPTION, ...RECOVERY_KEY_OPTION, ...YES_OPTION },
+    examples: [
+      ['deploy recover --yes', 'with only colonnade.yaml in this folder'],
+      [
+        'deploy recover monday.tar.age --recovery-key recovery.txt',
+        'in an empty folder, for a second operator',
+      ],
+      ['deploy recover --recovery-key recovery.txt', 'get what another operator has added since'],
+    ],
+    async run(session, { args, options }) {
+      if (args.backup !== undefined) await recoverFromBackup(session, options, args.backup);
       const deployment = await openDeployment(session, options, { createSecrets: true });
+      if (args.backup !== undefined || (await deployment.deploy.recoverFromFolderCopy(deployment.site))) {
+        const { deploy, site } = deployment;
+        if (site.hosts.length > 0) deploy.writeCliAndPrometheusConfigs(site);
+        return await printResult(session, 'Recovered the folder', { secrets: site.secrets.path('') });
+      }
       const { recovered, lost, changed } = await deployment.deploy.recoverFilesFromHosts(deployment.site);
       session.out.note(`recovered ${formatQuantity(recovered.length, 'file')} from the hosts`);
       // `changed` lists the files that an interrupted run created locally but did not copy to the hosts.
@@ -98,6 +119,7 @@ export const DEPLOY_COMMANDS = [
       ...FILE_OPTION,
       renew: { value: 'NAME', repeat: true, help: 'regenerate this file in "secrets"; repeatable' },
       ...RECOVERY_KEY_OPTION,
+      ...PRODUCTION_OPTION,
       'delete-plain-key': {
         help: 'delete secrets/root-key once crypto-kms is running with the protected key',
       },
@@ -112,6 +134,8 @@ export const DEPLOY_COMMANDS = [
           '--delete-plain-key needs "root_key" in colonnade.yaml, because the plain file is the only copy',
         );
       await deploy.checkBootstrapTokenRetirement(site, options.renew);
+      await deploy.requireRecoveryKeyProof(site);
+      deploy.warnAboutRehearsal(site);
       const { kubernetes } = site.config;
       await printResult(session, kubernetes ? 'Wrote the manifests' : 'Wrote the files for the hosts', {
         folder: args.dir,
@@ -123,6 +147,7 @@ export const DEPLOY_COMMANDS = [
         session.out.note('The plain root key has been deleted from "secrets".');
         for (const advice of await deploy.adviseOnDeletedPlainKey(site)) session.out.note(advice);
       }
+      await deploy.addFolderCopyToFiles(site, args.dir);
       for (const advice of deploy.adviseOnSafeCopy(site)) session.out.note(advice);
       if (deploy.listLeftoverPlainKeys(site).length > 0)
         session.out.note(
@@ -288,51 +313,85 @@ export const DEPLOY_COMMANDS = [
     path: 'backup drill',
     summary: 'test a backup by restoring it on this machine',
     details:
-      'Restores into a temporary folder, counts rows and messages, decrypts every secret, verifies the audit logs, and signs in with a new admin token. No hooks run. Requires nats-server on the PATH and the root key in the "secrets" folder. A protected root key is decrypted with --recovery-key, or else with "unwrap". Afterward, "doctor" shows the age of this backup. Exits with 7 if the backup is damaged, or 2 if its backup.json cannot be read.',
-    args: { dir: { help: 'a folder written by "backup create"' } },
+      'Restores into a temporary folder, counts rows and messages, decrypts every secret, verifies the audit logs, and signs in with a new admin token. No hooks run. Requires nats-server on the PATH and the root key in the "secrets" folder. A protected root key is decrypted with --recovery-key, or else with "unwrap". A scheduled backup needs only --recovery-key. Afterward, "doctor" shows the age of this backup. Exits with 7 if the backup is damaged, or 2 if its backup.json cannot be read.',
+    args: BACKUP_ARGUMENT,
     options: { ...FILE_OPTION, ...RECOVERY_KEY_OPTION },
-    examples: [['backup drill /mnt/backups/monday', 'does not affect the running installation']],
+    examples: [
+      ['backup drill /mnt/backups/monday', 'does not affect the running installation'],
+      ['backup drill monday.tar.age --recovery-key recovery.txt', 'works in any folder'],
+    ],
     async run(session, { args, options }) {
-      const { deploy, site } = await openDeployment(session, options);
-      await printResult(session, 'The backup passed the drill', await deploy.runRestoreDrill(site, args.dir));
+      const deploy = await import('@colonnade/deploy');
+      const caller = buildCallerContext(session, options);
+      const result = await deploy.withBackup(caller, args.dir, async ({ dir, folder }) =>
+        folder
+          ? await deploy.drillWithCopiedFolder(caller, getConfigFile(options), dir, folder)
+          : await deploy.runRestoreDrill((await openDeployment(session, options)).site, dir),
+      );
+      await printResult(session, 'The backup passed the drill', result);
     },
   }),
   defineCommand({
     path: 'backup restore',
     summary: 'deploy colonnade.yaml with the data from a backup',
     details:
-      'You can restore to one or more hosts, including new ones, or into a new Kubernetes namespace. All you need is the root key in the "secrets" folder, or a recovery key if you use "root_key". If the protector is gone, remove "root_key", and the command offers to store the key as a plain file. It regenerates the other files and lists what each master needs. If there is no "hooks.d" folder, it uses the one in the backup. It checks the backup, key and hosts before changing anything. After an interruption, run it again.',
-    args: { dir: { help: 'a folder written by "backup create"' } },
+      'You can restore to one or more hosts, including new ones, or into a new Kubernetes namespace. A scheduled backup needs only --recovery-key, because it first restores colonnade.yaml, "secrets", "files" and "hooks.d", without overwriting any file. On other hosts, the result is a rehearsal unless you add --production. For a folder from "backup create", all you need is the root key in the "secrets" folder, or a recovery key if you use "root_key". If the protector is gone, remove "root_key", and the command offers to store the key as a plain file. It regenerates the other files and lists what each master needs. If there is no "hooks.d" folder, it uses the one in the backup. It checks the backup, key and hosts before changing anything. After an interruption, run it again.',
+    args: BACKUP_ARGUMENT,
     options: {
       ...FILE_OPTION,
       ...RECOVERY_KEY_OPTION,
+      ...PRODUCTION_OPTION,
       replace: { help: 'stop the services on the hosts, and move their data aside' },
       verify: { help: 'run "backup drill" first, and count the messages in each restored stream' },
       ...YES_OPTION,
     },
     examples: [
       ['backup restore /mnt/backups/monday', 'onto empty hosts'],
+      ['backup restore monday.tar.age --recovery-key recovery.txt', 'in an empty folder'],
       ['backup restore /mnt/backups/monday --replace', 'roll an installation back to the backup'],
     ],
     async run(session, { args, options }) {
-      const { deploy, site } = await openDeployment(session, options, { createSecrets: true });
-      if (options.replace && site.hosts.length > 0)
-        await confirm(`replace all data on ${site.hosts.join(', ')}`, options.yes);
-      const restored = await deploy.restoreBackup(site, args.dir, {
-        ...options,
-        confirm: (effect) => confirmEffect(effect, options.yes),
-      });
-      await printResult(session, 'Restored the backup', { url: site.url, ...restored });
+      const deploy = await import('@colonnade/deploy');
+      const result = await deploy.withBackup(
+        buildCallerContext(session, options),
+        args.dir,
+        async ({ dir, folder }) => {
+          const target = { configFile: getConfigFile(options), print: session.out.note };
+          if (folder) deploy.writeMissingFiles(target, folder, { keepsHooks: true });
+          const { site } = await openDeployment(session, options, { createSecrets: true });
+          // With a plain root key, and "backup" removed, the recovery key was only for the file.
+          if (folder && !site.config.root_key && !site.config.backup && !site.secrets.has('root-key.age'))
+            site.recoveryKey = undefined;
+          for (const effect of deploy.warnAboutRehearsal(site))
+            if (canAsk()) await confirmEffect(`this would ${effect}`, options.yes);
+          if (options.replace && site.hosts.length > 0)
+            await confirm(`replace all data on ${site.hosts.join(', ')}`, options.yes);
+          const restored = await deploy.restoreBackup(site, dir, {
+            ...options,
+            confirm: (effect) => confirmEffect(effect, options.yes),
+          });
+          return { url: site.url, ...restored };
+        },
+      );
+      await printResult(session, 'Restored the backup', result);
     },
   }),
   defineCommand({
     path: 'backup verify',
     summary: 'check every file in a backup against its checksum',
-    args: { dir: { help: 'a folder written by "backup create"' } },
-    examples: [['backup verify /mnt/backups/monday', 'works without hosts or secrets']],
-    async run(session, { args }) {
-      const { verifyBackupChecksums } = await import('@colonnade/deploy');
-      const { created_at, version, files } = await verifyBackupChecksums(args.dir);
+    args: BACKUP_ARGUMENT,
+    options: RECOVERY_KEY_OPTION,
+    examples: [
+      ['backup verify /mnt/backups/monday', 'works without hosts or secrets'],
+      ['backup verify monday.tar.age --recovery-key recovery.txt', 'a scheduled backup'],
+    ],
+    async run(session, { args, options }) {
+      const { verifyBackupChecksums, withBackup } = await import('@colonnade/deploy');
+      const { created_at, version, files } = await withBackup(
+        buildCallerContext(session, options),
+        args.dir,
+        ({ dir }) => verifyBackupChecksums(dir),
+      );
       await printResult(session, 'The backup is intact', {
         created_at,
         version,
@@ -364,22 +423,50 @@ async function applyDeployment(
   );
 }
 
-async function openDeployment(
-  session: Session,
-  options: { file?: string | undefined; 'recovery-key'?: string | undefined },
-  { createSecrets = false } = {},
-) {
-  const { signal, out } = session;
+type DeploymentOptions = {
+  file?: string | undefined;
+  'recovery-key'?: string | undefined;
+  production?: boolean;
+};
+
+const getConfigFile = (options: DeploymentOptions): string => options.file ?? 'colonnade.yaml';
+
+async function recoverFromBackup(session: Session, options: DeploymentOptions, file: string): Promise<void> {
+  const deploy = await import('@colonnade/deploy');
+  const folder = await deploy.withBackup(
+    buildCallerContext(session, options),
+    file,
+    async (backup) => backup.folder,
+  );
+  if (folder === undefined)
+    throw new ColonnadeError(
+      'misconfigured',
+      `cannot get the operator's folder from ${file}: name the file of a scheduled backup, and add --recovery-key FILE`,
+    );
+  deploy.writeMissingFiles({ configFile: getConfigFile(options), print: session.out.note }, folder, {
+    keepsHooks: false,
+  });
+}
+
+const buildCallerContext = (session: Session, options: DeploymentOptions) => ({
+  version: VERSION,
+  signal: session.signal,
+  print: session.out.note,
+  recoveryKey: options['recovery-key'],
+  isProduction: options.production,
+  operatorToken: (site: Installation) => resolveOperatorToken(session, site),
+});
+
+/** If the command changes the operator's folder, its encrypted copy is updated when the command ends. */
+async function openDeployment(session: Session, options: DeploymentOptions, { createSecrets = false } = {}) {
+  const { out } = session;
   // Import lazily, because this package loads every server's client library, which other commands don't need.
   const deploy = await import('@colonnade/deploy');
-  const site = deploy.openInstallation(options.file ?? 'colonnade.yaml', {
-    version: VERSION,
-    signal,
-    print: out.note,
-    recoveryKey: options['recovery-key'],
-    operatorToken: (installation) => resolveOperatorToken(session, installation),
+  const site = deploy.openInstallation(getConfigFile(options), {
+    ...buildCallerContext(session, options),
     createSecrets,
   });
+  session.finalizers.push(deploy.watchFolder(site));
   const { 'tls-rotator': _notDeployed, ...knownSettings } = deploy.SETTING_NAMES;
   if (createSecrets) warnAboutTypos(site.config.settings, knownSettings, out.note);
   return { deploy, site };

@@ -2,6 +2,7 @@ import { createReadStream } from 'node:fs';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
 import { startServices, startThirdPartyServers } from '../apply.ts';
+import { saveFolderCopy, stopWatchingFolder, updateFolderCopy } from '../folder-copy/update.ts';
 import { checkDowngrade, isNewerThanCli } from '../history/compare.ts';
 import {
   buildMarkRestoreScript,
@@ -29,6 +30,7 @@ import { warnAboutOldCa } from '../master-trust.ts';
 import { adviseOnRestoredMasters } from '../masters.ts';
 import { CONFIG_ROOT, PARTS, STATE_ROOT } from '../parts.ts';
 import { requireReferencedFiles } from '../referenced-files.ts';
+import { recordProduction } from '../rehearsal.ts';
 import { cleanUpRootKeys, verifyRootKeysOnHosts } from '../root-key/hosts.ts';
 import { LOST_PROTECTOR_ADVICE } from '../root-key/protect.ts';
 import { hasEstate, requireEmptyDatabase } from '../servers/external-mongodb.ts';
@@ -66,6 +68,8 @@ export async function restoreBackup(
   dir: string,
   options: RestoreOptions,
 ): Promise<{ restored: string } & Partial<TestRestoreResult>> {
+  // A restore that fails is run again, and updates the copy then.
+  stopWatchingFolder(originalSite);
   const manifest = await readManifest(dir);
   if (isNewerThanCli(originalSite, manifest.version))
     originalSite.print(
@@ -100,6 +104,8 @@ export async function restoreBackup(
     site.print('Sign in with "colonnade login", or with the root key: "colonnade deploy login".');
   for (const step of adviseOnRestoredMasters(site, await readBackupMasters(dir))) site.print(step);
   warnAboutOldCa(site);
+  recordProduction(site);
+  await updateFolderCopy(site, 'restored');
   await (site.config.kubernetes
     ? recordInOperatorSecret(site, RESTORE_MARK_KEY, '')
     : clearRestoreMarks(site));
@@ -150,6 +156,8 @@ async function restoreOnHosts(
   else await beginLoading(site, id, hostsToClear);
   await markHostsAndUploadRelease(site, release);
   await recordRevision(site, records);
+  // The first scheduled backup may start before this command ends.
+  await saveFolderCopy(site, 'restored').catch(() => {});
   const rollout = { release, installed: isLoaded ? installed : [], replacesCredentials: false };
   await startThirdPartyServers(site, rollout);
   if (!isLoaded) await loadBackup(site, dir, manifest, { verify, keepsEstate });

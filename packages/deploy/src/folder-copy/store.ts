@@ -20,6 +20,7 @@ const zCopyRecord = z.looseObject({
   /** The operator's machine and folder. */
   saved_from: z.string(),
   root_keys: z.array(z.string()),
+  digest: z.string(),
   /** A salted digest of each file. */
   files: z.record(z.string(), z.string()),
 });
@@ -76,7 +77,7 @@ export async function writeHostCopy(
   const files = Object.entries(toCopyFiles(copy));
   const checksums = files.map(([name, bytes]) => `${sha256(bytes.toString('base64'))}:${name}`);
   // The checksums catch input that a broken connection has cut off.
-  const script = `umask 077; cd ${CONFIG_ROOT}; exec 9<.; flock -w 60 9
+  const script = `umask 077; cd ${CONFIG_ROOT}; exec 9>.operator-folder.lock; flock -w 60 9
 [ "$(cat ${FOLDER_COPY_RECORD_FILE} 2>/dev/null | sha256sum)" = '${sha256(recordText)}  -' ] ||
   { echo another command has just updated the copy >&2; exit 1; }
 trap 'rm -f ${files.map(([name]) => `${name}.new`).join(' ')}' EXIT

@@ -36,7 +36,10 @@ export const listRootKeysInUse = (site: Installation): RootKeyName[] =>
 
 /** Whether the operator has renamed the protected root key, which asks this run to create a new one. */
 export const isRotationRequested = (site: Installation): boolean =>
-  site.recoveryKey !== undefined && !hasRootKey(site, 'root-key') && hasRootKey(site, 'old-root-key');
+  site.config.root_key !== undefined &&
+  site.recoveryKey !== undefined &&
+  !hasRootKey(site, 'root-key') &&
+  hasRootKey(site, 'old-root-key');
 
 /**
  * Returns the digest that identifies a key on hosts and in backups, without having to decrypt the key.

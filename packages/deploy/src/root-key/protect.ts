@@ -28,7 +28,7 @@ const createRefusal = (reason: string) =>
  */
 export function assertRootKeysMatchConfig(site: Installation): void {
   const isProtected = site.config.root_key !== undefined;
-  if (!isProtected && site.recoveryKey !== undefined)
+  if (!isProtected && site.config.backup === undefined && site.recoveryKey !== undefined)
     throw createRefusal('--recovery-key needs "root_key" in colonnade.yaml: see docs/security/root-key.md');
   for (const name of listRootKeysInUse(site)) {
     findKeyId(site, name);

@@ -18,7 +18,8 @@ export const getSecretName = (site: Installation, part: Part): string =>
 export function warnAboutPreviousKeys(site: Installation): void {
   const oldId = findKeyId(site, 'old-root-key');
   const isRotating = oldId !== undefined && oldId !== getRootKeyId(site);
-  if (!isRotating && site.recoveryKey === undefined && listLeftoverPlainKeys(site).length === 0) return;
+  const isProtecting = site.config.root_key !== undefined && site.recoveryKey !== undefined;
+  if (!isRotating && !isProtecting && listLeftoverPlainKeys(site).length === 0) return;
   site.print(
     `warning: the cluster may still hold an earlier or unprotected root key. Once every crypto-kms pod runs with these files, delete it: kubectl -n ${site.config.kubernetes} delete secret --ignore-not-found crypto-kms${isRotating ? ` crypto-kms-${oldId}` : ''}`,
   );

@@ -1,0 +1,70 @@
+// Makes sure that somebody holds a key to the backups, before they depend on it.
+import { ColonnadeError } from '@colonnade/contracts';
+import { decryptBytes, isWrongKeyError } from '../backup/decryption.ts';
+import { encryptBytes } from '../backup/encryption.ts';
+import { listBackupRecipients } from '../backup/schema.ts';
+import { writeFolderRecord } from '../history/folder-record.ts';
+import type { Installation } from '../installation.ts';
+
+/** The file in `secrets` that lists the recipients whose private keys have been shown. */
+const PROVEN_FILE = '.proven-recipients';
+
+const readProvenRecipients = ({ secrets }: Installation): string[] =>
+  secrets.find(PROVEN_FILE)?.match(/\S+/gu) ?? [];
+
+/** The recipients whose key alone restores everything, including a protected root key. */
+const listSufficientRecipients = ({ config }: Installation): string[] =>
+  listBackupRecipients(config).filter((recipient) => config.root_key?.recovery.includes(recipient) ?? true);
+
+export const hasProvenRecipient = (site: Installation): boolean =>
+  listSufficientRecipients(site).some((recipient) => readProvenRecipients(site).includes(recipient));
+
+/** An age file doesn't tell which recipient a key matched, so this tries them one at a time. */
+async function findMatchingRecipient(site: Installation): Promise<string | undefined> {
+  const probe = Buffer.from('colonnade');
+  for (const recipient of listSufficientRecipients(site)) {
+    try {
+      const encrypted = await encryptBytes(probe, [recipient]);
+      if (probe.equals(await decryptBytes(site, encrypted, 'a test file'))) return recipient;
+    } catch (error) {
+      if (!isWrongKeyError(error)) throw error;
+    }
+  }
+  return undefined;
+}
+
+/**
+ * With `backup`, requires that a recovery key decrypts what is encrypted to `to`, or has done so before. Writes nothing.
+ * @returns the recipient that this call has proven
+ * @throws ColonnadeError `misconfigured`
+ */
+export async function requireRecoveryKeyProof(site: Installation): Promise<string | undefined> {
+  const { config, recoveryKey } = site;
+  if (config.backup === undefined) return undefined;
+  const recipient = recoveryKey === undefined ? undefined : await findMatchingRecipient(site);
+  if (recipient !== undefined || hasProvenRecipient(site)) return recipient;
+  const createRefusal = (reason: string) => new ColonnadeError('misconfigured', reason);
+  const setting = config.backup.to === undefined ? 'root_key.recovery' : 'backup.to';
+  if (listSufficientRecipients(site).length === 0)
+    throw createRefusal(
+      'backup.to needs a key from root_key.recovery, or no single key could restore a backup',
+    );
+  if (recoveryKey === undefined)
+    throw createRefusal(
+      `no key in ${setting} has been shown to decrypt the backups: add --recovery-key FILE once`,
+    );
+  const alsoRecovery = config.root_key && config.backup.to ? ' that is also in root_key.recovery' : '';
+  throw createRefusal(
+    `${recoveryKey} does not match any key in ${setting}${alsoRecovery}, so it could not restore a backup`,
+  );
+}
+
+/** @throws any error from `requireRecoveryKeyProof` */
+export async function recordRecoveryKeyProof(site: Installation): Promise<void> {
+  const recipient = await requireRecoveryKeyProof(site);
+  // A recipient that was removed needs a new proof, because its key may have been destroyed since.
+  const remaining = readProvenRecipients(site).filter((key) =>
+    listBackupRecipients(site.config).includes(key),
+  );
+  writeFolderRecord(site, PROVEN_FILE, [...new Set([...remaining, recipient ?? []].flat())].join('\n'));
+}
