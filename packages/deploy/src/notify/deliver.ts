@@ -15,10 +15,11 @@ const HEARTBEAT_TIMEOUT_MS = 10_000;
 export async function deliverMessage(
   command: string,
   text: string,
-  timeoutMs = COMMAND_TIMEOUT_MS,
+  { cwd, timeoutMs = COMMAND_TIMEOUT_MS }: { cwd: string; timeoutMs?: number },
 ): Promise<void> {
   // The output is not captured, because a mailer's background process would keep the pipes open.
   const { exitCode, signal, error } = await runProgram('sh', ['-c', command], {
+    cwd,
     input: text,
     attachTo: 'stderr',
     killGroupAfterMs: timeoutMs,

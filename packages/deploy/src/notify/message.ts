@@ -28,11 +28,13 @@ export function formatMessage({
     appeared.length > 0 && formatQuantity(appeared.length, 'new problem'),
     fixed.length > 0 && `${formatQuantity(fixed.length, 'problem')} fixed`,
   ];
-  const newEntries = observed
-    .filter(({ key }) => appeared.some((problem) => problem.key === key))
-    .map(
-      ({ urgency, title, detail }) => [urgency === 'now' ? 'Now' : 'Soon', `${title}. ${detail}`] as const,
-    );
+  const newEntries = appeared
+    .flatMap((problem): Pick<ObservedProblem, 'urgency' | 'title' | 'detail'>[] => {
+      const matches = observed.filter(({ key }) => key === problem.key);
+      return matches.length > 0 ? matches : [{ ...problem, detail: 'The latest check did not see it.' }];
+    })
+    .sort((a, b) => a.urgency.localeCompare(b.urgency))
+    .map(({ urgency, title, detail }) => [urgency === 'now' ? 'Now' : 'Soon', `${title}. ${detail}`] as const);
   const fixedEntries = fixed.map(
     ({ status, title }) => [status === 'due' ? 'Fixed before it could be reported' : 'Fixed', title] as const,
   );

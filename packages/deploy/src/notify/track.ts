@@ -69,13 +69,14 @@ const isFixed = (problem: TrackedProblem): boolean =>
   isOpen(problem) && problem.absentChecks >= (problem.isRelapse ? CHECKS_TO_CLEAR_RELAPSE : CHECKS_TO_CLEAR);
 
 function isNews(problem: TrackedProblem): boolean {
+  if (problem.status === 'due') return !isFixed(problem);
   if (problem.status !== 'reported') return isConfirmed(problem);
   return problem.reportedUrgency === 'soon' && problem.urgentChecks >= CHECKS_TO_REPORT;
 }
 
 const isOutage = ({ key }: TrackedProblem): boolean => key === 'service NATS' || key === 'service The store';
-const isFullDisk = ({ check, reportedUrgency }: TrackedProblem): boolean =>
-  check === 'disk' && reportedUrgency === 'now';
+const isFullDisk = ({ check, urgency, reportedUrgency }: TrackedProblem): boolean =>
+  check === 'disk' && urgency === 'now' && reportedUrgency === 'now';
 
 /**
  * Picks the news, and counts how long the rest has been held back. An outage or a full disk causes other problems one

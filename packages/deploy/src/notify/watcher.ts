@@ -51,7 +51,7 @@ export async function runWatcher(site: Installation, store: NotifyStateStore): P
         'unavailable',
         'the command in "notify" keeps failing, and will be tried again soon',
       );
-    await deliverMessage(notify.command, message);
+    await deliverMessage(notify.command, message, { cwd: site.dir });
   }
   recordDelivered(news, isSender);
   await writeState(store, Object.assign(state, { announcedCommand: commandDigest, failure: undefined }));

@@ -1,0 +1,164 @@
+import assert from 'node:assert/strict';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { test } from 'node:test';
+import type { HealthProblem } from '@colonnade/contracts';
+import { tempDir } from '@colonnade/test-support/temp';
+import { waitFor } from '@colonnade/test-support/wait-for';
+import { readDeployConfig } from '../src/deploy-config.ts';
+import { deliverMessage } from '../src/notify/deliver.ts';
+import { formatMessage } from '../src/notify/message.ts';
+import { toObservation } from '../src/notify/observe.ts';
+import {
+  recordDelivered,
+  recordUndelivered,
+  selectNews,
+  type TrackedProblem,
+  trackProblems,
+} from '../src/notify/track.ts';
+import { toYaml } from '../src/text.ts';
+
+type Sample = Partial<HealthProblem> & { check: string; about: string; title: string; part?: string };
+
+const NATS: Sample = { check: 'service', about: 'NATS', title: 'No NATS', unknown: ['service', 'disk'] };
+const OUTBOX: Sample = { check: 'outbox', about: 'outbox', title: 'An event waits' };
+const createDisk = (freeMib: number): Sample => ({
+  check: 'disk',
+  about: 'audit-sink on a',
+  part: 'audit-sink',
+  title: `${freeMib} MiB free`,
+  urgency: freeMib < 16 ? 'now' : 'soon',
+});
+
+/** @returns a function that runs a number of checks, and returns their messages without the summary */
+function createWatcher(isCluster = false) {
+  let problems: TrackedProblem[] = [];
+  const check = (samples: Sample[], canDeliver: boolean): string[] => {
+    const observation = toObservation({
+      problems: samples.map((sample) => ({ kind: 'service', urgency: 'now', detail: 'Fix it.', ...sample })),
+      findings: samples.map((sample) => ({ ...sample, text: sample.title })),
+    });
+    problems = trackProblems(problems, observation);
+    const news = selectNews(problems, isCluster);
+    const text = formatMessage({
+      ...news,
+      installation: 'a',
+      open: [],
+      observed: observation.problems,
+      isFirst: false,
+    });
+    if (canDeliver) recordDelivered(news, true);
+    else recordUndelivered(news);
+    if (!canDeliver || news.appeared.length + news.fixed.length === 0) return [];
+    return [text.trim().split(/\n+/u).slice(1).join(' | ')];
+  };
+  return (count: number, samples: Sample[], canDeliver = true) =>
+    Array.from({ length: count }, () => check(samples, canDeliver)).flat();
+}
+
+test('reports a lasting problem once, and again only when it becomes urgent or is fixed', () => {
+  const run = createWatcher();
+  assert.deepEqual([...run(2, [OUTBOX]), ...run(5, [])], []);
+  assert.deepEqual(run(3, [createDisk(900)]), ['Soon: 900 MiB free. Fix it.']);
+  assert.deepEqual([...run(99, [createDisk(800)]), ...run(2, []), ...run(2, [createDisk(1)])], []);
+  assert.deepEqual(run(9, [createDisk(0)]), ['Now: 0 MiB free. Fix it.']);
+  assert.deepEqual([...run(9, [createDisk(20)]), ...run(9, [createDisk(0)])], []);
+  assert.deepEqual(run(99, []), ['Fixed: 0 MiB free']);
+});
+
+test('a problem that keeps coming back stays open', () => {
+  const run = createWatcher();
+  const messages = Array.from({ length: 20 }, () => [...run(5, [OUTBOX]), ...run(5, [])]).flat();
+  const [appeared, fixed] = ['Now: An event waits. Fix it.', 'Fixed: An event waits'];
+  assert.deepEqual(messages, [appeared, fixed, appeared]);
+  assert.deepEqual(run(99, []), [fixed]);
+  assert.deepEqual([...run(3, [OUTBOX]), ...run(3, [])], [appeared, fixed]);
+});
+
+test('a problem that cannot be seen is not fixed', () => {
+  const causes: Sample[] = [
+    NATS,
+    { check: 'service', about: 'audit-sink', title: 'No audit-sink' },
+    { check: 'host', about: 'a', title: 'No host' },
+    { check: 'unknown', about: 'the evidence for disk', title: 'No evidence' },
+  ];
+  for (const cause of causes) {
+    const run = createWatcher();
+    run(3, [createDisk(900)]);
+    assert.deepEqual(run(99, [cause]), [`Now: ${cause.title}. Fix it.`]);
+    assert.deepEqual(run(9, [createDisk(900)]), [`Fixed: ${cause.title}`]);
+  }
+});
+
+test('the effects of an outage or a full disk are reported only if they outlast it', () => {
+  for (const cause of [NATS, createDisk(0)]) {
+    const run = createWatcher();
+    assert.equal([...run(5, [cause]), ...run(200, [cause, OUTBOX])].length, 1);
+    assert.deepEqual(run(9, [OUTBOX]), [`Now: An event waits. Fix it. | Fixed: ${cause.title}`]);
+  }
+});
+
+test('a full disk hides nothing for long in a cluster, or once it has some room', () => {
+  for (const [isCluster, freeMib] of [
+    [true, 0],
+    [false, 900],
+  ] as const) {
+    const run = createWatcher(isCluster);
+    run(3, [createDisk(0)]);
+    assert.deepEqual(run(70, [createDisk(freeMib), OUTBOX]), ['Now: An event waits. Fix it.']);
+  }
+});
+
+test('news that could not be delivered is kept, even if the problem is over or out of sight', () => {
+  const run = createWatcher();
+  run(5, [OUTBOX, createDisk(900)], false);
+  run(5, [NATS], false);
+  assert.deepEqual(run(9, [NATS]), [
+    'Now: No NATS. Fix it. | Soon: 900 MiB free. The latest check did not see it. | Fixed before it could be reported: An event waits',
+  ]);
+});
+
+test("a message leaves out a hook's output, keeps each problem on its line, and stays short", () => {
+  const hookRun = { event: 'pillar-changed', subject: 'x' };
+  const hook = { check: 'hook', about: 'x', title: 'A hook failed', detail: 'hunter2', run: hookRun };
+  const emergency = { check: 'emergency', about: '1', title: 'Reason:\n.\n~!id\u001b' };
+  assert.deepEqual(createWatcher()(3, [hook, emergency]), [
+    'Now: A hook failed. Run "colonnade hooks history --event pillar-changed" to see why. | Now: Reason: . ~!id . Fix it.',
+  ]);
+  const many = Array.from({ length: 500 }, (_, index) => ({ ...OUTBOX, about: String(index) }));
+  assert.match(createWatcher()(3, many).join(), /^(?:Now: [^|]+\| ){10}And 490 more\.$/u);
+});
+
+test('the command gets the text as it is, and one that hangs is killed with its children', async () => {
+  await using dir = await tempDir('notify');
+  const text = `$(touch ran) \`touch ran\` '"; touch ran\n`;
+  await deliverMessage('cat > message', text, { cwd: dir.path });
+  assert.equal(readFileSync(path.join(dir.path, 'message'), 'utf8'), text);
+  assert.ok(!existsSync(path.join(dir.path, 'ran')));
+  await assert.rejects(
+    deliverMessage(`trap '' TERM; sleep 600 & echo $! > pid; wait`, text, { cwd: dir.path, timeoutMs: 2000 }),
+    /did not finish within 2 s/u,
+  );
+  const pid = Number(readFileSync(path.join(dir.path, 'pid'), 'utf8'));
+  await waitFor('the child to end', () => {
+    assert.throws(() => process.kill(pid, 0), /ESRCH/u);
+    return true;
+  });
+});
+
+test('"notify" is a command or a mapping, and its errors quote neither', async () => {
+  await using dir = await tempDir('notify');
+  const file = path.join(dir.path, 'colonnade.yaml');
+  const read = (text: string) => {
+    writeFileSync(file, `hosts: [a]\n${text}`);
+    return readDeployConfig(file).notify;
+  };
+  assert.deepEqual(read('notify: mail ops'), { command: 'mail ops' });
+  const notify = { command: 'cat', heartbeat: 'https://b/c' };
+  assert.deepEqual(read(toYaml({ notify })), notify);
+  assert.throws(() => read('notify:'), /notify.*is empty/u);
+  assert.throws(() => read('notify: [mail, ops]'), /notify: must be a command/u);
+  assert.throws(() => read('notify: {heartbeat: "https://b"}'), /notify\.command: is missing/u);
+  assert.throws(() => read('notify: {command: cat, hartbeat: x}'), /did you mean "heartbeat"/u);
+  assert.throws(() => read('notify: {command: cat, heartbeat: b/c}'), /heartbeat: must begin with [^b]*$/u);
+});
