@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { mkdir, readFile, rm, statfs, symlink, writeFile } from 'node:fs/promises';
+import { mkdir, readFile, rm, statfs, writeFile } from 'node:fs/promises';
 import http from 'node:http';
 import net, { type AddressInfo } from 'node:net';
 import path from 'node:path';
@@ -8,7 +8,7 @@ import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
 import { after, test } from 'node:test';
 import { createApiClient, startStack } from '@colonnade/embedded';
-import { findFreePort, findOnPath, startChild } from '@colonnade/embedded/servers';
+import { findFreePort, startChild } from '@colonnade/embedded/servers';
 import { runInProcess } from '@colonnade/test-support/cli/in-process';
 import { createHealthClient } from '@colonnade/test-support/health';
 import { skipWithoutPrograms } from '@colonnade/test-support/programs';
@@ -85,7 +85,10 @@ async function deploy(hosts: string[]) {
     return stop;
   }
 
-  async function createJob(host: string, notify = toYaml({ notify: { command, heartbeat: `${receiver}/ping` } })) {
+  async function createJob(
+    host: string,
+    notify = toYaml({ notify: { command, heartbeat: `${receiver}/ping` } }),
+  ) {
     const cwd = await createDir();
     const env = {
       PATH: process.env.PATH ?? '',
@@ -93,7 +96,12 @@ async function deploy(hosts: string[]) {
       STATE_DIRECTORY: path.join(disk, path.basename(cwd)),
       RUNTIME_DIRECTORY: path.join(cwd, 'run'),
     };
-    for (const folder of [env.STATE_DIRECTORY, env.RUNTIME_DIRECTORY, `${cwd}/secrets`, `${cwd}/files/notify`])
+    for (const folder of [
+      env.STATE_DIRECTORY,
+      env.RUNTIME_DIRECTORY,
+      `${cwd}/secrets`,
+      `${cwd}/files/notify`,
+    ])
       await mkdir(folder, { recursive: true });
     await writeFile(path.join(cwd, 'colonnade.yaml'), layout + notify);
     await writeFile(path.join(cwd, JOB_HOST_FILE), host);
@@ -168,12 +176,20 @@ test('NATS and pillar-api are each reported once, and hide no open problem', { s
   assertOne(await check(4, job), /1 new problem\n\nNow: hook-runner does not answer\..*start it/u);
 
   await stack.api.kill('SIGKILL');
-  assertOne(await check(3, job), /1 new problem\n\nNow: pillar-api does not answer\..*\n\nStill open: hook-r/u);
+  assertOne(
+    await check(3, job),
+    /1 new problem\n\nNow: pillar-api does not answer\..*\n\nStill open: hook-r/u,
+  );
   await stack.api.restart();
-  await waitFor('the proxy', async () => (await check(1, job)).some((message) => {
-    assert.match(message, /1 problem fixed\n\nFixed: pillar-api does not answer\n\nStill open: hook-r/u);
-    return true;
-  }), LONG_WAIT);
+  await waitFor(
+    'the proxy',
+    async () =>
+      (await check(1, job)).some((message) => {
+        assert.match(message, /1 problem fixed\n\nFixed: pillar-api does not answer\n\nStill open: hook-r/u);
+        return true;
+      }),
+    LONG_WAIT,
+  );
 
   await stack.nats.kill('SIGKILL');
   await waitForProblems(/NATS is unreachable/u);
@@ -187,7 +203,9 @@ test('NATS and pillar-api are each reported once, and hide no open problem', { s
   assertOne(await check(5, job), /2 problems fixed\n\nFixed: hook-runner.*\nFixed: NATS is unreachable\n$/u);
 });
 
-test('a failed delivery is retried, and stops the heartbeat, whose URL is never printed', { skip }, async () => {
+test('a failed delivery is retried, and stops the heartbeat, whose URL is never printed', {
+  skip,
+}, async () => {
   const job = await single.createJob(HOST);
   await writeFile(path.join(single.dir, 'broken'), '');
   countHeartbeats();
@@ -202,7 +220,10 @@ test('a failed delivery is retried, and stops the heartbeat, whose URL is never 
   assertOne(await check(2, job), /notifications are on/u);
   assert.equal(countHeartbeats(), 2);
 
-  for (const heartbeat of [`${receiver}/broken/hunter2`, `http://me:hunter2@${HOST}:${ports.redis}/hunter2`]) {
+  for (const heartbeat of [
+    `${receiver}/broken/hunter2`,
+    `http://me:hunter2@${HOST}:${ports.redis}/hunter2`,
+  ]) {
     const other = await single.createJob(HOST, toYaml({ notify: { command: 'true', heartbeat } }));
     const { code, stdout, stderr } = await other.run();
     assert.equal(code, 6);
@@ -233,7 +254,10 @@ test("the manual's examples deliver the text", {
   const firstLine = 'Colonnade at https://a.example/"\\$(id): notifications are on';
   for (const example of webhooks) {
     const job = await single.createJob(HOST, url + example);
-    for (const [route, expectedCode] of [['/broken', 6], ['/chat', 0]] as const) {
+    for (const [route, expectedCode] of [
+      ['/broken', 6],
+      ['/chat', 0],
+    ] as const) {
       await writeFile(path.join(job.cwd, 'files/notify/curl.conf'), `url = "${receiver}${route}"\n`);
       await writeFile(path.join(job.cwd, 'files/notify/url'), `${receiver}${route}\n`);
       assert.equal((await job.run()).code, expectedCode);
@@ -260,9 +284,16 @@ test("the manual's examples deliver the text", {
     }),
   );
   const job = await single.createJob(HOST, url + mail);
-  await symlink(findOnPath('s-nail', process.env)[0] ?? '', path.join(job.cwd, 'mail'));
-  const mailrc = `set v15-compat mta=smtp://${HOST}:${smtpPort} smtp-auth=none from=colonnade@a.example sendwait\n`;
-  await writeFile(path.join(job.cwd, '.mailrc'), mailrc);
+  // This `mail` ignores the machine's settings, so that nothing can leave it.
+  const settings = [
+    'v15-compat',
+    `mta=smtp://${HOST}:${smtpPort}`,
+    'smtp-auth=none',
+    'from=a@a.example',
+    'nosave',
+  ];
+  const script = `#!/bin/sh\nexec s-nail -:/ -S ${settings.join(' -S ')} "$@"\n`;
+  await writeFile(path.join(job.cwd, 'mail'), script, { mode: 0o700 });
   Object.assign(job.env, { PATH: `${job.cwd}:${job.env.PATH}` });
   assert.equal((await job.run()).code, 0);
   for (const line of ['RCPT TO:<ops@example.org>', 'Subject: Colonnade', firstLine])
@@ -287,7 +318,10 @@ test('one of three hosts sends, and the next takes over when it is lost', { skip
   await stack.sink.kill('SIGKILL');
   await waitForProblems(/audit-sink does not answer/u);
   countHeartbeats();
-  assertOne(await cluster.check(3, ...others), /1 new problem\n\nNow: audit-sink.*\n\nStill open: hook-runner/u);
+  assertOne(
+    await cluster.check(3, ...others),
+    /1 new problem\n\nNow: audit-sink.*\n\nStill open: hook-runner/u,
+  );
   assert.equal(countHeartbeats(), 3);
 
   // The first host never saw the second problem, so the host that reported it says that it is fixed.

@@ -9,6 +9,7 @@ import { readDeployConfig } from '../src/deploy-config.ts';
 import { deliverMessage } from '../src/notify/deliver.ts';
 import { formatMessage } from '../src/notify/message.ts';
 import { toObservation } from '../src/notify/observe.ts';
+import { NOTIFY_STATE_FILE, openFileStateStore, readState, writeState } from '../src/notify/state.ts';
 import {
   recordDelivered,
   recordUndelivered,
@@ -144,6 +145,18 @@ test('the command gets the text as it is, and one that hangs is killed with its 
     assert.throws(() => process.kill(pid, 0), /ESRCH/u);
     return true;
   });
+});
+
+test('the newest intact copy of the state counts', async () => {
+  await using disk = await tempDir('notify');
+  await using memory = await tempDir('notify');
+  const store = openFileStateStore([disk.path, memory.path]);
+  const state = await readState(store);
+  await writeState(store, Object.assign(state, { announcedCommand: 'the longer one' }));
+  await writeState(openFileStateStore([memory.path]), Object.assign(state, { announcedCommand: 'newer' }));
+  assert.equal((await readState(store)).announcedCommand, 'newer');
+  writeFileSync(path.join(memory.path, NOTIFY_STATE_FILE), '{"serial": 9, "prob');
+  assert.equal((await readState(store)).announcedCommand, 'the longer one');
 });
 
 test('"notify" is a command or a mapping, and its errors quote neither', async () => {

@@ -34,7 +34,9 @@ export function formatMessage({
       return matches.length > 0 ? matches : [{ ...problem, detail: 'The latest check did not see it.' }];
     })
     .sort((a, b) => a.urgency.localeCompare(b.urgency))
-    .map(({ urgency, title, detail }) => [urgency === 'now' ? 'Now' : 'Soon', `${title}. ${detail}`] as const);
+    .map(
+      ({ urgency, title, detail }) => [urgency === 'now' ? 'Now' : 'Soon', `${title}. ${detail}`] as const,
+    );
   const fixedEntries = fixed.map(
     ({ status, title }) => [status === 'due' ? 'Fixed before it could be reported' : 'Fixed', title] as const,
   );

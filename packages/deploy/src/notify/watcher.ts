@@ -1,5 +1,6 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import type { Installation } from '../installation.ts';
+import { isRehearsal } from '../rehearsal.ts';
 import { computeDigest } from '../text.ts';
 import { deliverMessage, sendHeartbeat } from './deliver.ts';
 import { formatMessage } from './message.ts';
@@ -39,7 +40,7 @@ export async function runWatcher(site: Installation, store: NotifyStateStore): P
   if (isFirst || ownNews.appeared.length + ownNews.fixed.length > 0) {
     const mentioned = [...news.appeared, ...news.fixed];
     const open = state.problems.filter((problem) => isOpen(problem) && !mentioned.includes(problem));
-    const installation = site.config.kubernetes ? `${site.url} (${site.config.kubernetes})` : site.url;
+    const installation = describeInstallation(site);
     message = formatMessage({ ...ownNews, installation, open, observed: observation.problems, isFirst });
     const attempt = state.failure?.command === commandDigest ? state.failure.checks : 0;
     state.failure = { command: commandDigest, checks: attempt + 1 };
@@ -56,6 +57,14 @@ export async function runWatcher(site: Installation, store: NotifyStateStore): P
   recordDelivered(news, isSender);
   await writeState(store, Object.assign(state, { announcedCommand: commandDigest, failure: undefined }));
   // A failure above skips the heartbeat, so its receiver also raises the alarm if messages don't get through.
-  if (isSender && notify.heartbeat !== undefined) await sendHeartbeat(notify.heartbeat);
+  if (isSender && notify.heartbeat !== undefined && !isRehearsal(site)) await sendHeartbeat(notify.heartbeat);
   return message;
+}
+
+/** A rehearsal may have production's URL. */
+function describeInstallation(site: Installation): string {
+  const { url, hosts, config } = site;
+  if (isRehearsal(site))
+    return `${url} (rehearsal ${hosts[0] ? `on ${hosts[0]}` : `in ${config.kubernetes}`})`;
+  return config.kubernetes ? `${url} (${config.kubernetes})` : url;
 }
