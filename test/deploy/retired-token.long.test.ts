@@ -158,7 +158,7 @@ describe('a retired bootstrap token', { skip: skipWithoutPrograms('age') }, () =
     await operator.run(`mkdir -m 700 data; ${FILES} --recovery-key recovery`);
     const { secrets } = openSite();
     bootstrap = secrets.adminToken();
-    const { 'tls.crt': cert, 'tls.key': key } = ensureCertificate(secrets, 'ingress', ['127.0.0.1']);
+    const { 'tls.crt': cert, 'tls.key': key } = ensureCertificate(openSite(), 'ingress', ['127.0.0.1']);
     const ingress = createServer({ cert, key }, (client) =>
       pipeline(client, connect(apiPort, '127.0.0.1'), client, () => {}),
     );

@@ -5,6 +5,7 @@ import { globSync } from 'node:fs';
 import { ColonnadeError } from '@colonnade/contracts';
 import { splitCertificates } from '@colonnade/service-kit/vitals';
 import { isGeneratedCa } from './certificates.ts';
+import { isConsoleCertificateFile } from './console-certificate.ts';
 import { type InstalledCredential, isCaFile } from './credentials.ts';
 import type { SecretsFolder } from './secrets.ts';
 
@@ -20,6 +21,7 @@ export const listPreviousCas = (secrets: SecretsFolder, file: string): string[] 
 export function listIssuedByPreviousCas(secrets: SecretsFolder, file: string): string[] {
   const previousCas = listPreviousCas(secrets, file).map((pem) => new X509Certificate(pem));
   return globSync('*.crt', { cwd: secrets.path('') }).filter((name) => {
+    if (isConsoleCertificateFile(name)) return false;
     const [leaf] = splitCertificates(secrets.get(name)).map((pem) => new X509Certificate(pem));
     return leaf?.ca === false && previousCas.some((ca) => leaf.checkIssued(ca));
   });
@@ -45,7 +47,8 @@ export function requirePreviousCaStepApplied(
 ): void {
   if (!renewed.some(isCaCertificateFile)) return;
   const outdatedCredential = credentials.find(
-    ({ name, matches }) => name.endsWith('.crt') && !matches(secrets.find(name) ?? ''),
+    ({ name, matches }) =>
+      name.endsWith('.crt') && !isConsoleCertificateFile(name) && !matches(secrets.find(name) ?? ''),
   );
   if (outdatedCredential === undefined) return;
   throw new ColonnadeError(

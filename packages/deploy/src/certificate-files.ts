@@ -5,6 +5,7 @@ import { computeExpiryThreshold, DAY_MS, REPLACE_CA_DOCS_LINK } from '@colonnade
 import { OWN_CERTIFICATE_PROBLEM } from '@colonnade/health';
 import { listCertificatesInUse } from '@colonnade/service-kit/vitals';
 import { daysUntil } from './certificates.ts';
+import { CONSOLE_CERTIFICATE_FILE } from './console-certificate.ts';
 import { runOnHost } from './hosts/shell.ts';
 import type { Installation } from './installation.ts';
 import { CONFIG_ROOT } from './parts.ts';
@@ -24,11 +25,13 @@ export async function readHostCertificates(site: Installation, host: string): Pr
 
 /** @param dir the folder of colonnade.yaml. The operator's own files are named relative to it */
 export function parseCertificateListing(listing: string, dir: string): CertificateFile[] {
-  return Array.from(listing.matchAll(/==> (\S+) <==(.*?)(?===> |$)/gsu), ([, file = '', pem = '']) =>
-    existsSync(path.join(dir, 'files', file))
+  return Array.from(listing.matchAll(/==> (\S+) <==(.*?)(?===> |$)/gsu), ([, file = '', pem = '']) => {
+    if (file === `proxy/${CONSOLE_CERTIFICATE_FILE}`)
+      return { name: `secrets/${CONSOLE_CERTIFICATE_FILE}`, pem, isOperatorSupplied: true };
+    return existsSync(path.join(dir, 'files', file))
       ? { name: `files/${file}`, pem, isOperatorSupplied: true }
-      : { name: `${CONFIG_ROOT}/${file}`, pem },
-  );
+      : { name: `${CONFIG_ROOT}/${file}`, pem };
+  });
 }
 
 /**

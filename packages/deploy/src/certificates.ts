@@ -2,8 +2,9 @@ import { generateKeyPairSync, X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import { ColonnadeError, DAY_MS } from '@colonnade/contracts';
 import { runProgramOrThrowSync } from '@colonnade/service-kit/subprocess';
+import type { Installation } from './installation.ts';
 import type { SecretsFolder } from './secrets.ts';
-import { getErrorMessage } from './text.ts';
+import { computeDigest, getErrorMessage } from './text.ts';
 
 /**
  * `ca` signs the certificates that clients verify. Each of the other CAs signs only the members of one NATS cluster, so
@@ -12,6 +13,7 @@ import { getErrorMessage } from './text.ts';
 type CaName = 'ca' | 'routes-ca' | 'exchange-routes-ca';
 
 const RENEW_DAYS = 60;
+const GENERATED_SUBJECT_PREFIX = 'CN=Colonnade ';
 const SERVER_EXTENSIONS = [
   'basicConstraints=critical,CA:FALSE',
   'extendedKeyUsage=serverAuth,clientAuth',
@@ -46,7 +48,7 @@ export function renewCa(secrets: SecretsFolder, name: string): void {
 
 /** Whether `deploy` made this CA. */
 export const isGeneratedCa = (pem: string): boolean =>
-  new X509Certificate(pem).subject.startsWith('CN=Colonnade ');
+  new X509Certificate(pem).subject.startsWith(GENERATED_SUBJECT_PREFIX);
 
 function signCa(secrets: SecretsFolder, name: string, commonName: string): string {
   const extensions = ['basicConstraints=critical,CA:TRUE', 'keyUsage=critical,keyCertSign,cRLSign'];
@@ -59,11 +61,12 @@ function signCa(secrets: SecretsFolder, name: string, commonName: string): strin
  * @throws ColonnadeError `misconfigured` if that requires a CA key that is missing, or if openssl fails
  */
 export function ensureCertificate(
-  secrets: SecretsFolder,
+  site: Pick<Installation, 'secrets' | 'print'>,
   name: string,
   hosts: readonly string[],
   ca: CaName = 'ca',
 ) {
+  const { secrets } = site;
   const caPem = ensureCaCertificate(secrets, ca);
   const file = `${name}.crt`;
   if (isCertificateDue(secrets, name, hosts, ca)) {
@@ -74,6 +77,7 @@ export function ensureCertificate(
         `${ca}.key is not there, so you must provide ${secrets.path(file)} and ${name}.key. The certificate must be valid now, for both servers and clients, with the names ${names}`,
       );
     }
+    keepOperatorCertificate(site, file, names);
     const extensions = [`subjectAltName=${names}`, ...SERVER_EXTENSIONS];
     secrets.put(
       file,
@@ -85,6 +89,22 @@ export function ensureCertificate(
     'tls.crt': `${secrets.get(file)}\n`,
     'tls.key': `${secrets.get(`${name}.key`)}\n`,
   };
+}
+
+/** Keeps a copy of a certificate that is about to be replaced, unless `deploy` issued it. Its key stays in use. */
+function keepOperatorCertificate(
+  { secrets, print }: Pick<Installation, 'secrets' | 'print'>,
+  file: string,
+  names: string,
+): void {
+  const pem = secrets.find(file);
+  if (pem === undefined || new X509Certificate(pem).subject.startsWith(GENERATED_SUBJECT_PREFIX)) return;
+  const copy = `${file}.replaced-${computeDigest(pem)}`;
+  secrets.put(copy, pem);
+  const hint = file.startsWith('proxy-') ? '. For a public certificate, use "console_url"' : '';
+  print(
+    `warning: secrets/${file} is your own certificate, but it expires within ${RENEW_DAYS} days or lacks one of the names ${names}. The CA issues a new one, and yours is kept as ${copy}${hint}`,
+  );
 }
 
 /**

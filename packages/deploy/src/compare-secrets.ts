@@ -4,6 +4,7 @@ import { isGeneratedCa } from './certificates.ts';
 import { EXTERNAL_MONGODB_CA_FILE } from './config/external-mongodb.ts';
 import { listMasterIds } from './config/redis.ts';
 import { CLIENT_SECRET_FILE, DOCTOR_KEY_FILE } from './config/sign-in.ts';
+import { isConsoleCertificateFile } from './console-certificate.ts';
 import {
   extractCredentials,
   type InstalledCredential,
@@ -34,6 +35,7 @@ export function listInstalledCredentials(
   return installed
     .filter(({ part, host }) => listPartsOnHost(site, host).includes(part))
     .flatMap((instance) => extractCredentials(instance, instance.files))
+    .filter(({ name }) => site.config.console_url || !isConsoleCertificateFile(name))
     .filter(({ name }) => site.config.exchange || name !== 'exchange-key')
     .filter(({ name }) => name !== (isBootstrapTokenRetired(site) ? 'admin-token' : DOCTOR_KEY_FILE));
 }
@@ -58,7 +60,11 @@ export function compareSecrets(
   const isKeyLost = keyIds.length > 0 && !hasRootKey(site, 'root-key') && !isRotationRequested(site);
   const isKeyChanged = !isKeyLost && keyIds.some((id) => id !== findKeyId(site, 'root-key'));
   const differs = ({ name, matches }: InstalledCredential) =>
-    secrets.has(name) && !isLeafCertificate(name) && !isRootKeyFile(name) && !matches(secrets.get(name));
+    secrets.has(name) &&
+    !isLeafCertificate(name) &&
+    !isConsoleCertificateFile(name) &&
+    !isRootKeyFile(name) &&
+    !matches(secrets.get(name));
   // The secret may have been lost, or the client may now be public, so ask the operator.
   const dropsClientSecret = missing.includes(CLIENT_SECRET_FILE) && site.config.sign_in?.people !== undefined;
   const buildNoteIfMissing = (name: string, outcome: string) => (secrets.has(name) ? [] : { name, outcome });

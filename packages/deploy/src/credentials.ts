@@ -5,6 +5,7 @@ import { derivePublicKey } from '@colonnade/identity';
 import { BRIDGE_KEY_FILE, OLD_BRIDGE_KEY_FILE } from './bridge-keys.ts';
 import { EXTERNAL_MONGODB_CA_FILE } from './config/external-mongodb.ts';
 import { DOCTOR_KEY_FILE, parseSignInIfBootstrapRetired } from './config/sign-in.ts';
+import { CONSOLE_CERTIFICATE_FILE, CONSOLE_KEY_FILE } from './console-certificate.ts';
 import type { Instance } from './installation.ts';
 import { isService, type Service } from './parts.ts';
 import { PROTECTED_KEY_EXTENSIONS, ROOT_KEY_NAMES } from './root-key/keys.ts';
@@ -72,6 +73,8 @@ export function extractCredentials({ part, host }: Instance, files: FileMap): In
       `${part}-${host}.key`,
       files['tls.key'] ?? KEY_PEM.exec(files['tls.pem'] ?? '')?.[0],
     ),
+    ...toVerbatimCredential(CONSOLE_CERTIFICATE_FILE, files[CONSOLE_CERTIFICATE_FILE]),
+    ...toVerbatimCredential(CONSOLE_KEY_FILE, KEY_PEM.exec(files['console.pem'] ?? '')?.[0]),
     ...toVerbatimCredential(`${routesPrefix}routes-ca.crt`, files['routes-ca.crt']),
     ...toVerbatimCredential(`${routesPrefix}route-${host}.crt`, files['route.crt']),
     ...toVerbatimCredential(`${routesPrefix}route-${host}.key`, files['route.key']),

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { isIPv6 } from 'node:net';
+import { isIPv4, isIPv6 } from 'node:net';
 import { ColonnadeError, DOCTOR_RULE_NAME, zSignInBlock } from '@colonnade/contracts';
 import { findClosestName } from '@colonnade/contracts/closest';
 import { findYamlMistake } from '@colonnade/value';
@@ -36,6 +36,19 @@ const zOpenFiles = z.coerce
   .int('must be a whole number')
   .min(17_000, 'must be at least 17000, or the proxy cannot start');
 const zVariables = z.record(z.string().regex(/^[A-Za-z_]\w*$/u), z.string());
+
+/** The proxy picks a certificate by the name that a client asks for, and clients send no name for an IP address. */
+const zConsoleUrl = z
+  .string()
+  .regex(/^https:\/\/[a-z0-9][a-z0-9.-]*(?::\d+)?\/?$/iu, {
+    error: 'must be https://NAME or https://NAME:PORT, without a path',
+    abort: true,
+  })
+  .refine((url) => URL.canParse(url) && !isIPv4(new URL(url).hostname), {
+    error: 'needs a valid port and a host name, not an IP address',
+    abort: true,
+  })
+  .transform((url) => new URL(url).origin);
 
 const zRootKey = z
   .strictObject({
@@ -100,6 +113,7 @@ const zFields = z.strictObject({
   images: z.partialRecord(z.enum([...THIRD_PARTY_SERVERS, 'proxy']), z.string()).default({}),
   open_files: zOpenFiles.optional(),
   url: z.url({ protocol: /^https$/u, error: 'must begin with https://' }).optional(),
+  console_url: zConsoleUrl.optional(),
   ports: z.partialRecord(z.enum(Object.keys(PORT_NAMES) as (keyof typeof PORT_NAMES)[]), zPort).default({}),
   ssh: z.array(z.string(), 'must be a list of options, such as [-l, admin]').default([]),
   streams: z
@@ -185,6 +199,14 @@ const zDeployConfig = zFields
   .superRefine((config, context) => {
     for (const problem of listDefaultRecipientProblems(config)) context.addIssue(problem);
   })
+  .refine(
+    (config) => !(config.kubernetes && config.console_url),
+    '"console_url" is for hosts: in Kubernetes, set the certificate at your ingress',
+  )
+  .refine(({ console_url, url = '', hosts = [] }) => {
+    const name = URL.parse(console_url ?? '')?.hostname;
+    return name === undefined || ![...hosts, URL.parse(url)?.hostname].includes(name);
+  }, 'console_url: needs a name of its own, such as a DNS alias, because masters and services verify the names in "hosts" and "url" against secrets/ca.crt')
   .refine(
     (config) => !config.outside?.exchange || config.exchange,
     'outside: "exchange" needs "exchange: true"',

@@ -3,6 +3,7 @@ import { ColonnadeError, createBridgeKey } from '@colonnade/contracts';
 import { BRIDGE_KEY_FILE } from './bridge-keys.ts';
 import { isCaCertificateFile, listPreviousCas, retirePreviousCas } from './ca-rotation.ts';
 import { renewCa } from './certificates.ts';
+import { isConsoleCertificateFile } from './console-certificate.ts';
 import { isCaFile } from './credentials.ts';
 import { isRootKeyFile } from './root-key/keys.ts';
 import type { SecretsFolder } from './secrets.ts';
@@ -23,6 +24,8 @@ export function requireRenewableSecrets(
       throw createRefusal(
         'a new root key could not decrypt any secret. See docs/security/keys.md for how to change it',
       );
+    if (isConsoleCertificateFile(name))
+      throw createRefusal('that file is your own. Replace it, and apply without --renew');
     if (/^masters(?:\/|$)/u.test(name))
       throw createRefusal('"colonnade deploy master" writes the files of a master');
     if (isCaCertificateFile(name)) {

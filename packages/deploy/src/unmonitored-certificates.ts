@@ -1,5 +1,6 @@
 import type { Vitals } from '@colonnade/contracts';
 import { listCertificatesInUse } from '@colonnade/service-kit/vitals';
+import { readConsoleCertificate } from './console-certificate.ts';
 import { type Installation, listHostsRunningPart } from './installation.ts';
 import type { Part } from './parts.ts';
 
@@ -16,8 +17,10 @@ export function listUnmonitoredCertificates(site: Installation): Vitals['certifi
     ...listRouteFiles('nats', 'route'),
     ...listRouteFiles('exchange', 'exchange-route'),
   ];
-  return files.flatMap((name) =>
-    listCertificatesInUse(site.secrets.find(`${name}.crt`) ?? '').map((certificate) => ({
+  const pems = new Map(files.map((name) => [name, site.secrets.find(`${name}.crt`)]));
+  pems.set('console', readConsoleCertificate(site)?.leaf.toString());
+  return [...pems].flatMap(([name, pem = '']) =>
+    listCertificatesInUse(pem).map((certificate) => ({
       ...certificate,
       name,
     })),

@@ -3,6 +3,7 @@ import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
 import { createBridgeKeyOnFirstInstall } from './bridge-keys.ts';
 import { buildInstanceFiles } from './config/files.ts';
+import { checkConsoleCertificate } from './console-certificate.ts';
 import { getHostRuntime } from './hosts/install.ts';
 import { CODE_ROOT } from './hosts/release.ts';
 import { type Installation, listInstances } from './installation.ts';
@@ -54,6 +55,7 @@ export function writeDeploymentFiles(
   const { kubernetes } = site.config;
   assertRootKeyNotLost(site, isGenerated);
   assertRootKeysMatchConfig(site);
+  checkConsoleCertificate(site);
   const isNew = isRootKeyNotYetUsed(site) || !ROOT_KEY_NAMES.some((name) => hasRootKey(site, name));
   // Create the root key first, so that a failed first run does not look like a lost key.
   protectRootKeys(site);

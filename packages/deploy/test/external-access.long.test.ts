@@ -65,7 +65,7 @@ describe('access from outside a Kubernetes cluster', () => {
 
   test("a certificate from the operator's own CA needs no new names", async () => {
     const site = await open({});
-    const suppliedCertificate = ensureCertificate(site.secrets, `exchange-${EXCHANGE}`, [
+    const suppliedCertificate = ensureCertificate(site, `exchange-${EXCHANGE}`, [
       EXCHANGE,
       'exchange.pillars.svc',
       'pillars.example',

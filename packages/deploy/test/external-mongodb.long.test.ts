@@ -64,6 +64,8 @@ test('a shared replica set', { skip: await skipWithoutMongod() }, async (t) => {
     await db.dropDatabase();
     await using store = await openMongoStore(getExternalMongodbLocation(site, 'admin'));
     await assert.rejects(assertExternalDatabaseMatchesHosts(site, [], []), /already has an estate/u);
+    // After an uninstall, the hosts still have the keys.
+    await assertExternalDatabaseMatchesHosts(site, [], [], true);
     await assertDatabaseBelongsTo(site, 'ours');
     await store.swapInstallationMark({ from: undefined, to: JSON.stringify({ installation: 'theirs' }) });
     await assert.rejects(assertDatabaseBelongsTo(site, 'ours'), /belongs to the installation theirs/u);

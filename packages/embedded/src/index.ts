@@ -7,6 +7,7 @@ export {
 } from './bridge-client.ts';
 export { createConsoleSignInLink } from './console-link.ts';
 export { keepRunning } from './keep-running.ts';
+export { lockFolder } from './lock-folder.ts';
 export {
   createMasterRedisUser,
   loadSample,

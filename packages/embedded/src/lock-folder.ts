@@ -7,15 +7,19 @@ import { ColonnadeError } from '@colonnade/contracts';
 /**
  * Creates a folder and locks it against a second `colonnade start`. The lock is a file that identifies this process. A
  * lock whose process has exited is taken over, even if its PID has since been reused.
+ * @param advice what to do if the folder is in use
  * @throws ColonnadeError `conflict` naming the process that holds the lock, or `unavailable` if the folder cannot be
  * created
  */
-export async function lockFolder(dir: string): Promise<AsyncDisposable> {
+export async function lockFolder(
+  dir: string,
+  advice = 'stop it, or choose another folder with --data',
+): Promise<AsyncDisposable> {
   makeFolder(dir);
-  return await acquireLock(dir, path.join(dir, 'lock'));
+  return await acquireLock(dir, path.join(dir, 'lock'), advice);
 }
 
-async function acquireLock(dir: string, file: string): Promise<AsyncDisposable> {
+async function acquireLock(dir: string, file: string, advice: string): Promise<AsyncDisposable> {
   for (let attempt = 0; attempt < 3; attempt++) {
     try {
       await createLockFile(file);
@@ -24,10 +28,10 @@ async function acquireLock(dir: string, file: string): Promise<AsyncDisposable> 
       const error = caught as NodeJS.ErrnoException;
       if (error.code !== 'EEXIST') throw createFolderError(dir, error);
     }
-    if (!(await checkAbandoned(dir, file))) continue;
+    if (!(await checkAbandoned(dir, file, advice))) continue;
     // If two processes find the same abandoned lock, the slower one must not remove the other's new lock.
-    await using _takeover = await acquireLock(dir, `${file}.takeover`);
-    if (await checkAbandoned(dir, file)) await rm(file, { force: true });
+    await using _takeover = await acquireLock(dir, `${file}.takeover`, advice);
+    if (await checkAbandoned(dir, file, advice)) await rm(file, { force: true });
   }
   throw new ColonnadeError('conflict', `another process is locking ${dir} right now; try again`);
 }
@@ -36,7 +40,7 @@ async function acquireLock(dir: string, file: string): Promise<AsyncDisposable> 
  * @returns false if the lock no longer exists
  * @throws ColonnadeError `conflict` if its process is running
  */
-async function checkAbandoned(dir: string, file: string): Promise<boolean> {
+async function checkAbandoned(dir: string, file: string, advice: string): Promise<boolean> {
   const content = await readFile(file, 'utf8').catch((error: NodeJS.ErrnoException) =>
     error.code === 'ENOENT' ? undefined : '',
   );
@@ -45,7 +49,7 @@ async function checkAbandoned(dir: string, file: string): Promise<boolean> {
   if (!isHeld(Number(pid), startTime)) return true;
   throw new ColonnadeError(
     'conflict',
-    `${dir} is in use by process ${pid}; stop it, or choose another folder with --data (the lock file is ${file})`,
+    `${dir} is in use by process ${pid}; ${advice} (the lock file is ${file})`,
   );
 }
 

@@ -44,7 +44,7 @@ test('does not send a browser to an issuer that failed its health check and is s
   let isFailing = false;
   const party = createRelyingParty(
     people ?? assert.fail(),
-    url,
+    [url],
     undefined,
     () => {},
     () => isFailing,

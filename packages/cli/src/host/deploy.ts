@@ -4,7 +4,7 @@ import type { DoctorFinding, Installation } from '@colonnade/deploy';
 import { VERSION } from '@colonnade/service-kit/version';
 import { fromPlain } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
-import { EXIT } from '../errors.ts';
+import { EXIT, usageError } from '../errors.ts';
 import { writeDeployedInstaller } from '../master-installer/from-deploy.ts';
 import {
   describeInstaller,
@@ -107,6 +107,30 @@ export const DEPLOY_COMMANDS = [
       session.out.note(
         'Other copies of "secrets" are now outdated, but they can still reveal secrets. See docs/operate/hosts.md#hand-over-an-installation.',
       );
+    },
+  }),
+  defineCommand({
+    path: 'deploy uninstall',
+    summary: 'remove Colonnade from the hosts, and keep its data',
+    details:
+      'Asks first. It then stops everything, and removes the units, timers, accounts, code and credentials from every host in colonnade.yaml. The data stays, so "deploy apply" brings the installation back. It never deletes backups or this folder, refuses a host that belongs to another installation, and is safe to run again. For Kubernetes, it prints the kubectl commands instead.',
+    options: {
+      ...FILE_OPTION,
+      'delete-data': { help: 'also delete the data, keys and audit log on the hosts, permanently' },
+      ...YES_OPTION,
+    },
+    examples: [
+      ['deploy uninstall', 'keep the data'],
+      ['deploy uninstall --delete-data', 'leave only the backups'],
+    ],
+    async run(session, { options }) {
+      const { deploy, site } = await openDeployment(session, options);
+      const notes = await deploy.uninstall(site, {
+        deleteData: options['delete-data'],
+        confirm: (effect) => confirmEffect(effect, options.yes),
+      });
+      await printResult(session, 'Colonnade is uninstalled', { hosts: site.hosts.join(', ') });
+      for (const note of notes) session.out.note(note);
     },
   }),
   defineCommand({
@@ -276,9 +300,19 @@ export const DEPLOY_COMMANDS = [
     details:
       'The API pauses while the estate and the streams are copied, but known minions keep getting their pillars. A cluster can be backed up with one host down. The backup does not contain the plain root key, so store the "secrets" folder separately. For Kubernetes, the command uses the current kubectl context.',
     args: { dir: { help: 'a new folder' } },
-    options: FILE_OPTION,
-    examples: [['backup create /mnt/backups/monday', 'store it away from the "secrets" folder']],
+    options: {
+      ...FILE_OPTION,
+      data: { value: 'DIR', help: 'back up this data folder of a stopped "colonnade start" instead' },
+    },
+    examples: [
+      ['backup create /mnt/backups/monday', 'store it away from the "secrets" folder'],
+      ['backup create trial-backup --data .colonnade/data', 'to move a trial into production'],
+    ],
     async run(session, { args, options }) {
+      if (options.data !== undefined) {
+        if (options.file !== undefined) throw usageError('use --data or --file, not both');
+        return await backUpTrial(session, options.data, args.dir);
+      }
       const { deploy, site } = await openDeployment(session, options);
       const { created_at } = await deploy.createBackup(site, args.dir);
       await printResult(session, 'Created the backup', { folder: args.dir, created_at });
@@ -400,6 +434,19 @@ export const DEPLOY_COMMANDS = [
     },
   }),
 ];
+
+async function backUpTrial(session: Session, dataDir: string, folder: string): Promise<void> {
+  const { signal, out } = session;
+  const deploy = await import('@colonnade/deploy');
+  const manifest = await deploy.createTrialBackup(
+    { version: VERSION, signal, print: out.note },
+    dataDir,
+    folder,
+  );
+  await printResult(session, 'Created the backup', { folder, created_at: manifest.created_at });
+  out.note(`The backup has no root key, and can't be restored without it. See ${deploy.TRIAL_PAGE}.`);
+  out.note(deploy.adviseOnTrialRootKey(manifest));
+}
 
 async function applyDeployment(
   session: Session,

@@ -149,13 +149,16 @@ function checkTeamsAreDeclared(
 /** `sign_in` of colonnade.yaml. */
 export const zSignInBlock = zSignInFields.superRefine(checkTeamsAreDeclared);
 
-/** SIGN_IN_FILE. `url` is where clients reach the API. */
+const zPublicUrl = z
+  .string(UNSAFE_URL_MESSAGE)
+  .refine(isHttpsOrLoopbackUrl, UNSAFE_URL_MESSAGE)
+  .transform((url) => url.replace(/\/+$/u, ''));
+
+/** SIGN_IN_FILE. `url` is where clients reach the API, and `console_url` is a second address for browsers. */
 export const zSignInSettings = zSignInFields
   .extend({
-    url: z
-      .string(UNSAFE_URL_MESSAGE)
-      .refine(isHttpsOrLoopbackUrl, UNSAFE_URL_MESSAGE)
-      .transform((url) => url.replace(/\/+$/u, '')),
+    url: zPublicUrl,
+    console_url: zPublicUrl.optional(),
     root_public_key: z
       .string()
       .regex(/^[\w-]{43}$/u, 'must be the output of "provision.cjs root-public-key"')

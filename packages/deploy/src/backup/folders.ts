@@ -11,7 +11,7 @@ import type { BackupManifest } from './manifest.ts';
 export const HOOKS_ARCHIVE = 'hook-runner.tar.gz';
 /** Matches the metrics of the hook-runner that leads. */
 export const HOOK_LEADER_METRIC_PATTERN = /^colonnade_hook_runner_leads\S* 1$/mu;
-const PRIMARY_LOG_ARCHIVE = 'audit-sink.tar.gz';
+export const PRIMARY_LOG_ARCHIVE = 'audit-sink.tar.gz';
 const COPY_LOG_ARCHIVE = 'audit-sink-copy.tar.gz';
 
 /** A state folder, its file in a backup, and the scripts that pack and unpack it. */

@@ -27,6 +27,10 @@ const zBackupManifest = z.object({
   /** A digest that identifies the root key needed to decrypt the backup. */
   root_key: z.string(),
   streams: z.array(zName),
+  /** Set if the data came from `colonnade start`. */
+  trial: z
+    .object({ root_key_file: z.string(), admin_token_id: zName.optional(), has_sample: z.boolean() })
+    .optional(),
   /** The SHA-256 of each file. */
   files: z.record(zName, z.string()),
 });

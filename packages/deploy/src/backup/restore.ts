@@ -2,6 +2,7 @@ import { createReadStream } from 'node:fs';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
 import { startServices, startThirdPartyServers } from '../apply.ts';
+import { checkConsoleCertificate } from '../console-certificate.ts';
 import { saveFolderCopy, stopWatchingFolder, updateFolderCopy } from '../folder-copy/update.ts';
 import { checkDowngrade, isNewerThanCli } from '../history/compare.ts';
 import {
@@ -44,6 +45,7 @@ import { restoreOperatorFiles } from './operator-files.ts';
 import { computeRestoreId, RESTORE_MARK_KEY, RESUME_NOTICE } from './restore-mark.ts';
 import { requireRootKey } from './root-keys.ts';
 import { isSubscriberInboxStream, restoreStreams } from './streams.ts';
+import { adviseOnRestoredTrial } from './trial-advice.ts';
 import type { TestRestoreResult } from './trial-restore.ts';
 import { deleteProtectorFiles, isDroppingRootKeyProtection, writePlainRootKeys } from './unprotect.ts';
 
@@ -84,6 +86,7 @@ export async function restoreBackup(
   const hint = originalSite.config.root_key === undefined ? unprotectedHint : `. ${LOST_PROTECTOR_ADVICE}`;
   requireReferencedFiles(originalSite, `Backups do not include "files", so use your own copy${hint}`);
   await requireRootKey(originalSite, dir, manifest);
+  checkConsoleCertificate(originalSite);
   if (manifest.streams.some(isSubscriberInboxStream) && !originalSite.config.exchange)
     throw new ColonnadeError(
       'misconfigured',
@@ -103,6 +106,7 @@ export async function restoreBackup(
   if (isBootstrapTokenRetired(site))
     site.print('Sign in with "colonnade login", or with the root key: "colonnade deploy login".');
   for (const step of adviseOnRestoredMasters(site, await readBackupMasters(dir))) site.print(step);
+  for (const step of adviseOnRestoredTrial(site, manifest)) site.print(step);
   warnAboutOldCa(site);
   recordProduction(site);
   await updateFolderCopy(site, 'restored');

@@ -7,6 +7,7 @@ import { hasRootKey, listRootKeyIds, loadRootKey, ROOT_KEY_NAMES } from '../root
 import { decryptWithRecovery } from '../root-key/programs.ts';
 import { writePrivateFile } from '../secrets.ts';
 import { type BackupManifest, verifyFiles } from './manifest.ts';
+import { adviseOnTrialRootKey } from './trial-advice.ts';
 
 /** Copies the age files into a backup, so that a recovery key is enough to restore it. */
 export function saveEncryptedRootKeys({ secrets }: Installation, dir: string): void {
@@ -28,6 +29,11 @@ export async function requireRootKey(
   const ids = listRootKeyIds(site);
   if (ids.includes(manifest.root_key)) return;
   const file = site.secrets.path('root-key');
+  if (manifest.trial !== undefined)
+    throw new ColonnadeError(
+      'misconfigured',
+      `${site.secrets.path('')} lacks the key of this backup. ${adviseOnTrialRootKey(manifest, ids.length > 0)}`,
+    );
   const isRecoverable = 'root-key.age' in manifest.files;
   if (ids.length === 0)
     throw new ColonnadeError(

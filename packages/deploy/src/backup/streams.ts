@@ -84,7 +84,12 @@ async function callJetStream(
  * Writes a stream and its consumers' positions to NAME.json and NAME.snapshot.
  * @throws ColonnadeError `unavailable`
  */
-async function saveStream(nats: NatsConnection, name: string, created: string, dir: string): Promise<void> {
+export async function saveStream(
+  nats: NatsConnection,
+  name: string,
+  created: string,
+  dir: string,
+): Promise<void> {
   const chunks = nats.subscribe(createInbox('_INBOX.backup'));
   const request = JSON.stringify({ deliver_subject: chunks.getSubject() });
   const { config, state } = await callJetStream(nats, `$JS.API.STREAM.SNAPSHOT.${name}`, request);

@@ -12,7 +12,7 @@ export const buildMongodbUrl = (site: Installation): string =>
   `mongodb://${listAddresses(site, 'mongodb').join(',')}/${DATABASE_NAME}?replicaSet=${DATABASE_NAME}`;
 
 export function buildMongodbFiles(site: Installation, host: string): FileMap {
-  const { 'tls.key': key, ...certificates } = ensureCertificate(site.secrets, `mongodb-${host}`, [host]);
+  const { 'tls.key': key, ...certificates } = ensureCertificate(site, `mongodb-${host}`, [host]);
   const tls = {
     mode: 'requireTLS',
     certificateKeyFile: `${DIR}/tls.pem`,

@@ -100,7 +100,7 @@ ${renderExchangeAccounts(site.secrets.get('exchange-key'))}`;
 
 /** Adds TLS and routes. Routes require a certificate from their own CA, plus the cluster's password. */
 function buildServerFiles(site: Installation, part: NatsPart, host: string, serverConfig: string): FileMap {
-  const { secrets, config } = site;
+  const { config } = site;
   const dir = getConfigDir(part);
   // At an IP address, nats.js expects "localhost" in the certificate. Our releases up to 0.4.0 need that name during an
   // upgrade or a rollback, and so do other people's clients of the exchange.
@@ -111,7 +111,7 @@ function buildServerFiles(site: Installation, part: NatsPart, host: string, serv
     ...(part === 'exchange' ? [getPublicHostname(site)] : []),
   ];
   const files = {
-    ...ensureCertificate(secrets, `${part}-${host}`, names),
+    ...ensureCertificate(site, `${part}-${host}`, names),
     start: `${renderPathExport(site, host, 'nats-server')}exec nats-server -c ${dir}/nats.conf\n`,
     'nats.conf': `${serverConfig}tls { cert_file: "${dir}/tls.crt", key_file: "${dir}/tls.key", timeout: 10 }
 http: "${config.kubernetes ? '0.0.0.0' : '127.0.0.1'}:${site.ports[`${part}Monitor`]}"
@@ -120,8 +120,8 @@ ${site.isCluster ? renderClusterConfig(site, part, host) : ''}`,
   if (!site.isCluster) return files;
   const route =
     part === 'nats'
-      ? ensureCertificate(secrets, `route-${host}`, [host], 'routes-ca')
-      : ensureCertificate(secrets, `exchange-route-${host}`, [host], 'exchange-routes-ca');
+      ? ensureCertificate(site, `route-${host}`, [host], 'routes-ca')
+      : ensureCertificate(site, `exchange-route-${host}`, [host], 'exchange-routes-ca');
   return {
     ...files,
     'route.crt': route['tls.crt'],

@@ -1,6 +1,7 @@
 import { isIP } from 'node:net';
 import { PROBLEM_MEDIA_TYPE } from '@colonnade/contracts';
 import { ensureCertificate } from '../certificates.ts';
+import { CONSOLE_CERTIFICATE_FILE, readConsoleCertificate } from '../console-certificate.ts';
 import { getPublicHostname, type Installation, listHostsRunningPart } from '../installation.ts';
 import { getConfigDir } from '../parts.ts';
 import type { FileMap } from '../text.ts';
@@ -34,13 +35,15 @@ const NO_API_ERROR_BODY = JSON.stringify({
  * installed. It also avoids a pillar-api that calls itself unfit, unless all of them do.
  */
 export function buildProxyFiles(site: Installation, host: string): FileMap {
-  const { 'tls.key': key, ...certificates } = ensureCertificate(site.secrets, `proxy-${host}`, [
+  const { 'tls.key': key, ...certificates } = ensureCertificate(site, `proxy-${host}`, [
     host,
     getPublicHostname(site),
     PEER_NAME,
   ]);
   const tls = `ssl crt ${DIR}/tls.pem ssl-min-ver TLSv1.2`;
   const mutualTls = `${tls} verify required ca-file ${DIR}/ca.crt`;
+  const consoleFiles = buildConsoleFiles(site);
+  const clientTls = consoleFiles ? `ssl crt-list ${DIR}/crt-list ssl-min-ver TLSv1.2` : tls;
   const hasApi = listHostsRunningPart(site, 'pillar-api').includes(host);
   const local = hasApi ? `  server local 127.0.0.1:${site.ports['pillar-api']}\n` : '';
   const renderPeerLine = (other: string, options: string): string => {
@@ -61,6 +64,7 @@ export function buildProxyFiles(site: Installation, host: string): FileMap {
 ${hasApi ? local : '  option allbackups\n'}${peers.join('')}`;
   return {
     ...certificates,
+    ...consoleFiles,
     'tls.pem': certificates['tls.crt'] + key,
     'haproxy.cfg': `global
   maxconn 8192
@@ -81,7 +85,7 @@ defaults
   srvtcpka-intvl 2s
   srvtcpka-cnt 3
 frontend clients
-  bind :${site.ports.proxy} ${tls}
+  bind :${site.ports.proxy} ${clientTls}
   http-error status 503 content-type ${PROBLEM_MEDIA_TYPE} lf-string '${NO_API_ERROR_BODY}' hdr retry-after 5
   http-request set-header X-Forwarded-Proto https
 ${eventRouting.clients}  # An unfit pillar-api can still serve some requests, and names the cause for the rest.
@@ -96,5 +100,19 @@ ${renderBackendBody('inter 10s downinter 1s fall 1')}listen peers
   retries 0
 ${eventRouting.peers}${local}${eventRouting.backends}`,
     start: `exec haproxy -db -f ${DIR}/haproxy.cfg\n`,
+  };
+}
+
+/**
+ * The first certificate in the list is the default. A name after a file replaces the certificate's own names, so even a
+ * wildcard is served only for the console's name.
+ */
+function buildConsoleFiles(site: Installation): FileMap | undefined {
+  const certificate = readConsoleCertificate(site);
+  if (certificate === undefined) return undefined;
+  return {
+    [CONSOLE_CERTIFICATE_FILE]: certificate.chainPem,
+    'console.pem': certificate.chainPem + certificate.keyPem,
+    'crt-list': `${DIR}/tls.pem ${PEER_NAME}\n${DIR}/console.pem ${certificate.hostname}\n`,
   };
 }

@@ -40,9 +40,9 @@ export const getBridgeCertificateSpec = ({ part, host }: Instance) => ({
   hosts: [host, REDIS_SENTINEL_SERVICE_NAME],
 });
 
-function buildTlsFiles({ secrets }: Installation, instance: Instance): FileMap {
+function buildTlsFiles(site: Installation, instance: Instance): FileMap {
   const { name, hosts } = getBridgeCertificateSpec(instance);
-  return ensureCertificate(secrets, name, hosts);
+  return ensureCertificate(site, name, hosts);
 }
 
 /** The lines of users.acl. They are the same on every Redis, so that a failover never locks out a Salt master. */

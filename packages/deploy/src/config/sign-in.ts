@@ -34,7 +34,8 @@ export function buildSignInSettings(site: Installation, service: Service): Recor
       ),
     ],
   };
-  const SIGN_IN_FILE = { text: JSON.stringify({ url, ...signInConfig, ...keys }, undefined, 2) };
+  const console_url = service === 'pillar-api' ? config.console_url : undefined;
+  const SIGN_IN_FILE = { text: JSON.stringify({ url, console_url, ...signInConfig, ...keys }, undefined, 2) };
   const secret =
     service === 'pillar-api' && signInConfig.people ? secrets.find(CLIENT_SECRET_FILE) : undefined;
   return secret === undefined

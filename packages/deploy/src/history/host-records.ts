@@ -9,7 +9,7 @@ import { CONFIG_ROOT, SERVICES, STATE_ROOT } from '../parts.ts';
 import { recordLatestRevision } from './folder-record.ts';
 import { appendRevision, parseRevisions, type Revision } from './revisions.ts';
 
-const HISTORY_FILE = `${CONFIG_ROOT}/history.json`;
+export const HISTORY_FILE = `${CONFIG_ROOT}/history.json`;
 /** Earlier releases delete this folder when they restore, so the mark can't outlive the data that it describes. */
 const RESTORE_MARK_FILE = `${STARTED_DIGESTS_DIR}/.restore`;
 /** Tells this process's marks from those of a second restore, which takes the first for interrupted. */

@@ -105,7 +105,7 @@ mkdir -p ${STARTED_DIGESTS_DIR}
 ${buildWriteConfigScript(runtime, part, files)}
 for old in ${getConfigDir(part)}/*; do case "\${old##*/}" in ${Object.keys(files).join('|')}) ;; *) rm -f "$old" ;; esac; done
 ${buildStateDirScript(site, runtime, part)}
-[ -e ${STARTED_DIGESTS_DIR}/${part} ] || chown -hR ${runtime.owner(part)} ${getStateDir(site, part)}
+[ -e ${STARTED_DIGESTS_DIR}/${part} ] || chown -hR ${runtime.owner(part)} ${getStateDir(site, part)}/
 if [ "$(cat ${STARTED_DIGESTS_DIR}/${name} 2>/dev/null)" = ${desiredDigest} ]; then ${runtime.start(name)}; exit; fi
 : >${STARTED_DIGESTS_DIR}/${name}
 ${onChange.join('\n')}

@@ -117,7 +117,12 @@ export function isOwnInstallationMarker(site: Installation, marker: string): boo
   return listRootKeyIds(site).some((id) => id === marker.split('\n')[0]);
 }
 
-async function findConflicts(site: Installation, host: string, canChangeLayout: boolean): Promise<string[]> {
+/** Lists the reasons why a host belongs to another installation. */
+export async function findConflicts(
+  site: Installation,
+  host: string,
+  canChangeLayout: boolean,
+): Promise<string[]> {
   const marker = await runOnHost(
     site,
     host,

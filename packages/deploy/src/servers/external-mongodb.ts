@@ -179,12 +179,14 @@ export async function hasEstate(site: Installation): Promise<boolean> {
 
 /**
  * Keeps `apply` from pairing the hosts' keys with the wrong data, or regenerating a password that MongoDB still has.
+ * @param hostsHaveData the hosts still have their keys after `deploy uninstall`, although nothing is installed
  * @throws ColonnadeError `misconfigured`
  */
 export async function assertExternalDatabaseMatchesHosts(
   site: Installation,
   installed: readonly InstalledInstance[],
   renewed: readonly string[],
+  hostsHaveData = false,
 ): Promise<void> {
   const url = site.config.mongodb;
   if (url === undefined) return;
@@ -193,7 +195,7 @@ export async function assertExternalDatabaseMatchesHosts(
     throw createRefusal(
       `--renew cannot replace ${password}. Change the password in MongoDB and in that file, then apply`,
     );
-  if (installed.length === 0 && (await hasEstate(site)))
+  if (installed.length === 0 && !hostsHaveData && (await hasEstate(site)))
     throw createRefusal(
       `the database ${getDatabaseName(site)} already has an estate, but the hosts have no keys for it. Name an empty database, and restore a backup if you need the data`,
     );

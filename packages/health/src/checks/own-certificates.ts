@@ -15,7 +15,7 @@ export const OWN_CERTIFICATE_PROBLEM = {
     doctorMs: 30 * DAY_MS,
     noticeMs: 180 * DAY_MS,
   },
-  when: 'a CA, or the certificate of NATS, the exchange, MongoDB, Redis, the proxy or the audit ingest, has {leftMs} or {leftShare} of its lifetime left, whichever is less. This is urgent at {urgentMs} or {urgentShare}. `doctor` fails at {doctorMs} or {leftShare}, and always at {doctorMs} for a CA. The CA of `deploy` is listed under `warnings` from {noticeMs}',
+  when: 'a CA, or the certificate of NATS, the exchange, MongoDB, Redis, the proxy, the console or the audit ingest, has {leftMs} or {leftShare} of its lifetime left, whichever is less. This is urgent at {urgentMs} or {urgentShare}. `doctor` fails at {doctorMs} or {leftShare}, and always at {doctorMs} for a CA. The CA of `deploy` is listed under `warnings` from {noticeMs}',
   alert: 'OwnCertificateExpires',
   summary: 'The certificate @ expires within 14 days.',
   remedy:
@@ -31,6 +31,8 @@ export const ownCertificatesCheck: HealthCheck = {
 const RENEW_ADVICE =
   'Renew it and restart its server. "colonnade deploy apply" does both for the certificates that it issued. In Kubernetes, run "colonnade deploy files" and apply its output.';
 const REPLACE_CA_ADVICE = 'It is a CA. Replace it, and every certificate that it issued.';
+const CONSOLE_ADVICE =
+  'Put a renewed certificate and its key in secrets/console.crt and console.key, and run "colonnade deploy apply".';
 const DEPLOY_CA_NAME = /^(?:Colonnade ca(?: \d+)?|(?:exchange-)?routes-ca)$/u;
 
 /** Checks one of the installation's own certificates. Without a lifetime, it counts as long-lived. */
@@ -62,6 +64,7 @@ export function checkOwnCertificates(reports: readonly Pick<Vitals, 'certificate
         ? checkDeployCaExpiry(name, ends_at_ms)
         : checkOwnCertificateExpiry(`of ${name}`, ends_at_ms, {
             ...(is_ca && { detail: REPLACE_CA_ADVICE }),
+            ...(name === 'console' && !is_ca && { detail: CONSOLE_ADVICE }),
             lifetimeMs: lifetime_ms,
           }),
   );

@@ -40,7 +40,7 @@ test('sends the client secret in the body only if the issuer offers that, and na
     supportedMethods = methods;
     const party = createRelyingParty(
       people,
-      'https://pillars.example',
+      ['https://pillars.example'],
       'secret',
       () => {},
       () => false,
@@ -61,7 +61,7 @@ test('the device flow keeps waiting until the user decides, and succeeds only wi
   assert.ok(people);
   const party = createRelyingParty(
     people,
-    issuer.url,
+    [issuer.url],
     undefined,
     () => {},
     () => false,
@@ -80,4 +80,24 @@ test('the device flow keeps waiting until the user decides, and succeeds only wi
   await assert.rejects(poll(200, tokens), { code: 'misconfigured', message: /no ID token/u });
   const token = await issuer.sign({ sub: 'ann' });
   assert.deepEqual(await poll(200, { ...tokens, id_token: token }), { token, accessToken: 'access' });
+});
+
+test("a sign-in can also return to the console's own address, but to no other", async () => {
+  await using issuer = await startOidcIssuer('c');
+  const { people } = zSignInBlock.parse({
+    people: { issuer: issuer.url, client_id: 'c', roles: [{ group: 'g', role: 'admin' }] },
+  });
+  assert.ok(people);
+  const urls = ['https://a.example:8443', 'https://pillars.example'];
+  const party = createRelyingParty(
+    people,
+    urls,
+    undefined,
+    () => {},
+    () => false,
+  );
+  const start = (url: string) => party.buildAuthorizationUrl(`${url}/console/`, 'state', 'challenge');
+  for (const url of urls)
+    assert.equal(new URL(await start(url)).searchParams.get('redirect_uri'), `${url}/console/`);
+  await assert.rejects(start('https://pillars.example:8443'), { code: 'unprocessable' });
 });

@@ -20,13 +20,13 @@ export type RelyingParty = ReturnType<typeof createRelyingParty>;
 /**
  * Every method can throw a ColonnadeError: `unauthorized` if the issuer refuses the sign-in or its response belongs to
  * another one, `misconfigured` if it refuses the client, or `unavailable`.
- * @param url the API's public URL
+ * @param urls the public URLs that serve the console
  * @param secret undefined for a public client
  * @param isFailing whether the issuer failed its last health check
  */
 export function createRelyingParty(
   people: PeopleSignInSettings,
-  url: string,
+  urls: readonly string[],
   secret: string | undefined,
   logFailure: (reason: string) => void,
   isFailing: () => boolean,
@@ -56,8 +56,9 @@ export function createRelyingParty(
     }
   };
   const checkRedirect = (uri: string, field: string) => {
-    if (uri === `${url}/console/` || CLI_REDIRECT.test(uri)) return;
-    const reason = `a sign-in can redirect only to ${url}/console/ or http://127.0.0.1:PORT/callback`;
+    const consoleUrls = urls.map((url) => `${url}/console/`);
+    if (consoleUrls.includes(uri) || CLI_REDIRECT.test(uri)) return;
+    const reason = `a sign-in can redirect only to ${consoleUrls.join(', ')} or http://127.0.0.1:PORT/callback`;
     throw new ColonnadeError('unprocessable', `${field}: ${reason}`, { field });
   };
   const requireDevice = () => {

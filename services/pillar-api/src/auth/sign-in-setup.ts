@@ -34,11 +34,12 @@ export function readSignInSetup(
   const secret = file === undefined ? undefined : readPrivateText(file, 'OIDC_CLIENT_SECRET_FILE');
   const issuerProblems: IssuerProblems = new Map();
   const isFailing = () => issuerProblems.get(settings?.people?.issuer ?? '') !== undefined;
+  const urls = [settings?.url, settings?.console_url].filter((url) => url !== undefined);
   return {
     issuerProblems,
     signInSettings: settings,
     checkSignIn: createSignInVerifier(settings),
     relyingParty:
-      settings?.people && createRelyingParty(settings.people, settings.url, secret, logFailure, isFailing),
+      settings?.people && createRelyingParty(settings.people, urls, secret, logFailure, isFailing),
   };
 }

@@ -84,7 +84,9 @@ async function verify(
   try {
     await kms.verify(principal, context, getChangeValue(change), call);
   } catch (error) {
-    throw withLineNumber(line, toInvalidCiphertextError(error));
+    const advice =
+      '. To move secrets from another installation or a trial, restore a backup of it (docs/pillars/import-export.md#secrets)';
+    throw withLineNumber(line, toInvalidCiphertextError(error, advice));
   }
 }
 

@@ -34,13 +34,16 @@ export async function sealForStore(
   return value;
 }
 
-/** Reports a decryption failure as a problem with the client's value rather than a stored one. */
-export function toInvalidCiphertextError(error: unknown): unknown {
+/**
+ * Reports a decryption failure as a problem with the client's value rather than a stored one.
+ * @param advice text to append to the message
+ */
+export function toInvalidCiphertextError(error: unknown, advice = ''): unknown {
   if (!(error instanceof ColonnadeError)) return error;
   if (!['decrypt_failed', 'kid_unknown', 'value_invalid', 'bad_request'].includes(error.code)) return error;
   const reason =
     'value: this "$enc" cannot be decrypted for this pillar (it belongs to another key, target, environment or name)';
-  return new ColonnadeError('value_invalid', reason, { field: 'value', cause: error });
+  return new ColonnadeError('value_invalid', reason + advice, { field: 'value', cause: error });
 }
 
 /**
