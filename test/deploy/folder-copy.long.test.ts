@@ -1,0 +1,197 @@
+// The encrypted copy of the operator's folder, without hosts. handover.soak.test.ts uses real ones.
+import assert from 'node:assert/strict';
+import { readFileSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { describe, type TestContext, test } from 'node:test';
+import { skipWithoutPrograms } from '@colonnade/test-support/programs';
+import { parseAllDocuments } from 'yaml';
+import { writeManifest } from '../../packages/deploy/src/backup/manifest.ts';
+import { packTar } from '../../packages/deploy/src/folder-copy/tar.ts';
+import { openInstallation } from '../../packages/deploy/src/installation.ts';
+import { isRehearsal } from '../../packages/deploy/src/rehearsal.ts';
+import { getRootKeyId } from '../../packages/deploy/src/root-key/keys.ts';
+import { prepareFolders } from './operator-folder.ts';
+
+/** The release is missing, so `apply` and `restore` stop just before they would contact the host. */
+const HOSTS = { hosts: ['a.example'], release: 'missing.tar.gz' };
+const BEFORE_HOSTS = /missing\.tar\.gz/u;
+const KUBERNETES = { kubernetes: 'pillars', image: 'i', url: 'https://pillars.example', size: 'small' };
+const CIPHER = 'openssl enc -aes-256-cbc -pbkdf2 -iter 1 -k secret';
+const COPY = 'out/a.example/etc/colonnade/operator-folder.tar.age';
+const RESTORE = 'backup restore ../backup.tar.age --recovery-key ../key';
+const LONG_NAME = `hooks.d/pillar-changed/${'ü'.repeat(60)}`;
+const LIST_FILES = `find -L colonnade.yaml secrets files hooks.d -type f ! -name .folder-copy | sort | xargs sha256sum
+find -L hooks.d -type f -perm -100`;
+
+const openSite = (t: TestContext, dir: string) =>
+  openInstallation(path.join(dir, 'colonnade.yaml'), {
+    version: '0',
+    signal: t.signal,
+    print() {},
+    createSecrets: false,
+  });
+
+/** Builds a scheduled backup of the folder `first` with stock tools. Its data is only a placeholder. */
+async function prepareBackup(t: TestContext) {
+  const folders = await prepareFolders(t);
+  const { key, openFolder } = folders;
+  const first = openFolder('first');
+  const config = { ...HOSTS, url: 'https://pillars.example', backup: { to: [key] } };
+  first.writeConfig(config);
+  await first.sh(`mkdir -p hooks.d/pillar-changed files/backup ../data; echo '#!/bin/sh' >${LONG_NAME}; chmod +x ${LONG_NAME}
+echo credentials >../linked; ln -s ../../../linked files/backup/rclone.conf; head -c 300000 /dev/urandom >../data/estate.db`);
+  await first.run('deploy files out --recovery-key ../key');
+  const root_key = getRootKeyId(openSite(t, first.dir));
+  const metadata = { version: '0', created_at: '2026-01-31T12:00:00.000Z', root_key, streams: [] };
+  await writeManifest(path.join(first.dir, '../data'), metadata);
+  const pack = (copy: string) =>
+    first.sh(`cp ${copy} ../data/operator-folder.tar.age; tar -c -C ../data . | age -r ${key} >../backup.tar.age`);
+  await pack(COPY);
+  return { ...folders, first, config, pack };
+}
+
+describe("the copy of the operator's folder", { skip: skipWithoutPrograms('age') }, () => {
+  test('setup needs a recovery key once, and again when no proven recipient remains', async (t) => {
+    const { key, other, openFolder } = await prepareFolders(t);
+    const folder = openFolder('first');
+    folder.writeConfig({ ...HOSTS, backup: { to: [key] } });
+    for (const command of ['deploy files out', 'deploy apply']) {
+      await folder.assertRefused(command, /no key in backup\.to has been shown .* --recovery-key/u);
+      await folder.assertRefused(`${command} --recovery-key ../other`, /does not match any key in backup\.to/u);
+    }
+    assert.equal(await folder.sh('ls -A'), 'colonnade.yaml');
+    await folder.run('deploy files out --recovery-key ../key');
+    folder.writeConfig({ ...HOSTS, backup: { to: [other, key] } });
+    await folder.run('deploy files out');
+    await folder.sh(`age -d -i ../other ${COPY} >/dev/null`);
+    folder.writeConfig({ ...HOSTS, backup: { to: [other] } });
+    await folder.assertRefused('deploy files out', /no key in backup\.to has been shown/u);
+    await folder.run('deploy files out --recovery-key ../other');
+    await assert.rejects(folder.sh(`age -d -i ../key ${COPY}`), /no identity matched/u);
+  });
+
+  test('the proven key must also decrypt a protected root key, whose plain file stays out of the copy', async (t) => {
+    const { key, other, openFolder } = await prepareFolders(t);
+    const folder = openFolder('first');
+    const root_key = { recovery: [key], wrap: CIPHER, unwrap: `${CIPHER} -d` };
+    folder.writeConfig(HOSTS);
+    await folder.run('deploy files out');
+    assert.equal(await folder.sh('find . -name "operator-folder*" -o -name .seen -o -name .production'), '');
+    folder.writeConfig({ ...HOSTS, root_key, backup: { to: [other] } });
+    await folder.assertRefused('deploy files out --recovery-key ../key', /needs a key from root_key\.recovery/u);
+    folder.writeConfig({ ...HOSTS, root_key, backup: {} });
+    await folder.run('deploy files out --recovery-key ../key');
+    const names = await folder.sh(`test -e secrets/root-key; age -d -i ../key ${COPY} | tar -t`);
+    assert.match(names, /^secrets\/root-key\.age$/mu);
+    assert.doesNotMatch(names, /^secrets\/root-key$/mu);
+  });
+
+  test('in Kubernetes, it is a Secret that changes only with the folder, and fits into an annotation', async (t) => {
+    const { key, openFolder } = await prepareFolders(t);
+    const folder = openFolder('first');
+    folder.writeConfig({ ...KUBERNETES, backup: { to: [key] } });
+    await folder.run('deploy files out --recovery-key ../key');
+    assert.match(await folder.run('deploy files again'), /could not compare this folder with its encrypted copy/u);
+    await folder.sh('diff -r out again; mkdir files; seq 50000 >files/notes');
+    await folder.run('deploy files out');
+    await folder.sh('diff -r out/gitops again/gitops');
+    const { data } = parseAllDocuments(readFileSync(path.join(folder.dir, 'out/secrets.yaml'), 'utf8'))
+      .map((document) => document.toJS())
+      .find(({ metadata }) => metadata.name === 'operator-folder');
+    assert.ok(JSON.stringify(data).length < 256 * 1024);
+    writeFileSync(path.join(folder.dir, 'copy'), Buffer.from(data['operator-folder.tar.age'], 'base64'));
+    await folder.sh('age -d -i ../key -o copy.tar copy; tar -xOf copy.tar files/notes | cmp - files/notes');
+    await folder.sh('if grep -rqF "$(cat secrets/root-key)" out/gitops secrets/.folder-copy; then exit 1; fi');
+  });
+
+  test('a restore brings the folder back, can be repeated, and overwrites nothing', async (t) => {
+    const { first, config, openFolder } = await prepareBackup(t);
+    const second = openFolder('second');
+    await second.assertRefused(RESTORE, BEFORE_HOSTS);
+    assert.equal(await second.sh(LIST_FILES), await first.sh(LIST_FILES));
+    assert.equal(await second.sh('find secrets files hooks.d -perm /077; ls -A ../tmp'), '');
+    // This is what a kill can leave.
+    await second.sh('rm secrets/ca.key; mkdir .hooks.d.new; mv hooks.d .hooks.d.new; rm .hooks.d.new/*/*/*');
+    await second.assertRefused(RESTORE, BEFORE_HOSTS);
+    assert.equal(await second.sh(LIST_FILES), await first.sh(LIST_FILES));
+    assert.equal(await second.sh('ls -A | xargs'), 'colonnade.yaml files hooks.d secrets');
+
+    const third = openFolder('third');
+    third.writeConfig({ ...config, backup: undefined });
+    await third.sh('mkdir hooks.d; cp colonnade.yaml before');
+    await third.assertRefused(RESTORE, /kept your own version of colonnade\.yaml[^]*missing\.tar\.gz/u);
+    assert.equal(await third.sh('cmp colonnade.yaml before; ls -A hooks.d'), '');
+  });
+
+  test('a restore refuses the folder of another installation, and leaves a newer root key alone', async (t) => {
+    const { first, config, openFolder } = await prepareBackup(t);
+    const second = openFolder('second');
+    await second.sh('mkdir secrets; openssl rand -base64 32 >secrets/root-key');
+    await second.assertRefused(RESTORE, /has another root key/u);
+    assert.equal(await second.sh('find . -type f'), './secrets/root-key');
+    const root_key = { recovery: config.backup.to, wrap: CIPHER, unwrap: `${CIPHER} -d` };
+    first.writeConfig({ ...config, root_key });
+    await first.run('deploy files out --recovery-key ../key --delete-plain-key');
+    await first.assertRefused(RESTORE, BEFORE_HOSTS);
+    await first.sh('test ! -e secrets/root-key');
+  });
+
+  test('verify tells a wrong key from a damaged file, and a restore then writes nothing', async (t) => {
+    const { key, first, pack, openFolder } = await prepareBackup(t);
+    const empty = openFolder('empty');
+    await empty.run('backup verify ../backup.tar.age --recovery-key ../key');
+    await empty.assertRefused('backup verify ../backup.tar.age', /is encrypted: add --recovery-key/u);
+    await empty.assertRefused('backup verify ../backup.tar.age --recovery-key ../other', /other cannot decrypt/u);
+    await empty.assertRefused('backup verify ../typo.tar.age --recovery-key ../key', /there is no file/u);
+    await empty.sh('head -c -1 ../backup.tar.age >../cut.tar.age');
+    for (const command of ['verify', 'drill', 'restore'])
+      await empty.assertRefused(`backup ${command} ../cut.tar.age --recovery-key ../key`, /cut\.tar\.age is damaged/u, 7);
+    await empty.sh('echo x >>../data/estate.db');
+    await pack(COPY);
+    for (const command of ['verify', 'drill'])
+      await empty.assertRefused(
+        `backup ${command} ../backup.tar.age --recovery-key ../key`,
+        / \.\.\/backup\.tar\.age is damaged\. Missing or changed: estate\.db/u,
+        7,
+      );
+    const names = ['colonnade.yaml', 'files/../stray'];
+    const tar = packTar(names.map((name) => ({ name, bytes: Buffer.from('x'), isExecutable: false })));
+    writeFileSync(path.join(first.dir, 'stray.tar'), tar);
+    await first.sh(`age -r ${key} -o stray.age stray.tar`);
+    await pack('stray.age');
+    await empty.assertRefused(RESTORE, /has unexpected files/u, 7);
+    assert.equal(await empty.sh('find . ../tmp -mindepth 1'), '');
+  });
+
+  test('other hosts are a rehearsal until --production, with a warning about a shared address', async (t) => {
+    const { first, config, openFolder } = await prepareBackup(t);
+    const second = openFolder('second');
+    second.writeConfig({ ...config, hosts: ['b.example'] });
+    await second.assertRefused(RESTORE, /this is a rehearsal[^]*production's address pillars\.example \(url\)/u);
+    second.writeConfig({ ...config, hosts: ['b.example'], url: undefined });
+    assert.doesNotMatch(await second.run('deploy files out'), /production's address/u);
+    const job = path.join(second.dir, 'out/b.example/etc/colonnade/jobs/backup');
+    assert.equal(isRehearsal(openSite(t, job)), true);
+    assert.doesNotMatch(await second.run('deploy files out --production'), /rehearsal/u);
+    assert.doesNotMatch(await second.run('deploy files out'), /rehearsal/u);
+    assert.equal(isRehearsal(openSite(t, job)), false);
+    first.writeConfig({ ...config, hosts: ['a.example', 'c.example', 'd.example'] });
+    assert.equal(isRehearsal(openSite(t, first.dir)), false);
+  });
+
+  test('another namespace is a rehearsal, with a warning about the gateway and the ingress', async (t) => {
+    const { key, openFolder } = await prepareFolders(t);
+    const folder = openFolder('first');
+    const outside = { bridge: { address: 'bridge.example', allow: ['10.0.0.0/8'] } };
+    const config = { ...KUBERNETES, outside, backup: { to: [key] } };
+    folder.writeConfig(config);
+    assert.doesNotMatch(await folder.run('deploy files out --recovery-key ../key'), /rehearsal/u);
+    folder.writeConfig({ ...config, kubernetes: 'practice' });
+    assert.match(
+      await folder.run('deploy files practice'),
+      /pillars\.example \(url\) and bridge\.example \(outside\.bridge\)\. Its gateway, or an ingress/u,
+    );
+    folder.writeConfig(config);
+    assert.doesNotMatch(await folder.run('deploy files out'), /rehearsal/u);
+  });
+});
