@@ -132,7 +132,7 @@ describe("the copy of the operator's folder", { skip: skipWithoutPrograms('age')
     const root_key = { recovery: config.backup.to, wrap: CIPHER, unwrap: `${CIPHER} -d` };
     first.writeConfig({ ...config, root_key });
     await first.run('deploy files out --recovery-key ../key --delete-plain-key');
-    await first.assertRefused(RESTORE, BEFORE_HOSTS);
+    await first.assertRefused(RESTORE, /kept your own \S+root-key\* files[^]*missing\.tar\.gz/u);
     await first.sh('test ! -e secrets/root-key');
   });
 

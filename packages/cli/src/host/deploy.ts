@@ -151,6 +151,8 @@ export const DEPLOY_COMMANDS = [
     examples: [['deploy files out', 'then: kubectl apply -k out']],
     async run(session, { args, options }) {
       const { deploy, site } = await openDeployment(session, options, { createSecrets: true });
+      // This command never changes an installation, even if it fails. The copy is part of its output.
+      deploy.stopWatchingFolder(site);
       const shouldDeletePlainKey = options['delete-plain-key'];
       if (shouldDeletePlainKey && site.config.root_key === undefined)
         throw new ColonnadeError(

@@ -28,10 +28,12 @@ export async function withBackup<T>(
   source: string,
   use: (backup: OpenedBackup) => Promise<T>,
 ): Promise<T> {
-  const stats = statSync(source, { throwIfNoEntry: false });
-  if (stats === undefined && source.endsWith('.age'))
+  const isNamedEncrypted = source.endsWith('.age');
+  if (isNamedEncrypted && !existsSync(source))
     throw new ColonnadeError('misconfigured', `there is no file ${source}`);
-  if (stats === undefined || stats.isDirectory()) return await use(await readBackup(context, source));
+  const isFile = existsSync(source) && !statSync(source).isDirectory();
+  const isEncrypted = isFile && (isNamedEncrypted || context.recoveryKey !== undefined);
+  if (!isEncrypted) return await use(await readBackup(context, source));
   await using temp = await openWorkspace();
   try {
     await decryptInto(context, source, temp.dir);

@@ -40,9 +40,9 @@ async function findMatchingRecipient(site: Installation): Promise<string | undef
  */
 export async function requireRecoveryKeyProof(site: Installation): Promise<string | undefined> {
   const { config, recoveryKey } = site;
-  if (config.backup === undefined) return undefined;
+  if (config.backup === undefined || hasProvenRecipient(site)) return undefined;
   const recipient = recoveryKey === undefined ? undefined : await findMatchingRecipient(site);
-  if (recipient !== undefined || hasProvenRecipient(site)) return recipient;
+  if (recipient !== undefined) return recipient;
   const createRefusal = (reason: string) => new ColonnadeError('misconfigured', reason);
   const setting = config.backup.to === undefined ? 'root_key.recovery' : 'backup.to';
   if (listSufficientRecipients(site).length === 0)

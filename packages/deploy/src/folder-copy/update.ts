@@ -93,6 +93,7 @@ export async function saveFolderCopy(site: Installation, occasion: Occasion): Pr
   const version = recordVersion(site);
   await recordRecoveryKeyProof(site);
   if (site.config.kubernetes !== undefined) {
+    if (occasion === 'changed') await requireKubectlContext();
     await requireMatchingClusterRootKey(site);
     const copy = await prepareCachedCopy(site, version, await readClusterCopy(site), occasion);
     await kubectl(site, ['apply', '--filename=-'], JSON.stringify(buildCopySecret(copy)));
@@ -126,12 +127,16 @@ export async function addFolderCopyToFiles(site: Installation, dir: string): Pro
       writePrivateFile(path.join(dir, host, CONFIG_ROOT, name), bytes);
 }
 
+/** Without a context, kubectl would try whatever listens on localhost:8080. */
+async function requireKubectlContext(): Promise<void> {
+  if ((await runProgram('kubectl', ['config', 'current-context'])).exitCode !== 0)
+    throw new Error('kubectl is missing, or has no context');
+}
+
 /** `deploy files` requires no kubectl. */
 async function tryReadClusterCopy(site: Installation): Promise<FolderCopy | undefined> {
   try {
-    // Without a context, kubectl would try whatever listens on localhost:8080.
-    if ((await runProgram('kubectl', ['config', 'current-context'])).exitCode !== 0)
-      throw new Error('kubectl is missing, or has no context');
+    await requireKubectlContext();
     const signal = AbortSignal.any([site.signal, AbortSignal.timeout(CLUSTER_TIMEOUT_MS)]);
     const stored = await readClusterCopy({ ...site, signal });
     if (stored?.record.root_keys.some((id) => readRecordedRootKeyIds(site).includes(id)) === false)
