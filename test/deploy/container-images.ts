@@ -3,6 +3,7 @@ import { hash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { getToolsCacheDir, installOnce, runCommand } from '@colonnade/embedded/servers';
+import { installFromConda } from '@colonnade/test-support/conda';
 import { tempDir } from '@colonnade/test-support/temp';
 import { packShippedPrograms } from '../../packages/deploy/src/shipped/build.ts';
 import {
@@ -56,7 +57,9 @@ COPY . /usr/local
 ENV NODE_EXTRA_CA_CERTS=${TRUSTED_CAS} NPM_CONFIG_REGISTRY=$REGISTRY
 END
 build --tag node:24-bookworm-slim node
-podman save --multi-image-archive --output "$OUT/bases.tar" debian:bookworm-slim node:24-bookworm-slim
+install -D -t kubectl/bin "$KUBECTL/kubectl"
+tar -c -C kubectl . | podman import - "$KUBECTL_IMAGE"
+podman save --multi-image-archive --output "$OUT/bases.tar" debian:bookworm-slim node:24-bookworm-slim "$KUBECTL_IMAGE"
 
 cp nats-server-*/bin/nats-server servers
 cat >servers/Dockerfile <<END
@@ -95,7 +98,13 @@ async function readPackageSources() {
 
 /** Builds the Dockerfile's base images and the servers' image once, and returns their folder in the tools cache. */
 export async function buildBaseImages(): Promise<string> {
-  const sources = await readPackageSources();
+  const sources = {
+    ...(await readPackageSources()),
+    KUBECTL: await installFromConda('kubectl'),
+    KUBECTL_IMAGE: String(
+      /[\w.]+\/kubectl:\S+/u.exec(await readFile(path.join(checkout, 'Dockerfile'), 'utf8')),
+    ),
+  };
   const inputs = [
     BUILD_BASES_SCRIPT,
     sources,

@@ -98,7 +98,7 @@ async function runStep(line: string, stage: string, root: string): Promise<unkno
   const args = line.split(' ').slice(2);
   const toStagePath = (arg: string) =>
     arg.startsWith('/checkout') ? arg.replace('/checkout', checkout) : arg.replace(/^\//u, `${stage}/`);
-  if (line === 'COPY . /checkout' || line.startsWith('RUN apt-get ')) return;
+  if (line === 'COPY . /checkout' || line.startsWith('RUN apt-get ') || line.endsWith('/kubectl')) return;
   if (line.startsWith('RUN node ')) return await run(process.execPath, args.map(toStagePath));
   if (line.startsWith('RUN useradd ')) return await run('useradd', ['--prefix', root, ...args]);
   if (!line.startsWith('COPY --from=')) throw new Error(`the tests cannot run this step: ${line}`);
