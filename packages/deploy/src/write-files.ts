@@ -18,6 +18,7 @@ import { recordProduction } from './rehearsal.ts';
 import { getRootKeyId, hasRootKey, ROOT_KEY_NAMES } from './root-key/keys.ts';
 import { assertRootKeysMatchConfig, protectRootKeys } from './root-key/protect.ts';
 import { buildKubernetesFiles, GITOPS_DIR } from './runtimes/kubernetes/files.ts';
+import { removeDroppedJobs } from './runtimes/kubernetes/jobs.ts';
 import { warnAboutPreviousKeys } from './runtimes/kubernetes/root-key.ts';
 import { readRecordedRootKeyIds } from './runtimes/kubernetes/secrets.ts';
 import {
@@ -77,7 +78,10 @@ export function writeDeploymentFiles(
         : buildKubernetesFiles(upgrade.site, kubernetes),
     );
   });
-  if (kubernetes !== undefined) warnAboutUnknownKey(site, path.join(dir, GITOPS_DIR));
+  if (kubernetes !== undefined) {
+    warnAboutUnknownKey(site, path.join(dir, GITOPS_DIR));
+    removeDroppedJobs(site, [dir, path.join(dir, GITOPS_DIR)]);
+  }
   writePrivateFile(gitignoreFile, kubernetes === undefined ? GITIGNORE_ALL : GITIGNORE_SECRETS);
   // An earlier run may have left services that have moved, or credentials that the hosts no longer get.
   const services = SERVICES.flatMap((service) => [

@@ -260,7 +260,10 @@ export const DEPLOY_COMMANDS = [
       const { deploy, site } = await openDeployment(session, options);
       const { STATE_DIRECTORY, RUNTIME_DIRECTORY } = session.env;
       const dirs = [STATE_DIRECTORY || site.dir, ...(RUNTIME_DIRECTORY ? [RUNTIME_DIRECTORY] : [])];
-      const message = await deploy.runWatcher(site, deploy.openFileStateStore(dirs));
+      const store = deploy.isInsideCluster(site)
+        ? deploy.openConfigMapStateStore(site)
+        : deploy.openFileStateStore(dirs);
+      const message = await deploy.runWatcher(site, store);
       if (session.json) await session.out.json({ message: message ?? null });
       else if (message !== undefined) session.out.note(`sent: ${message.split('\n')[0]}`);
     },

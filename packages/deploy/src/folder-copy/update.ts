@@ -9,6 +9,7 @@ import { encryptBytes } from '../backup/encryption.ts';
 import { requireMatchingClusterRootKey } from '../backup/kubernetes.ts';
 import { kubectl } from '../backup/pods.ts';
 import { listBackupRecipients } from '../backup/schema.ts';
+import { isInsideCluster } from '../backup/status.ts';
 import { wasDeployed, writeFolderRecord } from '../history/folder-record.ts';
 import type { Installation } from '../installation.ts';
 import { CONFIG_ROOT } from '../parts.ts';
@@ -57,7 +58,8 @@ const lastDigests = new WeakMap<SecretsFolder, FolderDigests>();
  * @returns the function to call when the command ends, even if it fails
  */
 export function watchFolder(site: Installation): () => Promise<void> {
-  if (site.config.backup === undefined || site.jobHost !== undefined) return async () => {};
+  if (site.config.backup === undefined || site.jobHost !== undefined || isInsideCluster(site))
+    return async () => {};
   const tryDigests = (): FolderDigests => {
     try {
       return computeFolderDigests(site);

@@ -17,7 +17,7 @@ export async function warnAboutUnusedKeys(site: Installation, activeSecret: stri
 /**
  * Warns only once the cluster has accepted these secrets. If someone applied files from the wrong folder, the key that
  * looks unused is the real one.
- * @param legacyDir where the CronJob's pod, which has no kubectl, sees the CA from 0.5.0's Secret
+ * @param legacyDir where the CronJob's pod, which can't list Secrets, sees the CA from 0.5.0's Secret
  */
 export async function warnAboutUnusedKeysIfAccepted(
   site: Installation & { timeoutMs: number },

@@ -5,6 +5,8 @@ import { type Installation, listHostsRunningPart, withEventsWorkload } from '../
 import { PARTS, type Part } from '../../parts.ts';
 import { type FileMap, prefixPaths, toYaml } from '../../text.ts';
 import { buildGatewayManifestGroups } from './gateway.ts';
+import { buildJobSecretData } from './job-folders.ts';
+import { buildJobManifestGroups } from './jobs.ts';
 import { computeRestartDigest } from './lifecycle.ts';
 import { buildManifest, type KubernetesManifest } from './manifest.ts';
 import { buildPrometheusRule } from './monitoring.ts';
@@ -40,8 +42,15 @@ export function buildManifestGroups(site: Installation): [string, KubernetesMani
     ],
     ...parts.map((part): [string, KubernetesManifest[]] => [part, buildPartManifests(site, part)]),
     ...buildGatewayManifestGroups(site),
-    ['backup', [buildSecret('operator', buildOperatorSecretData(site)), ...buildBackupRbac(site)]],
+    [
+      'backup',
+      [
+        buildSecret('operator', { ...buildOperatorSecretData(site), ...buildJobSecretData(site) }),
+        ...buildBackupRbac(site),
+      ],
+    ],
     ['provision', [...buildProvisionManifests(site), rotator]],
+    ...buildJobManifestGroups(site),
     ...buildTlsRotatorManifestGroups(site),
   ];
   return groups.map(([group, manifests]) => [group, manifests.map(disableFluxSubstitution)]);

@@ -20,6 +20,9 @@ const CLIENTS: Partial<Record<Part, readonly string[]>> = {
   sentinel: ['redis', 'sentinel', 'pillar-merger'],
 };
 
+/** The watcher reads `health`. If that fails, it tries the servers' ports to name the cause. */
+const WATCHED_WORKLOADS: readonly KubernetesWorkloadName[] = ['pillar-api', 'nats', 'mongodb'];
+
 function listIngestPorts({ config: { settings } }: Installation, part: Part): number[] {
   const port = part === 'audit-sink' ? { ...settings.all, ...settings[part] }.INGEST_PORT : undefined;
   return port ? [Number(port)] : [];
@@ -36,6 +39,7 @@ export function buildNetworkPolicy(site: Installation, name: KubernetesWorkloadN
   const part = toPart(name);
   const values = ['operator', ...withEventsWorkload(site, CLIENTS[part] ?? [])];
   if (listGatewayEndpoints(site).some((endpoint) => endpoint.part === part)) values.push(GATEWAY_NAME);
+  if (site.config.notify && WATCHED_WORKLOADS.includes(name)) values.push('notify');
   const internalPeers = { podSelector: { matchExpressions: [{ key: NAME_LABEL, operator: 'In', values }] } };
   const externalPeers = { namespaceSelector: { matchLabels: { 'colonnade/client': 'true' } } };
   const clients = {

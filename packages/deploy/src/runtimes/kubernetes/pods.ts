@@ -36,9 +36,9 @@ export const POD_CONFIG_FILE = '/site/colonnade.yaml';
 export const SERVICE_ACCOUNT_DIR = '/var/run/secrets/kubernetes.io/serviceaccount';
 export const BACKUP_HEARTBEAT_FILE = `${SCRATCH_DIR}/beat`;
 
-type Volume = { name: string; mountPath: string; [source: string]: unknown };
+export type Volume = { name: string; mountPath: string; [source: string]: unknown };
 
-const SCRATCH_VOLUME: Volume = { name: 'tmp', mountPath: SCRATCH_DIR, emptyDir: {} };
+export const SCRATCH_VOLUME: Volume = { name: 'tmp', mountPath: SCRATCH_DIR, emptyDir: {} };
 const BACKUP_POD_DEFAULTS = { restartPolicy: 'OnFailure', terminationGracePeriodSeconds: 1 };
 
 const OPERATOR_SECRETS = [
@@ -54,7 +54,7 @@ const OPERATOR_SECRETS = [
 ];
 
 /** The token that `unwrap` signs in with. Its audience keeps the kube-apiserver from accepting it. */
-const UNWRAP_TOKEN = {
+export const UNWRAP_TOKEN = {
   mount: { name: 'token', mountPath: '/var/run/secrets/colonnade', readOnly: true },
   volume: {
     name: 'token',
@@ -260,7 +260,7 @@ function buildSiteVolume(site: Installation): Volume {
   return { name: 'site', mountPath: '/site', secret };
 }
 
-function buildToolPod(
+export function buildToolPod(
   site: Installation,
   args: readonly string[],
   volumes: readonly Volume[],

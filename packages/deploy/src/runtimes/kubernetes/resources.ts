@@ -4,10 +4,11 @@ import type { Installation } from '../../installation.ts';
 import type { Part } from '../../parts.ts';
 
 type Requests = { cpu: string; memory: string };
-/** `tool` is a pod that provisions, examines or backs up the installation. */
-type Consumer = Part | 'tool';
+/** `tool` is a pod that provisions, examines or backs up the installation. A `drill` also runs a copy of it. */
+type Consumer = Part | 'tool' | 'drill';
 
 const STANDARD_MIB: Partial<Record<Consumer, number>> = {
+  drill: 512,
   mongodb: 1024,
   nats: 512,
   'pillar-merger': 512,
@@ -15,6 +16,7 @@ const STANDARD_MIB: Partial<Record<Consumer, number>> = {
   sentinel: 32,
 };
 const SMALL_MIB: Partial<Record<Consumer, number>> = {
+  drill: 512,
   mongodb: 512,
   nats: 256,
   'pillar-api': 256,
@@ -40,7 +42,7 @@ export function getResourceRequests({ isCluster }: Installation, consumer: Consu
  * A StatefulSet's claim size is immutable, so Kubernetes rejects a change that would make the streams outgrow the
  * volume.
  */
-export function getVolumeSizeGib(site: Installation, part: Part): number {
+export function getVolumeSizeGib(site: Installation, part: Part | 'backups'): number {
   if (part === 'nats')
     return site.config.streams.volume_gib ?? Math.max(20, Math.ceil(computeNatsCapacityMib(site) / 1024));
   return ['redis', 'sentinel', 'crypto-kms'].includes(part) ? 1 : 20;

@@ -6,6 +6,7 @@ import { listMasterIds } from '../../config/redis.ts';
 import type { Installation } from '../../installation.ts';
 import { SERVICES } from '../../parts.ts';
 import { toYaml } from '../../text.ts';
+import { listJobs } from './job-folders.ts';
 
 const HEADER = '# A summary of colonnade.yaml and its files, for reviewers. Editing it has no effect.\n';
 
@@ -15,7 +16,8 @@ const HARMLESS_NAME =
 /** A hook's own variable can have such a name too, so the value must be a number, addresses, a word or a path. */
 const HARMLESS_VALUE = /^(?:\d{1,12}|\d{1,3}\.[\d./, ]+|[a-z-]{1,16}|\/[a-z\d/._-]+)$/u;
 
-export function renderRedactedConfigSummary({ config, secrets, dir }: Installation): string {
+export function renderRedactedConfigSummary(site: Installation): string {
+  const { config, secrets, dir } = site;
   // The digest is keyed, because a PIN could be guessed from a plain one.
   const redact = (text: string) =>
     `hidden ${createHmac('sha256', secrets.nkey('operator').seed).update(text).digest('hex').slice(0, 12)}`;
@@ -25,16 +27,17 @@ export function renderRedactedConfigSummary({ config, secrets, dir }: Installati
       ? value
       : redact(value),
   ];
-  const { root_key, mongodb } = config;
+  const { root_key, mongodb, backup, notify } = config;
   const settings = Object.entries(config.settings).map(([service, variables]) => [
     service,
     Object.fromEntries(Object.entries(variables).map(redactSetting)),
   ]);
-  const files = [HOOKS_DIR_NAME, ...SERVICES.map((service) => `files/${service}`)].flatMap((folder) =>
-    readTextFiles(path.join(dir, folder)).map(({ name, text, mode }) => [
-      `${folder}/${name}`,
-      redact(mode + text),
-    ]),
+  const files = [HOOKS_DIR_NAME, ...[...SERVICES, ...listJobs(site)].map((name) => `files/${name}`)].flatMap(
+    (folder) =>
+      readTextFiles(path.join(dir, folder)).map(({ name, text, mode }) => [
+        `${folder}/${name}`,
+        redact(mode + text),
+      ]),
   );
   const summary = {
     ...config,
@@ -43,6 +46,11 @@ export function renderRedactedConfigSummary({ config, secrets, dir }: Installati
       ...root_key,
       wrap: redact(root_key.wrap ?? ''),
       unwrap: redact(root_key.unwrap ?? ''),
+    },
+    backup: backup && { ...backup, send: backup.send && redact(backup.send) },
+    notify: notify && {
+      command: redact(notify.command),
+      heartbeat: notify.heartbeat && redact(notify.heartbeat),
     },
     settings: Object.fromEntries(settings),
     files: Object.fromEntries(files),

@@ -14,7 +14,10 @@ export const readRecordedRootKeyIds = ({ secrets }: Installation): string[] =>
   secrets.find(KEY_IDS_FILE)?.match(/\S+/gu) ?? [];
 
 /** `kubectl apply` removes a dropped key from `data`, but not from `stringData`. */
-export function buildSecret(name: string, files: FileMap): KubernetesManifest {
+export function buildSecret(
+  name: string,
+  files: Readonly<Record<string, string | Buffer>>,
+): KubernetesManifest {
   const data = Object.entries(files).map(([key, text]) => [key, Buffer.from(text).toString('base64')]);
   return buildManifest('v1', 'Secret', name, { data: Object.fromEntries(data) });
 }

@@ -77,7 +77,7 @@ function buildDisruptionBudget(site: Installation, part: Part): object {
     : { maxUnavailable: 1 };
 }
 
-function buildClaimSpec(site: Installation, part: Part): object {
+export function buildClaimSpec(site: Installation, part: Part | 'backups'): object {
   const storageClassName = site.config.pods?.storage_class;
   return {
     accessModes: ['ReadWriteOnce'],
