@@ -13,7 +13,7 @@ type Service = Resource & {
 
 /** The folder on the node that has a subfolder for each volume. */
 export const VOLUMES_DIR = '/var/lib/volumes';
-/** This label gives the address of the load balancers in a namespace. */
+/** This label gives the address of the load balancers in a namespace. A namespace that is recreated keeps it. */
 export const ADDRESS_LABEL = 'test/address';
 
 /** Gives each claim a `local` volume. A `hostPath` volume would ignore `fsGroup`. */
@@ -45,7 +45,7 @@ export function provideVolumes(api: KubeApi, node: KubeadmNode): void {
 export function provideAddresses(api: KubeApi): void {
   const addresses = new Map<string | undefined, string | undefined>();
   api.watch('/api/v1/namespaces', async ({ metadata }) =>
-    addresses.set(metadata.name, metadata.labels?.[ADDRESS_LABEL]),
+    addresses.set(metadata.name, metadata.labels?.[ADDRESS_LABEL] ?? addresses.get(metadata.name)),
   );
   api.watch<Service>('/api/v1/services', async ({ metadata: { name, namespace }, spec, status }, type) => {
     const ip = spec.loadBalancerIP ?? addresses.get(namespace);

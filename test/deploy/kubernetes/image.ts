@@ -26,7 +26,7 @@ export type ImageBuild = Omit<OciImage, 'names'> & {
   release: string;
 };
 
-/** Builds the image of a checkout. Its top layer goes into the empty folder `dir`. */
+/** Builds the image of a checkout. Its top layer goes into `dir`, next to any files that extend the image. */
 export async function buildColonnadeImage(checkout: string, dir: string): Promise<ImageBuild> {
   const base = await buildWithoutRelease(path.join(checkout, 'Dockerfile'));
   const config = { Env: IMAGE_ENV, ...JSON.parse(await readFile(path.join(base, 'config.json'), 'utf8')) };

@@ -44,13 +44,21 @@ export type KubeSite = Operator &
     allowPodAccess(): Promise<void>;
   };
 
-/** Prepares an empty namespace with an ingress, and loads the image. Disposal deletes the namespace. */
-export async function openKubeSite(cluster: Cluster, namespace: string, commit?: string): Promise<KubeSite> {
+/**
+ * Prepares an empty namespace with an ingress, and loads the image. Disposal deletes the namespace.
+ * @param programs programs of this machine to add to the image
+ */
+export async function openKubeSite(
+  cluster: Cluster,
+  namespace: string,
+  commit?: string,
+  programs: readonly string[] = [],
+): Promise<KubeSite> {
   await using setup = new AsyncDisposableStack();
   const machine = setup.use(await cluster.addOutsideMachine());
   const { address, range, unlistedAddress } = machine;
   const operator = setup.use(await createOperator(machine.commandPrefix));
-  const version = await loadVersion(cluster, operator, commit);
+  const version = await loadVersion(cluster, operator, commit, programs);
   await createNamespace(cluster, operator, namespace, address);
   setup.defer(() => deleteNamespace(operator, namespace));
   await startIngress(operator, namespace, address);
@@ -91,9 +99,16 @@ export async function openKubeSite(cluster: Cluster, namespace: string, commit?:
   return site;
 }
 
-async function loadVersion(cluster: Cluster, { resolvePath }: Operator, commit?: string): Promise<Version> {
+async function loadVersion(
+  cluster: Cluster,
+  { resolvePath, run }: Operator,
+  commit?: string,
+  programs: readonly string[] = [],
+): Promise<Version> {
   const sources = commit === undefined ? checkout : await installRelease(commit);
-  const build = await buildColonnadeImage(sources, await mkdtemp(resolvePath('image-')));
+  const layer = await mkdtemp(resolvePath('image-'));
+  for (const name of programs) await run(`install -D -t '${layer}/usr/local/bin' "$(command -v ${name})"`);
+  const build = await buildColonnadeImage(sources, layer);
   await cluster.loadImage(build);
   await writeFile(
     resolvePath('colonnade.cjs'),
