@@ -37,6 +37,9 @@ const SEE_LOG = 'for details, search the service’s log for the request ID';
 const SEE_STATUS = 'check the services with "colonnade status", then try again';
 const SEE_HEALTH =
   'ask an admin to check "colonnade health"; if you have an API token, use "colonnade login --token"';
+const SEE_DOCTOR = 'to find the cause, run "colonnade doctor" in the folder with colonnade.yaml';
+/** An ingress or a load balancer answers with one of these if it has no pillar-api to ask. */
+const GATEWAY_STATUSES: readonly number[] = [502, 503, 504];
 const SEE_ENVS =
   'leave out --pillarenv, or name only the minion’s collections, its live tasks and the environments of its master; "colonnade task get ID" shows whether a task is live, and its pillars';
 const PROPOSE = 'propose the change instead, with --propose and --reason';
@@ -96,17 +99,23 @@ const ADVICE_BY_CODE: Readonly<Record<ErrorCode, Advice>> = {
     'NATS is down, or a stream is full: see "colonnade status"',
     'check that NATS is running, and that its address and the nkey of the "operator" user are correct',
   ),
-  unavailable(error, { isFromApi }) {
+  unavailable(error, { isFromApi, command }) {
+    if (isFromApi && command === 'health') return `${SEE_DOCTOR}, or else "colonnade status"`;
     if (isFromApi) return isSignInError(error) ? SEE_HEALTH : SEE_STATUS;
     if (!(error instanceof NoAnswer)) return undefined;
     if (error.obstacle === 'proxy') return 'check HTTPS_PROXY, or add the host to NO_PROXY';
     return error.obstacle === 'certificate'
       ? 'specify the CA that signed its certificate in COLONNADE_CA_FILE, or with "login --ca-file"'
-      : 'check that it is running and that the address is correct';
+      : `check that it is running and that the address is correct${command === 'health' ? `; ${SEE_DOCTOR}` : ''}`;
   },
   misconfigured: (error, context) =>
     context.isFromApi || error instanceof Refusal ? undefined : suggestHelp(context),
-  internal: ifFromApi(SEE_LOG),
+  internal(error, { isFromApi }) {
+    if (isFromApi) return SEE_LOG;
+    return error instanceof RefusedRequest && GATEWAY_STATUSES.includes(error.status)
+      ? `no pillar-api is ready or answers in time, as when MongoDB or NATS is down; ${SEE_DOCTOR}`
+      : undefined;
+  },
 };
 
 /** A reason listed here overrides the advice for its code. */

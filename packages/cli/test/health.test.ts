@@ -1,5 +1,9 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
+import { runInProcess } from '@colonnade/test-support/cli/in-process';
 import { runWithStub } from './stub-api.ts';
 
 const runHealth = (problems: readonly object[], ...options: string[]) =>
@@ -54,4 +58,27 @@ test('piped health has every row alongside the summaries, and says which checks 
     'certificate of 2028: expires 2028',
     'certificate of 2029: expires 2029',
   ]);
+});
+
+test('health points to doctor when an ingress or a proxy answers for pillar-api, or nothing does', async () => {
+  let body = '<html>503 Service Temporarily Unavailable</html>';
+  await using proxy = createServer((_, response) => {
+    const type = body.startsWith('<') ? 'text/html' : 'application/problem+json';
+    response.writeHead(503, { 'content-type': type, connection: 'close' }).end(body);
+  });
+  await once(proxy.listen(0, '127.0.0.1'), 'listening');
+  const env = {
+    COLONNADE_URL: `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`,
+    COLONNADE_TOKEN: 'x',
+  };
+  const assertAdvice = async (expectedCode: number, advice: RegExp) => {
+    const { code, stderr } = await runInProcess(['health'], { env, cwd: import.meta.dirname });
+    assert.equal(code, expectedCode);
+    assert.match(stderr, advice);
+  };
+  await assertAdvice(1, /status 503\n {2}to do: no pillar-api is ready.*MongoDB.*"colonnade doctor"/u);
+  body = JSON.stringify({ code: 'unavailable', detail: 'no pillar-api is ready', status: 503 });
+  await assertAdvice(6, /to do: .*"colonnade doctor"/u);
+  proxy.on('connection', (socket) => socket.destroy());
+  await assertAdvice(6, /to do: check that it is running.*"colonnade doctor"/u);
 });
