@@ -12,6 +12,8 @@ import { ensureVenv, readRequirements } from '@colonnade/test-support/python';
 import { copyRedisLibrary } from '@colonnade/test-support/salt';
 import { createEstateWriter, startTestStack } from '@colonnade/test-support/stack';
 import { waitFor } from '@colonnade/test-support/wait-for';
+import { evaluateChecklist, fetchMasterSetups } from '../../packages/deploy/src/checklist.ts';
+import { openInstallation } from '../../packages/deploy/src/installation.ts';
 
 const DRIVER = path.join(import.meta.dirname, 'report_driver.py');
 const REQUIREMENTS = path.join(import.meta.dirname, '../salt/requirements-3008.txt');
@@ -72,6 +74,15 @@ test("a master's page has its module's version and the advice, which stays out o
     assert.match(page, text);
   assert.equal(await runPiped('master get lab'), pipedBefore);
   assert.doesNotMatch(await fetchHealthText(), /master lab|guard|cache/u);
+});
+
+test("doctor's checklist has that advice too", async (t) => {
+  await writeFile(getPath('colonnade.yaml'), 'hosts: [a.example]');
+  const caller = { version: '1', signal: t.signal, print() {}, createSecrets: false };
+  const site = { ...openInstallation(getPath('colonnade.yaml'), caller), apiToken: admin.token };
+  const text = evaluateChecklist(site, await fetchMasterSetups(site, admin.url)).join('\n');
+  assert.match(text, /^advice: .* lab \(a@\S+\)\. .*colonnade\.guard/mu);
+  assert.match(text, /^advice: Salt's minion_data_cache .* lab \(a@/mu);
 });
 
 test('a key that was never listed is shown, but is not gone', async () => {

@@ -26,6 +26,7 @@ import {
   type Installation,
   type Instance,
   isBootstrapTokenRetired,
+  isStateless,
   listAddresses,
   listHostsRunningPart,
   listInstances,
@@ -123,12 +124,25 @@ async function checkProcess(
   const startMs = performance.now();
   const probeFinding = await runCheck(check, () => probeInstance(site, instance));
   const finding = withSlowResponseNote(probeFinding, performance.now() - startMs, timeoutMs);
-  if (!finding.ok && !site.config.kubernetes)
-    return [{ ...finding, detail: `${finding.detail}. ${await describeProcessState(site, instance)}` }];
-  if (!isNats(part) || !finding.ok) return [finding];
+  if (!finding.ok) {
+    const hint = site.config.kubernetes
+      ? suggestKubectl(site, instance)
+      : await describeProcessState(site, instance);
+    return [{ ...finding, detail: `${finding.detail}. ${hint}` }];
+  }
+  if (!isNats(part)) return [finding];
   const version = await runCheck(`version of ${part} on ${host}`, () => checkNatsVersion(site, part, host));
   // "deploy apply" accepts an old server, so this is only a warning.
   return [finding, version.ok ? version : { ...version, ok: true, warning: true }];
+}
+
+/** The first label of `host` names a pod, or else the Service and Deployment of a stateless part. */
+function suggestKubectl({ config }: Installation, { part, host }: Instance): string {
+  const [name] = host.split('.');
+  const kubectl = `kubectl -n ${config.kubernetes}`;
+  return isStateless(part)
+    ? `A pod that is not ready leaves its Service, so fix any failing server first, and then see "${kubectl} logs deployment/${name}"`
+    : `See "${kubectl} describe pod ${name}"`;
 }
 
 async function describeProcessState(site: Installation, instance: Instance): Promise<string> {
@@ -174,10 +188,12 @@ export function checkStreamReplicasAndUsage(site: Installation, stream: StreamIn
   return text;
 }
 
+export async function findDoctorApiUrl(site: Installation): Promise<string> {
+  return site.config.kubernetes ? `http://${listAddresses(site, 'pillar-api')[0]}` : await findApiUrl(site);
+}
+
 async function checkAccess(site: Installation): Promise<DoctorFinding[]> {
-  const api = site.config.kubernetes
-    ? `http://${listAddresses(site, 'pillar-api')[0]}`
-    : await findApiUrl(site);
+  const api = await findDoctorApiUrl(site);
   const signedInSite = signInAsDoctor(site, api);
   const masters = signedInSite.then((doctor) => fetchAllPages<Master>(doctor, `${api}/masters`));
   const issuers = checkIssuers(site, api, signedInSite);

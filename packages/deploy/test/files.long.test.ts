@@ -13,7 +13,12 @@ import { buildInstanceFiles } from '../src/config/files.ts';
 import { computeDesiredInstanceState } from '../src/hosts/install.ts';
 import { createMissingSecrets } from '../src/hosts/prepare.ts';
 import { isKernelIncompatibleWithMongodb } from '../src/hosts/requirements.ts';
-import { openInstallation, runDoctor, verifyBackupChecksums, writeDeploymentFiles } from '../src/index.ts';
+import {
+  examineInstallation,
+  openInstallation,
+  verifyBackupChecksums,
+  writeDeploymentFiles,
+} from '../src/index.ts';
 import { getInstanceName, type Instance, listInstances } from '../src/installation.ts';
 import { findMasterBridgeKey } from '../src/masters.ts';
 import { DEFAULT_PORTS, PARTS, PORT_NAMES, SERVICES, type Service, STATE_ROOT } from '../src/parts.ts';
@@ -202,7 +207,7 @@ test('Redis has the settings of infra/redis', async (t) => {
 test('commands reject a folder that they did not create', async (t) => {
   const site = await createSite(t, ONE_HOST, false);
   assert.throws(() => writeDeploymentFiles(site, site.dir), /has other files/u);
-  await assert.rejects(runDoctor(site, 1000), /admin-token is missing/u);
+  await assert.rejects(examineInstallation(site, 1000), /admin-token is missing/u);
   await assert.rejects(verifyBackupChecksums(site.dir), /not a complete backup/u);
 });
 

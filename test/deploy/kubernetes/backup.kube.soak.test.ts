@@ -11,7 +11,7 @@ import { CREATE_WEB_SECRET, GENEROUS_BUDGET } from '../../salt/installer/estate.
 import { createMasterRoot } from '../../salt/installer/master-root.ts';
 import { recomputeBackupChecksums } from '../operator.ts';
 import { type Cluster, skipWithoutCluster, startCluster } from './cluster.ts';
-import { runDoctor } from './doctor.ts';
+import { runDoctor, runDoctorCronJob } from './doctor.ts';
 import { ROLLOUT_WAIT } from './rollout.ts';
 import { type KubeSite, openKubeSite } from './site.ts';
 
@@ -86,7 +86,7 @@ chmod +x hooks.d/pillar-changed/10-note; colonnade deploy files out; kubectl app
     const doctor = waitFor(
       'a report with the streams',
       async () => {
-        const report = await runDoctor(site, IN_NINE_DAYS);
+        const report = await runDoctorCronJob(site, IN_NINE_DAYS);
         assert.doesNotMatch(report, /^FAULT streams /mu);
         return report;
       },

@@ -7,6 +7,7 @@ import { skipWithoutGo } from '@colonnade/test-support/go';
 import { SCRATCH_DIR, SERVER_PROGRAMS } from '../../../packages/deploy/src/parts.ts';
 import { checkout } from '../operator.ts';
 import { type Cluster, skipWithoutCluster, startCluster } from './cluster.ts';
+import { runDoctor } from './doctor.ts';
 import { startMetricsServer } from './metrics-server.ts';
 import { runWithSaltTraffic, waitForPillar } from './salt.ts';
 import { type KubeSite, openKubeSite, PASSWORD } from './site.ts';
@@ -103,6 +104,21 @@ colonnade deploy master salt-east`);
     await site.retryCommand(`kubectl delete job look --ignore-not-found; kubectl create job look --from=cronjob/doctor
 kubectl wait job/look --for=jsonpath={.status.conditions[0].status}=True --timeout=5m
 kubectl logs job/look >&2; kubectl wait job/look --for=condition=Complete`);
+    assert.match(await site.retryCommand('colonnade doctor'), /^ok +mongodb on mongodb-0\S+ +primary/mu);
+    assert.doesNotMatch((await site.attempt('colonnade doctor')).stderr, /^warning: /mu);
+  });
+
+  test('without MongoDB, health points to doctor, which names it and leaves nothing behind', async () => {
+    await site.run('kubectl scale statefulset/mongodb --replicas 0');
+    try {
+      await site.retryCommand(`colonnade health 2>&1 | grep 'no pillar-api is ready.*colonnade doctor'`);
+      assert.match(await runDoctor(site), /^FAULT mongodb on mongodb-0\S+ .*describe pod mongodb-0/mu);
+      await site.retryCommand('test -z "$(kubectl get jobs,pods --selector colonnade/doctor -o name)"');
+    } finally {
+      await site.run('kubectl scale statefulset/mongodb --replicas 1');
+    }
+    await site.waitUntilReady();
+    await waitForPillar(site);
   });
 
   test('runs tls-rotator, which `tls plan` and `tls status` can reach', async () => {

@@ -270,9 +270,9 @@ export const DEPLOY_COMMANDS = [
   }),
   defineCommand({
     path: 'doctor',
-    summary: 'check the hosts that "deploy" installed',
+    summary: 'check what "deploy" installed, and go through the checklist for production',
     details:
-      'Checks every process, quorums, the NATS version and storage, stream replicas, Redis users, unsealed masters, masters on an old or unknown bridge key, standby hook-runners and their hooks, clocks, disks, file permissions, certificates, tokens, the root key’s protector, and the age of the last backup and the last tested backup. The problems that "health" reports appear as warnings. Changes nothing. Exits with 8 if a check fails.',
+      'Checks every process, quorums, the NATS version and storage, stream replicas, Redis users, unsealed masters, masters on an old or unknown bridge key, standby hook-runners and their hooks, clocks, disks, file permissions, certificates, tokens, the root key’s protector, and the age of the last backup and the last tested backup. The problems that "health" reports appear as warnings. Advice from the checklist goes to standard error, and does not affect the exit code. For Kubernetes, it runs in a temporary Job through the current kubectl context, unless this machine resolves the cluster’s names. Changes nothing. Exits with 8 if a check fails.',
     options: {
       ...FILE_OPTION,
       timeout: { value: 'SPAN', help: 'how long to wait for a slow process (default: 15s)' },
@@ -280,7 +280,7 @@ export const DEPLOY_COMMANDS = [
     examples: [['doctor', 'one line per check, with failures last']],
     async run(session, { options }) {
       const { deploy, site } = await openDeployment(session, options);
-      const findings = await deploy.runDoctor(
+      const { findings, advice, warnings } = await deploy.examineInstallation(
         site,
         Number(parseOptionalSeconds('timeout', options.timeout) ?? 15n) * 1000,
       );
@@ -288,11 +288,18 @@ export const DEPLOY_COMMANDS = [
       const formatStatus = ({ ok, warning }: DoctorFinding) => (warning ? 'WARN ' : ok ? 'ok   ' : 'FAULT');
       const toRow = (finding: DoctorFinding) =>
         [`${formatStatus(finding)} ${finding.check}`, finding.detail] as const;
+      const printAdvice = () => {
+        for (const line of advice) session.out.note(line);
+      };
+      // Advice must not push failures off the screen.
+      if (failures.length > 0) printAdvice();
       if (session.json) await session.out.json(fromPlain({ findings }));
       else
         await session.out.fields([...findings.filter(({ ok }) => ok), ...failures].map(toRow), {
           wraps: true,
         });
+      if (failures.length === 0) printAdvice();
+      for (const warning of warnings) session.out.note(`warning: ${warning}`);
       const checks = findings.filter(({ check }) => check !== 'health');
       session.out.note(`${failures.length} of ${checks.length} checks failed`);
       return failures.length === 0 ? EXIT.ok : EXIT.differs;
