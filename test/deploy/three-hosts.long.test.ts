@@ -8,6 +8,7 @@ import https from 'node:https';
 import { after, before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { soakTest } from '@colonnade/test-support/soak-test';
+import { tempDir } from '@colonnade/test-support/temp';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import { formatExampleCommand } from '../../packages/cli/src/terminal/command-line.ts';
 import { hostExamples } from '../examples/examples.ts';
@@ -272,6 +273,22 @@ case $shown in *second*) ;; *) printf second | colonnade pillar replace password
     await operator.assertRefused('colonnade backup restore backups/monday', /has data already/u);
   });
 
+  test("the operator's machine runs the scheduled backup of a cluster", async () => {
+    await using away = await tempDir('backups');
+    await operator.run(`age-keygen -o ${away.path}/key
+echo "backup: {to: [$(age-keygen -y ${away.path}/key)], send: 'cp \\$BACKUP ${away.path}/sent.tar.age'}" >>colonnade.yaml
+colonnade deploy apply --recovery-key ${away.path}/key`);
+    untriedExamples.delete('backup run');
+    assert.match(
+      await operator.run(`export XDG_STATE_HOME=${away.path}; colonnade backup run`),
+      /^state +sent$/mu,
+    );
+    const names = await operator.run(`age -d -i ${away.path}/key ${away.path}/sent.tar.age | tar -tf -`);
+    for (const name of ['backup.json', 'estate.db', 'operator-folder.tar.age'])
+      assert.ok(names.includes(`${name}\n`), name);
+    await operator.assertRefused('colonnade backup run backups', /along with the root key/u);
+  });
+
   test('the backup can be restored with the root key onto one empty host, with SQLite and different ports', async () => {
     await Promise.all([a.destroy(), b.destroy().then(b.boot), c.destroy()]);
     await site.writeSiteConfig(buildSingleHostConfig());
@@ -377,6 +394,8 @@ case $shown in *second*) ;; *) printf second | colonnade pillar replace password
     untriedExamples.delete('deploy recover --yes');
     // retired-token.long.test.ts covers this example.
     untriedExamples.delete('deploy login --recovery-key recovery.txt');
+    // packages/deploy/test/backup-cycle.long.test.ts names the folder.
+    untriedExamples.delete('backup run /mnt/backups');
     for (const example of untriedExamples) await runExample(example);
   });
 });

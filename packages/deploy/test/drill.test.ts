@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { createSecretKey, randomBytes, randomUUID } from 'node:crypto';
-import { mkdir, rm, symlink, truncate, writeFile } from 'node:fs/promises';
+import { mkdir, readFile, rm, symlink, truncate, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { type TestContext, test } from 'node:test';
@@ -22,12 +22,16 @@ import { isDamageError } from '../src/backup/damage.ts';
 import { runRestoreDrill } from '../src/backup/drill.ts';
 import { ESTATE_FILE, LAST_PROVEN_BACKUP_FILE, writeManifest } from '../src/backup/manifest.ts';
 import { verifyAllSecretsDecrypt } from '../src/backup/trial-restore.ts';
+import { writeChecksums } from '../src/checksums.ts';
 import { openInstallation } from '../src/index.ts';
 import { readOutput } from '../src/program.ts';
+import { writePrivateFile } from '../src/secrets.ts';
+import { type Architecture, getProgramFolder, getRuntimeArchiveName } from '../src/shipped/pins.ts';
 import { computeDigest } from '../src/text.ts';
 
 const CREATED_AT = '2026-01-31T12:00:00.000Z';
 const needsNats = { skip: await skipWithout('nats') };
+const needsRuntime = { skip: needsNats.skip || (process.platform !== 'linux' && 'the archive is for Linux') };
 
 /** Creates a proven backup of an empty estate. `corrupt` changes the estate before the checksums are taken. */
 async function prepare(t: TestContext, corrupt: (estate: string) => Promise<void> = async () => {}) {
@@ -129,6 +133,36 @@ test('a backup without keys loses its proof', needsNats, async (t) => {
   });
   assert.equal(isProven(), false);
 });
+
+test('a drill runs the nats-server of the runtime archive', needsRuntime, async (t) => {
+  const { site, dir } = await prepare(t);
+  const folder = getProgramFolder({ name: 'nats-server', arch: process.arch as Architecture });
+  const archive = getRuntimeArchiveName(site.version, process.arch as Architecture);
+  const script = `#!/bin/sh\nexec ${(await findTestServer('nats')).path} "$@"\n`;
+  writePrivateFile(path.join(site.dir, folder, 'bin/nats-server'), script, 0o700);
+  await readOutput(startProgram('tar', ['-czf', archive, folder], { cwd: site.dir }));
+  await writeChecksums(site.dir, [archive]);
+  process.env.PATH = '/usr/bin:/bin';
+  process.env.COLONNADE_CACHE = site.dir;
+  await assert.rejects(runRestoreDrill(site, dir), /failed the check of the keys/u);
+});
+
+test(
+  'git ignores a backup, and its manifest has no name that version 0.6.0 would refuse',
+  needsNats,
+  async (t) => {
+    const { dir } = await prepare(t);
+    assert.equal(await readFile(path.join(dir, '.gitignore'), 'utf8'), '*\n');
+    await rm(path.join(dir, 'backup.json'));
+    const { files } = await writeManifest(dir, {
+      version: '0',
+      created_at: CREATED_AT,
+      root_key: '',
+      streams: [],
+    });
+    assert.deepEqual(Object.keys(files), [ESTATE_FILE]);
+  },
+);
 
 test('decrypts structured values and secrets with ordered keys', async () => {
   await using temp = await tempDir('drill');

@@ -359,7 +359,7 @@ export const DEPLOY_COMMANDS = [
     path: 'backup drill',
     summary: 'test a backup by restoring it on this machine',
     details:
-      'Restores into a temporary folder, counts rows and messages, decrypts every secret, verifies the audit logs, and signs in with a new admin token. No hooks run. Requires nats-server on the PATH and the root key in the "secrets" folder. A protected root key is decrypted with --recovery-key, or else with "unwrap". A scheduled backup needs only --recovery-key. Afterward, "doctor" shows the age of this backup. Exits with 7 if the backup is damaged, or 2 if its backup.json cannot be read.',
+      'Restores into a temporary folder, counts rows and messages, decrypts every secret, verifies the audit logs, and signs in with a new admin token. No hooks run. Requires nats-server, on the PATH or in the runtime archive, and the root key in the "secrets" folder. A protected root key is decrypted with --recovery-key, or else with "unwrap". A scheduled backup needs only --recovery-key. Afterward, "doctor" shows the age of this backup. Exits with 7 if the backup is damaged, or 2 if its backup.json cannot be read.',
     args: BACKUP_ARGUMENT,
     options: { ...FILE_OPTION, ...RECOVERY_KEY_OPTION },
     examples: [

@@ -1,23 +1,35 @@
 // One run of the backup schedule, which is the same on a host, in a pod and on the operator's machine.
-import { existsSync, realpathSync } from 'node:fs';
+import { createWriteStream, existsSync, realpathSync } from 'node:fs';
 import { mkdir, rename, rm, stat } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import path from 'node:path';
+import { pipeline } from 'node:stream/promises';
 import { ColonnadeError } from '@colonnade/contracts';
 import { acquireFileLock, type FileLock } from '@colonnade/service-kit/file-lock';
-import { replaceFile, syncFolder } from '@colonnade/service-kit/replace-file';
+import { syncFolder } from '@colonnade/service-kit/replace-file';
+import { FOLDER_COPY_FILE } from '../folder-copy/names.ts';
+import { addFolderCopyToBackup } from '../folder-copy/store.ts';
 import { getPublicHostname, type Installation } from '../installation.ts';
 import { getJobStateDir } from '../jobs/job.ts';
 import { startTar } from '../program.ts';
+import { isRehearsal } from '../rehearsal.ts';
 import { loadRootKeys } from '../root-key/keys.ts';
 import { writePrivateFile } from '../secrets.ts';
+import { findLocalNatsServer } from '../shipped/local-nats.ts';
 import { writeBackup } from './create.ts';
 import { runRestoreDrill } from './drill.ts';
 import { encryptStream } from './encryption.ts';
 import { readBackupInstallationId } from './estate.ts';
 import { monitorFreeSpace, requireFreeSpace } from './free-space.ts';
-import { getArchiveName, type LedgerEntry, pruneBackups, readLedger, writeLedger } from './ledger.ts';
-import { MANIFEST_FILE } from './manifest.ts';
+import {
+  getArchiveName,
+  LEDGER_FILE,
+  type LedgerEntry,
+  pruneBackups,
+  readLedger,
+  writeLedger,
+} from './ledger.ts';
+import { type BackupManifest, GITIGNORE_FILE, MANIFEST_FILE } from './manifest.ts';
 import { type BackupConfig, listBackupRecipients } from './schema.ts';
 import { sendBackup } from './send.ts';
 import { withRunStatus } from './status.ts';
@@ -25,6 +37,16 @@ import { openWorkspace } from './workspace.ts';
 
 const LOCK_FILE = '.lock';
 const DRAFT_FILE = '.partial';
+/** Names only our own files, because the folder may have others. */
+const GITIGNORE = ['colonnade-*.tar.age', GITIGNORE_FILE, LEDGER_FILE, LOCK_FILE, DRAFT_FILE]
+  .map((name) => `/${name}\n`)
+  .join('');
+
+export type BackupCycleDeps = {
+  /** Fills a new folder with a backup and the encrypted copy of the operator's folder. */
+  write(site: Installation, dir: string): Promise<BackupManifest>;
+  drill(site: Installation, dir: string): Promise<unknown>;
+};
 
 export type BackupCycleResult = { file: string; created_at: string; state: string; pruned: number };
 
@@ -36,6 +58,7 @@ export type BackupCycleResult = { file: string; created_at: string; state: strin
 export async function runBackupCycle(
   site: Installation,
   backupsDir = getDefaultBackupsDir(site),
+  deps: BackupCycleDeps = { write: writeBackupWithFolder, drill: runRestoreDrill },
 ): Promise<BackupCycleResult> {
   const { backup } = site.config;
   if (backup === undefined)
@@ -48,7 +71,16 @@ export async function runBackupCycle(
   using lock = await tryLockFolder(dir).catch((error) => withRunStatus(site, () => Promise.reject(error)));
   if (lock === undefined)
     throw new ColonnadeError('unavailable', `another "backup run" is using ${dir}: wait until it is done`);
-  return await withRunStatus(site, () => runSteps(site, backup, dir));
+  return await withRunStatus(site, () => runSteps(site, backup, dir, deps));
+}
+
+async function writeBackupWithFolder(site: Installation, dir: string): Promise<BackupManifest> {
+  // These throw if the backup could not be drilled, before anything is paused for it.
+  loadRootKeys(site);
+  findLocalNatsServer(site);
+  const manifest = await writeBackup(site, dir);
+  await addFolderCopyToBackup(site, dir, manifest.root_key);
+  return manifest;
 }
 
 function getDefaultBackupsDir(site: Installation): string {
@@ -73,17 +105,25 @@ async function tryLockFolder(dir: string): Promise<FileLock | undefined> {
   return await acquireFileLock(path.join(dir, LOCK_FILE), busy.signal, () => busy.abort());
 }
 
-async function runSteps(site: Installation, { keep, send }: BackupConfig, dir: string) {
-  await rm(path.join(dir, DRAFT_FILE), { force: true });
+async function runSteps(
+  site: Installation,
+  { keep, send }: BackupConfig,
+  dir: string,
+  deps: BackupCycleDeps,
+) {
+  const draftFile = path.join(dir, DRAFT_FILE);
+  const removeDraft = () => rm(draftFile, { force: true });
+  await removeDraft();
+  await using _draft = { [Symbol.asyncDispose]: removeDraft };
   await using workspace = await openWorkspace(dir);
   const earlier = await readLedger(site, dir);
   const disks = [dir, path.dirname(workspace.dir)];
   requireFreeSpace(disks, earlier.at(-1)?.bytes ?? 0);
-  // Nothing should be paused for a backup that cannot be drilled.
-  loadRootKeys(site);
+  if (!existsSync(path.join(dir, GITIGNORE_FILE)))
+    writePrivateFile(path.join(dir, GITIGNORE_FILE), GITIGNORE);
   const plainDir = path.join(workspace.dir, 'backup');
   const { created_at, ...draft } = await withFreeSpaceMonitor(site, disks, (monitoredSite) =>
-    writeProvenDraft(monitoredSite, plainDir, path.join(dir, DRAFT_FILE)),
+    writeProvenDraft(monitoredSite, plainDir, draftFile, deps),
   );
   await rm(plainDir, { recursive: true });
   const entry: LedgerEntry = { file: getArchiveName(created_at), ...draft, state: send ? 'unsent' : 'local' };
@@ -91,13 +131,11 @@ async function runSteps(site: Installation, { keep, send }: BackupConfig, dir: s
   const file = path.join(dir, entry.file);
   // The ledger comes first, so that a kill cannot leave a backup that is never pruned.
   await writeLedger(dir, entries);
-  await rename(path.join(dir, DRAFT_FILE), file);
+  await rename(draftFile, file);
   await syncFolder(dir);
-  if (!existsSync(path.join(dir, '.gitignore'))) writePrivateFile(path.join(dir, '.gitignore'), '*\n');
   let remaining = await pruneBackups(site, dir, entries, keep);
-  const hold: string | undefined = undefined; // HOLD: why a rehearsal sends nothing
   if (send === undefined) site.print(`there is no backup.send, so the backup is only in ${dir}`);
-  else if (hold !== undefined) site.print(`the backup was not sent: ${hold}`);
+  else if (isRehearsal(site)) site.print('this is a rehearsal, so the backup was not sent');
   else {
     site.print(`sending ${entry.file}`);
     await sendBackup(site, send, file);
@@ -120,11 +158,10 @@ async function withFreeSpaceMonitor<T>(
   });
 }
 
-async function writeProvenDraft(site: Installation, plainDir: string, draft: string) {
-  const { created_at, files, root_key } = await writeBackup(site, plainDir);
-  await runRestoreDrill(site, plainDir);
-  const names = [MANIFEST_FILE, ...Object.keys(files)];
-  // OPERATOR FOLDER: copy it into plainDir, and add its name to `names`.
+async function writeProvenDraft(site: Installation, plainDir: string, draft: string, deps: BackupCycleDeps) {
+  const { created_at, files, root_key } = await deps.write(site, plainDir);
+  await deps.drill(site, plainDir);
+  const names = [MANIFEST_FILE, GITIGNORE_FILE, FOLDER_COPY_FILE, ...Object.keys(files)];
   site.print('encrypting the backup');
   await encryptFiles(site, plainDir, names, draft);
   // A rehearsal has the same ID, but another address.
@@ -136,5 +173,8 @@ async function encryptFiles(site: Installation, dir: string, names: readonly str
   const tar = startTar(site, '-cf', '-', '-C', dir, ...names);
   tar.input.end();
   const encrypted = encryptStream(tar.output, listBackupRecipients(site.config));
-  await Promise.all([replaceFile(file, encrypted, { mode: 0o600 }), tar.ended]);
+  const written = pipeline(encrypted, createWriteStream(file, { mode: 0o600, flush: true }));
+  const steps = [written.finally(() => tar.output.destroy()), tar.ended];
+  await Promise.allSettled(steps);
+  await Promise.all(steps);
 }

@@ -16,7 +16,7 @@ function assertFreeBytes(dirs: readonly string[], neededBytes: number): void {
     if (bavail * bsize >= neededBytes) continue;
     throw new ColonnadeError(
       'unavailable',
-      `not enough space for a backup: ${dir} has ${Math.floor((bavail * bsize) / MIB)} MiB free, and needs ${Math.ceil(neededBytes / MIB)} MiB. Free some space, or enlarge the disk`,
+      `not enough space for a backup: ${dir} has ${Math.floor((bavail * bsize) / MIB)} MiB free, and needs ${Math.ceil(neededBytes / MIB)} MiB. Free some space, or see docs/operate/backup.md#pruning-and-disk-space`,
     );
   }
 }

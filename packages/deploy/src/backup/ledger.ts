@@ -7,7 +7,7 @@ import { replaceFile } from '@colonnade/service-kit/replace-file';
 import { z } from 'zod';
 import type { Installation } from '../installation.ts';
 
-const LEDGER_FILE = '.ledger.json';
+export const LEDGER_FILE = '.ledger.json';
 
 const zLedgerEntry = z.looseObject({
   file: z.string().regex(/^colonnade-\w+\.tar\.age$/u),
@@ -41,7 +41,7 @@ export async function writeLedger(dir: string, entries: readonly LedgerEntry[]):
 }
 
 /** Selects the backups that the last entry makes unnecessary. */
-export function listSupersededBackups(entries: readonly LedgerEntry[], keep: number): LedgerEntry[] {
+function listSupersededBackups(entries: readonly LedgerEntry[], keep: number): LedgerEntry[] {
   const newest = entries.at(-1);
   const older = entries.slice(0, -1).filter(({ installation }) => installation === newest?.installation);
   const unsent = older.filter(({ state }) => state === 'unsent');

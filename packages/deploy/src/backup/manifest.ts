@@ -7,6 +7,8 @@ import { writePrivateFile } from '../secrets.ts';
 import { getErrorMessage } from '../text.ts';
 
 export const MANIFEST_FILE = 'backup.json';
+/** Keeps a backup out of git. The manifest doesn't list it, because version 0.6.0 refuses such a name. */
+export const GITIGNORE_FILE = '.gitignore';
 export const ESTATE_FILE = 'estate.db';
 /** The file in `secrets` that records the time of the last backup. */
 export const LAST_BACKUP_FILE = 'last-backup';
@@ -43,11 +45,12 @@ export async function writeManifest(
   metadata: Omit<BackupManifest, 'format' | 'files'>,
 ): Promise<BackupManifest> {
   const manifest: BackupManifest = { format: 1, ...metadata, files: {} };
-  for (const name of await readdir(dir)) {
+  for (const name of (await readdir(dir)).filter((entry) => entry !== GITIGNORE_FILE)) {
     await using file = await open(path.join(dir, name), 'r+');
     await file.sync();
     manifest.files[name] = await hashFile(path.join(dir, name));
   }
+  writePrivateFile(path.join(dir, GITIGNORE_FILE), '*\n');
   writePrivateFile(path.join(dir, MANIFEST_FILE), `${JSON.stringify(manifest, null, 2)}\n`);
   return manifest;
 }

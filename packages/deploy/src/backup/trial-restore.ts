@@ -14,7 +14,7 @@ import {
   pillarAad,
   zAuditAnchor,
 } from '@colonnade/contracts';
-import { findOnPath, startNats } from '@colonnade/embedded/servers';
+import { startNats } from '@colonnade/embedded/servers';
 import { openSqliteSource } from '@colonnade/estate-store';
 import { openBackupDecryptionCheck } from '@colonnade/keyring';
 import { hasFullPackage } from '@colonnade/service-kit/programs';
@@ -24,6 +24,7 @@ import type { Installation } from '../installation.ts';
 import { readOutput, startTar } from '../program.ts';
 import { loadRootKeys } from '../root-key/keys.ts';
 import { SILENT_LOGGER } from '../servers/nats.ts';
+import { findLocalNatsServer } from '../shipped/local-nats.ts';
 import { createTempDir } from '../temp-dir.ts';
 import { getErrorMessage } from '../text.ts';
 import { createDamageError, isDamageError, isSystemError } from './damage.ts';
@@ -54,7 +55,7 @@ export async function runTestRestore(
 ): Promise<TestRestoreResult> {
   const { key, oldKey } = loadRootKeys(site);
   await using workspace = await createTempDir();
-  await using server = await startLocalNats(workspace.dir);
+  await using server = await startLocalNats(site, workspace.dir);
   const check = <T>(label: string, runCheck: () => Promise<T>) => {
     site.signal.throwIfAborted();
     site.print(`checking ${label}`);
@@ -98,13 +99,8 @@ function rethrowAsDamage(error: unknown): never {
 }
 
 /** Starts a nats-server on the loopback address that accepts only this process and its services. */
-async function startLocalNats(dir: string) {
-  const [binary] = findOnPath('nats-server', process.env);
-  if (binary === undefined)
-    throw new ColonnadeError(
-      'misconfigured',
-      'nats-server is not on the PATH of this machine: install the version that the installation runs. See docs/operate/backup.md#test-a-backup',
-    );
+async function startLocalNats(site: Installation, dir: string) {
+  const binary = await findLocalNatsServer(site)(dir);
   const { seed, publicKey } = createUserNkey();
   const configText = `max_payload: ${LIMITS.natsPayloadBytes}
 jetstream { max_file_store: ${MAX_FILE_BYTES} }

@@ -20,8 +20,8 @@ const BUILDERS = {
   'nats-server': { tool: 'go', progressVerb: 'compiling', build: compileNats },
 };
 
-const getCacheDir = ({ arch }: PinnedProgram) =>
-  path.join(getToolsCacheDir(process.env), `runtime-linux-${arch}`);
+export const getCacheDir = ({ arch }: PinnedProgram, env = process.env): string =>
+  path.join(getToolsCacheDir(env), `runtime-linux-${arch}`);
 
 /** Lists the tools that this machine lacks to build the programs that are not in its cache yet. */
 export function listMissingBuildTools(pins: readonly PinnedProgram[]): string[] {
