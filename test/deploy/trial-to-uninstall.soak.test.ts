@@ -77,7 +77,8 @@ colonnade backup restore backup --recovery-key recovery 2>&1`);
     const firstRecord = await operator.run(`head -n 1 ${TRIAL_DATA}/audit/audit.log`);
     assert.ok((await host.sh('zcat -f /var/lib/colonnade/audit-sink/audit*.log*')).includes(firstRecord));
     assert.match(await operator.run('colonnade hooks history --event pillar-changed --json'), /10-note/u);
-    assert.match(await operator.run('colonnade subscription list'), /deployer/u);
+    assert.match(await operator.run('colonnade subscription list'), /deployer .* inbox +1 /u);
+    await operator.run("colonnade events publish done '{}' --key-file laptop/deployer/key");
     const useTrialToken = `export COLONNADE_TOKEN_FILE=${TRIAL_DATA}/secrets/admin-token; colonnade whoami`;
     await operator.run(useTrialToken);
     await operator.run(`${/colonnade token delete \w+/u.exec(output)} --yes`);
@@ -110,7 +111,7 @@ colonnade backup restore backup --recovery-key recovery 2>&1`);
     await operator.run('colonnade deploy apply --recovery-key recovery');
     assert.match(await host.sh('ls /etc/systemd/system'), /colonnade-backup\.timer/u);
     await operator.run('colonnade deploy uninstall --yes');
-    const remains = `grep colonnade /etc/passwd /etc/group; pgrep -l 'nats|redis|haproxy'; ls /opt
+    const remains = `grep colonnade /etc/passwd /etc/group; pgrep -l 'nats|redis|haproxy'; ls /opt | grep colonnade
 systemctl list-units --all --plain --no-legend 'colonnade*'; find /etc/systemd /etc/sysusers.d -name '*colonnade*'`;
     assert.equal(await host.sh(remains), '');
     assert.equal(await host.sh('ls /etc/colonnade'), 'credentials\nhistory.json\ninstallation\nstarted\n');

@@ -12,9 +12,9 @@ export async function startTrial(operator: Operator, program: string) {
   await trial.shell(`printf '#!/bin/sh\\n' >note; chmod +x note
 ln -s "$PWD/note" .colonnade/data/hooks.d/pillar-changed/10-note
 printf zeroth | colonnade pillar create password --root --secret
-printf first | colonnade pillar replace password --root
 colonnade service create deployer --type done --save deployer
 colonnade subscription set deployer 'pillar.*'
+printf first | colonnade pillar replace password --root
 colonnade export --output-file estate.yaml`);
   const hasSettled = () =>
     trial.shell(`grep -q password .colonnade/data/audit/audit.log

@@ -5,6 +5,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import tls from 'node:tls';
+import { zSignInSettings } from '@colonnade/contracts';
 import { findFreePort, startChild } from '@colonnade/embedded/servers';
 import { skipWithoutPrograms, skipWithoutProxy } from '@colonnade/test-support/programs';
 import { createPublicCa } from '@colonnade/test-support/public-certificate';
@@ -13,6 +14,7 @@ import { waitFor } from '@colonnade/test-support/wait-for';
 import { checkCertificateExpiry, parseCertificateListing } from '../src/certificate-files.ts';
 import { compareSecrets, listInstalledCredentials } from '../src/compare-secrets.ts';
 import { buildProxyFiles } from '../src/config/proxy.ts';
+import { buildSignInSettings } from '../src/config/sign-in.ts';
 import { checkConsoleCertificate } from '../src/console-certificate.ts';
 import { type Installation, openInstallation } from '../src/installation.ts';
 import { getConfigDir } from '../src/parts.ts';
@@ -123,6 +125,13 @@ describe("the console's certificate", { skip: skipWithoutPrograms('openssl') }, 
       [{ hosts: undefined, kubernetes: 'ns', image: 'i', url: 'https://b.example' }, /at your ingress/u],
     ] as const)
       assert.throws(() => openSite(good, config), message);
+  });
+
+  test('has an address that sign-ins may return to', () => {
+    const people = { issuer: 'https://id.example', client_id: 'c', roles: [{ group: 'g', role: 'admin' }] };
+    const { SIGN_IN_FILE } = buildSignInSettings(openSite(good, { sign_in: { people } }), 'pillar-api');
+    const { url, console_url } = zSignInSettings.parse(JSON.parse(SIGN_IN_FILE?.text ?? ''));
+    assert.deepEqual([url, console_url], [`https://${HOST}:8443`, `https://${NAME}:8443`]);
   });
 
   test('is renewed without a question, never by --renew, and its expiry is watched', () => {

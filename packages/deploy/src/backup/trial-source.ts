@@ -30,6 +30,7 @@ type Trial = Caller & { dataDir: string; workDir: string; rootKey: string };
 
 const STORE_FILE = 'estate/estate.sqlite';
 const ROOT_KEY_FILE = 'kms-root-key';
+const SHIPPED_EXAMPLE_PATTERN = /\/(?:README\.md|[^/]*\.disabled)$/u;
 const REQUIRED_PATHS = [STORE_FILE, 'kms/keyring', `secrets/${ROOT_KEY_FILE}`, 'nats/jetstream', 'audit'];
 
 /**
@@ -162,7 +163,7 @@ async function assembleHookRunnerFolder({ dataDir, workDir }: Trial): Promise<st
   await copyIfPresent(path.join(dataDir, HOOKS_DIR_NAME), hooksDir);
   const isTextFile = (file: string) => statSync(file).isFile() && isUtf8(readFileSync(file));
   const lines = globSync('**', { cwd: hooksDir })
-    .filter((name) => !name.endsWith('.disabled') && !PILLAR_REFRESH_HOOK_PATHS.includes(name))
+    .filter((name) => !SHIPPED_EXAMPLE_PATTERN.test(name) && !PILLAR_REFRESH_HOOK_PATHS.includes(name))
     .filter((name) => isTextFile(path.join(hooksDir, name)))
     .map((name) => `${STATE_ROOT}/hook-runner/${HOOKS_DIR_NAME}/${name}\n`);
   await writeFile(path.join(folder, DEPLOYED_HOOKS_FILE), lines.join(''), { mode: 0o600 });
