@@ -13,6 +13,7 @@ import { runInProcess } from '@colonnade/test-support/cli/in-process';
 import { createHealthClient } from '@colonnade/test-support/health';
 import { skipWithoutPrograms } from '@colonnade/test-support/programs';
 import { mountSmallDisk, skipWithoutMount } from '@colonnade/test-support/small-disk';
+import { soakTest } from '@colonnade/test-support/soak-test';
 import { tempDir } from '@colonnade/test-support/temp';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import { buildProxyFiles } from '../../packages/deploy/src/config/proxy.ts';
@@ -181,6 +182,7 @@ test('NATS and pillar-api are each reported once, and hide no open problem', { s
     /1 new problem\n\nNow: pillar-api does not answer\..*\n\nStill open: hook-r/u,
   );
   await stack.api.restart();
+  await waitForProblems(/^hook-runner does not answer.*$/u);
   await waitFor(
     'the proxy',
     async () =>
@@ -300,7 +302,8 @@ test("the manual's examples deliver the text", {
     assert.ok(lines.includes(line), `${line} in ${lines.join('\n')}`);
 });
 
-test('one of three hosts sends, and the next takes over when it is lost', { skip }, async () => {
+soakTest('one of three hosts sends, and the next takes over when it is lost', async (t) => {
+  if (skip) return t.skip(skip);
   const hosts = ['127.0.0.2', '127.0.0.3', '127.0.0.4'] as const;
   const cluster = await deploy([...hosts]);
   const [stopFirst] = await Promise.all(hosts.map(cluster.startProxy));
