@@ -51,7 +51,7 @@ export async function startTwinEstate(hiddenPart: HiddenPart, storeEnv: Record<s
     REQUESTS_BURST: '1000000',
   };
   const platform = stack.use(await startOidcIssuer('https://pillars.example'));
-  const ci = [{ name: 'web-ci', issuer: platform.url, claims: { sub: 'job' }, roles: [] }];
+  const ci = [{ name: 'web-ci', issuer: platform.url, claims: { sub: 'job' }, roles: [], life_s: 3600 }];
   // No audit-sink runs, so the queue must hold the record of every request.
   const bus = { maxAuditBytes: 2 ** 28, maxFileBytes: 2 ** 30 };
   const teams = stack.use(await startTeamsWorld({ env, bus, start: inProcess, signIn: { ci } }));
@@ -110,12 +110,9 @@ export async function startTwinEstate(hiddenPart: HiddenPart, storeEnv: Record<s
   await sendOk(admin, 'PUT /review', { enabled: true });
   const subscription = { events: ['pillar.*', 'minion.*', 'collection.*', 'task.*', 'proposal.*'] };
   await sendOk(members.member, 'POST /services', { id: 'web-listener', types: [], subscription });
-  const enrollment = await sendOk(members.member, 'POST /services/web-listener/enrolments', {});
-  const identity = await sendOk({ ...admin, token: enrollment.token }, 'POST /identity/enrol', {
-    secret: randomBytes(32).toString('hex'),
-  });
-  const listener = { ...admin, token: identity.token };
   await sendOk(admin, 'POST /tasks/templates', { id: 'deploy', name: 'Deploy', schema: { type: 'object' } });
+  await addPillar('template', { tgt_type: 'task_tpl', tgt_id: 'deploy' }, 'version', { value: hidden });
+  await sendOk(admin, 'POST /masters', { id: 'm2', envs: [hidden] });
   await moveSecrets(teams);
   await addCollection('web-prod', 'web');
   for (const id of ['web-app', 'web-empty', 'web-bare']) await addCollection(id, 'web');
@@ -220,6 +217,11 @@ export async function startTwinEstate(hiddenPart: HiddenPart, storeEnv: Record<s
 
   /** Returns every event that the team's own subscription has received. */
   async function drainEvents(): Promise<string[]> {
+    const enrollment = await sendOk(members.member, 'POST /services/web-listener/enrolments', {});
+    const identity = await sendOk({ ...admin, token: enrollment.token }, 'POST /identity/enrol', {
+      secret: randomBytes(32).toString('hex'),
+    });
+    const listener = { ...admin, token: identity.token };
     await addCollection('last', 'web');
     await addPillar('last', inCollection('last'), 'last_event', { value: 1 });
     const events: string[] = [];

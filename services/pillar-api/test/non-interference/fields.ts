@@ -42,6 +42,7 @@ const PILLARS = [
   '$generated',
   '$db-reference',
   '$lookup',
+  '$template',
 ];
 const NAMES = ['workers-#', 'port', 'db/password', 'shared/password', 'web/old'];
 const PILLARENVS = [
