@@ -14,6 +14,7 @@ import { auditHttpFigure } from './figures/audit-http.ts';
 import { auditMemoryFigure } from './figures/audit-memory.ts';
 import { auditPolicyFigure } from './figures/audit-policy.ts';
 import { auditSearchFigure } from './figures/audit-search.ts';
+import { backupFigure } from './figures/backup.ts';
 import { capacityFigure } from './figures/capacity.ts';
 import { companyFigure } from './figures/company.ts';
 import { consoleFigure } from './figures/console.ts';
@@ -78,6 +79,7 @@ const figures: readonly BenchFigure[] = [
   auditPolicyFigure,
   auditMemoryFigure,
   auditSearchFigure,
+  backupFigure,
   capacityFigure,
   hooksFigure,
   eventsFigure,

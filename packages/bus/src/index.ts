@@ -1,5 +1,11 @@
 export { findStalledStreams } from './ack-tracker.ts';
-export { type BackupUpdate, findLastBackup, keepOnlyBackupDates, type LastBackup } from './backup-status.ts';
+export {
+  applyBackupUpdate,
+  type BackupUpdate,
+  findLastBackup,
+  keepOnlyBackupDates,
+  type LastBackup,
+} from './backup-status.ts';
 export type { BucketEntry, NewEntry } from './bucket-entries.ts';
 export { type Bus, connectBus } from './bus.ts';
 export { createBusFitnessChecks } from './bus-checks.ts';

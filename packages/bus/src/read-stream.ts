@@ -25,7 +25,12 @@ export type StreamBounds = {
   maxAgeMs: number;
 };
 
-export type StreamBoundsAndSize = StreamBounds & { bytes: number; maxBytes: number };
+export type StreamBoundsAndSize = StreamBounds & {
+  bytes: number;
+  maxBytes: number;
+  /** When the stream was restored from a backup, if it was. */
+  restoredMs?: number;
+};
 
 /**
  * The metadata key that holds the original creation time of a restored stream, so that positions in the original stay
@@ -81,7 +86,9 @@ export async function readStreamBounds(
   try {
     const manager = await jetstreamManager(connection, { checkAPI: false, timeout: WAIT_MS });
     const info = requireColonnadeStream(await manager.streams.info(stream));
-    return { ...toStreamBounds(info), bytes: info.state.bytes, maxBytes: info.config.max_bytes };
+    const { state, config, created } = info;
+    const restored = config.metadata?.[ORIGINAL_CREATION_TIME_KEY] && { restoredMs: Date.parse(created) };
+    return { ...toStreamBounds(info), bytes: state.bytes, maxBytes: config.max_bytes, ...restored };
   } catch (error) {
     throw fromNatsError(error, stream);
   }

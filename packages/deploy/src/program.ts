@@ -28,7 +28,11 @@ export async function readOutput(
  * Writes a program's output to a private file.
  * @throws any error from `ended` or the file
  */
-export async function saveOutput({ input, output, ended }: RunningProgram, file: string): Promise<void> {
-  input.end();
+export async function saveOutput(
+  { input, output, ended }: RunningProgram,
+  file: string,
+  stdin = '',
+): Promise<void> {
+  input.end(stdin);
   await Promise.all([pipeline(output, createWriteStream(file, { mode: 0o600 })), ended]);
 }

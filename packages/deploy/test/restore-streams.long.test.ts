@@ -1,21 +1,22 @@
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
+import { randomBytes } from 'node:crypto';
+import { existsSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { createUserNkey } from '@colonnade/bus';
 import { createTestAuthority } from '@colonnade/test-support/certificates';
 import { startTestNats } from '@colonnade/test-support/servers';
 import { tempDir } from '@colonnade/test-support/temp';
-import { jetstreamManager } from '@nats-io/jetstream';
-import { restoreStreams, saveStreams } from '../src/backup/streams.ts';
+import { waitFor } from '@colonnade/test-support/wait-for';
+import { AckPolicy, jetstream, jetstreamManager, RetentionPolicy } from '@nats-io/jetstream';
+import { restoreStreams, saveLiveStream } from '../src/backup/streams.ts';
 import type { Installation } from '../src/installation.ts';
 import { withNats } from '../src/servers/nats.ts';
 
-test('a restore names every stream that is in the way before it restores the first', async () => {
-  await using dir = await tempDir('restore');
-  const ca = await createTestAuthority(dir.path, 'ca');
+async function startSite(dir: string) {
+  const ca = await createTestAuthority(dir, 'ca');
   const { certFile, keyFile } = await ca.issue('nats');
   const configText = `tls { cert_file: "${certFile}", key_file: "${keyFile}", timeout: 30 }`;
-  await using server = await startTestNats({ configText });
+  const server = await startTestNats({ configText });
   const site = {
     config: {},
     hosts: ['127.0.0.1'],
@@ -24,16 +25,48 @@ test('a restore names every stream that is in the way before it restores the fir
     timeoutMs: 30_000,
     secrets: { nkey: createUserNkey, get: () => readFileSync(ca.certFile, 'utf8') },
   } as unknown as Installation;
+  return { site, [Symbol.asyncDispose]: () => server[Symbol.asyncDispose]() };
+}
+
+test('a restore names every stream that is in the way before it restores the first', async () => {
+  await using dir = await tempDir('restore');
+  await using server = await startSite(dir.path);
+  const { site } = server;
   await withNats(site, 'backup', async (nats) => {
     const { streams } = await jetstreamManager(nats);
     const existingStreams = ['AUDIT_DEAD', 'EVENTS'];
     for (const name of ['AUDIT', ...existingStreams]) await streams.add({ name });
-    await saveStreams(site, dir.path);
+    for (const name of ['AUDIT', ...existingStreams]) await saveLiveStream(site, name, dir.path);
     await streams.delete('AUDIT');
     await assert.rejects(restoreStreams(site, dir.path, true), /already has AUDIT_DEAD, EVENTS/u);
     assert.deepEqual(await Array.fromAsync(streams.names()), existingStreams);
     for (const name of existingStreams) await streams.delete(name);
     await restoreStreams(site, dir.path, true);
     assert.deepEqual(await Array.fromAsync(streams.names()), ['AUDIT', ...existingStreams]);
+  });
+});
+
+test('the copy of AUDIT has no hole, even if audit-sink takes every record meanwhile', async () => {
+  await using dir = await tempDir('restore');
+  await using server = await startSite(dir.path);
+  const { site } = server;
+  await withNats(site, 'backup', async (nats) => {
+    const { streams, consumers } = await jetstreamManager(nats);
+    await streams.add({ name: 'AUDIT', retention: RetentionPolicy.Interest });
+    await consumers.add('AUDIT', { durable_name: 'file', ack_policy: AckPolicy.All });
+    // This is several times what NATS sends ahead.
+    const count = 80;
+    for (let index = 0; index < count; index += 1)
+      await jetstream(nats).publish('AUDIT', randomBytes(500_000));
+    const reader = await jetstream(nats).consumers.get('AUDIT', 'file');
+    const last = (await Array.fromAsync(await reader.fetch({ max_messages: count }))).at(-1);
+    const saving = saveLiveStream(site, 'AUDIT', dir.path);
+    await waitFor('the copy', () => existsSync(`${dir.path}/AUDIT.json`), { everyMs: 1 });
+    await last?.ackAck();
+    assert.deepEqual(await saving, { lastSeq: count, isWhole: true });
+    await waitFor('an empty stream', async () => (await streams.info('AUDIT')).state.messages === 0);
+    await streams.delete('AUDIT');
+    await restoreStreams(site, dir.path, true);
+    assert.equal((await streams.info('AUDIT')).state.messages, count);
   });
 });

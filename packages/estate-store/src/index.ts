@@ -1,6 +1,12 @@
 export { checkTaskTransition, isEndState, isLiveTask } from '@colonnade/contracts/basics';
 export { type ArchiveTable, TargetLockedError } from './copy/archive.ts';
-export { type CopyOptions, type CopyReport, copyStore } from './copy/copy-store.ts';
+export {
+  type CopyOptions,
+  type CopyReport,
+  copyStore,
+  type ListRowsToResend,
+  snapshotStore,
+} from './copy/copy-store.ts';
 export { createEstateDateStore, createExpectedServiceStore } from './lease-backed.ts';
 export { type EstateLocation, openEstateReader, openEstateStore, parseEstateLocation } from './location.ts';
 export type { MongoAccessReport } from './mongo/inspect.ts';

@@ -9,6 +9,7 @@ import {
   type Mutation,
   openMongoStore,
   openSqliteStore,
+  snapshotStore,
 } from '@colonnade/estate-store';
 import { skipWithoutMongo, startTestMongo, type TestMongo } from '@colonnade/test-support/mongo';
 import { type TempDir, tempDir } from '@colonnade/test-support/temp';
@@ -266,6 +267,26 @@ describe('copying an estate', { skip: await skipWithoutMongo() }, () => {
       /holds no estate yet/u,
     );
   });
+
+  for (const kind of ['sqlite', 'mongodb'] as const) {
+    test(`a snapshot of ${kind} ignores later writes, and takes published events back into its outbox`, async () => {
+      const source = await createSeededEstate(kind === 'sqlite' ? newSqliteLocation() : newMongoLocation());
+      await using store = await open(source);
+      const before = await dump(store);
+      const rows = await store.readOutbox(500);
+      const published = rows.slice(0, 2);
+      const lease = (await store.acquireLease('other-relay', 'r', 60_000)) ?? assert.fail();
+      await store.dropOutbox(published[0] ?? assert.fail(), lease);
+      const file = path.join(dir.path, 'snapshot.db');
+      await snapshotStore(source, file, async () => {
+        await write(store, createPillar('late'));
+        return published;
+      });
+      await using copy = await openSqliteStore({ path: file });
+      assert.deepEqual(await copy.readOutbox(500), rows);
+      assert.deepEqual(await dump(copy), before);
+    });
+  }
 
   for (const kind of ['sqlite', 'mongodb'] as const) {
     test(`a write to ${kind} during the copy makes it fail, and leaves no estate`, async () => {

@@ -7,12 +7,16 @@ import {
   copyStore,
   type EstateLocation,
   INSTALLATION_NOTE_ID,
+  type ListRowsToResend,
   openSqliteSource,
+  snapshotStore,
   TargetLockedError,
 } from '@colonnade/estate-store';
 import { retry } from '@colonnade/service-kit/retry';
-import { downloadFromHost, runOnHost } from '../hosts/shell.ts';
+import { downloadState } from '../hosts/pack.ts';
+import { runOnHost } from '../hosts/shell.ts';
 import { getStateDir, type Installation, usesSqlite } from '../installation.ts';
+import { readOutput, startTar } from '../program.ts';
 import { hasEstate } from '../servers/external-mongodb.ts';
 import { getMongodbEstateLocation } from '../servers/mongodb.ts';
 import { createTempDir } from '../temp-dir.ts';
@@ -31,28 +35,34 @@ const toSqliteLocation = (dir: string) => ({ kind: 'sqlite', path: path.resolve(
 const getRowCounts = ({ tables: { answers: _, ...tables } }: CopyReport): Record<string, number> =>
   Object.fromEntries(Object.entries(tables).map(([table, { rows }]) => [table, rows]));
 
-/**
- * Copies the estate from either kind of store into a SQLite file, and verifies the copy. pillar-api must be stopped.
- */
-export async function saveEstate(site: Installation, dir: string): Promise<void> {
-  const report = await (usesSqlite(site)
-    ? copyFromHost(site, dir)
-    : copyStore(getMongodbEstateLocation(site), toSqliteLocation(dir)));
-  await writeFile(path.join(dir, ROW_COUNTS_FILE), JSON.stringify(getRowCounts(report)), { mode: 0o600 });
+/** Copies the estate from either kind of store into a SQLite file, as it is at one moment, and verifies the copy. */
+export async function saveEstate(
+  site: Installation,
+  dir: string,
+  listRowsToResend?: ListRowsToResend,
+): Promise<void> {
+  if (!usesSqlite(site)) return await saveStore(getMongodbEstateLocation(site), dir, listRowsToResend);
+  await using copy = await createTempDir();
+  const archive = path.join(copy.dir, 'estate.tar.gz');
+  await downloadState(site, { part: 'pillar-api', host: String(site.hosts[0]) }, archive);
+  await readOutput(startTar(site, '-xzf', archive, '--no-same-owner', '-C', copy.dir));
+  await saveSqliteEstate(copy.dir, dir, listRowsToResend);
 }
 
-async function copyFromHost(site: Installation, dir: string): Promise<CopyReport> {
-  await using copy = await createTempDir();
-  for (const name of [ESTATE_FILE, `${ESTATE_FILE}-wal`]) {
-    const file = `${getStateDir(site, 'pillar-api')}/${name}`;
-    await downloadFromHost(
-      site,
-      String(site.hosts[0]),
-      `[ ! -e ${file} ] || cat ${file}`,
-      path.join(copy.dir, name),
-    );
-  }
-  return await copyStore(toSqliteLocation(copy.dir), toSqliteLocation(dir));
+/** Saves the estate file in `sourceDir`. */
+export const saveSqliteEstate = (
+  sourceDir: string,
+  dir: string,
+  listRowsToResend?: ListRowsToResend,
+): Promise<void> => saveStore(toSqliteLocation(sourceDir), dir, listRowsToResend);
+
+async function saveStore(
+  from: EstateLocation,
+  dir: string,
+  listRowsToResend?: ListRowsToResend,
+): Promise<void> {
+  const report = await snapshotStore(from, toSqliteLocation(dir).path, listRowsToResend);
+  await writeFile(path.join(dir, ROW_COUNTS_FILE), JSON.stringify(getRowCounts(report)), { mode: 0o600 });
 }
 
 /** Reads which installation a backup is from. The ID survives a restore and a change of the root key. */

@@ -1,11 +1,5 @@
 // Maps the services' state folders to the files of a backup, and back.
-import {
-  filterReachable,
-  getStateDir,
-  type Installation,
-  type Instance,
-  listHostsRunningPart,
-} from '../installation.ts';
+import { filterReachable, getStateDir, type Installation, listHostsRunningPart } from '../installation.ts';
 import type { BackupManifest } from './manifest.ts';
 
 export const HOOKS_ARCHIVE = 'hook-runner.tar.gz';
@@ -14,15 +8,19 @@ export const HOOK_LEADER_METRIC_PATTERN = /^colonnade_hook_runner_leads\S* 1$/mu
 export const PRIMARY_LOG_ARCHIVE = 'audit-sink.tar.gz';
 const COPY_LOG_ARCHIVE = 'audit-sink-copy.tar.gz';
 
-/** A state folder, its file in a backup, and the scripts that pack and unpack it. */
-export type StateFolder = Instance & { file: string; pack: string; unpack: string };
+/** A state folder, its file in a backup, and the script that unpacks it. */
+export type StateFolder = { part: 'audit-sink' | 'hook-runner'; host: string; file: string; unpack: string };
 
-function buildStateFolder(site: Installation, instance: Instance, file: string, subpath = ''): StateFolder {
+function buildStateFolder(
+  site: Installation,
+  instance: Pick<StateFolder, 'part' | 'host'>,
+  file: string,
+  subpath = '',
+): StateFolder {
   const dir = getStateDir(site, instance.part) + subpath;
   return {
     ...instance,
     file,
-    pack: `tar -czf - -C ${dir} .`,
     unpack: `mkdir -p ${dir}; tar -xzpf - --no-same-owner -C ${dir}`,
   };
 }

@@ -11,10 +11,11 @@ import { requireEmptyDatabase, requireExternalMongodbUsers } from '../servers/ex
 import { provisionStreams, writeBackupUpdate } from '../servers/nats.ts';
 import { probeInstance } from '../servers/probe.ts';
 import { getErrorMessage } from '../text.ts';
-import { isEstateRestored, restoreEstate, saveEstate } from './estate.ts';
+import { isEstateRestored, restoreEstate } from './estate.ts';
 import { PAUSE_HEARTBEAT_TIMEOUT_S } from './manifest.ts';
 import { runPreflight } from './preflight.ts';
-import { restoreStreams, saveStreams } from './streams.ts';
+import { saveServers } from './servers.ts';
+import { restoreStreams } from './streams.ts';
 
 const openSite = () =>
   openInstallation(POD_CONFIG_FILE, {
@@ -25,7 +26,7 @@ const openSite = () =>
   });
 
 /**
- * Waits until the CLI stops sending heartbeats, then restarts the workloads that it may have paused.
+ * Waits until the CLI stops sending heartbeats, then restarts the workloads that version 0.6.0's CLI pauses.
  * @param scales a list of `KIND/NAME=REPLICAS`
  */
 async function runWatchdog(...scales: string[]): Promise<void> {
@@ -61,8 +62,7 @@ async function runWatchdog(...scales: string[]): Promise<void> {
 async function save(dir: string): Promise<void> {
   const site = openSite();
   mkdirSync(dir, { mode: 0o700 });
-  await saveEstate(site, dir);
-  await saveStreams(site, dir);
+  process.stdout.write((await saveServers(site, dir)).join('\n'));
 }
 
 async function requireEmpty(): Promise<void> {

@@ -5,15 +5,8 @@ import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
 import { type RunningProgram, startProgram } from '@colonnade/service-kit/subprocess';
 import { createBridgeKeyOnFirstInstall } from '../bridge-keys.ts';
-import { type Installation, listHostsRunningPart, withEventsWorkload } from '../installation.ts';
-import {
-  type KubernetesWorkloadName,
-  type Part,
-  SCRATCH_DIR,
-  SERVICES,
-  THIRD_PARTY_SERVERS,
-  toPart,
-} from '../parts.ts';
+import { getStateDir, type Installation, listHostsRunningPart, withEventsWorkload } from '../installation.ts';
+import { type Part, SCRATCH_DIR, SERVICES, THIRD_PARTY_SERVERS, toPart } from '../parts.ts';
 import { readOutput, saveOutput, startTar } from '../program.ts';
 import { retryWithProgress } from '../retry.ts';
 import { getRootKeyId } from '../root-key/keys.ts';
@@ -26,19 +19,15 @@ import { VOLUME_OWNER_FILE } from '../runtimes/kubernetes/start.ts';
 import { TLS_ROTATOR_NAME } from '../runtimes/kubernetes/tls-rotator.ts';
 import { buildVolumeClaim, getWorkloadRef } from '../runtimes/kubernetes/workloads.ts';
 import { computeDigest, getErrorMessage } from '../text.ts';
-import { HOOK_LEADER_METRIC_PATTERN, listFoldersToRestore } from './folders.ts';
+import { HOOK_LEADER_METRIC_PATTERN, listFoldersToRestore, type StateFolder } from './folders.ts';
 import { readClusterRestoreMark, setAsidePartialRestore } from './interrupted-in-cluster.ts';
-import { type BackupManifest, ESTATE_FILE, LAST_BACKUP_FILE, PAUSED_SERVICES } from './manifest.ts';
+import { type BackupManifest, ESTATE_FILE, LAST_BACKUP_FILE } from './manifest.ts';
 import { restoreOperatorFiles } from './operator-files.ts';
-import {
-  type BackupPod,
-  buildLivePodSelector,
-  kubectl,
-  startPod,
-  startVolumePod,
-  withoutAbortSignal,
-} from './pods.ts';
+import { buildPackerProgram } from './packer.ts';
+import { kubectl, startInPod, startPod, startVolumePod } from './pods.ts';
+import { runPreflight } from './preflight.ts';
 import { computeRestoreId, RESTORE_MARK_KEY, RESUME_NOTICE } from './restore-mark.ts';
+import { saveServers } from './servers.ts';
 import type { BackupSource } from './source.ts';
 
 /** The estate and streams are staged in this folder inside the pod. */
@@ -47,78 +36,88 @@ const STAGING_DIR = `${SCRATCH_DIR}/backup`;
 const PRINT_PAGE_SCRIPT =
   'fetch(process.argv[1], { signal: AbortSignal.timeout(5000) }).then((page) => page.text()).then(console.log, console.log)';
 
-/** Starts the pod `backup`, which resumes the paused services if this process dies. @throws ColonnadeError `misconfigured`, `unavailable` */
+/** Starts the pod `backup`, which reaches the servers. @throws ColonnadeError `misconfigured`, `unavailable` */
 export async function openKubernetesBackupSource(site: Installation): Promise<BackupSource> {
   const keySecret = await requireMatchingClusterRootKey(site);
-  const replicas = new Map<KubernetesWorkloadName, number>();
-  for (const workload of withEventsWorkload(site, PAUSED_SERVICES))
-    replicas.set(
-      workload,
-      (await fetchReplicaCount(site, workload)) || listHostsRunningPart(site, toPart(workload)).length,
-    );
-  const scales = [...replicas].map(([workload, count]) => `${getWorkloadRef(workload)}=${count}`);
-  const pod = await startPod(site, 'backup', buildServerBackupPod(site, scales));
-  const paused = new Set<KubernetesWorkloadName>();
-  const resume = async (workload: KubernetesWorkloadName) => {
-    const currentReplicas = await fetchReplicaCount(withoutAbortSignal(site), workload);
-    if (currentReplicas === 0) await scale(withoutAbortSignal(site), workload, replicas.get(workload) ?? 1);
-    paused.delete(workload);
-    if (currentReplicas > 0)
-      throw new ColonnadeError(
-        'unavailable',
-        `${workload} was started during the backup: run the backup again`,
-      );
-  };
+  const pod = await startPod(site, 'backup', buildServerBackupPod(site, []));
+  const runStep = async (step: string) =>
+    (await readOutput(pod.start(`node ${IN_POD_PROGRAM} ${step}`))).split('\n').filter((line) => line !== '');
   return {
     async check() {
-      const output = await readOutput(pod.start(`node ${IN_POD_PROGRAM} check`));
+      const warnings = await runStep('check');
       // This comes second, because after files from a wrong folder, it is the real key that looks unused.
       // A backup does not need the right to list Secrets.
       await warnAboutUnusedKeys(site, keySecret).catch((error) =>
         site.print(`warning: cannot look for unused root keys: ${getErrorMessage(error)}`),
       );
-      return output.split('\n').filter((line) => line !== '');
+      return warnings;
     },
-    findLeader: () => findLeader(site, pod, replicas.get('hook-runner') ?? 1),
-    async pause(parts) {
-      await using stack = new AsyncDisposableStack();
-      for (const workload of withEventsWorkload(site, parts)) {
-        paused.add(workload);
-        stack.defer(() => resume(workload));
-        await scale(site, workload, 0);
-      }
-      for (const workload of withEventsWorkload(site, parts)) await waitUntilStopped(site, workload);
-      return stack.move();
-    },
-    saveServers: (dir) =>
-      pipe(
-        pod.start(`node ${IN_POD_PROGRAM} save ${STAGING_DIR} >&2; tar -czf - -C ${STAGING_DIR} .`),
+    findLeader: () =>
+      findLeader(site, (url) => readOutput(pod.start(`node -e '${PRINT_PAGE_SCRIPT}' ${url}`))),
+    async saveServers(dir) {
+      const warnings = await runStep(`save ${STAGING_DIR}`);
+      await pipe(
+        pod.start(`tar -czf - -C ${STAGING_DIR} .`),
         startTar(site, '-xzf', '-', '--no-same-owner', '--no-overwrite-dir', '-C', dir),
-      ),
+      );
+      return warnings;
+    },
     async saveFolder(folder, file) {
+      const isRunning = await readOutput(startInPod(site, getPodName(folder), 'true')).then(
+        () => true,
+        () => false,
+      );
+      if (isRunning) return await saveFolder(site, folder, file);
       await using volume = await startVolumePod(site, buildVolumeClaim(site, folder).metadata.name);
-      await saveOutput(volume.start(folder.pack), file);
-      // `kubectl exec` can lose the end of a long output, and still succeed.
-      await readOutput(startProgram('gzip', ['-t', path.resolve(file)], { signal: site.signal }));
+      await saveFolder(site, folder, file, volume.start);
     },
     recordForDoctor: (timestamp) => recordInOperatorSecret(site, LAST_BACKUP_FILE, timestamp),
-    waitUntilReady: (parts) => waitUntilReady(site, parts),
-    [Symbol.asyncDispose]: async () => (paused.size > 0 ? pod.detach() : await pod[Symbol.asyncDispose]()),
+    [Symbol.asyncDispose]: pod[Symbol.asyncDispose],
   };
+}
+
+/** For a job in the installation's namespace, which may neither create pods nor read Secrets. */
+export function createInClusterBackupSource(site: Installation): BackupSource {
+  const fetchPage = (url: string) =>
+    fetch(url, { signal: AbortSignal.timeout(5000) })
+      .then((page) => page.text())
+      .catch(() => '');
+  return {
+    check: () => runPreflight(site),
+    findLeader: () => findLeader(site, fetchPage),
+    saveServers: (dir) => saveServers(site, dir),
+    saveFolder: (folder, file) => saveFolder(site, folder, file),
+    recordForDoctor: async () => {},
+    [Symbol.asyncDispose]: async () => {},
+  };
+}
+
+const getPodName = ({ host }: StateFolder): string => host.replace(/\..*/u, '');
+
+async function saveFolder(
+  site: Installation,
+  folder: StateFolder,
+  file: string,
+  start = (script: string) => startInPod(site, getPodName(folder), script),
+): Promise<void> {
+  const program = buildPackerProgram({ part: folder.part, dir: getStateDir(site, folder.part) });
+  await saveOutput(start('exec node -'), file, program);
+  // `kubectl exec` can lose the end of a long output, and still succeed.
+  await readOutput(startProgram('gzip', ['-t', path.resolve(file)], { signal: site.signal }));
 }
 
 /** Asks every runner, including those that kubectl has added. */
 async function findLeader(
   site: Installation,
-  pod: BackupPod,
-  runnerCount: number,
+  fetchPage: (url: string) => Promise<string>,
 ): Promise<string | undefined> {
+  const outputFlag = '--output=jsonpath={.spec.replicas}';
+  const runnerCount = Number(await kubectl(site, ['get', getWorkloadRef('hook-runner'), outputFlag]));
   if (runnerCount < 2) return undefined;
   for (let index = 0; index < runnerCount; index += 1) {
     const host = `hook-runner-${index}.hook-runner.${site.config.kubernetes}.svc`;
     const url = `http://${host}:${site.ports['hook-runner']}/metrics`;
-    if (HOOK_LEADER_METRIC_PATTERN.test(await readOutput(pod.start(`node -e '${PRINT_PAGE_SCRIPT}' ${url}`))))
-      return host;
+    if (HOOK_LEADER_METRIC_PATTERN.test(await fetchPage(url))) return host;
   }
   return undefined;
 }
@@ -254,19 +253,6 @@ export const recordInOperatorSecret = (site: Installation, key: string, value: s
     'operator',
     `--patch=${JSON.stringify({ stringData: { [key]: value } })}`,
   ]);
-
-const fetchReplicaCount = async (site: Installation, workload: KubernetesWorkloadName) =>
-  Number(await kubectl(site, ['get', getWorkloadRef(workload), '--output=jsonpath={.spec.replicas}']));
-
-/** Scaling to zero also works with an autoscaler, which ignores a workload that has no replicas. */
-const scale = (site: Installation, workload: KubernetesWorkloadName, count: number) =>
-  kubectl(site, ['scale', getWorkloadRef(workload), `--replicas=${count}`]);
-
-const waitUntilStopped = (site: Installation, workload: KubernetesWorkloadName) =>
-  retryWithProgress(site, `${workload} to stop`, async () => {
-    const pods = await kubectl(site, ['get', 'pods', ...buildLivePodSelector(workload), '--output=name']);
-    if (pods !== '') throw new Error(`still there: ${pods.replaceAll('\n', ', ')}`);
-  });
 
 async function waitUntilReady(site: Installation, parts: readonly Part[]): Promise<void> {
   for (const workload of withEventsWorkload(site, parts)) {

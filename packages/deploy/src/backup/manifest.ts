@@ -16,7 +16,7 @@ export const LAST_BACKUP_FILE = 'last-backup';
 export const LAST_PROVEN_BACKUP_FILE = 'last-proven-backup';
 /** Services whose state folder is in a backup. */
 export const STATE_FOLDER_SERVICES = ['audit-sink', 'hook-runner'] as const;
-/** Services that stop for a backup. */
+/** Services that version 0.6.0's CLI stops for a backup. */
 export const PAUSED_SERVICES = ['pillar-api', ...STATE_FOLDER_SERVICES] as const;
 /** Paused services restart after this many seconds without a heartbeat from the CLI. */
 export const PAUSE_HEARTBEAT_TIMEOUT_S = 120;

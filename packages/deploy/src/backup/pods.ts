@@ -5,23 +5,16 @@ import type { Installation } from '../installation.ts';
 import { readOutput } from '../program.ts';
 import { retryWithProgress } from '../retry.ts';
 import { buildPodTemplate, type PodSpec } from '../runtimes/kubernetes/pod-settings.ts';
-import {
-  BACKUP_HEARTBEAT_FILE,
-  buildSelector,
-  buildVolumeBackupPod,
-  NAME_LABEL,
-} from '../runtimes/kubernetes/pods.ts';
+import { BACKUP_HEARTBEAT_FILE, buildSelector, buildVolumeBackupPod } from '../runtimes/kubernetes/pods.ts';
 import { getErrorMessage } from '../text.ts';
 import { PAUSE_HEARTBEAT_TIMEOUT_S } from './manifest.ts';
 
 export const BACKUP_POD_LABEL = 'colonnade/backup';
 const HEARTBEAT_INTERVAL_MS = 20_000;
 
-export type BackupPod = AsyncDisposable & {
+type BackupPod = AsyncDisposable & {
   /** Starts a shell script in the pod. */
   start(script: string): RunningProgram;
-  /** Stops the heartbeats, so that the pod finishes its work and exits by itself. Disposing deletes the pod instead. */
-  detach(): void;
 };
 
 const startKubectl = ({ config, signal }: Installation, args: readonly string[], label = 'kubectl') =>
@@ -36,17 +29,15 @@ const startKubectl = ({ config, signal }: Installation, args: readonly string[],
 export const kubectl = (site: Installation, args: readonly string[], input?: string): Promise<string> =>
   readOutput(startKubectl(site, args), input);
 
+/** Starts a shell script in a running pod. */
+export const startInPod = (site: Installation, name: string, script: string): RunningProgram =>
+  startKubectl(site, ['exec', '--stdin', name, '--', 'sh', '-ec', `ulimit -c 0; ${script}`], `pod ${name}`);
+
 /** Detaches the installation from its abort signal, so that cleanup continues after Ctrl-C. */
 export const withoutAbortSignal = (site: Installation): Installation => ({
   ...site,
   signal: new AbortController().signal,
 });
-
-/** The kubectl arguments that select a part's pods, except those that have finished. */
-export const buildLivePodSelector = (part: string): string[] => [
-  `--selector=${NAME_LABEL}=${part}`,
-  '--field-selector=status.phase!=Succeeded,status.phase!=Failed',
-];
 
 /**
  * Creates a pod and waits until it is running.
@@ -66,23 +57,19 @@ export async function startPod(site: Installation, name: string, spec: PodSpec):
     if (!getErrorMessage(error).includes('AlreadyExists')) throw error;
     throw new ColonnadeError('unavailable', `another backup or restore is running: it has the pod ${name}`);
   });
-  const start = (script: string) =>
-    startKubectl(site, ['exec', '--stdin', name, '--', 'sh', '-ec', `ulimit -c 0; ${script}`], `pod ${name}`);
+  const start = (script: string) => startInPod(site, name, script);
   const sendHeartbeat = () => readOutput(start(`touch ${BACKUP_HEARTBEAT_FILE}`));
-  let isDetached = false;
+  let isRemoved = false;
   const warn = (error: unknown) => {
-    if (!isDetached)
+    if (!isRemoved)
       site.print(
         `${getErrorMessage(error)}. The pod gives up after ${PAUSE_HEARTBEAT_TIMEOUT_S} s without contact`,
       );
   };
   const heartbeatTimer = setInterval(() => sendHeartbeat().catch(warn), HEARTBEAT_INTERVAL_MS);
-  const detach = () => {
-    isDetached = true;
-    clearInterval(heartbeatTimer);
-  };
   const remove = async () => {
-    detach();
+    isRemoved = true;
+    clearInterval(heartbeatTimer);
     await kubectl(withoutAbortSignal(site), ['delete', 'pod', name, '--ignore-not-found', '--timeout=60s']);
   };
   await retryWithProgress(site, `the pod ${name} (see "kubectl describe pod ${name}")`, sendHeartbeat).catch(
@@ -91,7 +78,7 @@ export async function startPod(site: Installation, name: string, spec: PodSpec):
       throw error;
     },
   );
-  return { start, detach, [Symbol.asyncDispose]: remove };
+  return { start, [Symbol.asyncDispose]: remove };
 }
 
 /** Starts a pod that mounts the volume of a stopped part. @throws ColonnadeError `unavailable` */

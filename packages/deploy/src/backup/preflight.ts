@@ -2,7 +2,7 @@ import type { Installation } from '../installation.ts';
 import { listAllStreams, surveyInstallationFaults } from '../servers/nats.ts';
 
 /**
- * Checks the servers before a backup pauses anything. Lost data is only a warning, because what is left may be worth
+ * Checks the servers before a backup copies anything. Lost data is only a warning, because what is left may be worth
  * saving.
  * @returns the warnings to print
  * @throws Error if a stream does not answer

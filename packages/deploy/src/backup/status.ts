@@ -6,6 +6,7 @@ import type { Installation } from '../installation.ts';
 import { IN_POD_PROGRAM } from '../runtimes/kubernetes/pods.ts';
 import { writeBackupUpdate } from '../servers/nats.ts';
 import { getErrorMessage } from '../text.ts';
+import { requireMatchingClusterRootKey } from './kubernetes.ts';
 import { LAST_BACKUP_FILE, LAST_PROVEN_BACKUP_FILE } from './manifest.ts';
 import { kubectl, withoutAbortSignal } from './pods.ts';
 
@@ -17,9 +18,12 @@ export const isInsideCluster = ({ config }: Installation): boolean =>
 export async function recordBackupStatus(site: Installation, update: BackupUpdate): Promise<void> {
   const command = ['node', IN_POD_PROGRAM, 'note', JSON.stringify(update)];
   try {
-    if (site.config.kubernetes && !isInsideCluster(site))
+    if (site.config.kubernetes && !isInsideCluster(site)) {
+      await requireMatchingClusterRootKey(withoutAbortSignal(site));
       await kubectl(withoutAbortSignal(site), ['exec', 'deployment/provision', '--', ...command]);
-    else await writeBackupUpdate(site, update);
+    }
+    // A folder with only the root key can drill, but cannot connect.
+    else if (site.secrets.has('ca.crt')) await writeBackupUpdate(site, update);
   } catch (error) {
     site.print(`could not record this backup for "colonnade health": ${getErrorMessage(error)}`);
   }

@@ -8,14 +8,24 @@ import {
   keepOnlyBackupDates,
   ORIGINAL_CREATION_TIME_KEY,
 } from '@colonnade/bus';
-import { ColonnadeError, formatQuantity, SERVICE_EVENTS_STREAM } from '@colonnade/contracts';
+import {
+  AUDIT_STREAM,
+  ColonnadeError,
+  formatQuantity,
+  KMS_STATE_STREAM,
+  SERVICE_EVENTS_STREAM,
+  SHARED_FILES_STREAM,
+} from '@colonnade/contracts';
 import { retry } from '@colonnade/service-kit/retry';
 import type { StreamInfo } from '@nats-io/jetstream';
-import { createInbox, type Msg, millis, type NatsConnection } from '@nats-io/transport-node';
+import { createInbox, type Msg, millis, type NatsConnection, nanos } from '@nats-io/transport-node';
 import type { Installation } from '../installation.ts';
 import { listAllStreams, withNats } from '../servers/nats.ts';
 
 const IDLE_TIMEOUT_MS = 60_000;
+const MAX_ATTEMPTS = 3;
+const HOLD_TIMEOUT_MS = 15 * 60_000;
+const HOLD_REQUEST_TIMEOUT_MS = 10_000;
 /** How long a subscription may take to propagate through a cluster. */
 const PROPAGATION_TIMEOUT_MS = 5000;
 /** The server answers the last chunk only after unpacking the whole stream. */
@@ -28,14 +38,67 @@ const getNatsUser = (stream: string) => (isSubscriberInboxStream(stream) ? 'exch
 export const listSavedStreams = async (dir: string): Promise<string[]> =>
   (await readdir(dir)).flatMap((file) => /^(\w.*)\.snapshot$/u.exec(file)?.[1] ?? []);
 
-/** Writes every stream of NATS and of the exchange into a folder. @throws ColonnadeError `unavailable` */
-export async function saveStreams(site: Installation, dir: string): Promise<void> {
-  for (const { config, created } of await listAllStreams(site))
-    await withNats(site, getNatsUser(config.name), (nats) => saveStream(nats, config.name, created, dir));
+/**
+ * Writes a stream that is in use into a folder. NATS leaves out the messages that are removed before it reaches them, so
+ * this tries again if that could matter.
+ * @returns the last sequence number in the copy, and false if it may lack something that matters
+ * @throws ColonnadeError `unavailable`
+ */
+export function saveLiveStream(
+  site: Installation,
+  name: string,
+  dir: string,
+): Promise<{ lastSeq: number; isWhole: boolean }> {
+  return withNats(site, getNatsUser(name), async (nats) => {
+    const readInfo = (): Promise<StreamInfo> => callJetStream(nats, `$JS.API.STREAM.INFO.${name}`, '');
+    const { created } = await readInfo();
+    for (let attempt = 1; ; attempt += 1) {
+      await using hold = name === AUDIT_STREAM ? await holdAuditRecords(nats) : undefined;
+      const saved = await saveStream(nats, name, created, dir);
+      const { state } = await readInfo();
+      const isWhole = hold
+        ? (await hold.release()) || saved.messages === 0 || state.first_seq === saved.first_seq
+        : !hasReplaceableMessages(name) || state.last_seq === saved.last_seq;
+      if (isWhole || attempt === MAX_ATTEMPTS) return { lastSeq: saved.last_seq, isWhole };
+    }
+  });
+}
+
+/** Whether a new message can replace one that no service would write again after a restore. */
+const hasReplaceableMessages = (name: string): boolean =>
+  name === KMS_STATE_STREAM || name === SHARED_FILES_STREAM || isSubscriberInboxStream(name);
+
+/**
+ * Adds a reader that takes nothing, so that AUDIT keeps its records. NATS removes it if this process dies, and after a
+ * restore. `release` returns false if it was not there all along, as with version 0.6.0's permissions.
+ */
+async function holdAuditRecords(nats: NatsConnection) {
+  const config = {
+    durable_name: 'backup',
+    ack_policy: 'explicit',
+    inactive_threshold: nanos(HOLD_TIMEOUT_MS),
+  };
+  const call = (verb: string, body = '') =>
+    callJetStream(
+      nats,
+      `$JS.API.CONSUMER.${verb}.${AUDIT_STREAM}.backup`,
+      body,
+      HOLD_REQUEST_TIMEOUT_MS,
+    ).then(
+      () => true,
+      () => false,
+    );
+  let isHeld = await call('CREATE', JSON.stringify({ stream_name: AUDIT_STREAM, config }));
+  const release = async (): Promise<boolean> => {
+    const wasHeld = isHeld;
+    isHeld = false;
+    return wasHeld && (await call('DELETE'));
+  };
+  return { release, [Symbol.asyncDispose]: async () => void (await release()) };
 }
 
 /**
- * Recreates the streams that `saveStreams` wrote.
+ * Recreates the streams that `saveStream` wrote.
  * @throws ColonnadeError `conflict` before the first stream is restored, or an error from `restoreStream`
  */
 export async function restoreStreams(site: Installation, dir: string, verify: boolean): Promise<void> {
@@ -82,6 +145,7 @@ async function callJetStream(
 
 /**
  * Writes a stream and its consumers' positions to NAME.json and NAME.snapshot.
+ * @returns the stream's state when the copy began
  * @throws ColonnadeError `unavailable`
  */
 export async function saveStream(
@@ -89,17 +153,17 @@ export async function saveStream(
   name: string,
   created: string,
   dir: string,
-): Promise<void> {
+): Promise<StreamInfo['state']> {
   const chunks = nats.subscribe(createInbox('_INBOX.backup'));
   const request = JSON.stringify({ deliver_subject: chunks.getSubject() });
   const { config, state } = await callJetStream(nats, `$JS.API.STREAM.SNAPSHOT.${name}`, request);
   config.metadata = { [ORIGINAL_CREATION_TIME_KEY]: created, ...keepOnlyBackupDates(config.metadata ?? {}) };
   await writeFile(path.join(dir, `${name}.json`), JSON.stringify({ config, state }), { mode: 0o600 });
-  await using file = await open(path.join(dir, `${name}.snapshot`), 'wx', 0o600);
+  await using file = await open(path.join(dir, `${name}.snapshot`), 'w', 0o600);
   using idleTimer = setTimeout(() => chunks.unsubscribe(), IDLE_TIMEOUT_MS);
   for await (const chunk of chunks) {
     if ((chunk.headers?.code ?? 0) >= 300) break;
-    if (chunk.data.length === 0) return;
+    if (chunk.data.length === 0) return state;
     await file.appendFile(chunk.data);
     chunk.respond();
     idleTimer.refresh();

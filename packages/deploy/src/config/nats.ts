@@ -35,6 +35,9 @@ const BACKUP_PERMISSIONS = {
     '$JS.API.STREAM.SNAPSHOT.*',
     '$JS.API.STREAM.RESTORE.*',
     '$JS.SNAPSHOT.>',
+    '$JS.API.STREAM.MSG.GET.EVENTS',
+    '$JS.API.CONSUMER.CREATE.AUDIT.backup',
+    '$JS.API.CONSUMER.DELETE.AUDIT.backup',
   ],
   subscribe: ['_INBOX.backup.>'],
 };

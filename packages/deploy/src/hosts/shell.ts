@@ -3,7 +3,7 @@ import { ColonnadeError } from '@colonnade/contracts';
 import { shellQuote } from '@colonnade/contracts/shell-quote';
 import { type RunningProgram, startProgram } from '@colonnade/service-kit/subprocess';
 import type { Installation } from '../installation.ts';
-import { readOutput, saveOutput } from '../program.ts';
+import { readOutput } from '../program.ts';
 
 /**
  * With these options, ssh gives up on an unresponsive host after 20 seconds, or after a minute if it was already
@@ -46,11 +46,3 @@ export const runOnHost = (
   script: string,
   input?: Readable | string,
 ): Promise<string> => readOutput(startOnHost(site, host, script), input);
-
-/** Runs a script as `startOnHost` does, and writes its output to a private file. */
-export const downloadFromHost = (
-  site: Installation,
-  host: string,
-  script: string,
-  file: string,
-): Promise<void> => saveOutput(startOnHost(site, host, script), file);

@@ -1,5 +1,5 @@
-// Makes backups, `deploy apply` and restores take turns. Otherwise `apply` would start what a backup has paused, and a
-// backup would copy a host that is half changed.
+// Makes backups, `deploy apply` and restores take turns. Otherwise a backup would
+// copy a host that is half changed.
 import { createInterface } from 'node:readline';
 import { startOnHost } from '../hosts/shell.ts';
 import { filterReachable, type Installation } from '../installation.ts';

@@ -27,6 +27,8 @@ export function buildFindContainersScript(name: string): string {
   return `docker ps --all --quiet ${label}.project=colonnade ${label}.service=${name}`;
 }
 
+const isRunning = (name: string): string => `[ -n "$(${COMPOSE} ps --quiet --status running ${name})" ]`;
+
 const buildRemoveScript = (name: string): string =>
   `{ ids=$(${buildFindContainersScript(name)}); for id in $ids; do docker stop $id; docker rm --volumes $id; done; }`;
 
@@ -81,11 +83,14 @@ export function createComposeRuntime(site: Installation, host: string): HostRunt
     owner,
     load: () => `${COMPOSE} config --quiet`,
     restart: (name) => `${COMPOSE} up --detach --no-deps --force-recreate ${name}`,
-    isRunning: (name) => `[ -n "$(${COMPOSE} ps --quiet --status running ${name})" ]`,
+    isRunning,
     start: (name) => `${COMPOSE} up --detach --no-deps --no-recreate ${name}`,
     stop: (name) => `${COMPOSE} stop ${name}`,
     remove: buildRemoveScript,
     log: (name) => `${COMPOSE} logs --tail 3 ${name}`,
+    // Prefer `exec`, because Docker also writes the output of `run` to a log.
+    runNode: (part) => `if ${isRunning(part)}; then exec ${COMPOSE} exec -T ${part} node -; fi
+exec ${COMPOSE} run --rm -T --no-deps --entrypoint node ${part} -`,
     trial(part) {
       const trialService = {
         ...buildService({ part }, `${TRIAL_RUN_DIR}/config`),

@@ -31,6 +31,8 @@ export type HostRuntime = {
   /** Stops a process permanently, even if the host's files no longer describe it. */
   remove(name: string): string;
   log(name: string): string;
+  /** Runs the Node.js program on standard input where it sees the part's state folder, even if the part is down. */
+  runNode(part: Part): string;
   /**
    * Runs a trial's `start` script once, with the part's account and sandbox. `run` prints the script's output, and
    * fails if the script fails.

@@ -11,6 +11,7 @@ import {
   shouldStopWithSigkill,
 } from '../installation.ts';
 import { getConfigDir, isService, type Part, THIRD_PARTY_SERVERS } from '../parts.ts';
+import { SHIPPED_PROGRAMS_ROOT } from '../shipped/pins.ts';
 import { type HostRuntime, TRIAL_RUN_DIR } from './runtime.ts';
 
 const getUnitName = (name: string) => `colonnade-${name}.service`;
@@ -62,6 +63,8 @@ export function createSystemdRuntime(site: Installation, host: string): HostRunt
     stop: (name) => `systemctl stop ${getUnitName(name)}`,
     remove: (name) =>
       `if [ -e ${getUnitPath(name)} ]; then systemctl disable --quiet --now ${getUnitName(name)}; rm ${getUnitPath(name)}; fi`,
+    runNode: () => `for bin in ${SHIPPED_PROGRAMS_ROOT}/node-*/bin; do PATH=$bin:$PATH; done
+TMPDIR=/var/tmp exec node -`,
     log: (name) => `journalctl --no-pager -o cat -n 3 -t colonnade-${name}`,
     trial: (part, releaseDir) => ({
       files: {

@@ -12,6 +12,9 @@ export const openMongoReader: typeof Store.openMongoReader = async (...args) =>
 export const openMongoSource: typeof Archive.openMongoSource = async (...args) =>
   (await import('./archive.ts')).openMongoSource(...args);
 
+export const openMongoSnapshot: typeof Archive.openMongoSnapshot = async (...args) =>
+  (await import('./archive.ts')).openMongoSnapshot(...args);
+
 export const openMongoTarget: typeof Archive.openMongoTarget = async (...args) =>
   (await import('./archive.ts')).openMongoTarget(...args);
 

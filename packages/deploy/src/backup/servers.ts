@@ -1,0 +1,87 @@
+// Copies the estate and the streams while the services keep working. docs/decisions/backups.md explains the order.
+import { rm } from 'node:fs/promises';
+import path from 'node:path';
+import { isNotPermitted } from '@colonnade/bus';
+import {
+  AUDIT_STREAM,
+  ColonnadeError,
+  decode,
+  ESTATE_EVENT_TYPES,
+  EVENTS_STREAM,
+  eventSubject,
+  zCloudEvent,
+} from '@colonnade/contracts';
+import type { Clock, OutboxRow } from '@colonnade/estate-store';
+import { jetstreamManager } from '@nats-io/jetstream';
+import type { Installation } from '../installation.ts';
+import { listAllStreams, withNats } from '../servers/nats.ts';
+import { saveEstate } from './estate.ts';
+import { ESTATE_FILE } from './manifest.ts';
+import { isSubscriberInboxStream, saveLiveStream } from './streams.ts';
+
+const MAX_ATTEMPTS = 3;
+const PARALLEL_READS = 64;
+
+/** @returns warnings @throws ColonnadeError `unavailable` */
+export async function saveServers(site: Installation, dir: string): Promise<string[]> {
+  const warnings: string[] = [];
+  const save = async (name: string) => {
+    const { lastSeq, isWhole } = await saveLiveStream(site, name, dir);
+    if (!isWhole)
+      warnings.push(
+        `warning: ${name} kept changing, so its copy may lack what changed. Test this backup with a drill`,
+      );
+    return lastSeq;
+  };
+  const listNames = async () => (await listAllStreams(site)).map(({ config }) => config.name);
+  let names = await listNames();
+  for (let attempt = 1; ; attempt += 1) {
+    const inboxes = names.filter(isSubscriberInboxStream);
+    for (const name of inboxes) await save(name);
+    const lastSavedSeq = await save(EVENTS_STREAM);
+    let canReadEvents = true;
+    await saveEstate(site, dir, (clock) =>
+      readPublishedRows(site, lastSavedSeq, clock).catch((error: unknown) => {
+        canReadEvents = !isNotPermitted(error);
+        return canReadEvents ? Promise.reject(error) : [];
+      }),
+    );
+    // Version 0.6.0's NATS doesn't let us read events. A later copy has a few too many, which is better than too few.
+    if (!canReadEvents) await save(EVENTS_STREAM);
+    names = await listNames();
+    if (names.filter(isSubscriberInboxStream).join() === inboxes.join()) break;
+    if (attempt === MAX_ATTEMPTS)
+      throw new ColonnadeError('unavailable', 'subscriptions keep being added or removed: try again later');
+    const files = [ESTATE_FILE, ...inboxes.flatMap((name) => [`${name}.json`, `${name}.snapshot`])];
+    for (const file of files) await rm(path.join(dir, file));
+  }
+  // AUDIT comes first, because its records move on to other streams.
+  const others = names.filter((name) => !isSubscriberInboxStream(name) && name !== EVENTS_STREAM);
+  for (const name of new Set([AUDIT_STREAM, ...others])) await save(name);
+  return warnings;
+}
+
+/** Rebuilds the outbox rows of the changes up to `clock` whose events were published after `afterSeq`. */
+function readPublishedRows(site: Installation, afterSeq: number, clock: Clock): Promise<OutboxRow[]> {
+  return withNats(site, 'backup', async (nats) => {
+    // Unlike a direct read, this asks the leader, so it never misses an event.
+    const { streams } = await jetstreamManager(nats, { checkAPI: false, timeout: 30_000 });
+    const lastSeq = (await streams.info(EVENTS_STREAM)).state.last_seq;
+    const rows: OutboxRow[] = [];
+    for (let seq = afterSeq + 1; seq <= lastSeq; seq += PARALLEL_READS) {
+      const reads = Array.from({ length: Math.min(PARALLEL_READS, lastSeq - seq + 1) }, (_, offset) =>
+        streams.getMessage(EVENTS_STREAM, { seq: seq + offset }),
+      );
+      for (const message of await Promise.all(reads)) {
+        const type = ESTATE_EVENT_TYPES.find((candidate) => eventSubject(candidate) === message?.subject);
+        if (message === null || type === undefined) continue;
+        const { id, incarnation, clock: tick, time, subject, data } = decode(zCloudEvent, message.data);
+        if (incarnation !== clock.incarnation) continue;
+        if (Number(tick) > clock.tick) return rows;
+        const index = Number(id.split('.').at(-1));
+        rows.push({ tick: Number(tick), index, timeMs: Date.parse(time), type, subject, data });
+      }
+    }
+    return rows;
+  });
+}
