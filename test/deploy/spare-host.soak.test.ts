@@ -41,7 +41,7 @@ printf first | colonnade pillar create password --root --secret`);
     assert.match(report, /^WARN +standby hook-runner .*hook-runner: 2/mu);
   });
 
-  test('processes for events can be added, paused for a backup and removed', async () => {
+  test('processes for events can be added, keep running during a backup, and can be removed', async () => {
     const publishAndReceive = async (word: string) => {
       const asShop = `--key-file shop/key --url https://${c.address}:8443`;
       await site.retryCommand(`colonnade events publish note '"${word}"' ${asShop}`);
@@ -62,8 +62,8 @@ colonnade service create shop --type note --save shop; colonnade subscription se
     await operator.run('colonnade backup create with-events');
     const report = await site.retryCommand('colonnade doctor');
     assert.equal(report.match(/^ok +pillar-api-events-1 on \S+ +ready/gmu)?.length, 3, report);
-    for (const [index, pid] of (await readPids()).entries()) assert.notEqual(pid, pids[index]);
-    await publishAndReceive('resumed');
+    assert.deepEqual(await readPids(), pids);
+    await publishAndReceive('later');
 
     await writeConfigForHosts([a, b, c], { instances: INSTANCES });
     const applyOutput = await operator.run('colonnade deploy apply 2>&1');

@@ -6,7 +6,6 @@ import { after, before, describe, test } from 'node:test';
 import * as contracts from '@colonnade/contracts';
 import { shellQuote } from '@colonnade/contracts/shell-quote';
 import { waitFor } from '@colonnade/test-support/wait-for';
-import { BACKUP_HEARTBEAT_FILE } from '../../../packages/deploy/src/runtimes/kubernetes/pods.ts';
 import { CREATE_WEB_SECRET, GENEROUS_BUDGET } from '../../salt/installer/estate.ts';
 import { createMasterRoot } from '../../salt/installer/master-root.ts';
 import { recomputeBackupChecksums } from '../operator.ts';
@@ -111,7 +110,7 @@ printf s3cret | colonnade pillar create first --root --secret; colonnade pillar 
     await site.assertRefused(connect('mongodb', 27017), /exit code 124/u);
   });
 
-  test('a backup contains every stream, and the services resume afterward', async () => {
+  test('a backup contains every stream, and scales nothing', async () => {
     await site.assertRefused(
       'mkdir other; cp -r colonnade.yaml secrets other; openssl rand -base64 32 >other/secrets/root-key; colonnade backup create no --file other/colonnade.yaml',
       /another root key.*current-context/u,
@@ -196,19 +195,15 @@ printf s3cret | colonnade pillar create first --root --secret; colonnade pillar 
     });
   });
 
-  test('the services restart on their own if the CLI is killed', async () => {
-    await site.run(
-      `(exec "${process.execPath}" colonnade.cjs backup create broken >broken.log 2>&1) & echo $! >pid`,
-    );
-    await waitFor('the pause', async () => (await readReplicaCounts()) === '0 0 0', {
-      ...ROLLOUT_WAIT,
-      everyMs: 100,
-    });
-    await site.run('kill -KILL $(cat pid)');
-    await site.assertRefused('colonnade backup create second', /another backup or restore is running/u);
-    await site.run(`kubectl -n pillars exec -i backup -- touch -d -3min ${BACKUP_HEARTBEAT_FILE}`);
-    await waitFor('the services', async () => (await readReplicaCounts()) === '1 1 1', ROLLOUT_WAIT);
+  test('a backup whose CLI is killed disturbs nothing, and can be repeated', async () => {
+    await site.run(`(exec "${process.execPath}" colonnade.cjs backup create broken >broken.log 2>&1) & pid=$!
+until grep -q 'copying the estate' broken.log; do kill -0 $pid || { cat broken.log; exit 1; }; sleep 0.1; done
+kill -KILL $pid`);
+    assert.equal(await readReplicaCounts(), '1 1 1');
     await site.assertRefused('colonnade backup verify broken', /not a complete backup/u);
+    // The abandoned pod exits by itself, but the test need not wait for that.
+    await site.assertRefused('colonnade backup create second', /another backup or restore is running/u);
+    await site.run('kubectl -n pillars delete pod backup; colonnade backup create broken');
   });
 
   test('a restore into a new namespace brings back secrets, logs, hooks, and the inbox with its position', async () => {

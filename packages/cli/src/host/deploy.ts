@@ -310,7 +310,7 @@ export const DEPLOY_COMMANDS = [
     group: 'back up an installation, and test or restore a backup',
     summary: 'take a consistent backup of the estate, keys, streams, audit log and hooks',
     details:
-      'The API pauses while the estate and the streams are copied, but known minions keep getting their pillars. A cluster can be backed up with one host down. The backup does not contain the plain root key, so store the "secrets" folder separately. For Kubernetes, the command uses the current kubectl context.',
+      'Every service keeps working meanwhile. If the backup fails, "health" reports it, and you can use the same folder again. A cluster can be backed up with one host down. The backup does not contain the plain root key, so store the "secrets" folder separately. For Kubernetes, the command uses the current kubectl context.',
     args: { dir: { help: 'a new folder' } },
     options: {
       ...FILE_OPTION,

@@ -4,10 +4,9 @@ import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
 import { acquireFileLock } from '@colonnade/service-kit/file-lock';
 import { syncFolder } from '@colonnade/service-kit/replace-file';
-import { type BackupManifest, MANIFEST_FILE, readManifest } from './manifest.ts';
+import { type BackupManifest, GITIGNORE_FILE, MANIFEST_FILE, readManifest } from './manifest.ts';
 
 const STAGING_DIR = '.colonnade-unfinished';
-const IGNORE_FILE = '.gitignore';
 
 /** The folder holds something else, or another backup is writing to it. */
 export class FolderInUseError extends ColonnadeError {}
@@ -34,13 +33,13 @@ export async function withStagingFolder(
   try {
     await removeUnfinishedFiles(dir, filesDir);
     if (!isEmpty()) throw refuse('is not empty');
-    writeFileSync(path.join(stagingDir, IGNORE_FILE), '*\n', { mode: 0o600 });
+    writeFileSync(path.join(stagingDir, GITIGNORE_FILE), '*\n', { mode: 0o600 });
     mkdirSync(filesDir, { mode: 0o700 });
     const manifest = await write(filesDir);
     if (!isEmpty()) throw refuse('got other files during the backup');
     for (const name of [...Object.keys(manifest.files), MANIFEST_FILE])
       renameSync(path.join(filesDir, name), path.join(dir, name));
-    renameSync(path.join(stagingDir, IGNORE_FILE), path.join(dir, IGNORE_FILE));
+    renameSync(path.join(stagingDir, GITIGNORE_FILE), path.join(dir, GITIGNORE_FILE));
     await syncFolder(dir);
     return manifest;
   } finally {

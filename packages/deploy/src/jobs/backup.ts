@@ -5,7 +5,7 @@ import { parseSchedule } from '../backup/schedule.ts';
 import { getKeyCommandSetting, getTpmFileName, TPM_DIR } from '../config/root-key.ts';
 import { buildServiceFiles } from '../config/services.ts';
 import { getStateDir, type Installation } from '../installation.ts';
-import { CONFIG_ROOT, getConfigDir } from '../parts.ts';
+import { getConfigDir } from '../parts.ts';
 import { findKeyId, listRootKeysInUse, type RootKeyName } from '../root-key/keys.ts';
 import { getRootKeyScriptName, type HostJob } from './job.ts';
 import { TAKE_LOCK_SCRIPT } from './lock.ts';
@@ -17,16 +17,8 @@ exec sh -e "$0" locked
 fi
 `;
 
-/** If the job is killed, so are the scripts that would resume the parts that it has paused. */
-const RESUME_SCRIPT = `for file in ${CONFIG_ROOT}/*.paused; do
-  [ -e "$file" ] || continue
-  flock -n "$file" sh -c 'systemctl start --no-block "colonnade-$(basename "$0" .paused)" && rm "$0"' "$file"
-done
-`;
-
 /** `send` runs as root and without a sandbox, so that it finds root's own configuration and can write to any mount. */
-const SERVICE = `ExecStopPost=-/bin/sh resume
-TimeoutStartSec=12h
+const SERVICE = `TimeoutStartSec=12h
 KillMode=mixed
 # systemd deletes the unencrypted copy, however the job ends. /tmp may be in memory.
 PrivateTmp=yes
@@ -58,10 +50,9 @@ export function buildBackupJob(site: Installation, host: string, releaseDir: str
       ...secretNames.map((name) => [name, secrets.get(name)]),
       ...keyNames.map((name) => [`${name}.id`, findKeyId(site, name)]),
     ]),
-    files: Object.fromEntries([
-      ['resume', RESUME_SCRIPT],
-      ...keyNames.map((name) => [getRootKeyScriptName(name), buildKeyScript(site, host, name, releaseDir)]),
-    ]),
+    files: Object.fromEntries(
+      keyNames.map((name) => [getRootKeyScriptName(name), buildKeyScript(site, host, name, releaseDir)]),
+    ),
     prelude: PRELUDE,
   };
 }

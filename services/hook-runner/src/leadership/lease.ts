@@ -38,7 +38,7 @@ const zLease = z.object({
   is_handed_over: z.boolean().optional(),
 });
 export type LeaseRecord = z.infer<typeof zLease>;
-export type ObservedLease = LeaseRecord & { seq: number };
+export type ObservedLease = LeaseRecord & { seq: number; storedAtMs: number };
 
 /**
  * Reads the lease. The result may be stale, because any NATS server can answer. Only a successful conditional write
@@ -47,7 +47,13 @@ export type ObservedLease = LeaseRecord & { seq: number };
 export async function readLease(bus: Bus): Promise<ObservedLease | undefined> {
   const range = { from: { afterSeq: 0 }, limit: 1, subject: HOOK_LEASE_SUBJECT };
   const [message] = await bus.readStream(HOOK_HISTORY_STREAM, range);
-  return message && { ...decode(zLease, message.payload), seq: message.seq };
+  return message && { ...decode(zLease, message.payload), seq: message.seq, storedAtMs: message.storedAtMs };
+}
+
+/** Whether the lease came from a backup, in which case its holder never ran in this installation. */
+export async function isLeaseRestored(bus: Bus, { storedAtMs }: ObservedLease): Promise<boolean> {
+  const { restoredMs = 0 } = await bus.readStreamBounds(HOOK_HISTORY_STREAM);
+  return storedAtMs < restoredMs;
 }
 
 /**

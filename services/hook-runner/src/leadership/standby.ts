@@ -6,7 +6,14 @@ import { type NextRound, startJob } from '@colonnade/service-kit/jobs';
 import type { HookRunnerConfig } from '../config.ts';
 import type { RunStore } from '../store/run-store.ts';
 import type { Telemetry } from '../telemetry.ts';
-import { claimLease, type HeldLeaderLease, type ObservedLease, readLease, TAKEOVER_MS } from './lease.ts';
+import {
+  claimLease,
+  type HeldLeaderLease,
+  isLeaseRestored,
+  type ObservedLease,
+  readLease,
+  TAKEOVER_MS,
+} from './lease.ts';
 import { createLeaselessRunnerDetector, LEASE_POLL_MS } from './leaseless-runners.ts';
 import { createHistoryReplica, type HistoryReplica } from './replica.ts';
 
@@ -99,7 +106,9 @@ function createPoll(deps: StandbyDeps): () => Promise<LeaseClaim | NextRound> {
       observed === undefined ||
       observed.lock === lock ||
       observed.is_handed_over === true ||
-      (observed.is_released && !watch.isAlive() && (isOwnFolder || config.failover === undefined));
+      (!watch.isAlive() &&
+        (isOwnFolder || config.failover === undefined) &&
+        (observed.is_released || (await isLeaseRestored(bus, observed))));
     const isExpired = watch.silentMs() >= TAKEOVER_MS - QUIET_POLLS * LEASE_POLL_MS;
     if (!canLead || !(isFree || isExpired)) {
       watch.endPoll(0);

@@ -7,7 +7,7 @@ import { buildOperatorSecretData } from './secrets.ts';
 import { PROVISION_PORT, PROVISIONER_NAME } from './upgrade-order.ts';
 import { getWorkloadRef } from './workloads.ts';
 
-/** The account of the `backup` pod, which can only scale the services that a backup pauses. */
+/** The account of the `backup` pod, which can only scale the services that version 0.6.0's CLI pauses. */
 export function buildBackupRbac(site: Installation): KubernetesManifest[] {
   const apiGroup = 'rbac.authorization.k8s.io';
   const name = 'backup';
