@@ -75,7 +75,7 @@ export async function runBackupCycle(
 }
 
 async function writeBackupWithFolder(site: Installation, dir: string): Promise<BackupManifest> {
-  // These throw if the backup could not be drilled, before anything is paused for it.
+  // These throw if the backup could not be drilled, before anything is copied for it.
   loadRootKeys(site);
   findLocalNatsServer(site);
   const manifest = await writeBackup(site, dir);
