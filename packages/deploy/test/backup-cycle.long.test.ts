@@ -18,6 +18,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { findLastBackup } from '@colonnade/bus';
 import { AUDIT_ANCHOR_STREAM } from '@colonnade/contracts';
 import { createTestAuthority } from '@colonnade/test-support/certificates';
+import { isSoakTest } from '@colonnade/test-support/generated-cases';
 import { startJanitor } from '@colonnade/test-support/janitor';
 import { skipWithoutPrograms } from '@colonnade/test-support/programs';
 import { findTestServer, startTestNats } from '@colonnade/test-support/servers';
@@ -220,7 +221,7 @@ test('the time limit stops every process of the command', async (t) => {
   await waitForExit(at('pid'));
 });
 
-for (const step of ['drill', 'send']) {
+for (const step of isSoakTest ? ['drill', 'send'] : ['drill']) {
   test(`a run in its ${step} keeps a second one out, and leaves nothing behind if it is killed`, async (t) => {
     const { at, open, run, assertKept, readFailure } = await prepare(t);
     await run({});
@@ -250,7 +251,7 @@ for (const step of ['drill', 'send']) {
   });
 }
 
-for (const folder of ['tmp', 'backups']) {
+for (const folder of isSoakTest ? ['tmp', 'backups'] : ['tmp']) {
   test(`${folder}: a run neither starts on a full disk nor fills one`, async (t) => {
     const { at, run, assertKept, readFailure } = await prepare(t);
     await using janitor = startJanitor();
