@@ -520,6 +520,13 @@ groups:
         annotations:
           summary: "The data of {{ $labels.about }} is lost, or belongs to another installation."
           runbook: docs/reference/health.md#dataislostorforeign
+      - alert: BackupFailed
+        expr: max by (about) (colonnade_health_problem{check="failed_backup"})
+        for: 2m
+        labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
+        annotations:
+          summary: "The last {{ $labels.about }} failed or is overdue."
+          runbook: docs/reference/health.md#backupfailed
       - alert: MasterIsNotRegistered
         expr: max by (about) (colonnade_health_problem{check="unregistered_master"})
         for: 2m
