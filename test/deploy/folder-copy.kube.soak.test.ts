@@ -46,7 +46,10 @@ echo x >token; echo x >redis-password; echo 'user master-east on' >users.acl`);
   assert.doesNotMatch(await first.run('deploy master east'), /encrypted copy/u);
   assert.match(await listCopy(), /masters\/east\/colonnade\.conf/u);
 
-  assert.match(await second.run('deploy files out'), /was not updated.* secrets\/masters\/east\/.*\/first at /u);
+  assert.match(
+    await second.run('deploy files out'),
+    /was not updated.* secrets\/masters\/east\/.*\/first at /u,
+  );
   await second.sh(applySecrets);
   assert.match(await listCopy(), /masters\/east\/colonnade\.conf/u);
   await second.run('deploy recover --recovery-key ../key');

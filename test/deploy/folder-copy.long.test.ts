@@ -45,7 +45,9 @@ echo credentials >../linked; ln -s ../../../linked files/backup/rclone.conf; hea
   const metadata = { version: '0', created_at: '2026-01-31T12:00:00.000Z', root_key, streams: [] };
   await writeManifest(path.join(first.dir, '../data'), metadata);
   const pack = (copy: string) =>
-    first.sh(`cp ${copy} ../data/operator-folder.tar.age; tar -c -C ../data . | age -r ${key} >../backup.tar.age`);
+    first.sh(
+      `cp ${copy} ../data/operator-folder.tar.age; tar -c -C ../data . | age -r ${key} >../backup.tar.age`,
+    );
   await pack(COPY);
   return { ...folders, first, config, pack };
 }
@@ -57,7 +59,10 @@ describe("the copy of the operator's folder", { skip: skipWithoutPrograms('age')
     folder.writeConfig({ ...HOSTS, backup: { to: [key] } });
     for (const command of ['deploy files out', 'deploy apply']) {
       await folder.assertRefused(command, /no key in backup\.to has been shown .* --recovery-key/u);
-      await folder.assertRefused(`${command} --recovery-key ../other`, /does not match any key in backup\.to/u);
+      await folder.assertRefused(
+        `${command} --recovery-key ../other`,
+        /does not match any key in backup\.to/u,
+      );
     }
     assert.equal(await folder.sh('ls -A'), 'colonnade.yaml');
     await folder.run('deploy files out --recovery-key ../key');
@@ -78,7 +83,10 @@ describe("the copy of the operator's folder", { skip: skipWithoutPrograms('age')
     await folder.run('deploy files out');
     assert.equal(await folder.sh('find . -name "operator-folder*" -o -name .seen -o -name .production'), '');
     folder.writeConfig({ ...HOSTS, root_key, backup: { to: [other] } });
-    await folder.assertRefused('deploy files out --recovery-key ../key', /needs a key from root_key\.recovery/u);
+    await folder.assertRefused(
+      'deploy files out --recovery-key ../key',
+      /needs a key from root_key\.recovery/u,
+    );
     folder.writeConfig({ ...HOSTS, root_key, backup: {} });
     await folder.run('deploy files out --recovery-key ../key');
     const names = await folder.sh(`test -e secrets/root-key; age -d -i ../key ${COPY} | tar -t`);
@@ -91,7 +99,10 @@ describe("the copy of the operator's folder", { skip: skipWithoutPrograms('age')
     const folder = openFolder('first');
     folder.writeConfig({ ...KUBERNETES, backup: { to: [key] } });
     await folder.run('deploy files out --recovery-key ../key');
-    assert.match(await folder.run('deploy files again'), /could not compare this folder with its encrypted copy/u);
+    assert.match(
+      await folder.run('deploy files again'),
+      /could not compare this folder with its encrypted copy/u,
+    );
     await folder.sh('diff -r out again; mkdir files; seq 50000 >files/notes');
     await folder.run('deploy files out');
     await folder.sh('diff -r out/gitops again/gitops');
@@ -101,7 +112,9 @@ describe("the copy of the operator's folder", { skip: skipWithoutPrograms('age')
     assert.ok(JSON.stringify(data).length < 256 * 1024);
     writeFileSync(path.join(folder.dir, 'copy'), Buffer.from(data['operator-folder.tar.age'], 'base64'));
     await folder.sh('age -d -i ../key -o copy.tar copy; tar -xOf copy.tar files/notes | cmp - files/notes');
-    await folder.sh('if grep -rqF "$(cat secrets/root-key)" out/gitops secrets/.folder-copy; then exit 1; fi');
+    await folder.sh(
+      'if grep -rqF "$(cat secrets/root-key)" out/gitops secrets/.folder-copy; then exit 1; fi',
+    );
   });
 
   test('a restore brings the folder back, can be repeated, and overwrites nothing', async (t) => {
@@ -141,11 +154,18 @@ describe("the copy of the operator's folder", { skip: skipWithoutPrograms('age')
     const empty = openFolder('empty');
     await empty.run('backup verify ../backup.tar.age --recovery-key ../key');
     await empty.assertRefused('backup verify ../backup.tar.age', /is encrypted: add --recovery-key/u);
-    await empty.assertRefused('backup verify ../backup.tar.age --recovery-key ../other', /other cannot decrypt/u);
+    await empty.assertRefused(
+      'backup verify ../backup.tar.age --recovery-key ../other',
+      /other cannot decrypt/u,
+    );
     await empty.assertRefused('backup verify ../typo.tar.age --recovery-key ../key', /there is no file/u);
     await empty.sh('head -c -1 ../backup.tar.age >../cut.tar.age');
     for (const command of ['verify', 'drill', 'restore'])
-      await empty.assertRefused(`backup ${command} ../cut.tar.age --recovery-key ../key`, /cut\.tar\.age is damaged/u, 7);
+      await empty.assertRefused(
+        `backup ${command} ../cut.tar.age --recovery-key ../key`,
+        /cut\.tar\.age is damaged/u,
+        7,
+      );
     await empty.sh('echo x >>../data/estate.db');
     await pack(COPY);
     for (const command of ['verify', 'drill'])
@@ -167,7 +187,10 @@ describe("the copy of the operator's folder", { skip: skipWithoutPrograms('age')
     const { first, config, openFolder } = await prepareBackup(t);
     const second = openFolder('second');
     second.writeConfig({ ...config, hosts: ['b.example'] });
-    await second.assertRefused(RESTORE, /this is a rehearsal[^]*production's address pillars\.example \(url\)/u);
+    await second.assertRefused(
+      RESTORE,
+      /this is a rehearsal[^]*production's address pillars\.example \(url\)/u,
+    );
     second.writeConfig({ ...config, hosts: ['b.example'], url: undefined });
     assert.doesNotMatch(await second.run('deploy files out'), /production's address/u);
     const job = path.join(second.dir, 'out/b.example/etc/colonnade/jobs/backup');

@@ -26,7 +26,8 @@ test('a scheduled backup hands an installation to a second operator, and restore
     operator.run(`mkdir -p ${folder}; cd ${folder}; [ ! -e cli.env ] || . ./cli.env; exec 2>&1\n${line}`);
   const runBackupJob = (host: SimulatedHost) =>
     host.sh('systemctl start colonnade-backup || { journalctl -u colonnade-backup -n 30 >&2; exit 1; }');
-  const listCopy = (host: SimulatedHost) => operator.run(`${ssh} ${host.address} cat ${COPY} | age -d -i key | tar -t`);
+  const listCopy = (host: SimulatedHost) =>
+    operator.run(`${ssh} ${host.address} cat ${COPY} | age -d -i key | tar -t`);
   const config = {
     hosts: [production.address],
     ssh: hosts.ssh,
@@ -51,7 +52,10 @@ printf first | colonnade pillar create password --root --secret`,
   await operator.run(`${ssh} ${production.address} 'cat /srv/sent/*' >backup.tar.age`);
 
   await t.test('the file passes a drill in an empty folder', async () => {
-    assert.match(await run('empty', `colonnade backup drill ../backup.tar.age ${WITH_KEY}`), /decrypted\s+[1-9]/u);
+    assert.match(
+      await run('empty', `colonnade backup drill ../backup.tar.age ${WITH_KEY}`),
+      /decrypted\s+[1-9]/u,
+    );
     assert.equal(await run('empty', 'ls -A'), '');
   });
 
@@ -64,11 +68,17 @@ printf first | colonnade pillar create password --root --secret`,
     assert.match(notes, /nothing to change on the hosts/u);
     assert.doesNotMatch(notes, /encrypted copy|out of date/u);
     assert.equal(await readCopy(), before);
-    assert.equal(await run('ann', 'colonnade backup create plain >/dev/null 2>&1; ls plain | grep operator || true'), '');
+    assert.equal(
+      await run('ann', 'colonnade backup create plain >/dev/null 2>&1; ls plain | grep operator || true'),
+      '',
+    );
   });
 
   await t.test('a stale folder does not replace the copy until it has caught up', async () => {
-    assert.doesNotMatch(await run('bob', 'colonnade deploy master salt-east --installer join'), /encrypted copy/u);
+    assert.doesNotMatch(
+      await run('bob', 'colonnade deploy master salt-east --installer join'),
+      /encrypted copy/u,
+    );
     assert.match(await listCopy(production), /salt-east\/inventory-token/u);
     assert.match(await run('ann', 'colonnade deploy apply'), /was not updated.*inventory-token.*\/bob at /u);
     assert.match(await listCopy(production), /salt-east\/inventory-token/u);

@@ -54,7 +54,9 @@ export function writeMissingFiles(
   const getPath = (name: string) => (name === CONFIG_FILE ? configFile : path.join(dir, name));
   const isHook = ({ name }: ArchivedFile) => name.startsWith(`${HOOKS_DIR_NAME}/`);
   const hasHooks = existsSync(getPath(HOOKS_DIR_NAME));
-  const wanted = omitConflictingKeys(dir, files, print).filter((file) => !(keepsHooks && hasHooks && isHook(file)));
+  const wanted = omitConflictingKeys(dir, files, print).filter(
+    (file) => !(keepsHooks && hasHooks && isHook(file)),
+  );
   const missing = wanted.filter(({ name }) => !existsSync(getPath(name)));
   const differing = wanted.filter(
     (file) =>
@@ -80,7 +82,11 @@ export function writeMissingFiles(
 }
 
 /** If the root key was changed or protected since the copy was made, the folder's key files stay as they are. */
-function omitConflictingKeys(dir: string, files: readonly ArchivedFile[], print: (text: string) => void): readonly ArchivedFile[] {
+function omitConflictingKeys(
+  dir: string,
+  files: readonly ArchivedFile[],
+  print: (text: string) => void,
+): readonly ArchivedFile[] {
   const secrets = openSecrets(path.join(dir, 'secrets'), false);
   const localIds = listKeyIds(secrets.find);
   const copiedIds = listKeyIds((name) => findCopiedKeyFile(files, name));
