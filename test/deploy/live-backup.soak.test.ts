@@ -16,7 +16,7 @@ const LIST_PIDS = "systemctl show -p MainPID 'colonnade-*.service' | sort";
 /** Fails like a full disk, once the estate and the streams are copied. */
 const FAILING_SSH = `#!/bin/sh
 case "$*" in *'node -'*) echo >>calls; [ "$(wc -l <calls)" = 1 ] || { echo 'No space left on device' >&2; exit 1; };; esac
-PATH=\${PATH#*:} exec ssh "$@"`;
+PATH=\${PATH#*:} ssh "$@"`;
 
 /** Lists the pillars in a backup's estate, and those whose creation is in its outbox or among its events. */
 async function readPillarIds(dir: string) {
@@ -147,7 +147,8 @@ ${last} backup drill ${backups[0]}; colonnade backup drill ${backups.at(-1)}`);
       await waitFor('the audit records', isAudited, LONG_WAIT);
       const journal = await host.sh(`journalctl -u colonnade-hook-runner --since @${since}`);
       assert.doesNotMatch(journal, /standing by/u, "hook-runner waited for the backup's lease");
-      assert.match(await operator.run('colonnade generation list --json'), /a new state folder/u);
+      // The generation that recompiles every minion records this cause.
+      await host.sh("grep -aq 'a new state folder' /var/lib/colonnade/hook-runner/state/hooks.sqlite*");
       await operator.run('colonnade backup create restored; colonnade backup drill restored');
     },
   );
