@@ -83,7 +83,7 @@ colonnade backup restore backup --recovery-key recovery 2>&1`);
     await operator.run(useTrialToken);
     await operator.run(`${/colonnade token delete \w+/u.exec(output)} --yes`);
     await operator.assertRefused(useTrialToken, /unknown, deleted or expired/u);
-    await operator.run('colonnade deploy master salt-east');
+    await operator.run('colonnade deploy master salt-east; colonnade deploy master salt-west');
     await assertSaltGetsSecret();
     assert.deepEqual(JSON.parse((await operator.attempt('colonnade health --json')).stdout).problems, []);
   });

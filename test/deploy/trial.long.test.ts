@@ -32,7 +32,7 @@ test('the wrong folder or key is refused, and leaves nothing that blocks the nex
 colonnade backup create backup --data other`,
     /other\/kms with secrets\/kms-root-key: .*root key/u,
   );
-  assert.equal(await operator.run('ls -A backup; ls -A other | grep backup || true'), '');
+  assert.equal(await operator.run('ls -A . other | grep backup || true'), '');
 });
 
 test('the backup changes nothing, has no plain key, and passes a drill after the printed step', async () => {

@@ -2,7 +2,7 @@
 import { isUtf8 } from 'node:buffer';
 import { createSecretKey } from 'node:crypto';
 import { existsSync, globSync, readFileSync, rmSync, statSync } from 'node:fs';
-import { cp, mkdir, readdir, rm, writeFile } from 'node:fs/promises';
+import { cp, mkdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { connectBus, createUserNkey } from '@colonnade/bus';
 import { ColonnadeError, LIMITS, parseApiTokenId } from '@colonnade/contracts';
@@ -22,6 +22,7 @@ import { SILENT_LOGGER } from '../servers/nats.ts';
 import { computeDigest } from '../text.ts';
 import { HOOKS_ARCHIVE, PRIMARY_LOG_ARCHIVE } from './folders.ts';
 import { type BackupManifest, ESTATE_FILE, writeManifest } from './manifest.ts';
+import { withStagingFolder } from './staging.ts';
 import { listSavedStreams, saveStream } from './streams.ts';
 
 type Caller = Pick<Installation, 'version' | 'signal' | 'print'>;
@@ -43,33 +44,25 @@ export async function createTrialBackup(caller: Caller, data: string, dir: strin
   const secrets = openSecrets(path.join(dataDir, 'secrets'), false);
   const workDir = path.join(dataDir, '.backup-in-progress');
   const trial = { ...caller, dataDir, workDir, rootKey: secrets.get(ROOT_KEY_FILE) };
-  await mkdir(dir, { recursive: true, mode: 0o700 });
-  if ((await readdir(dir)).length > 0)
-    throw new ColonnadeError('misconfigured', `${dir} is not empty: name a new folder`);
   const removeWorkDir = () => rmSync(workDir, { recursive: true, force: true });
   removeWorkDir();
-  try {
+  return await withStagingFolder(dir, async (filesDir) => {
     await mkdir(workDir, { mode: 0o700 });
     const created_at = new Date().toISOString();
-    await saveData(trial, dir);
+    await saveData(trial, filesDir);
     caller.signal.throwIfAborted();
-    return await writeManifest(dir, {
+    return await writeManifest(filesDir, {
       version: caller.version,
       created_at,
       root_key: computeDigest(trial.rootKey),
-      streams: await listSavedStreams(dir),
+      streams: await listSavedStreams(filesDir),
       trial: {
         root_key_file: secrets.path(ROOT_KEY_FILE),
         admin_token_id: parseApiTokenId(secrets.find('admin-token') ?? ''),
         has_sample: globSync('masters/*.json', { cwd: secrets.path('') }).length > 0,
       },
     });
-  } catch (error) {
-    for (const name of await readdir(dir)) await rm(path.join(dir, name));
-    throw error;
-  } finally {
-    removeWorkDir();
-  }
+  }).finally(removeWorkDir);
 }
 
 function requireDataFolder(dataDir: string): void {
