@@ -102,7 +102,11 @@ function assertAwayFromSecrets(site: Installation, dir: string): void {
 async function tryLockFolder(dir: string): Promise<FileLock | undefined> {
   await mkdir(dir, { recursive: true, mode: 0o700 });
   const busy = new AbortController();
-  return await acquireFileLock(path.join(dir, LOCK_FILE), busy.signal, () => busy.abort());
+  return await acquireFileLock(path.join(dir, LOCK_FILE), busy.signal, () => busy.abort()).catch((error) => {
+    // Even the lock takes space, and its own error doesn't say so.
+    requireFreeSpace([dir], 0);
+    throw error;
+  });
 }
 
 async function runSteps(
