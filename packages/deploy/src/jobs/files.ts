@@ -59,6 +59,7 @@ const renderService = (job: HostJob): string => `[Unit]
 Description=Colonnade: ${job.name}
 Wants=network-online.target
 After=network-online.target
+StartLimitIntervalSec=0
 
 [Service]
 Type=oneshot
