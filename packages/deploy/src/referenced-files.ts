@@ -12,9 +12,10 @@ const GENERATED_FILE_PATTERN = /^(?:nats-nkey-seed|(?:nats|store|redis|exchange)
 
 /** Lists the paths under `files` that colonnade.yaml refers to but that do not exist. */
 export function listMissingReferencedFiles(site: Installation): string[] {
-  return SERVICES.flatMap((service) =>
-    listReferencedFiles(site, service).filter((name) => !existsSync(path.join(site.dir, name))),
-  );
+  return [
+    ...SERVICES.flatMap((service) => listReferencedFiles(site, service)),
+    ...listReferencedJobFiles(site),
+  ].filter((name) => !existsSync(path.join(site.dir, name)));
 }
 
 /** @throws ColonnadeError `misconfigured`, ending with `advice`, if colonnade.yaml refers to a missing file */
@@ -25,6 +26,16 @@ export function requireReferencedFiles(site: Installation, advice: string): void
       'misconfigured',
       `nothing was changed: colonnade.yaml names files that are missing: ${missing.join(', ')}. ${advice}`,
     );
+}
+
+/** A job's command runs in a folder that has these files under the same relative paths. */
+function listReferencedJobFiles({ config }: Installation): string[] {
+  const commands = `${config.backup?.send ?? ''}\n${config.notify?.command ?? ''}`;
+  return [
+    ...new Set(
+      commands.match(/(?<=(?:^|[\s"'=@<])(?:\.\/)?)files\/(?:backup|notify)\/[\w.-]+(?![\w.$*-])/gu),
+    ),
+  ];
 }
 
 function listReferencedFiles({ config }: Installation, service: Service): string[] {

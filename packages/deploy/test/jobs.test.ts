@@ -6,6 +6,7 @@ import { tempDir } from '@colonnade/test-support/temp';
 import { runOnHost } from '../src/hosts/shell.ts';
 import { openInstallation, writeDeploymentFiles } from '../src/index.ts';
 import { listInstances } from '../src/installation.ts';
+import { listMissingReferencedFiles } from '../src/referenced-files.ts';
 import { getRootKeyId, loadRootKeys } from '../src/root-key/keys.ts';
 import { writePrivateFile } from '../src/secrets.ts';
 
@@ -94,6 +95,16 @@ test('a job runs scripts on its own host only, and refuses a root key that is no
   assert.equal(loadRootKeys(job).key, site.secrets.rootKey());
   writeFileSync(path.join(folder.out, 'a/etc/colonnade/crypto-kms/kms-root-key'), 'another key');
   assert.throws(() => loadRootKeys(folder.openJob('a', 'backup')), /two different keys/u);
+});
+
+test("names the files that a job's command needs, if they are missing", async (t) => {
+  const folder = await createFolder(t);
+  const send = 'rclone --config=files/backup/rclone.conf copy "$BACKUP" vault:files/backup/daily';
+  writePrivateFile(path.join(folder.dir, 'files/notify/header'), 'x');
+  const site = folder.write(`hosts: [a]
+backup: {to: [${RECIPIENT}], send: ${JSON.stringify(send)}}
+notify: ./files/notify/post -H @files/notify/header files/notify/$NAME`);
+  assert.deepEqual(listMissingReferencedFiles(site), ['files/backup/rclone.conf', 'files/notify/post']);
 });
 
 test('several hosts each get the notify timer, but the operator schedules their backups', async (t) => {

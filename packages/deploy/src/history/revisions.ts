@@ -6,6 +6,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
 import { HOOKS_DIR_NAME, readTextFiles } from '../config/operator-files.ts';
 import type { Installation } from '../installation.ts';
+import { JOB_NAMES } from '../jobs/job.ts';
 import { SERVICES } from '../parts.ts';
 import { computeDigest } from '../text.ts';
 
@@ -48,8 +49,9 @@ function listSettings(name: string, value: unknown): [string, unknown][] {
 function computeInputs({ config, dir, secrets }: Installation): Revision['inputs'] {
   // These two name paths on the operator's own machine.
   const { ssh: _ssh, release: _release, ...sharedConfig } = config;
-  const files = [HOOKS_DIR_NAME, ...SERVICES.map((service) => `files/${service}`)].flatMap((folder) =>
-    readTextFiles(path.join(dir, folder)).map(({ name, text }) => [`${folder}/${name}`, text] as const),
+  const files = [HOOKS_DIR_NAME, ...[...SERVICES, ...JOB_NAMES].map((name) => `files/${name}`)].flatMap(
+    (folder) =>
+      readTextFiles(path.join(dir, folder)).map(({ name, text }) => [`${folder}/${name}`, text] as const),
   );
   const salt = secrets.find(SALT_FILE);
   return Object.fromEntries(
