@@ -24,6 +24,8 @@ export type SimulatedHost = {
   restoreLink(): Promise<void>;
   /** Isolated hosts cannot reach each other, but they can reach everything else. */
   setIsolated(isIsolated: boolean): Promise<void>;
+  /** Kills every process at once. */
+  cutPower(): Promise<void>;
   /** Kills every process at once, and erases the disk. */
   destroy(): Promise<void>;
 };
@@ -99,7 +101,7 @@ export async function startHosts(
       });
       if (init.exit) throw new Error(await readFile(`${root}.log`, 'utf8'));
     };
-    const destroy = async () => {
+    const cutPower = async () => {
       init?.signal('SIGKILL');
       await init?.exited;
       await waitFor(
@@ -108,10 +110,13 @@ export async function startHosts(
         { limitMs: 120_000, everyMs: 250 },
       );
       await run('sh', ['-c', buildRemoveCgroupScript(controllers), name]);
+    };
+    const destroy = async () => {
+      await cutPower();
       await rm(root, { recursive: true, force: true, maxRetries: 5 });
     };
     const setIsolated = (isIsolated: boolean) => network.setIsolated(number, isIsolated);
-    return { address, sh, boot, cutLink, restoreLink, setIsolated, destroy };
+    return { address, sh, boot, cutLink, restoreLink, setIsolated, cutPower, destroy };
   };
   const all = [
     createHost(1),
