@@ -1,5 +1,5 @@
 // Runs the backup cycle without a host. Run as a program, it stops in the step that its last argument names.
-import { mkdir, writeFile } from 'node:fs/promises';
+import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { openSqliteStore } from '@colonnade/estate-store';
 import { type BackupCycleDeps, runBackupCycle } from '../src/backup/cycle.ts';
@@ -9,15 +9,24 @@ import { openInstallation } from '../src/installation.ts';
 import { getRootKeyId } from '../src/root-key/keys.ts';
 
 let backupCount = 0;
+/** Opening a store starts a thread, which costs more than the rest of a run. */
+const estates = new Map<string, Buffer>();
+
+async function writeEstate(file: string, installation: string): Promise<void> {
+  const estate = estates.get(installation);
+  if (estate) return await writeFile(file, estate);
+  {
+    await using store = await openSqliteStore({ path: file });
+    await store.swapInstallationMark({ from: undefined, to: JSON.stringify({ installation }) });
+  }
+  estates.set(installation, await readFile(file));
+}
 
 /** Writes an empty estate. Each backup is dated before the last, because pruning must not trust the clock. */
 export const createCycleDeps = (installation = 'one'): BackupCycleDeps => ({
   async write(site, dir) {
     await mkdir(dir);
-    {
-      await using store = await openSqliteStore({ path: path.join(dir, ESTATE_FILE) });
-      await store.swapInstallationMark({ from: undefined, to: JSON.stringify({ installation }) });
-    }
+    await writeEstate(path.join(dir, ESTATE_FILE), installation);
     backupCount += 1;
     const created_at = new Date(Date.now() - backupCount * 60_000).toISOString();
     const manifest = await writeManifest(dir, {
@@ -34,9 +43,11 @@ export const createCycleDeps = (installation = 'one'): BackupCycleDeps => ({
 
 if (import.meta.main) {
   const [file = '', dir, step] = process.argv.slice(2);
+  const stop = new AbortController();
+  process.on('SIGTERM', () => stop.abort());
   const caller = {
     version: '0',
-    signal: new AbortController().signal,
+    signal: stop.signal,
     print: console.log,
     createSecrets: false,
   };
