@@ -32,7 +32,7 @@ export async function retryWithProgress<T>(
   }
 }
 
-function isTransient(error: unknown): boolean {
+export function isTransient(error: unknown): boolean {
   return !(error instanceof ColonnadeError && error.code === 'misconfigured');
 }
 

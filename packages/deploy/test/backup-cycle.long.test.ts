@@ -13,6 +13,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import path from 'node:path';
+import { createInterface } from 'node:readline';
 import { after, type TestContext, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { findLastBackup } from '@colonnade/bus';
@@ -22,6 +23,7 @@ import { isSoakTest } from '@colonnade/test-support/generated-cases';
 import { startJanitor } from '@colonnade/test-support/janitor';
 import { skipWithoutPrograms } from '@colonnade/test-support/programs';
 import { findTestServer, startTestNats } from '@colonnade/test-support/servers';
+import { soakTest } from '@colonnade/test-support/soak-test';
 import { tempDir } from '@colonnade/test-support/temp';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import { generateX25519Identity, identityToRecipient } from 'age-encryption';
@@ -31,6 +33,7 @@ import { verifyBackupChecksums } from '../src/backup/manifest.ts';
 import { sendBackup } from '../src/backup/send.ts';
 import { FOLDER_COPY_FILE } from '../src/folder-copy/names.ts';
 import { openInstallation } from '../src/installation.ts';
+import { TAKE_LOCK_SCRIPT } from '../src/jobs/lock.ts';
 import { recordProduction } from '../src/rehearsal.ts';
 import { listAllStreams, provisionStreams } from '../src/servers/nats.ts';
 import { toYaml } from '../src/text.ts';
@@ -50,6 +53,7 @@ after(async () => {
   await root[Symbol.asyncDispose]();
 });
 
+const CYCLE_PROGRAM = path.join(import.meta.dirname, 'backup-cycle.ts');
 const COPY = 'cp "$BACKUP" ../remote';
 const getName = ({ file }: { file: string }) => path.basename(file);
 
@@ -184,14 +188,58 @@ test('an archive that tar could not complete is not kept', async (t) => {
   assert.deepEqual(readdirSync(at('backups')).sort(), ['.gitignore', '.lock']);
 });
 
-test('a rehearsal sends nothing', async (t) => {
+test("a rehearsal sends nothing, and leaves production's backups even if it has the same address", async (t) => {
   const { open, run, list, assertKept } = await prepare(t);
+  await assert.rejects(run({ send: 'false' }), /exit code 1/u);
+  const ofProduction = list('backups');
   recordProduction(open({}, { hosts: ['production.example'] }));
   await run({ send: COPY });
   const result = await run({ send: COPY });
   assert.equal(result.state, 'unsent');
-  assertKept(getName(result));
+  assertKept(...ofProduction, getName(result));
   assert.deepEqual(list('remote'), []);
+});
+
+test('a run that fails while NATS is down records that once NATS is back', async (t) => {
+  const { run, output, readFailure } = await prepare(t);
+  await nats.kill('SIGKILL');
+  const failed = assert.rejects(
+    run({}, { write: () => Promise.reject(new Error('no streams')) }),
+    /no streams/u,
+  );
+  try {
+    await waitFor('the first attempt', () => output.some((line) => line.startsWith('could not record')));
+  } finally {
+    await nats.restart();
+  }
+  await failed;
+  assert.equal(await readFailure(), 'no streams');
+  assert.match(output.join('\n'), /the backup failed: no streams\n.*trying again/u);
+});
+
+soakTest('a job that waits for NATS lets apply take the lock, and can be stopped', async (t) => {
+  if (spawnSync('unshare', ['--mount', 'true']).status !== 0) return t.skip('a private /run needs root');
+  const { at, run } = await prepare(t);
+  await run({});
+  await nats.kill('SIGKILL');
+  t.after(() => nats.restart());
+  const script = `mount -t tmpfs tmpfs /run\n${TAKE_LOCK_SCRIPT}\nexec "$@"`;
+  const program = [process.execPath, CYCLE_PROGRAM, at('operator/colonnade.yaml'), at('backups')];
+  const child = spawn('unshare', ['--mount', 'sh', '-ec', script, 'sh', ...program]);
+  t.after(() => child.kill('SIGKILL'));
+  for await (const line of createInterface(child.stdout)) if (line.includes('trying again')) break;
+  const takeLock = ['--mount', `--target=${child.pid}`, 'timeout', '10', 'sh', '-ec', TAKE_LOCK_SCRIPT];
+  assert.equal(spawnSync('nsenter', takeLock).status, 0);
+  assert.equal(child.exitCode, null);
+  child.kill('SIGTERM');
+  assert.deepEqual(await once(child, 'exit'), [0, null]);
+});
+
+test('an interrupted run says so in health', async (t) => {
+  const { at, open, readFailure } = await prepare(t);
+  const site = { ...open({}), signal: AbortSignal.abort() };
+  await assert.rejects(runBackupCycle(site, at('backups'), createCycleDeps()));
+  assert.equal(await readFailure(), 'the run was interrupted');
 });
 
 test('refuses a folder next to the root key, and a file without the key backup', async (t) => {
@@ -226,12 +274,7 @@ for (const step of isSoakTest ? ['drill', 'send'] : ['drill']) {
     const { at, open, run, assertKept, readFailure } = await prepare(t);
     await run({});
     open({ send: HANGING_SEND });
-    const args = [
-      path.join(import.meta.dirname, 'backup-cycle.ts'),
-      at('operator/colonnade.yaml'),
-      at('backups'),
-      step,
-    ];
+    const args = [CYCLE_PROGRAM, at('operator/colonnade.yaml'), at('backups'), step];
     const child = spawn(process.execPath, args, { detached: true, stdio: ['ignore', 'pipe', 'inherit'] });
     t.after(() => child.kill('SIGKILL'));
     await once(child.stdout, 'data');

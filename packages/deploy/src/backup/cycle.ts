@@ -168,8 +168,9 @@ async function writeProvenDraft(site: Installation, plainDir: string, draft: str
   const names = [MANIFEST_FILE, GITIGNORE_FILE, FOLDER_COPY_FILE, ...Object.keys(files)];
   site.print('encrypting the backup');
   await encryptFiles(site, plainDir, names, draft);
-  // A rehearsal has the same ID, but another address.
-  const installation = `${(await readBackupInstallationId(plainDir)) ?? root_key} ${site.url}`;
+  // A copy of an installation has the same ID, and a rehearsal may even have the same address.
+  const id = (await readBackupInstallationId(plainDir)) ?? root_key;
+  const installation = `${id} ${site.url}${isRehearsal(site) ? ' rehearsal' : ''}`;
   return { created_at, installation, bytes: (await stat(draft)).size };
 }
 

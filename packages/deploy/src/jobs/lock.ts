@@ -1,6 +1,8 @@
 // Makes backups, `deploy apply` and restores take turns. Otherwise a backup would
 // copy a host that is half changed.
+import { closeSync } from 'node:fs';
 import { createInterface } from 'node:readline';
+import { getFileIdentity } from '@colonnade/service-kit/file-lock';
 import { startOnHost } from '../hosts/shell.ts';
 import { filterReachable, type Installation } from '../installation.ts';
 
@@ -12,6 +14,12 @@ const HEARTBEAT_TIMEOUT_S = 600;
 /** Takes the lock until the shell, or the program that it becomes, exits. */
 export const TAKE_LOCK_SCRIPT = `umask 077; exec 8>>${LOCK_FILE}
 flock -n 8 || { echo 'waiting for a backup, restore or apply that is running'; flock 8; }`;
+
+/** Gives up the lock early, if this process inherited it from the backup job's script. */
+export function releaseJobLock(): void {
+  const identity = getFileIdentity(LOCK_FILE);
+  if (identity !== undefined && identity === getFileIdentity('/dev/fd/8')) closeSync(8);
+}
 
 const HOLD_LOCK_SCRIPT = `${TAKE_LOCK_SCRIPT}
 echo locked
