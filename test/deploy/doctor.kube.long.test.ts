@@ -91,6 +91,7 @@ describe('doctor outside the cluster', {
     );
     const podEnv = {
       PATH: path.dirname(process.execPath),
+      KUBECONFIG: String(env.KUBECONFIG),
       NODE_OPTIONS: getNoNamesOption(),
     };
     const { stdout, stderr } = await runProgram(program, args, { env: podEnv });
@@ -152,7 +153,11 @@ describe('doctor outside the cluster', {
     await writeFile(getPath('other.yaml'), JSON.stringify({ ...CONFIG, url: 'https://other.example' }));
     await writeFile(getPath('secrets/old-bridge-key'), '');
     await writeFile(getPath('secrets/.production'), JSON.stringify({ places: ['elsewhere'], addresses: {} }));
-    const { stderr } = await runWithPod('doctor --file other.yaml', () => HEALTHY_LOG);
+    const { stderr } = await runWithPod(
+      'doctor --file other.yaml',
+      () => `warning: from the pod\n${HEALTHY_LOG}`,
+    );
+    assert.match(stderr, /^warning: from the pod$/mu);
     assert.match(stderr, /^warning: .*kubectl context/mu);
     assert.match(stderr, /^not checked: .*new bridge key/mu);
     assert.match(stderr, /^advice: This is a rehearsal.*deploy files DIR --production/mu);

@@ -90,13 +90,15 @@ test("groups the masters' findings, and never takes silence for a pass", async (
   const text = await evaluate({ ...ONE_HOST, ...READY }, [
     { id: 'east', hosts: [buildHost('a', unsafe), buildHost('b', { no_guard: '', pillar_cache: '' })] },
     { id: 'git', hosts: [buildHost('c', { undetermined })] },
+    { id: 'lab', hosts: [buildHost('e', { undetermined: "Could not check Salt's caches." })] },
     { id: 'old', hosts: [{ ...buildHost('d'), module_version: null }] },
     { id: 'silent' },
   ]);
   assert.match(text, /^advice: .* east \(a\), east \(b\)\. .*colonnade\.guard/mu);
   assert.match(text, /^advice: Salt's minion_data_cache .* east \(a\)\. /mu);
   assert.match(text, /^advice: Salt's pillar_cache .* east \(b\)\. /mu);
-  assert.match(text, /^not checked: .*guard.* git \(c\)/mu);
+  assert.match(text, /^not checked: .*guard on git \(c\)\.$/mu);
+  assert.match(text, /^not checked: .*caches pillars on lab \(e\)\.$/mu);
   assert.match(text, /^not checked: .* old \(d\), silent, .*installer/mu);
   assert.doesNotMatch(text, /Compile/u);
   assert.match(await evaluate(ONE_HOST, new Error('no answer')), /^not checked: .*masters.*no answer/mu);
