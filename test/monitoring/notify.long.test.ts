@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdir, readFile, rm, statfs, writeFile } from 'node:fs/promises';
 import http from 'node:http';
@@ -30,7 +31,10 @@ const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
 const createDir = async () => resources.use(await tempDir('notify')).path;
 const disk = skipWithoutMount() ? await createDir() : resources.use(await mountSmallDisk(64)).path;
-const stack = resources.use(await startStack({ dir: disk, report() {} }));
+const token = randomBytes(32).toString('hex');
+const HEALTH_TOKEN_FILE = path.join(await createDir(), 'health-token');
+await writeFile(HEALTH_TOKEN_FILE, token, { mode: 0o600 });
+const stack = resources.use(await startStack({ dir: disk, env: { HEALTH_TOKEN_FILE }, report() {} }));
 const health = createHealthClient(stack.api.url, stack.secrets.adminToken);
 
 async function listen(server: net.Server): Promise<number> {
@@ -67,7 +71,7 @@ async function deploy(hosts: string[]) {
     print() {},
     createSecrets: true,
   });
-  site.secrets.put('pillar-api.nk', stack.secrets.busNkeys['pillar-api'].seed);
+  site.secrets.put('health-token', token);
 
   async function startProxy(host: string) {
     const proxyDir = await createDir();
@@ -153,11 +157,12 @@ async function startJob() {
   return job;
 }
 
-test("the watcher's token reads only the health report, and leaves no audit record", { skip }, async () => {
+test("the watcher's token reads only the health report, and is audited like any other", {
+  skip,
+}, async () => {
   const job = await startJob();
   assert.deepEqual(await check(4, job), []);
   assert.equal(countHeartbeats(), 4);
-  const token = buildNotifySecrets(single.site)['health-token'] ?? '';
   const watcher = createApiClient(stack.api.url, token);
   assert.equal((await watcher.send('GET', '/health')).status, 200);
   assert.equal((await createApiClient(stack.api.url, `${token}x`).send('GET', '/health')).status, 401);
@@ -165,9 +170,34 @@ test("the watcher's token reads only the health report, and leaves no audit reco
   for (const route of ['/pillars', '/tokens', '/metrics', '/whoami'])
     assert.equal((await watcher.send('GET', route)).status, 401, route);
   await waitFor('the last denial', async () => (await readFile(stack.auditLog, 'utf8')).includes('/whoami'));
-  assert.doesNotMatch(await readFile(stack.auditLog, 'utf8'), /system:watcher/u);
+  await waitFor('its record', async () =>
+    (await readFile(stack.auditLog, 'utf8')).includes('system:watcher'),
+  );
   await writeFile(path.join(job.cwd, 'secrets/health-token'), 'outdated');
   assertOne(await check(4, job), /refuses the watcher's token\. Run "colonnade deploy apply"/u);
+});
+
+test("a hook's output reaches neither the watcher nor its message", { skip }, async () => {
+  const job = await startJob();
+  const admin = createApiClient(stack.api.url, stack.secrets.adminToken);
+  const hook = path.join(stack.hooksDir, 'policy-generation-started', '10-check');
+  const generateWith = async (script: string, problems: RegExp) => {
+    await writeFile(hook, `#!/bin/sh\n${script}\n`, { mode: 0o755 });
+    await waitFor('a generation', async () => (await admin.send('POST', '/generations')).status < 300);
+    await waitForProblems(problems);
+  };
+  await mkdir(path.dirname(hook), { recursive: true });
+  await generateWith(
+    'echo hunter2; exit 3',
+    /^(?=.*10-check failed.*hunter2)(?=.*generation failed.*hunter2)/su,
+  );
+  const report = await createHealthClient(stack.api.url, token).fetchReport();
+  const messages = await check(3, job);
+  await generateWith('true', /^$/u);
+  await rm(hook);
+  assertOne(messages, /^(?=.*"colonnade hooks history --event policy-g)(?=.*"colonnade generation )/su);
+  assert.doesNotMatch(messages.join(), /hunter2/u);
+  assert.doesNotMatch(JSON.stringify(report), /hunter2/u);
 });
 
 test('NATS and pillar-api are each reported once, and hide no open problem', { skip }, async () => {

@@ -37,6 +37,7 @@ export function listInstalledCredentials(
     .flatMap((instance) => extractCredentials(instance, instance.files))
     .filter(({ name }) => site.config.console_url || !isConsoleCertificateFile(name))
     .filter(({ name }) => site.config.exchange || name !== 'exchange-key')
+    .filter(({ name }) => site.config.notify || name !== 'health-token')
     .filter(({ name }) => name !== (isBootstrapTokenRetired(site) ? 'admin-token' : DOCTOR_KEY_FILE));
 }
 

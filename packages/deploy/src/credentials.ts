@@ -36,6 +36,7 @@ const SECRET_FILES_BY_SERVICE: Readonly<Record<Service, Readonly<Record<string, 
   'pillar-api': {
     ...ADMIN_TOKEN,
     'exchange-key': 'exchange-key',
+    'health-token': 'health-token',
     'store-password': 'mongodb-pillar-api',
     'oidc-client-secret': 'oidc-client-secret',
   },

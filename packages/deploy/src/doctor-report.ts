@@ -9,12 +9,13 @@ import {
   formatUnchecked,
   isChecklistLine,
 } from './checklist.ts';
-import { checkLeftoverPlainRootKeys, findDoctorApiUrl, runDoctor } from './doctor.ts';
+import { checkLeftoverPlainRootKeys, runDoctor } from './doctor.ts';
 import type { DoctorFinding } from './doctor-finding.ts';
 import { runDoctorJob, warnIfClusterDiffers } from './doctor-job.ts';
 import { type Installation, listHostsRunningPart } from './installation.ts';
 import { signInAsDoctor } from './key-sign-ins.ts';
 import { warnAboutUnusedKeysIfAccepted } from './root-key/unused-secrets.ts';
+import { findDirectApiUrl } from './servers/http.ts';
 import { getErrorMessage } from './text.ts';
 
 export type DoctorReport = {
@@ -58,7 +59,7 @@ function canResolveClusterNames(site: TimedSite): Promise<boolean> {
 }
 
 async function examineFromHere(site: TimedSite): Promise<DoctorReport> {
-  const masters = findDoctorApiUrl(site)
+  const masters = findDirectApiUrl(site)
     .then(async (api) => fetchMasterSetups(await signInAsDoctor(site, api), api))
     .catch((error: unknown) => new Error(getErrorMessage(error)));
   const findings = await runDoctor(site, site.timeoutMs);

@@ -27,7 +27,6 @@ import {
   type Instance,
   isBootstrapTokenRetired,
   isStateless,
-  listAddresses,
   listHostsRunningPart,
   listInstances,
 } from './installation.ts';
@@ -38,7 +37,7 @@ import { checkRootKeyProtector } from './root-key/check-protector.ts';
 import { listLeftoverPlainKeys } from './root-key/protect.ts';
 import { warnAboutUnusedKeysIfAccepted } from './root-key/unused-secrets.ts';
 import { checkExternalMongodb } from './servers/external-mongodb.ts';
-import { fetchAllPages, findApiUrl } from './servers/http.ts';
+import { fetchAllPages, findDirectApiUrl } from './servers/http.ts';
 import {
   checkNatsVersion,
   checkStalledStreams,
@@ -188,12 +187,8 @@ export function checkStreamReplicasAndUsage(site: Installation, stream: StreamIn
   return text;
 }
 
-export async function findDoctorApiUrl(site: Installation): Promise<string> {
-  return site.config.kubernetes ? `http://${listAddresses(site, 'pillar-api')[0]}` : await findApiUrl(site);
-}
-
 async function checkAccess(site: Installation): Promise<DoctorFinding[]> {
-  const api = await findDoctorApiUrl(site);
+  const api = await findDirectApiUrl(site);
   const signedInSite = signInAsDoctor(site, api);
   const masters = signedInSite.then((doctor) => fetchAllPages<Master>(doctor, `${api}/masters`));
   const issuers = checkIssuers(site, api, signedInSite);

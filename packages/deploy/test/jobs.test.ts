@@ -3,6 +3,7 @@ import { globSync, readdirSync, readFileSync, statSync, writeFileSync } from 'no
 import path from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { tempDir } from '@colonnade/test-support/temp';
+import { compareSecrets, listInstalledCredentials } from '../src/compare-secrets.ts';
 import { runOnHost } from '../src/hosts/shell.ts';
 import { openInstallation, writeDeploymentFiles } from '../src/index.ts';
 import { listInstances } from '../src/installation.ts';
@@ -84,6 +85,23 @@ test('each job gets only its own secrets and files, and no copy of the root key'
   );
 });
 
+test("pillar-api knows the watcher's token only while there is a watcher", async (t) => {
+  const folder = await createFolder(t);
+  folder.write('hosts: [a]');
+  assert.doesNotMatch(folder.read('a/etc/colonnade/*/start'), /HEALTH_TOKEN/u);
+  const site = folder.write('hosts: [a]\nnotify: cat');
+  assert.match(folder.read('a/etc/colonnade/pillar-api/start'), /HEALTH_TOKEN_FILE=\S+\/health-token$/mu);
+  const token = folder.read('a/etc/colonnade/pillar-api/health-token');
+  assert.equal(folder.openJob('a', 'notify').secrets.get('health-token'), token);
+  const installed = [
+    { part: 'pillar-api', host: 'a', files: { 'health-token': token }, started: '' },
+  ] as const;
+  site.secrets.remove('health-token');
+  assert.deepEqual(compareSecrets(site, listInstalledCredentials(site, installed)).lost, ['health-token']);
+  assert.deepEqual(listInstalledCredentials(folder.write('hosts: [a]'), installed), []);
+  assert.doesNotMatch(folder.read('a/etc/colonnade/*/start'), /HEALTH_TOKEN/u);
+});
+
 test('a job runs scripts on its own host only, and refuses a root key that is not the one it knows', async (t) => {
   const folder = await createFolder(t);
   const site = folder.write(`hosts: [a]\n${JOBS}`);
@@ -132,14 +150,16 @@ test('hosts that run containers get no timers, and the operator is told what to 
   assert.match(folder.notes.join('\n'), /"colonnade backup run".*\n.*"colonnade deploy notify"/u);
 });
 
-test('the jobs change no other file, and removing their keys removes their files', async (t) => {
+test("the jobs add only the watcher's token to the parts, and removing their keys removes their files", async (t) => {
   const folder = await createFolder(t);
   const settings = JOBS.slice(JOBS.indexOf('settings'));
   folder.write(`hosts: [a]\n${settings}`);
   const [names, parts] = [folder.list('**'), folder.read('a/etc/colonnade/*/*')];
   folder.write(`hosts: [a]\n${JOBS}`);
   assert.equal(folder.list('**/*.timer').length, 2);
-  assert.equal(folder.read('a/etc/colonnade/*/*'), parts);
+  const token = folder.read('a/etc/colonnade/pillar-api/health-token');
+  const additions = new RegExp(`^(?:${token}|export HEALTH_TOKEN_FILE=.*)\\n`, 'gmu');
+  assert.equal(folder.read('a/etc/colonnade/*/*').replace(additions, ''), parts);
   folder.write(`hosts: [a]\n${settings}`);
   assert.deepEqual(folder.list('**'), names);
 });

@@ -119,13 +119,9 @@ test('news that could not be delivered is kept, even if the problem is over or o
   ]);
 });
 
-test("a message leaves out a hook's output, keeps each problem on its line, and stays short", () => {
-  const hookRun = { event: 'pillar-changed', subject: 'x' };
-  const hook = { check: 'hook', about: 'x', title: 'A hook failed', detail: 'hunter2', run: hookRun };
+test('a message keeps each problem on its line, and stays short', () => {
   const emergency = { check: 'emergency', about: '1', title: 'Reason:\n.\n~!id\u001b' };
-  assert.deepEqual(createWatcher()(3, [hook, emergency]), [
-    'Now: A hook failed. Run "colonnade hooks history --event pillar-changed" to see why. | Now: Reason: . ~!id . Fix it.',
-  ]);
+  assert.deepEqual(createWatcher()(3, [emergency]), ['Now: Reason: . ~!id . Fix it.']);
   const many = Array.from({ length: 500 }, (_, index) => ({ ...OUTBOX, about: String(index) }));
   assert.match(createWatcher()(3, many).join(), /^(?:Now: [^|]+\| ){10}And 490 more\.$/u);
 });

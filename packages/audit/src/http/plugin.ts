@@ -119,7 +119,7 @@ export function createAuditPlugin(options: AuditPluginOptions): AuditPlugin {
   };
   const beginOnce = async (request: FastifyRequest, reply: FastifyReply) => {
     const state = getAuditState(request);
-    if (state.record !== undefined || isUnrecorded(options, request, reply)) return;
+    if (state.record !== undefined) return;
     const description = await locate(options, request);
     const isPublish = request.routeOptions.config.audit?.isPublish === true;
     if (isPublish && options.auditor.shouldDropPublish(toAuditRequest(options, request, description, true))) {

@@ -137,6 +137,7 @@ function buildServiceSettings(site: Installation, service: Service, isFirst: boo
         ...buildBridgeKeySettings(secrets, service),
         ...(hasEventsWorkload(site) && { API_ROLE: 'api' }),
         ...(site.config.exchange && buildExchangeSettings(site)),
+        ...(site.config.notify && { HEALTH_TOKEN_FILE: { text: secrets.get('health-token') } }),
         ...(site.config.kubernetes && { HTTP_HOST: '0.0.0.0' }),
         ...buildBootstrapSettings(site),
       };

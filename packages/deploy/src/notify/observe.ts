@@ -1,11 +1,11 @@
 // What the watcher sees in one check: the problems of `health`, or else the reason why there is no report.
 import { once } from 'node:events';
 import { connect } from 'node:net';
-import { deriveHealthToken, type HealthProblem, type HealthReport } from '@colonnade/contracts';
+import type { HealthProblem, HealthReport } from '@colonnade/contracts';
 import { ensureCaCertificate } from '../certificates.ts';
-import { type Installation, listAddresses, listHostsRunningPart } from '../installation.ts';
+import { type Installation, listHostsRunningPart } from '../installation.ts';
 import type { Part } from '../parts.ts';
-import { callApi, findApiUrl } from '../servers/http.ts';
+import { callApi, findDirectApiUrl } from '../servers/http.ts';
 import { type FileMap, getErrorMessage } from '../text.ts';
 
 const HEALTH_TOKEN_FILE = 'health-token';
@@ -29,23 +29,21 @@ export type Observation = {
 export function buildNotifySecrets({ secrets }: Installation): FileMap {
   return {
     'ca.crt': ensureCaCertificate(secrets),
-    [HEALTH_TOKEN_FILE]: deriveHealthToken(secrets.nkey('pillar-api').seed),
+    [HEALTH_TOKEN_FILE]: secrets.get(HEALTH_TOKEN_FILE),
   };
 }
 
-/** Returns the report as the watcher's own token sees it. @throws ColonnadeError from the API, or `unavailable` */
-async function fetchReport(site: Installation): Promise<HealthReport> {
-  const { secrets, config } = site;
-  const apiToken = secrets.find(HEALTH_TOKEN_FILE) ?? deriveHealthToken(secrets.nkey('pillar-api').seed);
-  const api = config.kubernetes ? `http://${listAddresses(site, 'pillar-api')[0]}` : await findApiUrl(site);
-  return await callApi<HealthReport>({ ...site, apiToken }, `${api}/health`);
-}
-
-export function observeProblems(site: Installation): Promise<Observation> {
-  return fetchReport(site).then(toObservation, async (error: unknown) => ({
-    problems: [await explainMissingReport(site, error)],
-    isHidden: ({ check }) => check !== 'api',
-  }));
+/** @throws ColonnadeError `misconfigured` without the token */
+export async function observeProblems(site: Installation): Promise<Observation> {
+  const apiToken = site.secrets.get(HEALTH_TOKEN_FILE);
+  const url = `${await findDirectApiUrl(site)}/health`;
+  return await callApi<HealthReport>({ ...site, apiToken }, url).then(
+    toObservation,
+    async (error: unknown) => ({
+      problems: [await explainMissingReport(site, error)],
+      isHidden: ({ check }) => check !== 'api',
+    }),
+  );
 }
 
 export function toObservation(report: Pick<HealthReport, 'problems' | 'findings'>): Observation {
@@ -53,11 +51,9 @@ export function toObservation(report: Pick<HealthReport, 'problems' | 'findings'
   const problems = report.problems.map(({ check = '', urgency, title, detail, run }): ObservedProblem => {
     const index = findings.findIndex((finding) => finding.check === check && finding.text === title);
     const { about = '', part } = (index < 0 ? undefined : findings.splice(index, 1)[0]) ?? {};
-    const problem = { key: `${check} ${about}`, check, about, part, urgency, title, detail };
-    if (run === undefined) return problem;
-    // The detail quotes the hook's output, which may contain a secret.
-    const advice = `Run "colonnade hooks history --event ${run.event}" to see why.`;
-    return { ...problem, key: `${problem.key} ${title}`, detail: advice };
+    // Only the title says which of an event's hooks failed.
+    const key = run === undefined ? `${check} ${about}` : `${check} ${about} ${title}`;
+    return { key, check, about, part, urgency, title, detail };
   });
   const unknownChecks = new Set(report.problems.flatMap(({ unknown = [] }) => unknown));
   // A process that is down says nothing about its disk or its work, and a check that throws reports nothing.

@@ -108,6 +108,11 @@ export async function findApiUrl(site: Installation): Promise<string> {
   return winner.url;
 }
 
+/** Like `findApiUrl`, but in Kubernetes it bypasses the ingress, and so needs the cluster's names. */
+export async function findDirectApiUrl(site: Installation): Promise<string> {
+  return site.config.kubernetes ? `http://${listAddresses(site, 'pillar-api')[0]}` : await findApiUrl(site);
+}
+
 export function getApiToken(site: Installation): string | null {
   if (site.apiToken !== undefined) return site.apiToken;
   if (!isBootstrapTokenRetired(site)) return site.secrets.adminToken();

@@ -1,5 +1,4 @@
-import { deriveHealthToken } from '@colonnade/contracts';
-import { createOpsRoutes } from '@colonnade/service-kit';
+import { createOpsRoutes, readPrivateText } from '@colonnade/service-kit';
 import { createTokenUseRecorder } from '../auth/token-use.ts';
 import { createWorkloadAuthenticator } from '../auth/workload.ts';
 import { registerCookieRoutes } from '../console/cookie-routes.ts';
@@ -64,7 +63,7 @@ export async function serveHttp(
       isBootstrapRetired: isRetired,
       teams: base.signInSetup.signInSettings?.teams,
     },
-    healthToken: deriveHealthToken(config.natsNkeySeed.reveal()),
+    healthToken: config.healthTokenFile && readPrivateText(config.healthTokenFile, 'HEALTH_TOKEN_FILE'),
     publicUrl,
     rates,
     routes: api?.routes ?? implementPublishAndPull({ ...base, ...eventsFeature, estate: { store } }),

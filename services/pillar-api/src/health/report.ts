@@ -15,11 +15,11 @@ import { computePartStates } from './parts.ts';
 /** Builds the report that this caller may see. Only admins and auditors see other users' API tokens. */
 export function buildHealthReport(
   examination: HealthExamination,
-  { access, tokenId }: Principal,
+  { access, tokenId, isWatcher }: Principal,
 ): HealthReport {
   const { findings, survey, fleet, tls } = examination;
   const { services = [], vitals = [], streams = [], consumers = [] } = survey ?? {};
-  const visible = findings.filter(
+  const visible = (isWatcher ? findings.map(omitHookOutput) : findings).filter(
     ({ check, about, permission }) =>
       !permission || access.estateWide.has(permission) || (check === 'token' && about === tokenId),
   );
@@ -57,6 +57,14 @@ export function buildHealthReport(
     readers: consumers.map(({ stream, name, pending }) => ({ stream, name, waiting: pending })),
     ends: expiries.sort((a, b) => a.at.localeCompare(b.at)).slice(0, LIMITS.pageRows),
   };
+}
+
+/** A hook may print a secret, and the watcher passes the details on to mail or chat. */
+function omitHookOutput(finding: HealthFinding): HealthFinding {
+  const { check, problem } = finding;
+  if (problem === undefined || (problem.run === undefined && check !== 'generation')) return finding;
+  const command = problem.run ? `hooks history --event ${problem.run.event}` : 'generation list';
+  return { ...finding, problem: { ...problem, detail: `Run "colonnade ${command}" to see why.` } };
 }
 
 function toEntries(findings: readonly HealthFinding[]) {

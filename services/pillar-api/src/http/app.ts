@@ -85,8 +85,8 @@ declare module 'fastify' {
 
 export type AppOptions = {
   authenticator: AuthenticationDeps;
-  /** The watcher's token, which is valid only for `GET /health`. */
-  healthToken?: string;
+  /** The contents of HEALTH_TOKEN_FILE. */
+  healthToken?: string | undefined;
   /** The `url` in SIGN_IN_FILE. */
   publicUrl: string | undefined;
   routes: readonly (Route | OpenRoute)[];

@@ -81,9 +81,7 @@ export function createApiAuditPlugin(deps: {
     locate: (request, { objectRef }) => locatePillar(store, request, objectRef),
     getOutcome: describeOutcome,
     // A full audit stream blocks all changes, so denials must not fill it. A single record summarizes them instead.
-    // The watcher asks every minute, and can read nothing but the health report.
-    isUnrecorded: ({ problemCode, principal }) =>
-      problemCode === 'rate_limited' || principal?.isWatcher === true,
+    isUnrecorded: ({ problemCode }) => problemCode === 'rate_limited',
     writeError: (reply, error, request) => writeProblem(reply, error, request.id),
   });
 }
