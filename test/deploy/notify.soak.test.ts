@@ -106,11 +106,15 @@ printf first | colonnade pillar create password --root --secret`);
       LONG_WAIT,
     );
     await assertOneMessage(/new problem/u, /^Now: The disk of .* has 0 MiB free/mu);
-    await assert.rejects(site.runJob('backup'), /not enough space for a backup/u);
+    // The job keeps running until NATS can record its failure.
+    await site.host.sh('systemctl start --no-block colonnade-backup');
+    const hasRefused = async () => (await readJournal(site.host, 'backup')).includes('not enough space');
+    await waitFor('the backup to fail', hasRefused, LONG_WAIT);
     assert.deepEqual(await collectMessages(), []);
     await site.host.sh(`rm ${FILLER}`);
     // NATS stores nothing after a failed write, until `apply` restarts it.
     await site.operator.run('colonnade deploy apply');
+    await waitFor('the job to end', () => site.host.sh('systemctl is-failed colonnade-backup'), LONG_WAIT);
     await site.runJob('backup');
     await waitUntilHealthy();
     await assertOneMessage(/problems? fixed\n/u, /^Fixed: The disk of /mu);
