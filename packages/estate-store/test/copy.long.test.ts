@@ -277,7 +277,7 @@ describe('copying an estate', { skip: await skipWithoutMongo() }, () => {
       const published = rows.slice(0, 2);
       const lease = (await store.acquireLease('other-relay', 'r', 60_000)) ?? assert.fail();
       await store.dropOutbox(published[0] ?? assert.fail(), lease);
-      const file = path.join(dir.path, 'snapshot.db');
+      const file = path.join(dir.path, `${count++}.db`);
       await snapshotStore(source, file, async () => {
         await write(store, createPillar('late'));
         return published;
@@ -287,6 +287,20 @@ describe('copying an estate', { skip: await skipWithoutMongo() }, () => {
       assert.deepEqual(await dump(copy), before);
     });
   }
+
+  test('a snapshot no longer needs MongoDB once the slow part of the copy begins', async () => {
+    const source = newMongoLocation();
+    await createSeededEstate(source);
+    const auth =
+      source.user === undefined ? {} : { auth: { username: source.user, password: source.password ?? '' } };
+    await using client = new MongoClient(source.url, auth);
+    const { tables } = await copyStore(source, newSqliteLocation());
+    const report = await snapshotStore(source, path.join(dir.path, `${count++}.db`), async () => {
+      await client.db(source.database).dropDatabase();
+      return [];
+    });
+    assert.deepEqual(report.tables, tables);
+  });
 
   for (const kind of ['sqlite', 'mongodb'] as const) {
     test(`a write to ${kind} during the copy makes it fail, and leaves no estate`, async () => {
