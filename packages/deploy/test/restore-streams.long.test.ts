@@ -3,11 +3,14 @@ import { randomBytes } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { createUserNkey } from '@colonnade/bus';
+import { encode, eventSubject, kmsListKeys, zCloudEvent } from '@colonnade/contracts';
+import type { OutboxRow } from '@colonnade/estate-store';
 import { createTestAuthority } from '@colonnade/test-support/certificates';
 import { startTestNats } from '@colonnade/test-support/servers';
 import { tempDir } from '@colonnade/test-support/temp';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import { AckPolicy, jetstream, jetstreamManager, RetentionPolicy } from '@nats-io/jetstream';
+import { saveServers } from '../src/backup/servers.ts';
 import { restoreStreams, saveLiveStream } from '../src/backup/streams.ts';
 import type { Installation } from '../src/installation.ts';
 import { withNats } from '../src/servers/nats.ts';
@@ -23,7 +26,7 @@ async function startSite(dir: string) {
     missing: new Set(),
     ports: { nats: server.port },
     timeoutMs: 30_000,
-    secrets: { nkey: createUserNkey, get: () => readFileSync(ca.certFile, 'utf8') },
+    secrets: { nkey: createUserNkey, get: () => readFileSync(ca.certFile, 'utf8'), path: () => ca.certFile },
   } as unknown as Installation;
   return { site, [Symbol.asyncDispose]: () => server[Symbol.asyncDispose]() };
 }
@@ -68,5 +71,53 @@ test('the copy of AUDIT has no hole, even if audit-sink takes every record meanw
     await streams.delete('AUDIT');
     await restoreStreams(site, dir.path, true);
     assert.equal((await streams.info('AUDIT')).state.messages, count);
+  });
+});
+
+test('the estate is copied with the events since their copy, and again if a key was barred meanwhile', async () => {
+  await using dir = await tempDir('restore');
+  await using server = await startSite(dir.path);
+  const { site } = server;
+  await withNats(site, 'backup', async (nats) => {
+    const { streams } = await jetstreamManager(nats);
+    await streams.add({ name: 'EVENTS', subjects: [eventSubject('pillar.created')] });
+    for (const name of ['AUDIT', 'KMS_STATE']) await streams.add({ name });
+    let minVersion = 1;
+    const listKeys = () => ({ keys: [{ name: 'pillars', min_version: minVersion, versions: [] }] });
+    nats.subscribe(kmsListKeys.subject, {
+      callback: (_, message) => void message.respond(encode(kmsListKeys.response, listKeys())),
+    });
+    let tick = 0;
+    const publishChange = async () => {
+      tick += 1;
+      const event = encode(zCloudEvent, {
+        specversion: '1.0',
+        id: `i.${tick}.0`,
+        source: 'urn:colonnade:estate',
+        type: 'colonnade.pillar.created.v1',
+        subject: '/pillars/p',
+        time: new Date().toISOString(),
+        datacontenttype: 'application/json',
+        clock: String(tick),
+        incarnation: 'i',
+        data: null,
+      });
+      await jetstream(nats).publish(eventSubject('pillar.created'), event);
+    };
+    const resent: (readonly OutboxRow[] | undefined)[] = [];
+    const warnings = await saveServers(site, dir.path, {
+      async saveEstate(_site, _dir, listRowsToResend) {
+        await publishChange();
+        const clock = { incarnation: 'i', tick };
+        await publishChange();
+        resent.push(await listRowsToResend?.(clock));
+        minVersion = 2;
+      },
+    });
+    assert.deepEqual(warnings, []);
+    assert.deepEqual(
+      resent.map((rows) => rows?.map((row) => row.tick)),
+      [[1], [3]],
+    );
   });
 });

@@ -9,12 +9,14 @@ import {
   ESTATE_EVENT_TYPES,
   EVENTS_STREAM,
   eventSubject,
+  KMS_STATE_STREAM,
+  PILLARS_KEY_NAME,
   zCloudEvent,
 } from '@colonnade/contracts';
 import type { Clock, OutboxRow } from '@colonnade/estate-store';
 import { jetstreamManager } from '@nats-io/jetstream';
 import type { Installation } from '../installation.ts';
-import { listAllStreams, withNats } from '../servers/nats.ts';
+import { fetchKeys, listAllStreams, withNats } from '../servers/nats.ts';
 import { saveEstate } from './estate.ts';
 import { ESTATE_FILE } from './manifest.ts';
 import { isSubscriberInboxStream, saveLiveStream } from './streams.ts';
@@ -23,24 +25,26 @@ const MAX_ATTEMPTS = 3;
 const PARALLEL_READS = 64;
 
 /** @returns warnings @throws ColonnadeError `unavailable` */
-export async function saveServers(site: Installation, dir: string): Promise<string[]> {
-  const warnings: string[] = [];
+export async function saveServers(site: Installation, dir: string, deps = { saveEstate }): Promise<string[]> {
+  const partialStreams = new Set<string>();
   const save = async (name: string) => {
     const { lastSeq, isWhole } = await saveLiveStream(site, name, dir);
-    if (!isWhole)
-      warnings.push(
-        `warning: ${name} kept changing, so its copy may lack what changed. Test this backup with a drill`,
-      );
+    if (isWhole) partialStreams.delete(name);
+    else partialStreams.add(name);
     return lastSeq;
   };
   const listNames = async () => (await listAllStreams(site)).map(({ config }) => config.name);
   let names = await listNames();
   for (let attempt = 1; ; attempt += 1) {
+    const barredKeys = await describeBarredKeys(site);
     const inboxes = names.filter(isSubscriberInboxStream);
-    for (const name of inboxes) await save(name);
+    for (const name of inboxes)
+      await save(name).catch(async (error: unknown) => {
+        if ((await listNames()).includes(name)) throw error;
+      });
     const lastSavedSeq = await save(EVENTS_STREAM);
     let canReadEvents = true;
-    await saveEstate(site, dir, (clock) =>
+    await deps.saveEstate(site, dir, (clock) =>
       readPublishedRows(site, lastSavedSeq, clock).catch((error: unknown) => {
         canReadEvents = !isNotPermitted(error);
         return canReadEvents ? Promise.reject(error) : [];
@@ -49,16 +53,30 @@ export async function saveServers(site: Installation, dir: string): Promise<stri
     // Version 0.6.0's NATS doesn't let us read events. A later copy has a few too many, which is better than too few.
     if (!canReadEvents) await save(EVENTS_STREAM);
     names = await listNames();
-    if (names.filter(isSubscriberInboxStream).join() === inboxes.join()) break;
+    if (names.includes(KMS_STATE_STREAM)) await save(KMS_STATE_STREAM);
+    const hasSameInboxes = names.filter(isSubscriberInboxStream).join() === inboxes.join();
+    if (hasSameInboxes && (await describeBarredKeys(site)) === barredKeys) break;
     if (attempt === MAX_ATTEMPTS)
-      throw new ColonnadeError('unavailable', 'subscriptions keep being added or removed: try again later');
+      throw new ColonnadeError('unavailable', 'subscriptions or keys keep changing: try again later');
     const files = [ESTATE_FILE, ...inboxes.flatMap((name) => [`${name}.json`, `${name}.snapshot`])];
-    for (const file of files) await rm(path.join(dir, file));
+    for (const file of files) await rm(path.join(dir, file), { force: true });
   }
   // AUDIT comes first, because its records move on to other streams.
-  const others = names.filter((name) => !isSubscriberInboxStream(name) && name !== EVENTS_STREAM);
-  for (const name of new Set([AUDIT_STREAM, ...others])) await save(name);
-  return warnings;
+  for (const name of new Set([AUDIT_STREAM, ...names]))
+    if (!isSubscriberInboxStream(name) && name !== EVENTS_STREAM && name !== KMS_STATE_STREAM) await save(name);
+  return [...partialStreams].map(
+    (name) => `warning: ${name} kept changing, so its copy may lack what changed. Test this backup with a drill`,
+  );
+}
+
+/**
+ * Changes when a version is barred or destroyed, which an earlier copy of the estate may still need.
+ * @returns undefined if crypto-kms is down
+ */
+async function describeBarredKeys(site: Installation): Promise<string | undefined> {
+  const key = (await fetchKeys(site).catch(() => [])).find(({ name }) => name === PILLARS_KEY_NAME);
+  const destroyedVersions = key?.versions.filter(({ state }) => state === 'destroyed');
+  return key && [key.min_version, destroyedVersions?.map(({ version }) => version)].join();
 }
 
 /** Rebuilds the outbox rows of the changes up to `clock` whose events were published after `afterSeq`. */

@@ -11,7 +11,7 @@ import {
   ColonnadeError,
   formatQuantity,
   type InstallationFault,
-  kmsDescribeInstallation,
+  kmsDescribeInstallation, kmsListKeys,
   RESTART_NATS_ADVICE,
   startCall,
 } from '@colonnade/contracts';
@@ -158,6 +158,12 @@ export async function fetchInstallationId(site: Installation): Promise<string> {
   await using inspector = await connectInspector(buildConnectionOptions(site, 'operator'));
   return (await inspector.request(kmsDescribeInstallation, {}, startCall(site.timeoutMs ?? 5000)))
     .installation;
+}
+
+/** @throws Error if crypto-kms is down */
+export async function fetchKeys(site: Installation) {
+  await using inspector = await connectInspector(buildConnectionOptions(site, 'operator'));
+  return (await inspector.request(kmsListKeys, {}, startCall(site.timeoutMs ?? 5000))).keys;
 }
 
 /** Asks the services once about lost or foreign data. @throws Error if NATS does not answer */
