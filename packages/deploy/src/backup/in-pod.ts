@@ -87,9 +87,8 @@ const STEPS: Record<string, (...args: string[]) => Promise<unknown>> = {
   guard: runWatchdog,
   check: async () => process.stdout.write((await runPreflight(openSite())).join('\n')),
   save,
-  // Version 0.6.0's CLI passes only the time of its backup.
-  note: (update) =>
-    writeBackupUpdate(openSite(), update.startsWith('{') ? JSON.parse(update) : { backupAt: update }),
+  note: (backupAt) => writeBackupUpdate(openSite(), { backupAt }),
+  record: (update) => writeBackupUpdate(openSite(), JSON.parse(update)),
   'require-empty': requireEmpty,
   load,
   provision: runProvisioner,

@@ -22,7 +22,11 @@ export const isInsideCluster = ({ config }: Installation): boolean =>
 
 async function writeBackupStatus(site: Installation, update: BackupUpdate): Promise<void> {
   if (site.config.kubernetes && !isInsideCluster(site)) {
-    const command = ['node', IN_POD_PROGRAM, 'note', JSON.stringify(update)];
+    // The image of version 0.6.0 has only `note`, and stores whatever that gets as the time of the last backup.
+    const { backupAt, ...rest } = update;
+    const isOnlyTime = backupAt !== undefined && Object.keys(rest).length === 0;
+    const step = isOnlyTime ? ['note', backupAt] : ['record', JSON.stringify(update)];
+    const command = ['node', IN_POD_PROGRAM, ...step];
     await requireMatchingClusterRootKey(withoutAbortSignal(site));
     await kubectl(withoutAbortSignal(site), ['exec', 'deployment/provision', '--', ...command]);
   }
