@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { DatabaseSync } from 'node:sqlite';
 import { test } from 'node:test';
@@ -17,6 +18,10 @@ const LIST_PIDS = "systemctl show -p MainPID 'colonnade-*.service' | sort";
 const FAILING_SSH = `#!/bin/sh
 case "$*" in *'node -'*) echo >>calls; [ "$(wc -l <calls)" = 1 ] || { echo 'No space left on device' >&2; exit 1; };; esac
 PATH=\${PATH#*:} ssh "$@"`;
+/** Holds a backup up before it copies the estate. */
+const OVERLAPPING_SSH = `#!/bin/sh
+case "$*" in *'node -'*) touch is-copying; until [ -e may-go-on ]; do sleep 0.1; done;; esac
+PATH=\${PATH#*:} exec ssh "$@"`;
 
 /** Lists the pillars in a backup's estate, and those whose creation is in its outbox or among its events. */
 async function readPillarIds(dir: string) {
@@ -103,6 +108,19 @@ ${last} backup drill ${backups[0]}; colonnade backup drill ${backups.at(-1)}`);
       );
     },
   );
+
+  await t.test('a second backup is refused while one runs, which is no problem', async () => {
+    await operator.run(`mkdir slow; cat >slow/ssh <<'END'\n${OVERLAPPING_SSH}\nEND\nchmod +x slow/ssh`);
+    const first = operator.run('PATH=$PWD/slow:$PATH; colonnade backup create first');
+    try {
+      await waitFor('the first backup', () => existsSync(operator.resolvePath('is-copying')), LONG_WAIT);
+      await operator.assertRefused('colonnade backup create second', /another backup is running/u);
+    } finally {
+      await operator.run('touch may-go-on');
+      await first;
+    }
+    assert.equal(await readProblems(), '[]');
+  });
 
   await t.test(
     'a failure is a problem at once, and the next run into the same folder clears it',

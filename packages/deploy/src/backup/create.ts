@@ -3,7 +3,7 @@ import { ColonnadeError } from '@colonnade/contracts';
 import { downloadState } from '../hosts/pack.ts';
 import { recordUnreachableHosts } from '../hosts/unreachable-hosts.ts';
 import { filterReachable, type Installation, listInstances } from '../installation.ts';
-import { lockHosts } from '../jobs/lock.ts';
+import { lockHostsForBackup } from '../jobs/lock.ts';
 import { waitForPartsInJob } from '../jobs/wait-for-parts.ts';
 import { getRootKeyId } from '../root-key/keys.ts';
 import { fetchMetrics } from '../servers/http.ts';
@@ -14,7 +14,7 @@ import { type BackupManifest, LAST_BACKUP_FILE, writeManifest } from './manifest
 import { runPreflight } from './preflight.ts';
 import { saveEncryptedRootKeys } from './root-keys.ts';
 import { saveServers } from './servers.ts';
-import type { BackupSource } from './source.ts';
+import { BackupRunningError, type BackupSource } from './source.ts';
 import { FolderInUseError, withStagingFolder } from './staging.ts';
 import { isInsideCluster, recordBackupStatus } from './status.ts';
 import { listSavedStreams } from './streams.ts';
@@ -28,7 +28,7 @@ export async function createBackup(site: Installation, dir: string): Promise<Bac
   try {
     return await writeBackup(site, dir);
   } catch (error) {
-    if (!(error instanceof FolderInUseError))
+    if (!(error instanceof FolderInUseError || error instanceof BackupRunningError))
       await recordBackupStatus(site, { failure: getErrorMessage(error) });
     throw error;
   }
@@ -41,7 +41,7 @@ export async function writeBackup(site: Installation, dir: string): Promise<Back
   let source: BackupSource | undefined;
   const manifest = await withStagingFolder(dir, async (filesDir) => {
     await recordUnreachableHosts(site);
-    resources.use(await lockHosts(site));
+    resources.use(await lockHostsForBackup(site));
     await waitForPartsInJob(site);
     source = resources.use(await openSource(site));
     const metadata = {

@@ -1,5 +1,4 @@
 // The pods through which a backup reaches the servers and volumes in Kubernetes.
-import { ColonnadeError } from '@colonnade/contracts';
 import { type RunningProgram, startProgram } from '@colonnade/service-kit/subprocess';
 import type { Installation } from '../installation.ts';
 import { readOutput } from '../program.ts';
@@ -8,6 +7,7 @@ import { buildPodTemplate, type PodSpec } from '../runtimes/kubernetes/pod-setti
 import { BACKUP_HEARTBEAT_FILE, buildSelector, buildVolumeBackupPod } from '../runtimes/kubernetes/pods.ts';
 import { getErrorMessage } from '../text.ts';
 import { PAUSE_HEARTBEAT_TIMEOUT_S } from './manifest.ts';
+import { BackupRunningError } from './source.ts';
 
 export const BACKUP_POD_LABEL = 'colonnade/backup';
 const HEARTBEAT_INTERVAL_MS = 20_000;
@@ -55,7 +55,7 @@ export async function startPod(site: Installation, name: string, spec: PodSpec):
   });
   await kubectl(site, ['create', '--filename=-'], manifest).catch((error) => {
     if (!getErrorMessage(error).includes('AlreadyExists')) throw error;
-    throw new ColonnadeError('unavailable', `another backup or restore is running: it has the pod ${name}`);
+    throw new BackupRunningError('unavailable', `another backup or restore is running: it has the pod ${name}`);
   });
   const start = (script: string) => startInPod(site, name, script);
   const sendHeartbeat = () => readOutput(start(`touch ${BACKUP_HEARTBEAT_FILE}`));

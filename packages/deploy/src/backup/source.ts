@@ -1,4 +1,8 @@
+import { ColonnadeError } from '@colonnade/contracts';
 import type { StateFolder } from './folders.ts';
+
+/** Another backup got there first. That one reports its own result. */
+export class BackupRunningError extends ColonnadeError {}
 
 /** The operations that a backup needs, implemented for hosts and for Kubernetes. Each one throws on failure. */
 export type BackupSource = AsyncDisposable & {

@@ -3,6 +3,7 @@
 import { closeSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { getFileIdentity } from '@colonnade/service-kit/file-lock';
+import { BackupRunningError } from '../backup/source.ts';
 import { startOnHost } from '../hosts/shell.ts';
 import { filterReachable, type Installation } from '../installation.ts';
 
@@ -21,8 +22,10 @@ export function releaseJobLock(): void {
   if (identity !== undefined && identity === getFileIdentity('/dev/fd/8')) closeSync(8);
 }
 
-const HOLD_LOCK_SCRIPT = `${TAKE_LOCK_SCRIPT}
-echo locked
+const TRY_LOCK_SCRIPT = `umask 077; exec 8>>${LOCK_FILE}
+flock -n 8 || { echo busy; read -r beat; exit; }`;
+
+const HOLD_LOCK_SCRIPT = `echo locked
 while timeout ${HEARTBEAT_TIMEOUT_S} sh -c 'read -r beat'; do :; done`;
 
 /**
@@ -33,19 +36,32 @@ while timeout ${HEARTBEAT_TIMEOUT_S} sh -c 'read -r beat'; do :; done`;
 export async function lockHosts(site: Installation): Promise<AsyncDisposable> {
   await using stack = new AsyncDisposableStack();
   if (site.config.backup !== undefined && site.jobHost === undefined)
-    for (const host of filterReachable(site, site.hosts)) stack.use(await lockHost(site, host));
+    for (const host of filterReachable(site, site.hosts)) stack.use(await lockHost(site, host, TAKE_LOCK_SCRIPT));
   return stack.move();
 }
 
-async function lockHost(site: Installation, host: string): Promise<AsyncDisposable> {
-  const { input, output, ended } = startOnHost(site, host, HOLD_LOCK_SCRIPT);
+/** Like `lockHosts`, but without scheduled backups it refuses a second backup. @throws BackupRunningError */
+export async function lockHostsForBackup(site: Installation): Promise<AsyncDisposable> {
+  if (site.config.backup !== undefined || site.config.kubernetes) return await lockHosts(site);
+  await using stack = new AsyncDisposableStack();
+  for (const host of filterReachable(site, site.hosts)) stack.use(await lockHost(site, host, TRY_LOCK_SCRIPT));
+  return stack.move();
+}
+
+async function lockHost(site: Installation, host: string, takeScript: string): Promise<AsyncDisposable> {
+  const { input, output, ended } = startOnHost(site, host, `${takeScript}\n${HOLD_LOCK_SCRIPT}`);
   const heartbeatTimer = setInterval(() => input.write('\n'), HEARTBEAT_INTERVAL_MS);
   const released = ended.catch(() => {}).finally(() => clearInterval(heartbeatTimer));
   const locked = Promise.withResolvers<void>();
-  createInterface(output).on('line', (line) =>
-    line === 'locked' ? locked.resolve() : site.print(`${host}: ${line}`),
-  );
-  await Promise.race([locked.promise, ended]);
+  createInterface(output).on('line', (line) => {
+    if (line === 'locked') locked.resolve();
+    else if (line !== 'busy') site.print(`${host}: ${line}`);
+    else locked.reject(new BackupRunningError('unavailable', `${host}: another backup is running`));
+  });
+  await Promise.race([locked.promise, ended]).catch((error: unknown) => {
+    input.end();
+    throw error;
+  });
   return {
     async [Symbol.asyncDispose]() {
       input.end();
