@@ -154,7 +154,7 @@ ${last} backup drill ${backups[0]}; colonnade backup drill ${backups.at(-1)}`);
       );
       const isAudited = async () => {
         const log = await host.sh(
-          `cd ${AUDIT_DIR}; zcat -f audit*.log $(ls audit*.gz 2>/dev/null) | grep -o '"uid":"[^"]*' | sort -u`,
+          `cd ${AUDIT_DIR}; zcat -f audit*.log $(ls audit*.gz 2>/dev/null) | grep -o '"colonnade/location":"[^"]*' | sort -u`,
         );
         assert.deepEqual(
           pids.filter((pid) => !log.includes(pid)),
