@@ -55,7 +55,10 @@ export async function startPod(site: Installation, name: string, spec: PodSpec):
   });
   await kubectl(site, ['create', '--filename=-'], manifest).catch((error) => {
     if (!getErrorMessage(error).includes('AlreadyExists')) throw error;
-    throw new BackupRunningError('unavailable', `another backup or restore is running: it has the pod ${name}`);
+    throw new BackupRunningError(
+      'unavailable',
+      `another backup or restore is running: it has the pod ${name}`,
+    );
   });
   const start = (script: string) => startInPod(site, name, script);
   const sendHeartbeat = () => readOutput(start(`touch ${BACKUP_HEARTBEAT_FILE}`));

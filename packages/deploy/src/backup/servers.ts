@@ -63,9 +63,11 @@ export async function saveServers(site: Installation, dir: string, deps = { save
   }
   // AUDIT comes first, because its records move on to other streams.
   for (const name of new Set([AUDIT_STREAM, ...names]))
-    if (!isSubscriberInboxStream(name) && name !== EVENTS_STREAM && name !== KMS_STATE_STREAM) await save(name);
+    if (!isSubscriberInboxStream(name) && name !== EVENTS_STREAM && name !== KMS_STATE_STREAM)
+      await save(name);
   return [...partialStreams].map(
-    (name) => `warning: ${name} kept changing, so its copy may lack what changed. Test this backup with a drill`,
+    (name) =>
+      `warning: ${name} kept changing, so its copy may lack what changed. Test this backup with a drill`,
   );
 }
 

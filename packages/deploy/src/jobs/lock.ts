@@ -36,7 +36,8 @@ while timeout ${HEARTBEAT_TIMEOUT_S} sh -c 'read -r beat'; do :; done`;
 export async function lockHosts(site: Installation): Promise<AsyncDisposable> {
   await using stack = new AsyncDisposableStack();
   if (site.config.backup !== undefined && site.jobHost === undefined)
-    for (const host of filterReachable(site, site.hosts)) stack.use(await lockHost(site, host, TAKE_LOCK_SCRIPT));
+    for (const host of filterReachable(site, site.hosts))
+      stack.use(await lockHost(site, host, TAKE_LOCK_SCRIPT));
   return stack.move();
 }
 
@@ -44,7 +45,8 @@ export async function lockHosts(site: Installation): Promise<AsyncDisposable> {
 export async function lockHostsForBackup(site: Installation): Promise<AsyncDisposable> {
   if (site.config.backup !== undefined || site.config.kubernetes) return await lockHosts(site);
   await using stack = new AsyncDisposableStack();
-  for (const host of filterReachable(site, site.hosts)) stack.use(await lockHost(site, host, TRY_LOCK_SCRIPT));
+  for (const host of filterReachable(site, site.hosts))
+    stack.use(await lockHost(site, host, TRY_LOCK_SCRIPT));
   return stack.move();
 }
 

@@ -11,7 +11,8 @@ import {
   ColonnadeError,
   formatQuantity,
   type InstallationFault,
-  kmsDescribeInstallation, kmsListKeys,
+  kmsDescribeInstallation,
+  kmsListKeys,
   RESTART_NATS_ADVICE,
   startCall,
 } from '@colonnade/contracts';
