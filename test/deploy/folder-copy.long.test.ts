@@ -92,6 +92,10 @@ describe("the copy of the operator's folder", { skip: skipWithoutPrograms('age')
     const names = await folder.sh(`test -e secrets/root-key; age -d -i ../key ${COPY} | tar -t`);
     assert.match(names, /^secrets\/root-key\.age$/mu);
     assert.doesNotMatch(names, /^secrets\/root-key$/mu);
+    // Without `root_key`, the plain file is the key again, and `other` can't decrypt the protected one.
+    folder.writeConfig({ ...HOSTS, backup: { to: [other] } });
+    await folder.run('deploy files out --recovery-key ../other');
+    await folder.sh(`age -d -i ../other ${COPY} | tar -xO secrets/root-key | cmp - secrets/root-key`);
   });
 
   test('in Kubernetes, it is a Secret that changes only with the folder, and fits into an annotation', async (t) => {
@@ -125,7 +129,8 @@ describe("the copy of the operator's folder", { skip: skipWithoutPrograms('age')
     assert.equal(await second.sh('find secrets files hooks.d -perm /077; ls -A ../tmp'), '');
     // This is what a kill can leave.
     await second.sh('rm secrets/ca.key; mkdir .hooks.d.new; mv hooks.d .hooks.d.new; rm .hooks.d.new/*/*/*');
-    await second.assertRefused(RESTORE, BEFORE_HOSTS);
+    await second.sh('cp secrets/root-key secrets/root-key.0123abcd.new');
+    await second.assertRefused(RESTORE, /the folder lacked secrets\/ca\.key[^]*missing\.tar\.gz/u);
     assert.equal(await second.sh(LIST_FILES), await first.sh(LIST_FILES));
     assert.equal(await second.sh('ls -A | xargs'), 'colonnade.yaml files hooks.d secrets');
 

@@ -37,9 +37,9 @@ function readFiles(file: string, name: string): ArchivedFile[] {
 }
 
 /** Leaves out a plain root key that has been protected, and is only waiting to be deleted. */
-export function readFolder({ configFile, dir, secrets }: Installation): ArchivedFile[] {
+export function readFolder({ config, configFile, dir, secrets }: Installation): ArchivedFile[] {
   const leftoverKeys = ROOT_KEY_NAMES.filter(
-    (name) => secrets.has(`${name}.id`) && secrets.has(`${name}.age`),
+    (name) => config.root_key !== undefined && secrets.has(`${name}.id`) && secrets.has(`${name}.age`),
   );
   return [
     ...readFiles(configFile, CONFIG_FILE),

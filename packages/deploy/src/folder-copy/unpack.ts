@@ -1,5 +1,5 @@
 // Brings the operator's folder back from its encrypted copy.
-import { existsSync, readFileSync, renameSync, rmSync } from 'node:fs';
+import { existsSync, globSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { ColonnadeError, formatQuantity, formatShortList } from '@colonnade/contracts';
 import { type DecryptionContext, decryptBytes } from '../backup/decryption.ts';
@@ -54,6 +54,7 @@ export function writeMissingFiles(
   const getPath = (name: string) => (name === CONFIG_FILE ? configFile : path.join(dir, name));
   const isHook = ({ name }: ArchivedFile) => name.startsWith(`${HOOKS_DIR_NAME}/`);
   const hasHooks = existsSync(getPath(HOOKS_DIR_NAME));
+  const hasSecrets = existsSync(getPath('secrets'));
   const wanted = omitConflictingKeys(dir, files, print).filter(
     (file) => !(keepsHooks && hasHooks && isHook(file)),
   );
@@ -64,6 +65,7 @@ export function writeMissingFiles(
       !isBookkeepingFile(file.name) &&
       !file.bytes.equals(readFileSync(getPath(file.name))),
   );
+  deleteDrafts(dir, files);
   // A new `hooks.d` appears all at once, because the next run would take a partial one for the operator's choice.
   const draftDir = path.join(dir, `.${HOOKS_DIR_NAME}.new`);
   rmSync(draftDir, { recursive: true, force: true });
@@ -74,11 +76,24 @@ export function writeMissingFiles(
   if (existsSync(draftDir)) renameSync(path.join(draftDir, HOOKS_DIR_NAME), getPath(HOOKS_DIR_NAME));
   rmSync(draftDir, { recursive: true, force: true });
   print(`took ${formatQuantity(missing.length, 'file')} from the copy of the operator's folder`);
+  const added = missing.map(({ name }) => name).filter((name) => !isBookkeepingFile(name));
+  if (hasSecrets && added.length > 0)
+    print(
+      `the folder lacked ${formatShortList(added, 20)}. If you had removed any of them on purpose, such as a master's, remove them again and apply`,
+    );
   if (differing.length === 0) return;
   const names = differing.map(({ name }) => name);
   print(
     `kept your own version of ${formatShortList(names, 10)}. To get the copy's version of a file, move yours away and run this again`,
   );
+}
+
+/** A run that was killed may have left one, even of the plain root key. */
+function deleteDrafts(dir: string, files: readonly ArchivedFile[]): void {
+  for (const draft of globSync(`{${COPIED_FOLDERS}}/**/*.new`, { cwd: dir })) {
+    const target = /^(.+)\.[0-9a-f]{8}\.new$/u.exec(draft)?.[1];
+    if (files.some(({ name }) => name === target)) rmSync(path.join(dir, draft));
+  }
 }
 
 /** If the root key was changed or protected since the copy was made, the folder's key files stay as they are. */
