@@ -114,7 +114,10 @@ colonnade backup restore backup --recovery-key recovery 2>&1`);
     const remains = `grep colonnade /etc/passwd /etc/group; pgrep -l 'nats|redis|haproxy'; ls /opt | grep colonnade
 systemctl list-units --all --plain --no-legend 'colonnade*'; find /etc/systemd /etc/sysusers.d -name '*colonnade*'`;
     assert.equal(await host.sh(remains), '');
-    assert.equal(await host.sh('ls /etc/colonnade'), 'credentials\nhistory.json\ninstallation\nstarted\n');
+    assert.equal(
+      await host.sh('ls /etc/colonnade'),
+      'credentials\nhistory.json\ninstallation\noperator-folder.json\noperator-folder.tar.age\nstarted\n',
+    );
     // This account takes an ID that was Colonnade's.
     await host.sh("echo 'u newcomer -' | systemd-sysusers -");
     assert.doesNotMatch(await operator.run('colonnade deploy apply 2>&1'), /warning: this |lost-data\.md/u);

@@ -2,6 +2,8 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import { compareSecrets, listInstalledCredentials } from './compare-secrets.ts';
 import { TPM_DIR } from './config/root-key.ts';
+import type { InstalledCredential } from './credentials.ts';
+import { FOLDER_COPY_FILE, FOLDER_COPY_RECORD_FILE } from './folder-copy/names.ts';
 import { HISTORY_FILE } from './history/host-records.ts';
 import { buildStopAllScript, STARTED_DIGESTS_DIR } from './hosts/install.ts';
 import { listDroppedHosts, readInstalledInstances } from './hosts/installed.ts';
@@ -10,7 +12,7 @@ import { CODE_ROOT } from './hosts/release.ts';
 import { runOnHost } from './hosts/shell.ts';
 import { findUnreachableHosts } from './hosts/unreachable-hosts.ts';
 import { filterReachable, type Installation } from './installation.ts';
-import { getJobStateDir } from './jobs/job.ts';
+import { getJobStateDir, JOBS_ROOT } from './jobs/job.ts';
 import { lockHosts } from './jobs/lock.ts';
 import { CONFIG_ROOT, PARTS, STATE_ROOT } from './parts.ts';
 
@@ -24,9 +26,16 @@ type UninstallOptions = {
  * These stay with the data. The marker keeps other installations away from it, and the TPM's files spare `apply` the
  * recovery key. The folder of digests is emptied, except for the mark of an unfinished restore.
  */
-const KEPT_PATHS = [INSTALLATION_MARKER_FILE, HISTORY_FILE, TPM_DIR, STARTED_DIGESTS_DIR];
+const KEPT_PATHS = [
+  INSTALLATION_MARKER_FILE,
+  HISTORY_FILE,
+  TPM_DIR,
+  STARTED_DIGESTS_DIR,
+  ...[FOLDER_COPY_FILE, FOLDER_COPY_RECORD_FILE].map((name) => `${CONFIG_ROOT}/${name}`),
+];
 /** The names of the accounts and state folders. Scheduled backups are in a folder of their own, which always stays. */
 const OWNERS = [...PARTS, 'notify'];
+const STATE_DIRS = [...OWNERS, 'replaced-*'].map((name) => `${STATE_ROOT}/${name}`);
 const BACKUPS_DIR = getJobStateDir('backup');
 
 const createRefusal = (reason: string): ColonnadeError =>
@@ -44,11 +53,12 @@ export async function uninstall(originalSite: Installation, options: UninstallOp
   const site = { ...originalSite, missing: await findUnreachableHosts(originalSite) };
   const hosts = await listOwnHosts(site);
   const installed = await readInstalledInstances(site, hosts);
-  const { lost } = compareSecrets(site, listInstalledCredentials(site, installed));
-  if (!deleteData && lost.length > 0)
+  const unsaved = deleteData ? [] : listUnsavedCredentials(site, listInstalledCredentials(site, installed));
+  if (unsaved.length > 0)
     throw createRefusal(
-      `the hosts have the only copy of ${lost.join(', ')}. Restore ${site.secrets.path('')}, or run "colonnade deploy recover"`,
+      `the hosts have the only copy of ${unsaved.join(', ')}. Bring ${site.secrets.path('')} up to date, or run "colonnade deploy recover". If you changed those files on purpose, apply first`,
     );
+  for (const host of hosts) await requireNoValuables(site, host, deleteData);
   for (const host of listDroppedHosts(site, installed))
     site.print(
       `warning: ${host} belongs to this installation, but stays as it is unless you list it in "hosts"`,
@@ -98,6 +108,35 @@ async function listOwnHosts(site: Installation): Promise<string[]> {
   return ownHosts;
 }
 
+/** Lists the files that `secrets` lacks, or has in another version. `apply` could not tell once the hosts' are gone. */
+export function listUnsavedCredentials(
+  site: Installation,
+  credentials: readonly InstalledCredential[],
+): string[] {
+  const { has } = site.secrets;
+  const { lost, changed } = compareSecrets(site, credentials);
+  const isMissing = (name: string) => {
+    const key = /^((?:old-)?root-key)(?:\.age)?$/u.exec(name)?.[1];
+    return key === undefined ? name.startsWith('masters/') && !has(name) : !has(key) && !has(`${key}.age`);
+  };
+  return [...new Set([...lost, ...changed, ...credentials.map(({ name }) => name).filter(isMissing)])].sort();
+}
+
+/** A host may be the operator's own machine, and a state folder may be a link to a disk that also holds backups. */
+async function requireNoValuables(site: Installation, host: string, deleteData: boolean): Promise<void> {
+  const dirs = [CODE_ROOT, CONFIG_ROOT, ...(deleteData ? STATE_DIRS : [])];
+  const script = buildFindValuablesScript(dirs, JOBS_ROOT);
+  const [file] = (await runOnHost(site, host, script)).split('\n');
+  if (file)
+    throw createRefusal(
+      `${host} has an operator's folder or a backup in a place that would be deleted (${file}). Move it elsewhere first`,
+    );
+}
+
+/** Prints a file of each operator's folder and each backup in `dirs`. A service may delete files during the search. */
+export const buildFindValuablesScript = (dirs: readonly string[], jobsDir: string): string =>
+  `{ find ${dirs.map((dir) => `${dir}/`).join(' ')} -path ${jobsDir} -prune -o \\( -path '*/secrets/operator.nk' -o -name backup.json -o -name 'colonnade-*.tar.age' \\) -print 2>/dev/null || true; }`;
+
 function describeEffect(hosts: readonly string[], deleteData: boolean): string {
   const effect = `this would stop Colonnade on ${hosts.join(', ')} and remove it, so that Salt gets no pillars`;
   return deleteData
@@ -107,7 +146,7 @@ function describeEffect(hosts: readonly string[], deleteData: boolean): string {
 
 /** Deletes the marker last, so that a second run still recognizes the host. */
 function buildUninstallScript(site: Installation, host: string, deleteData: boolean): string {
-  const listFolders = `for dir in ${[...OWNERS, 'replaced-*'].map((name) => `${STATE_ROOT}/${name}`).join(' ')}`;
+  const listFolders = `for dir in ${STATE_DIRS.join(' ')}`;
   const exclusions = KEPT_PATHS.map((file) => `! -path ${file}`).join(' ');
   // A state folder may be a mount point or a symlink.
   const deleteDataScript = `${listFolders}; do

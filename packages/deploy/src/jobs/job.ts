@@ -31,7 +31,7 @@ export type HostJob = {
   prelude?: string;
 };
 
-const JOBS_ROOT = `${CONFIG_ROOT}/jobs`;
+export const JOBS_ROOT = `${CONFIG_ROOT}/jobs`;
 export const getJobDir = (name: JobName): string => `${JOBS_ROOT}/${name}`;
 export const getJobStateDir = (name: JobName): string => `${STATE_ROOT}/${name}`;
 
