@@ -21,6 +21,7 @@ export async function prepareFolders(t: TestContext, extraEnv: Record<string, st
     const attempt = (line: string) => runInProcess(line.split(' '), { env, cwd: dir });
     return {
       dir,
+      attempt,
       writeConfig: (config: object) => writeFileSync(path.join(dir, 'colonnade.yaml'), stringify(config)),
       sh: (script: string) => runShellIn(dir, script),
       /** Runs a command that must succeed, and returns its notes. */

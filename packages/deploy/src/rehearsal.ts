@@ -3,6 +3,7 @@
 import { z } from 'zod';
 import { writeFolderRecord } from './history/folder-record.ts';
 import type { Installation } from './installation.ts';
+import type { SecretsFolder } from './secrets.ts';
 
 const PRODUCTION_FILE = '.production';
 
@@ -11,9 +12,14 @@ const zProduction = z.looseObject({
   places: z.array(z.string()),
   /** The addresses that clients use, keyed by their settings in colonnade.yaml. */
   addresses: z.record(z.string(), z.string()),
+  /** The digests of the CAs of production's cluster, but only if this folder was restored into another one. */
+  other_cluster: z.array(z.string()).optional(),
 });
 
 type Production = z.infer<typeof zProduction>;
+
+/** What a restore has found out. It is saved only once the restore goes ahead. */
+const unsavedRecords = new WeakMap<SecretsFolder, Production>();
 
 function describeInstallation({ config, hosts, url }: Installation): Production {
   const outside = Object.entries(config.outside ?? {}).flatMap(([name, endpoint]) =>
@@ -28,7 +34,7 @@ function describeInstallation({ config, hosts, url }: Installation): Production 
 /** A damaged record counts as none, because it must never stop production's backups. */
 function readProduction({ secrets }: Installation): Production | undefined {
   try {
-    return zProduction.parse(JSON.parse(secrets.find(PRODUCTION_FILE) ?? ''));
+    return unsavedRecords.get(secrets) ?? zProduction.parse(JSON.parse(secrets.find(PRODUCTION_FILE) ?? ''));
   } catch {
     return undefined;
   }
@@ -38,7 +44,20 @@ function readProduction({ secrets }: Installation): Production | undefined {
 export function isRehearsal(site: Installation): boolean {
   const production = readProduction(site);
   if (production === undefined || site.isProduction) return false;
+  if (production.other_cluster !== undefined) return true;
   return !describeInstallation(site).places.some((place) => production.places.includes(place));
+}
+
+/**
+ * Notes whether a restore goes to another cluster than production's. Both lists are digests of a cluster's CAs.
+ * @param source the backup's cluster, which is production's unless the record names another
+ */
+export function compareClusters(site: Installation, source: string[], target: readonly string[]): void {
+  const production = readProduction(site);
+  if (production === undefined) return;
+  const expected = production.other_cluster ?? source;
+  const isSame = expected.some((digest) => target.includes(digest));
+  unsavedRecords.set(site.secrets, { ...production, other_cluster: isSame ? undefined : expected });
 }
 
 /** The files of `secrets` that a job folder needs for `isRehearsal`. */
@@ -49,8 +68,8 @@ export const listRehearsalSecretFiles = (site: Installation): string[] =>
 export function recordProduction(site: Installation): void {
   const { config, secrets } = site;
   const isNeeded = config.backup !== undefined || 'notify' in config || secrets.has(PRODUCTION_FILE);
-  if (isNeeded && !isRehearsal(site))
-    writeFolderRecord(site, PRODUCTION_FILE, JSON.stringify(describeInstallation(site)));
+  const record = isRehearsal(site) ? unsavedRecords.get(secrets) : describeInstallation(site);
+  if (isNeeded && record) writeFolderRecord(site, PRODUCTION_FILE, JSON.stringify(record));
 }
 
 /**
@@ -61,8 +80,9 @@ export function warnAboutRehearsal(site: Installation): string[] {
   const production = readProduction(site);
   if (production === undefined || !isRehearsal(site)) return [];
   const { kubernetes } = site.config;
+  const where = production.places.join(', ') + (production.other_cluster ? ' in another cluster' : '');
   site.print(
-    `warning: production is recorded as ${production.places.join(', ')}, so this is a rehearsal, and sends no backups or heartbeats. If it replaces production, run "colonnade deploy ${kubernetes ? 'files DIR' : 'apply'} --production"`,
+    `warning: production is recorded as ${where}, so this is a rehearsal, and sends no backups or heartbeats. If it replaces production, run "colonnade deploy ${kubernetes ? 'files DIR' : 'apply'} --production"`,
   );
   const claimed = Object.entries(describeInstallation(site).addresses)
     .filter(([, address]) => Object.values(production.addresses).includes(address))

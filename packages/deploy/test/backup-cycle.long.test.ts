@@ -31,7 +31,7 @@ import { type BackupCycleDeps, runBackupCycle } from '../src/backup/cycle.ts';
 import { runRestoreDrill } from '../src/backup/drill.ts';
 import { verifyBackupChecksums } from '../src/backup/manifest.ts';
 import { sendBackup } from '../src/backup/send.ts';
-import { FOLDER_COPY_FILE } from '../src/folder-copy/names.ts';
+import { CLUSTER_FILE, FOLDER_COPY_FILE } from '../src/folder-copy/names.ts';
 import { openInstallation } from '../src/installation.ts';
 import { TAKE_LOCK_SCRIPT } from '../src/jobs/lock.ts';
 import { recordProduction } from '../src/rehearsal.ts';
@@ -120,6 +120,7 @@ test('rclone sends one file, which age opens with either key', {
     execFileSync('tar', ['-xf', '-', '-C', dir], { input: tar });
     assert.equal((await verifyBackupChecksums(dir)).created_at, result.created_at);
     assert.equal(readFileSync(path.join(dir, FOLDER_COPY_FILE), 'utf8'), 'the folder');
+    assert.equal(readFileSync(path.join(dir, CLUSTER_FILE), 'utf8'), 'the cluster');
   }
   execFileSync('git', ['init', '-q', at()]);
   assert.equal(String(execFileSync('git', ['-C', at(), 'status', '--porcelain', 'backups', 'opened-0'])), '');

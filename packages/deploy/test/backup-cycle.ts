@@ -4,7 +4,7 @@ import path from 'node:path';
 import { openSqliteStore } from '@colonnade/estate-store';
 import { type BackupCycleDeps, runBackupCycle } from '../src/backup/cycle.ts';
 import { ESTATE_FILE, writeManifest } from '../src/backup/manifest.ts';
-import { FOLDER_COPY_FILE } from '../src/folder-copy/names.ts';
+import { CLUSTER_FILE, FOLDER_COPY_FILE } from '../src/folder-copy/names.ts';
 import { openInstallation } from '../src/installation.ts';
 import { getRootKeyId } from '../src/root-key/keys.ts';
 
@@ -36,6 +36,7 @@ export const createCycleDeps = (installation = 'one'): BackupCycleDeps => ({
       streams: [],
     });
     await writeFile(path.join(dir, FOLDER_COPY_FILE), 'the folder');
+    await writeFile(path.join(dir, CLUSTER_FILE), 'the cluster');
     return manifest;
   },
   drill: () => Promise.resolve(),

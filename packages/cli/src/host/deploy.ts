@@ -381,7 +381,7 @@ export const DEPLOY_COMMANDS = [
     path: 'backup restore',
     summary: 'deploy colonnade.yaml with the data from a backup',
     details:
-      'You can restore to one or more hosts, including new ones, or into a new Kubernetes namespace. A scheduled backup needs only --recovery-key, because it first restores colonnade.yaml, "secrets", "files" and "hooks.d", without overwriting any file. On other hosts, the result is a rehearsal unless you add --production. For a folder from "backup create", all you need is the root key in the "secrets" folder, or a recovery key if you use "root_key". If the protector is gone, remove "root_key", and the command offers to store the key as a plain file. It regenerates the other files and lists what each master needs. If there is no "hooks.d" folder, it uses the one in the backup. It checks the backup, key and hosts before changing anything. After an interruption, run it again.',
+      'You can restore to one or more hosts, including new ones, or into a new Kubernetes namespace. A scheduled backup needs only --recovery-key, because it first restores colonnade.yaml, "secrets", "files" and "hooks.d", without overwriting any file. On other hosts, or in another namespace or cluster, the result is a rehearsal unless you add --production. For a folder from "backup create", all you need is the root key in the "secrets" folder, or a recovery key if you use "root_key". If the protector is gone, remove "root_key", and the command offers to store the key as a plain file. It regenerates the other files and lists what each master needs. If there is no "hooks.d" folder, it uses the one in the backup. It checks the backup, key and hosts before changing anything. After an interruption, run it again.',
     args: BACKUP_ARGUMENT,
     options: {
       ...FILE_OPTION,
@@ -408,6 +408,7 @@ export const DEPLOY_COMMANDS = [
           // With a plain root key, and "backup" removed, the recovery key was only for the file.
           if (folder && !site.config.root_key && !site.config.backup && !site.secrets.has('root-key.age'))
             site.recoveryKey = undefined;
+          await deploy.detectOtherCluster(site, dir);
           for (const effect of deploy.warnAboutRehearsal(site))
             if (canAsk()) await confirmEffect(`this would ${effect}`, options.yes);
           if (options.replace && site.hosts.length > 0)

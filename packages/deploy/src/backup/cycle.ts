@@ -7,7 +7,7 @@ import { pipeline } from 'node:stream/promises';
 import { ColonnadeError } from '@colonnade/contracts';
 import { acquireFileLock, type FileLock } from '@colonnade/service-kit/file-lock';
 import { syncFolder } from '@colonnade/service-kit/replace-file';
-import { FOLDER_COPY_FILE } from '../folder-copy/names.ts';
+import { CLUSTER_FILE, FOLDER_COPY_FILE } from '../folder-copy/names.ts';
 import { addFolderCopyToBackup } from '../folder-copy/store.ts';
 import { getPublicHostname, type Installation } from '../installation.ts';
 import { getJobStateDir } from '../jobs/job.ts';
@@ -166,6 +166,7 @@ async function writeProvenDraft(site: Installation, plainDir: string, draft: str
   const { created_at, files, root_key } = await deps.write(site, plainDir);
   await deps.drill(site, plainDir);
   const names = [MANIFEST_FILE, GITIGNORE_FILE, FOLDER_COPY_FILE, ...Object.keys(files)];
+  if (existsSync(path.join(plainDir, CLUSTER_FILE))) names.push(CLUSTER_FILE);
   site.print('encrypting the backup');
   await encryptFiles(site, plainDir, names, draft);
   // A copy of an installation has the same ID, and a rehearsal may even have the same address.

@@ -8,6 +8,7 @@ import { createBridgeKeyOnFirstInstall } from '../bridge-keys.ts';
 import { getStateDir, type Installation, listHostsRunningPart, withEventsWorkload } from '../installation.ts';
 import { type Part, SCRATCH_DIR, SERVICES, THIRD_PARTY_SERVERS, toPart } from '../parts.ts';
 import { readOutput, saveOutput, startTar } from '../program.ts';
+import { recordProduction } from '../rehearsal.ts';
 import { retryWithProgress } from '../retry.ts';
 import { getRootKeyId } from '../root-key/keys.ts';
 import { assertRootKeysMatchConfig, deletePlainKeys, protectRootKeys } from '../root-key/protect.ts';
@@ -149,6 +150,7 @@ export async function restoreInCluster(
   protectRootKeys(site);
   await restoreOperatorFiles(site, dir);
   recordServerLayout(site);
+  recordProduction(site);
   // A cluster has one tls-rotator, so a trial restore must not take its permissions away.
   const groups = buildManifestGroups(site).filter(([group]) => group !== TLS_ROTATOR_NAME);
   const applyGroups = (names: readonly string[]) =>

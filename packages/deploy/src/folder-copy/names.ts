@@ -5,3 +5,5 @@ export const FOLDER_COPY_RECORD_FILE = 'operator-folder.json';
 export const FOLDER_COPY_SECRET = 'operator-folder';
 /** Where the pod of a scheduled backup mounts that Secret. */
 export const FOLDER_COPY_MOUNT = '/operator-folder';
+/** The file in a backup with the digests of the cluster's CAs. There are several during a rotation. */
+export const CLUSTER_FILE = 'cluster-ca-digests';

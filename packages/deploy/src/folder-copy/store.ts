@@ -11,6 +11,7 @@ import { CONFIG_ROOT } from '../parts.ts';
 import { buildManifest, type KubernetesManifest } from '../runtimes/kubernetes/manifest.ts';
 import { writePrivateFile } from '../secrets.ts';
 import { sha256 } from '../text.ts';
+import { addClusterToBackup } from './cluster.ts';
 import { FOLDER_COPY_FILE, FOLDER_COPY_MOUNT, FOLDER_COPY_RECORD_FILE, FOLDER_COPY_SECRET } from './names.ts';
 
 /** Describes a copy to those who can't decrypt it. */
@@ -134,8 +135,10 @@ export async function addFolderCopyToBackup(
   rootKeyId: string,
 ): Promise<void> {
   const copy = await readFolderCopy(site);
-  if (copy?.record.root_keys.includes(rootKeyId))
-    return writePrivateFile(path.join(dir, FOLDER_COPY_FILE), copy.encrypted);
+  if (copy?.record.root_keys.includes(rootKeyId)) {
+    writePrivateFile(path.join(dir, FOLDER_COPY_FILE), copy.encrypted);
+    return await addClusterToBackup(site, dir);
+  }
   const problem = copy
     ? "the encrypted copy of the operator's folder lacks the current root key"
     : "the installation has no encrypted copy of the operator's folder";
