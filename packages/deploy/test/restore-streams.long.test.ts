@@ -71,6 +71,8 @@ test('the copy of AUDIT has no hole, even if audit-sink takes every record meanw
     await streams.delete('AUDIT');
     await restoreStreams(site, dir.path, true);
     assert.equal((await streams.info('AUDIT')).state.messages, count);
+    const { inactive_threshold } = (await consumers.info('AUDIT', 'backup')).config;
+    assert.ok(inactive_threshold, 'the restored reader would keep every record forever');
   });
 });
 

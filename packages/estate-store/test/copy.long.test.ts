@@ -296,9 +296,11 @@ describe('copying an estate', { skip: await skipWithoutMongo() }, () => {
     await using client = new MongoClient(source.url, auth);
     const { tables } = await copyStore(source, newSqliteLocation());
     const report = await snapshotStore(source, path.join(dir.path, `${count++}.db`), async () => {
-      await client.db(source.database).dropDatabase();
+      await client.db(source.database).setProfilingLevel('all');
       return [];
     });
+    const reads = client.db(source.database).collection('system.profile');
+    assert.equal(await reads.countDocuments({ op: { $in: ['query', 'getmore'] } }), 0);
     assert.deepEqual(report.tables, tables);
   });
 
