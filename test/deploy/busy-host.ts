@@ -23,12 +23,12 @@ export type LoadResult = {
   failures: Record<'write' | 'known minion' | 'new minion' | 'health', string[]>;
 };
 
-export async function startBusyHost(settings: object = {}) {
+export async function startBusyHost(config: object = {}) {
   await using setup = new AsyncDisposableStack();
   const operator = setup.use(await createOperator());
   const { all, ssh } = setup.use(await startHosts(3, [], [], 1));
   const [host] = all;
-  await operator.writeConfig({ hosts: [host.address], ssh, exchange: true, settings });
+  await operator.writeConfig({ hosts: [host.address], ssh, exchange: true, ...config });
   await operator.run(`mkdir -p hooks.d/pillar-changed; cat >hooks.d/pillar-changed/10-note <<'END'
 #!/bin/sh
 echo "\${COLONNADE_EVENT_SUBJECT##*/} $(date +%s%3N)" >>${HOOK_LOG}

@@ -54,11 +54,21 @@ test('a busy host is backed up without anyone noticing', {
   timeout: 1_800_000,
 }, async (t) => {
   const audit = { AUDIT_LOG_MAXSIZE: '1', AUDIT_ANCHOR_MS: '500' };
-  await using site = await startBusyHost({ 'audit-sink': audit });
+  await using site = await startBusyHost({
+    settings: { 'audit-sink': audit },
+    sign_in: { teams: { web: { collections: ['web'] } } },
+  });
   const { operator, host, callApi } = site;
   const readProblems = async () => JSON.stringify(JSON.parse(await callApi('/health')).problems);
   const backups: string[] = [];
   let load: LoadResult;
+  const post = async (route: string, body: object, headers?: object) =>
+    JSON.parse(await callApi(route, JSON.stringify(body), headers));
+  await post('/collections', { id: 'web', name: 'web' });
+  const secret = { name: 'key', value: 'own', is_secret: true };
+  const teamSecret = await post('/pillars', { tgt_type: 'collection', collection_id: 'web', ...secret });
+  const rootSecret = await post('/pillars', { tgt_type: 'root', ...secret });
+  const member = await post('/tokens', { sub: 'ann', team_roles: [{ role: 'secret-reader', team: 'web' }] });
 
   await t.test('no request fails, health has no problem, and no service restarts', async () => {
     await operator.run("colonnade service create shop; colonnade subscription set shop 'pillar.*'");
@@ -170,4 +180,11 @@ ${last} backup drill ${backups[0]}; colonnade backup drill ${backups.at(-1)}`);
       await operator.run('colonnade backup create restored; colonnade backup drill restored');
     },
   );
+
+  await t.test("a team's restored token reveals its own secret, and no other", async () => {
+    const reveal = (pid: string) =>
+      post(`/pillars/${pid}/reveal`, {}, { authorization: `Bearer ${member.token}` });
+    assert.equal((await reveal(teamSecret.pid)).value, 'own');
+    await assert.rejects(reveal(rootSecret.pid), /403/u);
+  });
 });
