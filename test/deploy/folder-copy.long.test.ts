@@ -130,14 +130,14 @@ describe("the copy of the operator's folder", { skip: skipWithoutPrograms('age')
     // This is what a kill can leave.
     await second.sh('rm secrets/ca.key; mkdir .hooks.d.new; mv hooks.d .hooks.d.new; rm .hooks.d.new/*/*/*');
     await second.sh('cp secrets/root-key secrets/root-key.0123abcd.new');
-    await second.assertRefused(RESTORE, /the folder lacked secrets\/ca\.key[^]*missing\.tar\.gz/u);
+    await second.assertRefused(RESTORE, /the folder lacked secrets\/ca\.key[\s\S]*missing\.tar\.gz/u);
     assert.equal(await second.sh(LIST_FILES), await first.sh(LIST_FILES));
     assert.equal(await second.sh('ls -A | xargs'), 'colonnade.yaml files hooks.d secrets');
 
     const third = openFolder('third');
     third.writeConfig({ ...config, backup: undefined });
     await third.sh('mkdir hooks.d; cp colonnade.yaml before');
-    await third.assertRefused(RESTORE, /kept your own version of colonnade\.yaml[^]*missing\.tar\.gz/u);
+    await third.assertRefused(RESTORE, /kept your own version of colonnade\.yaml[\s\S]*missing\.tar\.gz/u);
     assert.equal(await third.sh('cmp colonnade.yaml before; ls -A hooks.d'), '');
   });
 
@@ -150,7 +150,7 @@ describe("the copy of the operator's folder", { skip: skipWithoutPrograms('age')
     const root_key = { recovery: config.backup.to, wrap: CIPHER, unwrap: `${CIPHER} -d` };
     first.writeConfig({ ...config, root_key });
     await first.run('deploy files out --recovery-key ../key --delete-plain-key');
-    await first.assertRefused(RESTORE, /kept your own \S+root-key\* files[^]*missing\.tar\.gz/u);
+    await first.assertRefused(RESTORE, /kept your own \S+root-key\* files[\s\S]*missing\.tar\.gz/u);
     await first.sh('test ! -e secrets/root-key');
   });
 
@@ -194,7 +194,7 @@ describe("the copy of the operator's folder", { skip: skipWithoutPrograms('age')
     second.writeConfig({ ...config, hosts: ['b.example'] });
     await second.assertRefused(
       RESTORE,
-      /this is a rehearsal[^]*production's address pillars\.example \(url\)/u,
+      /this is a rehearsal[\s\S]*production's address pillars\.example \(url\)/u,
     );
     second.writeConfig({ ...config, hosts: ['b.example'], url: undefined });
     assert.doesNotMatch(await second.run('deploy files out'), /production's address/u);

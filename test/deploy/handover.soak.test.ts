@@ -84,7 +84,7 @@ printf first | colonnade pillar create password --root --secret`,
     assert.match(await listCopy(production), /salt-east\/inventory-token/u);
     await run('ann', `colonnade deploy recover ${WITH_KEY}`);
     assert.doesNotMatch(await run('ann', 'colonnade deploy master salt-west'), /encrypted copy/u);
-    assert.match(await listCopy(production), /salt-east\/inventory-token[^]*salt-west\/token/u);
+    assert.match(await listCopy(production), /salt-east\/inventory-token[\s\S]*salt-west\/token/u);
   });
 
   await t.test('a rehearsal sends nothing until it is confirmed', async () => {

@@ -73,7 +73,7 @@ export async function rollOut(
  * Waits until a process is ready.
  * @throws ColonnadeError `unavailable` with the tail of its log
  */
-export async function waitUntilReady(site: Installation, instance: Instance): Promise<void> {
+async function waitUntilReady(site: Installation, instance: Instance): Promise<void> {
   await retryWithProgress(
     site,
     describeInstance(instance),

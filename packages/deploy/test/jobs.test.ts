@@ -154,7 +154,8 @@ test("the jobs add only the watcher's token to the parts, and removing their key
   const folder = await createFolder(t);
   const settings = JOBS.slice(JOBS.indexOf('settings'));
   folder.write(`hosts: [a]\n${settings}`);
-  const [names, parts] = [folder.list('**'), folder.read('a/etc/colonnade/*/*')];
+  const names = folder.list('**');
+  const parts = folder.read('a/etc/colonnade/*/*');
   folder.write(`hosts: [a]\n${JOBS}`);
   assert.equal(folder.list('**/*.timer').length, 2);
   const token = folder.read('a/etc/colonnade/pillar-api/health-token');

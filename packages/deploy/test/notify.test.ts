@@ -70,7 +70,8 @@ test('reports a lasting problem once, and again only when it becomes urgent or i
 test('a problem that keeps coming back stays open', () => {
   const run = createWatcher();
   const messages = Array.from({ length: 20 }, () => [...run(5, [OUTBOX]), ...run(5, [])]).flat();
-  const [appeared, fixed] = ['Now: An event waits. Fix it.', 'Fixed: An event waits'];
+  const appeared = 'Now: An event waits. Fix it.';
+  const fixed = 'Fixed: An event waits';
   assert.deepEqual(messages, [appeared, fixed, appeared]);
   assert.deepEqual(run(99, []), [fixed]);
   assert.deepEqual([...run(3, [OUTBOX]), ...run(3, [])], [appeared, fixed]);

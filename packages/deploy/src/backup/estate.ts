@@ -50,7 +50,7 @@ export async function saveEstate(
 }
 
 /** Saves the estate file in `sourceDir`. */
-export const saveSqliteEstate = (
+const saveSqliteEstate = (
   sourceDir: string,
   dir: string,
   listRowsToResend?: ListRowsToResend,

@@ -4,7 +4,7 @@ import { findRecipientProblem } from './encryption.ts';
 import { isSchedule, SCHEDULE_FORMS } from './schedule.ts';
 
 /** The folder for whatever `send` needs, such as credentials. It is relative to colonnade.yaml. */
-export const SEND_FILES_DIR = 'files/backup';
+const SEND_FILES_DIR = 'files/backup';
 
 const zRecipient = z.string('must be a public key from age-keygen').superRefine((recipient, context) => {
   const message = findRecipientProblem(recipient);

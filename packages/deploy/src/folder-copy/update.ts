@@ -176,8 +176,10 @@ function requireReplaceable(
   const { saved_from, saved_at } = stored.record;
   const changes = `changes to ${formatShortList(unseen, 10)}, saved from ${saved_from} at ${saved_at}`;
   const hasSecrets = unseen.some((name) => name.startsWith('secrets/'));
-  if (occasion === 'restored' || (occasion === 'applied' && !hasSecrets))
-    return site.print(`warning: this folder replaces its encrypted copy, which has ${changes}`);
+  if (occasion === 'restored' || (occasion === 'applied' && !hasSecrets)) {
+    site.print(`warning: this folder replaces its encrypted copy, which has ${changes}`);
+    return;
+  }
   const remedy = hasSecrets
     ? 'Get them from there, or with "colonnade deploy recover --recovery-key FILE"'
     : 'Make sure that this folder has them';

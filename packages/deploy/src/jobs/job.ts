@@ -61,7 +61,8 @@ export const getJobAccountFile = (name: JobName): string => `/etc/sysusers.d/col
 
 /** Returns a script that stops a job, if it is installed, and deletes its units and secrets. Backups stay. */
 export function buildRemoveJobScript(name: JobName): string {
-  const [service, timer] = [getJobUnitName(name, 'service'), getJobUnitName(name, 'timer')];
+  const service = getJobUnitName(name, 'service');
+  const timer = getJobUnitName(name, 'timer');
   const state = name === 'notify' ? `${getJobStateDir(name)} /run/colonnade-${name}` : '';
   return `(cd /etc/systemd/system 2>/dev/null || exit 0
 [ ! -e ${timer} ] || systemctl disable --quiet --now ${timer}

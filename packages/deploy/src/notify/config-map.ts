@@ -21,7 +21,7 @@ export function openConfigMapStateStore(site: Installation): NotifyStateStore {
       );
       return [data?.[NOTIFY_STATE_FILE] ?? ''];
     },
-    async write(text) {
+    async save(text) {
       const manifest = {
         apiVersion: 'v1',
         kind: 'ConfigMap',

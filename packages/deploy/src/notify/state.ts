@@ -23,7 +23,7 @@ export type NotifyStateStore = {
   /** Returns every stored copy. One that is missing or damaged does no harm. */
   read(): Promise<readonly string[]>;
   /** @throws ColonnadeError `unavailable` */
-  write(text: string): Promise<void>;
+  save(text: string): Promise<void>;
 };
 
 export async function readState(store: NotifyStateStore): Promise<NotifyState> {
@@ -40,7 +40,7 @@ export async function readState(store: NotifyStateStore): Promise<NotifyState> {
 
 export function writeState(store: NotifyStateStore, state: NotifyState): Promise<void> {
   state.serial += 1;
-  return store.write(JSON.stringify(state));
+  return store.save(JSON.stringify(state));
 }
 
 /**
@@ -52,7 +52,7 @@ export function openFileStateStore(dirs: readonly string[]): NotifyStateStore {
   const files = dirs.map((dir) => path.join(dir, NOTIFY_STATE_FILE));
   return {
     read: async () => files.map((file) => tryRead(file).toString()),
-    async write(text) {
+    async save(text) {
       const errors = files.flatMap((file) => {
         const bytes = Buffer.alloc(
           Math.max(RESERVED_BYTES, Buffer.byteLength(text), tryRead(file).length),

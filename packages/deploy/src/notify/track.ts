@@ -5,9 +5,9 @@ import type { Observation, ObservedProblem } from './observe.ts';
 export const CHECKS_TO_REPORT = 3;
 export const CHECKS_TO_CLEAR = 3;
 /** For a problem that came back after it was reported as fixed. */
-export const CHECKS_TO_CLEAR_RELAPSE = 30;
+const CHECKS_TO_CLEAR_RELAPSE = 30;
 /** How long a fixed problem is remembered, and how long a full disk holds back other news in a cluster. */
-export const CHECKS_PER_HOUR = 60;
+const CHECKS_PER_HOUR = 60;
 
 export type TrackedProblem = Omit<ObservedProblem, 'detail'> & {
   /** Rises with each check that sees the problem, and falls with each that doesn't. */
@@ -32,7 +32,8 @@ export function trackProblems(previous: readonly TrackedProblem[], seen: Observa
   const current = new Map(seen.problems.toReversed().map((problem) => [problem.key, problem]));
   const known = new Map(previous.map((problem) => [problem.key, problem]));
   return [...new Set([...known.keys(), ...seen.problems.map(({ key }) => key)])].flatMap((key) => {
-    const [before, now] = [known.get(key), current.get(key)];
+    const before = known.get(key);
+    const now = current.get(key);
     if (now) return recordPresence(before, now);
     if (before === undefined) return [];
     return seen.isHidden(before) && isOpen(before) ? before : recordAbsence(before);
