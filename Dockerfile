@@ -8,7 +8,7 @@ FROM debian:bookworm-slim
 RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates openssh-client && rm -rf /var/lib/apt/lists/*
 RUN useradd --uid 10001 --no-create-home --no-log-init --shell /usr/sbin/nologin colonnade
 # The backup and notify jobs use kubectl in Kubernetes.
-COPY --from=registry.k8s.io/kubectl:v1.34.3 /bin/kubectl /usr/local/bin/kubectl
+COPY --from=registry.k8s.io/kubectl:v1.34.13 /bin/kubectl /usr/local/bin/kubectl
 COPY --from=release /usr/local/bin/node /usr/local/bin/node
 COPY --from=release /opt/colonnade /opt/colonnade
 WORKDIR /opt/colonnade

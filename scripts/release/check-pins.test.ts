@@ -17,6 +17,6 @@ test('reports a pin whose date is missing, mistyped or in the future', () => {
 
 test('every pin has a date, however old', () => {
   const warnings = checkPinDates(Date.parse('2999-01-01'));
-  assert.notDeepEqual(warnings, []);
+  assert.match(warnings.join('\n'), /^registry\.k8s\.io\/kubectl:v\S+ was/mu);
   for (const warning of warnings) assert.match(warning, /was last checked/u);
 });

@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { DAY_MS } from '../../packages/contracts/src/time.ts';
 import { SERVER_PROGRAMS } from '../../packages/deploy/src/parts.ts';
 import { NATS_MODULE } from '../../packages/embedded/src/servers/find-nats.ts';
@@ -12,17 +13,21 @@ const PIN_CHECKS: Readonly<Record<string, PinCheck>> = {
   'mongo:8.0.38': { date: '2027-01-02', source: PUBLIC_USE },
   'redis:7.4.12': { date: '2027-01-02', source: PUBLIC_USE },
   'haproxy:3.2.26': { date: '2027-01-02', source: PUBLIC_USE },
+  'registry.k8s.io/kubectl:v1.34.13': { date: '2027-01-04', source: PUBLIC_USE },
   // 2.15.4 exists, but needs Go 1.27. The image follows the version that we compile and test.
   'nats-server 2.15.3': { date: '2027-01-02', source: "the Go module's versions" },
   'nats:2.15.3-alpine': { date: '2027-01-02', source: "the Go module's versions" },
 };
 
+const DOCKERFILE = readFileSync(new URL('../../Dockerfile', import.meta.url), 'utf8');
+
 const PINS = [
+  ...(DOCKERFILE.match(/(?<=--from=)\S+:\S+/gu) ?? []),
   ...new Set(Object.values(SERVER_PROGRAMS).map(({ image }) => image)),
   `nats-server ${NATS_MODULE.version}`,
 ];
 
-/** Returns a warning for each pinned server that nobody has checked lately. */
+/** Returns a warning for each pinned program that nobody has checked lately. */
 export function checkPinDates(nowMs: number, pins: readonly string[] = PINS, checks = PIN_CHECKS): string[] {
   const advice = 'Look for a newer patch, and record the date in scripts/release/check-pins.ts';
   return pins.flatMap((pin) => {
