@@ -1,4 +1,5 @@
 import { PAUSED_SERVICES } from '../backup/manifest.ts';
+import { isInsideCluster } from '../backup/status.ts';
 import { type Installation, listInstances } from '../installation.ts';
 import { tryUntilTimeout } from '../retry.ts';
 import { probeInstance } from '../servers/probe.ts';
@@ -6,11 +7,12 @@ import { probeInstance } from '../servers/probe.ts';
 const TIMEOUT_MS = 120_000;
 
 /**
- * Gives the parts time to start, because a timer makes up for a missed backup as soon as its host boots. If they take
- * longer, the backup goes ahead and reports what it cannot do.
+ * Gives the parts time to start, because a timer makes up for a missed backup as soon as its host boots, and network
+ * policies may take a while to admit a new pod. After two minutes, the backup goes ahead and reports what it
+ * cannot do.
  */
 export async function waitForPartsInJob(site: Installation): Promise<void> {
-  if (site.jobHost === undefined) return;
+  if (site.jobHost === undefined && !isInsideCluster(site)) return;
   const instances = listInstances(site, ['nats', 'exchange', ...PAUSED_SERVICES]);
   const probeAll = () => Promise.all(instances.map((instance) => probeInstance(site, instance)));
   if ((await tryUntilTimeout(site, 0, probeAll)) === undefined) return;

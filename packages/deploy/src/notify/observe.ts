@@ -2,6 +2,7 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import type { HealthProblem, HealthReport } from '@colonnade/contracts';
+import { retry } from '@colonnade/service-kit/retry';
 import { ensureCaCertificate } from '../certificates.ts';
 import { type Installation, listHostsRunningPart } from '../installation.ts';
 import type { Part } from '../parts.ts';
@@ -10,6 +11,8 @@ import { type FileMap, getErrorMessage } from '../text.ts';
 
 const HEALTH_TOKEN_FILE = 'health-token';
 const CONNECT_TIMEOUT_MS = 3000;
+/** Network policies may take this long to admit a new pod, and every check in Kubernetes runs in one. */
+const NEW_POD_TIMEOUT_MS = 10_000;
 
 export type ObservedProblem = Pick<HealthProblem, 'urgency' | 'title' | 'detail'> & {
   /** Stays the same while the numbers and names in the text change. */
@@ -37,7 +40,9 @@ export function buildNotifySecrets({ secrets }: Installation): FileMap {
 export async function observeProblems(site: Installation): Promise<Observation> {
   const apiToken = site.secrets.get(HEALTH_TOKEN_FILE);
   const url = `${await findDirectApiUrl(site)}/health`;
-  return await callApi<HealthReport>({ ...site, apiToken }, url).then(
+  const timeoutMs = site.config.kubernetes ? NEW_POD_TIMEOUT_MS : 0;
+  const fetchReport = () => callApi<HealthReport>({ ...site, apiToken }, url);
+  return await retry({ timeoutMs, pause: 1000, signal: site.signal }, fetchReport).then(
     toObservation,
     async (error: unknown) => ({
       problems: [await explainMissingReport(site, error)],
