@@ -11,14 +11,20 @@ import { type Kube, startKube } from '@colonnade/test-support/kube';
 import { skipWithoutPrograms } from '@colonnade/test-support/programs';
 import { createRecoveryKey } from '@colonnade/test-support/protectors';
 import { findTestServer } from '@colonnade/test-support/servers';
+import { soakTest } from '@colonnade/test-support/soak-test';
 import { callOrThrow, writeKubeconfig } from '@colonnade/test-support/tls-rotator/harness';
 import { parse, parseAllDocuments } from 'yaml';
 import { deletePlainKeys, type Installation, openInstallation, writeDeploymentFiles } from '../src/index.ts';
 import { loadRootKeys } from '../src/root-key/keys.ts';
+import { buildJobSecretData } from '../src/runtimes/kubernetes/job-folders.ts';
 import { writePrivateFile } from '../src/secrets.ts';
 import { toYaml } from '../src/text.ts';
 
-type Projection = { name?: string; secretName?: string; items?: { key: string; path: string }[] };
+type Projection = {
+  name?: string;
+  secretName?: string;
+  items?: { key: string; path: string; mode?: number }[];
+};
 
 const CONFIG = {
   kubernetes: 'pillars',
@@ -95,7 +101,7 @@ describe('the jobs in Kubernetes', { skip }, () => {
           writePrivateFile(
             path.join(root, mountPath, item.path),
             Buffer.from(data[item.key], 'base64'),
-            0o440,
+            item.mode ?? 0o440,
           );
       }
     }
@@ -140,11 +146,14 @@ describe('the jobs in Kubernetes', { skip }, () => {
     PATH = `${await installFromConda('kubectl')}:${path.dirname(process.execPath)}:/usr/bin:/bin`;
     adminConfig = await writeKubeconfig(kube.dir, { ...kube, token: 'admin-token' });
     writePrivateFile(getPath('files/backup/rclone.conf'), 'pass = storage-hunter2\n');
-    writePrivateFile(getPath('files/notify/send.sh'), `cat >>${getPath('messages')} # chat-hunter2\n`);
+    writePrivateFile(
+      getPath('files/notify/send.sh'),
+      `#!/bin/sh\ncat >>${getPath('messages')} # chat-hunter2\n`,
+    );
     recovery = [await createRecoveryKey(getPath('recovery'))];
     jobs = {
       backup: { at: 'Sun 04:30', to: recovery, send: 'upload --key send-hunter2' },
-      notify: { command: 'sh files/notify/send.sh command-hunter2' },
+      notify: { command: 'files/notify/send.sh command-hunter2' },
     };
   });
   after(() => kube?.[Symbol.asyncDispose]());
@@ -174,16 +183,34 @@ describe('the jobs in Kubernetes', { skip }, () => {
 
   test('the API server accepts the jobs, and their pods under the "restricted" policy', async () => {
     writeFiles(jobs);
-    await apply('namespace secrets');
-    await apply('backup-job notify-job', '--validate=strict');
+    await apply('namespace secrets backup-job notify-job', '--validate=strict');
     for (const job of ['backup', 'notify']) {
       const { spec } = await fetchTemplate(job);
       assert.equal(spec.nodeSelector.pool, 'a');
       await call('POST', `${CORE}/pods?dryRun=All`, { metadata: { name: job }, spec });
     }
     const { spec } = await call('GET', '/apis/batch/v1/namespaces/pillars/cronjobs/backup');
+    const claim = await call('GET', `${CORE}/persistentvolumeclaims/backups`);
     assert.deepEqual([spec.schedule, spec.timeZone], ['30 4 * * 0', 'Etc/UTC']);
-    assert.equal((await call('GET', `${CORE}/persistentvolumeclaims/backups`)).spec.storageClassName, 'fast');
+    assert.equal(claim.spec.storageClassName, 'fast');
+    assert.deepEqual(
+      {
+        overlap: spec.concurrencyPolicy,
+        admittedAs: spec.jobTemplate.spec.template.metadata.labels['app.kubernetes.io/name'],
+        pruning: claim.metadata.annotations['kustomize.toolkit.fluxcd.io/prune'],
+      },
+      { overlap: 'Forbid', admittedAs: 'operator', pruning: 'disabled' },
+    );
+  });
+
+  test('the jobs in another namespace know that they are a rehearsal', () => {
+    const site = open(getPath('colonnade.yaml'));
+    const listMarks = (kubernetes: string) =>
+      Object.keys(buildJobSecretData({ ...site, config: { ...site.config, kubernetes } })).filter((key) =>
+        key.endsWith('.production'),
+      );
+    assert.deepEqual(listMarks('pillars'), []);
+    assert.deepEqual(listMarks('other'), ['backup.secrets..production', 'notify.secrets..production']);
   });
 
   test('each job has only the rights that it needs', async () => {
@@ -208,7 +235,10 @@ describe('the jobs in Kubernetes', { skip }, () => {
         assert.equal(await isAllowed(account, request), own.includes(request), `${account}: ${request}`);
   });
 
-  test('a new pod of the watcher remembers what was sent, even after the manifests were applied again', async () => {
+  test("the watcher runs the operator's script, and saves its state without disturbing a GitOps tool", async () => {
+    const metadata = { name: 'notify-job', labels: { 'tracked-by': 'gitops' } };
+    writePrivateFile(getPath('out/tracked.yaml'), toYaml({ apiVersion: 'v1', kind: 'ConfigMap', metadata }));
+    await apply('tracked', '--field-manager=gitops');
     const pod = await createJobPod('notify');
     assert.deepEqual(globSync('{secrets,files/*}/*', { cwd: `${pod.root}/site` }).sort(), [
       'files/notify/send.sh',
@@ -216,16 +246,26 @@ describe('the jobs in Kubernetes', { skip }, () => {
       'secrets/health-token',
     ]);
     assert.doesNotMatch(readFileSync(pod.configFile, 'utf8'), /send-hunter2/u);
-    assert.partialDeepStrictEqual(await pod.run(), { exitCode: 0 });
-    const first = read('messages');
-    assert.match(first, /notifications are on/u);
-    await apply('notify-job');
-    await apply('notify-job', '--server-side --force-conflicts --field-manager=gitops');
-    assert.partialDeepStrictEqual(await (await createJobPod('notify')).run(), { exitCode: 0 });
-    assert.equal(read('messages'), first);
-    assert.partialDeepStrictEqual(await (await createJobPod('notify')).run(), { exitCode: 0 });
-    assert.match(read('messages').slice(first.length), /NATS is unreachable/u);
+    const { exitCode, log } = await pod.run();
+    const saved = await call('GET', `${CORE}/configmaps/notify-job`);
+    assert.deepEqual({ exitCode, labels: saved.metadata.labels }, { exitCode: 0, labels: metadata.labels });
+    assert.match(log, /sent: /u);
+    assert.match(read('messages'), /notifications are on/u);
+    assert.match(saved.data['notify-state.json'], /announcedCommand/u);
   });
+
+  soakTest(
+    'a new pod of the watcher remembers what was sent, even after the manifests were applied again',
+    async () => {
+      const first = read('messages');
+      await apply('notify-job');
+      await apply('notify-job', '--server-side --force-conflicts --field-manager=gitops');
+      assert.partialDeepStrictEqual(await (await createJobPod('notify')).run(), { exitCode: 0 });
+      assert.equal(read('messages'), first);
+      assert.partialDeepStrictEqual(await (await createJobPod('notify')).run(), { exitCode: 0 });
+      assert.match(read('messages').slice(first.length), /NATS is unreachable/u);
+    },
+  );
 
   test("the backup's pod gets nats-server, the files for send, and crypto-kms's plain root key", async () => {
     const { root, spec, configFile, run } = await createJobPod('backup');
@@ -240,46 +280,52 @@ describe('the jobs in Kubernetes', { skip }, () => {
     assert.equal(read('out/secrets.yaml').split(btoa(read('secrets/root-key').trim())).length, 2, 'one copy');
   });
 
-  test("the backup's pod unwraps a protected key with the account, settings and files of crypto-kms", async () => {
-    const key = read('secrets/root-key').trim();
-    const recipient = await createRecoveryKey(getPath('hsm'));
-    writePrivateFile(getPath('files/crypto-kms/hsm'), read('hsm'));
-    const root_key = { recovery, wrap: `age -r ${recipient}`, unwrap: 'age -d -i "$IDENTITY"' };
-    const settings = { 'crypto-kms': { IDENTITY: '/etc/colonnade/crypto-kms/hsm' } };
-    writeFiles({ ...jobs, root_key, settings }, getPath('recovery'));
-    await apply('secrets backup-job crypto-kms');
-    const { root, spec, configFile } = await createJobPod('backup');
-    assert.equal(loadRootKeys(open(configFile)).key, key);
-    assert.deepEqual(globSync('root-key*', { cwd: `${root}/site/secrets` }).sort(), [
-      'root-key.age',
-      'root-key.id',
-      'root-key.wrapped',
-    ]);
-    assert.equal(spec.serviceAccountName, 'crypto-kms');
-    assert.ok(await isAllowed('crypto-kms', 'create pods/exec audit-sink-0'));
-    assert.match(read('out/crypto-kms.yaml'), /automountServiceAccountToken: false/u);
-    await call('POST', `${CORE}/pods?dryRun=All`, { metadata: { name: 'backup' }, spec });
-  });
+  soakTest(
+    "the backup's pod unwraps a protected key with the account, settings and files of crypto-kms",
+    async () => {
+      const key = read('secrets/root-key').trim();
+      const recipient = await createRecoveryKey(getPath('hsm'));
+      writePrivateFile(getPath('files/crypto-kms/hsm'), read('hsm'));
+      const root_key = { recovery, wrap: `age -r ${recipient}`, unwrap: 'age -d -i "$IDENTITY"' };
+      const settings = { 'crypto-kms': { IDENTITY: '/etc/colonnade/crypto-kms/hsm' } };
+      writeFiles({ ...jobs, root_key, settings }, getPath('recovery'));
+      await apply('secrets backup-job crypto-kms');
+      const { root, spec, configFile } = await createJobPod('backup');
+      assert.equal(loadRootKeys(open(configFile)).key, key);
+      assert.deepEqual(globSync('root-key*', { cwd: `${root}/site/secrets` }).sort(), [
+        'root-key.age',
+        'root-key.id',
+        'root-key.wrapped',
+      ]);
+      assert.equal(spec.serviceAccountName, 'crypto-kms');
+      assert.ok(await isAllowed('crypto-kms', 'create pods/exec audit-sink-0'));
+      assert.match(read('out/crypto-kms.yaml'), /automountServiceAccountToken: false/u);
+      await call('POST', `${CORE}/pods?dryRun=All`, { metadata: { name: 'backup' }, spec });
+    },
+  );
 
-  test('a job whose key was removed refuses to run, and both it and the CLI say how to delete it', async () => {
-    const { root_key, settings } = parse(read('colonnade.yaml'));
-    const output = writeFiles({ root_key, settings });
-    assert.deepEqual(globSync('out/**/*-job.yaml', { cwd: getPath('') }), []);
-    await apply('secrets');
-    assert.doesNotMatch(
-      Object.keys((await call('GET', `${CORE}/secrets/operator`)).data).join(),
-      /files|notify/u,
-    );
-    for (const job of ['backup', 'notify']) {
-      const { exitCode, log } = await (await createJobPod(job)).run();
-      const [command = 'a command'] = /kubectl .*/u.exec(log) ?? [];
-      assert.equal(exitCode, 1);
-      assert.ok(output.includes(command), `${output}\n${log}`);
-      await sh(command);
-    }
-    assert.equal(
-      await sh('kubectl -n pillars get cronjobs,roles,rolebindings,configmaps,pvc -o name'),
-      'persistentvolumeclaim/backups\n',
-    );
-  });
+  soakTest(
+    'a job whose key was removed refuses to run, and both it and the CLI say how to delete it',
+    async () => {
+      const { root_key, settings } = parse(read('colonnade.yaml'));
+      const output = writeFiles({ root_key, settings });
+      assert.deepEqual(globSync('out/**/*-job.yaml', { cwd: getPath('') }), []);
+      await apply('secrets');
+      assert.doesNotMatch(
+        Object.keys((await call('GET', `${CORE}/secrets/operator`)).data).join(),
+        /files|notify/u,
+      );
+      for (const job of ['backup', 'notify']) {
+        const { exitCode, log } = await (await createJobPod(job)).run();
+        const [command = 'a command'] = /kubectl .*/u.exec(log) ?? [];
+        assert.equal(exitCode, 1);
+        assert.ok(output.includes(command), `${output}\n${log}`);
+        await sh(command);
+      }
+      assert.equal(
+        await sh('kubectl -n pillars get cronjobs,roles,rolebindings,configmaps,pvc -o name'),
+        'persistentvolumeclaim/backups\n',
+      );
+    },
+  );
 });

@@ -1,15 +1,22 @@
+import { writeFile } from 'node:fs/promises';
+import path from 'node:path';
 import { kubectl } from '../backup/pods.ts';
 import type { Installation } from '../installation.ts';
+import { createTempDir } from '../temp-dir.ts';
 import { NOTIFY_STATE_FILE, type NotifyStateStore } from './state.ts';
 
 export const NOTIFY_CONFIG_MAP = 'notify-job';
 
-/** Flux would remove a field that kubectl's default manager has written. */
-const APPLY_ARGS = [
-  '--server-side',
+/**
+ * Flux would remove a field that kubectl's default manager has written, and a server-side apply would remove the labels
+ * and annotations that a GitOps tool has applied on the client side.
+ */
+const PATCH_ARGS = [
+  'patch',
+  'configmap',
+  NOTIFY_CONFIG_MAP,
+  '--type=merge',
   '--field-manager=colonnade-notify',
-  '--force-conflicts',
-  '--validate=false',
 ];
 
 /** Keeps the watcher's state in the cluster. Unlike a volume, that doesn't tie the job to a node that may be lost. */
@@ -22,13 +29,11 @@ export function openConfigMapStateStore(site: Installation): NotifyStateStore {
       return [data?.[NOTIFY_STATE_FILE] ?? ''];
     },
     async save(text) {
-      const manifest = {
-        apiVersion: 'v1',
-        kind: 'ConfigMap',
-        metadata: { name: NOTIFY_CONFIG_MAP },
-        data: { [NOTIFY_STATE_FILE]: text },
-      };
-      await kubectl(site, ['apply', ...APPLY_ARGS, '--filename=-'], JSON.stringify(manifest));
+      // The state may be too large for an argument.
+      await using temp = await createTempDir();
+      const file = path.join(temp.dir, 'patch.json');
+      await writeFile(file, JSON.stringify({ data: { [NOTIFY_STATE_FILE]: text } }));
+      await kubectl(site, [...PATCH_ARGS, `--patch-file=${file}`]);
     },
   };
 }

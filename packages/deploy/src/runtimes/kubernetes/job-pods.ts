@@ -24,6 +24,7 @@ export const BACKUPS_CLAIM = 'backups';
 const JOB_DIR = '/site';
 const TOOLS_DIR = '/tools';
 const FILE_MODE = 0o440;
+const SCRIPT_MODE = 0o550;
 
 /**
  * A protector knows only crypto-kms's account, so the backup job uses it too. That gives crypto-kms no rights, because
@@ -110,7 +111,11 @@ function buildFolderVolume(
   otherSources: readonly object[] = [],
 ): Volume {
   const items = [
-    ...Object.keys(buildJobFolder(site, job)).map((path) => ({ key: getJobFileKey(job, path), path })),
+    ...Object.entries(buildJobFolder(site, job)).map(([path, data]) => ({
+      key: getJobFileKey(job, path),
+      path,
+      ...(String(data).startsWith('#!') && { mode: SCRIPT_MODE }),
+    })),
     ...sharedSecrets.map((key) => ({ key, path: `secrets/${key}` })),
   ];
   const sources = [{ secret: { name: 'operator', optional: true, items } }, ...otherSources];
