@@ -8,6 +8,7 @@ import { runOnHost } from '../src/hosts/shell.ts';
 import { openInstallation, writeDeploymentFiles } from '../src/index.ts';
 import { listInstances } from '../src/installation.ts';
 import { listMissingReferencedFiles } from '../src/referenced-files.ts';
+import { isRehearsal } from '../src/rehearsal.ts';
 import { getRootKeyId, loadRootKeys } from '../src/root-key/keys.ts';
 import { writePrivateFile } from '../src/secrets.ts';
 
@@ -163,4 +164,13 @@ test("the jobs add only the watcher's token to the parts, and removing their key
   assert.equal(folder.read('a/etc/colonnade/*/*').replace(additions, ''), parts);
   folder.write(`hosts: [a]\n${settings}`);
   assert.deepEqual(folder.list('**'), names);
+});
+
+test('the jobs on other hosts know that they are a rehearsal', async (t) => {
+  const folder = await createFolder(t);
+  const listRehearsals = (host: string) => {
+    folder.write(`hosts: [${host}]\n${JOBS}`);
+    return ['backup', 'notify'].filter((job) => isRehearsal(folder.openJob(host, job)));
+  };
+  assert.deepEqual([listRehearsals('a'), listRehearsals('b')], [[], ['backup', 'notify']]);
 });
