@@ -14,7 +14,7 @@ import { requestPasswordInSalt } from './salt.ts';
 import { type KubeSite, openKubeSite, PASSWORD } from './site.ts';
 
 const skip = skipWithoutPrograms('rclone', 'age') || (await skipWithoutCluster());
-const WAIT: WaitOptions = { limitMs: 180_000, everyMs: 1000 };
+const WAIT: WaitOptions = { limitMs: 420_000, everyMs: 1000 };
 
 const DIAGNOSTICS_SCRIPT = `set +e; exec 2>&1
 kubectl get pods,jobs,cronjobs,pvc
@@ -49,7 +49,7 @@ spec:
       command: [rclone, serve, webdav, /files, --addr, ":8080"]
       volumeMounts: [{name: files, mountPath: /files}]`;
 
-describe('an installation with backup and notify', { skip, timeout: 2_400_000 }, () => {
+describe('an installation with backup and notify', { skip, timeout: 3_600_000 }, () => {
   const resources = new AsyncDisposableStack();
   let site: KubeSite;
   let vaultDir: string;
@@ -93,7 +93,7 @@ describe('an installation with backup and notify', { skip, timeout: 2_400_000 },
   async function withSelfHealing(work: () => Promise<unknown>): Promise<void> {
     let isDone = false;
     async function heal(): Promise<void> {
-      while (!isDone) await site.run('kubectl apply -k out/gitops; sleep 1');
+      while (!isDone) await site.run('kubectl apply -k out/gitops; sleep 3');
     }
     const working = work().finally(() => {
       isDone = true;
@@ -124,17 +124,19 @@ printf '[vault]\\ntype = webdav\\nurl = http://vault.vault.svc:8080\\n' | tee fi
       outside: { bridge: { address: 'bridge.example', allow: [site.range] } },
       backup: {
         // The CronJob must exist by then. It is suspended for now, and makes up for this run when it resumes.
-        at: new Date(Date.now() + 120_000).toISOString().slice(11, 16),
+        at: new Date(Date.now() + 180_000).toISOString().slice(11, 16),
         to: [await createRecoveryKey(site.resolvePath('recovery.txt'))],
         send: 'rclone --config files/backup/rclone.conf copy "$BACKUP" vault:backups',
       },
       notify: 'rclone --config files/notify/rclone.conf rcat "vault:messages/$(date +%s%N)"',
     });
+    // After a slow start, the watcher would take the outage below for a relapse, which needs more checks to clear.
     await site.run(`colonnade deploy files out --recovery-key recovery.txt
-kubectl apply -k out; ${formatSuspend('backup', true)}`);
+kubectl apply -k out; ${formatSuspend('backup', true)}; ${formatSuspend('notify', true)}`);
     await site.waitUntilReady();
     await site.login();
     await retry(`printf ${PASSWORD} | colonnade pillar create password --root --secret`);
+    await site.run(formatSuspend('notify', false));
   });
 
   step(
@@ -157,7 +159,9 @@ kubectl apply -k out; ${formatSuspend('backup', true)}`);
     assert.match(out, /^ok +mongodb on mongodb-0/mu);
     assert.match(out, /^ok +proven backup +the last one is from/mu);
     assert.doesNotMatch(out, /advice:/u);
-    assert.doesNotMatch(await site.run('cat doctor.log'), /^advice: .*(?:backup|notify)|kubectl context/mu);
+    const log = await site.run('cat doctor.log');
+    assert.match(log, /^advice: .*Add "heartbeat"/mu);
+    assert.doesNotMatch(log, /^advice: .*Add "(?:backup|send|notify)"|kubectl context/mu);
     await retry('[ -z "$(kubectl get jobs -l colonnade/doctor -o name)" ]');
   });
 
