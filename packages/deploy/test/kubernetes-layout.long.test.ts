@@ -313,6 +313,28 @@ ${containers[0].command.map(shellQuote).join(' ').replace('/site/secrets/', '')}
 });
 
 describe('commands that ask the cluster', { skip: skipWithoutPrograms('openssl') }, () => {
+  test('a backup refuses an image whose copy needs the services to be stopped', async (t) => {
+    const folder = await createFolder(t);
+    writePrivateFile(folder.getPath('secret.json'), JSON.stringify(folder.findSecret('crypto-kms')));
+    // Until the file `new` exists, the pod answers as version 0.6.0 does.
+    fakeProgram(
+      t,
+      folder,
+      'kubectl',
+      `*'get secret '*) cat secret.json ;;
+*'tar -czf'*) tar -czf - secret.json ;;
+*'in-pod.cjs save '*) ;;
+*in-pod.cjs*) all="$*"
+  [ ! -e new ] || exec '${process.execPath}' '${getProgramPath('in-pod')}' \${all##*in-pod.cjs}
+  echo 'unknown step "x": use the same version of the CLI as this image' >&2; exit 1 ;;`,
+    );
+    await using source = await openKubernetesBackupSource(folder.open());
+    await assert.rejects(source.saveServers(folder.getPath('out')), /the image i:1 is older than this CLI/u);
+    await folder.sh('touch new');
+    // Our own program knows the step, and gets as far as reading the pod's settings.
+    await assert.rejects(source.saveServers(folder.getPath('out')), /pod backup: .*colonnade\.yaml/u);
+  });
+
   test('a repeated restore moves the partial data aside, and deletes only pending claims', async (t) => {
     const folder = await createFolder(t);
     fakeProgram(

@@ -86,7 +86,9 @@ async function load(dir: string, verify?: string, isRepeated?: string): Promise<
 const STEPS: Record<string, (...args: string[]) => Promise<unknown>> = {
   guard: runWatchdog,
   check: async () => process.stdout.write((await runPreflight(openSite())).join('\n')),
+  // Version 0.6.0 has only `save`, which needs the services stopped. Its CLI still asks for that.
   save,
+  'save-live': save,
   note: (backupAt) => writeBackupUpdate(openSite(), { backupAt }),
   record: (update) => writeBackupUpdate(openSite(), JSON.parse(update)),
   'require-empty': requireEmpty,

@@ -56,7 +56,13 @@ export async function openKubernetesBackupSource(site: Installation): Promise<Ba
     findLeader: () =>
       findLeader(site, (url) => readOutput(pod.start(`node -e '${PRINT_PAGE_SCRIPT}' ${url}`))),
     async saveServers(dir) {
-      const warnings = await runStep(`save ${STAGING_DIR}`);
+      const warnings = await runStep(`save-live ${STAGING_DIR}`).catch((error: unknown) => {
+        if (!getErrorMessage(error).includes('unknown step')) throw error;
+        throw new ColonnadeError(
+          'misconfigured',
+          `the image ${site.config.image} is older than this CLI, and cannot copy a running installation. Back up with the CLI of that image's version, or, if you have upgraded, change "image" in colonnade.yaml`,
+        );
+      });
       await pipe(
         pod.start(`tar -czf - -C ${STAGING_DIR} .`),
         startTar(site, '-xzf', '-', '--no-same-owner', '--no-overwrite-dir', '-C', dir),
