@@ -3,13 +3,22 @@ import { randomBytes } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { createUserNkey } from '@colonnade/bus';
-import { encode, eventSubject, kmsListKeys, zCloudEvent } from '@colonnade/contracts';
+import {
+  encode,
+  eventSubject,
+  KMS_READ_BARRIER_SUBJECT,
+  KMS_SNAPSHOT_SUBJECT,
+  kmsListKeys,
+  zCloudEvent,
+} from '@colonnade/contracts';
 import type { OutboxRow } from '@colonnade/estate-store';
 import { createTestAuthority } from '@colonnade/test-support/certificates';
 import { startTestNats } from '@colonnade/test-support/servers';
 import { tempDir } from '@colonnade/test-support/temp';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import { AckPolicy, jetstream, jetstreamManager, RetentionPolicy } from '@nats-io/jetstream';
+import { runRestoreDrill } from '../src/backup/drill.ts';
+import { writeManifest } from '../src/backup/manifest.ts';
 import { saveServers } from '../src/backup/servers.ts';
 import { restoreStreams, saveLiveStream } from '../src/backup/streams.ts';
 import type { Installation } from '../src/installation.ts';
@@ -75,6 +84,53 @@ test('the copy of AUDIT has no hole, even if audit-sink takes every record meanw
     assert.ok(inactive_threshold, 'the restored reader would keep every record forever');
   });
 });
+
+for (const [name, subject, getChangedSubject, change] of [
+  ['SHARED_FILES', 'colonnade.file', (count: number) => `colonnade.new.${count}`, 'new files'],
+  ['KMS_STATE', KMS_SNAPSHOT_SUBJECT, () => KMS_READ_BARRIER_SUBJECT, 'reads'],
+] as const) {
+  test(`the copy of ${name} is whole despite ${change}, but not if its data keeps being replaced`, async () => {
+    await using dir = await tempDir('restore');
+    await using server = await startSite(dir.path);
+    const { site } = server;
+    await withNats(site, 'backup', async (nats) => {
+      const { streams } = await jetstreamManager(nats);
+      await streams.add({ name, subjects: ['colonnade.>'], max_msgs_per_subject: 1 });
+      const publish = (to: string) => jetstream(nats).publish(to, 'data');
+      // The copy must take long enough for a write to get in.
+      for (let index = 0; index < 24; index += 1)
+        await jetstream(nats).publish(`colonnade.large.${index}`, randomBytes(500_000));
+      await publish(subject);
+      await publish(getChangedSubject(0));
+      let snapshots = 0;
+      let write = async () => {
+        await publish(getChangedSubject(snapshots));
+        // This stands for an expiry.
+        await streams.deleteMessage(name, snapshots, false);
+      };
+      nats.subscribe('$JS.SNAPSHOT.ACK.>', {
+        callback(_, { subject: ack }) {
+          if (!ack.endsWith('.1')) return;
+          snapshots += 1;
+          void write();
+        },
+      });
+      await nats.flush();
+      assert.equal((await saveLiveStream(site, name, dir.path)).isWhole, true);
+      assert.equal(snapshots, 1);
+      await streams.delete(name);
+      await restoreStreams(site, dir.path, true);
+      assert.equal((await streams.getMessage(name, { last_by_subj: subject }))?.string(), 'data');
+      write = async () => void (await publish(subject));
+      const saving = saveLiveStream(site, name, dir.path);
+      if (name === 'KMS_STATE') return await assert.rejects(saving, /may lack the keys/u);
+      assert.equal((await saving).isWhole, false);
+      const metadata = { version: '1', root_key: 'k', created_at: new Date().toISOString(), streams: [name] };
+      await writeManifest(dir.path, metadata);
+      await assert.rejects(runRestoreDrill(site, dir.path), /may lack shared files/u);
+    });
+  });
+}
 
 test('the estate is copied with the events since their copy, and again if a key was barred meanwhile', async () => {
   await using dir = await tempDir('restore');

@@ -1,10 +1,11 @@
-import { ColonnadeError } from '@colonnade/contracts';
+import { ColonnadeError, SHARED_FILES_STREAM } from '@colonnade/contracts';
 import type { Installation } from '../installation.ts';
 import { getErrorMessage } from '../text.ts';
 import { recordInOperatorSecret, requireMatchingClusterRootKey } from './kubernetes.ts';
 import { type BackupManifest, LAST_PROVEN_BACKUP_FILE, readManifest, verifyFiles } from './manifest.ts';
 import { requireRootKey } from './root-keys.ts';
 import { isInsideCluster, recordBackupStatus } from './status.ts';
+import { PARTIAL_FILES_MARK } from './streams.ts';
 import { runTestRestore, type TestRestoreResult } from './trial-restore.ts';
 
 /**
@@ -16,11 +17,21 @@ export async function runRestoreDrill(
   dir: string,
 ): Promise<TestRestoreResult & { created_at: string }> {
   const manifest = await readManifest(dir);
+  assertHasAllSharedFiles(manifest);
   await requireRootKey(site, dir, manifest);
   const testResult = await verifyByTestRestore(site, dir, manifest);
   await recordProvenBackup(site, manifest);
   await recordBackupStatus(site, { provenAt: manifest.created_at });
   return { created_at: manifest.created_at, ...testResult };
+}
+
+/** @throws ColonnadeError `unprocessable` */
+export function assertHasAllSharedFiles(manifest: BackupManifest): void {
+  if (PARTIAL_FILES_MARK in manifest.files)
+    throw new ColonnadeError(
+      'unprocessable',
+      `the backup may lack shared files, because ${SHARED_FILES_STREAM} kept changing: take another when fewer files are being shared`,
+    );
 }
 
 /**
@@ -51,7 +62,11 @@ export async function verifyByTestRestore(
  * Records the time of the newest proven backup for `doctor`.
  * @throws ColonnadeError `misconfigured` or `unavailable`, from Kubernetes
  */
-export async function recordProvenBackup(site: Installation, { created_at }: BackupManifest): Promise<void> {
+export async function recordProvenBackup(
+  site: Installation,
+  { created_at, files }: BackupManifest,
+): Promise<void> {
+  if (PARTIAL_FILES_MARK in files) return;
   const lastProvenAt = site.secrets.find(LAST_PROVEN_BACKUP_FILE) ?? '';
   await writeLastProven(site, lastProvenAt < created_at ? created_at : lastProvenAt);
 }

@@ -67,7 +67,7 @@ export async function saveServers(site: Installation, dir: string, deps = { save
       await save(name);
   return [...partialStreams].map(
     (name) =>
-      `warning: ${name} kept changing, so its copy may lack what changed. Test this backup with a drill`,
+      `warning: ${name} kept changing, so its copy may lack what changed. Take another backup when it is quieter`,
   );
 }
 

@@ -12,6 +12,7 @@ import {
   AUDIT_STREAM,
   ColonnadeError,
   formatQuantity,
+  KMS_SNAPSHOT_SUBJECT,
   KMS_STATE_STREAM,
   SERVICE_EVENTS_STREAM,
   SHARED_FILES_STREAM,
@@ -24,6 +25,10 @@ import { listAllStreams, withNats } from '../servers/nats.ts';
 
 const IDLE_TIMEOUT_MS = 60_000;
 const MAX_ATTEMPTS = 3;
+/** The keys are quick to copy, and a backup is useless without them. */
+const MAX_KEY_ATTEMPTS = 20;
+/** Its presence marks a backup that may lack shared files. */
+export const PARTIAL_FILES_MARK = `${SHARED_FILES_STREAM}.partial`;
 const HOLD_TIMEOUT_MS = 15 * 60_000;
 const HOLD_REQUEST_TIMEOUT_MS = 10_000;
 /** How long a subscription may take to propagate through a cluster. */
@@ -42,7 +47,7 @@ export const listSavedStreams = async (dir: string): Promise<string[]> =>
  * Writes a stream that is in use into a folder. NATS leaves out the messages that are removed before it reaches them, so
  * this tries again if that could matter.
  * @returns the last sequence number in the copy, and false if it may lack something that matters
- * @throws ColonnadeError `unavailable`
+ * @throws ColonnadeError `unavailable`, also if the copy may lack the keys
  */
 export function saveLiveStream(
   site: Installation,
@@ -50,23 +55,52 @@ export function saveLiveStream(
   dir: string,
 ): Promise<{ lastSeq: number; isWhole: boolean }> {
   return withNats(site, getNatsUser(name), async (nats) => {
-    const readInfo = (): Promise<StreamInfo> => callJetStream(nats, `$JS.API.STREAM.INFO.${name}`, '');
-    const { created } = await readInfo();
+    const filter = name === SHARED_FILES_STREAM ? JSON.stringify({ subjects_filter: '>' }) : '';
+    const readInfo = (): Promise<StreamInfo> => callJetStream(nats, `$JS.API.STREAM.INFO.${name}`, filter);
+    const maxAttempts = name === KMS_STATE_STREAM ? MAX_KEY_ATTEMPTS : MAX_ATTEMPTS;
     for (let attempt = 1; ; attempt += 1) {
+      const { created, state: before } = await readInfo();
       await using hold = name === AUDIT_STREAM ? await holdAuditRecords(nats) : undefined;
       const saved = await saveStream(nats, name, created, dir);
       const { state } = await readInfo();
       const isWhole = hold
         ? (await hold.release()) || saved.messages === 0 || state.first_seq === saved.first_seq
-        : !hasReplaceableMessages(name) || state.last_seq === saved.last_seq;
-      if (isWhole || attempt === MAX_ATTEMPTS) return { lastSeq: saved.last_seq, isWhole };
+        : state.last_seq === saved.last_seq || (await areWritesHarmless(nats, name, before, state));
+      if (!isWhole && attempt < maxAttempts) continue;
+      if (!isWhole && name === KMS_STATE_STREAM)
+        throw new ColonnadeError(
+          'unavailable',
+          `${name} kept changing, so its copy may lack the keys: try again later`,
+        );
+      if (!isWhole && name === SHARED_FILES_STREAM)
+        await writeFile(path.join(dir, PARTIAL_FILES_MARK), '', { mode: 0o600 });
+      return { lastSeq: saved.last_seq, isWhole };
     }
   });
 }
 
-/** Whether a new message can replace one that no service would write again after a restore. */
-const hasReplaceableMessages = (name: string): boolean =>
-  name === KMS_STATE_STREAM || name === SHARED_FILES_STREAM || isSubscriberInboxStream(name);
+/** Whether the writes between two states of a stream replaced nothing that a restore would need. */
+async function areWritesHarmless(
+  nats: NatsConnection,
+  name: string,
+  before: StreamInfo['state'],
+  after: StreamInfo['state'],
+): Promise<boolean> {
+  if (name === SHARED_FILES_STREAM) {
+    // If every write made a new subject, then whatever is gone has expired. NATS cuts a very long list short.
+    const known = before.subjects ?? {};
+    const added = Object.keys(after.subjects ?? {}).filter((subject) => !(subject in known));
+    const isListed = Object.keys(known).length === (before.num_subjects ?? 0);
+    return isListed && added.length === after.last_seq - before.last_seq;
+  }
+  if (name !== KMS_STATE_STREAM) return !isSubscriberInboxStream(name);
+  // Every read of the keys writes a barrier. Version 0.6.0's permissions don't let us tell those from changes.
+  const query = JSON.stringify({ last_by_subj: KMS_SNAPSHOT_SUBJECT });
+  return await callJetStream(nats, `$JS.API.STREAM.MSG.GET.${name}`, query).then(
+    ({ message }) => message.seq <= before.last_seq,
+    () => false,
+  );
+}
 
 /**
  * Adds a reader that takes nothing, so that AUDIT keeps its records. NATS removes it if this process dies, and after a
