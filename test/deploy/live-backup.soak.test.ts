@@ -108,7 +108,8 @@ test('a busy host is backed up without anyone noticing', {
     async () => {
       const last = `'${process.execPath}' '${await installRelease(LAST_RELEASE)}/lib/colonnade.cjs'`;
       await operator.run(`mkdir other; cp -r colonnade.yaml secrets other; rm other/secrets/last-*
-${last} backup drill ${backups[0]}; colonnade backup drill ${backups.at(-1)}`);
+mkdir last; cp -r secrets last; sed '/^sign_in:/,$d' colonnade.yaml >last/colonnade.yaml
+(cd last; ${last} backup drill ../${backups[0]}); colonnade backup drill ${backups.at(-1)}`);
       const time = await readFile(operator.resolvePath('secrets/last-proven-backup'), 'utf8');
       const { stdout } = await operator.attempt('colonnade doctor --file other/colonnade.yaml');
       assert.equal(
