@@ -367,21 +367,22 @@ export function definePillarAccessTests(prepareEnv?: () => Promise<Record<string
     assert.equal(piped.code, 0);
   });
 
-  test('a rule on grains gets a warning, on standard error and only for clients that ask', async () => {
+  test('the preview of a rule on grains warns on standard error, but saving the rule does not', async () => {
     const run = (verb: string, rule: object) =>
       runInProcess(['collection', 'rule', verb, 'replica', '--file', '-'], {
         ...buildCliContext(admin),
         stdin: JSON.stringify(rule),
       });
-    for (const verb of ['preview', 'set']) {
-      const { code, stdout, stderr } = await run(verb, RULES.replica);
-      assert.match(
-        stderr,
-        /could join replica by changing its own grains, and get the secrets in db_password\. .*master and minion_id/u,
-      );
-      assert.doesNotMatch(stdout, /grains|warning/u);
-      assert.equal(code, 0);
-    }
+    const { code, stdout, stderr } = await run('preview', RULES.replica);
+    assert.match(
+      stderr,
+      /could join replica by changing its own grains, and get the secrets in db_password\. .*master and minion_id/u,
+    );
+    assert.doesNotMatch(stdout, /grains|warning/u);
+    assert.equal(code, 0);
+    const set = await run('set', RULES.replica);
+    assert.equal(set.code, 0);
+    assert.doesNotMatch(set.stdout + set.stderr, /own grains/u);
     for (const rule of [RULES.monitoring, RULES['m1.secrets']])
       assert.equal((await run('preview', rule)).stderr, '');
     const saved = await sendOk(admin, 'PUT /collections/replica/rule', RULES.replica, IF_MATCH_ANY);

@@ -261,7 +261,6 @@ export const COLLECTION_OPERATIONS = [
     reviewable: true,
     body: zCollectionRule,
     answer: zCollectionView.extend({ warnings: zWarnings }),
-    detailFields: ['warnings'],
     ifMatch: '/collections/:id',
     example: {
       params: { id: 'web' },

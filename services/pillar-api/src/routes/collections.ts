@@ -1,7 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import {
   type CollectionCreate,
-  type CollectionRule,
   ColonnadeError,
   getErrorDetails,
   LIMITS,
@@ -46,10 +45,6 @@ export function collectionRoutes({ estate, idempotency }: RouteDeps): readonly R
         };
       }),
     );
-  const warnOfGrains = async (
-    { params, prefer }: { params: { id: string }; prefer: string },
-    rule: CollectionRule | null,
-  ) => (prefersDetails(prefer) ? await warnOfForgeableRule(estate.store, params.id, rule) : []);
   return [
     implement('POST /collections', async (input) => {
       const { principal, body, conditions } = input;
@@ -141,25 +136,20 @@ export function collectionRoutes({ estate, idempotency }: RouteDeps): readonly R
         (error, { id }) => addUsageHint(error, id),
       ),
     ),
-    implement('PUT /collections/:id/rule', async (input) => {
-      const warnings = await warnOfGrains(input, input.body);
-      const { body } = await setRule(serializeRule(input.body))(input);
-      return { body: body && addWarnings(body, warnings) };
-    }),
+    implement('PUT /collections/:id/rule', async (input) => await setRule(serializeRule(input.body))(input)),
     implement('POST /collections/:id/rule/preview', async (input) => {
       const { id } = await collections.find(input);
       const preview = await previewRule(estate, input.principal.sub, id, input.body.rule);
-      return { body: addWarnings(preview, await warnOfGrains(input, input.body.rule)) };
+      const risks = prefersDetails(input.prefer)
+        ? await warnOfForgeableRule(estate.store, id, input.body.rule)
+        : [];
+      return {
+        body:
+          risks.length === 0 ? preview : { ...preview, warnings: [...(preview.warnings ?? []), ...risks] },
+      };
     }),
     implement('DELETE /collections/:id/rule', setRule(undefined)),
   ];
-}
-
-function addWarnings<Body extends { warnings?: string[] | undefined }>(
-  body: Body,
-  added: readonly string[],
-): Body {
-  return added.length === 0 ? body : { ...body, warnings: [...(body.warnings ?? []), ...added] };
 }
 
 /** A child inherits its parent's owner. A root belongs to the caller, unless an admin names another user. */
