@@ -3,9 +3,6 @@ import { z } from 'zod';
 import { findRecipientProblem } from './encryption.ts';
 import { isSchedule, SCHEDULE_FORMS } from './schedule.ts';
 
-/** The folder for whatever `send` needs, such as credentials. It is relative to colonnade.yaml. */
-const SEND_FILES_DIR = 'files/backup';
-
 const zRecipient = z.string('must be a public key from age-keygen').superRefine((recipient, context) => {
   const message = findRecipientProblem(recipient);
   if (message) context.addIssue({ code: 'custom', message });
