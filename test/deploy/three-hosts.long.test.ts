@@ -396,6 +396,17 @@ colonnade deploy apply --recovery-key ${away.path}/key`);
     untriedExamples.delete('deploy login --recovery-key recovery.txt');
     // packages/deploy/test/backup-cycle.long.test.ts names the folder.
     untriedExamples.delete('backup run /mnt/backups');
+    // trial.long.test.ts covers this example.
+    untriedExamples.delete('backup create trial-backup --data .colonnade/data');
+    // folder-copy.long.test.ts and handover.soak.test.ts cover the examples that need a scheduled backup.
+    for (const command of ['backup drill', 'backup restore', 'backup verify', 'deploy recover'])
+      untriedExamples.delete(`${command} monday.tar.age --recovery-key recovery.txt`);
+    untriedExamples.delete('deploy recover --recovery-key recovery.txt');
+    // The timer in notify.soak.test.ts runs this example.
+    untriedExamples.delete('deploy notify');
+    // uninstall.long.test.ts and trial-to-uninstall.soak.test.ts cover these examples.
+    untriedExamples.delete('deploy uninstall');
+    untriedExamples.delete('deploy uninstall --delete-data');
     for (const example of untriedExamples) await runExample(example);
   });
 });
