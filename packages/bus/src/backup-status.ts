@@ -1,4 +1,4 @@
-// What is known about backups, as it is kept in a stream's metadata. Times are RFC 3339 in UTC.
+// The dates and last failure of backups, stored in a stream's metadata. Times are RFC 3339 in UTC.
 import { z } from 'zod';
 
 const LAST_BACKUP_KEY = 'colonnade.last-backup';

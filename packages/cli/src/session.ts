@@ -28,7 +28,7 @@ export type Session = {
   readonly outcomes: Value[];
   /** Set once the command has read a list that the user's scoped roles may have shortened, until it says so. */
   readonly lists: { mayBeFiltered: boolean };
-  /** What to run when the command ends, even if it fails. */
+  /** Cleanup that runs when the command ends, even if it fails. */
   readonly finalizers: (() => Promise<void>)[];
   /** Describes this command's write, given the response. */
   readonly formatConfirmation?: ((response: ValueObject) => string) | undefined;

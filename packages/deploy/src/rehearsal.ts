@@ -18,7 +18,7 @@ const zProduction = z.looseObject({
 
 type Production = z.infer<typeof zProduction>;
 
-/** What a restore has found out. It is saved only once the restore goes ahead. */
+/** The result of a restore's checks. It is saved only once the restore goes ahead. */
 const unsavedRecords = new WeakMap<SecretsFolder, Production>();
 
 function describeInstallation({ config, hosts, url }: Installation): Production {

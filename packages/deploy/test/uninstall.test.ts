@@ -1,4 +1,4 @@
-// What an uninstall must not lose. test/deploy/uninstall.long.test.ts uses a host.
+// Checks that an uninstall never deletes the only copy of something. test/deploy/uninstall.long.test.ts uses a host.
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';

@@ -1,4 +1,4 @@
-// What the encrypted copy of the operator's folder contains, and how two versions of it are compared.
+// Lists the files in the encrypted copy of the operator's folder, and compares two versions of it.
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { HOOKS_DIR_NAME } from '../config/operator-files.ts';

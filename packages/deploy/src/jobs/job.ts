@@ -1,4 +1,4 @@
-// What a job on a host is, and where it keeps its files.
+// Defines a host's scheduled jobs and the locations of their files.
 import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import type { DeployConfig } from '../deploy-config.ts';

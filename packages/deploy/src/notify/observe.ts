@@ -1,4 +1,4 @@
-// What the watcher sees in one check: the problems of `health`, or else the reason why there is no report.
+// Runs one check for the watcher: fetches the problems from `health`, or finds out why it doesn't answer.
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import type { HealthProblem, HealthReport } from '@colonnade/contracts';

@@ -8,7 +8,7 @@ export const NOTIFY_STATE_FILE = 'notify-state.json';
 /** Room for several hundred problems. */
 const RESERVED_BYTES = 256 * 1024;
 
-/** What the watcher remembers between checks. It contains no secrets. */
+/** The watcher's state between checks. It contains no secrets. */
 export type NotifyState = {
   /** Rises with every write, to tell the newest copy. */
   serial: number;
