@@ -70,10 +70,10 @@ await sendOk(admin, 'POST /pillars', { ...IN_WEB, name: 'nginx', value: 1 });
 const dev = await signIn('dev', 'web');
 const viewer = await signIn('lead', 'staff');
 
-test('a list says that a role may hide rows, whether or not it does', async () => {
+test('a list says that a scoped role may hide rows, whether or not it does', async () => {
   for (const line of ['pillar reach nginx --collection web', 'pillar used-by nginx', 'pillar used-by none']) {
     const { code, stderr } = await pipe(dev, line);
-    assert.deepEqual([code, stderr], [0, 'warning: your role may hide other results\n'], line);
+    assert.deepEqual([code, stderr], [0, 'warning: your scoped role may hide other results\n'], line);
     assert.equal((await pipe(viewer, line)).stderr, '');
   }
   for (const line of ['collection list', 'pillar list', 'pillar deleted', 'minion list', 'proposal list']) {

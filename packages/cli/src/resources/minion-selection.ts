@@ -44,7 +44,7 @@ export async function checkEmptyMinionList(session: Session, selection: Selectio
     const members = selection.collection === undefined ? '' : ' (--collection selects only direct members)';
     throw new ColonnadeError('not_found', `no minion matches in any state${members}`);
   }
-  if (await isScoped(api())) warn('your role may hide other minions');
+  if (await isScoped(api())) warn('your scoped role may hide other minions');
   const states = state.split(',');
   if (!states.includes('behind') || states.includes('unknown')) return;
   if (await hasMinion(api(), { ...selection, state: 'unknown' }))
@@ -53,7 +53,7 @@ export async function checkEmptyMinionList(session: Session, selection: Selectio
 
 async function requireVisible(api: Api, { collection: id }: Selection): Promise<void> {
   if (await isScoped(api))
-    throw new ColonnadeError('forbidden', 'your role shows no matching minion, but there may be some');
+    throw new ColonnadeError('forbidden', 'your scoped role shows no matching minion, but there may be some');
   if (id !== undefined) await api.call('GET /collections/:id', { params: { id } });
 }
 

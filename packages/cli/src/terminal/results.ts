@@ -247,7 +247,7 @@ export async function showPages<Row extends ValueObject>(
 }
 
 export function warnIfFiltered({ out, lists }: Session): void {
-  if (lists.mayBeFiltered) out.note('warning: your role may hide other results');
+  if (lists.mayBeFiltered) out.note('warning: your scoped role may hide other results');
   lists.mayBeFiltered = false;
 }
 
