@@ -8,6 +8,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { installRelease } from '@colonnade/test-support/releases';
 import type { Site } from './site.ts';
 
+const UPDATE_MODULE_STEP = /Update the Salt module on salt-east\./u;
+
 /** Writes `colonnade.yaml` without the span collector's settings. */
 export const writeUntracedConfig = (site: Site, overrides: object = {}): Promise<void> =>
   site.writeSiteConfig({ settings: {}, ...overrides });
@@ -27,7 +29,20 @@ printf first | last pillar create password --root --secret`);
 
 /** Adds the tests that upgrade a site after `deployRelease`. */
 export function testUpgrade(getSite: () => Site): void {
-  test('the package upgrades them while the API keeps responding', (t) => upgradeUnderLoad(getSite(), t));
+  const dryRun = () => getSite().operator.attempt('colonnade deploy apply --dry-run');
+
+  test('a dry run names the steps for this installation, on standard error', async () => {
+    const { stdout, stderr } = await dryRun();
+    assert.match(stderr, /^Before the upgrade: Take a backup/mu);
+    assert.match(stderr, UPDATE_MODULE_STEP);
+    assert.doesNotMatch(stderr, /mirror|rollback/u);
+    assert.doesNotMatch(stdout, /the upgrade/u);
+  });
+
+  test('the package upgrades them while the API keeps responding', async (t) => {
+    await upgradeUnderLoad(getSite(), t);
+    assert.doesNotMatch((await dryRun()).stderr, /the upgrade/u);
+  });
 
   test('the master keeps its bridge key when its configuration is regenerated', async () => {
     const site = getSite();
@@ -60,6 +75,7 @@ async function upgradeUnderLoad(site: Site, t: TestContext): Promise<void> {
   }
   const failed = statuses.filter((status) => status !== 200);
   t.diagnostic(`${statuses.length} requests; others than 200: ${failed.join(' ') || 'none'}`);
+  assert.match(await upgrade, UPDATE_MODULE_STEP);
   assert.doesNotMatch(await upgrade, /restarted (mongodb|redis|sentinel)/u);
   assert.equal(await a.sh('grep -rl colonnade/runtime /etc/colonnade; ls /opt/colonnade/runtime; true'), '');
   const current = await listReleaseDirs(site);

@@ -34,4 +34,5 @@ export { findApiUrl, getApiToken } from './servers/http.ts';
 export { listNewIssuers } from './sign-in-issuers.ts';
 export { checkBootstrapTokenRetirement, deleteRetiredAdminToken } from './token-retirement.ts';
 export { uninstall } from './uninstall.ts';
+export { listUpgradeSteps } from './upgrade-steps.ts';
 export { writeDeploymentFiles } from './write-files.ts';

@@ -47,7 +47,7 @@ export const DEPLOY_COMMANDS = [
       ...FILE_OPTION,
       ...RECOVERY_KEY_OPTION,
       ...PRODUCTION_OPTION,
-      'dry-run': { help: 'list what would change, and change nothing' },
+      'dry-run': { help: 'list what would change and the steps that an upgrade needs, and change nothing' },
       renew: {
         value: 'NAME',
         repeat: true,
@@ -69,6 +69,8 @@ export const DEPLOY_COMMANDS = [
         session.out.note(`the new issuer ${issuer} was not tried; apply tries it before restarting anything`);
       if (session.json) await session.out.json(fromPlain({ changes }));
       else await session.out.fields(changes.map(({ where, what, change }) => [`${where}: ${what}`, change]));
+      for (const { when, text } of deploy.listUpgradeSteps(site, plan))
+        session.out.note(`${when} the upgrade: ${text}`);
       session.out.note(`dry run: ${formatQuantity(changes.length, 'change')}; nothing was changed`);
     },
   }),
@@ -478,6 +480,8 @@ async function applyDeployment(
     secrets: site.secrets.path(''),
   });
   for (const step of steps) session.out.note(step);
+  for (const { when, text } of deploy.listUpgradeSteps(site, plan))
+    if (when === 'After') session.out.note(text);
   session.out.note(
     `Keep a copy of the secrets in a safe place. To use this installation: . ${site.dir}/cli.env`,
   );

@@ -5,7 +5,7 @@ import type { Installation } from '../installation.ts';
 import { STATE_ROOT } from '../parts.ts';
 import { compareVersions } from '../text.ts';
 import { readKnownRevisionIds, wasDeployed } from './folder-record.ts';
-import { getNewestHistory, type HostRecord } from './host-records.ts';
+import { getNewestHistory, type HostRecord, listInstalledVersions } from './host-records.ts';
 import { listUndoneChanges, SALT_FILE } from './revisions.ts';
 
 /** `effect` completes "this would", and is set if an operator at a terminal should confirm it. */
@@ -40,11 +40,7 @@ function checkLostData(site: Installation, records: readonly HostRecord[]): Hist
 }
 
 export function checkDowngrade(site: Installation, records: readonly HostRecord[]): HistoryFinding[] {
-  // An image's tag needn't be a version, so containers rely on the history.
-  const versions = site.config.image
-    ? [getNewestHistory(records).at(-1)?.version ?? '']
-    : records.flatMap((record) => record.versions);
-  const newer = versions.find((version) => isNewerThanCli(site, version));
+  const newer = listInstalledVersions(site, records).find((version) => isNewerThanCli(site, version));
   if (newer === undefined) return [];
   return [
     {

@@ -75,6 +75,14 @@ export function getNewestHistory(records: readonly HostRecord[]): readonly Revis
   return records.toSorted((a, b) => getSerial(b) - getSerial(a))[0]?.revisions ?? [];
 }
 
+/** An image's tag needn't be a version, so containers rely on the history, which began after 0.6.0. */
+export const listInstalledVersions = (site: Installation, records: readonly HostRecord[]): string[] =>
+  site.config.image
+    ? getNewestHistory(records)
+        .slice(-1)
+        .map(({ version }) => version)
+    : records.flatMap((record) => record.versions);
+
 /** Writes to the folder first, so that it recognizes its own revision after an interruption. */
 export async function recordRevision(site: Installation, records: readonly HostRecord[]): Promise<void> {
   const revisions = appendRevision(site, getNewestHistory(records));
