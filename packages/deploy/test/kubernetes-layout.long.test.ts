@@ -15,6 +15,7 @@ import { waitFor } from '@colonnade/test-support/wait-for';
 import { parse, parseAllDocuments } from 'yaml';
 import { openKubernetesBackupSource, restoreInCluster } from '../src/backup/kubernetes.ts';
 import { ESTATE_FILE } from '../src/backup/manifest.ts';
+import { recordBackupStatus } from '../src/backup/status.ts';
 import { runDoctor } from '../src/doctor.ts';
 import { openInstallation } from '../src/installation.ts';
 import { addMaster } from '../src/masters.ts';
@@ -26,6 +27,8 @@ import { writeDeploymentFiles } from '../src/write-files.ts';
 
 const SMALL = { kubernetes: 'c', image: 'i:1', url: 'https://c.example', size: 'small' };
 const ROTATE = 'cd secrets; mv root-key old-root-key; openssl rand -base64 32 >root-key';
+/** How the image of version 0.6.0 answers a step that it lacks. */
+const REFUSE_STEP = `echo 'unknown step "x": use the same version of the CLI as this image' >&2; exit 1`;
 
 type Folder = Awaited<ReturnType<typeof createFolder>>;
 
@@ -313,26 +316,32 @@ ${containers[0].command.map(shellQuote).join(' ').replace('/site/secrets/', '')}
 });
 
 describe('commands that ask the cluster', { skip: skipWithoutPrograms('openssl') }, () => {
-  test('a backup refuses an image whose copy needs the services to be stopped', async (t) => {
+  test("a backup brings its own program if the image's needs the services to be stopped", async (t) => {
     const folder = await createFolder(t);
     writePrivateFile(folder.getPath('secret.json'), JSON.stringify(folder.findSecret('crypto-kms')));
-    // Until the file `new` exists, the pod answers as version 0.6.0 does.
     fakeProgram(
       t,
       folder,
       'kubectl',
       `*'get secret '*) cat secret.json ;;
-*'tar -czf'*) tar -czf - secret.json ;;
-*'in-pod.cjs save '*) ;;
-*in-pod.cjs*) all="$*"
-  [ ! -e new ] || exec '${process.execPath}' '${getProgramPath('in-pod')}' \${all##*in-pod.cjs}
-  echo 'unknown step "x": use the same version of the CLI as this image' >&2; exit 1 ;;`,
+*' lib/in-pod.cjs '*) ${REFUSE_STEP} ;;
+*/tmp/program*) shift $(($# - 1)); sh -ec "$(echo "$1" | sed 's|/tmp/program|./program|g')" ;;`,
     );
     await using source = await openKubernetesBackupSource(folder.open());
-    await assert.rejects(source.saveServers(folder.getPath('out')), /the image i:1 is older than this CLI/u);
-    await folder.sh('touch new');
-    // Our own program knows the step, and gets as far as reading the pod's settings.
-    await assert.rejects(source.saveServers(folder.getPath('out')), /pod backup: .*colonnade\.yaml/u);
+    // It gets as far as reading the pod's settings. The sources have no bundle to send.
+    await assert.rejects(
+      source.saveServers(folder.getPath('out')),
+      process.env.COLONNADE_TEST_BUNDLES ? /pod backup: .*colonnade\.yaml/u : /i:1 is older than this CLI/u,
+    );
+  });
+
+  test('a backup keeps quiet about a result that an older image has no use for', async (t) => {
+    const folder = await createFolder(t);
+    writePrivateFile(folder.getPath('secret.json'), JSON.stringify(folder.findSecret('crypto-kms')));
+    fakeProgram(t, folder, 'kubectl', `*'get secret '*) cat secret.json ;;\n*' record '*) ${REFUSE_STEP} ;;`);
+    const messages: string[] = [];
+    await recordBackupStatus(folder.open(messages), { provenAt: '2026-01-31T12:00:00.000Z' });
+    assert.deepEqual(messages, []);
   });
 
   test('a repeated restore moves the partial data aside, and deletes only pending claims', async (t) => {

@@ -1,8 +1,9 @@
 // Backup and restore in Kubernetes. kubectl takes the place of SSH, and `in-pod.ts` talks to the servers.
 
-import { createReadStream } from 'node:fs';
+import { createReadStream, existsSync, globSync } from 'node:fs';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
+import { getProgramPath } from '@colonnade/service-kit/programs';
 import { type RunningProgram, startProgram } from '@colonnade/service-kit/subprocess';
 import { createBridgeKeyOnFirstInstall } from '../bridge-keys.ts';
 import { getStateDir, type Installation, listHostsRunningPart, withEventsWorkload } from '../installation.ts';
@@ -25,7 +26,7 @@ import { readClusterRestoreMark, setAsidePartialRestore } from './interrupted-in
 import { type BackupManifest, ESTATE_FILE, LAST_BACKUP_FILE } from './manifest.ts';
 import { restoreOperatorFiles } from './operator-files.ts';
 import { buildPackerProgram } from './packer.ts';
-import { kubectl, startInPod, startPod, startVolumePod } from './pods.ts';
+import { type BackupPod, isUnknownStepError, kubectl, startInPod, startPod, startVolumePod } from './pods.ts';
 import { runPreflight } from './preflight.ts';
 import { computeRestoreId, RESTORE_MARK_KEY, RESUME_NOTICE } from './restore-mark.ts';
 import { saveServers } from './servers.ts';
@@ -33,6 +34,9 @@ import type { BackupSource } from './source.ts';
 
 /** The estate and streams are staged in this folder inside the pod. */
 const STAGING_DIR = `${SCRATCH_DIR}/backup`;
+const PROGRAM_DIR = `${SCRATCH_DIR}/program`;
+/** The bundle of `in-pod.ts`, and everything that it loads. */
+const PROGRAM_FILES = '{in-pod,mongodb,warm-start}.{cjs,*.js}';
 /** Prints a page or the error, because a runner that is down must not stop a backup. */
 const PRINT_PAGE_SCRIPT =
   'fetch(process.argv[1], { signal: AbortSignal.timeout(5000) }).then((page) => page.text()).then(console.log, console.log)';
@@ -41,8 +45,8 @@ const PRINT_PAGE_SCRIPT =
 export async function openKubernetesBackupSource(site: Installation): Promise<BackupSource> {
   const keySecret = await requireMatchingClusterRootKey(site);
   const pod = await startPod(site, 'backup', buildServerBackupPod(site, []));
-  const runStep = async (step: string) =>
-    (await readOutput(pod.start(`node ${IN_POD_PROGRAM} ${step}`))).split('\n').filter((line) => line !== '');
+  const runStep = async (step: string, program = IN_POD_PROGRAM) =>
+    (await readOutput(pod.start(`node ${program} ${step}`))).split('\n').filter((line) => line !== '');
   return {
     async check() {
       const warnings = await runStep('check');
@@ -56,12 +60,10 @@ export async function openKubernetesBackupSource(site: Installation): Promise<Ba
     findLeader: () =>
       findLeader(site, (url) => readOutput(pod.start(`node -e '${PRINT_PAGE_SCRIPT}' ${url}`))),
     async saveServers(dir) {
-      const warnings = await runStep(`save-live ${STAGING_DIR}`).catch((error: unknown) => {
-        if (!getErrorMessage(error).includes('unknown step')) throw error;
-        throw new ColonnadeError(
-          'misconfigured',
-          `the image ${site.config.image} is older than this CLI, and cannot copy a running installation. Back up with the CLI of that image's version, or, if you have upgraded, change "image" in colonnade.yaml`,
-        );
+      const step = `save-live ${STAGING_DIR}`;
+      const warnings = await runStep(step).catch(async (error: unknown) => {
+        if (!isUnknownStepError(error)) throw error;
+        return await runStep(step, await sendOwnProgram(site, pod));
       });
       await pipe(
         pod.start(`tar -czf - -C ${STAGING_DIR} .`),
@@ -81,6 +83,26 @@ export async function openKubernetesBackupSource(site: Installation): Promise<Ba
     recordForDoctor: (timestamp) => recordInOperatorSecret(site, LAST_BACKUP_FILE, timestamp),
     [Symbol.asyncDispose]: pod[Symbol.asyncDispose],
   };
+}
+
+/**
+ * Copies this CLI's `in-pod.ts` into the pod, because up to version 0.6.0, the image's needs the services to be stopped.
+ * @returns its path there
+ * @throws ColonnadeError `misconfigured` if this CLI has no such bundle; `unavailable`
+ */
+async function sendOwnProgram(site: Installation, pod: BackupPod): Promise<string> {
+  const program = getProgramPath('in-pod');
+  if (!program.endsWith(IN_POD_PROGRAM) || !existsSync(program))
+    throw new ColonnadeError(
+      'misconfigured',
+      `the image ${site.config.image} is older than this CLI, so a backup needs the whole npm package: install colonnade-VERSION.tgz with npm, or use the CLI of that image's version`,
+    );
+  const { dir, base } = path.parse(program);
+  await pipe(
+    startTar(site, '-czf', '-', '-C', dir, ...globSync(PROGRAM_FILES, { cwd: dir })),
+    pod.start(`mkdir ${PROGRAM_DIR}; tar -xzf - -C ${PROGRAM_DIR}`),
+  );
+  return `${PROGRAM_DIR}/${base}`;
 }
 
 /** For a job in the installation's namespace, which may neither create pods nor read Secrets. */

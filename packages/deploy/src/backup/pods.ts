@@ -12,7 +12,7 @@ import { BackupRunningError } from './source.ts';
 export const BACKUP_POD_LABEL = 'colonnade/backup';
 const HEARTBEAT_INTERVAL_MS = 20_000;
 
-type BackupPod = AsyncDisposable & {
+export type BackupPod = AsyncDisposable & {
   /** Starts a shell script in the pod. */
   start(script: string): RunningProgram;
 };
@@ -32,6 +32,10 @@ export const kubectl = (site: Installation, args: readonly string[], input?: str
 /** Starts a shell script in a running pod. */
 export const startInPod = (site: Installation, name: string, script: string): RunningProgram =>
   startKubectl(site, ['exec', '--stdin', name, '--', 'sh', '-ec', `ulimit -c 0; ${script}`], `pod ${name}`);
+
+/** Whether the image's `in-pod.ts` is too old for the step that it was asked to run. */
+export const isUnknownStepError = (error: unknown): boolean =>
+  getErrorMessage(error).includes('unknown step');
 
 /** Detaches the installation from its abort signal, so that cleanup continues after Ctrl-C. */
 export const withoutAbortSignal = (site: Installation): Installation => ({

@@ -11,7 +11,7 @@ import { writeBackupUpdate } from '../servers/nats.ts';
 import { getErrorMessage } from '../text.ts';
 import { requireMatchingClusterRootKey } from './kubernetes.ts';
 import { LAST_BACKUP_FILE, LAST_PROVEN_BACKUP_FILE } from './manifest.ts';
-import { kubectl, withoutAbortSignal } from './pods.ts';
+import { isUnknownStepError, kubectl, withoutAbortSignal } from './pods.ts';
 
 /** After this long, `health` reports the backup as overdue anyway. */
 const RECORD_TIMEOUT_HOURS = 2;
@@ -28,7 +28,12 @@ async function writeBackupStatus(site: Installation, update: BackupUpdate): Prom
     const step = isOnlyTime ? ['note', backupAt] : ['record', JSON.stringify(update)];
     const command = ['node', IN_POD_PROGRAM, ...step];
     await requireMatchingClusterRootKey(withoutAbortSignal(site));
-    await kubectl(withoutAbortSignal(site), ['exec', 'deployment/provision', '--', ...command]);
+    await kubectl(withoutAbortSignal(site), ['exec', 'deployment/provision', '--', ...command]).catch(
+      (error) => {
+        // That version's `health` would show nothing else anyway.
+        if (!isUnknownStepError(error)) throw error;
+      },
+    );
   }
   // A folder with only the root key can drill, but cannot connect.
   else if (site.secrets.has('ca.crt')) await writeBackupUpdate(site, update);
