@@ -19,6 +19,7 @@ import { recordBackupStatus } from '../src/backup/status.ts';
 import { runDoctor } from '../src/doctor.ts';
 import { openInstallation } from '../src/installation.ts';
 import { addMaster } from '../src/masters.ts';
+import { SCRATCH_DIR } from '../src/parts.ts';
 import { adviseOnDeletedPlainKey } from '../src/root-key/advice.ts';
 import { warnAboutUnusedKeysIfAccepted } from '../src/root-key/unused-secrets.ts';
 import { writePrivateFile } from '../src/secrets.ts';
@@ -325,7 +326,7 @@ describe('commands that ask the cluster', { skip: skipWithoutPrograms('openssl')
       'kubectl',
       `*'get secret '*) cat secret.json ;;
 *' lib/in-pod.cjs '*) ${REFUSE_STEP} ;;
-*/tmp/program*) shift $(($# - 1)); sh -ec "$(echo "$1" | sed 's|/tmp/program|./program|g')" ;;`,
+*${SCRATCH_DIR}/program*) shift $(($# - 1)); sh -ec "$(echo "$1" | sed 's|${SCRATCH_DIR}/program|./program|g')" ;;`,
     );
     await using source = await openKubernetesBackupSource(folder.open());
     // It gets as far as reading the pod's settings. The sources have no bundle to send.

@@ -1,8 +1,8 @@
 // Uses this version's CLI on a namespace that still runs 0.6.0, as an operator does just before upgrading.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { getCliPath } from '@colonnade/test-support/bundles';
 import { RELEASES } from '@colonnade/test-support/releases';
-import { getCliPath } from '../../support/bundles.ts';
 import { skipWithoutCluster, startCluster } from './cluster.ts';
 import { openKubeSite, PASSWORD } from './site.ts';
 
