@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { ColonnadeError, formatQuantity, warnIfInvalidCompatibility } from '@colonnade/contracts';
 import { findClosestName } from '@colonnade/contracts/closest';
 import type { DoctorFinding, Installation } from '@colonnade/deploy';
@@ -512,11 +513,20 @@ async function recoverFromBackup(session: Session, options: DeploymentOptions, f
   });
 }
 
+/** Refuses the key itself at once, because later messages name the file, and some of them reach `health`. */
+function getRecoveryKeyFile({ 'recovery-key': file }: DeploymentOptions): string | undefined {
+  if (file !== undefined && /AGE-(?:SECRET-KEY|PLUGIN)-|PRIVATE KEY-----/iu.test(file) && !existsSync(file))
+    throw usageError(
+      "--recovery-key takes a file, not the key itself: give the name of the file that holds it. If you typed the key, remove it from your shell's history",
+    );
+  return file;
+}
+
 const buildCallerContext = (session: Session, options: DeploymentOptions) => ({
   version: VERSION,
   signal: session.signal,
   print: session.out.note,
-  recoveryKey: options['recovery-key'],
+  recoveryKey: getRecoveryKeyFile(options),
   isProduction: options.production,
   operatorToken: (site: Installation) => resolveOperatorToken(session, site),
 });

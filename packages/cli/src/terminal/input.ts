@@ -8,6 +8,7 @@ import {
   asOutlineYaml,
   asText,
   asYaml,
+  decodeTextFile,
   describeNormalizedScalar,
   describeSecretYamlOmission,
   describeValueShape,
@@ -317,11 +318,9 @@ export async function readTextFile(file: string, maxMib = 64): Promise<string> {
   const name = describeSource(file);
   if (bytes.length > maxMib * 2 ** 20)
     throw new ColonnadeError('too_large', `${name} is larger than ${maxMib} MiB`);
-  const encoding = { fffe: 'utf-16le', feff: 'utf-16be' }[bytes.toString('hex', 0, 2)];
-  // UTF-16 without a byte order mark can pass as valid UTF-8 in which every other byte is NUL.
-  if (encoding === undefined && (!isUtf8(bytes) || bytes.subarray(0, 2).includes(0)))
+  const text = decodeTextFile(bytes);
+  if (text === undefined)
     throw usageErrorWithoutHelp(`${name} is not UTF-8; save it as UTF-8 (in a spreadsheet: "CSV UTF-8")`);
-  const text = new TextDecoder(encoding).decode(bytes);
   if (!text.includes('\0')) return text;
   const line = text.slice(0, text.indexOf('\0')).split(/\r\n?|\n/u).length;
   throw usageErrorWithoutHelp(`${name} has a NUL character in line ${line}; remove it`);

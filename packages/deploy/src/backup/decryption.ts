@@ -1,14 +1,14 @@
 // Decrypts with the age program, which also handles keys with a passphrase.
-import { existsSync } from 'node:fs';
-import path from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { ColonnadeError } from '@colonnade/contracts';
 import { type RunningProgram, startProgram } from '@colonnade/service-kit/subprocess';
+import { buildDecryptionCommand, redactAgeError } from '../recovery-key.ts';
 import { getErrorMessage } from '../text.ts';
 
 export type DecryptionContext = { signal: AbortSignal; recoveryKey?: string | undefined };
 
 const WRONG_KEY_PATTERN = /no identity matched/u;
+const MISSING_PROGRAM_PATTERN = /^not found|age: (?:command )?not found/u;
 const DAMAGE_PATTERN =
   /failed to (?:read|parse) header|bad header MAC|nonce|chunk|unexpected EOF|trailing data/u;
 
@@ -22,9 +22,9 @@ export const isWrongKeyError = (error: unknown): boolean => WRONG_KEY_PATTERN.te
 export function startDecryption({ signal, recoveryKey }: DecryptionContext, label: string): RunningProgram {
   if (recoveryKey === undefined)
     throw new ColonnadeError('misconfigured', `${label} is encrypted: add --recovery-key FILE`);
-  if (!existsSync(recoveryKey))
-    throw new ColonnadeError('misconfigured', `--recovery-key: there is no file ${recoveryKey}`);
-  const program = startProgram('age', ['--decrypt', '--identity', path.resolve(recoveryKey)], { signal });
+  const command = buildDecryptionCommand(recoveryKey);
+  const program = startProgram(command.program, command.args, { signal }, redactAgeError);
+  program.input.write(command.preamble);
   const ended = program.ended.catch((error) => {
     signal.throwIfAborted();
     const reason = getErrorMessage(error).replace(/^(?:age: )+(?:error: )?| age: report .*/gu, '');
@@ -35,7 +35,7 @@ export function startDecryption({ signal, recoveryKey }: DecryptionContext, labe
       );
     throw new ColonnadeError(
       'misconfigured',
-      reason.startsWith('not found')
+      MISSING_PROGRAM_PATTERN.test(reason)
         ? 'age is not on the PATH of this machine: install the package "age"'
         : `${recoveryKey} cannot decrypt ${label}: ${reason}`,
     );

@@ -1,6 +1,5 @@
 // Runs the local programs that handle a root key. The key is always passed through pipes, never in arguments or files.
 
-import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
 import { describeKeyCommandFailure, KEY_COMMAND_TIMEOUT_S } from '@colonnade/keyring';
@@ -8,6 +7,8 @@ import { PACKAGE_ROOT } from '@colonnade/service-kit/programs';
 import { type ProgramOptions, runProgramSync } from '@colonnade/service-kit/subprocess';
 import type { Installation } from '../installation.ts';
 import { getRootKeyScriptName } from '../jobs/job.ts';
+import { buildDecryptionCommand, redactAgeError } from '../recovery-key.ts';
+import { getErrorMessage } from '../text.ts';
 
 /** The folder of the recipes in a release. `wrap` and `unwrap` find it as `$RECIPES`. */
 export const PROTECTOR_RECIPES_DIR = 'infra/root-key';
@@ -27,10 +28,14 @@ export function encryptForRecovery(key: string, recipients: readonly string[]): 
  * @throws ColonnadeError `misconfigured`
  */
 export function decryptWithRecovery(recoveryKey: string, encrypted: string, failure: string): string {
-  if (!existsSync(recoveryKey))
-    throw new ColonnadeError('misconfigured', `--recovery-key: there is no file ${recoveryKey}`);
-  const args = ['--decrypt', '--identity', path.resolve(recoveryKey)];
-  return String(run(`${recoveryKey} ${failure}: age`, 'age', args, { input: encrypted })).trim();
+  const { program, args, preamble } = buildDecryptionCommand(recoveryKey);
+  try {
+    return String(
+      run(`${recoveryKey} ${failure}: age`, program, args, { input: preamble + encrypted }),
+    ).trim();
+  } catch (error) {
+    throw new ColonnadeError('misconfigured', redactAgeError(getErrorMessage(error)));
+  }
 }
 
 /**
