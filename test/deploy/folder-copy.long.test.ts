@@ -75,6 +75,33 @@ describe("the copy of the operator's folder", { skip: skipWithoutPrograms('age')
     await assert.rejects(folder.sh(`age -d -i ../key ${COPY}`), /no identity matched/u);
   });
 
+  test("a job's command with a syntax error is refused before anything changes", async (t) => {
+    const { key, env, openFolder } = await prepareBackup(t);
+    const folder = openFolder('second');
+    const command = 'touch ran; curl https://chat.example/hook-secret "unclosed';
+    const cases: [object, RegExp][] = [
+      [{ backup: { to: [key], send: command } }, /^(?!.*hook-secret).*backup\.send is not a valid/su],
+      [{ notify: command }, /^(?!.*hook-secret).*notify\.command is not a valid/su],
+    ];
+    for (const [job, message] of cases) {
+      for (const place of [KUBERNETES, HOSTS]) {
+        folder.writeConfig({ ...place, ...job });
+        await folder.assertRefused('deploy files out --recovery-key ../key', message);
+      }
+      await folder.assertRefused('deploy apply --recovery-key ../key', message);
+      await folder.assertRefused('backup restore ../data', message);
+      assert.equal(await folder.sh('ls -A'), 'colonnade.yaml');
+    }
+    folder.writeConfig({ ...HOSTS, notify: 'touch ran' });
+    await folder.run('deploy files out');
+    await folder.sh('test ! -e ran');
+    env.PATH = folder.dir;
+    assert.match(
+      await folder.run('deploy files out'),
+      /warning: cannot check the syntax of notify\.command/u,
+    );
+  });
+
   test('the proven key must also decrypt a protected root key, whose plain file stays out of the copy', async (t) => {
     const { key, other, openFolder } = await prepareFolders(t);
     const folder = openFolder('first');

@@ -35,6 +35,7 @@ import {
   listHostsRunningPart,
   listInstances,
 } from './installation.ts';
+import { checkJobCommandSyntax } from './jobs/command-syntax.ts';
 import { type InstalledJob, listJobChanges, readInstalledJobs } from './jobs/install.ts';
 import { JOB_NAMES } from './jobs/job.ts';
 import { extractOperatorFiles, reportLostOperatorFiles } from './lost-operator-files.ts';
@@ -97,6 +98,7 @@ export async function planDeployment(
   renewed: readonly string[] = [],
 ): Promise<DeploymentPlan> {
   rejectIfKubernetes(site);
+  checkJobCommandSyntax(site);
   await requireRecoveryKeyProof(site);
   site.print(`checking ${site.hosts.join(', ')}`);
   await recordUnreachableHosts(site);

@@ -7,6 +7,7 @@ import { checkConsoleCertificate } from './console-certificate.ts';
 import { getHostRuntime } from './hosts/install.ts';
 import { CODE_ROOT } from './hosts/release.ts';
 import { type Installation, listInstances } from './installation.ts';
+import { checkJobCommandSyntax } from './jobs/command-syntax.ts';
 import { buildJobFiles } from './jobs/files.ts';
 import { getJobAccountFile, getJobDir, getJobUnitPath, JOB_NAMES } from './jobs/job.ts';
 import { adviseOnUnscheduledJobs, listHostJobs } from './jobs/list.ts';
@@ -54,6 +55,7 @@ export function writeDeploymentFiles(
     throw new ColonnadeError('misconfigured', `${dir} has other files: name a new folder`);
   }
   const { kubernetes } = site.config;
+  checkJobCommandSyntax(site);
   assertRootKeyNotLost(site, isGenerated);
   assertRootKeysMatchConfig(site);
   checkConsoleCertificate(site);
