@@ -7,6 +7,7 @@ const NEVER = 'never';
 const MAX_REASON_LENGTH = 500;
 
 const zFailure = z.object({ at: z.string(), reason: z.string() });
+const zBackupJob = z.object({ host: z.string(), namespace: z.string() }).partial();
 const zBackupStatus = z
   .object({
     /** The time of the newest backup that passed a drill. */
@@ -19,6 +20,8 @@ const zBackupStatus = z
     runFailure: zFailure,
     /** `since` is when the schedule was set, or when `backup run` last succeeded. */
     schedule: z.object({ intervalMs: z.number(), since: z.string() }),
+    /** The host of the timer, or the namespace of the CronJob. Missing if the operator's own scheduler runs backups. */
+    job: zBackupJob,
   })
   .partial();
 
@@ -42,6 +45,8 @@ export type BackupUpdate = {
   runFailure?: string | null;
   /** The longest time between two scheduled backups, or null without a schedule. */
   backupIntervalMs?: number | null;
+  /** Where the installation runs its own backups, or null if it doesn't. */
+  backupJob?: z.infer<typeof zBackupJob> | null;
 };
 
 type Metadata = Readonly<Record<string, string>>;
@@ -90,6 +95,7 @@ export function applyBackupUpdate(metadata: Metadata, update: BackupUpdate): Met
     delete status.runFailure;
   }
   if (intervalMs && intervalMs !== status.schedule?.intervalMs) status.schedule = { intervalMs, since: now };
+  if (update.backupJob !== undefined) status.job = update.backupJob ?? undefined;
   if (runFailure !== undefined) status.runFailure = runFailure === null ? undefined : toFailure(runFailure);
   if (runFailure === null && status.schedule) status.schedule.since = now;
   return { [LAST_BACKUP_KEY]: backupAt ?? NEVER, [STATUS_KEY]: JSON.stringify(zBackupStatus.parse(status)) };

@@ -30,6 +30,7 @@ import {
   listInstances,
   withEventsWorkload,
 } from '../installation.ts';
+import { listJobHosts } from '../jobs/list.ts';
 import { type NatsPart, SERVICES } from '../parts.ts';
 import { listUnmonitoredCertificates } from '../unmonitored-certificates.ts';
 
@@ -232,6 +233,13 @@ function buildConnectionOptions(site: Installation, user: 'operator' | 'provisio
   };
 }
 
+function locateBackupJob(site: Installation): NonNullable<BackupUpdate['backupJob']> | null {
+  const { backup, kubernetes } = site.config;
+  if (backup && kubernetes) return { namespace: kubernetes };
+  const [host] = listJobHosts(site, 'backup');
+  return host === undefined ? null : { host };
+}
+
 /**
  * Creates or updates the streams.
  * @throws ColonnadeError `misconfigured` if that would remove space or a reader and `canRemove` is false
@@ -267,6 +275,7 @@ export async function provisionStreams(site: Installation, canRemove: boolean): 
     backupAt: site.secrets.find(LAST_BACKUP_FILE) || undefined,
     knownProvenAt: site.secrets.find(LAST_PROVEN_BACKUP_FILE) || undefined,
     backupIntervalMs: backup ? parseSchedule(backup.at).intervalHours * 3_600_000 : null,
+    backupJob: locateBackupJob(site),
     certificates: listUnmonitoredCertificates(site),
     // Kubernetes schedules and replaces pods itself, so there is no placement to record.
     placement: site.config.kubernetes

@@ -60,3 +60,22 @@ test("an operator's old record does not bring back the proof of a damaged backup
   server.record({ provenAt: time });
   assert.equal(server.read()?.provenAt, time);
 });
+
+test('the advice for a failed or overdue schedule leads to the job that runs it', (t) => {
+  const server = createServer(t);
+  const cases: [BackupUpdate['backupJob'], RegExp][] = [
+    [{ host: 'a' }, /On a, .*"journalctl -u colonnade-backup".*"systemctl start colonnade-backup"\.$/u],
+    [
+      { namespace: 'n' },
+      /"kubectl -n n logs job\/NAME".*"kubectl -n n create job \S+ --from=cronjob\/backup"/u,
+    ],
+    [null, /"colonnade backup run" on the machine that/u],
+  ];
+  for (const [backupJob, advice] of cases) {
+    server.record({ backupIntervalMs: HOUR_MS, backupJob });
+    for (const runFailure of [null, 'send failed']) {
+      server.record({ runFailure }, 4);
+      assert.match(String(checkFailedBackups(server.read())[0]?.problem?.detail), advice);
+    }
+  }
+});

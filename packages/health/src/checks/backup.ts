@@ -24,7 +24,7 @@ const FAILED_BACKUP_PROBLEM = {
   alert: 'BackupFailed',
   summary: 'The last @ failed or is overdue.',
   remedy:
-    '`colonnade health` shows the reason. Fix that, and repeat the command that failed. If a backup is overdue, find out why [its schedule](../operate/backup.md#schedule-backups) has stopped, and run `colonnade backup run`.',
+    '`colonnade health` shows the reason. Fix that, and repeat whatever failed. For a scheduled backup, read the log of [its job](../operate/backup.md#if-a-run-fails) and start that job again, because a run from another machine clears the problem without testing the job.',
 } as const satisfies ProblemDefinition;
 
 export const failedBackupCheck: HealthCheck = {
@@ -54,23 +54,36 @@ export function checkBackupAge(lastBackup: LastBackup | undefined): HealthFindin
 
 /** The titles contain no times, so that a failure that repeats stays the same problem. */
 export function checkFailedBackups(lastBackup: LastBackup | undefined): HealthFinding[] {
-  const { failure, runFailure, schedule } = lastBackup ?? {};
+  const { failure, runFailure, schedule, job } = lastBackup ?? {};
   const report = (about: string, title: string, detail: string): HealthFinding => ({
     check: FAILED_BACKUP_PROBLEM.name,
     about,
     problem: { urgency: 'soon', title, detail },
   });
-  const describe = ({ at, reason }: { at: string; reason: string }, command: string) =>
-    `At ${at}: ${reason.replace(/\.$/u, '')}. Fix that, and run "colonnade backup ${command}".`;
-  const findings = failure ? [report('backup', 'The last backup failed', describe(failure, 'create'))] : [];
+  const describe = ({ at, reason }: { at: string; reason: string }, advice: string) =>
+    `At ${at}: ${reason.replace(/\.$/u, '')}. ${advice}`;
+  const createAdvice = 'Fix that, and run "colonnade backup create".';
+  const findings = failure
+    ? [report('backup', 'The last backup failed', describe(failure, createAdvice))]
+    : [];
   if (runFailure)
     return [
       ...findings,
-      report('scheduled backup', 'The scheduled backup failed', describe(runFailure, 'run')),
+      report('scheduled backup', 'The scheduled backup failed', describe(runFailure, adviseOnJob(job))),
     ];
   if (schedule === undefined) return findings;
   const dueMs = Date.parse(schedule.since) + schedule.intervalMs;
   if (Date.now() < dueMs + FAILED_BACKUP_PROBLEM.limits.graceMs) return findings;
-  const detail = `None has finished since ${schedule.since}. Find out why the schedule has stopped, and run "colonnade backup run".`;
+  const detail = `None has finished since ${schedule.since}. ${adviseOnJob(job)}`;
   return [...findings, report('scheduled backup', 'The scheduled backup is overdue', detail)];
+}
+
+/** A run from any other place would clear the problem, and leave the job broken. */
+function adviseOnJob({ host, namespace }: LastBackup['job'] = {}): string {
+  if (host !== undefined)
+    return `On ${host}, read "journalctl -u colonnade-backup", fix the cause, and run "systemctl start colonnade-backup".`;
+  if (namespace === undefined)
+    return `Read your scheduler's log, fix the cause, and run "colonnade backup run" on the machine that has the schedule.`;
+  const kubectl = `kubectl -n ${namespace}`;
+  return `Find the last job with "${kubectl} get jobs", read "${kubectl} logs job/NAME", fix the cause, and run "${kubectl} create job NEW-NAME --from=cronjob/backup".`;
 }
