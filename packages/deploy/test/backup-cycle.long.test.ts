@@ -320,3 +320,65 @@ for (const folder of isSoakTest ? ['tmp', 'backups'] : ['tmp']) {
     assert.deepEqual(readdirSync(at('tmp')), []);
   });
 }
+
+test('provisioning records where the backups run, for the advice in health', async (t) => {
+  const { open } = await prepare(t);
+  const cases: [object, object | undefined][] = [
+    [{}, { host: '127.0.0.1' }],
+    [{ image: 'colonnade' }, undefined],
+  ];
+  for (const [settings, job] of cases) {
+    const site = open({}, settings);
+    await provisionStreams(site, false);
+    const stream = (await listAllStreams(site)).find(({ config }) => config.name === AUDIT_ANCHOR_STREAM);
+    assert.deepEqual(findLastBackup(stream?.config.metadata ?? {}, '')?.job, job);
+  }
+});
+
+/** Like `createCycleDeps`, for a run whose preflight warns of lost data. */
+function createDepsWithWarning(warning: string, installation?: string): BackupCycleDeps {
+  const deps = createCycleDeps(installation);
+  return {
+    ...deps,
+    async write(site, dir, onLostData) {
+      await onLostData([warning]);
+      return await deps.write(site, dir, onLostData);
+    },
+  };
+}
+
+test('the backups from before a warning of lost data are never pruned, and health says so', async (t) => {
+  const { run, list, assertKept, readFailure, output } = await prepare(t);
+  const backup = { keep: 1, send: COPY };
+  const runWithWarning = async (warning: string): Promise<string> => {
+    const error = await run(backup, createDepsWithWarning(warning)).then(() => undefined, String);
+    assert.ok(list('backups').includes(good), 'the last good backup was deleted');
+    assert.match(String(error), /may lack your real data/u);
+    return list('remote')[0] ?? '';
+  };
+  const good = getName(await run(backup));
+  await runWithWarning('the folder is foreign');
+  const second = await runWithWarning('the folder is foreign');
+  assertKept(good, second);
+  assert.match((await readFailure()) ?? '', /may lack your real data.*earlier backups/u);
+  const worse = await runWithWarning('the streams are foreign');
+  assertKept(good, second, worse);
+  // The warning also ends if the operator starts over, or if the services are down.
+  await run(backup);
+  output.length = 0;
+  assertKept(good, second, getName(await run(backup)));
+  assert.equal(await readFailure(), undefined);
+  assert.match(output.join('\n'), /keeping 2 backups .*delete/u);
+});
+
+test('a warning protects even unsent backups, and even if its own run fails', async (t) => {
+  const { open, at, run, list, assertKept } = await prepare(t);
+  const runElsewhere = async () =>
+    getName(await runBackupCycle(open({ keep: 1 }, { url: 'https://b' }), at('backups'), createCycleDeps()));
+  await assert.rejects(run({ send: 'false' }), /exit code 1/u);
+  const unsent = list('backups');
+  await runElsewhere();
+  const drill = () => Promise.reject(new Error('no keys'));
+  await assert.rejects(run({}, { ...createDepsWithWarning('the store is empty', 'two'), drill }), /no keys/u);
+  assertKept(...unsent, getName(await run({ keep: 1, send: COPY })), await runElsewhere());
+});

@@ -26,7 +26,7 @@ import { listSavedStreams } from './streams.ts';
  */
 export async function createBackup(site: Installation, dir: string): Promise<BackupManifest> {
   try {
-    return await writeBackup(site, dir);
+    return await writeBackup(site, dir, async () => {});
   } catch (error) {
     if (!(error instanceof FolderInUseError || error instanceof BackupRunningError))
       await recordBackupStatus(site, { failure: getErrorMessage(error) });
@@ -34,8 +34,15 @@ export async function createBackup(site: Installation, dir: string): Promise<Bac
   }
 }
 
+/** Called with the preflight's warnings of lost or foreign data, if it has any, before anything is copied. */
+export type LostDataHandler = (warnings: readonly string[]) => Promise<void>;
+
 /** Like `createBackup`, for a caller that records its own failures. */
-export async function writeBackup(site: Installation, dir: string): Promise<BackupManifest> {
+export async function writeBackup(
+  site: Installation,
+  dir: string,
+  onLostData: LostDataHandler,
+): Promise<BackupManifest> {
   const rootKey = getRootKeyId(site);
   await using resources = new AsyncDisposableStack();
   let source: BackupSource | undefined;
@@ -44,6 +51,9 @@ export async function writeBackup(site: Installation, dir: string): Promise<Back
     resources.use(await lockHostsForBackup(site));
     await waitForPartsInJob(site);
     source = resources.use(await openSource(site));
+    const warnings = await source.check();
+    for (const warning of warnings) site.print(warning);
+    if (warnings.length > 0) await onLostData(warnings);
     const metadata = {
       created_at: await saveSnapshot(site, source, filesDir),
       streams: await listSavedStreams(filesDir),
@@ -58,7 +68,6 @@ export async function writeBackup(site: Installation, dir: string): Promise<Back
 
 /** @returns the backup's timestamp, before which it has every change */
 async function saveSnapshot(site: Installation, source: BackupSource, dir: string): Promise<string> {
-  for (const warning of await source.check()) site.print(warning);
   const folders = listFoldersToSave(site, await source.findLeader());
   if (!folders.some(({ part }) => part === 'audit-sink'))
     throw new ColonnadeError(

@@ -4,7 +4,7 @@ import { mkdir, rename, rm, stat } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import path from 'node:path';
 import { pipeline } from 'node:stream/promises';
-import { ColonnadeError } from '@colonnade/contracts';
+import { ColonnadeError, formatQuantity } from '@colonnade/contracts';
 import { acquireFileLock, type FileLock } from '@colonnade/service-kit/file-lock';
 import { syncFolder } from '@colonnade/service-kit/replace-file';
 import { CLUSTER_FILE, FOLDER_COPY_FILE } from '../folder-copy/names.ts';
@@ -16,13 +16,15 @@ import { isRehearsal } from '../rehearsal.ts';
 import { loadRootKeys } from '../root-key/keys.ts';
 import { writePrivateFile } from '../secrets.ts';
 import { findLocalNatsServer } from '../shipped/local-nats.ts';
-import { writeBackup } from './create.ts';
+import { computeDigest } from '../text.ts';
+import { type LostDataHandler, writeBackup } from './create.ts';
 import { runRestoreDrill } from './drill.ts';
 import { encryptStream } from './encryption.ts';
 import { readBackupInstallationId } from './estate.ts';
 import { monitorFreeSpace, requireFreeSpace } from './free-space.ts';
 import {
   getArchiveName,
+  holdEarlierBackups,
   LEDGER_FILE,
   type LedgerEntry,
   pruneBackups,
@@ -44,7 +46,7 @@ const GITIGNORE = ['colonnade-*.tar.age', GITIGNORE_FILE, LEDGER_FILE, LOCK_FILE
 
 export type BackupCycleDeps = {
   /** Fills a new folder with a backup and the encrypted copy of the operator's folder. */
-  write(site: Installation, dir: string): Promise<BackupManifest>;
+  write(site: Installation, dir: string, onLostData: LostDataHandler): Promise<BackupManifest>;
   drill(site: Installation, dir: string): Promise<unknown>;
 };
 
@@ -53,7 +55,8 @@ export type BackupCycleResult = { file: string; created_at: string; state: strin
 /**
  * Creates, drills, encrypts, sends and prunes.
  * @param backupsDir where the encrypted backups are kept
- * @throws ColonnadeError `misconfigured`; `unavailable` if another run is in progress; any error from a step
+ * @throws ColonnadeError `misconfigured`; `unavailable` if another run is in progress; `unprocessable` if the backup may lack
+ * data; any error from a step
  */
 export async function runBackupCycle(
   site: Installation,
@@ -74,11 +77,15 @@ export async function runBackupCycle(
   return await withRunStatus(site, () => runSteps(site, backup, dir, deps));
 }
 
-async function writeBackupWithFolder(site: Installation, dir: string): Promise<BackupManifest> {
+async function writeBackupWithFolder(
+  site: Installation,
+  dir: string,
+  onLostData: LostDataHandler,
+): Promise<BackupManifest> {
   // These throw if the backup could not be drilled, before anything is copied for it.
   loadRootKeys(site);
   findLocalNatsServer(site);
-  const manifest = await writeBackup(site, dir);
+  const manifest = await writeBackup(site, dir, onLostData);
   await addFolderCopyToBackup(site, dir, manifest.root_key);
   return manifest;
 }
@@ -120,17 +127,30 @@ async function runSteps(
   await removeDraft();
   await using _draft = { [Symbol.asyncDispose]: removeDraft };
   await using workspace = await openWorkspace(dir);
-  const earlier = await readLedger(site, dir);
+  let earlier = await readLedger(site, dir);
+  reportHeldBackups(site, dir, earlier);
   const disks = [dir, path.dirname(workspace.dir)];
   requireFreeSpace(disks, earlier.at(-1)?.bytes ?? 0);
   if (!existsSync(path.join(dir, GITIGNORE_FILE)))
     writePrivateFile(path.join(dir, GITIGNORE_FILE), GITIGNORE);
   const plainDir = path.join(workspace.dir, 'backup');
+  let lostData: string | undefined;
+  // The hold is stored at once, because a backup of lost data may well fail its drill.
+  const onLostData: LostDataHandler = async (warnings) => {
+    lostData = computeDigest(warnings.toSorted().join('\n'));
+    earlier = holdEarlierBackups(earlier, getLedgerAddress(site), lostData);
+    await writeLedger(dir, earlier);
+  };
   const { created_at, ...draft } = await withFreeSpaceMonitor(site, disks, (monitoredSite) =>
-    writeProvenDraft(monitoredSite, plainDir, draftFile, deps),
+    writeProvenDraft(monitoredSite, plainDir, draftFile, deps, onLostData),
   );
   await rm(plainDir, { recursive: true });
-  const entry: LedgerEntry = { file: getArchiveName(created_at), ...draft, state: send ? 'unsent' : 'local' };
+  const entry: LedgerEntry = {
+    file: getArchiveName(created_at),
+    ...draft,
+    lost_data: lostData,
+    state: send ? 'unsent' : 'local',
+  };
   const entries = [...earlier.filter(({ file }) => file !== entry.file), entry];
   const file = path.join(dir, entry.file);
   // The ledger comes first, so that a kill cannot leave a backup that is never pruned.
@@ -147,8 +167,25 @@ async function runSteps(
     await writeLedger(dir, remaining);
     remaining = await pruneBackups(site, dir, remaining, keep);
   }
+  if (lostData !== undefined)
+    throw new ColonnadeError(
+      'unprocessable',
+      `${entry.file} may lack your real data, because the services report lost or foreign data. The earlier backups stay in ${dir}: make sure that no retention rule deletes their other copies. See docs/operate/lost-data.md`,
+    );
   return { file, created_at, state: entry.state, pruned: entries.length - remaining.length };
 }
+
+function reportHeldBackups({ print }: Installation, dir: string, entries: readonly LedgerEntry[]): void {
+  const held = entries.filter(({ is_held }) => is_held);
+  if (held.length > 0)
+    print(
+      `keeping ${formatQuantity(held.length, 'backup')} from before a warning of lost data in ${dir}, up to ${held.at(-1)?.file}. Once your data is back, delete what you no longer need`,
+    );
+}
+
+/** A copy of an installation has the same ID, and a rehearsal may even have the same address. */
+const getLedgerAddress = (site: Installation): string =>
+  `${site.url}${isRehearsal(site) ? ' rehearsal' : ''}`;
 
 async function withFreeSpaceMonitor<T>(
   site: Installation,
@@ -162,16 +199,21 @@ async function withFreeSpaceMonitor<T>(
   });
 }
 
-async function writeProvenDraft(site: Installation, plainDir: string, draft: string, deps: BackupCycleDeps) {
-  const { created_at, files, root_key } = await deps.write(site, plainDir);
+async function writeProvenDraft(
+  site: Installation,
+  plainDir: string,
+  draft: string,
+  deps: BackupCycleDeps,
+  onLostData: LostDataHandler,
+) {
+  const { created_at, files, root_key } = await deps.write(site, plainDir, onLostData);
   await deps.drill(site, plainDir);
   const names = [MANIFEST_FILE, GITIGNORE_FILE, FOLDER_COPY_FILE, ...Object.keys(files)];
   if (existsSync(path.join(plainDir, CLUSTER_FILE))) names.push(CLUSTER_FILE);
   site.print('encrypting the backup');
   await encryptFiles(site, plainDir, names, draft);
-  // A copy of an installation has the same ID, and a rehearsal may even have the same address.
   const id = (await readBackupInstallationId(plainDir)) ?? root_key;
-  const installation = `${id} ${site.url}${isRehearsal(site) ? ' rehearsal' : ''}`;
+  const installation = `${id} ${getLedgerAddress(site)}`;
   return { created_at, installation, bytes: (await stat(draft)).size };
 }
 

@@ -15,6 +15,10 @@ const zLedgerEntry = z.looseObject({
   bytes: z.number(),
   /** `local` means that there was no `send`. Every listed backup has passed its drill. */
   state: z.enum(['unsent', 'sent', 'local']),
+  /** A digest of the warnings of lost or foreign data that this backup was made with. */
+  lost_data: z.string().optional(),
+  /** Set once a later run has warned of lost data. Such a backup may be the last good one, so it is never pruned. */
+  is_held: z.boolean().optional(),
 });
 
 export type LedgerEntry = z.infer<typeof zLedgerEntry>;
@@ -40,10 +44,28 @@ export async function writeLedger(dir: string, entries: readonly LedgerEntry[]):
   await replaceFile(file, `${JSON.stringify(entries, null, 2)}\n`, { mode: 0o600, draft: `${file}.new` });
 }
 
+/**
+ * Exempts the backups from before a warning of lost data from pruning. Those with the same warning stay subject to it,
+ * so that a lasting problem doesn't fill the disk.
+ * @param address `installation` without its ID, which a lost or foreign store changes
+ */
+export const holdEarlierBackups = (
+  entries: readonly LedgerEntry[],
+  address: string,
+  lostData: string,
+): LedgerEntry[] =>
+  entries.map((entry) =>
+    entry.installation.endsWith(` ${address}`) && entry.lost_data !== lostData
+      ? { ...entry, is_held: true }
+      : entry,
+  );
+
 /** Selects the backups that the last entry makes unnecessary. */
 function listSupersededBackups(entries: readonly LedgerEntry[], keep: number): LedgerEntry[] {
   const newest = entries.at(-1);
-  const older = entries.slice(0, -1).filter(({ installation }) => installation === newest?.installation);
+  const older = entries
+    .slice(0, -1)
+    .filter(({ installation, is_held }) => installation === newest?.installation && !is_held);
   const unsent = older.filter(({ state }) => state === 'unsent');
   if (newest?.state === 'unsent') return unsent;
   const kept = older.filter(({ state }) => state !== 'unsent');
