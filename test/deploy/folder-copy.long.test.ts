@@ -190,6 +190,12 @@ describe("the copy of the operator's folder", { skip: skipWithoutPrograms('age')
       'backup verify ../backup.tar.age --recovery-key ../other',
       /other cannot decrypt/u,
     );
+    await empty.sh("sed 's/^/ /' ../key >../indented; sed 's/^/ /' ../other >../wrong");
+    await empty.run('backup verify ../backup.tar.age --recovery-key ../indented');
+    await empty.assertRefused(
+      'backup verify ../backup.tar.age --recovery-key ../wrong',
+      /no identity matched/u,
+    );
     await empty.assertRefused('backup verify ../typo.tar.age --recovery-key ../key', /there is no file/u);
     await empty.sh('head -c -1 ../backup.tar.age >../cut.tar.age');
     for (const command of ['verify', 'drill', 'restore'])
