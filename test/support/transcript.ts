@@ -68,12 +68,16 @@ export function matchesTranscript(expected: string, output: string): boolean {
 /**
  * Each command runs in its own terminal, so a file carries the variables, functions and working directory to the next.
  */
-function openTerminal({ env, cwd, forward }: TranscriptOptions, stateFile: string): CommandRunner {
+function openTerminal({ env, cwd, timeoutMs, forward }: TranscriptOptions, stateFile: string): CommandRunner {
   let lastCode = 0;
   const save = `trap '{ export -p; declare -f; printf "cd %q\\n" "$PWD"; } > "${stateFile}"' EXIT`;
   return async (command) => {
     const script = [`. "${stateFile}"`, save, 'set -ao pipefail', `(exit ${lastCode})`, command].join('\n');
-    const options = { env: { ...env, NO_COLOR: '1' }, cwd };
+    const options = {
+      env: { ...env, NO_COLOR: '1' },
+      cwd,
+      ...(timeoutMs === undefined ? {} : { timeoutMs }),
+    };
     const { code, output } =
       forward && PLAIN_CALL.test(command)
         ? await forward(`. "${stateFile}"\n${command}`, options, { columns: COLUMNS })
