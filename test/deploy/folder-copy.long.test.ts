@@ -89,7 +89,6 @@ describe("the copy of the operator's folder", { skip: skipWithoutPrograms('age')
         await folder.assertRefused('deploy files out --recovery-key ../key', message);
       }
       await folder.assertRefused('deploy apply --recovery-key ../key', message);
-      await folder.assertRefused('backup restore ../data', message);
       assert.equal(await folder.sh('ls -A'), 'colonnade.yaml');
     }
     folder.writeConfig({ ...HOSTS, notify: 'touch ran' });
@@ -100,6 +99,34 @@ describe("the copy of the operator's folder", { skip: skipWithoutPrograms('age')
       await folder.run('deploy files out'),
       /warning: cannot check the syntax of notify\.command/u,
     );
+  });
+
+  test("a job's command with a syntax error never holds up a restore", async (t) => {
+    const folder = (await prepareBackup(t)).openFolder('second');
+    folder.writeConfig({ ...HOSTS, notify: 'echo "unclosed' });
+    // The restore gets as far as the root key, which this folder lacks.
+    const { stderr } = await folder.attempt('backup restore ../data');
+    assert.match(stderr, /^warning: notify\.command is not a valid.*\n.*root.key/msu);
+  });
+
+  test("the syntax check doesn't depend on which shell is sh here", {
+    skip: skipWithoutPrograms('bash', 'dash'),
+  }, async (t) => {
+    const { env, openFolder } = await prepareFolders(t);
+    const folder = openFolder('first');
+    const { PATH } = env;
+    const useShell = async (name: string) => {
+      await folder.sh(`mkdir ../${name}; ln -s "$(command -v ${name})" ../${name}/sh`);
+      env.PATH = `${folder.dir}/../${name}:${PATH}`;
+    };
+    await useShell('bash');
+    folder.writeConfig({ ...HOSTS, notify: '(curl) https://chat.example/hook-secret' });
+    await folder.assertRefused('deploy files out', /^(?!.*hook-secret).*notify\.command is not a valid/su);
+    await useShell('dash');
+    folder.writeConfig({ ...KUBERNETES, notify: 'cat <<<text' });
+    await folder.assertRefused('deploy files out', /notify\.command is not a valid/u);
+    folder.writeConfig({ ...HOSTS, notify: 'cat <<<text' });
+    assert.match(await folder.run('deploy files out'), /warning: notify\.command .*where sh is bash/u);
   });
 
   test('the proven key must also decrypt a protected root key, whose plain file stays out of the copy', async (t) => {

@@ -24,7 +24,7 @@ import {
 } from '../hosts/prepare.ts';
 import { runOnHost } from '../hosts/shell.ts';
 import { type Installation, isBootstrapTokenRetired } from '../installation.ts';
-import { checkJobCommandSyntax } from '../jobs/command-syntax.ts';
+import { warnAboutJobCommandSyntax } from '../jobs/command-syntax.ts';
 import { installJobs, readInstalledJobs } from '../jobs/install.ts';
 import { adviseOnUnscheduledJobs } from '../jobs/list.ts';
 import { lockHosts } from '../jobs/lock.ts';
@@ -86,7 +86,7 @@ export async function restoreBackup(
     : '';
   const hint = originalSite.config.root_key === undefined ? unprotectedHint : `. ${LOST_PROTECTOR_ADVICE}`;
   requireReferencedFiles(originalSite, `Backups do not include "files", so use your own copy${hint}`);
-  checkJobCommandSyntax(originalSite);
+  warnAboutJobCommandSyntax(originalSite);
   await requireRootKey(originalSite, dir, manifest);
   checkConsoleCertificate(originalSite);
   if (manifest.streams.some(isSubscriberInboxStream) && !originalSite.config.exchange)

@@ -6,18 +6,36 @@ import type { Installation } from '../installation.ts';
  * Has this machine's shell parse the jobs' commands, which would otherwise fail only when nobody is watching.
  * @throws ColonnadeError `misconfigured`
  */
-export function checkJobCommandSyntax({ config, print }: Installation): void {
+export function checkJobCommandSyntax(site: Installation): void {
+  const [problem] = findSyntaxErrors(site);
+  if (problem !== undefined) throw new ColonnadeError('misconfigured', `nothing was changed: ${problem}`);
+}
+
+/** For a restore, which is more urgent than a job. */
+export function warnAboutJobCommandSyntax(site: Installation): void {
+  for (const problem of findSyntaxErrors(site))
+    site.print(`warning: ${problem}. Fix it in colonnade.yaml after the restore, and apply the change`);
+}
+
+/** Prints a warning instead where this machine can't tell. */
+function findSyntaxErrors({ config, print }: Installation): string[] {
   const commands = { 'backup.send': config.backup?.send, 'notify.command': config.notify?.command };
+  const problems: string[] = [];
   for (const [setting, command] of Object.entries(commands)) {
     if (command === undefined) continue;
-    const { exitCode, stderr } = runProgramSync('sh', ['-n'], { input: command });
+    const parseWith = (shell: string) =>
+      runProgramSync(shell, ['-n'], { input: command, env: { ...process.env, LC_ALL: 'C' } });
+    const { exitCode, stderr } = parseWith('sh');
+    if (exitCode === 0) continue;
     if (exitCode === null)
       print(`warning: cannot check the syntax of ${setting}, because sh did not run here`);
-    else if (exitCode !== 0)
-      // bash repeats the command in a second line, and it may contain a webhook's secret.
-      throw new ColonnadeError(
-        'misconfigured',
-        `nothing was changed: ${setting} is not a valid command for sh (${stderr.split('\n')[0]})`,
-      );
+    // The image's sh is dash, but a host's may be bash.
+    else if (!config.kubernetes && parseWith('bash').exitCode === 0)
+      print(`warning: ${setting} works only where sh is bash, so not on Debian or Ubuntu`);
+    else problems.push(`${setting} is not a valid command for sh (${removeQuotedCommand(stderr)})`);
   }
+  return problems;
 }
+
+/** bash quotes the offending word and then the whole line, and either may contain a webhook's secret. */
+const removeQuotedCommand = (stderr: string): string => stderr.replace(/\n.*/su, '').replace(/ `.{6,}/u, '');
