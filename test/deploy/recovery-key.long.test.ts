@@ -60,6 +60,19 @@ describe('a recovery key', { skip: skipWithoutPrograms('age') }, () => {
     }
   });
 
+  test('is not mistaken for an ordinary name', async (t) => {
+    const { folder, configs, assertRefusedQuietly } = await prepare(t);
+    folder.writeConfig({ ...configs[0] });
+    for (const name of [
+      'storage-secret-key-for-the-production-cluster',
+      'age-plugin-yubikey-identity-of-ops',
+    ])
+      await assertRefusedQuietly(
+        ['deploy', 'files', 'out', '--recovery-key', name],
+        new RegExp(`no file ${name}`, 'u'),
+      );
+  });
+
   test('is never printed if age quotes a line of its file', async (t) => {
     const { env, folder, secret, configs, assertRefusedQuietly } = await prepare(t);
     await folder.sh(`mkdir ../bin; echo ${secret} >../cut; cat >../bin/age <<END

@@ -13,7 +13,7 @@ import {
   prepareInstallerFile,
 } from '../master-installer/installer-file.ts';
 import type { Session } from '../session.ts';
-import { escapeLine } from '../terminal/escape.ts';
+import { escapeLine, maskAgeKeys } from '../terminal/escape.ts';
 import { parseOptionalSeconds } from '../terminal/option-values.ts';
 import { canAsk, confirm, confirmEffect, YES_OPTION } from '../terminal/prompt.ts';
 import { describeRecord, printRecordDescription } from '../terminal/record-description.ts';
@@ -515,7 +515,8 @@ async function recoverFromBackup(session: Session, options: DeploymentOptions, f
 
 /** Refuses the key itself at once, because later messages name the file, and some of them reach `health`. */
 function getRecoveryKeyFile({ 'recovery-key': file }: DeploymentOptions): string | undefined {
-  if (file !== undefined && /AGE-(?:SECRET-KEY|PLUGIN)-|PRIVATE KEY-----/iu.test(file) && !existsSync(file))
+  if (file === undefined || existsSync(file)) return file;
+  if (maskAgeKeys(file) !== file || file.includes('PRIVATE KEY-----'))
     throw usageError(
       "--recovery-key takes a file, not the key itself: give the name of the file that holds it. If you typed the key, remove it from your shell's history",
     );

@@ -28,3 +28,9 @@ export function toAsciiIfPosixLocale(stream: { isTTY?: boolean }, text: string):
     (character) => ASCII_REPLACEMENTS[character] ?? escapeCharacter(character),
   );
 }
+
+/** The data follows a "1" and has no hyphens, which tells a key from a name such as `storage-secret-key-for-production`. */
+const AGE_PRIVATE_KEY_PATTERN = /AGE-(?:SECRET-KEY|PLUGIN)-(?:[\w.+]+-){0,4}1[a-z0-9]{16,}/giu;
+
+export const maskAgeKeys = (text: string): string =>
+  text.replaceAll(AGE_PRIVATE_KEY_PATTERN, '[private key]');
