@@ -13,6 +13,7 @@ import { runShellIn } from '@colonnade/test-support/protectors';
 import { tempDir } from '@colonnade/test-support/temp';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import { parse, parseAllDocuments } from 'yaml';
+import { writeBackup } from '../src/backup/create.ts';
 import { openKubernetesBackupSource, restoreInCluster } from '../src/backup/kubernetes.ts';
 import { ESTATE_FILE } from '../src/backup/manifest.ts';
 import { recordBackupStatus } from '../src/backup/status.ts';
@@ -334,6 +335,27 @@ describe('commands that ask the cluster', { skip: skipWithoutPrograms('openssl')
       source.saveServers(folder.getPath('out')),
       process.env.COLONNADE_TEST_BUNDLES ? /pod backup: .*colonnade\.yaml/u : /i:1 is older than this CLI/u,
     );
+  });
+
+  test('a backup passes on a warning of lost data before it copies anything', async (t) => {
+    const folder = await createFolder(t);
+    writePrivateFile(folder.getPath('secret.json'), JSON.stringify(folder.findSecret('crypto-kms')));
+    fakeProgram(
+      t,
+      folder,
+      'kubectl',
+      `*'get secret '*) cat secret.json ;;
+*'in-pod.cjs check'*) cat warnings ;;
+*save-live*) echo 'began to copy' >&2; exit 1 ;;`,
+    );
+    const backUp = (warnings: string) => {
+      writePrivateFile(folder.getPath('warnings'), warnings);
+      return writeBackup(folder.open(), folder.getPath('backup'), (lines) =>
+        Promise.reject(new Error(`lost data: ${lines.join(', ')}`)),
+      );
+    };
+    await assert.rejects(backUp('the store\nthe keyring'), /lost data: the store, the keyring$/u);
+    await assert.rejects(backUp(''), /began to copy/u);
   });
 
   test('a backup keeps quiet about a result that an older image has no use for', async (t) => {
