@@ -72,7 +72,7 @@ function adviseOnRollback({ config }: Installation): string | undefined {
 function adviseOnMasters({ secrets }: Installation): string | undefined {
   const masters = listMasterIds(secrets);
   if (masters.length === 0) return undefined;
-  return `Update the Salt module on ${formatShortList(masters, MAX_NAMES)}. Run "colonnade master module DIR", copy that folder to each master, and run "sh DIR/join" there.`;
+  return `Update the Salt module on ${formatShortList(masters, MAX_NAMES)}. Run "colonnade master module DIR", copy that folder to each master, and run "sh DIR/join" there. If you left an admin token on a master for the export, revoke it.`;
 }
 
 /** The manual of 0.6.0 put backups in the operator's folder. */

@@ -52,7 +52,10 @@ test('a plain upgrade needs a backup and disk space, also after a rollback or an
 test('each other step appears only where it applies', async () => {
   const usual = await listSteps();
   const cases: [Setup, RegExp][] = [
-    [{ files: ['secrets/masters/east/users.acl'] }, /^After: .*Salt module on east\. .*master module/u],
+    [
+      { files: ['secrets/masters/east/users.acl'] },
+      /^After: .*Salt module on east\. .*master module.*admin token/u,
+    ],
     [{ host: { versions: ['0.5.0'] } }, /^Before: .*have 0\.5\.0.*CHANGELOG\.md/u],
     [{ files: ['backups/2026-01-04/backup.json'] }, /^After: Move backups\/2026-01-04 /u],
     [{ config: { notify: 'mail ops' } }, /^Before: 0\.6\.0 refuses "notify"/u],
