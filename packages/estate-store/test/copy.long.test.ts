@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { open as openFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, afterEach, before, beforeEach, describe, test } from 'node:test';
 import type { ErrorCode } from '@colonnade/contracts';
@@ -11,7 +12,13 @@ import {
   openSqliteStore,
   snapshotStore,
 } from '@colonnade/estate-store';
-import { skipWithoutMongo, startTestMongo, type TestMongo } from '@colonnade/test-support/mongo';
+import {
+  skipWithoutMongo,
+  skipWithoutMongod,
+  startTestMongo,
+  type TestMongo,
+} from '@colonnade/test-support/mongo';
+import { startReplicaSet } from '@colonnade/test-support/replica-set';
 import { type TempDir, tempDir } from '@colonnade/test-support/temp';
 import { parseValue } from '@colonnade/value';
 import { MongoClient } from 'mongodb';
@@ -29,6 +36,7 @@ const VALUES = [
   '{"$ref":"a.b","$id":1}',
   '1.7976931348623157e+308',
 ];
+const withoutMongod = await skipWithoutMongod();
 const FULL_PAGE = { after: undefined, limit: 500 };
 
 const assertRefused = (promise: Promise<unknown>, code: ErrorCode, message: RegExp) =>
@@ -302,6 +310,30 @@ describe('copying an estate', { skip: await skipWithoutMongo() }, () => {
     const reads = client.db(source.database).collection('system.profile');
     assert.equal(await reads.countDocuments({ op: { $in: ['query', 'getmore'] } }), 0);
     assert.deepEqual(report.tables, tables);
+  });
+
+  test('a download that runs out of space or time says what to do', { skip: withoutMongod }, async (t) => {
+    await using servers = await startReplicaSet({ members: 1 });
+    const source = {
+      kind: 'mongodb',
+      url: servers.url,
+      database: 'estate',
+      selectTimeoutMs: 30_000,
+    } as const;
+    await createSeededEstate(source);
+    const download = () => snapshotStore(source, path.join(dir.path, `${count++}.db`));
+    await using file = await openFile(import.meta.filename);
+    const append = t.mock.method(Object.getPrototypeOf(file), 'appendFile');
+    append.mock.mockImplementationOnce(() =>
+      Promise.reject(Object.assign(new Error('no space left on device'), { code: 'ENOSPC' })),
+    );
+    await assertRefused(download(), 'unavailable', /not enough space in \/.*twice the size of the estate/u);
+
+    await using store = await open(source);
+    await using client = new MongoClient(servers.url);
+    await client.db('admin').command({ setParameter: 1, minSnapshotHistoryWindowInSeconds: 0 });
+    append.mock.mockImplementation(() => write(store, createPillar(`late${count++}`)));
+    await assertRefused(download(), 'unavailable', /raise MongoDB's minSnapshotHistoryWindowInSeconds/u);
   });
 
   for (const kind of ['sqlite', 'mongodb'] as const) {

@@ -1,5 +1,7 @@
 // Holds whole tables on disk. Decoding and checking them takes far longer than MongoDB keeps a snapshot.
 import { open, rm } from 'node:fs/promises';
+import path from 'node:path';
+import { ColonnadeError } from '@colonnade/contracts';
 import { BSON, type ClientSession, type Document } from 'mongodb';
 import { ARCHIVE_CHUNK_SIZE, ARCHIVE_TABLES, type ArchiveTable, type ReadRows } from '../copy/archive.ts';
 import type { Connection } from './connection.ts';
@@ -12,7 +14,7 @@ const BATCH_SIZE = 20_000;
 /**
  * Downloads every table without decoding it.
  * @param file a new file, which is deleted as soon as it is open
- * @throws ColonnadeError `unavailable`; file system errors
+ * @throws ColonnadeError `unavailable`, also if the disk is full; other file system errors
  */
 export async function spoolTables(
   { tables, use }: Pick<Connection, 'tables' | 'use'>,
@@ -32,7 +34,7 @@ export async function spoolTables(
     while (await use(() => cursor.hasNext())) {
       const documents = cursor.readBufferedDocuments(ARCHIVE_CHUNK_SIZE);
       const bytes = Buffer.concat(documents);
-      await spool.appendFile(bytes);
+      await spool.appendFile(bytes).catch((error) => rethrowWriteError(error, file));
       chunks.push({ table, position, lengths: documents.map(({ length }) => length) });
       position += bytes.length;
     }
@@ -49,4 +51,14 @@ export async function spoolTables(
     },
     [Symbol.asyncDispose]: () => resources.disposeAsync(),
   };
+}
+
+/** The file is already deleted, so nobody could see afterward what filled the disk. */
+function rethrowWriteError(cause: NodeJS.ErrnoException, file: string): never {
+  if (cause.code !== 'ENOSPC' && cause.code !== 'EDQUOT') throw cause;
+  throw new ColonnadeError(
+    'unavailable',
+    `not enough space in ${path.dirname(file)} to download the estate from MongoDB. A backup briefly needs about twice the size of the estate there: free some space, or use another disk`,
+    { cause },
+  );
 }
