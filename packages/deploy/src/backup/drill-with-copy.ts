@@ -7,7 +7,7 @@ import { type CallerContext, openInstallation } from '../installation.ts';
 import { listRootKeyIds, ROOT_KEY_NAMES } from '../root-key/keys.ts';
 import { decryptWithRecovery } from '../root-key/programs.ts';
 import { createTempDir } from '../temp-dir.ts';
-import { assertHasAllSharedFiles, recordProvenBackup } from './drill.ts';
+import { assertStreamsAreWhole, recordProvenBackup } from './drill.ts';
 import { readManifest, verifyFiles } from './manifest.ts';
 import { requireRootKey } from './root-keys.ts';
 import { recordBackupStatus } from './status.ts';
@@ -37,7 +37,7 @@ export async function drillWithCopiedFolder(
     if (key !== undefined) site.decryptedKeys.set(name, key);
   }
   await requireRootKey(site, dir, manifest);
-  assertHasAllSharedFiles(manifest);
+  assertStreamsAreWhole(manifest);
   await verifyFiles(dir, manifest);
   const testResult = await runTestRestore(site, dir, manifest);
   if (localSite && listRootKeyIds(localSite).includes(manifest.root_key)) {

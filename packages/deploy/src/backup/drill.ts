@@ -1,11 +1,11 @@
-import { ColonnadeError, SHARED_FILES_STREAM } from '@colonnade/contracts';
+import { ColonnadeError } from '@colonnade/contracts';
 import type { Installation } from '../installation.ts';
 import { getErrorMessage } from '../text.ts';
 import { recordInOperatorSecret, requireMatchingClusterRootKey } from './kubernetes.ts';
 import { type BackupManifest, LAST_PROVEN_BACKUP_FILE, readManifest, verifyFiles } from './manifest.ts';
 import { requireRootKey } from './root-keys.ts';
+import { PARTIAL_COPY_ADVICE, PARTIAL_SUFFIX } from './servers.ts';
 import { isInsideCluster, recordBackupStatus } from './status.ts';
-import { PARTIAL_FILES_MARK } from './streams.ts';
 import { runTestRestore, type TestRestoreResult } from './trial-restore.ts';
 
 /**
@@ -17,7 +17,7 @@ export async function runRestoreDrill(
   dir: string,
 ): Promise<TestRestoreResult & { created_at: string }> {
   const manifest = await readManifest(dir);
-  assertHasAllSharedFiles(manifest);
+  assertStreamsAreWhole(manifest);
   await requireRootKey(site, dir, manifest);
   const testResult = await verifyByTestRestore(site, dir, manifest);
   await recordProvenBackup(site, manifest);
@@ -25,13 +25,21 @@ export async function runRestoreDrill(
   return { created_at: manifest.created_at, ...testResult };
 }
 
+/** @returns undefined if every stream is whole */
+export function describePartialStreams({
+  streams,
+  files,
+}: Pick<BackupManifest, 'streams' | 'files'>): string | undefined {
+  const names = streams.filter((name) => name + PARTIAL_SUFFIX in files);
+  if (names.length === 0) return undefined;
+  return `the backup may lack messages of ${names.join(', ')}, which kept changing. ${PARTIAL_COPY_ADVICE}`;
+}
+
 /** @throws ColonnadeError `unprocessable` */
-export function assertHasAllSharedFiles(manifest: BackupManifest): void {
-  if (PARTIAL_FILES_MARK in manifest.files)
-    throw new ColonnadeError(
-      'unprocessable',
-      `the backup may lack shared files, because ${SHARED_FILES_STREAM} kept changing: take another when fewer files are being shared`,
-    );
+export function assertStreamsAreWhole(manifest: BackupManifest): void {
+  const problem = describePartialStreams(manifest);
+  if (problem !== undefined)
+    throw new ColonnadeError('unprocessable', `${problem}. You can still restore this one`);
 }
 
 /**
@@ -64,9 +72,9 @@ export async function verifyByTestRestore(
  */
 export async function recordProvenBackup(
   site: Installation,
-  { created_at, files }: BackupManifest,
+  { created_at, ...manifest }: BackupManifest,
 ): Promise<void> {
-  if (PARTIAL_FILES_MARK in files) return;
+  if (describePartialStreams(manifest) !== undefined) return;
   const lastProvenAt = site.secrets.find(LAST_PROVEN_BACKUP_FILE) ?? '';
   await writeLastProven(site, lastProvenAt < created_at ? created_at : lastProvenAt);
 }

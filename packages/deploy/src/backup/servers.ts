@@ -1,5 +1,5 @@
 // Copies the estate and the streams while the services keep working. docs/decisions/backups.md explains the order.
-import { rm } from 'node:fs/promises';
+import { rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { isNotPermitted } from '@colonnade/bus';
 import {
@@ -19,18 +19,21 @@ import type { Installation } from '../installation.ts';
 import { fetchKeys, listAllStreams, withNats } from '../servers/nats.ts';
 import { saveEstate } from './estate.ts';
 import { ESTATE_FILE } from './manifest.ts';
+import { getTailFile } from './stream-tail.ts';
 import { isSubscriberInboxStream, saveLiveStream } from './streams.ts';
 
 const MAX_ATTEMPTS = 3;
 const PARALLEL_READS = 64;
+/** An empty file with this suffix marks a stream whose copy may be incomplete. */
+export const PARTIAL_SUFFIX = '.partial';
+export const PARTIAL_COPY_ADVICE = 'Take another backup at a quieter time or over a faster link';
 
 /** @returns warnings @throws ColonnadeError `unavailable` */
 export async function saveServers(site: Installation, dir: string, deps = { saveEstate }): Promise<string[]> {
   const partialStreams = new Set<string>();
   const save = async (name: string) => {
     const { lastSeq, isWhole } = await saveLiveStream(site, name, dir);
-    if (isWhole) partialStreams.delete(name);
-    else partialStreams.add(name);
+    if (!isWhole) partialStreams.add(name);
     return lastSeq;
   };
   const listNames = async () => (await listAllStreams(site)).map(({ config }) => config.name);
@@ -60,14 +63,18 @@ export async function saveServers(site: Installation, dir: string, deps = { save
       throw new ColonnadeError('unavailable', 'subscriptions or keys keep changing: try again later');
     const files = [ESTATE_FILE, ...inboxes.flatMap((name) => [`${name}.json`, `${name}.snapshot`])];
     for (const file of files) await rm(path.join(dir, file), { force: true });
+    for (const name of inboxes) await rm(getTailFile(dir, name), { force: true });
+    partialStreams.clear();
   }
   // AUDIT comes first, because its records move on to other streams.
   for (const name of new Set([AUDIT_STREAM, ...names]))
     if (!isSubscriberInboxStream(name) && name !== EVENTS_STREAM && name !== KMS_STATE_STREAM)
       await save(name);
+  // AUDIT needs no mark, because a drill counts its records and so knows for sure.
+  for (const name of partialStreams)
+    if (name !== AUDIT_STREAM) await writeFile(path.join(dir, name + PARTIAL_SUFFIX), '', { mode: 0o600 });
   return [...partialStreams].map(
-    (name) =>
-      `warning: ${name} kept changing, so its copy may lack what changed. Take another backup when it is quieter`,
+    (name) => `warning: ${name} kept changing, so its copy may lack what changed. ${PARTIAL_COPY_ADVICE}`,
   );
 }
 

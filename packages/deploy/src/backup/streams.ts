@@ -1,10 +1,11 @@
 // The NATS JavaScript client does not support snapshots, so this file calls that part of the JetStream API directly.
 import { createReadStream } from 'node:fs';
-import { open, readdir, readFile, writeFile } from 'node:fs/promises';
+import { open, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import {
   INBOX_STREAM_PREFIX,
   isNoResponders,
+  isNotPermitted,
   keepOnlyBackupDates,
   ORIGINAL_CREATION_TIME_KEY,
 } from '@colonnade/bus';
@@ -19,17 +20,26 @@ import {
 } from '@colonnade/contracts';
 import { retry } from '@colonnade/service-kit/retry';
 import type { StreamInfo } from '@nats-io/jetstream';
-import { createInbox, type Msg, millis, type NatsConnection, nanos } from '@nats-io/transport-node';
+import {
+  createInbox,
+  type Msg,
+  type MsgHdrs,
+  millis,
+  type NatsConnection,
+  nanos,
+} from '@nats-io/transport-node';
+import { BACKUP_AUDIT_READERS } from '../config/nats.ts';
 import type { Installation } from '../installation.ts';
 import { listAllStreams, withNats } from '../servers/nats.ts';
+import { getTailFile, measureTail, readTail, saveTail } from './stream-tail.ts';
 
 const IDLE_TIMEOUT_MS = 60_000;
+/** For a stream whose tail we may not read, as with the shared files under version 0.6.0's permissions. */
 const MAX_ATTEMPTS = 3;
-/** The keys are quick to copy, and a backup is useless without them. */
-const MAX_KEY_ATTEMPTS = 20;
-/** Its presence marks a backup that may lack shared files. */
-export const PARTIAL_FILES_MARK = `${SHARED_FILES_STREAM}.partial`;
-const HOLD_TIMEOUT_MS = 15 * 60_000;
+/** The keys and the audit queue are quick to copy. */
+const MAX_SMALL_STREAM_ATTEMPTS = 20;
+/** How long a hold on AUDIT outlives its connection. */
+const HOLD_TIMEOUT_MS = 10_000;
 const HOLD_REQUEST_TIMEOUT_MS = 10_000;
 /** How long a subscription may take to propagate through a cluster. */
 const PROPAGATION_TIMEOUT_MS = 5000;
@@ -45,8 +55,8 @@ export const listSavedStreams = async (dir: string): Promise<string[]> =>
 
 /**
  * Writes a stream that is in use into a folder. NATS leaves out the messages that are removed before it reaches them, so
- * this tries again if that could matter.
- * @returns the last sequence number in the copy, and false if it may lack something that matters
+ * this makes up for that wherever it matters.
+ * @returns the last sequence number in the snapshot, and false if the copy may lack something that matters
  * @throws ColonnadeError `unavailable`, also if the copy may lack the keys
  */
 export function saveLiveStream(
@@ -57,24 +67,30 @@ export function saveLiveStream(
   return withNats(site, getNatsUser(name), async (nats) => {
     const filter = name === SHARED_FILES_STREAM ? JSON.stringify({ subjects_filter: '>' }) : '';
     const readInfo = (): Promise<StreamInfo> => callJetStream(nats, `$JS.API.STREAM.INFO.${name}`, filter);
-    const maxAttempts = name === KMS_STATE_STREAM ? MAX_KEY_ATTEMPTS : MAX_ATTEMPTS;
+    const needsTail = name === SHARED_FILES_STREAM || isSubscriberInboxStream(name);
+    await rm(getTailFile(dir, name), { force: true });
     for (let attempt = 1; ; attempt += 1) {
-      const { created, state: before } = await readInfo();
+      const { config, created, state: before } = await readInfo();
       await using hold = name === AUDIT_STREAM ? await holdAuditRecords(nats) : undefined;
       const saved = await saveStream(nats, name, created, dir);
       const { state } = await readInfo();
+      const lastSeq = saved.last_seq;
+      if (state.last_seq > lastSeq && needsTail && config.allow_direct) {
+        const isWhole = await saveTail(nats, name, lastSeq, dir).catch((error: unknown) =>
+          isNotPermitted(error) ? undefined : Promise.reject(error),
+        );
+        if (isWhole !== undefined) return { lastSeq, isWhole };
+      }
       const isWhole = hold
         ? (await hold.release()) || saved.messages === 0 || state.first_seq === saved.first_seq
-        : state.last_seq === saved.last_seq || (await areWritesHarmless(nats, name, before, state));
-      if (!isWhole && attempt < maxAttempts) continue;
+        : state.last_seq === lastSeq || (await areWritesHarmless(nats, name, before, state));
+      if (!isWhole && attempt < (needsTail ? MAX_ATTEMPTS : MAX_SMALL_STREAM_ATTEMPTS)) continue;
       if (!isWhole && name === KMS_STATE_STREAM)
         throw new ColonnadeError(
           'unavailable',
           `${name} kept changing, so its copy may lack the keys: try again later`,
         );
-      if (!isWhole && name === SHARED_FILES_STREAM)
-        await writeFile(path.join(dir, PARTIAL_FILES_MARK), '', { mode: 0o600 });
-      return { lastSeq: saved.last_seq, isWhole };
+      return { lastSeq, isWhole };
     }
   });
 }
@@ -103,30 +119,48 @@ async function areWritesHarmless(
 }
 
 /**
- * Adds a reader that takes nothing, so that AUDIT keeps its records. NATS removes it if this process dies, and after a
- * restore. `release` returns false if it was not there all along, as with version 0.6.0's permissions.
+ * Adds a reader that acknowledges nothing, so that AUDIT keeps its records. NATS removes it once nobody listens to it:
+ * if this process dies, and after a restore. `release` returns false if it was not there all along, as with version
+ * 0.6.0's permissions.
  */
-async function holdAuditRecords(nats: NatsConnection) {
-  const config = {
-    durable_name: 'backup',
-    ack_policy: 'explicit',
-    inactive_threshold: nanos(HOLD_TIMEOUT_MS),
-  };
-  const call = (verb: string, body = '') =>
+export async function holdAuditRecords(
+  nats: NatsConnection,
+): Promise<AsyncDisposable & { release(): Promise<boolean> }> {
+  const listener = nats.subscribe(createInbox('_INBOX.backup'), { callback() {} });
+  const call = (verb: string, reader: string, body = '') =>
     callJetStream(
       nats,
-      `$JS.API.CONSUMER.${verb}.${AUDIT_STREAM}.backup`,
+      `$JS.API.CONSUMER.${verb}.${AUDIT_STREAM}.${reader}`,
       body,
       HOLD_REQUEST_TIMEOUT_MS,
     ).then(
       () => true,
       () => false,
     );
-  let isHeld = await call('CREATE', JSON.stringify({ stream_name: AUDIT_STREAM, config }));
+  let heldReader: string | undefined;
+  for (const reader of BACKUP_AUDIT_READERS) {
+    // NATS refuses to create a reader that exists with another subject, so no two backups share one.
+    const config = {
+      durable_name: reader,
+      deliver_subject: listener.getSubject(),
+      headers_only: true,
+      max_ack_pending: 1,
+      ack_policy: 'explicit',
+      inactive_threshold: nanos(HOLD_TIMEOUT_MS),
+    };
+    if (
+      await call('CREATE', reader, JSON.stringify({ stream_name: AUDIT_STREAM, action: 'create', config }))
+    ) {
+      heldReader = reader;
+      break;
+    }
+  }
   const release = async (): Promise<boolean> => {
-    const wasHeld = isHeld;
-    isHeld = false;
-    return wasHeld && (await call('DELETE'));
+    const reader = heldReader;
+    heldReader = undefined;
+    const wasHeld = reader !== undefined && (await call('DELETE', reader));
+    listener.unsubscribe();
+    return wasHeld;
   };
   return { release, [Symbol.asyncDispose]: async () => void (await release()) };
 }
@@ -159,9 +193,12 @@ async function send(
   subject: string,
   body: string | Uint8Array,
   timeout: number,
+  headers?: MsgHdrs,
 ): Promise<Msg> {
   const retryOptions = { timeoutMs: PROPAGATION_TIMEOUT_MS, pause: 50, isTransient: isNoResponders };
-  return await retry(retryOptions, () => nats.request(subject, body, { timeout }));
+  return await retry(retryOptions, () =>
+    nats.request(subject, body, { timeout, ...(headers && { headers }) }),
+  );
 }
 
 async function callJetStream(
@@ -169,8 +206,9 @@ async function callJetStream(
   subject: string,
   body: string | Uint8Array,
   timeout = IDLE_TIMEOUT_MS,
+  headers?: MsgHdrs,
 ) {
-  const text = (await send(nats, subject, body, timeout)).string();
+  const text = (await send(nats, subject, body, timeout, headers)).string();
   const reply = text.startsWith('-ERR') ? { error: { description: text } } : JSON.parse(text || '{}');
   if (reply.error)
     throw new ColonnadeError('unavailable', `NATS refuses ${subject}: ${reply.error.description}`);
@@ -206,9 +244,9 @@ export async function saveStream(
 }
 
 /**
- * Recreates a stream from the output of `saveStream`, with a single copy. Provisioning adds the other copies, or
+ * Recreates a stream from its snapshot and its tail, with a single copy. Provisioning adds the other copies, or
  * pillar-api does for an inbox.
- * @returns the number of messages
+ * @returns the number of messages from the snapshot
  * @throws ColonnadeError `unavailable`; with `verify`, `unprocessable` if messages are missing
  */
 export async function restoreStream(
@@ -218,6 +256,8 @@ export async function restoreStream(
   verify: boolean,
 ): Promise<number> {
   const { config, state } = JSON.parse(await readFile(path.join(dir, `${name}.json`), 'utf8'));
+  // The copy may also have messages that were removed meanwhile, which a full stream would have no room for.
+  if (config.max_bytes > 0) config.max_bytes += measureTail(dir, name);
   const request = JSON.stringify({ config: { ...config, num_replicas: 1 }, state });
   const { deliver_subject: subject } = await callJetStream(nats, `$JS.API.STREAM.RESTORE.${name}`, request);
   for await (const chunk of createReadStream(path.join(dir, `${name}.snapshot`)))
@@ -225,6 +265,8 @@ export async function restoreStream(
   const { messages, last_seq }: StreamInfo['state'] = (
     await callJetStream(nats, subject, '', UNPACK_TIMEOUT_MS)
   ).state;
+  for await (const message of readTail(dir, name))
+    await callJetStream(nats, message.subject, message.data, IDLE_TIMEOUT_MS, message.headers);
   const isComplete =
     last_seq >= state.last_seq && (messages >= state.messages || canShrink({ config, state }));
   if (isComplete || !verify) return messages;

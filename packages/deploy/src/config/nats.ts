@@ -5,7 +5,7 @@ import {
   renderNatsConfig,
   SERVER_PING_CONFIG,
 } from '@colonnade/bus';
-import { BUS_USERS, type BusUser } from '@colonnade/contracts';
+import { BUS_USERS, type BusUser, SHARED_FILES_PREFIX } from '@colonnade/contracts';
 import { ensureCertificate } from '../certificates.ts';
 import {
   getPublicHostname,
@@ -27,8 +27,14 @@ export const DEFAULT_EVENTS_STREAM_MIB = 1024;
  */
 export const MAX_FILE_BYTES = 2 ** 50;
 
+/**
+ * Each running backup holds the records of AUDIT with one of these readers. A wildcard would let the `backup` user delete
+ * audit-sink's readers too.
+ */
+export const BACKUP_AUDIT_READERS = ['backup-1', 'backup-2', 'backup-3'] as const;
+
 /** The `backup` user snapshots whole streams and restores them into an empty NATS. */
-const BACKUP_PERMISSIONS = {
+export const BACKUP_PERMISSIONS = {
   publish: [
     '$JS.API.STREAM.NAMES',
     '$JS.API.STREAM.INFO.*',
@@ -37,8 +43,14 @@ const BACKUP_PERMISSIONS = {
     '$JS.SNAPSHOT.>',
     '$JS.API.STREAM.MSG.GET.EVENTS',
     '$JS.API.STREAM.MSG.GET.KMS_STATE',
-    '$JS.API.CONSUMER.CREATE.AUDIT.backup',
-    '$JS.API.CONSUMER.DELETE.AUDIT.backup',
+    // These save the files that are shared during a snapshot, and restore them.
+    '$JS.API.STREAM.MSG.GET.SHARED_FILES',
+    '$JS.API.DIRECT.GET.SHARED_FILES',
+    `${SHARED_FILES_PREFIX}.>`,
+    ...BACKUP_AUDIT_READERS.flatMap((reader) => [
+      `$JS.API.CONSUMER.CREATE.AUDIT.${reader}`,
+      `$JS.API.CONSUMER.DELETE.AUDIT.${reader}`,
+    ]),
   ],
   subscribe: ['_INBOX.backup.>'],
 };
