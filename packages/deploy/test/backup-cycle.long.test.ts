@@ -29,7 +29,7 @@ import { waitFor } from '@colonnade/test-support/wait-for';
 import { generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { type BackupCycleDeps, runBackupCycle } from '../src/backup/cycle.ts';
 import { runRestoreDrill } from '../src/backup/drill.ts';
-import { verifyBackupChecksums } from '../src/backup/manifest.ts';
+import { verifyBackupChecksums, writeManifest } from '../src/backup/manifest.ts';
 import { sendBackup } from '../src/backup/send.ts';
 import { CLUSTER_FILE, FOLDER_COPY_FILE } from '../src/folder-copy/names.ts';
 import { openInstallation } from '../src/installation.ts';
@@ -180,6 +180,26 @@ test('a backup that fails its drill is not kept or sent, and prunes nothing', as
   assertKept(proven);
   assert.deepEqual([...list('remote'), ...readdirSync(at('tmp'))], []);
   assert.match((await readFailure()) ?? '', /failed the check of the keys/u);
+});
+
+test('a backup that may lack messages is kept until the next whole one, but is not sent and prunes nothing', async (t) => {
+  const { at, run, list, assertKept, readFailure } = await prepare(t);
+  const proven = getName(await run({ keep: 1 }));
+  const write: BackupCycleDeps['write'] = async (site, dir, onLostData) => {
+    const manifest = await createCycleDeps().write(site, dir, onLostData);
+    writeFileSync(path.join(dir, 'SHARED_FILES.partial'), '');
+    return await writeManifest(dir, { ...manifest, streams: ['SHARED_FILES'] });
+  };
+  for (let count = 0; count < 2; count += 1) {
+    await assert.rejects(
+      run({ keep: 1, send: COPY }, { write, drill: runRestoreDrill }),
+      /may lack messages/u,
+    );
+    assertKept(proven, 'colonnade-incomplete.tar.age');
+  }
+  assert.deepEqual([...list('remote'), ...readdirSync(at('tmp'))], []);
+  assert.match((await readFailure()) ?? '', /SHARED_FILES.*colonnade-incomplete\.tar\.age/u);
+  assertKept(getName(await run({ keep: 1 })));
 });
 
 test('an archive that tar could not complete is not kept', async (t) => {

@@ -18,7 +18,7 @@ import { writePrivateFile } from '../secrets.ts';
 import { findLocalNatsServer } from '../shipped/local-nats.ts';
 import { computeDigest } from '../text.ts';
 import { type LostDataHandler, writeBackup } from './create.ts';
-import { runRestoreDrill } from './drill.ts';
+import { describePartialStreams, runRestoreDrill } from './drill.ts';
 import { encryptStream } from './encryption.ts';
 import { readBackupInstallationId } from './estate.ts';
 import { monitorFreeSpace, requireFreeSpace } from './free-space.ts';
@@ -39,6 +39,8 @@ import { openWorkspace } from './workspace.ts';
 
 const LOCK_FILE = '.lock';
 const DRAFT_FILE = '.partial';
+/** The newest backup that may lack messages. The ledger doesn't list it, so it never displaces a proven one. */
+const INCOMPLETE_FILE = 'colonnade-incomplete.tar.age';
 /** Names only our own files, because the folder may have others. */
 const GITIGNORE = ['colonnade-*.tar.age', GITIGNORE_FILE, LEDGER_FILE, LOCK_FILE, DRAFT_FILE]
   .map((name) => `/${name}\n`)
@@ -141,10 +143,20 @@ async function runSteps(
     earlier = holdEarlierBackups(earlier, getLedgerAddress(site), lostData);
     await writeLedger(dir, earlier);
   };
-  const { created_at, ...draft } = await withFreeSpaceMonitor(site, disks, (monitoredSite) =>
-    writeProvenDraft(monitoredSite, plainDir, draftFile, deps, onLostData),
+  const { created_at, problem, ...draft } = await withFreeSpaceMonitor(site, disks, (monitoredSite) =>
+    writeDraft(monitoredSite, plainDir, draftFile, deps, onLostData),
   );
   await rm(plainDir, { recursive: true });
+  const incompleteFile = path.join(dir, INCOMPLETE_FILE);
+  if (problem !== undefined) {
+    // It is not sent, because it might displace a proven backup at the destination.
+    await rename(draftFile, incompleteFile);
+    await syncFolder(dir);
+    throw new ColonnadeError(
+      'unavailable',
+      `${problem}. This one was not tested or sent, but is kept as ${incompleteFile}`,
+    );
+  }
   const entry: LedgerEntry = {
     file: getArchiveName(created_at),
     ...draft,
@@ -157,6 +169,7 @@ async function runSteps(
   await writeLedger(dir, entries);
   await rename(draftFile, file);
   await syncFolder(dir);
+  if (lostData === undefined) await rm(incompleteFile, { force: true });
   let remaining = await pruneBackups(site, dir, entries, keep);
   if (send === undefined) site.print(`there is no backup.send, so the backup is only in ${dir}`);
   else if (isRehearsal(site)) site.print('this is a rehearsal, so the backup was not sent');
@@ -199,22 +212,24 @@ async function withFreeSpaceMonitor<T>(
   });
 }
 
-async function writeProvenDraft(
+async function writeDraft(
   site: Installation,
   plainDir: string,
   draft: string,
   deps: BackupCycleDeps,
   onLostData: LostDataHandler,
 ) {
-  const { created_at, files, root_key } = await deps.write(site, plainDir, onLostData);
-  await deps.drill(site, plainDir);
+  const manifest = await deps.write(site, plainDir, onLostData);
+  const { created_at, files, root_key } = manifest;
+  const problem = describePartialStreams(manifest);
+  if (problem === undefined) await deps.drill(site, plainDir);
   const names = [MANIFEST_FILE, GITIGNORE_FILE, FOLDER_COPY_FILE, ...Object.keys(files)];
   if (existsSync(path.join(plainDir, CLUSTER_FILE))) names.push(CLUSTER_FILE);
   site.print('encrypting the backup');
   await encryptFiles(site, plainDir, names, draft);
   const id = (await readBackupInstallationId(plainDir)) ?? root_key;
   const installation = `${id} ${getLedgerAddress(site)}`;
-  return { created_at, installation, bytes: (await stat(draft)).size };
+  return { created_at, problem, installation, bytes: (await stat(draft)).size };
 }
 
 async function encryptFiles(site: Installation, dir: string, names: readonly string[], file: string) {
