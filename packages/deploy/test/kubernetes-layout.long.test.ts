@@ -367,6 +367,34 @@ describe('commands that ask the cluster', { skip: skipWithoutPrograms('openssl')
     assert.deepEqual(messages, []);
   });
 
+  test("a restore sends the streams' tails, and brings its own program if the image's would ignore them", async (t) => {
+    const folder = await createFolder(t);
+    fakeProgram(
+      t,
+      folder,
+      'kubectl',
+      `*' lib/in-pod.cjs load '*) tar -tzf - >sent ;;
+*' lib/in-pod.cjs '*) tar -tzf - >sent; if [ -e old ]; then ${REFUSE_STEP}; fi ;;
+*${SCRATCH_DIR}/program*) shift $(($# - 1)); sh -ec "$(echo "$1" | sed 's|${SCRATCH_DIR}/program|./program|g')" ;;
+*--output=json) echo '{"spec":{},"status":{"readyReplicas":9}}' ;;
+*) cat >/dev/null ;;`,
+    );
+    const files = [ESTATE_FILE, 'INBOX_shop.json', 'INBOX_shop.snapshot', 'INBOX_shop.tail'];
+    for (const file of files) writePrivateFile(folder.getPath(file), 'data');
+    const manifest = { created_at: '', streams: ['INBOX_shop'], files: {} };
+    const restore = () => restoreInCluster(folder.open(), folder.getPath(''), manifest as never, false);
+    await restore();
+    assert.deepEqual(folder.read('sent').trim().split('\n'), files);
+    await folder.sh('touch old');
+    // It gets as far as reading the pod's settings. The sources have no bundle to send.
+    await assert.rejects(
+      restore(),
+      process.env.COLONNADE_TEST_BUNDLES ? /pod backup: .*colonnade\.yaml/u : /i:1 is older than this CLI/u,
+    );
+    await folder.sh('rm INBOX_shop.tail');
+    await restore();
+  });
+
   test('a repeated restore moves the partial data aside, and deletes only pending claims', async (t) => {
     const folder = await createFolder(t);
     fakeProgram(

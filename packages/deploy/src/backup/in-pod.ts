@@ -93,6 +93,8 @@ const STEPS: Record<string, (...args: string[]) => Promise<unknown>> = {
   record: (update) => writeBackupUpdate(openSite(), JSON.parse(update)),
   'require-empty': requireEmpty,
   load,
+  // Version 0.6.0's `load` would ignore the tails, but it refuses this name.
+  'load-with-tails': load,
   provision: runProvisioner,
   'can-provision': () => Promise.resolve(),
 };

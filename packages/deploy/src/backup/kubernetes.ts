@@ -31,6 +31,7 @@ import { runPreflight } from './preflight.ts';
 import { computeRestoreId, RESTORE_MARK_KEY, RESUME_NOTICE } from './restore-mark.ts';
 import { saveServers } from './servers.ts';
 import type { BackupSource } from './source.ts';
+import { getTailFile, measureTail } from './stream-tail.ts';
 
 /** The estate and streams are staged in this folder inside the pod. */
 const STAGING_DIR = `${SCRATCH_DIR}/backup`;
@@ -86,7 +87,8 @@ export async function openKubernetesBackupSource(site: Installation): Promise<Ba
 }
 
 /**
- * Copies this CLI's `in-pod.ts` into the pod, because up to version 0.6.0, the image's needs the services to be stopped.
+ * Copies this CLI's `in-pod.ts` into the pod, because up to version 0.6.0, the image's needs the services to be stopped
+ * for a backup, and ignores the streams' tails in a restore.
  * @returns its path there
  * @throws ColonnadeError `misconfigured` if this CLI has no such bundle; `unavailable`
  */
@@ -95,7 +97,7 @@ async function sendOwnProgram(site: Installation, pod: BackupPod): Promise<strin
   if (!program.endsWith(IN_POD_PROGRAM) || !existsSync(program))
     throw new ColonnadeError(
       'misconfigured',
-      `the image ${site.config.image} is older than this CLI, so a backup needs the whole npm package: install colonnade-VERSION.tgz with npm, or use the CLI of that image's version`,
+      `the image ${site.config.image} is older than this CLI, so a backup or restore needs the whole npm package: install colonnade-VERSION.tgz with npm, or take the backup with the CLI of that image's version`,
     );
   const { dir, base } = path.parse(program);
   await pipe(
@@ -234,12 +236,15 @@ async function loadServers(
   if (site.config.mongodb !== undefined && (await readOutput(pod.start(check))) === 'empty')
     await recordInOperatorSecret(site, RESTORE_MARK_KEY, `loading ${id}`);
   const files = [ESTATE_FILE, ...streams.flatMap((name) => [`${name}.json`, `${name}.snapshot`])];
+  const tails = streams.filter((name) => measureTail(dir, name) > 0).map((name) => getTailFile('.', name));
+  const step = `${tails.length > 0 ? 'load-with-tails' : 'load'} ${STAGING_DIR} ${verify} ${isRepeated}`;
   await pipe(
-    startTar(site, '-czf', '-', '-C', dir, ...files),
-    pod.start(
-      `mkdir ${STAGING_DIR}; tar -xzf - -C ${STAGING_DIR}; node ${IN_POD_PROGRAM} load ${STAGING_DIR} ${verify} ${isRepeated}`,
-    ),
-  );
+    startTar(site, '-czf', '-', '-C', dir, ...files, ...tails),
+    pod.start(`mkdir ${STAGING_DIR}; tar -xzf - -C ${STAGING_DIR}; node ${IN_POD_PROGRAM} ${step}`),
+  ).catch(async (error: unknown) => {
+    if (!isUnknownStepError(error)) throw error;
+    await readOutput(pod.start(`node ${await sendOwnProgram(site, pod)} ${step}`));
+  });
 }
 
 /**
