@@ -18,11 +18,12 @@ import { createTestAuthority } from '@colonnade/test-support/certificates';
 import { startTestNats } from '@colonnade/test-support/servers';
 import { tempDir } from '@colonnade/test-support/temp';
 import { waitFor } from '@colonnade/test-support/wait-for';
-import { AckPolicy, jetstream, jetstreamManager, RetentionPolicy } from '@nats-io/jetstream';
+import { AckPolicy, DiscardPolicy, jetstream, jetstreamManager, RetentionPolicy } from '@nats-io/jetstream';
 import { headers, type NatsConnection } from '@nats-io/transport-node';
 import { runRestoreDrill } from '../src/backup/drill.ts';
 import { writeManifest } from '../src/backup/manifest.ts';
 import { saveServers } from '../src/backup/servers.ts';
+import { getTailFile } from '../src/backup/stream-tail.ts';
 import { holdAuditRecords, restoreStreams, saveLiveStream, saveStream } from '../src/backup/streams.ts';
 import { BACKUP_AUDIT_READERS, BACKUP_PERMISSIONS } from '../src/config/nats.ts';
 import type { Installation } from '../src/installation.ts';
@@ -272,20 +273,46 @@ test('the copy of SHARED_FILES is whole while files are shared again and again',
   });
 });
 
-test('the copy of a busy inbox has its position, and the events that became dead letters meanwhile', async () => {
+test('a full stream has room for its tail, even if the snapshot has a file that was removed meanwhile', async (t) => {
+  await using dir = await tempDir('restore');
+  await using server = await startSite(dir.path);
+  const { site } = server;
+  await withNats(site, 'operator', async (nats) => {
+    const { streams } = await jetstreamManager(nats);
+    const name = 'SHARED_FILES';
+    const subject = `${SHARED_FILES_PREFIX}.new`;
+    await streams.add({ name, subjects: [`${SHARED_FILES_PREFIX}.>`], allow_direct: true });
+    await publishBallast(nats, `${SHARED_FILES_PREFIX}.large`);
+    const { bytes, first_seq } = (await streams.info(name)).state;
+    await streams.update(name, { max_bytes: bytes, discard: DiscardPolicy.New });
+    const data = 'x'.repeat(400_000);
+    await runDuringSnapshot(t, async () => {
+      await streams.deleteMessage(name, first_seq, false);
+      await jetstream(nats).publish(subject, data);
+    });
+    await saveLiveStream(site, name, dir.path);
+    await streams.delete(name);
+    await restoreStreams(site, dir.path, true);
+    assert.equal((await streams.getMessage(name, { last_by_subj: subject }))?.string(), data);
+  });
+});
+
+test('the copy of a busy inbox has its position, and the events that became dead letters meanwhile', async (t) => {
   await using dir = await tempDir('restore');
   await using server = await startSite(dir.path);
   const { site } = server;
   await withNats(site, 'exchange', async (nats) => {
     const { streams } = await jetstreamManager(nats);
     const name = 'INBOX_shop';
+    const advisory = `$JS.EVENT.ADVISORY.CONSUMER.MAX_DELIVERIES.${name}.shop`;
     await streams.add({
       name,
-      subjects: ['inbox.>'],
+      subjects: ['inbox.>', advisory],
       retention: RetentionPolicy.Workqueue,
       allow_rollup_hdrs: true,
       allow_direct: true,
     });
+    await jetstream(nats).publish('inbox.webhook', 'old');
     await publishBallast(nats, 'inbox.large');
     const publish = (subject: string, data: string, header: string, value: string) => {
       const messageHeaders = headers();
@@ -295,18 +322,23 @@ test('the copy of a busy inbox has its position, and the events that became dead
     let { seq } = await jetstream(nats).publish('inbox.event', 'order');
     const write = async () => {
       await publish('inbox.position', 'here', 'Nats-Rollup', 'sub');
+      await jetstream(nats).publish(advisory, JSON.stringify({ stream_seq: seq }));
       const movedSeq = seq;
       ({ seq } = await publish('inbox.dead', 'order', 'Colonnade-Reason', 'refused: très tard'));
       await streams.deleteMessage(name, movedSeq, false);
     };
     await write();
+    await runDuringSnapshot(t, () => publish('inbox.webhook', 'new', 'Nats-Rollup', 'sub'));
     {
       await using _writer = writeSteadily(write);
       assert.equal((await saveLiveStream(site, name, dir.path)).isWhole, true);
     }
+    // After a replay, an advisory's sequence number would name another event.
+    assert.ok(!readFileSync(getTailFile(dir.path, name), 'utf8').includes(advisory));
     await streams.delete(name);
     await restoreStreams(site, dir.path, true);
-    assert.equal((await streams.info(name, { subjects_filter: '>' })).state.subjects?.['inbox.position'], 1);
+    const { subjects } = (await streams.info(name, { subjects_filter: '>' })).state;
+    assert.deepEqual([subjects?.['inbox.position'], subjects?.['inbox.webhook']], [1, 1]);
     const letter = await streams.getMessage(name, { last_by_subj: 'inbox.dead' });
     assert.deepEqual(
       [letter?.string(), letter?.header.get('Colonnade-Reason')],
