@@ -6,6 +6,7 @@ import { describe, type TestContext, test } from 'node:test';
 import { skipWithoutPrograms } from '@colonnade/test-support/programs';
 import { parseAllDocuments } from 'yaml';
 import { writeManifest } from '../../packages/deploy/src/backup/manifest.ts';
+import { parseFolderCopy, requireUsableCopy } from '../../packages/deploy/src/folder-copy/store.ts';
 import { packTar } from '../../packages/deploy/src/folder-copy/tar.ts';
 import { openInstallation } from '../../packages/deploy/src/installation.ts';
 import { isRehearsal } from '../../packages/deploy/src/rehearsal.ts';
@@ -73,6 +74,19 @@ describe("the copy of the operator's folder", { skip: skipWithoutPrograms('age')
     await folder.assertRefused('deploy files out', /no key in backup\.to has been shown/u);
     await folder.run('deploy files out --recovery-key ../other');
     await assert.rejects(folder.sh(`age -d -i ../key ${COPY}`), /no identity matched/u);
+  });
+
+  test('a backup and its copy of the folder must share a key', async (t) => {
+    const { key, other, first, config } = await prepareBackup(t);
+    const record = await first.sh('cat out/a.example/etc/colonnade/operator-folder.json');
+    const copy = parseFolderCopy(record, Buffer.from('x'));
+    const check = (to: string[]) => {
+      first.writeConfig({ ...config, backup: { to } });
+      const site = openSite(t, first.dir);
+      return () => requireUsableCopy(site, copy, getRootKeyId(site));
+    };
+    assert.equal(check([other, key])(), copy);
+    assert.throws(check([other]), /no single key could restore the backup/u);
   });
 
   test("a job's command with a syntax error is refused before anything changes", async (t) => {

@@ -87,6 +87,20 @@ printf first | colonnade pillar create password --root --secret`,
     assert.match(await listCopy(production), /salt-east\/inventory-token[\s\S]*salt-west\/token/u);
   });
 
+  await t.test('a stale folder cannot leave backups that no single key restores', async () => {
+    const backup = { ...config.backup, to: [await createRecoveryKey(operator.resolvePath('new-key'))] };
+    await run('bob', `colonnade deploy recover ${WITH_KEY}`);
+    await writeConfig('bob', { backup });
+    await run('bob', 'echo note >secrets/note; colonnade deploy apply --recovery-key ../new-key');
+    await assert.rejects(
+      run('ann', 'colonnade deploy apply'),
+      /nothing was changed: the backups are encrypted to age1\w+, .*\/bob at /u,
+    );
+    await runBackupJob(production);
+    assert.match(await run('ann', `colonnade deploy apply ${WITH_KEY}`), /was not updated.*secrets\/note/u);
+    await assert.rejects(runBackupJob(production), /no single key could restore/u);
+  });
+
   await t.test('a rehearsal sends nothing until it is confirmed', async () => {
     await production.destroy();
     await spare.boot();

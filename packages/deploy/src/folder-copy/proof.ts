@@ -5,6 +5,7 @@ import { encryptBytes } from '../backup/encryption.ts';
 import { listBackupRecipients } from '../backup/schema.ts';
 import { writeFolderRecord } from '../history/folder-record.ts';
 import type { Installation } from '../installation.ts';
+import { findNewestCopy, readHostCopies, sharesRecipient } from './store.ts';
 
 /** The file in `secrets` that lists the recipients whose private keys have been shown. */
 const PROVEN_FILE = '.proven-recipients';
@@ -56,6 +57,22 @@ export async function requireRecoveryKeyProof(site: Installation): Promise<strin
   const alsoRecovery = config.root_key && config.backup.to ? ' that is also in root_key.recovery' : '';
   throw createRefusal(
     `${recoveryKey} does not match any key in ${setting}${alsoRecovery}, so it could not restore a backup`,
+  );
+}
+
+/**
+ * Another operator may have replaced a key that this folder once proved, perhaps because it leaked.
+ * @throws ColonnadeError `misconfigured` if the hosts use none of this folder's keys, and none is shown now; `unavailable`
+ */
+export async function requireProofForOtherKeys(site: Installation): Promise<void> {
+  if (site.config.backup === undefined) return;
+  const copy = findNewestCopy((await readHostCopies(site)).filter(({ isOwn }) => isOwn));
+  if (copy === undefined || sharesRecipient(site, copy)) return;
+  if (site.recoveryKey !== undefined && (await findMatchingRecipient(site)) !== undefined) return;
+  const { recipients, saved_from, saved_at } = copy.record;
+  throw new ColonnadeError(
+    'misconfigured',
+    `nothing was changed: the backups are encrypted to ${recipients.join(', ')}, as applied from ${saved_from} at ${saved_at}. Update colonnade.yaml from there, or add --recovery-key FILE to switch to this folder's keys`,
   );
 }
 

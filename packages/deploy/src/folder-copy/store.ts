@@ -4,6 +4,7 @@ import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
 import { z } from 'zod';
 import { kubectl } from '../backup/pods.ts';
+import { listBackupRecipients } from '../backup/schema.ts';
 import { INSTALLATION_MARKER_FILE, isOwnInstallationMarker } from '../hosts/prepare.ts';
 import { runOnHost } from '../hosts/shell.ts';
 import { filterReachable, type Installation } from '../installation.ts';
@@ -21,6 +22,7 @@ const zCopyRecord = z.looseObject({
   /** The operator's machine and folder. */
   saved_from: z.string(),
   root_keys: z.array(z.string()),
+  recipients: z.array(z.string()),
   digest: z.string(),
   /** A salted digest of each file. */
   files: z.record(z.string(), z.string()),
@@ -126,24 +128,41 @@ export async function readFolderCopy(site: Installation): Promise<FolderCopy | u
 
 /**
  * Adds the copy to a backup's folder.
- * @param rootKeyId the root key that the backup needs
- * @throws ColonnadeError `misconfigured` if there is no copy with that key; `unavailable`
+ * @throws any error from `requireUsableCopy`; ColonnadeError `unavailable`
  */
 export async function addFolderCopyToBackup(
   site: Installation,
   dir: string,
   rootKeyId: string,
 ): Promise<void> {
-  const copy = await readFolderCopy(site);
-  if (copy?.record.root_keys.includes(rootKeyId)) {
-    writePrivateFile(path.join(dir, FOLDER_COPY_FILE), copy.encrypted);
-    return await addClusterToBackup(site, dir);
-  }
-  const problem = copy
-    ? "the encrypted copy of the operator's folder lacks the current root key"
-    : "the installation has no encrypted copy of the operator's folder";
-  throw new ColonnadeError('misconfigured', `${problem}. ${describeCopyRemedy(site)}`);
+  const copy = requireUsableCopy(site, await readFolderCopy(site), rootKeyId);
+  writePrivateFile(path.join(dir, FOLDER_COPY_FILE), copy.encrypted);
+  await addClusterToBackup(site, dir);
 }
+
+/**
+ * @param rootKeyId the root key that the backup needs
+ * @throws ColonnadeError `misconfigured` unless the copy has that key, and a key to the backup opens it
+ */
+export function requireUsableCopy(
+  site: Installation,
+  copy: FolderCopy | undefined,
+  rootKeyId: string,
+): FolderCopy {
+  const refuse = (problem: string) =>
+    new ColonnadeError('misconfigured', `${problem}. ${describeCopyRemedy(site)}`);
+  if (copy === undefined) throw refuse("the installation has no encrypted copy of the operator's folder");
+  if (!copy.record.root_keys.includes(rootKeyId))
+    throw refuse("the encrypted copy of the operator's folder lacks the current root key");
+  if (!sharesRecipient(site, copy))
+    throw refuse(
+      "the copy of the operator's folder is encrypted to other keys, so no single key could restore the backup",
+    );
+  return copy;
+}
+
+export const sharesRecipient = ({ config }: Installation, { record }: FolderCopy): boolean =>
+  listBackupRecipients(config).some((recipient) => record.recipients.includes(recipient));
 
 export const describeCopyRemedy = ({ config }: Installation): string =>
   config.kubernetes === undefined

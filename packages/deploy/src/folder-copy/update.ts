@@ -209,6 +209,7 @@ async function createCopy(
   previous: FolderCopy | undefined,
 ): Promise<FolderCopy> {
   const tar = packTar(readFolder(site));
+  const recipients = listBackupRecipients(site.config);
   const isTooLarge = site.config.kubernetes !== undefined && tar.length > MAX_UNCOMPRESSED_SECRET_BYTES;
   return {
     record: {
@@ -216,9 +217,10 @@ async function createCopy(
       saved_at: new Date().toISOString(),
       saved_from: `${hostname()}:${site.dir}`,
       root_keys: listRootKeyIds(site),
+      recipients,
       digest,
       files,
     },
-    encrypted: await encryptBytes(isTooLarge ? gzipSync(tar) : tar, listBackupRecipients(site.config)),
+    encrypted: await encryptBytes(isTooLarge ? gzipSync(tar) : tar, recipients),
   };
 }
