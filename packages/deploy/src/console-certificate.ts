@@ -11,6 +11,8 @@ import { getErrorMessage } from './text.ts';
 export const CONSOLE_CERTIFICATE_FILE = 'console.crt';
 export const CONSOLE_KEY_FILE = 'console.key';
 
+const PEM_BLOCK_PATTERN = /-----BEGIN ([A-Z0-9 ]+)-----[^-]+-----END \1-----/gu;
+
 export const isConsoleCertificateFile = (name: string): boolean =>
   name === CONSOLE_CERTIFICATE_FILE || name === CONSOLE_KEY_FILE;
 
@@ -47,6 +49,16 @@ export function readConsoleCertificate(site: Installation): ConsoleCertificate |
       `is not valid for ${hostname}, the name in "console_url". Its alternative names are: ${leaf.subjectAltName ?? 'none'}`,
     );
   const issuers = listIssuers(leaf, certificates);
+  // A file may have several certificates for one CA, so not all of them need to be among `issuers`.
+  const stray = certificates.find(
+    (candidate) =>
+      !candidate.checkPrivateKey(key) &&
+      ![leaf, ...issuers].some((subject) => subject.checkIssued(candidate)),
+  );
+  if (stray !== undefined)
+    throw refuse(
+      `has certificates that do not form a chain: nothing links yours to "${stray.subject?.replaceAll('\n', ', ')}". Use the full chain from your CA`,
+    );
   const chainPem = [leaf, ...issuers].join('');
   const keyPem = String(key.export({ type: 'pkcs8', format: 'pem' }));
   try {
@@ -110,13 +122,17 @@ function readText(site: Installation, file: string): string {
 
 function readCertificates(site: Installation): X509Certificate[] {
   const refuse = (reason: string) => createRefusal(site, CONSOLE_CERTIFICATE_FILE, reason);
-  const blocks = splitCertificates(readText(site, CONSOLE_CERTIFICATE_FILE));
+  const text = readText(site, CONSOLE_CERTIFICATE_FILE);
+  const blocks = splitCertificates(text);
+  const damaged = 'has a truncated or damaged certificate. Copy the file again';
+  // `splitCertificates` skips a block that lacks either end.
+  if (/-----(?:BEGIN|END)/u.test(text.replaceAll(PEM_BLOCK_PATTERN, ''))) throw refuse(damaged);
   if (blocks.length === 0)
     throw refuse('has no certificate in PEM format, which begins with "-----BEGIN CERTIFICATE-----"');
   try {
     return blocks.map((block) => new X509Certificate(block));
   } catch {
-    throw refuse('has a damaged certificate. Copy the file again');
+    throw refuse(damaged);
   }
 }
 

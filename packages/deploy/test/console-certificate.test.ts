@@ -95,6 +95,9 @@ describe("the console's certificate", { skip: skipWithoutPrograms('openssl') }, 
       [{ ...good, key: good.leaf }, /console\.key has no private key/u],
       [{ ...good, chain: good.key }, /no certificate in PEM format/u],
       [{ ...good, chain: good.chain.replace(/\n.*\n/u, '\n') }, /damaged certificate/u],
+      [{ ...good, chain: good.leaf + ca.intermediate.slice(0, 200) }, /damaged certificate/u],
+      [{ ...good, chain: good.leaf + ca.root }, /do not form a chain/u],
+      [{ ...good, chain: good.chain + ca.issue('other.example').leaf }, /do not form a chain/u],
     ] as const)
       assert.throws(() => checkConsoleCertificate(openSite(files), []), { code: 'misconfigured', message });
     const site = openSite(good);
@@ -104,6 +107,8 @@ describe("the console's certificate", { skip: skipWithoutPrograms('openssl') }, 
 
   test('gets a warning if it is incomplete, unused, or has expired on the hosts or in a restore', () => {
     checkConsoleCertificate(openSite(good), []);
+    assert.equal(printed.join(), '');
+    checkConsoleCertificate(openSite({ ...good, chain: good.key + good.leaf + good.chain + ca.root }), []);
     assert.equal(printed.join(), '');
     checkConsoleCertificate(openSite({ ...good, chain: good.leaf }), []);
     assert.match(printed.join(), /lacks its issuer's certificate/u);
