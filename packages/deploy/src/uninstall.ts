@@ -144,13 +144,16 @@ function describeEffect(hosts: readonly string[], deleteData: boolean): string {
     : `${effect}. Its data and backups stay`;
 }
 
-/** Deletes the marker last, so that a second run still recognizes the host. */
-function buildUninstallScript(site: Installation, host: string, deleteData: boolean): string {
+/**
+ * Deletes the marker last, so that a second run still recognizes the host. An interrupted run may still be at work
+ * there, so a step may fail if its target has disappeared.
+ */
+export function buildUninstallScript(site: Installation, host: string, deleteData: boolean): string {
   const listFolders = `for dir in ${STATE_DIRS.join(' ')}`;
   const exclusions = KEPT_PATHS.map((file) => `! -path ${file}`).join(' ');
   // A state folder may be a mount point or a symlink.
   const deleteDataScript = `${listFolders}; do
-  [ ! -d $dir ] || { find $dir/ -mindepth 1 -delete; rmdir $dir 2>/dev/null || true; }
+  [ ! -d $dir ] || { find $dir/ -mindepth 1 -delete || [ ! -d $dir ]; rmdir $dir 2>/dev/null || true; }
 done
 rm -rf ${KEPT_PATHS.toReversed().join(' ')}
 rmdir ${CONFIG_ROOT} ${STATE_ROOT} 2>/dev/null || true`;
@@ -159,9 +162,9 @@ rmdir ${CONFIG_ROOT} ${STATE_ROOT} 2>/dev/null || true`;
     // Without these digests, `apply` hands each state folder to its new account.
     `rm -f ${STARTED_DIGESTS_DIR}/*`,
     // The next account to be created may get a deleted one's ID, and must not inherit its files.
-    `${listFolders}; do [ ! -d $dir ] || chown -hR 0:0 $dir/; done`,
+    `${listFolders}; do [ ! -d $dir ] || chown -hR 0:0 $dir/ || [ ! -d $dir ]; done`,
     ...(site.config.image ? [] : [REMOVE_UNITS_AND_ACCOUNTS_SCRIPT]),
-    `find ${CONFIG_ROOT}/ -mindepth 1 -maxdepth 1 ${exclusions} -exec rm -rf {} +`,
+    `find ${CONFIG_ROOT}/ -mindepth 1 -maxdepth 1 ${exclusions} -exec rm -rf {} + || [ ! -d ${CONFIG_ROOT} ]`,
     `rm -rf ${CODE_ROOT}`,
     ...(deleteData ? [deleteDataScript] : []),
   ].join('\n');
@@ -169,11 +172,11 @@ rmdir ${CONFIG_ROOT} ${STATE_ROOT} 2>/dev/null || true`;
 
 /** The description tells our units from those that an operator has given a similar name. */
 const REMOVE_UNITS_AND_ACCOUNTS_SCRIPT = `for file in $(grep -ls '^Description=Colonnade: ' /etc/systemd/system/colonnade-*.service); do
-  systemctl disable --quiet --now \${file##*/}; rm $file
+  systemctl disable --quiet --now \${file##*/} || [ ! -e $file ]; rm -f $file
 done
 systemctl daemon-reload; systemctl reset-failed 'colonnade-*'
 for account in ${OWNERS.map((name) => `colonnade-${name}`).join(' ')}; do
   rm -f /etc/sysusers.d/$account.conf
-  ! grep -q "^$account:" /etc/passwd || userdel $account
-  ! grep -q "^$account:" /etc/group || groupdel $account
+  ! grep -q "^$account:" /etc/passwd || userdel $account || ! grep -q "^$account:" /etc/passwd || exit 1
+  ! grep -q "^$account:" /etc/group || groupdel $account || ! grep -q "^$account:" /etc/group || exit 1
 done`;

@@ -5,8 +5,9 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { runShellIn } from '@colonnade/test-support/protectors';
 import { tempDir } from '@colonnade/test-support/temp';
+import { STARTED_DIGESTS_DIR } from '../src/hosts/install.ts';
 import { openInstallation } from '../src/installation.ts';
-import { buildFindValuablesScript, listUnsavedCredentials } from '../src/uninstall.ts';
+import { buildFindValuablesScript, buildUninstallScript, listUnsavedCredentials } from '../src/uninstall.ts';
 
 test("an uninstall finds operators' folders and backups in what it would delete", async () => {
   await using temp = await tempDir('uninstall');
@@ -45,4 +46,24 @@ test('an uninstall finds the credentials that only the hosts have', async (t) =>
   for (const name of ['exchange-key', 'masters/east/users.acl', 'old-root-key.age', 'root-key.age'])
     site.secrets.put(name, 'new');
   assert.deepEqual(listUnsavedCredentials(site, credentials), []);
+});
+
+test('an uninstall tolerates what an interrupted one removes, but not a unit that keeps running', async (t) => {
+  await using temp = await tempDir('uninstall');
+  const file = path.join(temp.path, 'colonnade.yaml');
+  writeFileSync(file, 'hosts: [a.example]');
+  const site = openInstallation(file, { version: '0', signal: t.signal, print() {}, createSecrets: false });
+  const script = buildUninstallScript(site, 'a.example', true);
+  const run = (onDisable: string) =>
+    runShellIn(
+      temp.path,
+      `set -e
+mkdir -p etc/systemd/system .${STARTED_DIGESTS_DIR}
+touch etc/systemd/system/colonnade-nats.service .${STARTED_DIGESTS_DIR}/nats
+systemctl() { [ $1 != disable ] || { ${onDisable}; return 5; }; }
+${script.replaceAll(/(?<=[\s'"=])\/(?=[a-z])/gu, './')}
+echo finished`,
+    );
+  assert.equal(await run('rm -r etc'), 'finished');
+  await assert.rejects(run('true'));
 });

@@ -65,8 +65,8 @@ export function buildRemoveJobScript(name: JobName): string {
   const timer = getJobUnitName(name, 'timer');
   const state = name === 'notify' ? `${getJobStateDir(name)} /run/colonnade-${name}` : '';
   return `(cd /etc/systemd/system 2>/dev/null || exit 0
-[ ! -e ${timer} ] || systemctl disable --quiet --now ${timer}
-[ ! -e ${service} ] || { systemctl stop ${service}; systemctl reset-failed ${service} 2>/dev/null || true; }
+[ ! -e ${timer} ] || systemctl disable --quiet --now ${timer} || [ ! -e ${timer} ]
+[ ! -e ${service} ] || { systemctl stop ${service} || [ ! -e ${service} ]; systemctl reset-failed ${service} 2>/dev/null || true; }
 rm -f ${timer} ${service} /var/lib/systemd/timers/stamp-${timer})
 rm -rf ${getJobDir(name)} ${getJobAccountFile(name)} ${state}`;
 }

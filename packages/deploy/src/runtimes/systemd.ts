@@ -62,7 +62,7 @@ export function createSystemdRuntime(site: Installation, host: string): HostRunt
     start: (name) => `systemctl start ${getUnitName(name)}`,
     stop: (name) => `systemctl stop ${getUnitName(name)}`,
     remove: (name) =>
-      `if [ -e ${getUnitPath(name)} ]; then systemctl disable --quiet --now ${getUnitName(name)}; rm ${getUnitPath(name)}; fi`,
+      `if [ -e ${getUnitPath(name)} ]; then systemctl disable --quiet --now ${getUnitName(name)} || [ ! -e ${getUnitPath(name)} ]; rm -f ${getUnitPath(name)}; fi`,
     runNode: () => `for bin in ${SHIPPED_PROGRAMS_ROOT}/node-*/bin; do PATH=$bin:$PATH; done
 TMPDIR=/var/tmp exec node -`,
     log: (name) => `journalctl --no-pager -o cat -n 3 -t colonnade-${name}`,
