@@ -31,6 +31,7 @@ import { type BackupCycleDeps, runBackupCycle } from '../src/backup/cycle.ts';
 import { runRestoreDrill } from '../src/backup/drill.ts';
 import { verifyBackupChecksums, writeManifest } from '../src/backup/manifest.ts';
 import { sendBackup } from '../src/backup/send.ts';
+import { findBackupDates } from '../src/backup/status.ts';
 import { CLUSTER_FILE, FOLDER_COPY_FILE } from '../src/folder-copy/names.ts';
 import { openInstallation } from '../src/installation.ts';
 import { TAKE_LOCK_SCRIPT } from '../src/jobs/lock.ts';
@@ -96,6 +97,15 @@ async function prepare(t: TestContext) {
     },
   };
 }
+
+test('a run counts as the last backup only once it has kept a file', async (t) => {
+  const { open, run } = await prepare(t);
+  const readDate = () => findBackupDates(open({}), []).backupAt;
+  await assert.rejects(run({}, { drill: () => Promise.reject(new Error('damaged')) }), /damaged/u);
+  assert.equal(readDate(), undefined);
+  const { created_at } = await run({});
+  assert.equal(readDate(), created_at);
+});
 
 test('rclone sends one file, which age opens with either key', {
   skip: skipWithoutPrograms('rclone', 'age', 'git'),

@@ -9,7 +9,11 @@ import { getRootKeyId } from '../root-key/keys.ts';
 import { fetchMetrics } from '../servers/http.ts';
 import { getErrorMessage } from '../text.ts';
 import { describeMissingFolders, HOOK_LEADER_METRIC_PATTERN, listFoldersToSave } from './folders.ts';
-import { createInClusterBackupSource, openKubernetesBackupSource } from './kubernetes.ts';
+import {
+  createInClusterBackupSource,
+  openKubernetesBackupSource,
+  recordInOperatorSecret,
+} from './kubernetes.ts';
 import { type BackupManifest, LAST_BACKUP_FILE, writeManifest } from './manifest.ts';
 import { runPreflight } from './preflight.ts';
 import { saveEncryptedRootKeys } from './root-keys.ts';
@@ -26,7 +30,9 @@ import { listSavedStreams } from './streams.ts';
  */
 export async function createBackup(site: Installation, dir: string): Promise<BackupManifest> {
   try {
-    return await writeBackup(site, dir, async () => {});
+    const manifest = await writeBackup(site, dir, async () => {});
+    await recordLastBackup(site, manifest.created_at);
+    return manifest;
   } catch (error) {
     if (!(error instanceof FolderInUseError || error instanceof BackupRunningError))
       await recordBackupStatus(site, { failure: getErrorMessage(error) });
@@ -37,7 +43,7 @@ export async function createBackup(site: Installation, dir: string): Promise<Bac
 /** Called with the preflight's warnings of lost or foreign data, if it has any, before anything is copied. */
 export type LostDataHandler = (warnings: readonly string[]) => Promise<void>;
 
-/** Like `createBackup`, for a caller that records its own failures. */
+/** Like `createBackup`, for a caller that records the outcome itself. */
 export async function writeBackup(
   site: Installation,
   dir: string,
@@ -45,12 +51,11 @@ export async function writeBackup(
 ): Promise<BackupManifest> {
   const rootKey = getRootKeyId(site);
   await using resources = new AsyncDisposableStack();
-  let source: BackupSource | undefined;
-  const manifest = await withStagingFolder(dir, async (filesDir) => {
+  return await withStagingFolder(dir, async (filesDir) => {
     await recordUnreachableHosts(site);
     resources.use(await lockHostsForBackup(site));
     await waitForPartsInJob(site);
-    source = resources.use(await openSource(site));
+    const source = resources.use(await openSource(site));
     const warnings = await source.check();
     for (const warning of warnings) site.print(warning);
     if (warnings.length > 0) await onLostData(warnings);
@@ -61,9 +66,14 @@ export async function writeBackup(
     saveEncryptedRootKeys(site, filesDir);
     return await writeManifest(filesDir, { version: site.version, root_key: rootKey, ...metadata });
   });
-  await source?.recordForDoctor(manifest.created_at);
-  await recordBackupStatus(site, { backupAt: manifest.created_at });
-  return manifest;
+}
+
+/** Tells `health` and `doctor` about a backup that has been kept. */
+export async function recordLastBackup(site: Installation, backupAt: string): Promise<void> {
+  // Version 0.6.0's `doctor` looks only in these two places.
+  if (!site.config.kubernetes) site.secrets.put(LAST_BACKUP_FILE, backupAt);
+  else if (!isInsideCluster(site)) await recordInOperatorSecret(site, LAST_BACKUP_FILE, backupAt);
+  await recordBackupStatus(site, { backupAt });
 }
 
 /** @returns the backup's timestamp, before which it has every change */
@@ -101,7 +111,6 @@ async function openSource(site: Installation): Promise<BackupSource> {
     findLeader: () => findLeader(site),
     saveServers: (dir) => saveServers(site, dir),
     saveFolder: (folder, file) => downloadState(site, folder, file),
-    recordForDoctor: async (timestamp) => site.secrets.put(LAST_BACKUP_FILE, timestamp),
     [Symbol.asyncDispose]: async () => {},
   };
 }

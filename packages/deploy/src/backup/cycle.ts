@@ -17,7 +17,7 @@ import { loadRootKeys } from '../root-key/keys.ts';
 import { writePrivateFile } from '../secrets.ts';
 import { findLocalNatsServer } from '../shipped/local-nats.ts';
 import { computeDigest } from '../text.ts';
-import { type LostDataHandler, writeBackup } from './create.ts';
+import { type LostDataHandler, recordLastBackup, writeBackup } from './create.ts';
 import { describePartialStreams, runRestoreDrill } from './drill.ts';
 import { encryptStream } from './encryption.ts';
 import { readBackupInstallationId } from './estate.ts';
@@ -152,6 +152,7 @@ async function runSteps(
     // It is not sent, because it might displace a proven backup at the destination.
     await rename(draftFile, incompleteFile);
     await syncFolder(dir);
+    await recordLastBackup(site, created_at);
     throw new ColonnadeError(
       'unavailable',
       `${problem}. This one was not tested or sent, but is kept as ${incompleteFile}`,
@@ -169,6 +170,7 @@ async function runSteps(
   await writeLedger(dir, entries);
   await rename(draftFile, file);
   await syncFolder(dir);
+  await recordLastBackup(site, created_at);
   if (lostData === undefined) await rm(incompleteFile, { force: true });
   let remaining = await pruneBackups(site, dir, entries, keep);
   if (send === undefined) site.print(`there is no backup.send, so the backup is only in ${dir}`);

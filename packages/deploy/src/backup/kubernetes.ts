@@ -81,7 +81,6 @@ export async function openKubernetesBackupSource(site: Installation): Promise<Ba
       await using volume = await startVolumePod(site, buildVolumeClaim(site, folder).metadata.name);
       await saveFolder(site, folder, file, volume.start);
     },
-    recordForDoctor: (timestamp) => recordInOperatorSecret(site, LAST_BACKUP_FILE, timestamp),
     [Symbol.asyncDispose]: pod[Symbol.asyncDispose],
   };
 }
@@ -118,7 +117,6 @@ export function createInClusterBackupSource(site: Installation): BackupSource {
     findLeader: () => findLeader(site, fetchPage),
     saveServers: (dir) => saveServers(site, dir),
     saveFolder: (folder, file) => saveFolder(site, folder, file),
-    recordForDoctor: async () => {},
     [Symbol.asyncDispose]: async () => {},
   };
 }

@@ -13,6 +13,4 @@ export type BackupSource = AsyncDisposable & {
   /** Writes the estate and the streams into a folder. @returns warnings */
   saveServers(dir: string): Promise<string[]>;
   saveFolder(folder: StateFolder, file: string): Promise<void>;
-  /** Records the time of the last backup where version 0.6.0's `doctor` looks for it. */
-  recordForDoctor(timestamp: string): Promise<unknown>;
 };
