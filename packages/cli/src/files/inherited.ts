@@ -52,6 +52,19 @@ export function computeInheritedChanges(
   return new Map([...pulled.texts].map(([file, text]) => [toEstatePath(file), text && withHeader(text)]));
 }
 
+/** Returns the sorted paths of the inherited files that will exist once `changes` have been written. */
+export function listInheritedFiles(
+  folder: string,
+  changes: ReadonlyMap<string, string | undefined>,
+): string[] {
+  const files = new Set([...readInheritedTexts(folder).texts.keys()].map(toEstatePath));
+  for (const [file, text] of changes) {
+    if (text === undefined) files.delete(file);
+    else files.add(file);
+  }
+  return [...files].sort();
+}
+
 /** An edit drops the comment above a key that it removes. */
 function withHeader(text: string): string {
   return text.startsWith(INHERITED_HEADER) ? text : `${INHERITED_HEADER}\n${text}`;

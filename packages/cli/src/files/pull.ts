@@ -1,4 +1,5 @@
 import path from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import { ColonnadeError, type EstateFileRecord, formatQuantity, formatShortList } from '@colonnade/contracts';
 import {
   computePullFileChanges,
@@ -17,8 +18,8 @@ import { canAsk, confirm, YES_OPTION } from '../terminal/prompt.ts';
 import { downloadEstateRecords } from './download.ts';
 import { readFolderAtCommit, readWorkingTree, writeFolderTexts } from './folder.ts';
 import { findChangedFiles } from './git.ts';
-import { computeInheritedChanges, readInheritedFolder } from './inherited.ts';
-import { PARTIAL_TEXTS, readPartialMarker } from './partial-marker.ts';
+import { computeInheritedChanges, listInheritedFiles, readInheritedFolder } from './inherited.ts';
+import { formatPartialMarker, type PartialMarker, readPartialMarker } from './partial-marker.ts';
 import {
   createSuspectInRecordsPredicate,
   describeStoredSuspect,
@@ -83,11 +84,16 @@ export const pullCommand = defineCommand({
         { texts, pulled: pulled.texts, hasDrifted: head.drifted === true },
         options.yes,
       );
-    for (const [file, text] of computeInheritedChanges(folder, inherited)) pulled.texts.set(file, text);
+    const inheritedChanges = computeInheritedChanges(folder, inherited);
+    for (const [file, text] of inheritedChanges) pulled.texts.set(file, text);
     const ownedPart = stored?.owns.every(({ kind }) => kind !== 'all') ? 'scopes' : undefined;
     const part = inherited === undefined ? ownedPart : 'team';
-    if (part !== readPartialMarker(folder))
-      pulled.texts.set(PARTIAL_ESTATE_MARKER_FILE, part && PARTIAL_TEXTS[part]);
+    const marker: PartialMarker | undefined = part && {
+      part,
+      inherited: listInheritedFiles(folder, inheritedChanges),
+    };
+    if (!isDeepStrictEqual(marker, readPartialMarker(folder)))
+      pulled.texts.set(PARTIAL_ESTATE_MARKER_FILE, marker && formatPartialMarker(marker));
     writeFolderTexts(folder, pulled.texts);
     if (stored?.applied === null && replaced.length > 0)
       session.out.note(

@@ -1,3 +1,5 @@
+import { existsSync } from 'node:fs';
+import path from 'node:path';
 import {
   type CollectionRule,
   ColonnadeError,
@@ -5,6 +7,7 @@ import {
   createMergeStrategyLookup,
   type EstateFileRecord,
   type FileScope,
+  formatShortList,
   LIMITS,
   MERGE_OPTIONS_PILLAR,
   minionEnv,
@@ -55,12 +58,13 @@ const OWNER = 'files';
 
 /** @throws ColonnadeError `misconfigured` unless the folder holds a whole estate, or a team's part with what it inherits */
 export function readFileEstate(folder: string): FileEstate {
-  const part = readPartialMarker(folder);
-  if (part === 'team' && !hasInheritedFiles(folder))
+  const marker = readPartialMarker(folder);
+  const missing = marker?.part === 'team' ? findMissingInherited(folder, marker.inherited) : [];
+  if (missing.length > 0)
     throw usageErrorWithoutHelp(
-      `${folder} belongs to a team's repository but lacks ${INHERITED_FOLDER}/, so its pillars would be incomplete. Run "colonnade pull ${folder}", and commit that folder too.`,
+      `${folder} belongs to a team's repository but lacks ${formatShortList(missing, 3)}, so its pillars would be incomplete. Run "colonnade pull ${folder}", and commit all of ${INHERITED_FOLDER}/ too.`,
     );
-  if (part === 'scopes')
+  if (marker?.part === 'scopes')
     throw usageErrorWithoutHelp(
       `${folder} belongs to a repository that owns only part of the estate, so its pillars would be incomplete. To get the whole estate, run "colonnade pull" with a new folder and no --repository.`,
     );
@@ -98,6 +102,11 @@ export function readFileEstate(folder: string): FileEstate {
     pillars,
     byScope: Map.groupBy(pillars, ({ scope }) => toPillarenv(scope)),
   };
+}
+
+function findMissingInherited(folder: string, expected: readonly string[]): string[] {
+  if (!hasInheritedFiles(folder)) return [`${INHERITED_FOLDER}/`];
+  return expected.filter((file) => !existsSync(path.join(folder, file)));
 }
 
 /** For a collection that the team owns, the inherited record supplies only the rule. */
