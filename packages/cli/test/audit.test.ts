@@ -18,6 +18,7 @@ import { skipWithoutPrograms } from '@colonnade/test-support/programs';
 const skip = skipWithoutPrograms('python3');
 
 const COUNT = 30;
+const TOKEN_ID = '9f2c41d07be3a658';
 const ROTATED = '2026-01-31T12-00-00.000';
 
 /** Event `e7` has sequence 7. Every third event is a `get`, and the others are a `create` with a body. */
@@ -25,7 +26,7 @@ function buildEvent(seq: number): string {
   const verb = seq % 3 === 0 ? 'get' : 'create';
   const time = `2026-01-31T12:00:${String(seq).padStart(2, '0')}.000000Z`;
   const event = {
-    annotations: { 'colonnade/floor': seq === 12 ? 'true' : 'false' },
+    annotations: { 'colonnade/floor': seq === 12 ? 'true' : 'false', 'colonnade/token-id': TOKEN_ID },
     apiVersion: 'audit.k8s.io/v1',
     auditID: `e${seq}`,
     kind: 'Event',
@@ -153,6 +154,27 @@ describe('colonnade audit with rotated and compressed files', () => {
     const { code, stdout, stderr } = await replay(['--from-seq', '1', '--to-seq', '4', '--tries', '1']);
     assert.equal(code, 8, stderr);
     assert.equal(JSON.parse(stdout).refused, 4);
+  });
+
+  test('refuses a --token-id that cannot be an ID, without repeating it', async () => {
+    for (const text of ['', '9f2c41d', '9f2c41d0…', `col_${TOKEN_ID}_half-a-secret`]) {
+      const { code, stderr } = await cli.pipe(['audit', 'find', '--log', log, `--token-id=${text}`]);
+      assert.equal(code, 2, text);
+      assert.match(stderr, /whole ID/u);
+      assert.doesNotMatch(stderr, /9f2c41d/u);
+    }
+  });
+
+  test('says that --token-id needs the whole ID only if nothing matches', async () => {
+    for (const words of [['find'], ['find', '--json'], ['tail', '--once']]) {
+      const search = (id: string) => cli.pipe(['audit', ...words, '--log', log, '--token-id', id]);
+      const missed = await search(TOKEN_ID.slice(0, 8));
+      assert.deepEqual([missed.code, missed.stdout], [0, '']);
+      assert.match(missed.stderr, /whole ID/u);
+      const found = await search(TOKEN_ID);
+      assert.deepEqual([found.code, found.stdout !== ''], [0, true]);
+      assert.doesNotMatch(found.stderr, /whole ID/u);
+    }
   });
 
   test('refuses a --since that is later than --until', async () => {

@@ -41,6 +41,25 @@ test('the audit list shows a short time, and a sentence', async () => {
   );
 });
 
+test('the audit list says that --token-id needs the whole ID only if nothing matches', async () => {
+  const list = (options: string, items: object[]) =>
+    runWithResponse(`audit list${options}`, { items, next_cursor: null, unverified: 0 });
+  const entry = {
+    at: AT,
+    user: 'ed',
+    kind: 'read',
+    verb: 'get',
+    uri: '/keys',
+    resource: 'keys',
+    status: 200,
+  };
+  assert.match(await list(' --token-id 9f2c41d0', []), /whole ID/u);
+  assert.doesNotMatch(await list('', []), /whole ID/u);
+  // A bootstrap token that was written by hand, an API token, and a sign-in.
+  for (const id of ['Bootstrap', '9f2c41d07be3a658', '9f2c41d07be3a658'.repeat(2)])
+    assert.doesNotMatch(await list(` --token-id ${id}`, [entry]), /whole ID/u);
+});
+
 test('the history marks a version that was written in an emergency', async () => {
   const version = { clock: 53, at: AT, by: 'oncall', op: 'update', name: 'workers', value: 128 };
   const items = [{ ...version, reason: 'Site is down', emergency: 'e1' }];

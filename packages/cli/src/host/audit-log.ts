@@ -9,7 +9,7 @@ import {
   readLogCoverage,
   type SkippedLines,
 } from '@colonnade/audit-log';
-import { describeAuditCoverage, parseApiTokenId } from '@colonnade/contracts';
+import { describeAuditCoverage, isApiTokenId, parseApiTokenId } from '@colonnade/contracts';
 import { defineCommand, type OptionSpec } from '../command.ts';
 import { EXIT, usageError } from '../errors.ts';
 import { parseTimeOption, TIME_RANGE_OPTIONS } from '../terminal/option-values.ts';
@@ -38,6 +38,10 @@ export const QUERY_OPTIONS = {
 export const AUDIT_LOG_FILE_OPTION = {
   log: { value: 'FILE', help: 'the audit log (default: COLONNADE_AUDIT_LOG)' },
 } satisfies Record<string, OptionSpec>;
+
+/** The start of an ID can be a valid ID itself, so an empty result must not suggest that the token was never used. */
+export const WHOLE_TOKEN_ID_NOTE =
+  '--token-id matches only a whole ID, which usually has 16 characters, or 32 for a sign-in. Check that yours is complete.';
 
 /** The first batch of rows determines the column widths. */
 const ROWS_PER_BATCH = 500;
@@ -94,6 +98,7 @@ export const auditFindCommand = defineCommand({
       if (rows.length > 0) await table.add(rows);
     }
     if (isTable && matchCount === 0) out.note('no record matches');
+    if (query.tokenId !== undefined && matchCount === 0) out.note(WHOLE_TOKEN_ID_NOTE);
     const coverageNote = describeAuditCoverage(coverage);
     if (coverageNote !== undefined) out.note(`warning: ${coverageNote}.`);
     return hasSkipped ? EXIT.differs : EXIT.ok;
@@ -131,11 +136,15 @@ export const auditTailCommand = defineCommand({
     };
     const log = resolveAuditLogPath(options, env);
     await listReadableLogSegments(log);
+    let hasMatch = false;
     for await (const line of followLog(log, settings)) {
       const event = parseIfMatching(line);
-      if (event !== undefined) await (json ? out.line(line) : printAuditStage(out, event));
+      if (event === undefined) continue;
+      hasMatch = true;
+      await (json ? out.line(line) : printAuditStage(out, event));
     }
     signal.throwIfAborted();
+    if (options['token-id'] !== undefined && !hasMatch) out.note(WHOLE_TOKEN_ID_NOTE);
   },
 });
 
@@ -165,14 +174,18 @@ export function parseAuditQuery(options: QueryOptions, nowMs: number): AuditLogQ
 }
 
 /**
- * A whole token is refused, because it would match nothing, and "audit list" would send it in a URL.
+ * Refuses anything but an ID, because it would match nothing, and "audit list" would send a token in a URL. The text is
+ * never quoted, since it may be part of a token.
  * @throws ColonnadeError `misconfigured`
  */
 export function parseTokenIdOption(text: string | undefined): string | undefined {
-  const id = text === undefined ? undefined : parseApiTokenId(text);
+  if (text === undefined || isApiTokenId(text)) return text;
+  const id = parseApiTokenId(text);
   if (id !== undefined)
     throw usageError(`--token-id takes a token's ID, not the token: use --token-id ${id}`);
-  return text;
+  throw usageError(
+    '--token-id takes a whole ID of 8 to 32 letters and digits: copy it from "colonnade token list", or from the token, which has the form col_ID_…',
+  );
 }
 
 /** @throws ColonnadeError `misconfigured` if no log is specified */

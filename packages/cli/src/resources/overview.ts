@@ -16,7 +16,7 @@ import {
 import { defineApiCommand } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { EXIT } from '../errors.ts';
-import { parseTokenIdOption, QUERY_OPTIONS } from '../host/audit-log.ts';
+import { parseTokenIdOption, QUERY_OPTIONS, WHOLE_TOKEN_ID_NOTE } from '../host/audit-log.ts';
 import type { Session } from '../session.ts';
 import { parseTimeOption, TIME_RANGE_OPTIONS } from '../terminal/option-values.ts';
 import {
@@ -92,11 +92,13 @@ export const AUDIT_HEALTH_IMPACT_COMMANDS = [
       };
       const notes = session.isHumanReadable ? 'show' : undefined;
       let unverified = 0;
+      let hasMatch = false;
       let coverage: string | undefined;
       const read = async ({ limit, cursor }: { limit: number; cursor: string | undefined }) => {
         const page = await session
           .api()
           .call('GET /audit', { query: { ...filter, notes, limit: String(limit), cursor } });
+        hasMatch ||= page.items.length > 0;
         unverified += Number(page.unverified);
         coverage = describeAuditCoverage(page);
         if (page.complete_until !== undefined)
@@ -115,6 +117,7 @@ export const AUDIT_HEALTH_IMPACT_COMMANDS = [
         read,
         session.isHumanReadable ? AUDIT_SENTENCE_COLUMNS : AUDIT_COLUMNS,
       );
+      if (filter.token_id !== undefined && !hasMatch) session.out.note(WHOLE_TOKEN_ID_NOTE);
       if (coverage !== undefined) session.out.note(`warning: ${coverage}.`);
       if (unverified === 0) return EXIT.ok;
       session.out.note(

@@ -61,6 +61,11 @@ export function computeGrantRequestDigest<Req extends z.ZodType>(
 
 const API_TOKEN = /^col_([A-Za-z0-9]{8,32})_([A-Za-z0-9_-]{43})$/u;
 
+/** Generated IDs have 16 hex digits, or 32 for a sign-in, but a bootstrap token may have been written by hand. */
+export function isApiTokenId(text: string): boolean {
+  return /^[A-Za-z0-9]{8,32}$/u.test(text);
+}
+
 /** The public id of an API token `col_<id>_<43 base64url characters>`, or undefined when it is malformed. */
 export function parseApiTokenId(token: string): string | undefined {
   return API_TOKEN.exec(token)?.[1];
