@@ -1,13 +1,17 @@
+import path from 'node:path';
 import process from 'node:process';
 import { installRelease, RELEASES } from '@colonnade/test-support/releases';
 import { waitFor } from '@colonnade/test-support/wait-for';
-import { type BusyHost, MASTER, startBusyHost } from '../../deploy/busy-host.ts';
+import { ensureBundle } from '../../../scripts/bootstrap/bundle.mjs';
+import { type BusyHost, startBusyHost } from '../../deploy/busy-host.ts';
 import { LONG_WAIT, skipWithoutSite } from '../../deploy/site.ts';
 import type { BenchFigure, BenchRow } from '../figure.ts';
 import { computeSpread } from '../measure.ts';
 import { writeMixedTraffic } from '../support/audit-traffic.ts';
 
 const MAX_DELAY_MS = 5000;
+/** The load's own master must stay below its limit of minions, so that new ones can register. */
+const LARGE_MASTER = 'salt-west';
 
 /** Each release backs up once, because a round takes a minute or more. */
 export const backupFigure: BenchFigure = {
@@ -20,6 +24,8 @@ export const backupFigure: BenchFigure = {
       report(`skipped: ${reason}`);
       return [];
     }
+    // Only the bundled CLI can install a host.
+    process.env.COLONNADE_TEST_BUNDLES = path.dirname((await ensureBundle()).program);
     const released = `'${process.execPath}' '${await installRelease(RELEASES['0.6'])}/lib/colonnade.cjs'`;
     report('installing a host');
     await using site = await startBusyHost();
@@ -58,15 +64,16 @@ async function addAuditLog({ operator, host, ssh }: BusyHost, bytes: number): Pr
 rm -r earlier`);
 }
 
-async function addMinions({ host, callApi }: BusyHost, count: number): Promise<void> {
+async function addMinions({ operator, host, callApi }: BusyHost, count: number): Promise<void> {
+  await operator.run(`colonnade master create ${LARGE_MASTER}`);
   const records = Array.from({ length: count }, (_, index) => ({
     kind: 'minion',
-    master: MASTER,
+    master: LARGE_MASTER,
     id: `m${index}`,
   }));
   const body = records.map((record) => JSON.stringify(record)).join('\n');
   await callApi('/import', body, { 'content-type': 'application/x-ndjson' });
-  const countFolders = `ls -d /var/lib/colonnade/hook-runner/state/share/${MASTER}/*/rules | wc -l`;
+  const countFolders = `ls -d /var/lib/colonnade/hook-runner/state/share/${LARGE_MASTER}/*/rules | wc -l`;
   const isGenerated = async () => Number(await host.sh(countFolders)) >= count;
   await waitFor('their first generation', isGenerated, { ...LONG_WAIT, everyMs: 3000, limitMs: 600_000 });
 }
