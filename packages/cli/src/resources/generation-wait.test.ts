@@ -23,6 +23,7 @@ const CASES: Record<string, [first: First, history: string[], expected: string]>
   'its own was running': [{ is_due: false, running: 'g2', last: 'g1' }, ['g3', 'g2', 'g1'], 'g2'],
   'an earlier one was running': [{ is_due: true, running: 'g2', last: 'g1' }, ['g4', 'g3', 'g2', 'g1'], 'g3'],
   'an old one ran under a later date': [{ is_due: true, last: 'g1' }, ['g2', 'g1', 'g9'], 'g2'],
+  'the last one ran under a later date': [{ is_due: false, running: 'g2', last: 'g9' }, ['g2', 'g9'], 'g2'],
 };
 
 test('returns the first generation that includes the request', { concurrency: true }, async (t) => {

@@ -22,9 +22,11 @@ export async function waitForGeneration(session: Session, timeoutS: number): Pro
   for (let progress = first; performance.now() < deadlineMs; progress = await poll()) {
     const { last, running } = progress;
     if (last !== null && includesRequest(last)) {
-      if (last === first.last) return last;
       // Several generations may have ended since the previous poll.
-      return (await listGenerationsAfter(session, first.last)).findLast(includesRequest) ?? last;
+      if (last !== first.last)
+        return (await listGenerationsAfter(session, first.last)).findLast(includesRequest) ?? last;
+      // Any other ID belongs to an earlier generation, which ran under a later date.
+      if (last === initialId) return last;
     }
     const text =
       running === null
