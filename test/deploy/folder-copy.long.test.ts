@@ -8,6 +8,7 @@ import { parseAllDocuments } from 'yaml';
 import { writeManifest } from '../../packages/deploy/src/backup/manifest.ts';
 import { parseFolderCopy, requireUsableCopy } from '../../packages/deploy/src/folder-copy/store.ts';
 import { packTar } from '../../packages/deploy/src/folder-copy/tar.ts';
+import { updateFolderCopy } from '../../packages/deploy/src/folder-copy/update.ts';
 import { openInstallation } from '../../packages/deploy/src/installation.ts';
 import { isRehearsal } from '../../packages/deploy/src/rehearsal.ts';
 import { getRootKeyId } from '../../packages/deploy/src/root-key/keys.ts';
@@ -87,6 +88,27 @@ describe("the copy of the operator's folder", { skip: skipWithoutPrograms('age')
     };
     assert.equal(check([other, key])(), copy);
     assert.throws(check([other]), /no single key could restore the backup/u);
+  });
+
+  test('a missing or unusable copy is reported with the command that replaces it', async (t) => {
+    const { other, first, config } = await prepareBackup(t);
+    const record = await first.sh('cat out/a.example/etc/colonnade/operator-folder.json');
+    const copy = parseFolderCopy(record, Buffer.from('x'));
+    const site = openSite(t, first.dir);
+    const id = getRootKeyId(site);
+    assert.throws(() => requireUsableCopy(site, undefined, id), /apply"\. .*restore.*--recovery-key FILE$/u);
+    assert.throws(() => requireUsableCopy(site, copy, 'newer'), /Run "colonnade deploy apply"$/u);
+    for (const [place, command] of [
+      [config, /"colonnade deploy apply --recovery-key FILE"/u],
+      [KUBERNETES, /"colonnade deploy files DIR --recovery-key FILE", and apply DIR\/secrets\.yaml/u],
+    ] as const) {
+      first.writeConfig({ ...place, backup: { to: [other] } });
+      const printed: string[] = [];
+      const unproven = { ...openSite(t, first.dir), print: (text: string) => void printed.push(text) };
+      assert.throws(() => requireUsableCopy(unproven, copy, id), command);
+      await updateFolderCopy(unproven, 'restored');
+      assert.match(printed.join(), command);
+    }
   });
 
   test("a job's command with a syntax error is refused before anything changes", async (t) => {

@@ -149,14 +149,18 @@ export function requireUsableCopy(
   copy: FolderCopy | undefined,
   rootKeyId: string,
 ): FolderCopy {
-  const refuse = (problem: string) =>
-    new ColonnadeError('misconfigured', `${problem}. ${describeCopyRemedy(site)}`);
-  if (copy === undefined) throw refuse("the installation has no encrypted copy of the operator's folder");
+  const refuse = (reason: string) => new ColonnadeError('misconfigured', reason);
+  const remedy = describeCopyRemedy(site, { needsKey: false });
+  // A job can't tell whether the operator's folder has proven a key.
+  if (copy === undefined)
+    throw refuse(
+      `the installation has no encrypted copy of the operator's folder. ${remedy}. After a restore without the recovery key, add --recovery-key FILE`,
+    );
   if (!copy.record.root_keys.includes(rootKeyId))
-    throw refuse("the encrypted copy of the operator's folder lacks the current root key");
+    throw refuse(`the encrypted copy of the operator's folder lacks the current root key. ${remedy}`);
   if (!sharesRecipient(site, copy))
     throw refuse(
-      "the copy of the operator's folder is encrypted to other keys, so no single key could restore the backup",
+      `the copy of the operator's folder is encrypted to other keys, so no single key could restore the backup. Make sure that your folder is up to date. ${describeCopyRemedy(site, { needsKey: true })}`,
     );
   return copy;
 }
@@ -164,7 +168,9 @@ export function requireUsableCopy(
 export const sharesRecipient = ({ config }: Installation, { record }: FolderCopy): boolean =>
   listBackupRecipients(config).some((recipient) => record.recipients.includes(recipient));
 
-export const describeCopyRemedy = ({ config }: Installation): string =>
-  config.kubernetes === undefined
-    ? 'Run "colonnade deploy apply"'
-    : 'Run "colonnade deploy files DIR", and apply DIR/secrets.yaml';
+export function describeCopyRemedy({ config }: Installation, { needsKey }: { needsKey: boolean }): string {
+  const option = needsKey ? ' --recovery-key FILE' : '';
+  return config.kubernetes === undefined
+    ? `Run "colonnade deploy apply${option}"`
+    : `Run "colonnade deploy files DIR${option}", and apply DIR/secrets.yaml`;
+}

@@ -24,7 +24,7 @@ import {
   readFolder,
   recordSeenVersions,
 } from './contents.ts';
-import { recordRecoveryKeyProof } from './proof.ts';
+import { hasProvenRecipient, recordRecoveryKeyProof } from './proof.ts';
 import {
   buildCopySecret,
   describeCopyRemedy,
@@ -83,7 +83,8 @@ export async function updateFolderCopy(site: Installation, occasion: Occasion): 
 }
 
 function warnAboutOutdatedCopy(site: Installation, error: unknown): void {
-  const remedy = error instanceof StaleFolderError ? '' : `. ${describeCopyRemedy(site)}`;
+  const needsKey = !hasProvenRecipient(site);
+  const remedy = error instanceof StaleFolderError ? '' : `. ${describeCopyRemedy(site, { needsKey })}`;
   site.print(
     `warning: the encrypted copy of this folder was not updated, so backups lack its changes: ${getErrorMessage(error)}${remedy}`,
   );
