@@ -81,13 +81,16 @@ describe("the copy of the operator's folder", { skip: skipWithoutPrograms('age')
     const { key, other, first, config } = await prepareBackup(t);
     const record = await first.sh('cat out/a.example/etc/colonnade/operator-folder.json');
     const copy = parseFolderCopy(record, Buffer.from('x'));
-    const check = (to: string[]) => {
-      first.writeConfig({ ...config, backup: { to } });
+    const check = (to: string[], root_key?: object) => {
+      first.writeConfig({ ...config, root_key, backup: { to } });
       const site = openSite(t, first.dir);
       return () => requireUsableCopy(site, copy, getRootKeyId(site));
     };
     assert.equal(check([other, key])(), copy);
     assert.throws(check([other]), /no single key could restore the backup/u);
+    const protect = (recovery: string[]) => ({ recovery, wrap: CIPHER, unwrap: `${CIPHER} -d` });
+    assert.equal(check([other, key], protect([key]))(), copy);
+    assert.throws(check([other, key], protect([other])), /no single key could restore the backup/u);
   });
 
   test('a missing or unusable copy is reported with the command that replaces it', async (t) => {

@@ -36,6 +36,10 @@ type RecipientConfig = { backup?: BackupConfig | undefined; root_key?: { recover
 export const listBackupRecipients = ({ backup, root_key }: RecipientConfig): string[] =>
   backup === undefined ? [] : (backup.to ?? root_key?.recovery ?? []);
 
+/** The recipients whose key alone restores everything, including a protected root key. */
+export const listSufficientRecipients = (config: RecipientConfig): string[] =>
+  listBackupRecipients(config).filter((recipient) => config.root_key?.recovery.includes(recipient) ?? true);
+
 /** Checks the recovery keys only if backups use them, because the age program accepts more kinds. */
 export function listDefaultRecipientProblems({ backup, root_key }: RecipientConfig): string[] {
   if (backup === undefined || backup.to !== undefined) return [];

@@ -2,7 +2,7 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import { decryptBytes, isWrongKeyError } from '../backup/decryption.ts';
 import { encryptBytes } from '../backup/encryption.ts';
-import { listBackupRecipients } from '../backup/schema.ts';
+import { listBackupRecipients, listSufficientRecipients } from '../backup/schema.ts';
 import { writeFolderRecord } from '../history/folder-record.ts';
 import type { Installation } from '../installation.ts';
 import { findNewestCopy, readHostCopies, sharesRecipient } from './store.ts';
@@ -13,17 +13,13 @@ const PROVEN_FILE = '.proven-recipients';
 const readProvenRecipients = ({ secrets }: Installation): string[] =>
   secrets.find(PROVEN_FILE)?.match(/\S+/gu) ?? [];
 
-/** The recipients whose key alone restores everything, including a protected root key. */
-const listSufficientRecipients = ({ config }: Installation): string[] =>
-  listBackupRecipients(config).filter((recipient) => config.root_key?.recovery.includes(recipient) ?? true);
-
 export const hasProvenRecipient = (site: Installation): boolean =>
-  listSufficientRecipients(site).some((recipient) => readProvenRecipients(site).includes(recipient));
+  listSufficientRecipients(site.config).some((recipient) => readProvenRecipients(site).includes(recipient));
 
 /** An age file doesn't tell which recipient a key matched, so this tries them one at a time. */
 async function findMatchingRecipient(site: Installation): Promise<string | undefined> {
   const probe = Buffer.from('colonnade');
-  for (const recipient of listSufficientRecipients(site)) {
+  for (const recipient of listSufficientRecipients(site.config)) {
     try {
       const encrypted = await encryptBytes(probe, [recipient]);
       if (probe.equals(await decryptBytes(site, encrypted, 'a test file'))) return recipient;
@@ -46,7 +42,7 @@ export async function requireRecoveryKeyProof(site: Installation): Promise<strin
   if (recipient !== undefined) return recipient;
   const createRefusal = (reason: string) => new ColonnadeError('misconfigured', reason);
   const setting = config.backup.to === undefined ? 'root_key.recovery' : 'backup.to';
-  if (listSufficientRecipients(site).length === 0)
+  if (listSufficientRecipients(config).length === 0)
     throw createRefusal(
       'backup.to needs a key from root_key.recovery, or no single key could restore a backup',
     );

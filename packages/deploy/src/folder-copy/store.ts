@@ -4,7 +4,7 @@ import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
 import { z } from 'zod';
 import { kubectl } from '../backup/pods.ts';
-import { listBackupRecipients } from '../backup/schema.ts';
+import { listSufficientRecipients } from '../backup/schema.ts';
 import { INSTALLATION_MARKER_FILE, isOwnInstallationMarker } from '../hosts/prepare.ts';
 import { runOnHost } from '../hosts/shell.ts';
 import { filterReachable, type Installation } from '../installation.ts';
@@ -142,7 +142,7 @@ export async function addFolderCopyToBackup(
 
 /**
  * @param rootKeyId the root key that the backup needs
- * @throws ColonnadeError `misconfigured` unless the copy has that key, and a key to the backup opens it
+ * @throws ColonnadeError `misconfigured` unless the copy has that key, and a key that restores the backup decrypts it
  */
 export function requireUsableCopy(
   site: Installation,
@@ -166,7 +166,7 @@ export function requireUsableCopy(
 }
 
 export const sharesRecipient = ({ config }: Installation, { record }: FolderCopy): boolean =>
-  listBackupRecipients(config).some((recipient) => record.recipients.includes(recipient));
+  listSufficientRecipients(config).some((recipient) => record.recipients.includes(recipient));
 
 export function describeCopyRemedy({ config }: Installation, { needsKey }: { needsKey: boolean }): string {
   const option = needsKey ? ' --recovery-key FILE' : '';
