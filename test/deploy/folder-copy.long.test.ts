@@ -33,6 +33,11 @@ const openSite = (t: TestContext, dir: string) =>
     createSecrets: false,
   });
 
+const readCopySecret = (dir: string) =>
+  parseAllDocuments(readFileSync(path.join(dir, 'secrets.yaml'), 'utf8'))
+    .map((document) => document.toJS())
+    .find(({ metadata }) => metadata.name === 'operator-folder');
+
 /** Builds a scheduled backup of the folder `first` with stock tools. Its data is only a placeholder. */
 async function prepareBackup(t: TestContext) {
   const folders = await prepareFolders(t);
@@ -203,15 +208,37 @@ describe("the copy of the operator's folder", { skip: skipWithoutPrograms('age')
     await folder.sh('diff -r out again; mkdir files; seq 50000 >files/notes');
     await folder.run('deploy files out');
     await folder.sh('diff -r out/gitops again/gitops');
-    const { data } = parseAllDocuments(readFileSync(path.join(folder.dir, 'out/secrets.yaml'), 'utf8'))
-      .map((document) => document.toJS())
-      .find(({ metadata }) => metadata.name === 'operator-folder');
+    const { data } = readCopySecret(path.join(folder.dir, 'out'));
     assert.ok(JSON.stringify(data).length < 256 * 1024);
     writeFileSync(path.join(folder.dir, 'copy'), Buffer.from(data['operator-folder.tar.age'], 'base64'));
     await folder.sh('age -d -i ../key -o copy.tar copy; tar -xOf copy.tar files/notes | cmp - files/notes');
     await folder.sh(
       'if grep -rqF "$(cat secrets/root-key)" out/gitops secrets/.folder-copy; then exit 1; fi',
     );
+  });
+
+  test('in Kubernetes, going back to a key that another operator has replaced needs that key', async (t) => {
+    const { key, other, env, openFolder } = await prepareFolders(t);
+    const stale = openFolder('stale');
+    const current = openFolder('current');
+    const bin = openFolder('bin');
+    await bin.sh(`printf '#!/bin/sh\\ncat ${bin.dir}/secret.json' >kubectl; chmod +x kubectl`);
+    env.PATH = `${bin.dir}:${env.PATH}`;
+    stale.writeConfig({ ...KUBERNETES, backup: { to: [key] } });
+    await stale.run('deploy files out --recovery-key ../key');
+    await current.sh('cp -a ../stale/secrets .');
+    current.writeConfig({ ...KUBERNETES, backup: { to: [other] } });
+    await current.run('deploy files out --recovery-key ../other');
+    const secret = readCopySecret(path.join(current.dir, 'out'));
+    writeFileSync(path.join(bin.dir, 'secret.json'), JSON.stringify(secret));
+    await current.run('deploy files out');
+    for (const flags of ['', ' --recovery-key ../other'])
+      await stale.assertRefused(
+        `deploy files again${flags}`,
+        /backups are encrypted to age1.*\/current at /u,
+      );
+    await stale.sh('test ! -e again');
+    await stale.run('deploy files again --recovery-key ../key');
   });
 
   test('a restore brings the folder back, can be repeated, and overwrites nothing', async (t) => {

@@ -17,7 +17,12 @@ export { detectOtherCluster } from './folder-copy/cluster.ts';
 export { requireRecoveryKeyProof } from './folder-copy/proof.ts';
 export { recoverFromFolderCopy } from './folder-copy/recover.ts';
 export { writeMissingFiles } from './folder-copy/unpack.ts';
-export { addFolderCopyToFiles, stopWatchingFolder, watchFolder } from './folder-copy/update.ts';
+export {
+  addFolderCopyToFiles,
+  requireProofForClusterKeys,
+  stopWatchingFolder,
+  watchFolder,
+} from './folder-copy/update.ts';
 export { getReachableApiUrl } from './hosts/unreachable-hosts.ts';
 export { type Installation, openInstallation } from './installation.ts';
 export { signInWithRootKey } from './key-sign-ins.ts';

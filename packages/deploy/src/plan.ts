@@ -9,7 +9,7 @@ import { compareSecrets, listInstalledCredentials } from './compare-secrets.ts';
 import { keepKnownAddresses } from './config/hosts-file.ts';
 import { readOperatorFiles } from './config/operator-files.ts';
 import { checkConsoleCertificate } from './console-certificate.ts';
-import { requireProofForOtherKeys, requireRecoveryKeyProof } from './folder-copy/proof.ts';
+import { requireProofForHostKeys, requireRecoveryKeyProof } from './folder-copy/proof.ts';
 import { compareWithHosts } from './history/compare.ts';
 import { type HostRecord, readHostRecords } from './history/host-records.ts';
 import { assertAuditLogHostsNotSwapped } from './hosts/audit-roles.ts';
@@ -105,7 +105,7 @@ export async function planDeployment(
   const release = await runPreflightChecks(site);
   const records = await readHostRecords(site);
   for (const { restore, host } of records) assertNoPartialRestore(restore, host);
-  await requireProofForOtherKeys(site);
+  await requireProofForHostKeys(site);
   const installed = await readInstalledInstances(site);
   checkConsoleCertificate(site, installed);
   assertNewHostsReachable(site, installed);

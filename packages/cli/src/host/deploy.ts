@@ -164,6 +164,7 @@ export const DEPLOY_COMMANDS = [
         );
       await deploy.checkBootstrapTokenRetirement(site, options.renew);
       await deploy.requireRecoveryKeyProof(site);
+      await deploy.requireProofForClusterKeys(site);
       deploy.warnAboutRehearsal(site);
       const { kubernetes } = site.config;
       await printResult(session, kubernetes ? 'Wrote the manifests' : 'Wrote the files for the hosts', {

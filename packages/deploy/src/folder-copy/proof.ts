@@ -5,7 +5,7 @@ import { encryptBytes } from '../backup/encryption.ts';
 import { listBackupRecipients, listSufficientRecipients } from '../backup/schema.ts';
 import { writeFolderRecord } from '../history/folder-record.ts';
 import type { Installation } from '../installation.ts';
-import { findNewestCopy, readHostCopies, sharesRecipient } from './store.ts';
+import { type FolderCopy, findNewestCopy, readHostCopies, sharesRecipient } from './store.ts';
 
 /** The file in `secrets` that lists the recipients whose private keys have been shown. */
 const PROVEN_FILE = '.proven-recipients';
@@ -56,13 +56,21 @@ export async function requireRecoveryKeyProof(site: Installation): Promise<strin
   );
 }
 
+/** @throws any error from `requireProofForOtherKeys`; ColonnadeError `unavailable` */
+export async function requireProofForHostKeys(site: Installation): Promise<void> {
+  if (site.config.backup === undefined) return;
+  const hostCopies = (await readHostCopies(site)).filter(({ isOwn }) => isOwn);
+  await requireProofForOtherKeys(site, findNewestCopy(hostCopies));
+}
+
 /**
  * Another operator may have replaced a key that this folder once proved, perhaps because it leaked.
- * @throws ColonnadeError `misconfigured` if the hosts use none of this folder's keys, and none is shown now; `unavailable`
+ * @throws ColonnadeError `misconfigured` if the installation's copy has none of this folder's keys, and none is shown now
  */
-export async function requireProofForOtherKeys(site: Installation): Promise<void> {
-  if (site.config.backup === undefined) return;
-  const copy = findNewestCopy((await readHostCopies(site)).filter(({ isOwn }) => isOwn));
+export async function requireProofForOtherKeys(
+  site: Installation,
+  copy: FolderCopy | undefined,
+): Promise<void> {
   if (copy === undefined || sharesRecipient(site, copy)) return;
   if (site.recoveryKey !== undefined && (await findMatchingRecipient(site)) !== undefined) return;
   const { recipients, saved_from, saved_at } = copy.record;

@@ -24,7 +24,7 @@ import {
   readFolder,
   recordSeenVersions,
 } from './contents.ts';
-import { hasProvenRecipient, recordRecoveryKeyProof } from './proof.ts';
+import { hasProvenRecipient, recordRecoveryKeyProof, requireProofForOtherKeys } from './proof.ts';
 import {
   buildCopySecret,
   describeCopyRemedy,
@@ -112,6 +112,15 @@ export async function saveFolderCopy(site: Installation, occasion: Occasion): Pr
   await Promise.all(outdated.map((hostCopy) => writeHostCopy(site, hostCopy, copy)));
 }
 
+/**
+ * Call this before `deploy files` writes anything. If the cluster doesn't answer, `addFolderCopyToFiles` warns.
+ * @throws any error from `requireProofForOtherKeys`
+ */
+export async function requireProofForClusterKeys(site: Installation): Promise<void> {
+  if (site.config.backup === undefined || site.config.kubernetes === undefined) return;
+  await requireProofForOtherKeys(site, await readOwnClusterCopy(site).catch(() => undefined));
+}
+
 /** Adds the copy to the output of `deploy files`. If the cluster has a newer one, the output keeps that. */
 export async function addFolderCopyToFiles(site: Installation, dir: string): Promise<void> {
   if (site.config.backup === undefined) return;
@@ -136,15 +145,19 @@ async function requireKubectlContext(): Promise<void> {
     throw new Error('kubectl is missing, or has no context');
 }
 
+async function readOwnClusterCopy(site: Installation): Promise<FolderCopy | undefined> {
+  await requireKubectlContext();
+  const signal = AbortSignal.any([site.signal, AbortSignal.timeout(CLUSTER_TIMEOUT_MS)]);
+  const stored = await readClusterCopy({ ...site, signal });
+  if (stored?.record.root_keys.some((id) => readRecordedRootKeyIds(site).includes(id)) === false)
+    throw new Error('the cluster has another root key');
+  return stored;
+}
+
 /** `deploy files` requires no kubectl. */
 async function tryReadClusterCopy(site: Installation): Promise<FolderCopy | undefined> {
   try {
-    await requireKubectlContext();
-    const signal = AbortSignal.any([site.signal, AbortSignal.timeout(CLUSTER_TIMEOUT_MS)]);
-    const stored = await readClusterCopy({ ...site, signal });
-    if (stored?.record.root_keys.some((id) => readRecordedRootKeyIds(site).includes(id)) === false)
-      throw new Error('the cluster has another root key');
-    return stored;
+    return await readOwnClusterCopy(site);
   } catch (error) {
     if (site.secrets.has(CACHE_FILE))
       site.print(
