@@ -11,7 +11,7 @@ import { getErrorMessage } from './text.ts';
 export const CONSOLE_CERTIFICATE_FILE = 'console.crt';
 export const CONSOLE_KEY_FILE = 'console.key';
 
-const PEM_BLOCK_PATTERN = /-----BEGIN ([A-Z0-9 ]+)-----[^-]+-----END \1-----/gu;
+const PEM_BLOCK_PATTERN = /-----BEGIN ([A-Z0-9 ]+)-----(?:(?!-----).)+-----END \1-----/gsu;
 
 export const isConsoleCertificateFile = (name: string): boolean =>
   name === CONSOLE_CERTIFICATE_FILE || name === CONSOLE_KEY_FILE;
@@ -49,12 +49,11 @@ export function readConsoleCertificate(site: Installation): ConsoleCertificate |
       `is not valid for ${hostname}, the name in "console_url". Its alternative names are: ${leaf.subjectAltName ?? 'none'}`,
     );
   const issuers = listIssuers(leaf, certificates);
-  // A file may have several certificates for one CA, so not all of them need to be among `issuers`.
-  const stray = certificates.find(
-    (candidate) =>
-      !candidate.checkPrivateKey(key) &&
-      ![leaf, ...issuers].some((subject) => subject.checkIssued(candidate)),
-  );
+  // A cross-signed CA has several paths to a root, and `issuers` follows only one of them.
+  const linked = new Set(certificates.filter((certificate) => certificate.checkPrivateKey(key)));
+  for (const subject of linked)
+    for (const candidate of certificates) if (subject.checkIssued(candidate)) linked.add(candidate);
+  const stray = certificates.find((certificate) => !linked.has(certificate));
   if (stray !== undefined)
     throw refuse(
       `has certificates that do not form a chain: nothing links yours to "${stray.subject?.replaceAll('\n', ', ')}". Use the full chain from your CA`,

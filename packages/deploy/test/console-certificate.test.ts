@@ -8,6 +8,7 @@ import tls from 'node:tls';
 import { zSignInSettings } from '@colonnade/contracts';
 import { findFreePort, startChild } from '@colonnade/embedded/servers';
 import { skipWithoutPrograms, skipWithoutProxy } from '@colonnade/test-support/programs';
+import { runShellIn } from '@colonnade/test-support/protectors';
 import { createPublicCa } from '@colonnade/test-support/public-certificate';
 import { tempDir } from '@colonnade/test-support/temp';
 import { waitFor } from '@colonnade/test-support/wait-for';
@@ -15,7 +16,7 @@ import { checkCertificateExpiry, parseCertificateListing } from '../src/certific
 import { compareSecrets, listInstalledCredentials } from '../src/compare-secrets.ts';
 import { buildProxyFiles } from '../src/config/proxy.ts';
 import { buildSignInSettings } from '../src/config/sign-in.ts';
-import { checkConsoleCertificate } from '../src/console-certificate.ts';
+import { checkConsoleCertificate, readConsoleCertificate } from '../src/console-certificate.ts';
 import { type Installation, openInstallation } from '../src/installation.ts';
 import { getConfigDir } from '../src/parts.ts';
 import { requireRenewableSecrets } from '../src/renew.ts';
@@ -118,6 +119,24 @@ describe("the console's certificate", { skip: skipWithoutPrograms('openssl') }, 
     checkConsoleCertificate(site, install(site));
     checkConsoleCertificate(site);
     assert.equal(printed.filter((line) => /^warning: .* expired at/u.test(line)).length, 2);
+  });
+
+  test('may come with two paths to a root, or with an encrypted copy of its key', async () => {
+    const older = createPublicCa(path.join(temp.path, 'older'));
+    const crossSigned = await runShellIn(
+      temp.path,
+      `openssl req -x509 -key ca/intermediate.key -subj /CN=intermediate -CA older/root.crt -CAkey older/root.key -days 800`,
+    );
+    const encryptedKey = createPrivateKey(good.key).export({
+      type: 'sec1',
+      format: 'pem',
+      cipher: 'aes256',
+      passphrase: 'x',
+    });
+    for (const extra of [`${crossSigned}\n${older.root}`, encryptedKey]) {
+      const site = openSite({ ...good, chain: good.chain + ca.root + extra });
+      assert.equal(readConsoleCertificate(site)?.chainPem, good.chain + ca.root);
+    }
   });
 
   test('cannot take a name that clients verify against the private CA', () => {
