@@ -54,16 +54,18 @@ test('an uninstall tolerates what an interrupted one removes, but not a unit tha
   writeFileSync(file, 'hosts: [a.example]');
   const site = openInstallation(file, { version: '0', signal: t.signal, print() {}, createSecrets: false });
   const script = buildUninstallScript(site, 'a.example', true);
-  const run = (onDisable: string) =>
+  const run = (unit: string, onStop: string) =>
     runShellIn(
       temp.path,
       `set -e
-mkdir -p etc/systemd/system .${STARTED_DIGESTS_DIR}
-touch etc/systemd/system/colonnade-nats.service .${STARTED_DIGESTS_DIR}/nats
-systemctl() { [ $1 != disable ] || { ${onDisable}; return 5; }; }
+root=$PWD; rm -rf etc; mkdir -p etc/systemd/system .${STARTED_DIGESTS_DIR}
+echo 'Description=Colonnade: test' >etc/systemd/system/colonnade-${unit}; touch .${STARTED_DIGESTS_DIR}/nats
+systemctl() { case $1 in disable | stop) ${onStop}; return 5;; esac; }
 ${script.replaceAll(/(?<=[\s'"=])\/(?=[a-z])/gu, './')}
 echo finished`,
     );
-  assert.equal(await run('rm -r etc'), 'finished');
-  await assert.rejects(run('true'));
+  for (const unit of ['nats.service', 'backup.timer', 'backup.service', 'leftover.service']) {
+    assert.equal(await run(unit, 'rm -r "$root"/etc'), 'finished', unit);
+    await assert.rejects(run(unit, 'true'));
+  }
 });
