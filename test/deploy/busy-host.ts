@@ -12,7 +12,7 @@ import { startHosts } from './hosts.ts';
 import { createOperator } from './operator.ts';
 import { HOOK_LOG, LONG_WAIT } from './site.ts';
 
-export const MASTER = 'salt-east';
+const MASTER = 'salt-east';
 const MINION = 'web-1';
 
 export type BusyHost = Awaited<ReturnType<typeof startBusyHost>>;
