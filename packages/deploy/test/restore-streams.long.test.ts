@@ -29,7 +29,7 @@ import { BACKUP_AUDIT_READERS, BACKUP_PERMISSIONS } from '../src/config/nats.ts'
 import type { Installation } from '../src/installation.ts';
 import { withNats } from '../src/servers/nats.ts';
 
-/** What version 0.6.0 lets the `backup` user publish. */
+/** The subjects that the `backup` user may publish to in version 0.6.0. */
 const OLD_PERMISSIONS = [
   '$JS.API.STREAM.NAMES',
   '$JS.API.STREAM.INFO.*',
