@@ -161,7 +161,10 @@ describe('scheduled backups on a host', { skip: await skipWithoutTimers(), timeo
     await assertBacksUpWithoutKeyCopy(key);
     await installTpm(host);
     await assert.rejects(site.runJob('backup'), /the command that gets the root key for the drill/u);
-    assert.match((await operator.attempt('colonnade health')).stdout, /The scheduled backup failed/u);
+    // `health` reuses its evidence for a few seconds, and the watcher may just have asked.
+    const isReported = async () =>
+      (await operator.attempt('colonnade health')).stdout.includes('The scheduled backup failed');
+    await waitFor('the failure in health', isReported, { limitMs: 15_000, everyMs: 1000 });
   });
 
   test("the drill runs unwrap with crypto-kms's account and settings", async () => {
