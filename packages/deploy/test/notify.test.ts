@@ -23,6 +23,7 @@ type Sample = Partial<HealthProblem> & { check: string; about: string; title: st
 
 const NATS: Sample = { check: 'service', about: 'NATS', title: 'No NATS', unknown: ['service', 'disk'] };
 const OUTBOX: Sample = { check: 'outbox', about: 'outbox', title: 'An event waits' };
+const OTHER_DISK: Sample = { check: 'disk', about: 'crypto-kms on a', title: 'Little room', urgency: 'soon' };
 const createDisk = (freeMib: number): Sample => ({
   check: 'disk',
   about: 'audit-sink on a',
@@ -90,6 +91,34 @@ test('a problem that cannot be seen is not fixed', () => {
     assert.deepEqual(run(99, [cause]), [`Now: ${cause.title}. Fix it.`]);
     assert.deepEqual(run(9, [createDisk(900)]), [`Fixed: ${cause.title}`]);
   }
+});
+
+test('disks that clear a check or two apart are reported as fixed in one message', () => {
+  const run = createWatcher();
+  const restarting: Sample = { check: 'service', about: 'audit-sink', title: 'No audit-sink' };
+  run(3, [createDisk(0), OTHER_DISK]);
+  assert.deepEqual([...run(2, [restarting]), ...run(9, [])], ['Fixed: 0 MiB free | Fixed: Little room']);
+});
+
+test('a fixed disk does not take along one that is still full or has relapsed, or any other problem', () => {
+  const fixed = ['Fixed: Little room'];
+  for (const [other, absentChecks, hasRelapsed] of [
+    [createDisk(900), 0, false],
+    [createDisk(900), 2, true],
+    [OUTBOX, 2, false],
+  ] as const) {
+    const run = createWatcher();
+    if (hasRelapsed) assert.equal([...run(3, [other]), ...run(3, [])].length, 2);
+    run(3, [other, OTHER_DISK]);
+    assert.deepEqual([...run(3 - absentChecks, [other]), ...run(absentChecks, [])], fixed);
+  }
+});
+
+test('a service that keeps crashing is not fixed along with another one', () => {
+  const run = createWatcher();
+  const crashing: Sample = { check: 'service', about: 'audit-sink', title: 'No audit-sink' };
+  run(3, [crashing, { check: 'service', about: 'hook-runner', title: 'No hook-runner' }]);
+  assert.deepEqual([...run(2, [crashing]), ...run(1, []), ...run(9, [crashing])], ['Fixed: No hook-runner']);
 });
 
 test('the effects of an outage or a full disk are reported only if they outlast it', () => {

@@ -69,6 +69,17 @@ const isConfirmed = (problem: TrackedProblem): boolean =>
 const isFixed = (problem: TrackedProblem): boolean =>
   isOpen(problem) && problem.absentChecks >= (problem.isRelapse ? CHECKS_TO_CLEAR_RELAPSE : CHECKS_TO_CLEAR);
 
+/**
+ * Each service reports the disk that they share, and after a restart they do so at different times. Those that have
+ * already found room join the first one, so that the repair sends one message.
+ */
+function listFixed(problems: readonly TrackedProblem[]): TrackedProblem[] {
+  const isDiskFixed = problems.some((problem) => problem.check === 'disk' && isFixed(problem));
+  const hasFoundRoom = ({ check, status, absentChecks, isRelapse }: TrackedProblem) =>
+    check === 'disk' && status === 'reported' && absentChecks > 0 && !isRelapse;
+  return problems.filter((problem) => isFixed(problem) || (isDiskFixed && hasFoundRoom(problem)));
+}
+
 function isNews(problem: TrackedProblem): boolean {
   if (problem.status === 'due') return !isFixed(problem);
   if (problem.status !== 'reported') return isConfirmed(problem);
@@ -96,7 +107,7 @@ export function selectNews(problems: readonly TrackedProblem[], isCluster: boole
   const candidates = problems.filter(isNews);
   const appeared = candidates.filter((problem) => !isHeld(problem));
   for (const problem of candidates) problem.heldChecks += 1;
-  return { appeared, fixed: problems.filter(isFixed) };
+  return { appeared, fixed: listFixed(problems) };
 }
 
 /** Keeps the news until it is delivered, so that a problem that ends in the meantime is still mentioned. */
