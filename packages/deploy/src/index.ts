@@ -19,7 +19,7 @@ export { recoverFromFolderCopy } from './folder-copy/recover.ts';
 export { writeMissingFiles } from './folder-copy/unpack.ts';
 export {
   addFolderCopyToFiles,
-  requireProofForClusterKeys,
+  checkClusterCopy,
   stopWatchingFolder,
   watchFolder,
 } from './folder-copy/update.ts';

@@ -164,7 +164,7 @@ export const DEPLOY_COMMANDS = [
         );
       await deploy.checkBootstrapTokenRetirement(site, options.renew);
       await deploy.requireRecoveryKeyProof(site);
-      await deploy.requireProofForClusterKeys(site);
+      const clusterCopy = await deploy.checkClusterCopy(site);
       deploy.warnAboutRehearsal(site);
       const { kubernetes } = site.config;
       await printResult(session, kubernetes ? 'Wrote the manifests' : 'Wrote the files for the hosts', {
@@ -177,7 +177,7 @@ export const DEPLOY_COMMANDS = [
         session.out.note('The plain root key has been deleted from "secrets".');
         for (const advice of await deploy.adviseOnDeletedPlainKey(site)) session.out.note(advice);
       }
-      await deploy.addFolderCopyToFiles(site, args.dir);
+      await deploy.addFolderCopyToFiles(site, args.dir, clusterCopy);
       for (const advice of deploy.adviseOnSafeCopy(site)) session.out.note(advice);
       if (deploy.listLeftoverPlainKeys(site).length > 0)
         session.out.note(

@@ -113,20 +113,32 @@ export async function saveFolderCopy(site: Installation, occasion: Occasion): Pr
 }
 
 /**
- * Call this before `deploy files` writes anything. If the cluster doesn't answer, `addFolderCopyToFiles` warns.
+ * Reads the cluster's copy for `addFolderCopyToFiles`, and checks its keys. Call this before `deploy files` writes
+ * anything. That command requires no kubectl, so this only warns if the cluster doesn't answer.
  * @throws any error from `requireProofForOtherKeys`
  */
-export async function requireProofForClusterKeys(site: Installation): Promise<void> {
-  if (site.config.backup === undefined || site.config.kubernetes === undefined) return;
-  await requireProofForOtherKeys(site, await readOwnClusterCopy(site).catch(() => undefined));
+export async function checkClusterCopy(site: Installation): Promise<FolderCopy | undefined> {
+  if (site.config.backup === undefined || site.config.kubernetes === undefined) return undefined;
+  const stored = await readOwnClusterCopy(site).catch((error) => {
+    if (site.secrets.has(CACHE_FILE))
+      site.print(
+        `warning: could not compare this folder with its encrypted copy in the cluster (${getErrorMessage(error)}). Applying secrets.yaml replaces that copy, so make sure that this folder is up to date`,
+      );
+    return undefined;
+  });
+  await requireProofForOtherKeys(site, stored);
+  return stored;
 }
 
-/** Adds the copy to the output of `deploy files`. If the cluster has a newer one, the output keeps that. */
-export async function addFolderCopyToFiles(site: Installation, dir: string): Promise<void> {
+/** Adds the copy to the output of `deploy files`. If `stored`, the cluster's copy, is newer, the output keeps that. */
+export async function addFolderCopyToFiles(
+  site: Installation,
+  dir: string,
+  stored: FolderCopy | undefined,
+): Promise<void> {
   if (site.config.backup === undefined) return;
   const version = recordVersion(site);
   await recordRecoveryKeyProof(site);
-  const stored = site.config.kubernetes === undefined ? undefined : await tryReadClusterCopy(site);
   const copy = await prepareCachedCopy(site, version, stored, 'applied').catch((error) => {
     if (stored === undefined) throw error;
     warnAboutOutdatedCopy(site, error);
@@ -149,22 +161,10 @@ async function readOwnClusterCopy(site: Installation): Promise<FolderCopy | unde
   await requireKubectlContext();
   const signal = AbortSignal.any([site.signal, AbortSignal.timeout(CLUSTER_TIMEOUT_MS)]);
   const stored = await readClusterCopy({ ...site, signal });
-  if (stored?.record.root_keys.some((id) => readRecordedRootKeyIds(site).includes(id)) === false)
-    throw new Error('the cluster has another root key');
+  const isOwnKey = (id: string) =>
+    readRecordedRootKeyIds(site).includes(id) || listRootKeyIds(site).includes(id);
+  if (stored?.record.root_keys.some(isOwnKey) === false) throw new Error('the cluster has another root key');
   return stored;
-}
-
-/** `deploy files` requires no kubectl. */
-async function tryReadClusterCopy(site: Installation): Promise<FolderCopy | undefined> {
-  try {
-    return await readOwnClusterCopy(site);
-  } catch (error) {
-    if (site.secrets.has(CACHE_FILE))
-      site.print(
-        `warning: could not compare this folder with its encrypted copy in the cluster (${getErrorMessage(error)}). Applying secrets.yaml replaces that copy, so make sure that this folder is up to date`,
-      );
-    return undefined;
-  }
 }
 
 type FolderVersion = FolderDigests & { seen: ReadonlySet<string> };
