@@ -114,6 +114,13 @@ test('a fixed disk does not take along one that is still full or has relapsed, o
   }
 });
 
+test('a fixed disk does not repeat the message about one that was fixed earlier', () => {
+  const run = createWatcher();
+  run(3, [createDisk(900), OTHER_DISK]);
+  assert.deepEqual(run(3, [OTHER_DISK]), ['Fixed: 900 MiB free']);
+  assert.deepEqual(run(9, []), ['Fixed: Little room']);
+});
+
 test('a service that keeps crashing is not fixed along with another one', () => {
   const run = createWatcher();
   const crashing: Sample = { check: 'service', about: 'audit-sink', title: 'No audit-sink' };

@@ -70,8 +70,8 @@ const isFixed = (problem: TrackedProblem): boolean =>
   isOpen(problem) && problem.absentChecks >= (problem.isRelapse ? CHECKS_TO_CLEAR_RELAPSE : CHECKS_TO_CLEAR);
 
 /**
- * Each service reports the disk that they share, and after a restart they do so at different times. Those that have
- * already found room join the first one, so that the repair sends one message.
+ * Each service reports its own disk, even if they share one, and after a restart they do so at different times. Disks
+ * that already have room again, on any host, join the first one that is fixed, so that a repair sends one message.
  */
 function listFixed(problems: readonly TrackedProblem[]): TrackedProblem[] {
   const isDiskFixed = problems.some((problem) => problem.check === 'disk' && isFixed(problem));
