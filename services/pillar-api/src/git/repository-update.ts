@@ -27,7 +27,8 @@ export function resolveRepositoryUpdate(
     throw createFieldError('trusts', 'a CI rule is named twice');
   const team = update.team === undefined ? before?.team : update.team && copyTeam(update.team, teams);
   if (!team) {
-    if (!owns?.length) throw createFieldError('owns', 'name at least one scope');
+    if (owns === undefined) throw createFieldError('owns', 'is missing', { reason: 'missing_field' });
+    if (owns.length === 0) throw createFieldError('owns', 'name at least one scope');
     return { owns, trusts };
   }
   const contents = { owns: [], trusts: [], team: { ...team, trusts } };
