@@ -57,6 +57,7 @@ export { listKids } from './rules/key-use.ts';
 export { getExplicitCollections, joinMemberships } from './rules/memberships.ts';
 export { isSaltKeyUnlisted } from './rules/minion-keys.ts';
 export { findUnservedGeneration } from './rules/minion-state.ts';
+export { findOwnedSince, type RepositoryOwnership } from './rules/owned-since.ts';
 export { type Page, splitMinionKey } from './rules/page.ts';
 export {
   assertNoFactsInProtectedRules,

@@ -318,6 +318,37 @@ export function defineReusedIdTests(prepareEnv?: () => Promise<Record<string, st
         assert.equal(historyProblems.includes('the secret was removed by'), !isReused, historyProblems);
       });
 
+  for (const [kind, describeScope] of Object.entries(NAMED_SCOPES))
+    for (const isKept of [true, false])
+      test(`a repository ${isKept ? 'keeps the past of its' : 'loses the past of a dropped'} ${kind} when its scopes change`, async () => {
+        const id = `${kind}-${isKept ? 'retained' : 'dropped'}`;
+        const { create, end, target, scope, records } = describeScope(id);
+        const pillar = { ...target, name: 'removed', outline: { key: { '!secret': 'old' } } };
+        await create();
+        const removed = await sendOk(admin, 'POST /pillars', pillar);
+        await sendOk(admin, 'POST /repositories', { id, owns: [{ kind, id }] });
+        await remove(`/pillars/${removed.pid}`);
+        await end();
+        await create();
+        const setScopes = (...owns: object[]) =>
+          sendOk(admin, `PUT /repositories/${id}`, { owns }, IF_MATCH_ANY);
+        const added = { kind: 'collection', id: `${id}-added` };
+        await setScopes(added, ...(isKept ? [{ kind, id }] : []));
+        const { clock } = await setScopes({ kind, id });
+        const problems = await findPlanProblems([
+          { kind: 'head', records: records.length + 1, seen: clock, repository: id },
+          ...records,
+          { kind: 'pillar', scope, name: 'removed', form: removed.outline, hidden: false },
+        ]);
+        const found = kind === 'master' ? /the minion was deleted in between/u : /the secret was removed by/u;
+        assert.match(problems, isKept ? found : /neither this pillar nor an open proposal/u);
+      });
+
+  test('a repository without a team or scopes is refused with the reason missing_field', async () => {
+    const { status, field, reason } = await sendAs(admin, 'POST /repositories', { id: 'bare' });
+    assert.deepEqual([status, field, reason], [422, 'owns', 'missing_field']);
+  });
+
   test("a repository that reuses an ID gets none of its predecessor's trusts", async () => {
     await createCollection('trusting');
     const repository = { id: 'trusting', owns: [{ kind: 'collection', id: 'trusting' }] };

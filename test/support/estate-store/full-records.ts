@@ -4,7 +4,7 @@ import * as h from './harness.ts';
 
 type Bookkeeping = 'proposals' | 'proposed' | 'former' | 'notes' | 'minion_states' | 'reports';
 /** The ticks are left out, because they depend on the order of the writes. */
-type TickField = 'tick' | 'createdTick' | 'ownsSince' | 'appliedTick';
+type TickField = 'tick' | 'createdTick' | 'ownsSince' | 'scopeTicks' | 'appliedTick';
 /** A repository has either `owns` or a team. The adapter suite's tests of reviews store one with a team. */
 type ExclusiveField<T> = T extends 'repositories' ? 'team' : never;
 export type FullRecords = {

@@ -4,6 +4,7 @@ import { toAppliedCommitNoteKey } from '../records/record-history.ts';
 import type { RepositoryRecord } from '../records/records.ts';
 import type { RowStore } from '../records/rows.ts';
 import { checkExpectedTick } from '../rules/expect.ts';
+import { findOwnedSince, toScopeKey } from '../rules/owned-since.ts';
 import type { ExpectedTick, MutationHandlers } from './tx.ts';
 
 export type RepositoryDraft = Pick<RepositoryRecord, 'id' | 'owner' | 'owns' | 'trusts' | 'team'>;
@@ -36,8 +37,13 @@ export const reviewSetupMutations: MutationHandlers<ReviewSetupMutation> = {
     checkExpectedTick('repository', existing, expect);
     const ownsSince =
       existing && isDeepStrictEqual(getScopeKeys(existing), getScopeKeys(record)) ? existing.ownsSince : tick;
+    const scopes = record.owns.map((scope) => ({
+      ...scope,
+      since: (existing && findOwnedSince(existing, scope)) ?? tick,
+    }));
+    const scopeTicks = { asOf: ownsSince, scopes };
     const { team: _, ...kept } = existing ?? {};
-    await rows.put('repositories', { ...kept, ...record, ownsSince, tick });
+    await rows.put('repositories', { ...kept, ...record, ownsSince, scopeTicks, tick });
   },
 
   /** @throws ColonnadeError not_found | precondition_failed */
@@ -62,7 +68,7 @@ export async function requireReviewsEnabled(rows: RowStore): Promise<void> {
 
 function getScopeKeys({ owns, team }: Pick<RepositoryRecord, 'owns' | 'team'>): Set<string> {
   return new Set([
-    ...owns.map((scope) => `${scope.kind} ${'id' in scope ? scope.id : ''}`),
+    ...owns.map(toScopeKey),
     ...(team?.collections.map((id) => `team collection ${id}`) ?? []),
     ...(team?.minions.map((pattern) => `team minions ${pattern}`) ?? []),
   ]);

@@ -114,6 +114,8 @@ export type RepositoryRecord = {
   team?: RepositoryTeam | undefined;
   /** The tick at which the repository got its current scopes. Files that were pulled earlier may lack some of them. */
   ownsSince: number;
+  /** The tick at which it got each of `owns`, as of a value of `ownsSince`. Read this with `findOwnedSince`. */
+  scopeTicks?: { asOf: number; scopes: readonly (RepositoryScope & { since: number })[] };
   /** The last applied commit. `comparedTick` and `appliedTick` are set along with it. */
   appliedCommit?: string;
   /** The tick of the estate that the commit was compared with. */
@@ -330,6 +332,7 @@ const TABLES = {
     trusts: 'plain',
     team: 'plain??',
     ownsSince: 'number',
+    scopeTicks: 'plain??',
     appliedCommit: 'text??',
     comparedTick: 'number??',
     appliedTick: 'number??',

@@ -327,6 +327,7 @@ export const SCHEMA_ADDITIONS: Readonly<Record<string, string>> = {
     tick INTEGER NOT NULL
   ) STRICT`,
   'repositories.team': 'ALTER TABLE repositories ADD COLUMN team TEXT',
+  'repositories.scope_ticks': 'ALTER TABLE repositories ADD COLUMN scope_ticks TEXT',
   protections: `CREATE TABLE protections (
     id TEXT NOT NULL PRIMARY KEY,
     collection TEXT,

@@ -175,7 +175,11 @@ export function testReviews(create: h.CreateHarness): void {
         [true, false],
       );
       const widenedTick = await h.writeTick(store, put(trustedTick, { owns: [{ kind: 'all' }] }));
-      assert.equal((await store.getRepository('main'))?.ownsSince, widenedTick);
+      const widened = await store.getRepository('main');
+      assert.deepEqual(
+        [widened?.ownsSince, widened?.scopeTicks],
+        [widenedTick, { asOf: widenedTick, scopes: [{ kind: 'all', since: widenedTick }] }],
+      );
 
       await h.assertRefused(store.write(h.batch([switchReviews(false)])), 'conflict', 'with a repository');
       await h.writeTick(store, { kind: 'repository.delete', id: 'main', expect: widenedTick });

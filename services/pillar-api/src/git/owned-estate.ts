@@ -6,20 +6,23 @@ import {
   LIMITS,
   minionEnv,
   parseEnv,
+  type RepositoryScope,
   ROOT_TGT_ID,
   readOutline,
 } from '@colonnade/contracts';
-import type {
-  Clock,
-  CollectionRecord,
-  EstateStore,
-  EstateView,
-  MasterRecord,
-  MinionRecord,
-  PillarAddress,
-  PillarRecord,
-  RepositoryRecord,
-  SchemaRecord,
+import {
+  type Clock,
+  type CollectionRecord,
+  type EstateStore,
+  type EstateView,
+  findOwnedSince,
+  type MasterRecord,
+  type MinionRecord,
+  type PillarAddress,
+  type PillarRecord,
+  type RepositoryOwnership,
+  type RepositoryRecord,
+  type SchemaRecord,
 } from '@colonnade/estate-store';
 import { batchKeys } from '../effects/key-batches.ts';
 import { getSchemaScope } from '../effects/read-schemas.ts';
@@ -39,8 +42,8 @@ export type OwnedEstate = {
   owns: readonly OwnedScope[];
   /** Whether this is a team's repository, which doesn't own its collections' rules. */
   isForTeam: boolean;
-  /** The tick at which the repository got its current scopes. */
-  ownsSince: number;
+  /** Returns the tick at which the repository got a scope. For a team's repository, that is when any scope last changed. */
+  getOwnedSince(scope: RepositoryScope): number;
   isOwned(scope: FileScope): boolean;
   /** All collections, including those that the repository does not own, ordered by ID. */
   collections: ReadonlyMap<string, CollectionRecord>;
@@ -62,7 +65,7 @@ export function toScopedPillarKey(scope: FileScope, name: string): string {
 /** @throws ColonnadeError `too_large` | `unavailable` */
 export async function readOwnedEstate(
   store: Pick<EstateStore, 'openView'>,
-  repository: Pick<RepositoryRecord, 'owns' | 'ownsSince' | 'team'> = {
+  repository: RepositoryOwnership & Pick<RepositoryRecord, 'team'> = {
     owns: [{ kind: 'all' }],
     ownsSince: 0,
   },
@@ -90,7 +93,7 @@ export async function readOwnedEstate(
     clock: view.clock,
     owns,
     isForTeam: team !== undefined,
-    ownsSince,
+    getOwnedSince: (scope: RepositoryScope) => findOwnedSince(repository, scope) ?? ownsSince,
     isOwned,
     collections,
     masters,

@@ -178,19 +178,23 @@ async function wasOwned(
   scope: FileScope,
   tick: number,
 ): Promise<boolean> {
-  const { owns, ownsSince } = estate;
+  const { owns, getOwnedSince } = estate;
   if (ownsWholeEstate(owns)) return true;
   if (scope.kind === 'env')
-    return scope.id === 'base' || tick > ownsSince || (await wasListedSince(store, estate, scope.id, tick));
-  const wasDeletedUnowned = async (table: 'collections' | 'masters', key: string) =>
-    (await store.readStates(table, key)).some(
-      ({ end }) => end?.isDeleted && end.tick >= tick && end.tick < ownsSince,
+    return (
+      scope.id === 'base' ||
+      tick > getOwnedSince(scope) ||
+      (await wasListedSince(store, estate, scope.id, tick))
     );
-  if (scope.kind === 'minion') return !(await wasDeletedUnowned('masters', scope.master));
+  const wasDeletedUnowned = async (kind: 'collection' | 'master', id: string) =>
+    (await store.readStates(`${kind}s`, id)).some(
+      ({ end }) => end?.isDeleted && end.tick >= tick && end.tick < getOwnedSince({ kind, id }),
+    );
+  if (scope.kind === 'minion') return !(await wasDeletedUnowned('master', scope.master));
   const roots = listOwnedIds(owns, 'collection');
   let id: string | undefined = scope.id;
   for (let level = 0; id !== undefined && level <= LIMITS.collectionDepth; level += 1) {
-    if (roots.includes(id) && !(await wasDeletedUnowned('collections', id))) return true;
+    if (roots.includes(id) && !(await wasDeletedUnowned('collection', id))) return true;
     id = (await store.readStates('collections', id)).findLast(({ record }) => record.tick < tick)?.record
       .parentId;
   }
