@@ -334,6 +334,8 @@ export function defineReusedIdTests(prepareEnv?: () => Promise<Record<string, st
           sendOk(admin, `PUT /repositories/${id}`, { owns }, IF_MATCH_ANY);
         const added = { kind: 'collection', id: `${id}-added` };
         await setScopes(added, ...(isKept ? [{ kind, id }] : []));
+        await setScopes({ kind, id });
+        // An update that changes no scope must keep the ticks too.
         const { clock } = await setScopes({ kind, id });
         const problems = await findPlanProblems([
           { kind: 'head', records: records.length + 1, seen: clock, repository: id },

@@ -114,7 +114,7 @@ export type RepositoryRecord = {
   team?: RepositoryTeam | undefined;
   /** The tick at which the repository got its current scopes. Files that were pulled earlier may lack some of them. */
   ownsSince: number;
-  /** The tick at which it got each of `owns`, as of a value of `ownsSince`. Read this with `findOwnedSince`. */
+  /** When it got each scope in `owns`. This is valid only while `asOf` equals `ownsSince`, so use `findOwnedSince`. */
   scopeTicks?: { asOf: number; scopes: readonly (RepositoryScope & { since: number })[] };
   /** The last applied commit. `comparedTick` and `appliedTick` are set along with it. */
   appliedCommit?: string;

@@ -112,6 +112,8 @@ test("an earlier release finds no scopes or trusts in a team's repository, and c
   const grownAt = await put('m1/web-*', 'm2/*');
   await put('m2/*', 'm1/web-*');
   assert.equal((await store.getRepository('web'))?.ownsSince, grownAt);
+  const { getOwnedSince } = await readOwnedEstate(store, await store.getRepository('web'));
+  assert.equal(getOwnedSince({ kind: 'collection', id: 'web' }), grownAt);
   using db = new DatabaseSync(file);
   assert.deepEqual(
     { ...db.prepare('SELECT owns, trusts FROM repositories').get() },
