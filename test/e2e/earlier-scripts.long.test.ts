@@ -115,6 +115,18 @@ test('a membership, a rule or a parent that breaks a reference is saved with a w
   assert.match(moved.stderr, warning);
 });
 
+test("a master's new environment that breaks a reference is saved with a warning", async () => {
+  await run('master create west --env lab');
+  const pillar = { tgt_type: 'root', env: 'lab', name: 'dsn', outline: { '!ref': 'zone' } };
+  await api().call('POST', '/pillars?force=true', fromPlain(pillar));
+  const added = await run('master set east --env lab');
+  const removed = await run('master set east --clear-envs --yes');
+  await run('pillar delete dsn --env lab --yes');
+  await run('master delete west --yes');
+  assert.match(added.stderr, /this breaks references: dsn/u);
+  assert.doesNotMatch(removed.stderr, /breaks/u);
+});
+
 test('the warning names no pillar or minion to a scoped editor', async () => {
   const scoped_roles = [{ role: 'editor', collections: ['shop', 'us'] }];
   await createEstateWriter(api()).collection('us');
