@@ -29,6 +29,7 @@ import { hooksFigure } from './figures/hooks.ts';
 import { identityFigure } from './figures/identity.ts';
 import { importFigure } from './figures/import.ts';
 import { largeEstateFigure } from './figures/large-estate.ts';
+import { lastReleaseFigure } from './figures/last-release.ts';
 import { lookupsFigure } from './figures/lookups.ts';
 import { mergeFigure } from './figures/merge.ts';
 import { openFigure } from './figures/open.ts';
@@ -70,6 +71,7 @@ const figures: readonly BenchFigure[] = [
   growthFigure,
   ageFigure,
   writesFigure,
+  lastReleaseFigure,
   importFigure,
   effectsFigure,
   planFigure,

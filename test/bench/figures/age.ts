@@ -1,9 +1,6 @@
 import { randomUUID } from 'node:crypto';
-import path from 'node:path';
-import process from 'node:process';
 import { createEstateWriter } from '@colonnade/test-support/stack';
 import { waitFor } from '@colonnade/test-support/wait-for';
-import { ensureBundle } from '../../../scripts/bootstrap/bundle.mjs';
 import { type BenchFigure, type BenchOptions, type BenchRow, tryMeasure, withRatioGoal } from '../figure.ts';
 import { interleaveCalls, type Spread } from '../measure.ts';
 import {
@@ -15,6 +12,7 @@ import {
   requestPillar,
   STORE_NAMES,
   startBenchStack,
+  useBundles,
 } from '../support/bench-stack.ts';
 import { fillHistory, OLD_VERSIONS } from '../support/fill-history.ts';
 
@@ -27,7 +25,7 @@ export const ageFigure: BenchFigure = {
   about: 'startup, a merge, a write, health and recent changes with ten times the history, on both stores',
   async measure(options) {
     // Loading the sources would hide what the store adds to a start.
-    process.env.COLONNADE_TEST_BUNDLES = path.dirname((await ensureBundle()).program);
+    await useBundles();
     const rows: BenchRow[] = [];
     for (const store of ['sqlite', 'mongo'] as const)
       rows.push(...(await tryMeasure(store, options, () => compareAges(store, options))));

@@ -10,11 +10,10 @@ import { createEstateWriter } from '@colonnade/test-support/stack';
 import { tempDir } from '@colonnade/test-support/temp';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import { toPlain } from '@colonnade/value';
-import { ensureBundle } from '../../../scripts/bootstrap/bundle.mjs';
 import { type BenchFigure, type BenchRow, withRatioGoal } from '../figure.ts';
 import { interleaveTrials } from '../measure.ts';
 import { TRAFFIC, writeMixedTraffic } from '../support/audit-traffic.ts';
-import { type BenchStack, startBenchStack } from '../support/bench-stack.ts';
+import { type BenchStack, startBenchStack, useBundles } from '../support/bench-stack.ts';
 
 type Trial = () => Promise<{ ms: number }>;
 type Baseline = { floor: Trial; floorIs: string; atMost: number };
@@ -28,7 +27,7 @@ export const auditSearchFigure: BenchFigure = {
   name: 'audit-search',
   about: 'searching and verifying 100 MB of audit log (--large: 1 GB), compared with ripgrep and a bare loop',
   async measure({ repeats, large, report }) {
-    process.env.COLONNADE_TEST_BUNDLES = path.dirname((await ensureBundle()).program);
+    await useBundles();
     const ripgrep = path.join(await installFromConda('ripgrep'), 'rg');
     await using dir = await tempDir('audit-search');
     await using bench = await startBenchStack('sqlite');

@@ -1,13 +1,12 @@
-import path from 'node:path';
 import process from 'node:process';
 import { installRelease, RELEASES } from '@colonnade/test-support/releases';
 import { waitFor } from '@colonnade/test-support/wait-for';
-import { ensureBundle } from '../../../scripts/bootstrap/bundle.mjs';
 import { type BusyHost, startBusyHost } from '../../deploy/busy-host.ts';
 import { LONG_WAIT, skipWithoutSite } from '../../deploy/site.ts';
 import type { BenchFigure, BenchRow } from '../figure.ts';
 import { computeSpread } from '../measure.ts';
 import { writeMixedTraffic } from '../support/audit-traffic.ts';
+import { useBundles } from '../support/bench-stack.ts';
 
 const MAX_DELAY_MS = 5000;
 /** The load's own master must stay below its limit of minions, so that new ones can register. */
@@ -25,7 +24,7 @@ export const backupFigure: BenchFigure = {
       return [];
     }
     // Only the bundled CLI can install a host.
-    process.env.COLONNADE_TEST_BUNDLES = path.dirname((await ensureBundle()).program);
+    await useBundles();
     const released = `'${process.execPath}' '${await installRelease(RELEASES['0.6'])}/lib/colonnade.cjs'`;
     report('installing a host');
     await using site = await startBusyHost();

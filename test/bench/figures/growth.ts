@@ -1,8 +1,5 @@
-import path from 'node:path';
-import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { waitFor } from '@colonnade/test-support/wait-for';
-import { ensureBundle } from '../../../scripts/bootstrap/bundle.mjs';
 import { type BenchFigure, type BenchOptions, type BenchRow, tryMeasure, withRatioGoal } from '../figure.ts';
 import { interleaveTrials } from '../measure.ts';
 import {
@@ -11,6 +8,7 @@ import {
   NO_RATE_LIMIT,
   STORE_NAMES,
   startBenchStack,
+  useBundles,
 } from '../support/bench-stack.ts';
 import { readChildrenCpuUs, readProcessCpuUs } from '../support/cpu-time.ts';
 import { computeEstateShape, fillGrowingEstate } from '../support/growing-estate.ts';
@@ -27,7 +25,7 @@ export const growthFigure: BenchFigure = {
   about: 'everyday operations with 500 and 5,000 minions, on both stores (--large: 100,000, on SQLite)',
   async measure(options) {
     // Starting the CLI from its sources would take longer than a search of the audit log.
-    process.env.COLONNADE_TEST_BUNDLES = path.dirname((await ensureBundle()).program);
+    await useBundles();
     const rows: BenchRow[] = [];
     for (const store of options.large ? (['sqlite'] as const) : (['sqlite', 'mongo'] as const))
       rows.push(...(await tryMeasure(store, options, () => compareSizes(store, options))));

@@ -1,10 +1,5 @@
-import { execFile, spawn } from 'node:child_process';
-import { cp, writeFile } from 'node:fs/promises';
-import path from 'node:path';
-import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { promisify } from 'node:util';
-import { ensureVenv, readRequirements } from '@colonnade/test-support/python';
+import { REPO_ROOT } from '@colonnade/test-support/repo-root';
 import { tempDir } from '@colonnade/test-support/temp';
 import { startMergeBaseline } from '../baseline/merge-baseline.ts';
 import { type BenchFigure, type BenchOptions, type BenchRow, tryMeasure, withRatioGoal } from '../figure.ts';
@@ -16,24 +11,16 @@ import {
   startBenchStack,
   warmUpMerges,
 } from '../support/bench-stack.ts';
+import {
+  connectModule,
+  PILLARS,
+  type Python,
+  prepareSalt,
+  timeExternalPillars,
+  writeMasterConfig,
+} from '../support/external-pillars.ts';
 import { type PeerModule, type PeerModules, startPeerModules } from '../support/peer-modules.ts';
-import { SALTEXT_VAULT } from '../support/vault.ts';
 
-const run = promisify(execFile);
-const saltDir = path.join(import.meta.dirname, '..', '..', 'salt');
-const modulesDir = path.join(import.meta.dirname, '..', '..', '..', 'infra', 'salt', 'colonnade_salt');
-const LIBRARIES = [
-  'saltext-redis==1.0.2',
-  'redis==8.1.0',
-  // redis needs this before Python 3.11.3.
-  'async-timeout==5.0.1',
-  SALTEXT_VAULT,
-  'pymongo==4.20.0',
-];
-const ROUNDS = 5;
-/** The number of consecutive compiles before the next module gets its turn. */
-const CONSECUTIVE_COMPILES = 11;
-const PILLARS = 20;
 const GOAL_MS = 4;
 /** A result within 10% counts as a tie, as in `open`. */
 const TIE_RATIO = 1.1;
@@ -53,7 +40,7 @@ export const peersFigure: BenchFigure = {
     const { repeats, report } = options;
     await using folder = await tempDir('peers');
     const dir = folder.path;
-    const python = await prepareSalt(dir, report);
+    const python = await prepareSalt(dir, REPO_ROOT, report);
     const pillars = Object.fromEntries(
       Array.from({ length: PILLARS }, (_, i) => [`pillar_${i}`, { n: i, ratio: 0.5, text: 'x'.repeat(150) }]),
     );
@@ -80,37 +67,21 @@ async function timeStore(
 ): Promise<Timings> {
   await using bench = await startBenchStack(store);
   const credentials = await bench.addMaster('m1');
-  const { redisPassword, redisUser, token } = credentials;
   await fillBenchEstate(bench.api, 'm1');
   await warmUpMerges(bench.connectSealed(credentials), WARM_UP_MERGES);
-  await writeSecretFile(path.join(dir, 'password'), redisPassword);
-  await writeSecretFile(path.join(dir, 'token'), token);
-  const { host, port } = bench.stack.redis;
-  const colonnade = {
-    master: 'm1',
-    host,
-    port,
-    username: redisUser,
-    bridge_key: bench.stack.secrets.bridgeKey?.publicKey,
-    allow_pillar_cache: false,
-    password_file: path.join(dir, 'password'),
-    token_file: path.join(dir, 'token'),
-  };
   const entries = {
-    colonnade: [{ colonnade }],
+    colonnade: await connectModule(dir, bench.stack, credentials),
     ...Object.fromEntries(Object.entries(peerModules).map(([name, peer]) => [name, peer.entries])),
   };
   const timings: Timings = { consecutive: new Map(), first: [] };
   for (let i = 0; i < repeats; i++) {
-    const { consecutive, first } = await timeOnce(python, dir, entries, report);
+    const { consecutive, first } = await timeExternalPillars(python, dir, entries, report);
     for (const [name, median] of consecutive)
       timings.consecutive.set(name, [...(timings.consecutive.get(name) ?? []), median]);
     timings.first.push(first);
   }
   return timings;
 }
-
-type Python = { command: string; env: NodeJS.ProcessEnv };
 
 /**
  * Each round's time in milliseconds: `consecutive` for every module's consecutive compiles, and `first` for Colonnade's first
@@ -185,78 +156,4 @@ async function measureAfterPause({ first }: Timings, repeats: number): Promise<B
     floorIs: 'without Salt: the two processes of `merge`, after three idle seconds',
     note: 'on this machine, the first memory access after an idle second is slow',
   };
-}
-
-/**
- * @returns the median milliseconds of each module's consecutive compiles, and of Colonnade's first compiles after a
- * pause
- */
-async function timeOnce(
-  { command, env }: Python,
-  dir: string,
-  entries: object,
-  report: (text: string) => void,
-): Promise<{ consecutive: [string, number][]; first: number }> {
-  const script = path.join(import.meta.dirname, '..', 'support', 'time_pillars.py');
-  const child = spawn(command, [script], { env, stdio: ['pipe', 'pipe', 'pipe'] });
-  const request = {
-    config: path.join(dir, 'master'),
-    dir,
-    minion: BENCH_MINION,
-    least: PILLARS,
-    entries,
-    rounds: ROUNDS,
-    row: CONSECUTIVE_COMPILES,
-  };
-  child.stdin.end(JSON.stringify(request));
-  const [stdout, stderr] = await Promise.all([text(child.stdout), text(child.stderr)]);
-  if (stdout === '') throw new Error(stderr.slice(-2000));
-  type Times = Record<string, number[]>;
-  const { times, first, failed } = JSON.parse(stdout) as {
-    times: Times;
-    first: Times;
-    failed: Record<string, string>;
-  };
-  if (failed.colonnade !== undefined) throw new Error(failed.colonnade);
-  // If one of Salt's modules does not work here, still measure the others.
-  for (const [name, reason] of Object.entries(failed)) report(`${name} returned no pillar: ${reason}`);
-  const working = Object.entries(times).filter(([name]) => failed[name] === undefined);
-  return {
-    consecutive: working.map(([name, durations]) => [name, computeSpread(durations).median]),
-    first: computeSpread(first.colonnade ?? []).median,
-  };
-}
-
-async function prepareSalt(dir: string, report: (text: string) => void): Promise<Python> {
-  report('preparing Salt 3008 and the extensions that replace its former modules');
-  const requirements = await readRequirements(path.join(saltDir, 'requirements-3008.txt'));
-  const command = await ensureVenv('salt-3008', requirements);
-  const lib = path.join(dir, 'lib');
-  // Install the libraries separately, because the tests share Salt's virtual environment.
-  await run(command, ['-m', 'pip', 'install', '--quiet', '--no-deps', '--target', lib, ...LIBRARIES]);
-  // Salt treats paths outside its root directory as relative to it.
-  await cp(modulesDir, path.join(dir, 'extmods'), { recursive: true });
-  const version = await run(command, ['-c', 'import salt.version; print(salt.version.__version__)']);
-  report(`Salt ${version.stdout.trim()}`);
-  // Salt reloads a module on every compile, so let it cache bytecode as a real master would.
-  const { PYTHONDONTWRITEBYTECODE: _, ...env } = process.env;
-  return { command, env: { ...env, PYTHONPATH: lib, PYTHONWARNINGS: 'ignore' } };
-}
-
-async function writeMasterConfig(dir: string, peers: readonly PeerModule[]): Promise<void> {
-  const config = {
-    root_dir: dir,
-    cachedir: path.join(dir, 'cache'),
-    pki_dir: path.join(dir, 'pki'),
-    log_file: path.join(dir, 'log'),
-    extension_modules: path.join(dir, 'extmods'),
-    log_level_logfile: 'quiet',
-    user: 'root',
-    ...Object.assign({}, ...peers.map(({ config: peerConfig = {} }) => peerConfig)),
-  };
-  await writeFile(path.join(dir, 'master'), JSON.stringify(config));
-}
-
-async function writeSecretFile(file: string, secret: string): Promise<void> {
-  await writeFile(file, `${secret}\n`, { mode: 0o600 });
 }

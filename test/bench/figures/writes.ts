@@ -9,7 +9,13 @@ import { jetstream, jetstreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
 import { type BenchFigure, type BenchOptions, type BenchRow, withRatioGoal } from '../figure.ts';
 import { interleaveTrials, runLoad, type Spread } from '../measure.ts';
-import { type BenchStack, fillBenchEstate, NO_RATE_LIMIT, startBenchStack } from '../support/bench-stack.ts';
+import {
+  type BenchStack,
+  createUniquePillar,
+  fillBenchEstate,
+  NO_RATE_LIMIT,
+  startBenchStack,
+} from '../support/bench-stack.ts';
 import { withCpuTime } from '../support/cpu-time.ts';
 import { fillHistory, OLD_VERSIONS } from '../support/fill-history.ts';
 
@@ -42,24 +48,16 @@ export const writesFigure: BenchFigure = {
   },
 };
 
-function createPillar({ api }: BenchStack, isSecret: boolean): Promise<unknown> {
-  const name = `p_${randomUUID()}`;
-  return api.call('POST', '/pillars', {
-    tgt_type: 'collection',
-    collection_id: 'vault',
-    name,
-    value: VALUE,
-    is_secret: isSecret,
-  });
-}
-
 async function measurePlain(bench: BenchStack, { repeats, trialMs }: BenchOptions): Promise<BenchRow[]> {
   await using baseline = await startWriteBaseline();
   const rows: BenchRow[] = [];
   for (const concurrency of CONCURRENCIES) {
     const load = { concurrency, ms: trialMs };
     const results = await interleaveTrials(repeats, {
-      ours: () => withCpuTime(getProcessIds(bench), () => runLoad(load, () => createPillar(bench, false))),
+      ours: () =>
+        withCpuTime(getProcessIds(bench), () =>
+          runLoad(load, () => createUniquePillar(bench.api, VALUE, false)),
+        ),
       floor: () => withCpuTime({}, () => runLoad(load, baseline.write)),
     });
     rows.push({
@@ -78,7 +76,7 @@ async function measureSecrets(bench: BenchStack, { repeats, trialMs }: BenchOpti
   await using bao = await startOpenBao('raft');
   const pids = getProcessIds(bench);
   const baoPids: Record<string, number> = { OpenBao: bao.pid, client: process.pid };
-  const writeToColonnade = () => createPillar(bench, true);
+  const writeToColonnade = () => createUniquePillar(bench.api, VALUE, true);
   const writeToOpenBao = () => bao.call(`secret/data/p_${randomUUID()}`, { data: { value: VALUE } });
   await runLoad({ concurrency: MAX_CONCURRENCY, ms: WARM_UP_MS }, writeToColonnade);
   const rows: BenchRow[] = [];

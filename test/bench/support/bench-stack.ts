@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import path from 'node:path';
 import { type Bus, connectBus } from '@colonnade/bus';
 import type { BusUser } from '@colonnade/contracts';
@@ -18,6 +19,7 @@ import { startReplicaSet } from '@colonnade/test-support/replica-set';
 import { createEstateWriter } from '@colonnade/test-support/stack';
 import { tempDir } from '@colonnade/test-support/temp';
 import { fromPlain } from '@colonnade/value';
+import { ensureBundle } from '../../../scripts/bootstrap/bundle.mjs';
 
 export type BenchStore = 'sqlite' | 'mongo';
 export const STORE_NAMES = { sqlite: 'SQLite', mongo: 'MongoDB' };
@@ -44,11 +46,13 @@ export type BenchStack = AsyncDisposable & {
 
 /**
  * Starts a complete Colonnade with its default durability: records and events are synced before they are acknowledged.
+ * @param start another release's `startStack`, to run that release instead
  */
 export async function startBenchStack(
   store: BenchStore,
   mergers = 1,
   extraEnv: Readonly<Record<string, string>> = {},
+  start = startStack,
 ): Promise<BenchStack> {
   const resources = new AsyncDisposableStack();
   try {
@@ -63,7 +67,7 @@ export async function startBenchStack(
     // Lift the per-master rate limit, because a single master generates all of the load here.
     env.KMS_OPENS_PER_SECOND = '1000000';
     Object.assign(env, extraEnv);
-    const stack = resources.use(await startStack({ dir, report: () => {}, mergers, env }));
+    const stack = resources.use(await start({ dir, report: () => {}, mergers, env }));
     const api = createApiClient(stack.api.url, stack.secrets.adminToken);
     const connect = (credentials: MasterCredentials, overrides: Partial<BridgeClientOptions>) => {
       const { redisUser: username, redisPassword: password, master, token } = credentials;
@@ -93,6 +97,17 @@ export async function startBenchStack(
     await resources.disposeAsync();
     throw error;
   }
+}
+
+/** Makes this process start the programs as they are shipped, instead of from source. */
+export async function useBundles(): Promise<void> {
+  process.env.COLONNADE_TEST_BUNDLES = path.dirname((await ensureBundle()).program);
+}
+
+/** Creates a pillar with a new name in the collection `vault`, which must have no members. */
+export function createUniquePillar(api: ApiClient, value: string, isSecret: boolean): Promise<unknown> {
+  const target = { tgt_type: 'collection', collection_id: 'vault' };
+  return api.call('POST', '/pillars', { ...target, name: `p_${randomUUID()}`, value, is_secret: isSecret });
 }
 
 export function connectAs({ nats, secrets }: Stack, user: BusUser): Promise<Bus> {
