@@ -103,7 +103,10 @@ export const PREPARATIONS: readonly (readonly [RegExp, string])[] = [
   ],
   [/^exposure --user ada/u, 'c token create ada --role viewer'],
   [/^render estate/u, 'c pull estate'],
-  [/^render .*--gpg/u, 'c master delete salt-west -y; c master delete salt-a -y || :'],
+  [
+    /^render .*--gpg/u,
+    `for m in $(c master list | jq -r '.items[].id' | grep -vx salt-east); do c master delete $m -y; done`,
+  ],
   [/^render .*--gpg/u, 'mkdir -m 700 gpg; export GNUPGHOME="$PWD/gpg"'],
   [/^render .*--gpg/u, "trap 'gpgconf --kill gpg-agent' EXIT"],
   [/^render .*--gpg/u, "gpg --batch --passphrase '' --quick-generate-key salt-master future-default"],

@@ -35,6 +35,7 @@ export async function startExampleServers(resources: AsyncDisposableStack, dir: 
     OIDC_ISSUER: issuer.url,
     OIDC_AUDIENCE: 'colonnade',
     OIDC_ROLES_FILE: await writePrivateFile(dir, 'roles.json', '[{"group":"operators","role":"viewer"}]'),
+    SIGN_IN_FILE: await writePrivateFile(dir, 'sign-in.json', '{"teams":{"web":{"collections":["web"]}}}'),
     KMS_KEY_PREPUBLISH_S: '0',
     DELETION_HOOKS: 'off',
     WEBHOOK_ORIGINS: origin,
