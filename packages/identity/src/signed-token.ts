@@ -86,8 +86,8 @@ async function checkSignature<K extends VerifyKey, T>(
   const unauthorizedError = (reason: string) => new ColonnadeError('unauthorized', `${subject} ${reason}`);
   if (!isCompactToken(token)) throw unauthorizedError(invalidReason);
   let usedKey: { kid: string; key: K } | undefined;
-  const resolveKey = async ({ kid, alg }: { kid?: string; alg?: string }) => {
-    const key = kid === undefined ? undefined : await findKey(kid);
+  const resolveKey = async ({ kid, alg }: { kid?: unknown; alg?: string }) => {
+    const key = typeof kid === 'string' ? await findKey(kid) : undefined;
     if (key === undefined) throw unauthorizedError('is signed with an unknown key');
     if (key.alg !== alg) throw unauthorizedError('is signed with an algorithm that does not match its key');
     usedKey = { kid: kid as string, key };

@@ -178,6 +178,11 @@ test('rejects any change to the header', async () => {
   );
 });
 
+test('rejects a key ID that is not a string, without looking it up', async () => {
+  const [, payload, signature] = (await sign()).split('.');
+  await assertRefused(`${text({ ...HEADER, kid: [{ toString: false }] })}.${payload}.${signature}`, 'kid');
+});
+
 test('rejects arbitrary strings without any other kind of error', async () => {
   const part = fc.oneof(
     fc.string({ unit: 'binary' }),

@@ -162,8 +162,8 @@ function checkReveals(holder: GrantHolder, teamRights: TeamRights, reveals: read
 async function verifySignature(holders: HolderLookup, grant: string, nowS: number) {
   if (!isCompactToken(grant)) throw invalidGrantError('is not a grant');
   let holder: GrantHolder | undefined;
-  const resolveKey = async ({ kid }: { kid?: string }): Promise<KeyObject> => {
-    holder = kid === undefined ? undefined : await holders.find(kid);
+  const resolveKey = async ({ kid }: { kid?: unknown }): Promise<KeyObject> => {
+    holder = typeof kid === 'string' ? await holders.find(kid) : undefined;
     if (holder === undefined) throw invalidGrantError('is not signed by a known API token');
     if (holder.expires_at_ms !== null && holder.expires_at_ms <= nowS * 1000)
       throw invalidGrantError('is signed by an API token that has expired');
