@@ -5,7 +5,7 @@ import { REPO_ROOT } from '@colonnade/test-support/repo-root';
 import { createEstateWriter } from '@colonnade/test-support/stack';
 import { tempDir } from '@colonnade/test-support/temp';
 import { type BenchFigure, type BenchOptions, type BenchRow, tryMeasure, withRatioGoal } from '../figure.ts';
-import { interleaveTrials, runLoad } from '../measure.ts';
+import { computeSpread, interleaveTrials, runLoad, type Spread } from '../measure.ts';
 import {
   type BenchStore,
   createUniquePillar,
@@ -26,6 +26,8 @@ import {
 
 const MAX_LOSS = 1.1;
 const CONCURRENCY = 64;
+/** A shared machine's speed changes within seconds, so whole rounds would differ by more than the goal allows. */
+const TURNS_PER_ROUND = 10;
 const WARM_UP_MERGES = 20_000;
 const WARM_UP_WRITES_MS = 10_000;
 const SECRET = 'x'.repeat(200);
@@ -48,29 +50,41 @@ async function compare(store: BenchStore, options: BenchOptions): Promise<BenchR
   await using resources = new AsyncDisposableStack();
   const ours = await startInstallation(resources, REPO_ROOT, store, options);
   const released = await startInstallation(resources, await installRelease(LAST_RELEASE), store, options);
-  const compareTimes = async (what: string, measureMs: (installation: Installation) => Promise<number>) => {
-    const results = await interleaveTrials(options.repeats, {
+  const buildRow = (what: string, times: Record<'ours' | 'floor', Spread>) => {
+    const row = { what: `${what}, ${STORE_NAMES[store]}`, unit: 'ms', better: 'lower' } as const;
+    return withRatioGoal({ ...row, ...times, floorIs: 'the last release' }, { atMost: MAX_LOSS });
+  };
+  const takeTurns = async (turns: number, measureMs: (installation: Installation) => Promise<number>) => {
+    const results = await interleaveTrials(turns, {
       ours: async () => ({ ms: await measureMs(ours) }),
       floor: async () => ({ ms: await measureMs(released) }),
     });
-    const row = { what: `${what}, ${STORE_NAMES[store]}`, unit: 'ms', better: 'lower' } as const;
-    const times = { ours: results.ours.ms, floor: results.floor.ms, floorIs: 'the last release' };
-    return withRatioGoal({ ...row, ...times }, { atMost: MAX_LOSS });
+    return { ours: results.ours.ms, floor: results.floor.ms };
   };
   const compareLoads = async (what: string, work: 'merge' | 'writeSecret') => {
-    const ms = options.trialMs;
-    return [
-      await compareTimes(`${what}, one at a time`, async (installation) => {
-        return (await runLoad({ concurrency: 1, ms }, installation[work])).p50Ms;
-      }),
-      await compareTimes(`${what}, ${CONCURRENCY} at once`, async (installation) => {
-        return 1000 / (await runLoad({ concurrency: CONCURRENCY, ms }, installation[work])).perSecond;
-      }),
-    ];
+    const rows: BenchRow[] = [];
+    for (const concurrency of [1, CONCURRENCY]) {
+      const measureMs = async (installation: Installation) => {
+        const { p50Ms, perSecond } = await runLoad(
+          { concurrency, ms: options.trialMs / TURNS_PER_ROUND },
+          installation[work],
+        );
+        return concurrency === 1 ? p50Ms : 1000 / perSecond;
+      };
+      const medians: Record<'ours' | 'floor', number[]> = { ours: [], floor: [] };
+      for (let round = 0; round < options.repeats; round++) {
+        const times = await takeTurns(TURNS_PER_ROUND, measureMs);
+        medians.ours.push(times.ours.median);
+        medians.floor.push(times.floor.median);
+      }
+      const spreads = { ours: computeSpread(medians.ours), floor: computeSpread(medians.floor) };
+      rows.push(buildRow(`${what}, ${concurrency} at once`, spreads));
+    }
+    return rows;
   };
   const reads = [
     ...(await compareLoads('a merge', 'merge')),
-    await compareTimes('time in ext_pillar', ({ timeModule }) => timeModule()),
+    buildRow('time in ext_pillar', await takeTurns(options.repeats, ({ timeModule }) => timeModule())),
   ];
   for (const { writeSecret } of [ours, released])
     await runLoad({ concurrency: CONCURRENCY, ms: WARM_UP_WRITES_MS }, writeSecret);
