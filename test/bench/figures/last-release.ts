@@ -29,7 +29,7 @@ const CONCURRENCY = 64;
 /** A shared machine's speed changes within seconds, so whole rounds would differ by more than the goal allows. */
 const TURNS_PER_ROUND = 10;
 const WARM_UP_MERGES = 20_000;
-const WARM_UP_WRITES_MS = 10_000;
+const WARM_UP_WRITES_MS = 20_000;
 const SECRET = 'x'.repeat(200);
 
 type Installation = Awaited<ReturnType<typeof startInstallation>>;
@@ -48,8 +48,11 @@ export const lastReleaseFigure: BenchFigure = {
 
 async function compare(store: BenchStore, options: BenchOptions): Promise<BenchRow[]> {
   await using resources = new AsyncDisposableStack();
+  const release = await installRelease(LAST_RELEASE);
   const ours = await startInstallation(resources, REPO_ROOT, store, options);
-  const released = await startInstallation(resources, await installRelease(LAST_RELEASE), store, options);
+  const released = await startInstallation(resources, release, store, options);
+  // Warm both up at once. Otherwise, the one that went first needs about a third more CPU time for each merge.
+  await Promise.all([ours, released].map(({ bridge }) => warmUpMerges(bridge, WARM_UP_MERGES)));
   const buildRow = (what: string, times: Record<'ours' | 'floor', Spread>) => {
     const row = { what: `${what}, ${STORE_NAMES[store]}`, unit: 'ms', better: 'lower' } as const;
     return withRatioGoal({ ...row, ...times, floorIs: 'the last release' }, { atMost: MAX_LOSS });
@@ -86,12 +89,12 @@ async function compare(store: BenchStore, options: BenchOptions): Promise<BenchR
     ...(await compareLoads('a merge', 'merge')),
     buildRow('time in ext_pillar', await takeTurns(options.repeats, ({ timeModule }) => timeModule())),
   ];
-  for (const { writeSecret } of [ours, released])
-    await runLoad({ concurrency: CONCURRENCY, ms: WARM_UP_WRITES_MS }, writeSecret);
+  const warmUpLoad = { concurrency: CONCURRENCY, ms: WARM_UP_WRITES_MS };
+  await Promise.all([ours, released].map(({ writeSecret }) => runLoad(warmUpLoad, writeSecret)));
   return [...reads, ...(await compareLoads('writing a secret', 'writeSecret'))];
 }
 
-/** Starts the services and the Salt module of the checkout or release in `root`, and warms up its merges. */
+/** Starts the services and the Salt module of the checkout or release in `root`. */
 async function startInstallation(
   resources: AsyncDisposableStack,
   root: string,
@@ -108,8 +111,8 @@ async function startInstallation(
   await writeMasterConfig(dir, []);
   const entries = { colonnade: await connectModule(dir, bench.stack, credentials) };
   const bridge = bench.connectSealed(credentials);
-  await warmUpMerges(bridge, WARM_UP_MERGES);
   return {
+    bridge,
     merge: () => requestPillar(bridge),
     writeSecret: () => createUniquePillar(bench.api, SECRET, true),
     async timeModule(): Promise<number> {
