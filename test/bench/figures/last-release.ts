@@ -51,7 +51,7 @@ async function compare(store: BenchStore, options: BenchOptions): Promise<BenchR
   const release = await installRelease(LAST_RELEASE);
   const ours = await startInstallation(resources, REPO_ROOT, store, options);
   const released = await startInstallation(resources, release, store, options);
-  // Warm both up at once. Otherwise, the one that went first needs about a third more CPU time for each merge.
+  // Warm both up at once. Otherwise, the one that goes first needs about a third more CPU time for each merge.
   await Promise.all([ours, released].map(({ bridge }) => warmUpMerges(bridge, WARM_UP_MERGES)));
   const buildRow = (what: string, times: Record<'ours' | 'floor', Spread>) => {
     const row = { what: `${what}, ${STORE_NAMES[store]}`, unit: 'ms', better: 'lower' } as const;
