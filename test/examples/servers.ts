@@ -30,18 +30,20 @@ export async function startExampleServers(resources: AsyncDisposableStack, dir: 
   const origin = `http://127.0.0.1:${(subscriber.address() as AddressInfo).port}`;
   const [mongo = '', mongoOptions = ''] = (await startSaltBox(resources)).split('/?');
   const ingest = await prepareIngest(dir);
+  const httpPort = await findFreePort();
+  const signIn = { url: `http://127.0.0.1:${httpPort}`, teams: { web: { collections: ['web'] } } };
   const env = {
     ...ingest.env,
     OIDC_ISSUER: issuer.url,
     OIDC_AUDIENCE: 'colonnade',
     OIDC_ROLES_FILE: await writePrivateFile(dir, 'roles.json', '[{"group":"operators","role":"viewer"}]'),
-    SIGN_IN_FILE: await writePrivateFile(dir, 'sign-in.json', '{"teams":{"web":{"collections":["web"]}}}'),
+    SIGN_IN_FILE: await writePrivateFile(dir, 'sign-in.json', JSON.stringify(signIn)),
     KMS_KEY_PREPUBLISH_S: '0',
     DELETION_HOOKS: 'off',
     WEBHOOK_ORIGINS: origin,
     DELIVERY_ATTEMPTS_S: '1',
   };
-  const world = resources.use(await startTestStack({ env, exchangePort: 0 }));
+  const world = resources.use(await startTestStack({ env, httpPort, exchangePort: 0 }));
   const variables = {
     ...getStackEnv(world),
     URL: world.stack.api.url,
