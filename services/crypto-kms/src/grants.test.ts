@@ -96,6 +96,14 @@ test('a grant can be used only once', async () => {
   assert.match(await tryGrant(grant), /^unauthorized: .* used already/u);
 });
 
+test('a kid that is not a string is never looked up', async () => {
+  const lenientLookup = { find: (tokenId: string) => tokenRegistry.find(String(tokenId)) };
+  const tracker = openFolderUsedGrantTracker(path.join(dir, 'state'));
+  const verifier = createGrantVerifier(lenientLookup, tracker, () => now);
+  const { refusal } = await verifier.use(await sign(alice, {}, { kid: [alice.id] }), 'reveal', RESOURCE, []);
+  assert.match(String(refusal?.message), /not signed by a known/u);
+});
+
 test('only one of many concurrent uses across two replicas succeeds', async () => {
   const other = createGrantVerifier(
     await openTokenRegistry(createFolderState(path.join(dir, 'state'))),
