@@ -9,6 +9,7 @@ import { computeSpread, interleaveTrials, runLoad, type Spread } from '../measur
 import {
   type BenchStore,
   createUniquePillar,
+  FULL_WARM_UP_MERGES,
   fillBenchEstate,
   NO_RATE_LIMIT,
   requestPillar,
@@ -25,14 +26,15 @@ import {
 } from '../support/external-pillars.ts';
 
 const MAX_LOSS = 1.1;
-const CONCURRENCY = 64;
+const CONCURRENCIES = [1, 64];
 /** A shared machine's speed changes within seconds, so whole rounds would differ by more than the goal allows. */
 const TURNS_PER_ROUND = 10;
-const WARM_UP_MERGES = 20_000;
-const WARM_UP_WRITES_MS = 20_000;
+const WARM_UP_WRITES = { concurrency: 64, ms: 20_000 };
 const SECRET = 'x'.repeat(200);
 
 type Installation = Awaited<ReturnType<typeof startInstallation>>;
+/** `floor` is the last release. */
+type Sides<Value> = Record<'ours' | 'floor', Value>;
 
 export const lastReleaseFigure: BenchFigure = {
   name: 'last-release',
@@ -49,49 +51,63 @@ export const lastReleaseFigure: BenchFigure = {
 async function compare(store: BenchStore, options: BenchOptions): Promise<BenchRow[]> {
   await using resources = new AsyncDisposableStack();
   const release = await installRelease(LAST_RELEASE);
-  const ours = await startInstallation(resources, REPO_ROOT, store, options);
-  const released = await startInstallation(resources, release, store, options);
+  const sides = {
+    ours: await startInstallation(resources, REPO_ROOT, store, options),
+    floor: await startInstallation(resources, release, store, options),
+  };
   // Warm both up at once. Otherwise, the one that goes first needs about a third more CPU time for each merge.
-  await Promise.all([ours, released].map(({ bridge }) => warmUpMerges(bridge, WARM_UP_MERGES)));
-  const buildRow = (what: string, times: Record<'ours' | 'floor', Spread>) => {
-    const row = { what: `${what}, ${STORE_NAMES[store]}`, unit: 'ms', better: 'lower' } as const;
-    return withRatioGoal({ ...row, ...times, floorIs: 'the last release' }, { atMost: MAX_LOSS });
+  await Promise.all(Object.values(sides).map(({ bridge }) => warmUpMerges(bridge, FULL_WARM_UP_MERGES)));
+  const rows: BenchRow[] = [];
+  for (const concurrency of CONCURRENCIES) {
+    const times = await compareLoad(sides, 'merge', concurrency, options);
+    rows.push(buildRow(`a merge, ${concurrency} at once`, store, times));
+  }
+  const moduleTimes = await takeTurns(sides, options.repeats, ({ timeModule }) => timeModule());
+  rows.push(buildRow('time in ext_pillar', store, moduleTimes));
+  await Promise.all(Object.values(sides).map(({ writeSecret }) => runLoad(WARM_UP_WRITES, writeSecret)));
+  for (const concurrency of CONCURRENCIES) {
+    const times = await compareLoad(sides, 'writeSecret', concurrency, options);
+    rows.push(buildRow(`writing a secret, ${concurrency} at once`, store, times));
+  }
+  return rows;
+}
+
+/** Returns the spread of the rounds' medians, in milliseconds per request. */
+async function compareLoad(
+  sides: Sides<Installation>,
+  work: 'merge' | 'writeSecret',
+  concurrency: number,
+  { repeats, trialMs }: BenchOptions,
+): Promise<Sides<Spread>> {
+  const load = { concurrency, ms: trialMs / TURNS_PER_ROUND };
+  const measureMs = async (installation: Installation) => {
+    const { p50Ms, perSecond } = await runLoad(load, installation[work]);
+    return concurrency === 1 ? p50Ms : 1000 / perSecond;
   };
-  const takeTurns = async (turns: number, measureMs: (installation: Installation) => Promise<number>) => {
-    const results = await interleaveTrials(turns, {
-      ours: async () => ({ ms: await measureMs(ours) }),
-      floor: async () => ({ ms: await measureMs(released) }),
-    });
-    return { ours: results.ours.ms, floor: results.floor.ms };
+  const rounds: Sides<Spread>[] = [];
+  for (let round = 0; round < repeats; round++)
+    rounds.push(await takeTurns(sides, TURNS_PER_ROUND, measureMs));
+  return {
+    ours: computeSpread(rounds.map(({ ours }) => ours.median)),
+    floor: computeSpread(rounds.map(({ floor }) => floor.median)),
   };
-  const compareLoads = async (what: string, work: 'merge' | 'writeSecret') => {
-    const rows: BenchRow[] = [];
-    for (const concurrency of [1, CONCURRENCY]) {
-      const measureMs = async (installation: Installation) => {
-        const { p50Ms, perSecond } = await runLoad(
-          { concurrency, ms: options.trialMs / TURNS_PER_ROUND },
-          installation[work],
-        );
-        return concurrency === 1 ? p50Ms : 1000 / perSecond;
-      };
-      const medians: Record<'ours' | 'floor', number[]> = { ours: [], floor: [] };
-      for (let round = 0; round < options.repeats; round++) {
-        const times = await takeTurns(TURNS_PER_ROUND, measureMs);
-        medians.ours.push(times.ours.median);
-        medians.floor.push(times.floor.median);
-      }
-      const spreads = { ours: computeSpread(medians.ours), floor: computeSpread(medians.floor) };
-      rows.push(buildRow(`${what}, ${concurrency} at once`, spreads));
-    }
-    return rows;
-  };
-  const reads = [
-    ...(await compareLoads('a merge', 'merge')),
-    buildRow('time in ext_pillar', await takeTurns(options.repeats, ({ timeModule }) => timeModule())),
-  ];
-  const warmUpLoad = { concurrency: CONCURRENCY, ms: WARM_UP_WRITES_MS };
-  await Promise.all([ours, released].map(({ writeSecret }) => runLoad(warmUpLoad, writeSecret)));
-  return [...reads, ...(await compareLoads('writing a secret', 'writeSecret'))];
+}
+
+async function takeTurns(
+  { ours, floor }: Sides<Installation>,
+  turns: number,
+  measureMs: (installation: Installation) => Promise<number>,
+): Promise<Sides<Spread>> {
+  const results = await interleaveTrials(turns, {
+    ours: async () => ({ ms: await measureMs(ours) }),
+    floor: async () => ({ ms: await measureMs(floor) }),
+  });
+  return { ours: results.ours.ms, floor: results.floor.ms };
+}
+
+function buildRow(what: string, store: BenchStore, times: Sides<Spread>): BenchRow {
+  const row = { what: `${what}, ${STORE_NAMES[store]}`, unit: 'ms', better: 'lower' } as const;
+  return withRatioGoal({ ...row, ...times, floorIs: 'the last release' }, { atMost: MAX_LOSS });
 }
 
 /** Starts the services and the Salt module of the checkout or release in `root`. */

@@ -2,7 +2,13 @@ import type { MasterCredentials, Stack } from '@colonnade/embedded';
 import { startMergeBaseline } from '../baseline/merge-baseline.ts';
 import { type BenchFigure, type BenchOptions, type BenchRow, tryMeasure, withRatioGoal } from '../figure.ts';
 import { interleaveTrials, type LoadResult, runLoad, type Spread } from '../measure.ts';
-import { type BenchStore, fillBenchEstate, requestPillar, startBenchStack } from '../support/bench-stack.ts';
+import {
+  type BenchStore,
+  FULL_WARM_UP_MERGES,
+  fillBenchEstate,
+  requestPillar,
+  startBenchStack,
+} from '../support/bench-stack.ts';
 import { withCpuTime } from '../support/cpu-time.ts';
 import { type BridgeMode, startSaltWorkers } from '../support/salt-workers.ts';
 
@@ -14,7 +20,6 @@ const BASELINE_LABELS: Readonly<Record<BenchStore, string>> = {
 };
 const SECRET_BYTES = 200;
 const CONCURRENCY = 64;
-const WARM_UP_MERGES = 20_000;
 /** Names the measured work that the baseline omits. See docs/operate/performance.md. */
 const SEALED_REASON = 'a profile attributes the extra time to allocation and garbage collection';
 
@@ -96,9 +101,8 @@ async function measureSealWithSalt(
   };
 }
 
-/** V8 keeps optimizing for the first 20,000 merges, but real services run for weeks. `storm` covers the cold start. */
 async function warmUp(sendRequest: () => Promise<unknown>): Promise<void> {
-  let remaining = WARM_UP_MERGES;
+  let remaining = FULL_WARM_UP_MERGES;
   const runWorker = async () => {
     while (remaining-- > 0) await sendRequest();
   };

@@ -7,6 +7,7 @@ import { computeSpread } from '../measure.ts';
 import {
   BENCH_MINION,
   type BenchStore,
+  FULL_WARM_UP_MERGES,
   fillBenchEstate,
   startBenchStack,
   warmUpMerges,
@@ -26,7 +27,6 @@ const GOAL_MS = 4;
 const TIE_RATIO = 1.1;
 const MONGO_GOAL = 0.7;
 const BASELINE_REPLY_BYTES = 3000;
-const WARM_UP_MERGES = 20_000;
 /** Roughly how long Colonnade sits idle while the other modules take their turns. */
 const PAUSE_MS = 3000;
 const PAUSES = 5;
@@ -68,7 +68,7 @@ async function timeStore(
   await using bench = await startBenchStack(store);
   const credentials = await bench.addMaster('m1');
   await fillBenchEstate(bench.api, 'm1');
-  await warmUpMerges(bench.connectSealed(credentials), WARM_UP_MERGES);
+  await warmUpMerges(bench.connectSealed(credentials), FULL_WARM_UP_MERGES);
   const entries = {
     colonnade: await connectModule(dir, bench.stack, credentials),
     ...Object.fromEntries(Object.entries(peerModules).map(([name, peer]) => [name, peer.entries])),
@@ -135,7 +135,7 @@ function buildMongoRow({ consecutive }: Timings, vault: PeerModule | undefined):
  */
 async function measureAfterPause({ first }: Timings, repeats: number): Promise<BenchRow> {
   await using baseline = await startMergeBaseline(BASELINE_REPLY_BYTES);
-  for (let i = 0; i < WARM_UP_MERGES; i++) await baseline.request();
+  for (let i = 0; i < FULL_WARM_UP_MERGES; i++) await baseline.request();
   const medians: number[] = [];
   for (let i = 0; i < repeats; i++) {
     const times: number[] = [];
