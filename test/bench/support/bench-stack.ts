@@ -143,7 +143,7 @@ export async function requestPillar(bridge: BridgeClient, minionId = BENCH_MINIO
   return reply;
 }
 
-/** V8 keeps optimizing for this many merges, but real services run for weeks. `storm` covers the cold start. */
+/** V8 keeps optimizing for this many merges. Real services run for weeks, so measure after that. */
 export const FULL_WARM_UP_MERGES = 20_000;
 const WARM_UP_CONCURRENCY = 32;
 
