@@ -234,13 +234,14 @@ describe('failures on nodes', {
     const next = plane.createMaterial('fourth');
     const before = await readPids(node2);
     const manifest = await readFile(node1.file(MANIFEST), 'utf8');
-    const countStarts = async () =>
-      (await readFile(node1.file('kubelet.log'), 'utf8')).split('started as').length;
-    const earlier = await countStarts();
+    // Starts would be the wrong thing to count, because an earlier test may have left the kubelet restarting the pod.
+    const countCrashes = async () =>
+      (await readFile(node1.file('kubelet.log'), 'utf8')).split('ended with 1\n').length;
+    const earlier = await countCrashes();
     await node1.setFatalCa(next['ca.crt']);
     await setRestart({ readyTimeoutSeconds: 1800 });
     await plane.cluster.setSecret('ingress', next);
-    await waitFor('three starts', async () => (await countStarts()) >= earlier + 3, {
+    await waitFor('three crashes', async () => (await countCrashes()) >= earlier + 3, {
       ...WAIT_OPTIONS,
       everyMs: 50,
     });
