@@ -127,6 +127,40 @@ describe("a control plane whose only API server is the rotator's own", {
     await waitFor('a token with a new key', () => plane.acceptsFreshToken(node), WAIT_OPTIONS);
   });
 
+  test('gets its old CA back if it crashes, even though the spec changed just before it went down', async () => {
+    const logOffset = rotator.log().length;
+    const waitForStep = (step: string) =>
+      waitFor(
+        `the step ${step}`,
+        () =>
+          rotator
+            .log()
+            .slice(logOffset)
+            .some((entry) => entry.msg === 'node step' && entry.step === step),
+        { ...WAIT_OPTIONS, limitMs: 90_000 },
+      );
+    const ca = await plane.readNodeCa(node);
+    const next = plane.createMaterial('with a new spec');
+    // While the kubelet is stopped, the API server outlives its manifest. Without its key, it cannot start again.
+    const kubelet = (await node.exec('pgrep', '-f', 'kubelet.ts /etc/kubernetes/manifests')).trim();
+    await node.exec('kill', '-STOP', kubelet);
+    await node.exec('mv', '/etc/kubernetes/pki/sa.pub', '/etc/kubernetes');
+    try {
+      await plane.cluster.setSecret('ingress', next);
+      await waitForStep('park');
+      await plane.cluster.patchIngress('common', {
+        apiServerOIDC: { restart: { readyTimeoutSeconds: 130 } },
+      });
+      await node.exec('kill', '-CONT', kubelet);
+      await waitForStep('annotate');
+      assert.equal(await plane.readNodeCa(node), ca);
+    } finally {
+      await node.exec('mv', '/etc/kubernetes/sa.pub', '/etc/kubernetes/pki');
+    }
+    await waitFor('the Secret', () => isServed(next['tls.crt']), WAIT_OPTIONS);
+    await waitForReady('True Rotated');
+  });
+
   test('is reached through OpenSSH when only its host certificate authority is pinned', async () => {
     const authority = path.join(node.dir, 'host-authority');
     const host = path.join(node.dir, 'host_ed25519');

@@ -69,6 +69,7 @@ describe('work on a node', () => {
       checkGates: async () => ({ gate: undefined, gateReload: undefined }),
       canBegin: () => true,
       isOutdated: () => false,
+      isClusterReachable: async () => true,
       onPhase: async () => {},
       onStep: async () => {},
       onStepFailed: async () => {},
@@ -89,6 +90,21 @@ describe('work on a node', () => {
     assert.deepEqual(result, { end: 'waiting', message: 'the API server is not ready yet' });
     assert.equal(inspections, 5);
     assert.deepEqual(starting.steps, []);
+  });
+
+  test("rolls back instead of yielding to a new source while the cluster's API is down", async () => {
+    const stop = new AbortController();
+    const { job, steps } = createJob(
+      () => buildFacts({ ca: { hash: 'new', ageMs: nowMs }, manifest: { where: 'in-place', ageMs: nowMs } }),
+      {
+        isOutdated: () => true,
+        isClusterReachable: async () => false,
+        stop: stop.signal,
+        onStep: async () => stop.abort(),
+      },
+    );
+    await driveNode(job);
+    assert.deepEqual(steps, ['roll-back']);
   });
 
   test('is not interrupted by a new source while the manifest is parked or during a rollback', async () => {

@@ -32,6 +32,8 @@ export type DriveNodeJob = {
   canBegin: () => boolean;
   /** Whether the source or spec has changed since this job started. */
   isOutdated: () => boolean;
+  /** Whether the cluster's API answers. No other pass can take over the node until it does. */
+  isClusterReachable: () => Promise<boolean>;
   pollMs: number;
   stop: AbortSignal;
   onPhase: (phase: NodePhase, message: string, facts: NodeFacts) => Promise<void>;
@@ -116,7 +118,7 @@ async function runStep(
   if (action.do === 'fail')
     return { end: 'stopped', step: action.step, output: action.reason, unfinished: hasUnfinishedWork(facts) };
   if (action.do === 'wait') {
-    if (canLeaveNode(facts, action) || isSuperseded(job, facts))
+    if (canLeaveNode(facts, action) || (await isSuperseded(job, facts)))
       return { end: 'waiting', message: action.reason };
     await pause(job.pollMs, job.stop);
     return undefined;
@@ -181,10 +183,12 @@ function canLeaveNode(facts: NodeFacts, action: Extract<NodeAction, { do: 'wait'
 
 /**
  * Whether the node's work is based on an outdated source or spec, so the next pass should replace it. A rollback is
- * never replaced, because it has to report the failure that caused it.
+ * never replaced, because it has to report the failure that caused it. Neither is any work while the cluster's API is
+ * down, because that may last until this node is rolled back.
  */
-function isSuperseded({ isOutdated }: DriveNodeJob, { journal, manifest }: NodeFacts): boolean {
-  return journal?.phase === 'forward' && manifest.where === 'in-place' && isOutdated();
+async function isSuperseded(job: DriveNodeJob, { journal, manifest }: NodeFacts): Promise<boolean> {
+  const isReplaceable = journal?.phase === 'forward' && manifest.where === 'in-place';
+  return isReplaceable && job.isOutdated() && (await job.isClusterReachable());
 }
 
 async function applyChange(job: DriveNodeJob, action: MutatingAction): Promise<void> {

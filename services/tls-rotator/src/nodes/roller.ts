@@ -1,5 +1,5 @@
 import { type ColonnadeError, toColonnadeError } from '@colonnade/contracts';
-import type { KubeClient } from '../kube/client.ts';
+import { ingressTlsPath, type KubeClient } from '../kube/client.ts';
 import type { ActivityRecorder } from '../record/recorder.ts';
 import { describeDuplicateManifests } from '../rules/node-messages.ts';
 import { hasUnfinishedWork } from '../rules/node-state-machine.ts';
@@ -241,6 +241,11 @@ function createDriveJob(
     payload: { bundle: plan.bundle, key: context.source?.caKey },
     canBegin: () => deps.isLeader() && !context.finishOnly,
     isOutdated: context.isOutdated,
+    isClusterReachable: () =>
+      deps.client.request('GET', ingressTlsPath(ingress.metadata.name)).then(
+        () => true,
+        () => false,
+      ),
     async checkGates() {
       const others = inspections.filter((candidate) => candidate !== inspection);
       const views = await Promise.all(
