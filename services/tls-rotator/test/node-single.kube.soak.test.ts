@@ -155,6 +155,7 @@ describe("a control plane whose only API server is the rotator's own", {
       await waitForStep('annotate');
       assert.equal(await plane.readNodeCa(node), ca);
     } finally {
+      await node.exec('kill', '-CONT', kubelet);
       await node.exec('mv', '/etc/kubernetes/sa.pub', '/etc/kubernetes/pki');
     }
     await waitFor('the Secret', () => isServed(next['tls.crt']), WAIT_OPTIONS);

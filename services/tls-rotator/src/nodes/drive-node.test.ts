@@ -92,19 +92,26 @@ describe('work on a node', () => {
     assert.deepEqual(starting.steps, []);
   });
 
-  test("rolls back instead of yielding to a new source while the cluster's API is down", async () => {
-    const stop = new AbortController();
-    const { job, steps } = createJob(
-      () => buildFacts({ ca: { hash: 'new', ageMs: nowMs }, manifest: { where: 'in-place', ageMs: nowMs } }),
-      {
-        isOutdated: () => true,
-        isClusterReachable: async () => false,
-        stop: stop.signal,
-        onStep: async () => stop.abort(),
-      },
-    );
-    await driveNode(job);
-    assert.deepEqual(steps, ['roll-back']);
+  describe("while the cluster's API is down", () => {
+    const isClusterReachable = async () => false;
+    const buildAgingFacts = () =>
+      buildFacts({ ca: { hash: 'new', ageMs: nowMs }, manifest: { where: 'in-place', ageMs: nowMs } });
+
+    test('rolls back instead of yielding to a new source', async () => {
+      const { job, steps } = createJob(buildAgingFacts, { isOutdated: () => true, isClusterReachable });
+      await driveNode(job);
+      assert.equal(steps[0], 'roll-back');
+    });
+
+    test('outlasts an SSH outage, and then rolls back', async () => {
+      const inspect = () => {
+        if (nowMs > 1000 && nowMs < 10_000) throw createUnreachableError();
+        return buildAgingFacts();
+      };
+      const { job, steps } = createJob(inspect, { isClusterReachable });
+      await driveNode(job);
+      assert.equal(steps[0], 'roll-back');
+    });
   });
 
   test('is not interrupted by a new source while the manifest is parked or during a rollback', async () => {

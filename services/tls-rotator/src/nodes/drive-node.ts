@@ -32,7 +32,6 @@ export type DriveNodeJob = {
   canBegin: () => boolean;
   /** Whether the source or spec has changed since this job started. */
   isOutdated: () => boolean;
-  /** Whether the cluster's API answers. No other pass can take over the node until it does. */
   isClusterReachable: () => Promise<boolean>;
   pollMs: number;
   stop: AbortSignal;
@@ -74,7 +73,10 @@ export async function driveNode(job: DriveNodeJob): Promise<DriveNodeResult> {
       await job.onStepFailed(action.do, error);
       const isPossiblyParked =
         performance.now() < state.parkedUntilMs && (action.do !== 'park' || error.retryable);
-      if (!isPossiblyParked && count >= MAX_HELPER_ATTEMPTS) return giveUp(error, action, state.facts);
+      if (!isPossiblyParked && count >= MAX_HELPER_ATTEMPTS) {
+        const result = giveUp(error, action, state.facts);
+        if (result.end === 'stopped' || (await canHandOver(job, state.facts))) return result;
+      }
       await pause(
         computeBackoffMs(count, { firstMs: job.pollMs, maxMs: 10_000, jitter: STANDARD_JITTER }),
         job.stop,
@@ -118,7 +120,7 @@ async function runStep(
   if (action.do === 'fail')
     return { end: 'stopped', step: action.step, output: action.reason, unfinished: hasUnfinishedWork(facts) };
   if (action.do === 'wait') {
-    if (canLeaveNode(facts, action) || (await isSuperseded(job, facts)))
+    if (canLeaveNode(facts, action) || (isSuperseded(job, facts) && (await canHandOver(job, facts))))
       return { end: 'waiting', message: action.reason };
     await pause(job.pollMs, job.stop);
     return undefined;
@@ -183,12 +185,15 @@ function canLeaveNode(facts: NodeFacts, action: Extract<NodeAction, { do: 'wait'
 
 /**
  * Whether the node's work is based on an outdated source or spec, so the next pass should replace it. A rollback is
- * never replaced, because it has to report the failure that caused it. Neither is any work while the cluster's API is
- * down, because that may last until this node is rolled back.
+ * never replaced, because it has to report the failure that caused it.
  */
-async function isSuperseded(job: DriveNodeJob, { journal, manifest }: NodeFacts): Promise<boolean> {
-  const isReplaceable = journal?.phase === 'forward' && manifest.where === 'in-place';
-  return isReplaceable && job.isOutdated() && (await job.isClusterReachable());
+function isSuperseded({ isOutdated }: DriveNodeJob, { journal, manifest }: NodeFacts): boolean {
+  return journal?.phase === 'forward' && manifest.where === 'in-place' && isOutdated();
+}
+
+/** Whether the rest can be left to the next pass. It needs the cluster's API, which may be down until the work is done. */
+async function canHandOver(job: DriveNodeJob, facts: NodeFacts | undefined): Promise<boolean> {
+  return facts === undefined || !hasUnfinishedWork(facts) || (await job.isClusterReachable());
 }
 
 async function applyChange(job: DriveNodeJob, action: MutatingAction): Promise<void> {

@@ -242,7 +242,7 @@ function createDriveJob(
     canBegin: () => deps.isLeader() && !context.finishOnly,
     isOutdated: context.isOutdated,
     isClusterReachable: () =>
-      deps.client.request('GET', ingressTlsPath(ingress.metadata.name)).then(
+      deps.client.request('GET', ingressTlsPath(ingress.metadata.name), { signal: context.stop }).then(
         () => true,
         () => false,
       ),
