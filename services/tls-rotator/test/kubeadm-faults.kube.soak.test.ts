@@ -52,6 +52,8 @@ describe('faults on a single kubeadm node', { skip, timeout: 1_800_000 }, () => 
 
   test('an API server that fails with both CAs is reported without the API, and a retry resumes the rollout', async (t) => {
     await plane.cluster.patchIngress('common', { apiServerOIDC: { restart: { readyTimeoutSeconds: 90 } } });
+    // After the last restart, the rotator's watches reconnect one by one, so it could see the source before the spec.
+    await plane.cluster.waitForCondition('common', 'Ready', 'True Rotated');
     const trusted = await readNodeFile(node, CA_PATH);
     const next = plane.createMaterial('third');
     await node.sh('mv /etc/kubernetes/pki/sa.pub /etc/kubernetes');
