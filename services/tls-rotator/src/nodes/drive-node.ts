@@ -191,7 +191,7 @@ function isSuperseded({ isOutdated }: DriveNodeJob, { journal, manifest }: NodeF
   return journal?.phase === 'forward' && manifest.where === 'in-place' && isOutdated();
 }
 
-/** Whether the rest can be left to the next pass. It needs the cluster's API, which may be down until the work is done. */
+/** Whether the next pass can take over. That pass needs the cluster's API, which may be down until this node is done. */
 async function canHandOver(job: DriveNodeJob, facts: NodeFacts | undefined): Promise<boolean> {
   return facts === undefined || !hasUnfinishedWork(facts) || (await job.isClusterReachable());
 }

@@ -1,5 +1,5 @@
 import { type ColonnadeError, toColonnadeError } from '@colonnade/contracts';
-import { ingressTlsPath, type KubeClient } from '../kube/client.ts';
+import { ingressTlsPath, type KubeClient, undefinedIfNotFound } from '../kube/client.ts';
 import type { ActivityRecorder } from '../record/recorder.ts';
 import { describeDuplicateManifests } from '../rules/node-messages.ts';
 import { hasUnfinishedWork } from '../rules/node-state-machine.ts';
@@ -242,10 +242,13 @@ function createDriveJob(
     canBegin: () => deps.isLeader() && !context.finishOnly,
     isOutdated: context.isOutdated,
     isClusterReachable: () =>
-      deps.client.request('GET', ingressTlsPath(ingress.metadata.name), { signal: context.stop }).then(
-        () => true,
-        () => false,
-      ),
+      deps.client
+        .request('GET', ingressTlsPath(ingress.metadata.name), { signal: context.stop })
+        .catch(undefinedIfNotFound)
+        .then(
+          () => true,
+          () => false,
+        ),
     async checkGates() {
       const others = inspections.filter((candidate) => candidate !== inspection);
       const views = await Promise.all(
