@@ -75,6 +75,7 @@ describe('a node whose rotator dies', {
       stop: stop.signal,
       canBegin: () => true,
       isOutdated: () => false,
+      isClusterReachable: async () => true,
       oidc: { restart } as OidcSpec,
       plan: {
         attempt: 'first',
