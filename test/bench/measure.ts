@@ -67,6 +67,19 @@ export async function runLoad(
   return summarizeLatencies(times, startedMs);
 }
 
+/** Makes `count` calls in all, `concurrency` at a time. Each call gets its own index, starting at 0. */
+export async function repeatConcurrently(
+  { count, concurrency }: { count: number; concurrency: number },
+  work: (index: number) => Promise<unknown>,
+): Promise<void> {
+  let next = 0;
+  await Promise.all(
+    Array.from({ length: concurrency }, async () => {
+      while (next < count) await work(next++);
+    }),
+  );
+}
+
 /** Sorts and summarizes the times of the calls that have finished since `startedMs`. */
 export function summarizeLatencies(times: number[], startedMs: number): LoadResult {
   const seconds = (performance.now() - startedMs) / 1000;

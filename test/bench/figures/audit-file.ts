@@ -7,7 +7,7 @@ import { waitFor } from '@colonnade/test-support/wait-for';
 import { AckPolicy, type Consumer, jetstream, jetstreamManager, RetentionPolicy } from '@nats-io/jetstream';
 import type { NatsConnection } from '@nats-io/transport-node';
 import { type BenchFigure, type BenchRow, withRatioGoal } from '../figure.ts';
-import { interleaveTrials } from '../measure.ts';
+import { interleaveTrials, repeatConcurrently } from '../measure.ts';
 
 type Workload = { what: string; messages: number; recordsPerMessage: number; reason?: string };
 
@@ -60,7 +60,9 @@ async function measureWorkload(
   };
   const results = await interleaveTrials(repeats, {
     async ours() {
-      await repeatConcurrently(messages, () => publish(sink.publisher, payload));
+      await repeatConcurrently({ count: messages, concurrency: CONCURRENCY }, () =>
+        publish(sink.publisher, payload),
+      );
       // The baseline doesn't rotate its file either.
       return await measureDrain(AUDIT_STREAM, sink.logPath, () =>
         sink.start({ AUDIT_LOG_MAXSIZE: '1000000' }),
@@ -68,7 +70,9 @@ async function measureWorkload(
     },
     async floor() {
       const client = jetstream(connection);
-      await repeatConcurrently(messages, () => client.publish('floor', payload));
+      await repeatConcurrently({ count: messages, concurrency: CONCURRENCY }, () =>
+        client.publish('floor', payload),
+      );
       const file = path.join(sink.dir, 'floor.log');
       const batchSize = Math.min(BATCH.messages, Math.floor(BATCH.bytes / payload.length));
       return await measureDrain(FLOOR_STREAM, file, async () => {
@@ -96,15 +100,6 @@ function buildPayload(records: number): Buffer {
   const items = Array.from({ length: records }, () => buildAuditEvent(crypto.randomUUID(), { userAgent }));
   const list = { kind: 'EventList', apiVersion: 'audit.k8s.io/v1', items };
   return Buffer.from(JSON.stringify(records === 1 ? items[0] : list));
-}
-
-async function repeatConcurrently(count: number, task: () => Promise<unknown>): Promise<void> {
-  let remaining = count;
-  await Promise.all(
-    Array.from({ length: CONCURRENCY }, async () => {
-      while (remaining-- > 0) await task();
-    }),
-  );
 }
 
 async function readFileSize(file: string): Promise<number> {

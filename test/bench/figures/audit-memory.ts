@@ -7,7 +7,7 @@ import { findFreePort } from '@colonnade/test-support/free-port';
 import { startRealBus } from '@colonnade/test-support/real-bus';
 import { tempDir } from '@colonnade/test-support/temp';
 import type { BenchFigure } from '../figure.ts';
-import { computeSpread } from '../measure.ts';
+import { computeSpread, repeatConcurrently } from '../measure.ts';
 import { readResidentMiB } from '../support/memory.ts';
 
 const LARGE_BACKLOG = 1_000_000;
@@ -45,16 +45,11 @@ export const auditMemoryFigure: BenchFigure = {
     const backlog = large ? LARGE_BACKLOG : DEFAULT_BACKLOG;
     const peaks: number[] = [];
     const publishUpTo = async (count: number, published: number) => {
-      let remaining = count - published;
       let peak = 0;
-      await Promise.all(
-        Array.from({ length: CONCURRENCY }, async () => {
-          while (remaining-- > 0) {
-            await publish(publisher, buildAuditEvent(randomUUID()));
-            if (remaining % 1000 === 0) peak = Math.max(peak, await readResidentMiB(sink.pid));
-          }
-        }),
-      );
+      await repeatConcurrently({ count: count - published, concurrency: CONCURRENCY }, async (index) => {
+        await publish(publisher, buildAuditEvent(randomUUID()));
+        if ((index + 1) % 1000 === 0) peak = Math.max(peak, await readResidentMiB(sink.pid));
+      });
       peaks.push(peak);
       report(`${count} waiting, at most ${Math.round(peak)} MiB`);
     };

@@ -1,7 +1,7 @@
 import type { MasterCredentials, Stack } from '@colonnade/embedded';
 import { startMergeBaseline } from '../baseline/merge-baseline.ts';
 import { type BenchFigure, type BenchOptions, type BenchRow, tryMeasure, withRatioGoal } from '../figure.ts';
-import { interleaveTrials, type LoadResult, runLoad, type Spread } from '../measure.ts';
+import { interleaveTrials, type LoadResult, repeatConcurrently, runLoad, type Spread } from '../measure.ts';
 import {
   type BenchStore,
   FULL_WARM_UP_MERGES,
@@ -53,10 +53,11 @@ async function measureStore(store: BenchStore, options: BenchOptions): Promise<B
   const pids = getProcessIds(bench.stack);
   const serialLoad = { concurrency: 1, ms: trialMs };
   const concurrentLoad = { concurrency: CONCURRENCY, ms: trialMs };
-  await warmUp(() => requestPillar(bridge));
-  await warmUp(() => requestPillar(sealed));
-  await warmUp(baseline.request);
-  await warmUp(auditedBaseline.request);
+  const warmUp = { count: FULL_WARM_UP_MERGES, concurrency: CONCURRENCY };
+  await repeatConcurrently(warmUp, () => requestPillar(bridge));
+  await repeatConcurrently(warmUp, () => requestPillar(sealed));
+  await repeatConcurrently(warmUp, () => baseline.request());
+  await repeatConcurrently(warmUp, () => auditedBaseline.request());
   const concurrentResults = await interleaveTrials(repeats, {
     ours: () => withCpuTime(pids, () => runLoad(concurrentLoad, () => requestPillar(bridge))),
     sealed: () => withCpuTime(pids, () => runLoad(concurrentLoad, () => requestPillar(sealed))),
@@ -99,14 +100,6 @@ async function measureSealWithSalt(
     ...buildSealedRow('sqlite', results, [...Object.keys(pids), 'Salt']),
     what: `merge, sqlite, sealed by Salt's module, processor time at ${CONCURRENCY}`,
   };
-}
-
-async function warmUp(sendRequest: () => Promise<unknown>): Promise<void> {
-  let remaining = FULL_WARM_UP_MERGES;
-  const runWorker = async () => {
-    while (remaining-- > 0) await sendRequest();
-  };
-  await Promise.all(Array.from({ length: CONCURRENCY }, runWorker));
 }
 
 /** MongoDB's own processes are not counted. */

@@ -3,7 +3,7 @@ import { openEstateStore, parseEstateLocation } from '@colonnade/estate-store';
 import { type MergeBaseline, startMergeBaseline } from '../baseline/merge-baseline.ts';
 import { measureCosts, STORM } from '../capacity/costs.ts';
 import { type BenchFigure, type BenchOptions, type BenchRow, withRatioGoal } from '../figure.ts';
-import { computeSpread } from '../measure.ts';
+import { computeSpread, repeatConcurrently } from '../measure.ts';
 import { fillBenchEstate, startBenchStack } from '../support/bench-stack.ts';
 import { readResidentMiB } from '../support/memory.ts';
 import { requestAllPillars, type SimulatedMaster } from '../support/request-all-pillars.ts';
@@ -137,11 +137,6 @@ async function putMinions(storeLocation: string, masters: readonly SimulatedMast
 
 async function timeBaselineStorm(baseline: MergeBaseline): Promise<number> {
   const startedMs = performance.now();
-  let remaining = MINIONS;
-  await Promise.all(
-    Array.from({ length: MASTERS * WORKERS }, async () => {
-      while (remaining-- > 0) await baseline.request();
-    }),
-  );
+  await repeatConcurrently({ count: MINIONS, concurrency: MASTERS * WORKERS }, () => baseline.request());
   return (performance.now() - startedMs) / 1000;
 }

@@ -20,6 +20,7 @@ import { createEstateWriter } from '@colonnade/test-support/stack';
 import { tempDir } from '@colonnade/test-support/temp';
 import { fromPlain } from '@colonnade/value';
 import { ensureBundle } from '../../../scripts/bootstrap/bundle.mjs';
+import { repeatConcurrently } from '../measure.ts';
 
 export type BenchStore = 'sqlite' | 'mongo';
 export const STORE_NAMES = { sqlite: 'SQLite', mongo: 'MongoDB' };
@@ -156,11 +157,9 @@ export async function warmUpMerges(
   count: number,
   minions: readonly string[] = [BENCH_MINION],
 ): Promise<void> {
-  let remaining = count;
-  const runWorker = async () => {
-    while (remaining-- > 0) await requestPillar(bridge, minions[remaining % minions.length]);
-  };
-  await Promise.all(Array.from({ length: WARM_UP_CONCURRENCY }, runWorker));
+  await repeatConcurrently({ count, concurrency: WARM_UP_CONCURRENCY }, (index) =>
+    requestPillar(bridge, minions[index % minions.length]),
+  );
 }
 
 /** There are 20 pillars, four in each of five scopes. One pillar per scope holds a secret. */
