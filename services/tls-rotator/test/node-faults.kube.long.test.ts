@@ -278,17 +278,16 @@ describe('failures on nodes', {
   soakTest('resumes after the kubelet was down', async () => {
     const before = await readPids(node1);
     const ca = await plane.readNodeCa(node1);
-    const kubelet = (await node1.exec('pgrep', '-f', 'kubelet.ts /etc/kubernetes/manifests')).trim();
     await setRestart({ stopTimeoutSeconds: 1 });
     await waitUntilReady();
-    await node1.exec('kill', '-STOP', kubelet);
+    await node1.signalKubelet('STOP');
     const next = plane.createMaterial('without a kubelet');
     await plane.cluster.setSecret('ingress', next);
     await waitUntilStopped(
       /node-1: stop: .*did not exit\. The old CA was restored.*systemctl status kubelet/u,
     );
     assert.deepEqual([await readPids(node1), await plane.readNodeCa(node1)], [before, ca]);
-    await node1.exec('kill', '-CONT', kubelet);
+    await node1.signalKubelet('CONT');
     await setRestart({ stopTimeoutSeconds: 60 });
     await waitUntilRotated(plane, next);
     assert.ok(await isTrusting(node1, next));

@@ -142,8 +142,7 @@ describe("a control plane whose only API server is the rotator's own", {
     const ca = await plane.readNodeCa(node);
     const next = plane.createMaterial('with a new spec');
     // While the kubelet is stopped, the API server outlives its manifest. Without its key, it cannot start again.
-    const kubelet = (await node.exec('pgrep', '-f', 'kubelet.ts /etc/kubernetes/manifests')).trim();
-    await node.exec('kill', '-STOP', kubelet);
+    await node.signalKubelet('STOP');
     await node.exec('mv', '/etc/kubernetes/pki/sa.pub', '/etc/kubernetes');
     try {
       await plane.cluster.setSecret('ingress', next);
@@ -151,11 +150,11 @@ describe("a control plane whose only API server is the rotator's own", {
       await plane.cluster.patchIngress('common', {
         apiServerOIDC: { restart: { readyTimeoutSeconds: 130 } },
       });
-      await node.exec('kill', '-CONT', kubelet);
+      await node.signalKubelet('CONT');
       await waitForStep('annotate');
       assert.equal(await plane.readNodeCa(node), ca);
     } finally {
-      await node.exec('kill', '-CONT', kubelet);
+      await node.signalKubelet('CONT');
       await node.exec('mv', '/etc/kubernetes/sa.pub', '/etc/kubernetes/pki');
     }
     await waitFor('the Secret', () => isServed(next['tls.crt']), WAIT_OPTIONS);

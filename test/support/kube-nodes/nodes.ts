@@ -34,6 +34,8 @@ export type TestNode = {
   setFatalCa(ca: string | undefined): Promise<void>;
   /** Sets how many times faster than a real kubelet this one scans and backs off. Undefined restores the default. */
   setKubeletSpeed(speed?: number): Promise<void>;
+  /** Freezes or thaws the kubelet. Its pods keep running. */
+  signalKubelet(signal: 'STOP' | 'CONT'): Promise<void>;
 };
 
 export type TestNodes = AsyncDisposable & {
@@ -198,6 +200,9 @@ function createNode({ name, address, dir, hostKeys, namespace, init: kind }: Nod
       await mkdir(path.dirname(file), { recursive: true });
       await writeFile(`${file}.new`, String(speed));
       await rename(`${file}.new`, file);
+    },
+    async signalKubelet(signal) {
+      await this.exec('pkill', `-${signal}`, '-f', 'kubelet.ts /etc/kubernetes/manifests');
     },
   };
 }
