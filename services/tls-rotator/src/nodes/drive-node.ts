@@ -177,7 +177,8 @@ async function decideNextAction(
 
 /**
  * Whether the rotator may move on from this node. It must never do so while the node's API server is stopping or
- * starting.
+ * starting. A closed gate needs no `canHandOver`: it opens only when the other API servers are ready, and the next pass
+ * can reach the cluster through them.
  */
 function canLeaveNode(facts: NodeFacts, action: Extract<NodeAction, { do: 'wait' }>): boolean {
   return action.phase === 'Waiting' || !hasUnfinishedWork(facts);
