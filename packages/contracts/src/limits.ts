@@ -125,7 +125,7 @@ export const LIMITS = {
   /** Unregistered minions per master whose failed requests `health` remembers. */
   refusedNames: 20,
   /** New minions per master per minute. `MINIONS_PER_MINUTE` changes it. */
-  minionsPerMinute: 600,
+  minionsPerMinute: 10_000,
   /** Items in one request to crypto-kms. */
   kmsBatchItems: 500,
   /** One crypto-kms request or response. */
