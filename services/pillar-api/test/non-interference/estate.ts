@@ -138,6 +138,7 @@ export async function startTwinEstate(hiddenPart: HiddenPart, storeEnv: Record<s
   await addMinion('web-movable', 'web-app');
   await addMinion('web-2', 'web-prod');
   await addMinion('web-spare', 'web');
+  await addMinion('web-retired');
   await addMinion('web-shared', 'web-app', 'db');
   await addMinion('db-1', 'db', 'monitoring');
   await addMinion(`db-${hidden}-1`, 'db', 'web-app');

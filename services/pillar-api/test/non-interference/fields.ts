@@ -88,6 +88,8 @@ const VALUES: Readonly<Record<string, readonly unknown[]>> = {
   'collections/:id': ['web-bare', ...COLLECTIONS],
   'masters/:id': ['m1', 'm2'],
   'minions/:id': MINIONS,
+  // Random writes can give each of the others a pillar, which blocks its deletion.
+  'DELETE /masters/:master/minions/:id minions/:id': ['web-retired', ...MINIONS],
   'DELETE /masters/:master/minions/:id/inventory minions/:id': ['web-pending', ...MINIONS],
   'proposals/:id': ['$web-proposal', '$db-proposal', '$emergency'],
   'POST /proposals/:id/close proposals/:id': ['$web-spare-proposal', '$db-proposal'],
