@@ -9,6 +9,22 @@ type KnownDifference = {
 
 export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
   {
+    reason: "No behavior changed. The tests expect `status` to show the release's own version number.",
+    tests: [
+      {
+        file: 'packages/cli/test/commands-operate.long.test.ts',
+        name: 'in a pipe > status',
+        error: /\/audit-sink \+0\.6\.0.*audit-sink +0\.7\.0.*pillar-api +0\.7\.0.*AUDIT.*AUDIT\/file +\d+/su,
+      },
+      {
+        file: 'test/e2e/docs-examples.long.test.ts',
+        name: 'operate/upgrade.md',
+        error:
+          /colonnade status\nprinted, with exit code 0:\nSERVICE +VERSION +STARTED.*\n(?:\S+ +0\.7\.0 .*\n){5}/u,
+      },
+    ],
+  },
+  {
     reason:
       "No behavior changed. The test poses as a merger and throws the release's private error class, which today's bus doesn't know.",
     tests: [
