@@ -65,9 +65,11 @@ async function assertBounded({ site, pid }: AgingClients): Promise<void> {
 
 async function assertAudited(site: AgingInstallation): Promise<void> {
   const { auditLog } = site.stack();
-  const [oldest] = await listReadableLogSegments(auditLog);
-  const [firstLine = ''] = (await readFile(oldest?.log ?? auditLog, 'utf8')).split('\n', 1);
-  const days = (site.nowMs() - Date.parse(JSON.parse(firstLine).stageTimestamp)) / DAY_MS;
+  let oldestMs = site.nowMs();
+  for (const { log } of await listReadableLogSegments(auditLog))
+    for (const [, time = ''] of (await readFile(log, 'utf8')).matchAll(/Timestamp":"([^"]+)"/gu))
+      oldestMs = Math.min(oldestMs, Date.parse(time));
+  const days = (site.nowMs() - oldestMs) / DAY_MS;
   assert.ok(days >= 366 && days < DAYS, `the audit log covers ${days} days`);
   await site.run(`audit verify --offline --log ${auditLog}`);
 }

@@ -7,6 +7,7 @@ export {
 } from './event/auditor.ts';
 export { type AuditBacklog, type AuditBacklogOptions, createAuditBacklog } from './event/backlog.ts';
 export { formatMicroTime } from './event/build-event.ts';
+export { toEpochMs } from './event/epoch-time.ts';
 export {
   beginMergeAuditSpan,
   buildMergeAuditRequest,

@@ -14,13 +14,14 @@ import {
 } from '@colonnade/contracts';
 import { stringifyCanonical } from '@colonnade/value';
 import { type AuditLevel, isLevelAtLeast } from '../policy/types.ts';
+import { toEpochMs } from './epoch-time.ts';
 import type { AuditOutcome, AuditRequest } from './request.ts';
 
 /** Caches the last formatted second, because each merge formats the time three times. */
 let cachedSecond = { second: Number.NaN, text: '' };
 
 /** Formats a time (by default, now) as RFC 3339 with microseconds, like Kubernetes' MicroTime. */
-export function formatMicroTime(epochMs: number = performance.timeOrigin + performance.now()): string {
+export function formatMicroTime(epochMs: number = toEpochMs(performance.now())): string {
   const micros = Math.floor(epochMs * 1000);
   const second = Math.floor(micros / 1_000_000);
   if (second !== cachedSecond.second)

@@ -1,3 +1,4 @@
+import { toEpochMs } from '@colonnade/audit';
 import {
   BRIDGE_STATUS_EVENT,
   type BridgeErrorCode,
@@ -64,7 +65,7 @@ export async function handleEntry(entry: BridgeEntry, deps: HandleEntryDeps): Pr
   const startedMs = performance.now();
   const parsed = await readEntry(entry, deps.openSeal);
   if ('status' in parsed) return await handleMasterStatus(entry, parsed, deps);
-  const receivedAtMs = performance.timeOrigin + startedMs;
+  const receivedAtMs = toEpochMs(startedMs);
   const attributes = {
     'colonnade.master': entry.master,
     'colonnade.minion': parsed.request?.minion_id,

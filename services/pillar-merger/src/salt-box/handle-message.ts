@@ -1,3 +1,4 @@
+import { toEpochMs } from '@colonnade/audit';
 import { type BridgeErrorCode, ColonnadeError, startCall, toColonnadeError } from '@colonnade/contracts';
 import { pause, withTimeout } from '@colonnade/service-kit';
 import { withSpan } from '@colonnade/service-kit/spans';
@@ -89,7 +90,7 @@ async function replyInSpan(
 }
 
 async function reply(request: SaltBoxRequest, hasSlot: boolean, deps: MessageDeps): Promise<SaltBoxOutcome> {
-  const receivedAtMs = performance.timeOrigin + request.startedMs;
+  const receivedAtMs = toEpochMs(request.startedMs);
   using reservation = deps.budget.open();
   let error: ColonnadeError | undefined;
   const { text, answer } = await merge(request, hasSlot, receivedAtMs, reservation, deps).catch(
