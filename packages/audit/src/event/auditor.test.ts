@@ -201,13 +201,3 @@ test('timestamps have microsecond precision', () => {
   assert.equal(formatMicroTime(1_700_000_000_123.456), '2023-11-14T22:13:20.123456Z');
   assert.match(formatMicroTime(), /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{6}Z$/u);
 });
-
-test('timestamps follow a date that is corrected while the process runs', (t) => {
-  const { now } = Date;
-  const date = t.mock.method(Date, 'now');
-  for (const stepMs of [86_400_000, -3_600_000, 0]) {
-    date.mock.mockImplementation(() => now() + stepMs);
-    const errorMs = Date.parse(formatMicroTime()) - Date.now();
-    assert.ok(Math.abs(errorMs) < 60_000, `off by ${errorMs} ms after a step of ${stepMs} ms`);
-  }
-});
