@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
-import { appendFile, readFile, rename, rm, stat, truncate, writeFile } from 'node:fs/promises';
+import { appendFile, link, mkdtemp, readFile, rename, rm, stat, truncate, writeFile } from 'node:fs/promises';
+import path from 'node:path';
 import { test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import {
@@ -98,6 +99,8 @@ const MISHAPS = {
   async replaced(log, share) {
     const file = await pickPlainFile(log, share);
     await writeFile(`${file}.new`, (await readFile(file, 'utf8')).replace(/(?<=[05]","stage":")R/gu, 'r'));
+    // Keep the original, because a copy that reused its inode would look like an edit in place, which a search skips.
+    await link(file, path.join(await mkdtemp(path.join(log.names.dir, 'replaced-')), 'original'));
     await rename(`${file}.new`, file);
     await log.reopen();
   },
