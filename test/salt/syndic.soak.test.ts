@@ -152,5 +152,6 @@ describe('a minion behind a syndic', { skip: await findSaltSkipReason(), timeout
     await waitForMinion();
     assert.deepEqual(await runFromTop('pillar.items'), {});
     assert.ok((await listMinions()).includes('syndic'));
+    assert.match((await findLeaks()).join('\n'), /pillar\/syndic\.p/u);
   });
 });
