@@ -20,5 +20,5 @@ test('no default limit refuses the first refresh of a full master', async () => 
   };
   await Promise.all(Array.from({ length: WORKERS }, work));
 
-  assert.equal((await refresh('one-too-many')).ok, false);
+  assert.match(JSON.stringify(await refresh('one-too-many')), /cannot register more automatically/u);
 });

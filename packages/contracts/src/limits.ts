@@ -124,8 +124,8 @@ export const LIMITS = {
   minionsPerMaster: 10_000,
   /** Unregistered minions per master whose failed requests `health` remembers. */
   refusedNames: 20,
-  /** New minions per master per minute. `MINIONS_PER_MINUTE` changes it. */
-  minionsPerMinute: 10_000,
+  /** New minions per master per minute, after a first burst that can fill the master. `MINIONS_PER_MINUTE` changes it. */
+  minionsPerMinute: 600,
   /** Items in one request to crypto-kms. */
   kmsBatchItems: 500,
   /** One crypto-kms request or response. */

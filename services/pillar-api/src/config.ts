@@ -192,7 +192,7 @@ export const settings = {
   }),
   minionsPerMinute: setting('MINIONS_PER_MINUTE', wholeNumber({ min: 1 }), {
     default: String(LIMITS.minionsPerMinute),
-    help: 'New minions registered per minute for each master, per process. The rest wait until their next request',
+    help: 'New minions registered per minute for each master, per process. The rest wait until their next request. Unless you set this, a master may first register up to `MINIONS_PER_MASTER` at once',
   }),
   ...auditSettings,
   trustedProxies: optionalSetting('TRUSTED_PROXIES', proxyList, {
@@ -203,9 +203,15 @@ export const settings = {
   ...logSettings,
 };
 
-export type PillarApiConfig = InferConfig<typeof settings>;
+export type PillarApiConfig = InferConfig<typeof settings> & {
+  /** How many minions a master may register before `minionsPerMinute` slows it down. */
+  minionsAtOnce: number;
+};
 
 /** @throws ColonnadeError `misconfigured`, listing every problem */
 export function readPillarApiConfig(env: Readonly<Record<string, string | undefined>>): PillarApiConfig {
-  return readConfig(settings, withStoreUrl(env));
+  const config = readConfig(settings, withStoreUrl(env));
+  // A master that is already in use brings its whole fleet, but a rate that the operator chose applies from the start.
+  const fleetSize = env.MINIONS_PER_MINUTE ? 0 : config.minionsPerMaster;
+  return { ...config, minionsAtOnce: Math.max(config.minionsPerMinute, fleetSize) };
 }

@@ -34,8 +34,8 @@ function listBusRoutes(
   { config, store, bus, kms, keys, auditor, telemetry, installation }: BaseContext,
   { estate, lifecycle }: EstateFeature,
 ) {
-  const { minionsPerMaster, minionsPerMinute } = config;
-  const limits = { minionsPerMaster, minionsPerMinute };
+  const { minionsPerMaster, minionsPerMinute, minionsAtOnce } = config;
+  const limits = { minionsPerMaster, minionsPerMinute, minionsAtOnce };
   const register = createRegisterMinionBusRoute({ estate, keys, lifecycle, auditor, telemetry, ...limits });
   const generate = createGenerateValuesBusRoute({ estate, kms, keys, auditor });
   return [

@@ -36,11 +36,12 @@ export function createRegisterMinionBusRoute(deps: {
   /** See the settings of the same names. */
   minionsPerMaster: number;
   minionsPerMinute: number;
+  minionsAtOnce: number;
 }): BusRoute {
   const { estate, keys, lifecycle, auditor, telemetry, minionsPerMaster: maxOfMaster } = deps;
-  const { minionsPerMinute: perMinute } = deps;
+  const { minionsPerMinute: perMinute, minionsAtOnce: burst } = deps;
   // Anyone with a master's token could make up any number of minions.
-  const registrations = createRateLimiter({ perMinute, burst: perMinute });
+  const registrations = createRateLimiter({ perMinute, burst });
   const checkMaster = createMasterAuthenticator(estate.store, keys);
   return createBusRoute(
     estateRegisterMinion,
