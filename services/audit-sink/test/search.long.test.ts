@@ -99,7 +99,8 @@ const MISHAPS = {
   async replaced(log, share) {
     const file = await pickPlainFile(log, share);
     await writeFile(`${file}.new`, (await readFile(file, 'utf8')).replace(/(?<=[05]","stage":")R/gu, 'r'));
-    // Keep the original, because a copy that reused its inode would look like an edit in place, which a search skips.
+    // Keep the original, because a copy that reused its inode would look like an edit in place. A search doesn't notice
+    // such an edit in the records that it skips.
     await link(file, path.join(await mkdtemp(path.join(log.names.dir, 'replaced-')), 'original'));
     await rename(`${file}.new`, file);
     await log.reopen();
