@@ -124,7 +124,7 @@ export const LIMITS = {
   minionsPerMaster: 10_000,
   /** Unregistered minions per master whose failed requests `health` remembers. */
   refusedNames: 20,
-  /** New minions per master per minute, after a first burst that can fill the master. `MINIONS_PER_MINUTE` changes it. */
+  /** New minions per master per minute. Unless `MINIONS_PER_MINUTE` changes it, a burst may fill the master. */
   minionsPerMinute: 600,
   /** Items in one request to crypto-kms. */
   kmsBatchItems: 500,

@@ -192,7 +192,7 @@ export const settings = {
   }),
   minionsPerMinute: setting('MINIONS_PER_MINUTE', wholeNumber({ min: 1 }), {
     default: String(LIMITS.minionsPerMinute),
-    help: 'New minions registered per minute for each master, per process. The rest wait until their next request. Unless you set this, a master may first register up to `MINIONS_PER_MASTER` at once',
+    help: 'New minions registered per minute for each master, per process. The rest wait until their next request. Unless you set this, a master can register up to `MINIONS_PER_MASTER` in a burst',
   }),
   ...auditSettings,
   trustedProxies: optionalSetting('TRUSTED_PROXIES', proxyList, {

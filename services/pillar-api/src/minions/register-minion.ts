@@ -33,7 +33,7 @@ export function createRegisterMinionBusRoute(deps: {
   lifecycle: Pick<MinionLifecycle, 'readFacts'>;
   auditor: Auditor;
   telemetry: Telemetry;
-  /** See the settings of the same names. */
+  /** See the fields of the same names in `PillarApiConfig`. */
   minionsPerMaster: number;
   minionsPerMinute: number;
   minionsAtOnce: number;
