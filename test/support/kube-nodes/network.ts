@@ -5,6 +5,7 @@ import { findOnPath } from '@colonnade/embedded/servers';
 import { startJanitor } from '../janitor.ts';
 
 const run = promisify(execFile);
+const ip = async (...args: string[]): Promise<void> => void (await run('ip', args));
 
 /** Kills whatever still runs in the namespace `$0`, and removes it along with the control groups of the same name. */
 export const REMOVE_NAMESPACE = `for try in $(seq 100); do
@@ -50,22 +51,34 @@ export function skipWithoutSystemd(): false | string {
   return hasHierarchy ? false : 'no cgroup hierarchy for systemd';
 }
 
-/** Creates a bridge with a network namespace for each node. They are removed even if this process is killed. */
+/** Brings up a link without the IPv6 link-local address that the kernel would give it. */
+async function bringUpWithoutAddress(link: string): Promise<void> {
+  if (existsSync('/proc/sys/net/ipv6')) await ip('link', 'set', link, 'addrgenmode', 'none');
+  await ip('link', 'set', link, 'up');
+}
+
+/**
+ * Creates a bridge with a network namespace for each node. They are removed even if this process is killed.
+ *
+ * Whenever the host gains or loses an address, Chromium fails its waiting requests with ERR_NETWORK_CHANGED, which would
+ * break the browser tests that run alongside. So the host's links get no addresses, and the gateway is a local route.
+ */
 export async function startNetwork(nodeCount: number): Promise<Network> {
   const tag = process.pid.toString(36).slice(-5);
   const bridge = `cb${tag}`;
   const base = `10.${211 + (process.pid % 40)}.${Math.floor(process.pid / 40) % 250}`;
+  const gateway = `${base}.1`;
   const namespace = (number: number) => `cn${tag}-${number}`;
   const getLinkName = (number: number) => `cv${tag}${number}`;
   const address = (number: number) => `${base}.${10 + number}`;
   const janitor = startJanitor();
-  const ip = async (...args: string[]) => void (await run('ip', args));
   const dispose = janitor[Symbol.asyncDispose];
   try {
     await ip('link', 'add', bridge, 'type', 'bridge');
     janitor.defer('ip', 'link', 'del', bridge);
-    await ip('addr', 'add', `${base}.1/24`, 'dev', bridge);
-    await ip('link', 'set', bridge, 'up');
+    await bringUpWithoutAddress(bridge);
+    await ip('route', 'add', 'local', gateway, 'dev', bridge);
+    await ip('route', 'add', `${base}.0/24`, 'dev', bridge, 'src', gateway);
     for (let number = 1; number <= nodeCount; number += 1) {
       const name = namespace(number);
       const link = getLinkName(number);
@@ -74,7 +87,8 @@ export async function startNetwork(nodeCount: number): Promise<Network> {
       await ip('link', 'add', link, 'type', 'veth', 'peer', 'name', 'eth0', 'netns', name);
       // A deleted namespace keeps its link until its last socket has timed out.
       janitor.defer('ip', 'link', 'del', link);
-      await ip('link', 'set', link, 'master', bridge, 'up');
+      await ip('link', 'set', link, 'master', bridge);
+      await bringUpWithoutAddress(link);
       await ip('-n', name, 'addr', 'add', `${address(number)}/24`, 'dev', 'eth0');
       await ip('-n', name, 'link', 'set', 'eth0', 'up');
     }
@@ -85,5 +99,5 @@ export async function startNetwork(nodeCount: number): Promise<Network> {
   const setLink: Network['setLink'] = (number, state) => ip('link', 'set', getLinkName(number), state);
   const setIsolated: Network['setIsolated'] = (number, isIsolated) =>
     ip('link', 'set', getLinkName(number), 'type', 'bridge_slave', 'isolated', isIsolated ? 'on' : 'off');
-  return { gateway: `${base}.1`, address, namespace, setLink, setIsolated, [Symbol.asyncDispose]: dispose };
+  return { gateway, address, namespace, setLink, setIsolated, [Symbol.asyncDispose]: dispose };
 }
