@@ -14,7 +14,13 @@ export function createWalker({ page, problems, goTo }: ConsoleTab) {
   const pending = new Set<Request>();
   page.on('request', (request) => new URL(request.url()).pathname === '/changes' || pending.add(request));
   page.on('requestfinished', (request) => pending.delete(request));
-  page.on('requestfailed', (request) => pending.delete(request));
+  /** The page shows the same message whatever kept a request from getting a response, so reports add Chromium's reason. */
+  const networkErrors = new Set<string>();
+  page.on('requestfailed', (request) => {
+    pending.delete(request);
+    const reason = request.failure()?.errorText;
+    if (reason !== undefined && reason !== 'net::ERR_ABORTED') networkErrors.add(reason);
+  });
   page.on('framenavigated', (frame) => frame.url() === 'about:blank' && pending.clear());
   const failures: string[] = [];
   page.on('response', (response) => {
@@ -37,7 +43,7 @@ export function createWalker({ page, problems, goTo }: ConsoleTab) {
       "document.querySelector('.instead[role=alert]') ? 'Could not load: ' + document.querySelector('.instead').innerText : document.body.innerText",
     );
     const error = text.split('\n').find((line) => ERROR_TEXT.test(line));
-    if (error !== undefined) problems.push(`${error} on ${page.url()}`);
+    if (error !== undefined) problems.push([`${error} on ${page.url()}`, ...networkErrors].join(', '));
   }
 
   const readScreen = () => new URL(page.url()).hash.slice(2);
