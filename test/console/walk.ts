@@ -44,6 +44,7 @@ export function createWalker({ page, problems, goTo }: ConsoleTab) {
     );
     const error = text.split('\n').find((line) => ERROR_TEXT.test(line));
     if (error !== undefined) problems.push([`${error} on ${page.url()}`, ...networkErrors].join(', '));
+    networkErrors.clear();
   }
 
   const readScreen = () => new URL(page.url()).hash.slice(2);
