@@ -114,9 +114,12 @@ export async function findAccessibilityProblems(page: Page): Promise<string[]> {
   return problems;
 }
 
+/** Selects the parts of a page that are still loading. */
+export const LOADING = '.skeleton, [aria-busy=true]';
+
 /** Waits until nothing on the page is loading. */
 export async function waitUntilLoaded(page: Page): Promise<void> {
   // The sign-in page has a heading too, and stays up until the token has been checked.
   await page.locator('main:not(.door) h1').waitFor();
-  await page.locator('.skeleton, [aria-busy=true]').first().waitFor({ state: 'detached' });
+  await page.locator(LOADING).first().waitFor({ state: 'detached' });
 }

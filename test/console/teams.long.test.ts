@@ -56,6 +56,7 @@ describe('the console of a team member', { skip: browserSkipReason, timeout: 900
     assert.ok(await tab.button('Register').isDisabled());
     await tab.page.getByLabel('Minion ID').fill('web-4');
     await tab.page.getByLabel('Add a collection').click();
+    await walker.check();
     assert.deepEqual(await tab.page.locator('.picker [role=option] b').allTextContents(), [
       'monitoring',
       'web',

@@ -1,7 +1,7 @@
 // Visits every screen that the console offers a user, and opens its forms without submitting them.
 import { eventually } from '@colonnade/test-support/eventually';
 import type { Request } from 'playwright-core';
-import type { ConsoleTab } from './browser.ts';
+import { type ConsoleTab, LOADING } from './browser.ts';
 
 /** The buttons that only open a form or show something. */
 const HARMLESS_BUTTON =
@@ -32,7 +32,8 @@ export function createWalker({ page, problems, goTo }: ConsoleTab) {
     await eventually('the page to settle', async () => {
       if (pending.size > 0) return false;
       await page.evaluate('new Promise((resolve) => requestAnimationFrame(() => setTimeout(resolve)))');
-      return pending.size === 0 && (await page.evaluate("!document.querySelector('.skeleton')"));
+      // No request is pending while a screen is between two that it sends in turn.
+      return pending.size === 0 && (await page.locator(LOADING).count()) === 0;
     });
   }
 
