@@ -1,4 +1,4 @@
-# One image for all services and the CLI: docker build -t colonnade:0.7.0 .
+# One image for all services and the CLI: docker build -t colonnade:0.8.0 .
 FROM node:24-bookworm-slim AS release
 COPY . /checkout
 RUN node /checkout/scripts/release.ts --folder /opt/colonnade

@@ -11,8 +11,9 @@ export const RELEASES = {
   '0.4': '570dea51',
   '0.5': '90429041',
   '0.6': '6d2be914',
+  '0.7': 'a6d998f40',
 } as const;
-export const LAST_RELEASE = RELEASES['0.6'];
+export const LAST_RELEASE = RELEASES['0.7'];
 
 /**
  * Installs a release from this repository's history into the tools cache, once.

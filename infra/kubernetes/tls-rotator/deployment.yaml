@@ -23,7 +23,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: tls-rotator
-          image: colonnade:0.7.0
+          image: colonnade:0.8.0
           # A core dump would contain private keys.
           command: [sh, -ec, 'ulimit -c 0; exec node lib/tls-rotator.cjs']
           env:

@@ -4,4 +4,4 @@ kind: Kustomization
 resources: [crd.yaml, rbac.yaml, deployment.yaml]
 images:
   # Set newName to the image in your registry.
-  - {name: colonnade, newName: colonnade, newTag: 0.7.0}
+  - {name: colonnade, newName: colonnade, newTag: 0.8.0}

@@ -3580,7 +3580,7 @@ from colonnade_salt.lib.files import describe_unexpected
 from colonnade_salt.lib.keys import AcceptedKeys
 from colonnade_salt.lib.options import MARKER, given_options, read_secret
 
-MODULE_VERSION = "0.7.0"
+MODULE_VERSION = "0.8.0"
 # The installer's record of what it did, relative to Salt's configuration folder.
 RECEIPT_FILE = "colonnade/installed.json"
 
