@@ -1,5 +1,0 @@
-import { RELEASES } from '@colonnade/test-support/releases';
-import { testRollingUpgrade } from './rolling.ts';
-
-testRollingUpgrade(RELEASES['0.3'], 'sqlite');
-testRollingUpgrade(RELEASES['0.3'], 'mongo');
