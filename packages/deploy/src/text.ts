@@ -1,6 +1,9 @@
 import { createHash } from 'node:crypto';
 import path from 'node:path';
+import { compareVersions } from '@colonnade/contracts/handover';
 import { stringify } from 'yaml';
+
+export { compareVersions };
 
 /** File contents, keyed by name. */
 export type FileMap = Readonly<Record<string, string>>;
@@ -8,8 +11,6 @@ export type FileMap = Readonly<Record<string, string>>;
 /** Moves files into a folder. */
 export const prefixPaths = (dir: string, files: FileMap): FileMap =>
   Object.fromEntries(Object.entries(files).map(([name, text]) => [path.join(dir, name), text]));
-
-export const compareVersions = (a: string, b: string): number => a.localeCompare(b, 'en', { numeric: true });
 
 export const isVersionAtLeast = (version: string, minVersion: string): boolean =>
   compareVersions(version, minVersion) >= 0;
