@@ -8,7 +8,13 @@ export {
   snapshotStore,
 } from './copy/copy-store.ts';
 export { createEstateDateStore, createExpectedServiceStore } from './lease-backed.ts';
-export { type EstateLocation, openEstateReader, openEstateStore, parseEstateLocation } from './location.ts';
+export {
+  type EstateLocation,
+  needsMigration,
+  openEstateReader,
+  openEstateStore,
+  parseEstateLocation,
+} from './location.ts';
 export type { MongoAccessReport } from './mongo/inspect.ts';
 export {
   inspectMongoAccess,

@@ -1,6 +1,7 @@
-import { openMongoReader, openMongoStore } from './mongo/on-demand.ts';
+import { needsMongoMigration, openMongoReader, openMongoStore } from './mongo/on-demand.ts';
 import type { MongoOptions } from './mongo/options.ts';
 import type { EstateReader, EstateStore } from './port.ts';
+import { needsSqliteMigration } from './sqlite/migrate.ts';
 import { openSqliteReader, openSqliteStore } from './sqlite/store.ts';
 
 /** The location of an existing or future estate. */
@@ -27,6 +28,14 @@ function parseSqlitePath(text: string): string {
     throw new Error('must be sqlite:/// followed by an absolute path');
   }
   return decodeURIComponent(path);
+}
+
+/**
+ * Whether `openEstateStore` would migrate an existing estate. Changes nothing.
+ * @throws ColonnadeError `unavailable` | `misconfigured`
+ */
+export async function needsMigration(location: EstateLocation): Promise<boolean> {
+  return location.kind === 'sqlite' ? needsSqliteMigration(location.path) : needsMongoMigration(location);
 }
 
 /**

@@ -1,11 +1,12 @@
 import { readInstallationMark } from '../mutations/installation-mark.ts';
-import { openConnection } from './connection.ts';
+import { type ClockDocument, openConnection } from './connection.ts';
 import { ignoreServerError, isLoginRefused, waitForLogin } from './errors.ts';
 import type { MongoOptions } from './options.ts';
 import { describeForeignPillarsUse } from './ownership.ts';
 import { comparePrivileges } from './privileges.ts';
 import type { CreateRoleCommand } from './roles.ts';
 import { createRowStore } from './rows.ts';
+import { SCHEMA_VERSION } from './schema.ts';
 
 export type MongoAccessReport = {
   /** The user's roles, as `DATABASE.ROLE`. */
@@ -57,4 +58,12 @@ export async function readMongoInstallationId(options: MongoOptions): Promise<st
     readInstallationMark(createRowStore(connection.tables, connection.limit)),
   );
   return JSON.parse(mark ?? '{}').installation;
+}
+
+/** @throws ColonnadeError `misconfigured` | `unavailable` */
+export async function needsMongoMigration(options: MongoOptions): Promise<boolean> {
+  await using connection = openConnection(options);
+  const { tables, limit, use } = connection;
+  const clock = await use(() => tables.meta.findOne<ClockDocument>({ _id: 'clock' }, limit));
+  return clock !== null && clock.schema_version < SCHEMA_VERSION;
 }

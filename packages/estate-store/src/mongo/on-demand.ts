@@ -23,3 +23,6 @@ export const inspectMongoAccess: typeof Inspect.inspectMongoAccess = async (...a
 
 export const readMongoInstallationId: typeof Inspect.readMongoInstallationId = async (...args) =>
   (await import('./inspect.ts')).readMongoInstallationId(...args);
+
+export const needsMongoMigration: typeof Inspect.needsMongoMigration = async (...args) =>
+  (await import('./inspect.ts')).needsMongoMigration(...args);

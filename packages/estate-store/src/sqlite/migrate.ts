@@ -1,9 +1,11 @@
 import { randomUUID } from 'node:crypto';
+import { existsSync } from 'node:fs';
 import { ColonnadeError } from '@colonnade/contracts/basics';
 import { RECORD_TABLES } from '../records/records.ts';
 import { INCARNATION_JUMP } from '../rules/clock.ts';
 import { assertSchemaSupported } from '../rules/schema-number.ts';
-import type { Db } from './connection.ts';
+import { type Db, openConnection } from './connection.ts';
+import { withStoreErrors } from './errors.ts';
 import { MIGRATIONS, SCHEMA_ADDITIONS, SCHEMA_VERSION } from './schema.ts';
 
 /**
@@ -37,6 +39,20 @@ export function migrate(db: Db, options: { newIncarnation: boolean }, additions 
     if (db.inTransaction) db.exec('ROLLBACK');
     throw error;
   }
+}
+
+/** @throws ColonnadeError `unavailable` | `misconfigured` */
+export function needsSqliteMigration(path: string): boolean {
+  if (!existsSync(path)) return false;
+  return withStoreErrors(() => {
+    const db = openConnection(path, { readOnly: true, busyTimeoutMs: 1000 });
+    try {
+      const version = readSchemaVersion(db);
+      return version > 0 && version < SCHEMA_VERSION;
+    } finally {
+      db.close();
+    }
+  });
 }
 
 /**
