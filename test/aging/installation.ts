@@ -29,18 +29,19 @@ const SETTINGS = {
 };
 
 export type AgingInstallation = Awaited<ReturnType<typeof startInstallation>>;
-export type InstallationOptions = { env?: Record<string, string>; start?: typeof startStack };
+export type InstallationOptions = { env?: Record<string, string> };
 
 /** Starts an installation on a clock of its own. It keeps its ports across restarts. */
 export async function startInstallation(
   resources: AsyncDisposableStack,
-  { env: extraEnv, start = startStack }: InstallationOptions,
+  { env: extraEnv }: InstallationOptions,
 ) {
   const { path: dir } = resources.use(await tempDir('aging'));
   const host = resources.use(await createFaultyHost(dir, {}));
   const env: Record<string, string> = { ...host.env, ...SETTINGS, ...extraEnv };
   const redisUsers = new Map<string, string>();
-  const launch = () => start({ dir: path.join(dir, 'data'), report() {}, exchangePort: 0, env, redisUsers });
+  const launch = () =>
+    startStack({ dir: path.join(dir, 'data'), report() {}, exchangePort: 0, env, redisUsers });
   // An empty folder leaves out the hook that asks for refreshes, because no Salt master is there to follow them.
   await mkdir(path.join(dir, 'data', 'hooks.d', 'policy-generation-finished'), { recursive: true });
   let stack = await launch();

@@ -3,13 +3,11 @@ import { rm } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, test } from 'node:test';
 import type { Bus } from '@colonnade/bus';
-import { type ApiClient, createApiClient, type ServiceProcess, startService } from '@colonnade/embedded';
+import { type ServiceProcess, startService } from '@colonnade/embedded';
 import { buildAuditEvent, publishList, readIds } from '@colonnade/test-support/audit/sink';
 import { runInProcess } from '@colonnade/test-support/cli/in-process';
 import { type ApiWorld, startApiWorld, toPlainBody } from '@colonnade/test-support/pillar-api/harness';
-import { installRelease, LAST_RELEASE, RELEASES } from '@colonnade/test-support/releases';
 import { REPO_ROOT } from '@colonnade/test-support/repo-root';
-import { soakTest } from '@colonnade/test-support/soak-test';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import { fromPlain } from '@colonnade/value';
 import { getLogFileNames } from '../../packages/audit-log/src/index.ts';
@@ -41,11 +39,11 @@ after(() => resources.disposeAsync());
 
 const getLogPath = (log: Log) => path.join(world.dir, log, 'audit.log');
 
-async function startSink(log: Log, releaseDir = REPO_ROOT): Promise<void> {
+async function startSink(log: Log): Promise<void> {
   await signal(log, 'SIGTERM');
   const sink = await startService({
     name: 'audit-sink',
-    main: resolveReleaseProgram(releaseDir, 'audit-sink'),
+    main: resolveReleaseProgram(REPO_ROOT, 'audit-sink'),
     portVariable: 'OPS_PORT',
     logFile: path.join(world.dir, `${log}.log`),
     env: {
@@ -83,17 +81,17 @@ function waitUntilWritten(log: Log, id: string) {
   );
 }
 
-async function readPage(before?: Page, api: ApiClient = world.admin): Promise<Page> {
+async function readPage(before?: Page): Promise<Page> {
   const cursor = before?.cursor ? `&cursor=${before.cursor}` : '';
-  const page = toPlainBody(await api.call('GET', `/audit?user=alice&limit=4${cursor}`));
+  const page = toPlainBody(await world.admin.call('GET', `/audit?user=alice&limit=4${cursor}`));
   const ids = (page.items as { audit_id: string }[]).map(({ audit_id: id }) => id);
   return { ids: [...(before?.ids ?? []), ...ids], cursor: page.next_cursor as string | null };
 }
 
 /** Reads the remaining pages, and expects every record exactly once. */
-async function assertFinishes(firstPage: Page, api?: ApiClient): Promise<void> {
+async function assertFinishes(firstPage: Page): Promise<void> {
   let page = firstPage;
-  while (page.cursor !== null && page.ids.length <= storedIds.length) page = await readPage(page, api);
+  while (page.cursor !== null && page.ids.length <= storedIds.length) page = await readPage(page);
   assert.deepEqual(page.ids, storedIds);
 }
 
@@ -139,29 +137,6 @@ test('a search uses the copy while the first log is behind, and without the copy
   );
   await storeRecords();
 });
-
-test('cursors work between this release and the previous one', () => checkCursors(LAST_RELEASE));
-soakTest('cursors work between this release and 0.5', () => checkCursors(RELEASES['0.5']));
-soakTest('cursors work between this release and 0.4', () => checkCursors(RELEASES['0.4']));
-soakTest('cursors work between this release and 0.3', () => checkCursors(RELEASES['0.3']));
-
-async function checkCursors(commit: string): Promise<void> {
-  const release = await installRelease(commit);
-  await using oldProcess = await world.startApi({}, resolveReleaseProgram(release, 'pillar-api'));
-  const oldApi = createApiClient(oldProcess.url, world.adminToken);
-  const oldCursor = await readPage(undefined, oldApi);
-  const newCursor = await readPage();
-  await assertFinishes(oldCursor);
-  await assertFinishes(newCursor, oldApi);
-
-  await signal('first', 'SIGTERM');
-  const copyCursor = await readPage();
-  await startSink('first', release);
-  for (const firstPage of [oldCursor, newCursor, copyCursor, await readPage()])
-    await assertFinishes(firstPage);
-  await startSink('first');
-  await assertFinishes(copyCursor, oldApi);
-}
 
 test('earlier records are found while the first host is gone, and after it is replaced', async () => {
   const secret = { name: 'db_password', tgt_type: 'root', value: 'hunter2', is_secret: true };

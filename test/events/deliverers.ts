@@ -10,15 +10,11 @@ import { resolveReleaseProgram } from '../faults/cluster/replicas.ts';
 const getKeyFile = ({ dir }: Stack): string => path.join(dir, 'secrets', 'exchange-key');
 const getExchangeUrl = ({ exchange }: Stack): string => exchange?.url ?? assert.fail('no exchange');
 
-/** Adds a pillar-api to a stack, from this checkout or from the release in `root`. */
-export function startDeliverer(
-  stack: Stack,
-  env: Record<string, string>,
-  root: string = REPO_ROOT,
-): Promise<ServiceProcess> {
+/** Adds a pillar-api to a stack. */
+export function startDeliverer(stack: Stack, env: Record<string, string>): Promise<ServiceProcess> {
   return startService({
     name: 'pillar-api',
-    main: resolveReleaseProgram(root, 'pillar-api'),
+    main: resolveReleaseProgram(REPO_ROOT, 'pillar-api'),
     portVariable: 'HTTP_PORT',
     logFile: path.join(stack.dir, 'logs', `pillar-api-${crypto.randomUUID()}.log`),
     env: {

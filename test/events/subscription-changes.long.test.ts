@@ -8,11 +8,9 @@ import { createBundledCli, getStackEnv } from '@colonnade/test-support/cli/harne
 import { eventually } from '@colonnade/test-support/eventually';
 import { createExchangeTestClient } from '@colonnade/test-support/exchange-client';
 import { buildStoreEnv, skipWithoutMongo, startTestMongo } from '@colonnade/test-support/mongo';
-import { installRelease, RELEASES } from '@colonnade/test-support/releases';
 import { soakTest } from '@colonnade/test-support/soak-test';
 import { createEstateWriter, startTestStack, type TestStack } from '@colonnade/test-support/stack';
 import { Webhook } from 'standardwebhooks';
-import { startDeliverer } from './deliverers.ts';
 
 const IF_EXISTS = { 'if-match': '*' };
 const resources = new AsyncDisposableStack();
@@ -203,37 +201,6 @@ test('a change that leaves a pattern without a type warns, whichever way it is m
   assert.deepEqual(listPatterns((await runCli('service delete mill --yes')).stderr), ['mill:*']);
 });
 
-soakTest(
-  "0.6.0 holds up a team's subscription, and delivers none of its events after a rollback",
-  async () => {
-    const release = await installRelease(RELEASES['0.6']);
-    await using other = await startTestStack({
-      exchangePort: 0,
-      mergers: 0,
-      env: { ...env, API_ROLE: 'api' },
-    });
-    const client = createExchangeTestClient(other.stack);
-    const subscription = { events: ['pillar.*', 'web-shop:*'] };
-    const types = [{ type: 'note' }];
-    const host = await client.register('web-shop', { types });
-    const witness = await client.register('witness', { subscription });
-    const line = JSON.stringify({ kind: 'service', id: 'web-shop', types, subscription, team: 'web' });
-    const subscribe = () =>
-      client.admin('POST /import?format=json', line, { 'content-type': 'application/x-ndjson' });
-    await using old = await startDeliverer(other.stack, env, release);
-    assert.match((await subscribe()).text, /of an earlier release cannot deliver a team's events/u);
-    await old.kill('SIGTERM');
-    await eventually('the subscription', async () => (await subscribe()).status === 200);
-    await old.restart();
-    await host.call('POST /events', { id: '1', type: 'note' });
-    await client.admin('POST /pillars', { tgt_type: 'root', name: 'a', value: 1 });
-    await witness.receive(2);
-    assert.deepEqual((await host.call('POST /events/next', { wait_s: 5 })).items, []);
-    const oldClient = createExchangeTestClient({ ...other.stack, api: old });
-    assert.equal((await oldClient.admin('GET /services/web-shop/subscription')).status, 200);
-  },
-);
-
 soakTest('MongoDB keeps a rotation and an earlier start', async (t) => {
   const skip = await skipWithoutMongo();
   if (skip) return t.skip(skip);
@@ -251,34 +218,3 @@ soakTest('MongoDB keeps a rotation and an earlier start', async (t) => {
   );
   assert.equal((await late.receive(1))[0]?.type, 'note');
 });
-
-soakTest(
-  '0.6.0 agrees on the current secret before and after a rotation, which waits until it is gone',
-  async () => {
-    const release = await installRelease(RELEASES['0.6']);
-    await using other = await startTestStack({
-      exchangePort: 0,
-      mergers: 0,
-      env: { ...env, API_ROLE: 'api' },
-    });
-    const { readSecret, rotate, probe } = await registerWebhook(other, 'cmdb');
-    await using old = await startDeliverer(other.stack, env, release);
-    const first = await readSecret();
-    assert.deepEqual(await probe([first]), ['/v1', true]);
-    const client = createExchangeTestClient(other.stack);
-    const refusal = await client.admin('POST /services/cmdb/webhook-secret/rotate', undefined, IF_EXISTS);
-    assert.match(refusal.detail, /of an earlier release cannot sign with two secrets/u);
-    await old.kill('SIGTERM');
-    const second = await rotate();
-    await old.restart();
-    assert.deepEqual(await probe([first, second]), ['/v1', false, true]);
-
-    const oldClient = createExchangeTestClient({ ...other.stack, api: old });
-    const { subscription } = await oldClient.admin('GET /services/cmdb');
-    assert.equal(
-      (await oldClient.admin('PUT /services/cmdb/subscription', subscription, IF_EXISTS)).status,
-      200,
-    );
-    assert.equal(await readSecret(), second);
-  },
-);

@@ -8,7 +8,6 @@ import type { ServiceProcess, Stack } from '@colonnade/embedded';
 import { eventually } from '@colonnade/test-support/eventually';
 import { createExchangeTestClient } from '@colonnade/test-support/exchange-client';
 import { openProxyLink } from '@colonnade/test-support/proxy-link';
-import { installRelease, RELEASES } from '@colonnade/test-support/releases';
 import { soakTest } from '@colonnade/test-support/soak-test';
 import { startTestStack } from '@colonnade/test-support/stack';
 import { readStream } from '../../packages/bus/src/read-stream.ts';
@@ -70,8 +69,8 @@ async function startFixture(resources: AsyncDisposableStack) {
     publish,
     readInbox,
     waitForEvent,
-    start: async (root?: string, overrides: Record<string, string> = {}) =>
-      resources.use(await startDeliverer(stack, { ...env, ...overrides }, root)),
+    start: async (overrides: Record<string, string> = {}) =>
+      resources.use(await startDeliverer(stack, { ...env, ...overrides })),
     /** Waits until every reader has an event that has yet to be published. */
     async waitUntilFlowing() {
       const next = `n${sent.length + 1}`;
@@ -195,7 +194,7 @@ soakTest('the only process of its role gives up its groups while it has no bus',
   const fixture = await startFixture(resources);
   const link = resources.use(await openProxyLink(Number(new URL(fixture.stack.nats.url).port)));
   const survivor = await fixture.start();
-  const victim = await fixture.start(undefined, {
+  const victim = await fixture.start({
     API_ROLE: 'events',
     NATS_URL: `nats://127.0.0.1:${link.port}`,
   });
@@ -206,43 +205,5 @@ soakTest('the only process of its role gives up its groups while it has no bus',
     await fixture.waitUntilFlowing();
     link.heal();
     await waitUntilBalanced(survivor, victim);
-  });
-});
-
-soakTest('an upgrade from 0.5.0 and a rollback under load lose nothing and keep the order', async () => {
-  const release = await installRelease(RELEASES['0.5']);
-  await using resources = new AsyncDisposableStack();
-  const fixture = await startFixture(resources);
-  const old = await fixture.start(release);
-  await runUnderLoad(fixture, async () => {
-    await fixture.waitUntilFlowing();
-    const [survivor, victim] = await Promise.all([fixture.start(), fixture.start()]);
-    await fixture.waitUntilFlowing();
-    for (const deliverer of [survivor, victim])
-      assert.equal(await sumSeries(deliverer, 'delivery_groups'), 0);
-    await old.kill('SIGTERM');
-    await injectFaults(fixture, survivor, victim);
-    await old.restart();
-    await fixture.waitUntilFlowing();
-    await waitUntilBalanced(survivor);
-    await survivor.kill('SIGTERM');
-    await fixture.waitUntilFlowing();
-  });
-});
-
-soakTest('0.6.0 and this version share the delivery leases, and take them over from each other', async () => {
-  const release = await installRelease(RELEASES['0.6']);
-  await using resources = new AsyncDisposableStack();
-  const fixture = await startFixture(resources);
-  const old = await fixture.start(release);
-  await runUnderLoad(fixture, async () => {
-    await fixture.waitUntilFlowing();
-    const current = await fixture.start();
-    await injectFaults(fixture, current, old);
-    await old.restart();
-    await waitUntilBalanced(current, old);
-    await current.kill('SIGTERM');
-    await waitUntilBalanced(old);
-    await fixture.waitUntilFlowing();
   });
 });

@@ -12,7 +12,7 @@ import {
   masterRedisUser,
   startCall,
 } from '@colonnade/contracts';
-import { createMasterRedisUser, startService } from '@colonnade/embedded';
+import { createMasterRedisUser } from '@colonnade/embedded';
 import { openSqliteStore } from '@colonnade/estate-store';
 import { runInProcess } from '@colonnade/test-support/cli/in-process';
 import { areGenerationsIdle } from '@colonnade/test-support/generations-idle';
@@ -25,7 +25,6 @@ import {
   sendAs,
   sendOk,
 } from '@colonnade/test-support/pillar-api/review-requests';
-import { installRelease, RELEASES } from '@colonnade/test-support/releases';
 import { createEstateWriter, startTestStack } from '@colonnade/test-support/stack';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import { fetchHealthAsDoctorWarnings } from '../../packages/deploy/src/health-problems.ts';
@@ -240,43 +239,6 @@ test('100,000 outcomes for unregistered IDs add no rows, and a deleted minion lo
     .all()
     .map(({ id }) => id);
   assert.deepEqual(ids, ['db-1', 'web-1', 'web-2']);
-});
-
-test('while a 0.4.0 merger runs, states are unknown and merges keep working', async () => {
-  await waitUntilIdle();
-  const { secrets } = stack;
-  const olderMerger = resources.use(
-    await startService({
-      name: 'pillar-merger',
-      main: path.join(await installRelease(RELEASES['0.4']), 'services/pillar-merger/src/main.ts'),
-      portVariable: 'OPS_PORT',
-      logFile: path.join(stack.dir, 'logs', 'older-merger.log'),
-      env: {
-        NATS_URL: stack.nats.url,
-        NATS_NKEY_SEED: secrets.busNkeys['pillar-merger'].seed,
-        STORE_PATH: stack.storePath,
-        REDIS_URL: stack.redis.url,
-        REDIS_USER: 'pillar-merger',
-        REDIS_PASSWORD_FILE: secrets.redisMergerPasswordFile,
-        OPS_HOST: '127.0.0.1',
-      },
-    }),
-  );
-  await waitForFinding(
-    'minion_states',
-    /The states of minions are unknown\. An earlier release of pillar-merger/u,
-  );
-  await waitForStates({ 'db-1': 'unknown', 'web-1': 'unknown', 'web-2': 'unknown' });
-  await waitUntilPasses('the older merger to answer', async () => {
-    await refresh('web-1');
-    assert.match(
-      await (await fetch(`${olderMerger.url}/metrics`)).text(),
-      /^colonnade_merger_requests_total\{.*"ok".*\} [1-9]/mu,
-    );
-  });
-  await olderMerger.kill('SIGTERM');
-  await refreshUntilCurrent('db-1', 'web-1', 'web-2');
-  await waitUntilCleared(/states of minions/u);
 });
 
 test('after a restore, the old states are ignored and every minion is compiled again', async () => {

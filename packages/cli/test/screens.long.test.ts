@@ -37,7 +37,7 @@ describe('a terminal gets prose, and a pipe gets the same bytes as from the last
   let runReleased: typeof runInProcess;
 
   before(async () => {
-    const released = path.join(await installRelease(LAST_RELEASE), 'packages/cli/test/in-process.ts');
+    const released = path.join(await installRelease(LAST_RELEASE), 'test/support/cli/in-process.ts');
     runReleased = (await import(pathToFileURL(released).href)).runInProcess;
     const world = resources.use(
       await startTestStack({ env: { GENERATION_DEBOUNCE_MS: '50' }, exchangePort: 0 }),

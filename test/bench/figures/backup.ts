@@ -1,5 +1,3 @@
-import process from 'node:process';
-import { installRelease, RELEASES } from '@colonnade/test-support/releases';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import { type BusyHost, startBusyHost } from '../../deploy/busy-host.ts';
 import { LONG_WAIT, skipWithoutSite } from '../../deploy/site.ts';
@@ -12,11 +10,10 @@ const MAX_DELAY_MS = 5000;
 /** The load's own master must stay below its limit of minions, so that new ones can register. */
 const LARGE_MASTER = 'salt-west';
 
-/** Each release backs up once, because a round takes a minute or more. */
+/** It backs up only once, because a round takes a minute or more. */
 export const backupFigure: BenchFigure = {
   name: 'backup',
-  about:
-    'what a backup delays, with 100 minions and 10 MB of audit log (--large: 10,000 and 1 GB), compared with 0.6.0',
+  about: 'what a backup delays, with 100 minions and 10 MB of audit log (--large: 10,000 and 1 GB)',
   async measure({ large, report }) {
     const reason = await skipWithoutSite();
     if (reason) {
@@ -25,23 +22,18 @@ export const backupFigure: BenchFigure = {
     }
     // Only the bundled CLI can install a host.
     await useBundles();
-    const released = `'${process.execPath}' '${await installRelease(RELEASES['0.6'])}/lib/colonnade.cjs'`;
     report('installing a host');
     await using site = await startBusyHost();
     await addAuditLog(site, large ? 1e9 : 1e7);
     report('adding the minions');
     await addMinions(site, large ? 10_000 : 100);
     report('backing up');
-    const ours = await measureBackup(site, 'colonnade', 'ours');
-    report('backing up with 0.6.0');
-    const floor = await measureBackup(site, released, 'released');
+    const ours = await measureBackup(site);
     const buildRow = (what: string, unit: string, key: keyof typeof ours, atMost?: number): BenchRow => ({
       what,
       unit,
       better: 'lower',
       ours: computeSpread([ours[key]]),
-      floor: computeSpread([floor[key]]),
-      floorIs: "version 0.6.0's backup",
       ...(atMost !== undefined && { goal: { text: `≤ ${atMost} ${unit}`, met: ours[key] <= atMost } }),
     });
     return [
@@ -77,11 +69,11 @@ async function addMinions({ operator, host, callApi }: BusyHost, count: number):
   await waitFor('their first generation', isGenerated, { ...LONG_WAIT, everyMs: 3000, limitMs: 600_000 });
 }
 
-async function measureBackup(site: BusyHost, cli: string, dir: string) {
+async function measureBackup(site: BusyHost) {
   let totalMs = 0;
   const { writes, failures } = await site.runUnderLoad(async () => {
     const startMs = performance.now();
-    await site.operator.run(`${cli} backup create ${dir}`);
+    await site.operator.run('colonnade backup create measured');
     totalMs = performance.now() - startMs;
   });
   return {

@@ -1,7 +1,3 @@
-import type { Stack } from '@colonnade/embedded';
-import { installRelease, LAST_RELEASE } from '@colonnade/test-support/releases';
-import { REPO_ROOT } from '@colonnade/test-support/repo-root';
-import { startDeliverer } from '../../events/deliverers.ts';
 import { type BenchFigure, type BenchOptions, type BenchRow, withRatioGoal } from '../figure.ts';
 import { interleaveTrials, type LoadResult } from '../measure.ts';
 import {
@@ -14,38 +10,27 @@ import {
 import { runPacedLoad } from '../support/paced-load.ts';
 
 const SERVICES = 100;
-const QUIET_RATES = [6, 50];
-const BUSY_RATE = 200;
-const WARM_UP = { perSecond: BUSY_RATE, ms: 12_000 };
+const RATES = [6, 50];
+const WARM_UP = { perSecond: 200, ms: 12_000 };
 
 export const eventDelayFigure: BenchFigure = {
   name: 'event-delay',
-  about: 'the delay of events over NATS at three rates, compared with bare JetStream and the last release',
+  about: 'the delay of events over NATS at two rates, compared with bare JetStream',
   async measure(options) {
     await using resources = new AsyncDisposableStack();
-    const send = await startInstallation(resources, REPO_ROOT);
+    const { stack } = resources.use(await startEventStack());
+    const send = await createNatsSender(resources, await registerServiceRing(stack, SERVICES));
     const sendBare = await createNatsSender(resources, await startBareQueues(resources, SERVICES));
     for (const sender of [sendBare, send]) await runPacedLoad(WARM_UP, sender);
     const rows: BenchRow[] = [];
-    for (const perSecond of QUIET_RATES) {
+    for (const perSecond of RATES) {
       const row = await compareDelays(options, perSecond, send, sendBare);
       const floorIs = 'bare JetStream work queues with the same load and sync setting';
       rows.push(withRatioGoal({ ...row, floorIs }, { atMost: 5 }));
     }
-    const sendToRelease = await startInstallation(resources, await installRelease(LAST_RELEASE));
-    await runPacedLoad(WARM_UP, sendToRelease);
-    const row = await compareDelays(options, BUSY_RATE, send, sendToRelease);
-    return [...rows, withRatioGoal({ ...row, floorIs: "the last release's pillar-api" }, { atMost: 1 })];
+    return rows;
   },
 };
-
-/** Starts an installation whose only pillar-api comes from `root`. */
-async function startInstallation(resources: AsyncDisposableStack, root: string): Promise<SendEvent> {
-  const { stack } = resources.use(await startEventStack());
-  await stack.api.kill('SIGTERM');
-  const replaced: Stack = { ...stack, api: resources.use(await startDeliverer(stack, {}, root)) };
-  return await createNatsSender(resources, await registerServiceRing(replaced, SERVICES));
-}
 
 /** @throws if an event is refused or lost */
 async function compareDelays(

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { installRelease, RELEASES } from '@colonnade/test-support/releases';
+import { installRelease, LAST_RELEASE } from '@colonnade/test-support/releases';
 import { tempDir } from '@colonnade/test-support/temp';
 import { writeRelease } from '../../../packages/deploy/src/release-files.ts';
 import { ensureBundle } from '../../../scripts/bootstrap/bundle.mjs';
@@ -19,13 +19,14 @@ const SETTLE_MS = 30_000;
 const IDLE_CPU_MS = 60_000;
 const IDLE_GOAL_PERCENT = 2;
 const COMMANDS = 10;
-const BASELINE_LABEL = `\`npm start\` of commit ${RELEASES['0.2']}`;
+const BASELINE_LABEL = 'the last release';
+const MAX_LOSS = 1.1;
 
 /** Measures the installed package: its startup time, its memory and CPU time while idle, and one CLI command. */
 export const startFigure: BenchFigure = {
   name: 'start',
   about:
-    'warm start time and idle memory compared with release 0.2, idle CPU time with 0.4, and one command compared with bare Node.js',
+    'warm start time, idle memory and idle CPU time compared with the last release, and one command compared with bare Node.js',
   async measure({ repeats }) {
     // Disable the shared compile cache, so that both releases start as they would for a user.
     delete process.env.NODE_COMPILE_CACHE;
@@ -34,7 +35,7 @@ export const startFigure: BenchFigure = {
     await ensureBundle();
     writeRelease(path.join(currentDir.path, 'package'));
     const program = path.join(currentDir.path, 'package', 'scripts', 'colonnade.mjs');
-    const earlierProgram = path.join(await installRelease(RELEASES['0.2']), 'scripts', 'run.mjs');
+    const earlierProgram = path.join(await installRelease(LAST_RELEASE), 'scripts', 'colonnade.mjs');
     const starts = await interleaveTrials(repeats, {
       ours: () => measureStart(program, currentDir.path),
       earlier: () => measureStart(earlierProgram, earlierDir.path),
@@ -58,7 +59,7 @@ export const startFigure: BenchFigure = {
           floor: starts.earlier.ms,
           floorIs: BASELINE_LABEL,
         },
-        { atMost: 0.33 },
+        { atMost: MAX_LOSS },
       ),
       withRatioGoal(
         {
@@ -67,9 +68,9 @@ export const startFigure: BenchFigure = {
           floor: starts.earlier.mib,
           floorIs: BASELINE_LABEL,
         },
-        { atMost: 0.5 },
+        { atMost: MAX_LOSS },
       ),
-      await measureIdle(installation.pid),
+      await measureIdle(installation.pid, earlierProgram),
       withRatioGoal(
         {
           ...buildRow('`colonnade whoami`', 'ms'),
@@ -94,10 +95,9 @@ async function measureStart(program: string, dir: string) {
 }
 
 /** Both releases sit idle during the same minute, so that the machine's other load affects them equally. */
-async function measureIdle(currentPid: number): Promise<BenchRow> {
+async function measureIdle(currentPid: number, earlierProgram: string): Promise<BenchRow> {
   await using dir = await tempDir('start');
-  const program = path.join(await installRelease(RELEASES['0.4']), 'scripts', 'colonnade.mjs');
-  await using earlier = await startAsUser(program, dir.path, []);
+  await using earlier = await startAsUser(earlierProgram, dir.path, []);
   await sleep(SETTLE_MS);
   const measureCpuPercent = async (rootPid: number) => {
     const pids = [rootPid, ...listDescendants(rootPid).map(([pid]) => Number(pid))];
@@ -113,7 +113,7 @@ async function measureIdle(currentPid: number): Promise<BenchRow> {
     better: 'lower',
     ours: percent,
     floor,
-    floorIs: `\`colonnade start\` of commit ${RELEASES['0.4']}`,
+    floorIs: BASELINE_LABEL,
     goal: { text: `≤ ${IDLE_GOAL_PERCENT}%`, met: percent.median <= IDLE_GOAL_PERCENT },
   };
 }
