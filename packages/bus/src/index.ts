@@ -13,7 +13,6 @@ export type { BusOptions } from './connect.ts';
 export { type BusConfig, connectService } from './connect-service.ts';
 export { type ConsumeOptions, type ConsumerState, DONE_VERDICT, type MessageVerdict } from './consume.ts';
 export type { MessageTask } from './consume-window.ts';
-export { backOffWhileDenied } from './denial-backoff.ts';
 export type { ProcessPlacement } from './deploy-metadata.ts';
 export type { ExchangeClientIdentity, IncomingPublication } from './exchange/clients.ts';
 export { INBOX_STREAM_PREFIX, renderExchangeAccounts } from './exchange/config.ts';

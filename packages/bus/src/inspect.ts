@@ -29,7 +29,7 @@ import { findUnreachableReplicas } from './replicas.ts';
 import { callEndpoint } from './request.ts';
 import { createReplyCipher } from './sealed-reply.ts';
 import { collectVitals } from './vitals.ts';
-import { fromNatsError, isNoResponders, isNotPermitted } from './wire-error.ts';
+import { fromNatsError, isNoResponders } from './wire-error.ts';
 
 /** One process of a NATS micro service, as reported by PING, INFO and STATS. */
 export type ServiceInstance = {
@@ -294,9 +294,7 @@ async function listConsumers(
 async function readConsumerLags(connection: NatsConnection, timeout: number): Promise<ConsumerLag[]> {
   const manager = await jetstreamManager(connection, { checkAPI: false, timeout });
   const requests = POSSIBLE_CONSUMERS.map(async ({ stream, durable: name }): Promise<ConsumerLag[]> => {
-    const info = await manager.consumers
-      .info(stream, name)
-      .catch((error) => (isNotPermitted(error) ? undefined : ignoreNotFound(name)(error)));
+    const info = await manager.consumers.info(stream, name).catch(ignoreNotFound(name));
     if (info === undefined) return [];
     const { num_pending: pending, num_ack_pending: unacknowledged, num_waiting: readers } = info;
     const redelivered = info.num_redelivered;

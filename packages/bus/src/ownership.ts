@@ -5,12 +5,11 @@ import { jetstreamManager, type StreamConfig, type StreamInfo } from '@nats-io/j
 import type { NatsConnection } from '@nats-io/transport-node';
 import { isNotFound } from './not-found.ts';
 import { getStreamSubjects } from './streams.ts';
-import { isNotPermitted } from './wire-error.ts';
 
 export const DEDICATED_ACCOUNT_ADVICE = 'give Colonnade a NATS account of its own';
 
 /**
- * Whether Colonnade created a stream on the bus. Every release has used the same subjects and set `deny_delete`, which
+ * Whether Colonnade created a stream on the bus. It always uses the same subjects and sets `deny_delete`, which
  * cannot be turned off. So a stream is still recognized after someone has added a subject to it.
  */
 export function isColonnadeStream({ name, subjects = [], deny_delete }: StreamConfig): boolean {
@@ -30,8 +29,8 @@ export function requireColonnadeStream(info: StreamInfo): StreamInfo {
 }
 
 /**
- * Returns the check that a reader runs before each pull. It stops asking once it has recognized the stream, or if the
- * permissions of an earlier release don't let it ask. It throws ColonnadeError `misconfigured` or `bus_unavailable`.
+ * Returns the check that a reader runs before each pull. It stops asking once it has recognized the stream. It
+ * throws ColonnadeError `misconfigured` or `bus_unavailable`.
  */
 export function createStreamOwnerCheck(
   connection: NatsConnection,
@@ -46,8 +45,7 @@ export function createStreamOwnerCheck(
       if (cause instanceof ColonnadeError) throw cause;
       // The pull reports a missing stream.
       if (isNotFound(cause)) return;
-      if (!isNotPermitted(cause))
-        throw new ColonnadeError('bus_unavailable', `the stream ${stream} does not answer`, { cause });
+      throw new ColonnadeError('bus_unavailable', `the stream ${stream} does not answer`, { cause });
     }
     isSettled = true;
   };

@@ -9,7 +9,7 @@ import {
 } from '@colonnade/contracts';
 import type { NatsConnection, Subscription } from '@nats-io/transport-node';
 import type { BusLogger } from './logger.ts';
-import { fromNatsError, isNoResponders, isNotPermitted } from './wire-error.ts';
+import { fromNatsError, isNoResponders } from './wire-error.ts';
 
 /** Serves this process's vitals until the subscription ends. */
 export function subscribeToVitalsRequests(
@@ -45,7 +45,7 @@ export async function collectVitals(connection: NatsConnection, waitMs: number):
     const replies = await connection.requestMany(VITALS_SUBJECT, '', { strategy: 'timer', maxWait: waitMs });
     return await Array.fromAsync(replies, ({ data }) => decode(zVitals, data));
   } catch (error) {
-    if (isNoResponders(error) || isNotPermitted(error)) return [];
+    if (isNoResponders(error)) return [];
     throw fromNatsError(error, 'services');
   }
 }

@@ -8,6 +8,7 @@ import {
   isErrorCode,
   parseErrorReason,
   type ReasonWithDetails,
+  toTolerantSchema,
   zWireError,
 } from '@colonnade/contracts';
 import { headers as createHeaders, errors, type MsgHdrs } from '@nats-io/transport-node';
@@ -15,7 +16,7 @@ import { headers as createHeaders, errors, type MsgHdrs } from '@nats-io/transpo
 /** The error headers of the NATS micro protocol: one holds a number, and the other the stable error code. */
 const HEADER_CODE = 'Nats-Service-Error-Code';
 const HEADER_ERROR = 'Nats-Service-Error';
-/** The reason and details, as percent-encoded JSON. Releases before 0.4.0 reject extra fields in the body. */
+/** The reason and details, as percent-encoded JSON. */
 const HEADER_REASON = 'Colonnade-Error-Reason';
 
 const CLIENT_ERROR_CODES: ReadonlySet<ErrorCode> = new Set([
@@ -61,8 +62,8 @@ export function readWireError(headers: MsgHdrs | undefined, data: Uint8Array): C
   const text = headers?.get(HEADER_ERROR);
   if (!text && !headers?.get(HEADER_CODE)) return undefined;
   try {
-    const body = decode(zWireError, data);
-    return new ColonnadeError(body.code as ErrorCode, body.message, readReasonHeader(headers));
+    const body = decode(toTolerantSchema(zWireError, 'drop'), data);
+    return new ColonnadeError(body.code, body.message, readReasonHeader(headers));
   } catch {
     return new ColonnadeError(
       text !== undefined && isErrorCode(text) ? text : 'internal',
@@ -79,10 +80,7 @@ export function isNoResponders(error: unknown): boolean {
   );
 }
 
-/**
- * Whether the request was denied by the server's permissions, which can happen with a configuration from an earlier
- * release.
- */
+/** Whether the request was denied by the server's permissions. */
 export function isNotPermitted(error: unknown): boolean {
   return [error, (error as Error | undefined)?.cause].some(
     (candidate) => candidate instanceof errors.PermissionViolationError,

@@ -12,7 +12,6 @@ import {
   auditFileConsumer,
   type ConsumerDefinition,
   serviceEventHooksConsumer,
-  serviceEventSubject,
   TASK_STATES_STREAM,
 } from '@colonnade/contracts';
 import { startTestNats } from '@colonnade/test-support/servers';
@@ -100,20 +99,8 @@ test("one of Colonnade's streams is still recognized after someone has added a s
   await nats.provision();
 });
 
-test("provisioning and services work under earlier releases' permissions, which don't allow every check", async () => {
-  await using nats = await startSharedAccount({
-    denies: (subject, user) => (user === 'provisioner' ? /API\.INFO|NAMES/u : /STREAM\.INFO/u).test(subject),
-  });
-  await nats.provision();
-  assert.match(nats.warnings.join(), /limits were not checked.*may not publish to \$JS\.API\.INFO/u);
-  const subject = serviceEventSubject('shop', 'order.placed');
-  await nats.shop.jetstream().publish(subject, '{}');
-  await nats.startService('pillar-api');
-  assert.equal(await readOnce(await nats.startService('hook-runner'), serviceEventHooksConsumer), subject);
-});
-
 test('a provisioner that lacks a permission is told where to find the whole list', async () => {
-  for (const denied of ['STREAM.INFO', 'STREAM.CREATE']) {
+  for (const denied of ['API.INFO', 'STREAM.NAMES', 'STREAM.INFO', 'STREAM.CREATE']) {
     await using nats = await startSharedAccount({ denies: (subject) => subject.includes(denied) });
     await assert.rejects(nats.provision(), new RegExp(`${denied}.*nats-permissions`, 'u'));
   }

@@ -3,7 +3,6 @@ import { randomUUID } from 'node:crypto';
 import { test } from 'node:test';
 import {
   connectBus,
-  connectInspector,
   createBusRoute,
   createUserNkey,
   getPublicKeys,
@@ -31,19 +30,6 @@ async function startWithout(permissions: RegExp) {
   return { login, [Symbol.asyncDispose]: () => nats[Symbol.asyncDispose]() };
 }
 
-test("health and status work while NATS still has the previous release's permissions", async () => {
-  await using nats = await startWithout(/^ *"(?:\$SRV\.VITALS|\$JS\.API\.CONSUMER\.INFO\.AUDIT\.copy)"\n/gmu);
-  const { login } = nats;
-  await using provisioner = await connectBus({ ...login('provisioner'), user: 'provisioner' });
-  await provisioner.provisionStreams({ maxEventsBytes: 16 * MIB, maxAuditBytes: 16 * MIB });
-  await using api = await connectBus({ ...login('pillar-api'), user: 'pillar-api' });
-  await using inspector = await connectInspector(login('operator'));
-  const [survey, readers] = await Promise.all([api.survey(), inspector.listConsumers()]);
-  assert.deepEqual(survey.vitals, []);
-  for (const consumers of [survey.consumers, readers])
-    assert.ok(consumers.some(({ name }) => name === 'file'));
-});
-
 test('a survey still lists the processes when a stream cannot be read, and a standby under its configured host name', async () => {
   await using nats = await startWithout(/^ *"\$JS\.API\.STREAM\.INFO\.(?:EVENTS_DEAD|\*)"\n/gmu);
   const connect = (user: BusUser, hostName: string) => connectBus({ ...nats.login(user), user, hostName });
@@ -63,7 +49,7 @@ test('a process that stands down leaves its queue group but is still listed, and
   await using nats = await startWithout(/^ *"colonnade\.fitness\..*"\n/gmu);
   await using api = await connectBus({ ...nats.login('pillar-api'), user: 'pillar-api' });
   await using kms = await connectBus({ ...nats.login('crypto-kms'), user: 'crypto-kms' });
-  // The previous release's permissions refuse this channel, which must not harm the connection.
+  // NATS refuses this channel, which must not harm the connection.
   const id = randomUUID();
   using _listening = kms.peers.listen(id, () => assert.fail('the channel is not permitted'));
   kms.peers.send(ALL_PEERS_RECIPIENT, { id, host: 'a', role: '', asked_at_ms: 0 });

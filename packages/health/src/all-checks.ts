@@ -22,7 +22,6 @@ import { inboxesCheck } from './checks/inboxes.ts';
 import { installationCheck, replacedInboxesCheck, unreadableSecretsCheck } from './checks/installation.ts';
 import { issuersCheck } from './checks/issuers.ts';
 import { keptAuditRecordsCheck } from './checks/kept-audit-records.ts';
-import { legacyMergeFailuresCheck } from './checks/legacy-merge-failures.ts';
 import { limitUsageCheck } from './checks/limits.ts';
 import { lockedOutMastersCheck } from './checks/locked-out-masters.ts';
 import { lostFilesCheck } from './checks/lost-files.ts';
@@ -91,7 +90,6 @@ export const ALL_CHECKS: readonly HealthCheck[] = [
   saltBoxRedisCheck,
   saltBoxListenersCheck,
   rootKeyCheck,
-  legacyMergeFailuresCheck,
   bridgeKeysCheck,
   issuersCheck,
   failedEventHooksCheck,

@@ -114,7 +114,7 @@ export type MinionSample = { count: number; rows: readonly MinionStateRow[] };
  */
 export type UnknownStatesReason =
   | { kind: 'older'; services: readonly string[] }
-  | { kind: 'absent' | 'failed' | 'nats' | 'role' }
+  | { kind: 'absent' | 'failed' | 'role' }
   | { kind: 'overdue' | 'unreported'; forMs: number };
 
 export type ExportStoppedMinion = {

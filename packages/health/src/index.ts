@@ -8,7 +8,6 @@ export { checkFlowStates, checkFlows, computeBacklogAges } from './checks/flows.
 export { HOOK_PROBLEM } from './checks/hook-problems.ts';
 export { checkDeadLetters, checkInboxUsage, checkMissingInbox } from './checks/inboxes.ts';
 export { listIssuerStates } from './checks/issuers.ts';
-export { checkLegacyMergeFailures } from './checks/legacy-merge-failures.ts';
 export { MASTER_REPORTS_PROBLEM } from './checks/master-reports.ts';
 export { listDatabaseMembers } from './checks/members.ts';
 export { MINION_STATES_PROBLEM } from './checks/minion-problems.ts';

@@ -96,7 +96,7 @@ export async function openInstallation({ shared, mac, keys, keyring, fixedKid }:
     }),
   ];
   return {
-    routes: routes.map((route) => ({ ...route, isOptional: true })),
+    routes,
     /**
      * Whether the keyring may be foreign or outdated. pillar-api marks the streams only if the keyring fits its store,
      * so a keyring that has had a store waits for that mark.

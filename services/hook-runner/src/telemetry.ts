@@ -216,11 +216,6 @@ function createStandbyTelemetry(logger: Logger) {
         { hook },
         "a hook is missing here or differs from the leader's: install the same file to run it here",
       ),
-    sharingRefused: () =>
-      warn(
-        {},
-        "NATS does not permit HOOKS_ON_STANDBYS, so only the leader runs hooks: load this release's NATS configuration",
-      ),
     sharingFailed: (err: unknown) => warn({ err }, 'cannot share hooks between runners'),
   };
 }

@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict';
-import { cp, readFile, rm, writeFile } from 'node:fs/promises';
-import path from 'node:path';
+import { cp, rm, writeFile } from 'node:fs/promises';
 import { test } from 'node:test';
-import { hookRunnerSubject, hooksHistory, serviceEventHooksConsumer, startCall } from '@colonnade/contracts';
+import { hooksHistory, serviceEventHooksConsumer, startCall } from '@colonnade/contracts';
 import { LONG_WAIT, prepareHosts } from '@colonnade/test-support/hook-runner/hosts';
 import { openProxyLink } from '@colonnade/test-support/proxy-link';
 import { soakTest } from '@colonnade/test-support/soak-test';
@@ -152,25 +151,6 @@ test(
     assert.deepEqual(await runners.finish(), ['unknown', 'unknown']);
   },
 );
-
-soakTest('with older NATS permissions, the leader runs every hook until they are updated', async () => {
-  await using runners = await prepareRunners();
-  const { logFile, pid } = runners.bus.nats;
-  const file = path.join(path.dirname(logFile), 'nats.conf');
-  const current = await readFile(file, 'utf8');
-  const configure = (text: string) => writeFile(file, text).then(() => process.kill(pid, 'SIGHUP'));
-  await configure(current.replaceAll(`"${hookRunnerSubject('*')}"`, ''));
-  await runners.startRunner('a');
-  await runners.startRunner('b');
-  await runners.waitForLog('b', 'NATS does not permit HOOKS_ON_STANDBYS');
-  await runners.send(5);
-  assert.deepEqual(await runners.finish(), []);
-  await configure(current);
-  await runners.waitForStandbys(1);
-  await runners.hold(4, 4);
-  await runners.release();
-  assert.deepEqual(await runners.finish(), []);
-});
 
 soakTest('a standby that is cut off ends its hooks before the leader moves on', async () => {
   await using runners = await prepareRunners();

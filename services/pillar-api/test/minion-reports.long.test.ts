@@ -1,13 +1,8 @@
 import assert from 'node:assert/strict';
-import { readFile, writeFile } from 'node:fs/promises';
-import path from 'node:path';
 import { after, test } from 'node:test';
-import { estateRecordRequestOutcomes, estateTotals, startCall } from '@colonnade/contracts';
-import { createHealthClient } from '@colonnade/test-support/health';
+import { estateRecordRequestOutcomes, startCall } from '@colonnade/contracts';
 import { sendPlain, startApiWorld, toPlainBody } from '@colonnade/test-support/pillar-api/harness';
-import { waitFor } from '@colonnade/test-support/wait-for';
 
-const LONG_WAIT = { limitMs: 120_000, everyMs: 250 };
 const WEB = '/masters/m1/minions/web';
 const CAUSE = 'shop_db refers to payroll, which does not exist';
 
@@ -22,41 +17,6 @@ function reportFailure() {
   const outcomes = [{ master: 'm1', id: 'web', at_ms: Date.now(), ...failure }];
   return merger.request(estateRecordRequestOutcomes, { outcomes, served: [] }, startCall(30_000));
 }
-
-test("under 0.4.0's NATS configuration, pillar-api serves the rest, and takes reports after a reload", async () => {
-  const { nats } = world.bus;
-  const file = path.join(path.dirname(nats.logFile), 'nats.conf');
-  // 0.6.0's configuration is enough for reports, although it lacks this subject.
-  const current = (await readFile(file, 'utf8')).replaceAll(
-    /"colonnade\.estate\.v1\.incarnation[^"]*"/gu,
-    '',
-  );
-  await world.api.kill('SIGTERM');
-  await writeFile(file, current.replaceAll(/"colonnade\.estate\.v1\.note-[^"]*"/gu, ''));
-  await nats.kill('SIGTERM');
-  await nats.restart();
-  await world.api.restart();
-
-  const { fetchProblemText, waitForFinding } = createHealthClient(world.api.url, world.adminToken);
-  const runner = await world.bus.connectAs('hook-runner');
-  const requestTotals = () => runner.request(estateTotals, {}, startCall(30_000));
-  await requestTotals();
-  await waitForFinding(
-    'minion_states',
-    /The states of minions are unknown\. NATS refuses .* colonnade\.conf/u,
-  );
-  await requestTotals();
-
-  await writeFile(file, current);
-  process.kill(nats.pid, 'SIGHUP');
-  await waitFor('a report to be taken', reportFailure, LONG_WAIT);
-  assert.equal(toPlainBody(await world.admin.call('GET', WEB)).state, 'failed');
-  await waitFor(
-    'the problem to clear',
-    async () => !/NATS refuses/u.test(await fetchProblemText()),
-    LONG_WAIT,
-  );
-});
 
 test('a scoped role sees that a minion failed, but not the pillars that the cause names', async () => {
   await reportFailure();

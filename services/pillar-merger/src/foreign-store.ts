@@ -1,5 +1,5 @@
 // A merge needs a token that the store lists, but nothing else ties a generation to the right store.
-import { type Bus, backOffWhileDenied } from '@colonnade/bus';
+import type { Bus } from '@colonnade/bus';
 import {
   ColonnadeError,
   estateGetIncarnation,
@@ -21,7 +21,7 @@ export type ForeignStoreWatch = ReturnType<typeof createForeignStoreWatch>;
 export function createForeignStoreWatch(bus: Pick<Bus, 'request'>, estate: EstateCache) {
   let last: { found: string; expected: string | undefined } | undefined;
   const readIncarnation = async () => (await estate.refresh(startCall(TIMEOUT_MS))).incarnation;
-  const askApi = backOffWhileDenied(() => bus.request(estateGetIncarnation, {}, startCall(TIMEOUT_MS)));
+  const askApi = () => bus.request(estateGetIncarnation, {}, startCall(TIMEOUT_MS));
   const poll = coalesceCalls(async () => {
     const found = await readIncarnation();
     const expected = (await askApi().catch(() => undefined))?.incarnation;

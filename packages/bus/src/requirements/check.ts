@@ -12,8 +12,6 @@ import { listServerWarnings } from './server.ts';
 
 const NO_JETSTREAM_MESSAGE =
   'JetStream is not available: enable "jetstream" both in the configuration of the server and for the account';
-const LIMITS_UNCHECKED_MESSAGE =
-  "the account's limits were not checked, because the provisioner may not publish to $JS.API.INFO: give it this release's permissions";
 /** A service must start even while a stream has no leader. Readers check again before they take a message. */
 const STARTUP_WAIT_MS = 1000;
 
@@ -64,8 +62,7 @@ export async function checkProvisioningRequirements(
 ): Promise<void> {
   const { streams, present, foreign } = requirements;
   const manager = await jetstreamManager(connection, { checkAPI: false });
-  const account = await requestIfPermitted(() => manager.getAccountInfo());
-  if (account === undefined) warn(connection, logger, LIMITS_UNCHECKED_MESSAGE);
+  const account = await retryWhileLeaderless(() => manager.getAccountInfo());
   // A server without JetStream may pass requests on to others, whose topology it doesn't announce.
   const { jetstream, cluster } = connection.info ?? {};
   if (jetstream && cluster && streams.some((stream) => stream.num_replicas === 1))
@@ -83,7 +80,7 @@ export async function checkProvisioningRequirements(
     ...(jetstream && !cluster && addsCopies
       ? ['the server is not part of a cluster, so it can keep only one copy: set NATS_REPLICAS=1']
       : []),
-    ...(account ? checkAccountLimits(account, requirements) : []),
+    ...checkAccountLimits(account, requirements),
   ]);
 }
 
@@ -114,8 +111,7 @@ async function findOverlaps(
   const overlaps: string[] = [];
   for (const { name, subjects } of streams.filter((stream) => !present.has(stream.name))) {
     for (const subject of subjects) {
-      const holders = await requestIfPermitted(() => Array.fromAsync(manager.streams.names(subject)));
-      if (holders === undefined) return overlaps;
+      const holders = await retryWhileLeaderless(() => Array.fromAsync(manager.streams.names(subject)));
       for (const holder of holders.filter((other) => other !== name))
         overlaps.push(
           `the stream ${holder} already stores subjects in ${subject}: ${DEDICATED_ACCOUNT_ADVICE}`,
@@ -123,13 +119,6 @@ async function findOverlaps(
     }
   }
   return overlaps;
-}
-
-/** The permissions of releases up to 0.5.0 don't let the provisioner look at the account. */
-function requestIfPermitted<T>(request: () => Promise<T>): Promise<T | undefined> {
-  return retryWhileLeaderless(request).catch((error) =>
-    isNotPermitted(error) ? undefined : Promise.reject(error),
-  );
 }
 
 function warn(connection: NatsConnection, logger: BusLogger, warning: string): void {

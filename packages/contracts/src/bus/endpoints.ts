@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { isErrorCode } from '../errors.ts';
+import { ERROR_CODES, isErrorCode } from '../errors.ts';
 import { LIMITS } from '../limits.ts';
 
 /** The NATS users: one per service, one for the operator, and one that can create streams. */
@@ -81,7 +81,11 @@ export function defineEndpoint<Req extends z.ZodType, Res extends z.ZodType>(
 
 /** The body of a NATS micro error. Its code also appears in the `Nats-Service-Error` header. */
 export const zWireError = z.strictObject({
-  code: z.string().refine(isErrorCode, 'unknown error code'),
+  /** A code that this process doesn't know is read as `internal`. */
+  code: z.codec(z.string(), z.enum(ERROR_CODES), {
+    decode: (code) => (isErrorCode(code) ? code : 'internal'),
+    encode: (code) => code,
+  }),
   message: z.string().max(2048),
 });
 
@@ -102,7 +106,7 @@ export function batchSchema<S extends z.ZodType>(item: S) {
 export const HEADER_AUDIT_ID = 'Audit-ID';
 /** The user a call is made for, percent-encoded. */
 export const HEADER_USER = 'Colonnade-User';
-/** See `CallContext`. It is a header because earlier releases reject unknown fields. */
+/** See `CallContext`. */
 export const HEADER_EXPECTED_KEYRING = 'Colonnade-Keyring';
 export const HEADER_TIME_BUDGET_MS = 'Colonnade-Budget-Ms';
 /**

@@ -23,6 +23,17 @@ test('unknown fields and values pass at any depth, and are written back unchange
   assert.equal(encodeText(toTolerantSchema(zNode), decoded), text);
 });
 
+test('a service drops unknown fields at any depth, and still rejects an unknown value', () => {
+  const schema = toTolerantSchema(zNode, 'drop');
+  const node = { op: 'create', children: [] };
+  const children = [{ kind: 'node', node: { ...node, later: [1n] }, later: true }];
+  assert.deepEqual(decode(schema, stringifyCanonical({ op: 'create', children, later: 'x' })), {
+    op: 'create',
+    children: [{ kind: 'node', node }],
+  });
+  assert.throws(() => decode(schema, '{"op":"move","children":[]}'), { field: 'op' });
+});
+
 test('known fields are still checked', () => {
   assert.throws(() => decode(toTolerantSchema(zNode), '{"op":"create","children":7}'), { field: 'children' });
 });

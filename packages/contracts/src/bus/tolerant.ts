@@ -1,24 +1,32 @@
 import { z } from 'zod';
 
-const TOLERANT_SCHEMAS = new WeakMap<z.ZodType, z.ZodType>();
+type UnknownFields = 'keep' | 'drop';
+
+const TOLERANT_SCHEMAS: Record<UnknownFields, WeakMap<z.ZodType, z.ZodType>> = {
+  keep: new WeakMap(),
+  drop: new WeakMap(),
+};
 
 /**
- * A copy of a response schema that also accepts what a later release may send: at any depth, objects keep their unknown
- * fields and enumerations accept any string. Servers use the strict original, so that they never leak a field.
+ * A copy of a response schema whose objects accept unknown fields, at any depth. Servers use the strict original, so
+ * that they never leak a field.
+ * @param unknownFields `keep` is for clients that show a response, and also lets enumerations accept any string. `drop`
+ * is for services, which act on a reply or relay it, so the result still fits the original schema
  */
-export function toTolerantSchema<S extends z.ZodType>(schema: S): S {
-  const loosened = TOLERANT_SCHEMAS.get(schema) ?? loosen(schema);
-  TOLERANT_SCHEMAS.set(schema, loosened);
-  return loosened as S;
+export function toTolerantSchema<S extends z.ZodType>(schema: S, unknownFields: UnknownFields = 'keep'): S {
+  const cache = TOLERANT_SCHEMAS[unknownFields];
+  if (!cache.has(schema)) cache.set(schema, loosen(schema, unknownFields));
+  return cache.get(schema) as S;
 }
 
-function loosen(schema: z.ZodType): z.ZodType {
+function loosen(schema: z.ZodType, unknownFields: UnknownFields): z.ZodType {
+  const keeps = unknownFields === 'keep';
   const copy = (changes: object) => schema.clone(z.core.util.mergeDefs(schema.def, changes));
-  const loosenChild = (part: z.core.SomeType) => toTolerantSchema(part as z.ZodType);
-  if (schema instanceof z.ZodEnum) return z.string();
+  const loosenChild = (part: z.core.SomeType) => toTolerantSchema(part as z.ZodType, unknownFields);
+  if (schema instanceof z.ZodEnum) return keeps ? z.string() : schema;
   if (schema instanceof z.ZodArray) return copy({ element: loosenChild(schema.element) });
   if (schema instanceof z.ZodRecord)
-    return copy({ keyType: z.string(), valueType: loosenChild(schema.valueType) });
+    return copy({ keyType: keeps ? z.string() : schema.keyType, valueType: loosenChild(schema.valueType) });
   if (schema instanceof z.ZodLazy) return z.lazy(() => loosenChild(schema.unwrap()));
   if (schema instanceof z.ZodUnion) return z.union(schema.options.map(loosenChild));
   if ('innerType' in schema.def) return copy({ innerType: loosenChild(schema.def.innerType as z.ZodType) });
@@ -27,5 +35,7 @@ function loosen(schema: z.ZodType): z.ZodType {
   const shape = {};
   for (const name of Object.keys(schema.shape))
     Object.defineProperty(shape, name, { enumerable: true, get: () => loosenChild(schema.shape[name]) });
-  return copy({ shape, catchall: z.unknown() });
+  if (keeps) return copy({ shape, catchall: z.unknown() });
+  const { catchall } = schema.def;
+  return copy({ shape, catchall: catchall instanceof z.ZodNever ? undefined : catchall });
 }

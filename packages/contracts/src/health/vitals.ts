@@ -43,7 +43,7 @@ export const zVitals = z.object({
   certificates: z.array(
     z.object({ name: z.string(), is_ca: z.boolean(), ends_at_ms: int(), lifetime_ms: int().optional() }),
   ),
-  /** Sent after 0.5.0: the first few files that a restart could not use. `fault` completes a sentence about one. */
+  /** The first few files that a restart could not use. `fault` completes a sentence about one. */
   lost_files: z
     .object({
       pid: zAmount,
@@ -51,28 +51,28 @@ export const zVitals = z.object({
       files: z.array(z.object({ path: z.string(), fault: z.string() })),
     })
     .optional(),
-  /** Sent only by audit-sink, after 0.5.0: how many log files were moved or deleted, and where the newest belongs. */
+  /** Sent only by audit-sink: how many log files were moved or deleted, and where the newest belongs. */
   missing_audit_files: z.object({ count: zAmount, newest: z.string() }).optional(),
   /** The folders and certificate files that the process could not read. */
   unreadable: z.array(z.object({ path: z.string(), cause: z.string() })).optional(),
-  /** Sent by pillar-api, pillar-merger and hook-runner, after 0.6.0. */
+  /** Sent by pillar-api, pillar-merger and hook-runner. */
   installation_fault: zInstallationFault.optional(),
   /** The process's clock when it responded. */
   clock_ms: int().optional(),
-  /** Sent after 0.5.0, by a process that has paused deletion by age. */
+  /** Sent by a process that has paused deletion by age. */
   date_jump: zDateJump.optional(),
-  /** Sent by pillar-api and pillar-merger, since 0.5.0: the requests over HTTP, or from masters, since it started. */
+  /** Sent by pillar-api and pillar-merger: the requests over HTTP, or from masters, since it started. */
   requests: zAmount.optional(),
-  /** Sent only by pillar-api, after 0.5.0: its API_ROLE. */
+  /** Sent only by pillar-api: its API_ROLE. */
   api_role: z.string().optional(),
-  /** Sent only by audit-sink, since 0.5.0: the records that its webhook has accepted since the process started. */
+  /** Sent only by audit-sink: the records that its webhook has accepted since the process started. */
   webhook_records: zAmount.optional(),
-  /** Sent only by audit-sink, after 0.5.0, if its log will cover fewer days than AUDIT_LOG_MAXAGE. */
+  /** Sent only by audit-sink, if its log will cover fewer days than AUDIT_LOG_MAXAGE. */
   audit_shortfall: z
     .object({ days: zAmount, wanted_days: zAmount, needed_files: zAmount, needed_gib: zAmount })
     .optional(),
   /**
-   * Sent only by audit-sink, after 0.6.0, if records outlive its rotated files. Each percentage is of that kind's share
+   * Sent only by audit-sink, if records outlive its rotated files. Each percentage is of that kind's share
    * of `max_mib`, and `failure` is an error code.
    */
   audit_kept: z
@@ -90,7 +90,7 @@ export const zVitals = z.object({
   unready: z.array(z.object({ check: z.string(), reason: z.string(), for_ms: zAmount })).optional(),
   /** Sent by pillar-api for MongoDB, and by pillar-merger for Redis and the Sentinels. */
   members: z.array(zClusterMember.extend({ role: z.string().optional() })).optional(),
-  /** Sent only by pillar-api, after 0.5.0: what its last pass over all generated values found, and how long ago. */
+  /** Sent only by pillar-api: what its last pass over all generated values found, and how long ago. */
   generated: z
     .object({
       age_ms: zAmount,
@@ -100,7 +100,7 @@ export const zVitals = z.object({
       authorities: z.array(z.object({ name: z.string(), expires_at_ms: int() })),
     })
     .optional(),
-  /** Sent only by pillar-api, after 0.6.0: the grains that have changed a pillar most often, and how long ago. */
+  /** Sent only by pillar-api: the grains that have changed a pillar most often, and how long ago. */
   changing_grains: z
     .array(z.object({ minion: z.string(), grain: z.string(), count: zAmount, age_ms: zAmount }))
     .optional(),
@@ -112,7 +112,7 @@ export const zVitals = z.object({
   ),
   /** The streams that did not acknowledge the process's last message, and when that message was sent. */
   unanswered: z.array(z.object({ stream: z.string(), sent_at_ms: int() })),
-  /** The flows that are failing, have items waiting or have dropped some. 0.4.0 and earlier send none. */
+  /** The flows that are failing, have items waiting or have dropped some. */
   flows: z.array(zFlowState).optional(),
   /**
    * Sent only by hook-runner: the number of events with failed hooks that it is still retrying, and the number it gave
@@ -120,10 +120,9 @@ export const zVitals = z.object({
    */
   failed_events: z.object({ waiting: zAmount, given_up: zAmount }).optional(),
   /**
-   * Sent only by hook-runner, since 0.4.0. Earlier versions respond only while they are the leader. `can_lead` is false
-   * for a standby that could not take over now. `hooks_digest` covers the names and contents of the enabled hooks.
-   * `skipped_hooks`, since 0.5.0, names as `EVENT/NAME` the files that look like hooks but cannot be executed.
-   * `skipped_vetoes`, which 0.5.0 doesn't send, repeats those whose event can veto.
+   * Sent only by hook-runner. `can_lead` is false for a standby that could not take over now. `hooks_digest` covers the
+   * names and contents of the enabled hooks. `skipped_hooks` names as `EVENT/NAME` the files that look like hooks but
+   * cannot be executed. `skipped_vetoes` repeats those whose event can veto.
    */
   hook_runner: z
     .object({
@@ -134,35 +133,31 @@ export const zVitals = z.object({
       skipped_vetoes: z.array(z.string()).optional(),
     })
     .optional(),
-  /** Sent by pillar-api and crypto-kms, since 0.4.0: each sign-in issuer, and why the process cannot use it. */
+  /** Sent by pillar-api and crypto-kms: each sign-in issuer, and why the process cannot use it. */
   issuers: z.array(z.object({ issuer: z.string(), fault: z.string().nullable() })).optional(),
   /**
-   * Sent only by crypto-kms, since 0.4.0, if a command supplies its root key: the result of the last check. `paused`
+   * Sent only by crypto-kms, if a command supplies its root key: the result of the last check. `paused`
    * means that a check failed in a way that is not safe to repeat.
    */
   root_key: z
     .object({ state: z.enum(['ok', 'warning', 'failed', 'paused']), cause: z.string(), at_ms: int() })
     .optional(),
-  /** Sent only by pillar-merger, since 0.4.0: the bridge keys that masters have used recently. */
+  /** Sent only by pillar-merger: the bridge keys that masters have used recently. */
   bridge_keys: z.array(zTimedBridgeKeyUse).optional(),
-  /** Sent only by pillar-merger, since 0.4.0: why it cannot use the bridge's Redis. Brief faults are left out. */
+  /** Sent only by pillar-merger: why it cannot use the bridge's Redis. Brief faults are left out. */
   bridge_fault: z.string().optional(),
   /** Sent only by pillar-merger, and empty unless its Redis user may run ACL LOG. */
   redis_refusals: z.array(zMasterRedisAuthRefusal).optional(),
-  /** Sent only by pillar-merger, after 0.6.0. */
+  /** Sent only by pillar-merger. */
   unregistered_masters: z.array(zUnregisteredMaster).optional(),
-  /** Sent only by pillar-merger, after 0.6.0: its PILLARENV_POLICY. */
+  /** Sent only by pillar-merger: its PILLARENV_POLICY. */
   pillarenv_policy: z.string().optional(),
-  /** Sent only by pillar-merger, after 0.6.0: whether it listens on Salt.Box's channel. */
+  /** Sent only by pillar-merger: whether it listens on Salt.Box's channel. */
   uses_salt_box: z.boolean().optional(),
   /** Sent only by pillar-merger: why it cannot respond on Salt.Box's channel. */
   salt_box_fault: z.string().optional(),
-  /** Sent only by pillar-merger, since 0.4.0: how many clients subscribe to that channel, including the mergers. */
+  /** Sent only by pillar-merger: how many clients subscribe to that channel, including the mergers. */
   salt_box_subscribers: zAmount.optional(),
-  /** Sent only by pillar-merger 0.4.0: the merges that failed because of invalid data. */
-  failed_merges: z
-    .array(z.object({ master: z.string(), minion: z.string(), pillarenv: z.string(), cause: z.string() }))
-    .optional(),
 });
 export type Vitals = z.infer<typeof zVitals>;
 

@@ -197,8 +197,6 @@ function checkUnknownMinionStates(gap: UnknownStatesReason | undefined): HealthF
 }
 
 function explainGap(gap: UnknownStatesReason | undefined): string | undefined {
-  if (gap?.kind === 'nats')
-    return `NATS refuses their reports, so failed merges go unnoticed too. Load this release's colonnade.conf with "nats-server --signal reload", or run "colonnade deploy apply". No restart is needed.`;
   if (gap?.kind === 'role')
     return `pillar-api's MongoDB role doesn't cover colonnade_minion_states and colonnade_reports, so failed merges go unnoticed too. Run the commands that "node lib/provision.cjs mongo-roles DATABASE" prints, with updateRole instead of createRole. No restart is needed.`;
   if (gap?.kind === 'older')

@@ -33,7 +33,7 @@ const zRunnerMessage = z.discriminatedUnion('kind', [
 const zEnvelope = z.object({ from: zAddress, message: zRunnerMessage });
 
 export type RunnerMessage = z.infer<typeof zRunnerMessage>;
-export type Mailbox = Disposable & { send(to: string, message: RunnerMessage): void; isRefused(): boolean };
+export type Mailbox = Disposable & { send(to: string, message: RunnerMessage): void };
 
 export function openMailbox(
   { bus, telemetry }: { bus: Pick<Bus, 'openRunnerChannel'>; telemetry: Pick<Telemetry, 'sharingFailed'> },

@@ -67,7 +67,6 @@ export function openStandbyWorker(deps: Deps): StandbyWorker {
   return {
     async offer() {
       term.recordLease(await readLease(bus));
-      if (mailbox.isRefused()) telemetry.sharingRefused();
       sendOffer();
     },
     async [Symbol.asyncDispose]() {

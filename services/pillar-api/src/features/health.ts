@@ -1,4 +1,3 @@
-import { estateRecordGenerationVerdicts, estateRecordRequestOutcomes } from '@colonnade/contracts';
 import { findStuckProtections } from '../approvals/approvers.ts';
 import { createUnacknowledgedEmergencyCheck } from '../approvals/emergencies.ts';
 import { createHealthExaminer } from '../health/examine.ts';
@@ -14,14 +13,10 @@ export function addHealthFeature(
   { references, generator }: EstateFeature,
   { subscriptions }: EventsFeature,
 ) {
-  const { config, store, bus, telemetry, jobs, signInSetup, busState } = base;
+  const { config, store, bus, telemetry, jobs, signInSetup } = base;
   const evidence = createStateReliabilityMonitor({
     store,
     bus,
-    isRefused: () =>
-      [estateRecordRequestOutcomes, estateRecordGenerationVerdicts].some((endpoint) =>
-        busState.served?.isRefused(endpoint),
-      ),
   });
   const examine = createHealthExaminer({
     evidence,

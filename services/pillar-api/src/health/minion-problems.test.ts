@@ -5,7 +5,6 @@ import type { MasterRedisAuthRefusal, MinionFailureKind } from '@colonnade/contr
 import { type Mutation, openSqliteStore } from '@colonnade/estate-store';
 import {
   ALL_CHECKS,
-  checkLegacyMergeFailures,
   type HealthEvidence,
   runHealthChecks,
   type UnknownStatesReason,
@@ -103,14 +102,6 @@ test('a mistyped pillarenv becomes a problem only if the minion asks for it agai
   assert.deepEqual(await refuse('other', atMs + 2), ['failed_minions now']);
 });
 
-test('merges that fail on a 0.4.0 merger are reported', () => {
-  const failed = { master: 'east', minion: 'web-1', pillarenv: 'auto', cause: 'app: db does not exist' };
-  assert.deepEqual(checkLegacyMergeFailures([{}, { failed_merges: [] }]), []);
-  const [finding] = checkLegacyMergeFailures([{ failed_merges: [failed] }, { failed_merges: [failed] }]);
-  assert.deepEqual([finding?.check, finding?.problem?.title], ['merges', 'Merges fail for 1 minion']);
-  assert.match(finding?.problem?.detail ?? '', /^east\/web-1 \(pillarenv auto\): app: db does not exist\./u);
-});
-
 test('a minion that an earlier release has deleted is not reported', async () => {
   await using world = await start();
   await world.fail('refusal', ['web-10']);
@@ -150,7 +141,6 @@ test('a master with minions is silent if the store has no recent pillar for it',
   assert.deepEqual(await findSilentMasters({ afterHours: 23 }), []);
   assert.deepEqual(await findSilentMasters({ silenceHours: 0 }), []);
   assert.deepEqual(await findSilentMasters({ gap: { kind: 'older', services: ['pillar-merger'] } }), []);
-  assert.deepEqual(await findSilentMasters({ gap: { kind: 'nats' } }), []);
   await recordMinionEvidence(world.store, {
     masters: [{ id: 'east', servedAtMs: Date.now() - 2 * HOUR_MS }],
   });
@@ -172,7 +162,9 @@ test('a master is locked out only if Redis has refused it since its last pillar'
   assert.deepEqual(await check('password', -10_000), []);
   assert.deepEqual(await check('password', 10_000, { afterHours: -1 }), [], 'it has just been served');
   assert.deepEqual(await check('password', 10_000, { afterHours: 25 }), []);
-  assert.deepEqual(await check('password', 10_000, { gap: { kind: 'nats' } }), ['minion_states soon']);
+  assert.deepEqual(await check('password', 10_000, { gap: { kind: 'overdue', forMs: 200_000 } }), [
+    'minion_states soon',
+  ]);
 });
 
 test('minions whose master has a revoked token get the command that replaces it', async () => {

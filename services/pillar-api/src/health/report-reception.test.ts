@@ -9,7 +9,6 @@ test('reports get through only with a current merger that can use Redis', () => 
   const survey = (change = {}) =>
     ({ services, vitals: [{ service: 'pillar-merger' }], ...change }) as unknown as BusSnapshot;
   assert.equal(classifyMasterReportReception(survey(), { kind: 'absent' }), 'yes');
-  assert.equal(classifyMasterReportReception(survey(), { kind: 'nats' }), 'no');
   for (const vitals of [[], [{ service: 'pillar-merger', bridge_fault: 'refused' }]])
     assert.equal(classifyMasterReportReception(survey({ vitals }), undefined), 'no');
   for (const name of ['pillar-merger', 'pillar-api'])

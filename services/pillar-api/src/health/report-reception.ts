@@ -17,5 +17,5 @@ export function classifyMasterReportReception(
     (processVitals) => processVitals.service === 'pillar-merger' && processVitals.bridge_fault === undefined,
   );
   const canVerify = services.some(({ name }) => name === 'crypto-kms');
-  return hasBridge && canVerify && gap?.kind !== 'nats' && gap?.kind !== 'role' ? 'yes' : 'no';
+  return hasBridge && canVerify && gap?.kind !== 'role' ? 'yes' : 'no';
 }

@@ -5,8 +5,7 @@ import { readClockAndChangedKeys } from '../estate/read-snapshot.ts';
 
 /** Lets a merger check that it reads the store that pillar-api writes. */
 export function createIncarnationBusRoute(store: Pick<EstateStore, 'snapshot'>): BusRoute {
-  const route = createBusRoute(estateGetIncarnation, async () => ({
+  return createBusRoute(estateGetIncarnation, async () => ({
     incarnation: (await readClockAndChangedKeys(store)).clock.incarnation,
   }));
-  return { ...route, isOptional: true };
 }

@@ -1,4 +1,3 @@
-import { backOffWhileDenied } from '@colonnade/bus';
 import {
   type CallContext,
   ColonnadeError,
@@ -14,9 +13,8 @@ export type InstallationMonitor = ReturnType<typeof createInstallationMonitor>;
 /** Keeps track of whether the store, the keyring and the streams belong together. A part that is down is no fault. */
 export function createInstallationMonitor(deps: Omit<InstallationDeps, 'describeKeyring'>) {
   const { store, bus, logger } = deps;
-  const describeKeyring = backOffWhileDenied((request: { refresh?: boolean }, call: CallContext) =>
-    bus.request(kmsDescribeInstallation, request, call),
-  );
+  const describeKeyring = (request: { refresh?: boolean }, call: CallContext) =>
+    bus.request(kmsDescribeInstallation, request, call);
   const state: InstallationState = {};
   let checkedConnection = bus.getConnectionId();
   let running: Promise<void> = Promise.resolve();

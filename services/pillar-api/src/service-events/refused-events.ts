@@ -22,7 +22,7 @@ const WITHHELD_HOOK_DETAIL = "ask an admin for the hook's output";
 
 /**
  * Lists a service's refused events, and those whose hooks failed and have not succeeded since, newest first.
- * @throws ColonnadeError `conflict` if NATS has an earlier release's permissions | `unavailable`, `bus_unavailable`
+ * @throws ColonnadeError `conflict` if NATS denies the request | `unavailable`, `bus_unavailable`
  */
 export async function listRefusedEvents(
   bus: Pick<Bus, 'readStream'>,

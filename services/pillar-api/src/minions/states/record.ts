@@ -46,7 +46,7 @@ export function createMinionReportBusRoutes(
       await recordMinionEvidence(store, { generation: { id, verdicts, end } });
       return {};
     }),
-  ].map((reportRoute) => ({ ...reportRoute, isOptional: true }));
+  ];
 }
 
 /**

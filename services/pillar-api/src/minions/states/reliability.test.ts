@@ -10,7 +10,7 @@ import { createStateReliabilityMonitor } from './reliability.ts';
 test('states are trusted only while generations run and report, and a lost report is asked for once', async () => {
   await using dir = await tempDir('evidence');
   await using store = await openSqliteStore({ path: `${dir.path}/estate.sqlite` });
-  const runner = { nowMs: 0, asked: 0, isDown: false, isRefused: false, isDue: false, status: 'finished' };
+  const runner = { nowMs: 0, asked: 0, isDown: false, isDue: false, status: 'finished' };
   const request = async (endpoint: unknown) => {
     if (runner.isDown) throw new ColonnadeError('unavailable', 'hook-runner does not answer');
     if (endpoint === hooksRequestGeneration) runner.asked += 1;
@@ -21,7 +21,6 @@ test('states are trusted only while generations run and report, and a lost repor
   const evidence = createStateReliabilityMonitor({
     store,
     bus,
-    isRefused: () => runner.isRefused,
     nowMs: () => runner.nowMs,
   });
   const refreshWith = async (change: Partial<typeof runner>) => {
@@ -34,8 +33,6 @@ test('states are trusted only while generations run and report, and a lost repor
     [await refreshWith({}), await refreshWith({ nowMs: 5000 }), runner.asked],
     ['unreported', 'unreported', 1],
   );
-  assert.deepEqual([await refreshWith({ isRefused: true }), runner.asked], ['nats', 1]);
-  assert.deepEqual([await refreshWith({ isRefused: false }), runner.asked], ['unreported', 2]);
   await recordMinionEvidence(store, { generation: { id: 'g1', verdicts: [], end: {} } });
   assert.equal(await refreshWith({ isDue: true }), undefined);
   assert.equal(await refreshWith({ nowMs: 200_000 }), 'overdue');

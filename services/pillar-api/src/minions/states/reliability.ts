@@ -22,8 +22,6 @@ export type StateReliabilityMonitor = {
 type Deps = {
   store: EstateStore;
   bus: Pick<Bus, 'listServices' | 'request'>;
-  /** Whether NATS refuses the subjects on which reports arrive. */
-  isRefused(): boolean;
   nowMs?: () => number;
 };
 
@@ -35,7 +33,6 @@ const REQUEST_INTERVAL_MS = 600_000;
 export function createStateReliabilityMonitor({
   store,
   bus,
-  isRefused,
   nowMs = () => performance.now(),
 }: Deps): StateReliabilityMonitor {
   let gap: UnknownStatesReason | undefined = { kind: 'absent' };
@@ -46,10 +43,10 @@ export function createStateReliabilityMonitor({
   async function findGap(): Promise<UnknownStatesReason | undefined> {
     const canStore = (await store.canStoreEvidence?.()) ?? true;
     const services = await bus.listServices();
-    if (!canStore || isRefused()) {
+    if (!canStore) {
       // Ask for the missing reports as soon as they can get through.
       unreported = undefined;
-      return { kind: isRefused() ? 'nats' : 'role' };
+      return { kind: 'role' };
     }
     // A process that was too slow to describe itself seems to have no abilities.
     const olderServices = services.filter(
