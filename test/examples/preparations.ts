@@ -23,7 +23,7 @@ const DELETE_MINION = 'c minion delete salt-east shop-1.example -y';
 const CLEAR_SHOP = `${DELETE_MINION}; for p in vhosts db_password tls_key db; do c pillar delete $p --collection shop -y; done`;
 const SET_DEFAULTS = 'c template defaults deploy --values values.yaml';
 const DELETE_TASKS = `for t in $(c task list | jq -r '.items[].id'); do c task state $t cancelled || :; c task delete $t -y; done`;
-const DELETE_REPOSITORIES = `c review enable; for r in $(c repository list | jq -r '.items[].id'); do c repository delete $r -y; done`;
+const DELETE_REPOSITORIES = `for r in $(c repository list | jq -r '.items[].id'); do c repository delete $r -y; done`;
 const PROTECT = 'c protection set prod --collection prod --approver lead --approver deputy';
 const buildProtectedWrite = (flag: string) =>
   `c pillar create ntp --collection prod --value one --${flag} --reason Why`;
@@ -82,16 +82,13 @@ export const PREPARATIONS: readonly (readonly [RegExp, string])[] = [
   [/^pillar seal/u, 'c pillar unseal db_password --collection shop -y'],
   [/^pillar rotate/u, 'c pillar create cache --root --generate password'],
   [/^ca rotate/u, `c ca create internal --names '*.svc.example' || :`],
-  [/^(?:repository|review disable|pull|plan|apply)/u, DELETE_REPOSITORIES],
+  [/^(?:repository|pull|plan|apply)/u, DELETE_REPOSITORIES],
   [/^(?:repository (?!create)|pull|plan|apply)/u, 'c repository create main --env staging'],
   [/^repository untrust/u, 'c repository trust main --ci estate-plan --may plan'],
   [/^(?:pull|plan|apply)/u, 'rm -rf estate; c pull estate --repository main'],
   [/^(?:plan|apply)/u, "mkdir -p estate/envs; echo 'pillars: {}' > estate/envs/staging.yaml"],
   [/^apply/u, 'git -C estate init -q; git -C estate add -A; git -C estate commit -qm Begin'],
-  [
-    /^(?:protection|proposal)/u,
-    'c review enable; c collection create prod; c token create lead --role viewer --save lead',
-  ],
+  [/^(?:protection|proposal)/u, 'c collection create prod; c token create lead --role viewer --save lead'],
   [/^(?:protection (?!set)|proposal)/u, PROTECT],
   [/^proposal (?:get|approve|apply|close)/u, `${buildProtectedWrite('propose')} || :; ${NEWEST_PROPOSAL}`],
   [/^proposal acknowledge/u, `${buildProtectedWrite('emergency')}; ${NEWEST_PROPOSAL}`],
@@ -99,7 +96,7 @@ export const PREPARATIONS: readonly (readonly [RegExp, string])[] = [
   [/^proposal (?:approve|acknowledge)/u, `export ${AS_LEAD}`],
   [
     /^pillar reveal --proposal/u,
-    `c review enable; echo one | c pillar create pin --root --secret --propose --reason Why || :; ${NEWEST_PROPOSAL}`,
+    `echo one | c pillar create pin --root --secret --propose --reason Why || :; ${NEWEST_PROPOSAL}`,
   ],
   [/^exposure --user ada/u, 'c token create ada --role viewer'],
   [/^render estate/u, 'c pull estate'],
@@ -111,7 +108,6 @@ export const PREPARATIONS: readonly (readonly [RegExp, string])[] = [
   [/^render .*--gpg/u, "trap 'gpgconf --kill gpg-agent' EXIT"],
   [/^render .*--gpg/u, "gpg --batch --passphrase '' --quick-generate-key salt-master future-default"],
   [/^revocation delete/u, 'ID=$(c revocation create --user bob | jq -r .id)'],
-  [/schema (?:set|get|list|delete)/u, 'c review enable'],
   [/^schema (?:get|list|delete)/u, "echo 'type: string' | c schema set timezone --root --schema -"],
   [/^service create/u, 'c service delete shop -y'],
   [/^service unenrol/u, `c service enrol shop; ID=$(c service get shop | jq -r '.enrolment_ids[0]')`],

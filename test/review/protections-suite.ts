@@ -194,7 +194,6 @@ export function testProtections(getStoreEnv: () => Promise<Record<string, string
     assert.match(String(onFacts.detail), /uses hostname, which a minion can set to any value/u);
     const negated = await setRule('web', { not: { field: 'hostname', op: 'exists' } }, '?emergency=true');
     assert.match(String(negated.detail), /uses hostname, which a minion can set to any value/u);
-    await run('admin', 'review disable', 5);
   });
 
   test('a minion does not slip into a protected tree when its other memberships make room', async () => {

@@ -195,7 +195,7 @@ function addTests(commit: string): void {
       await using store = await openSqliteStore(storeFile());
       const write = (name: string) =>
         store.write({
-          mutations: [{ kind: 'reviews.switch', isOn: true }],
+          mutations: [{ kind: 'proposal.delete', id: 'none' }],
           events: [],
           by: 'test',
           atMs: Date.now(),

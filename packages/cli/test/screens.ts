@@ -84,7 +84,7 @@ export const SCREENS: readonly (readonly [line: string, shows: RegExp])[] = [
   ['key rewrap pillars --status', /^Every secret is encrypted with /u],
   ['key rotate pillars', /pillars-v2, .*\nNext: colonnade key rewrap pillars --wait/u],
   ['key list', /pillars +1 +core-kek-v1 .* ago/u],
-  ['review enable', /Next: /u],
+  ['review enable', /^Reviews are enabled/u],
   ['schema set release --base --schema schema.json', /^Saved schema release/u],
   ['schema get release --base', /changed +\w+ ago by bootstrap-admin/u],
   ['protection set prod --collection db --approver ann', /^Saved protection prod/u],

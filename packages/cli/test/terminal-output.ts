@@ -12,7 +12,7 @@ import { stringifyOrdered } from '@colonnade/value';
 
 const HOSTS = ['a', 'b', 'c', 'd'].map((letter) => `edge-${letter}`);
 
-/** Needs the master `salt`. It enables reviews, so it must run last. */
+/** Needs the master `salt`. It creates a repository, so it must run last. */
 export function testTerminalOutput(getContext: () => { cli: TestCli; stack: TestStack }): void {
   async function runOnTerminal(line: string, { code = 0, user = '' } = {}): Promise<string> {
     const { env, dir } = getContext().cli;
@@ -196,7 +196,6 @@ export function testTerminalOutput(getContext: () => { cli: TestCli; stack: Test
   });
 
   test('a write warns of the repository that owns the pillar, and a scoped role learns nothing else', async () => {
-    await runOnTerminal('review enable');
     await runOnTerminal('repository create infra --collection edge');
     assert.match(
       await runOnTerminal('pillar set squid --collection cdn --field workers --value 2'),

@@ -199,12 +199,13 @@ describe("adopting another program's collection", { skip: await skipWithoutMongo
     assert.equal((await planAdoption(options)).fits, 0);
   });
 
-  test('an estate with reviews is refused, because no guard would see the writes', async () => {
+  test('an estate with a protection is refused, because no guard would see the writes', async () => {
     await insert(VALID_DOCUMENTS);
     await adoptPillarDocuments({ ...options, ...(await planAdoption(options)) });
     await using store = await openMongoStore(options);
+    const record = { id: 'all', approvers: ['lead'], approvals: 1, trusted: [], onCall: [], tokens: [] };
     await store.write({
-      mutations: [{ kind: 'reviews.switch', isOn: true }],
+      mutations: [{ kind: 'protection.put', expect: 'absent', record }],
       events: [],
       by: 'ada',
       atMs: 1,
@@ -215,7 +216,7 @@ describe("adopting another program's collection", { skip: await skipWithoutMongo
     await assertRefused(
       adoptPillarDocuments({ ...options, confirm }),
       'conflict',
-      /reviews are enabled.*adopt with --from/u,
+      /has protections.*adopt with --from/u,
     );
     assert.deepEqual(await dump(), before);
   });

@@ -45,12 +45,6 @@ await writeFullRecords(store);
 
 async function openEmpty(file: string, user: ApiUser) {
   const emptyStore = stack.use(await openSqliteStore({ path: file }));
-  await emptyStore.write({
-    by: 'ada',
-    atMs: 0,
-    mutations: [{ kind: 'reviews.switch', isOn: true }],
-    events: [],
-  });
   return { user, store: emptyStore };
 }
 

@@ -256,7 +256,6 @@ test('the narrow checks find exactly what the full ones do, while another proces
   const { store } = estate;
   const marker = createPillar('base', 'marker', 1);
   await estate.write([
-    { kind: 'reviews.switch', isOn: true },
     putMasterEnvs(['dev'], 'absent'),
     ...Object.entries(PARENTS).map(([id, parent]) => putCollection(id, parent, 'absent')),
     ...MINIONS.map((id, i) => putMinion(id, [COLLECTIONS[i % 5] as string], 'absent')),
@@ -358,11 +357,7 @@ function countRows<T extends object>(source: T, tally: { rows: number; seen: Wea
 /** Returns the number of rows that each operation reads in an estate with four minions for each role. */
 async function measureReads(roles: number): Promise<Record<string, number>> {
   await using estate = await openTestEstate();
-  await estate.write([
-    { kind: 'reviews.switch', isOn: true },
-    putMasterEnvs([], 'absent'),
-    putCollection('all', undefined, 'absent'),
-  ]);
+  await estate.write([putMasterEnvs([], 'absent'), putCollection('all', undefined, 'absent')]);
   for (let i = 0; i < roles; i++) {
     const members = [...'abcd'].map((letter) => `${letter}.${i}`);
     await estate.write([

@@ -114,7 +114,6 @@ export async function writeFullRecords(store: EstateStore): Promise<void> {
   const { appliedCommit: commit, comparedTick, ...repository } = FULL_RECORDS.repositories;
   const root = (id: string) => ({ id, name: id, parentId: undefined, owner: 'ada' });
   const mutations: Mutation[] = [
-    { kind: 'reviews.switch', isOn: true },
     { kind: 'collection.put', expect, record: root('top') },
     { kind: 'collection.put', expect, record: root('empty') },
     { kind: 'collection.put', expect, record: collection, rule },

@@ -24,32 +24,20 @@ const CI_OPTION = {
   ci: { value: 'RULE', required: true, help: 'the name of a CI rule under sign_in' },
 } as const;
 
-const getReviewFields = ({ enabled }: { enabled: boolean }): OutputField[] => [
-  ['reviews', enabled ? 'enabled' : 'disabled'],
-];
+const getReviewFields = (): OutputField[] => [['reviews', 'enabled']];
 
 export const REPOSITORY_COMMANDS = [
   defineApiCommand('review enable', {
-    group: 'turn on repositories, schemas and protections',
-    summary: 'enable reviews, which repositories, schemas and protections require',
-    details:
-      'Services from earlier releases refuse to open an estate with reviews enabled, so this command fails while any of them is running.',
-    examples: [['review enable', 'after all services are upgraded']],
+    group: 'confirm that reviews are on',
+    summary: 'change nothing, because reviews are always on',
+    examples: [['review enable', 'always succeeds']],
     calls: 'PUT /review',
     body: () => ({ enabled: true }),
     fields: getReviewFields,
   }),
-  defineApiCommand('review disable', {
-    summary: 'disable reviews so that an earlier release can open the estate again',
-    details: 'Delete all repositories, schemas and protections first.',
-    examples: [['review disable', 'before rolling back to an earlier release']],
-    calls: 'PUT /review',
-    body: () => ({ enabled: false }),
-    fields: getReviewFields,
-  }),
   defineApiCommand('review status', {
-    summary: 'show whether reviews are enabled',
-    examples: [['review status', 'enabled or disabled']],
+    summary: 'show that reviews are on',
+    examples: [['review status', 'always enabled']],
     calls: 'GET /review',
     fields: getReviewFields,
   }),

@@ -24,7 +24,7 @@ export const SCHEMA_COMMANDS = [
     group: 'reject values that do not match a JSON Schema',
     summary: 'create or replace the schema of a pillar',
     details:
-      'Once a schema is set, any change that would make a minion’s merged pillar violate it is refused with exit code 7. A schema that a minion already violates is refused too. Requires "colonnade review enable".',
+      'Once a schema is set, any change that would make a minion’s merged pillar violate it is refused with exit code 7. A schema that a minion already violates is refused too.',
     args,
     options: {
       ...SCOPE_OPTIONS,

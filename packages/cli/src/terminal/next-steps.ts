@@ -36,7 +36,6 @@ const NEXT_STEPS: Readonly<Record<string, NextStepSuggester>> = {
   'minion remove': suggestExplain,
   'minion set': suggestExplain,
   'repository create': ({ name }) => colonnade`pull DIR --repository ${name}`,
-  'review enable': () => colonnade`repository create NAME --all`,
   'service create': ({ id, save }, { types }) => {
     if (save === undefined) return colonnade`service enrol ${id}`;
     const [first] = types as { type: string }[];

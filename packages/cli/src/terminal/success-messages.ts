@@ -80,7 +80,6 @@ const CONFIRMATIONS: Readonly<Record<string, ConfirmationFormatter>> = {
   'repository untrust': ({ name }) => `Saved the CI rules of repository ${name}`,
   'retention run': (_, { removed, finished }) =>
     `Removed ${formatQuantity(Number(removed), 'old version')}${finished ? '' : '; run this again to remove the rest'}`,
-  'review disable': () => 'Reviews are disabled',
   'review enable': () => 'Reviews are enabled',
   'revocation create': (_, { id, sign_ins_ended: count }) =>
     `Created revocation ${id}${count === undefined ? '' : ` and ended ${formatQuantity(Number(count), 'sign-in')}`}`,

@@ -75,7 +75,6 @@ export const PROTECTION_OPERATIONS = [
       params: { id: 'prod' },
       body: { collection: 'production', approvers: ['lead', 'deputy'] },
       ifNoneMatch: true,
-      after: ['PUT /review'],
       refused: 422,
     },
   }),

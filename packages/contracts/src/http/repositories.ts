@@ -70,19 +70,17 @@ const fields = {
 
 export const REPOSITORY_OPERATIONS = [
   defineOperation('PUT /review', {
-    summary: 'Enables or disables reviews. Earlier releases cannot open an estate that has reviews enabled',
+    summary: 'Changes nothing, because reviews are always on',
     permission: 'review:write',
     scope: 'estate',
     team: 'never',
     body: zReviewState,
     answer: zReviewState,
-    fields: {
-      enabled: '`false` is rejected while any repository, schema, protection or open proposal exists.',
-    },
+    fields: { enabled: '`false` is rejected.' },
     example: { body: { enabled: true } },
   }),
   defineOperation('GET /review', {
-    summary: 'Shows whether reviews are enabled',
+    summary: 'Shows that reviews are on',
     permission: 'estate:read',
     scope: 'none',
     team: 'public',
@@ -99,7 +97,7 @@ export const REPOSITORY_OPERATIONS = [
     answer: zRepositoryView,
     status: 201,
     fields,
-    example: { body: { id: 'main', owns: [{ kind: 'env', id: 'staging' }] }, after: ['PUT /review'] },
+    example: { body: { id: 'main', owns: [{ kind: 'env', id: 'staging' }] } },
   }),
   defineOperation('GET /repositories', {
     summary: 'Lists repositories. A team sees only its own',

@@ -64,7 +64,7 @@ export const SCHEMA_OPERATIONS = [
       required: 'Every minion in the scope must get the pillar. Default: `false`.',
       schema: 'The JSON Schema that the merged value must match. Default: `true`, which matches any value.',
     },
-    example: { ...example, body: { schema: { type: 'string' } }, ifNoneMatch: true, after: ['PUT /review'] },
+    example: { ...example, body: { schema: { type: 'string' } }, ifNoneMatch: true },
   }),
   defineOperation('GET /schemas', {
     summary: 'Lists pillar schemas',

@@ -2,15 +2,14 @@ import { ColonnadeError } from '@colonnade/contracts';
 import type { ClientSession } from 'mongodb';
 import type { Clock } from '../records/bookkeeping.ts';
 import type { ClockState } from '../rules/clock.ts';
-import { assertSchemaSupported, REVIEWS_SCHEMA_OFFSET } from '../rules/schema-number.ts';
+import { assertSchemaSupported } from '../rules/schema-number.ts';
 import type { LastClaimTicks } from '../rules/write-conflict-claims.ts';
 import type { ClockDocument, Connection, Tables } from './connection.ts';
 import { toNumber } from './documents.ts';
 import { SCHEMA_VERSION } from './schema.ts';
 
 /** Every MongoDB writer updates the clock, so state that all writers must respect is stored in the same document. */
-export type MongoClockState = ClockState &
-  LastClaimTicks & { closedKids: readonly string[]; hasReviews: boolean };
+export type MongoClockState = ClockState & LastClaimTicks & { closedKids: readonly string[] };
 
 /**
  * Reads the clock in a session. As a transaction's first read, this fixes the transaction's snapshot.
@@ -58,7 +57,6 @@ function toClock(raw: unknown): MongoClockState {
     claimedTick: toNumber(document.claimed_tick ?? 0),
     linkedTick: toNumber(document.linked_tick ?? 0),
     closedKids: document.closed_kids ?? [],
-    hasReviews: document.schema_version >= SCHEMA_VERSION + REVIEWS_SCHEMA_OFFSET,
   };
 }
 

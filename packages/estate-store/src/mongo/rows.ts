@@ -5,7 +5,6 @@ import type { ChangeKey } from '../records/bookkeeping.ts';
 import type { PillarRecord } from '../records/pillars.ts';
 import { getRowKey, type RowByTable, type Table } from '../records/records.ts';
 import type { RowQuery, RowStore } from '../records/rows.ts';
-import { REVIEWS_SCHEMA_OFFSET } from '../rules/schema-number.ts';
 import type { ClockDocument, Connection, HistoryFloorDocument, Tables } from './connection.ts';
 import { fromPillar, toNumber, toPillar } from './documents.ts';
 import { createVersionQueries } from './history-rows.ts';
@@ -19,7 +18,7 @@ import {
   toDocumentFields,
   toRow,
 } from './queries.ts';
-import { INDEX, SCHEMA_VERSION } from './schema.ts';
+import { INDEX } from './schema.ts';
 import type { StoredValue } from './stored-value.ts';
 
 /** Builds the document for a complete row whose values are already in stored form. */
@@ -205,17 +204,6 @@ export function createRowStore(tables: Tables, queryOptions: object) {
       }
       const clock = (await tables.meta.findOne({ _id: 'clock' }, queryOptions)) as ClockDocument | null;
       return { changes, floor: clock === null ? upTo : toNumber(clock.changes_floor) };
-    },
-    async hasReviews() {
-      const filter = {
-        _id: 'clock',
-        schema_version: { $gte: SCHEMA_VERSION + REVIEWS_SCHEMA_OFFSET },
-      } as const;
-      return (await tables.meta.findOne(filter, queryOptions)) !== null;
-    },
-    async switchReviews(isOn) {
-      const update = { $inc: { schema_version: isOn ? REVIEWS_SCHEMA_OFFSET : -REVIEWS_SCHEMA_OFFSET } };
-      await tables.meta.updateOne({ _id: 'clock' }, update, queryOptions);
     },
     async readHistoryFloor() {
       const document = (await tables.meta.findOne(

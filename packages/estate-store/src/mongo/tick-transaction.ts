@@ -21,6 +21,10 @@ export function createTransaction(group: SharedTransaction): Transaction {
   const baseRows = createRowStore(group.tables, group.queryOptions);
   const rows: typeof baseRows = {
     ...baseRows,
+    put(table, record) {
+      if (table === 'protections') group.isUnprotected = false;
+      return baseRows.put(table, record);
+    },
     // A refused operation would abort the transaction that deletes a minion or a master.
     async delete(table, key) {
       if (group.privileges.canAccessEvidence || !isEvidenceTable(table)) await baseRows.delete(table, key);
@@ -31,8 +35,12 @@ export function createTransaction(group: SharedTransaction): Transaction {
     rows,
     readClock: () => ({ incarnation, tick: group.tick }),
     readClosedKids: () => group.clock.closedKids,
-    // The clock has already been read, so an estate without reviews needs no extra query.
-    readProtections: () => (group.clock.hasReviews ? rows.find('protections') : []),
+    async readProtections() {
+      if (group.isUnprotected) return [];
+      const protections = await rows.find('protections');
+      group.isUnprotected = protections.length === 0;
+      return protections;
+    },
     async writeTick({ by, atMs, events, basis }, run) {
       if (basis !== undefined)
         await assertNoRacingWrites(basis, group.clock, (since) => readClaims(group, since));

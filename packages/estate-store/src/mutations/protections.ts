@@ -1,19 +1,15 @@
 import { ColonnadeError, missingRecordErrorOptions } from '@colonnade/contracts/basics';
 import type { ProposalRecord, ProtectionRecord } from '../records/records.ts';
 import { checkExpectedTick } from '../rules/expect.ts';
-import { requireReviewsEnabled } from './reviews.ts';
 import type { ExpectedTick, MutationHandlers, Tx } from './tx.ts';
 
 export type ProtectionDraft = Omit<ProtectionRecord, 'createdTick' | 'tick'>;
 
 export type ProtectionMutation =
-  /** The collection and repository must exist (not_found). Fails with `conflict` while reviews are off. */
+  /** The collection and repository must exist (not_found). */
   | { kind: 'protection.put'; expect: ExpectedTick; record: ProtectionDraft }
   | { kind: 'protection.delete'; id: string; expect: number }
-  /**
-   * A new open proposal includes its `content`, which is deleted when the proposal ends. Creating one fails with
-   * `conflict` while reviews are off.
-   */
+  /** A new open proposal includes its `content`, which is deleted when the proposal ends. */
   | {
       kind: 'proposal.put';
       expect: number | 'absent';
@@ -28,9 +24,8 @@ export type ProtectionMutation =
   | { kind: 'authority.rotate'; id: string; step: number; scopes: readonly string[] };
 
 export const protectionMutations: MutationHandlers<ProtectionMutation> = {
-  /** @throws ColonnadeError conflict | already_exists | not_found | precondition_failed */
+  /** @throws ColonnadeError already_exists | not_found | precondition_failed */
   async 'protection.put'({ rows, tick }, { expect, record }) {
-    await requireReviewsEnabled(rows);
     const existing = await rows.get('protections', record.id);
     checkExpectedTick('protection', existing, expect);
     const { collection, via } = record;
@@ -55,9 +50,8 @@ export const protectionMutations: MutationHandlers<ProtectionMutation> = {
     await rows.delete('protections', id);
   },
 
-  /** @throws ColonnadeError conflict | already_exists | not_found | precondition_failed */
+  /** @throws ColonnadeError already_exists | not_found | precondition_failed */
   async 'proposal.put'({ rows, tick }, { expect, record, content }) {
-    if (expect === 'absent') await requireReviewsEnabled(rows);
     const { id, state } = record;
     checkExpectedTick('proposal', await rows.getTick('proposals', id), expect);
     await rows.put('proposals', { ...record, tick });

@@ -7,14 +7,12 @@ import {
 import type { SchemaRecord } from '../records/records.ts';
 import { checkExpectedTick } from '../rules/expect.ts';
 import { savePreviousState } from './record-history.ts';
-import { requireReviewsEnabled } from './reviews.ts';
 import type { ExpectedTick, MutationHandlers, Tx } from './tx.ts';
 
 export type SchemaDraft = Omit<SchemaRecord, 'updatedBy' | 'updatedAtMs' | 'tick'>;
 
 /** Like a pillar mutation, each of these records the change key of its scope. */
 export type SchemaMutation =
-  /** Fails with `conflict` while reviews are off, because earlier releases would write without checking the schema. */
   | { kind: 'schema.put'; expect: ExpectedTick; record: SchemaDraft }
   | { kind: 'schema.delete'; id: string; expect: number | undefined };
 
@@ -22,7 +20,6 @@ export const schemaMutations: MutationHandlers<SchemaMutation> = {
   /** @throws ColonnadeError conflict | too_large | already_exists | not_found | precondition_failed */
   async 'schema.put'(tx, { expect, record }) {
     const { rows, by: updatedBy, atMs: updatedAtMs, tick } = tx;
-    await requireReviewsEnabled(rows);
     const existing = await rows.get('schemas', record.id);
     checkExpectedTick('schema', existing, expect);
     const maxSchemas = LIMITS.pillarSchemas;

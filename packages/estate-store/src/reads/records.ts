@@ -76,7 +76,6 @@ export function createRecordReads(read: ReadRunner) {
     listSchemas: (pageRequest: StorePageRequest) => listPage('schemas', {}, pageRequest),
     /** @param names the pillar names to check; omit it to match any schema */
     hasSchemas: (names?: readonly string[]) => read((rows) => rows.has('schemas', { name: names })),
-    hasReviews: () => read((rows) => rows.hasReviews()),
     getRepository: (id: string) =>
       read(async (rows) => {
         const repository = await rows.get('repositories', id);

@@ -72,10 +72,6 @@ export type RowStore = VersionQueries & {
     upTo: number,
     limit: number,
   ): Awaitable<{ changes: { tick: number; key: ChangeKey }[]; floor: number }>;
-  /** Whether reviews are enabled, which is encoded in the schema number. See `REVIEWS_SCHEMA_OFFSET`. */
-  hasReviews(): Awaitable<boolean>;
-  /** Not idempotent: call it only when `isOn` differs from the current setting. */
-  switchReviews(isOn: boolean): Awaitable<void>;
   readHistoryFloor(): Awaitable<HistoryFloor>;
   raiseHistoryFloor(floor: HistoryFloor): Awaitable<void>;
   /** Does not advance the clock, because nothing that readers cache changes. The recorded time never moves backward. */

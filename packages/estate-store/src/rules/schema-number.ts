@@ -4,7 +4,7 @@ import { ColonnadeError } from '@colonnade/contracts/basics';
  * Enabling reviews raises the schema number by this much. Releases that predate reviews accept a schema at most one
  * version ahead of their own, so they refuse to open such an estate.
  */
-export const REVIEWS_SCHEMA_OFFSET = 2;
+const REVIEWS_SCHEMA_OFFSET = 2;
 
 /**
  * Accepts the next schema, which may only add to the current one, so that this release can run alongside the next.

@@ -5,10 +5,9 @@ import type { Mutation, ProtectionClearance, RepositoryDraft } from '@colonnade/
 import * as h from '@colonnade/test-support/estate-store/harness';
 
 const MAIN: RepositoryDraft = { id: 'main', owner: 'admin', owns: [{ kind: 'root' }], trusts: [] };
-const switchReviews = (isOn: boolean): Mutation => ({ kind: 'reviews.switch', isOn });
 
 export function testReviews(create: h.CreateHarness): void {
-  test('a schema requires reviews, marks its scope as changed, has a history, and is deleted with its collection', async () => {
+  test('a schema marks its scope as changed, has a history, and is deleted with its collection', async () => {
     await h.withStore(create, async (store) => {
       const put = (collectionId: string | undefined, expect: number | 'absent', document = 'true') => {
         const id = formatSchemaId({ collectionId, name: 'a' });
@@ -23,8 +22,7 @@ export function testReviews(create: h.CreateHarness): void {
         await h.writeTick(store, mutation);
         return [...(await h.takeSnapshot(store, { since })).changed].sort();
       };
-      await h.assertRefused(store.write(h.batch([put(undefined, 'absent')])), 'conflict', 'without reviews');
-      await h.writeTick(store, switchReviews(true), h.putCollection('web'));
+      await h.writeTick(store, h.putCollection('web'));
       await h.assertRefused(
         store.write(h.batch([put('db', 'absent')])),
         'not_found',
@@ -51,24 +49,16 @@ export function testReviews(create: h.CreateHarness): void {
         states.map(({ end }) => end?.isDeleted),
         [true],
       );
-      await h.assertRefused(store.write(h.batch([switchReviews(false)])), 'conflict', 'with a schema');
       assert.deepEqual(await writeAndListChanges({ kind: 'schema.delete', id: 'root:a', expect: 4 }), [
         'scope:base',
       ]);
       assert.equal(await store.hasSchemas(), false);
-      await h.writeTick(store, switchReviews(false));
     });
   });
 
   test('a protection holds a write that has no pass, and a proposal loses its content when it ends', async () => {
     await h.withStore(create, async (store) => {
-      await h.writeTick(
-        store,
-        switchReviews(true),
-        h.putCollection('prod'),
-        h.putCollection('linux'),
-        h.createPillar('p1'),
-      );
+      await h.writeTick(store, h.putCollection('prod'), h.putCollection('linux'), h.createPillar('p1'));
       await h.writeTick(store, h.putMaster('m1'), h.putMinion('m1', 'web', ['prod', 'linux']));
       const record = {
         id: 'prod',
@@ -106,16 +96,26 @@ export function testReviews(create: h.CreateHarness): void {
       );
 
       await write({ kind: 'protection.delete', id: 'prod', expect: tick }, { passes });
-      await h.assertRefused(write(switchReviews(false)), 'conflict', 'with an open proposal');
       const { tick: expect, ...open } = (await store.getProposal('b')) ?? assert.fail();
-      await h.writeTick(
-        store,
-        { kind: 'proposal.put', expect, record: { ...open, state: 'closed' } },
-        switchReviews(false),
-      );
+      await h.writeTick(store, { kind: 'proposal.put', expect, record: { ...open, state: 'closed' } });
       await h.writeTick(store, { kind: 'proposal.delete', id: 'a' });
       assert.deepEqual(await listIds(), ['b']);
     });
+  });
+
+  test('the first protection holds the next write, whichever process set it', async () => {
+    await using harness = await create();
+    await using store = await harness.openStore();
+    await using other = await harness.openStore();
+    const record = { id: 'all', approvers: ['lead'], approvals: 1, trusted: [], onCall: [], tokens: [] };
+    await h.writeTick(store, h.putMaster('m1'), h.putMinion('m1', 'web', []));
+    for (const [index, setter] of [store, other].entries()) {
+      await h.writeTick(store, h.createPillar(`free${index}`));
+      const tick = await h.writeTick(setter, { kind: 'protection.put', expect: 'absent', record });
+      await assert.rejects(h.writeTick(store, h.createPillar('held')), { protections: ['all'] });
+      const deletion = h.batch([{ kind: 'protection.delete', id: 'all', expect: tick }]);
+      await store.write({ ...deletion, clearance: { passes: [{ id: 'all', tick }] } });
+    }
   });
 
   test('a repository keeps its team through an apply, and loses it when it is put without one', async () => {
@@ -123,7 +123,6 @@ export function testReviews(create: h.CreateHarness): void {
       const trusts = [{ ci: 'a', may: 'apply' as const, allow: ['secret-refs' as const] }];
       const team = { name: 'web', collections: ['web'], minions: ['m1/web-*'], trusts };
       const record = { ...MAIN, owns: [] };
-      await h.writeTick(store, switchReviews(true));
       let expect = await h.writeTick(store, {
         kind: 'repository.put',
         expect: 'absent',
@@ -140,20 +139,16 @@ export function testReviews(create: h.CreateHarness): void {
       expect = await h.writeTick(store, { kind: 'repository.put', expect, record });
       assert.equal((await store.getRepository('main'))?.team, undefined);
       await h.writeTick(store, { kind: 'repository.delete', id: 'main', expect });
-      await h.writeTick(store, switchReviews(false));
     });
   });
 
-  test('a repository requires reviews, keeps its applied commit, and records when its scopes changed', async () => {
+  test('a repository keeps its applied commit, and records when its scopes changed', async () => {
     await h.withStore(create, async (store) => {
       const put = (expect: number | 'absent', overrides: Partial<RepositoryDraft> = {}): Mutation => ({
         kind: 'repository.put',
         expect,
         record: { ...MAIN, ...overrides },
       });
-      await h.assertRefused(store.write(h.batch([put('absent')])), 'conflict', 'without reviews');
-      await h.writeTick(store, switchReviews(true));
-      await h.writeTick(store, switchReviews(true));
       const createdTick = await h.writeTick(store, put('absent'));
       const markApplied = {
         kind: 'repository.applied',
@@ -181,10 +176,7 @@ export function testReviews(create: h.CreateHarness): void {
         [widenedTick, { asOf: widenedTick, scopes: [{ kind: 'all', since: widenedTick }] }],
       );
 
-      await h.assertRefused(store.write(h.batch([switchReviews(false)])), 'conflict', 'with a repository');
       await h.writeTick(store, { kind: 'repository.delete', id: 'main', expect: widenedTick });
-      await h.writeTick(store, switchReviews(false));
-      assert.equal(await store.hasReviews(), false);
     });
   });
 }

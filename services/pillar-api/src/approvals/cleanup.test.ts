@@ -24,7 +24,6 @@ async function openEstate(stack: AsyncDisposableStack) {
     ...(await store.write({ by, mutations, events: [], atMs: 1 })),
     atMs: 1,
   });
-  await write({ by: 'admin', mutations: [{ kind: 'reviews.switch', isOn: true }] });
   /** Stores a proposal that was made, and perhaps ended, this many days ago. */
   async function addProposal(
     reason: string,

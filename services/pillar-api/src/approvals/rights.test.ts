@@ -259,7 +259,6 @@ test('a pass becomes invalid when its protection changes', async () => {
     return (await store.write({ by: 'admin', atMs: 1, mutations: [mutation], events: [], clearance })).clock
       .tick;
   };
-  await write({ kind: 'reviews.switch', isOn: true });
   const first = await write({ kind: 'protection.put', expect: 'absent', record: PROD });
   const second = await write({ kind: 'protection.put', expect: first, record: PROD }, first);
   await assert.rejects(write({ kind: 'protection.delete', id: PROD.id, expect: second }, first), HeldError);

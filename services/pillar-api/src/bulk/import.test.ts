@@ -18,8 +18,8 @@ import { importEstate } from './import.ts';
 test('an import holds on to the values that it replaces only if a check needs them', async () => {
   await using dir = await tempDir('import');
   await using sqlite = await openSqliteStore({ path: `${dir.path}/estate.sqlite` });
-  // With reviews, an import keeps every pillar for the schema check.
-  const store = { ...sqlite, hasReviews: async () => true };
+  // With a schema, an import keeps every pillar for the schema check.
+  const store = { ...sqlite, hasSchemas: async (names?: readonly string[]) => names === undefined };
   const estateDeps = {
     store,
     references: createReferenceCache(store),

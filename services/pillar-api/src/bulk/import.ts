@@ -31,6 +31,7 @@ import { createImportLookup, type PlannedRecordWithLine, toRecordChange } from '
 import { prefetchRecords } from './prefetch.ts';
 import { createTruncationCheck, readRecordGroups } from './read-records.ts';
 import { assertDryRunDigestMatches, createImportReporter, type ImportReporter } from './report.ts';
+import { createShelf } from './shelf.ts';
 import { createImportStaging, forEachBatch } from './staging.ts';
 import {
   findRecordWarnings,
@@ -53,6 +54,8 @@ export type EstateImportOptions = {
   /** Aborts the import, unless it is already committing. */
   signal: AbortSignal;
 };
+
+type CheckedChange = { mutation: ImportChange; record: RecordChange };
 
 type Deps = {
   estate: Estate;
@@ -79,10 +82,9 @@ export async function importEstate(
   const { clock: comparedClock } = await readClockAndChangedKeys(store);
   const reporter = createImportReporter(options.replaceSecrets);
   const staging = createImportStaging({ estate, kms, newCall }, principal);
-  // Pillars use the most memory, and only previews and schema checks need all of them. Schemas exist only if reviews
-  // are enabled.
+  // Pillars use the most memory, and only previews and reviews need all of them.
   const skipsSchemas = actor.way === 'emergency' && principal.access.estateWide.has('review:write');
-  const keepsPillars = showsEffects || (!skipsSchemas && (await store.hasReviews()));
+  const keepsPillars = showsEffects || (!skipsSchemas && (await usesReviews(store)));
   const isKept = ({ kind, before, after }: RecordChange) =>
     keepsPillars ||
     kind !== 'pillar' ||
@@ -91,6 +93,12 @@ export async function importEstate(
     listPerMinionRecipes(before).length + listPerMinionRecipes(after).length > 0;
   const mutations: ImportChange[] = [];
   const records: RecordChange[] = [];
+  const keep = ({ mutation, record }: CheckedChange) => {
+    mutations.push(mutation);
+    records.push(record);
+  };
+  // The estate's first schema may still come: later in the file, or from another writer.
+  const shelf = createShelf<CheckedChange>();
   const mergeWarnings = createMergeWarningCollector(showsEffects);
   const services: ImportedService[] = [];
   try {
@@ -99,6 +107,7 @@ export async function importEstate(
       maxMib,
       async (steps) => {
         for (const { line, planned } of steps) reporter.add(line, planned);
+        const unneeded: CheckedChange[] = [];
         for (const { line, planned } of steps) {
           if (planned.change === undefined) continue;
           if (planned.change.kind === 'service.put') services.push({ line, record: planned.change.record });
@@ -107,10 +116,10 @@ export async function importEstate(
           const record = withoutEarlierContent(toRecordChange({ change: mutation, stored: planned.stored }));
           if (!canHaveEffects(record)) continue;
           if (dryRun) mergeWarnings.add(line, planned.key, mutation, record);
-          if (!isKept(record)) continue;
-          mutations.push(mutation);
-          records.push(record);
+          if (isKept(record)) keep({ mutation, record });
+          else if (!skipsSchemas) unneeded.push({ mutation, record });
         }
+        shelf.add(unneeded);
         reporter.warn(await findSecretTypeChanges(kms, steps, newCall()));
         if (!dryRun) await staging.add(steps);
         // Yield so that a closed connection is noticed.
@@ -121,6 +130,8 @@ export async function importEstate(
     const buildDryRunReport = () => reporter.report({ dry_run: true, clock: comparedClock.tick });
     if (reporter.refusedCount > 0) return buildDryRunReport();
     reporter.warn(await findRemovedTypeWarnings(store, services));
+    if (records.some(({ kind }) => kind === 'schema') || (await usesReviews(store)))
+      for (const shelved of shelf.takeAll()) keep(shelved);
     const bulk = { records, audited: [] };
     const change = { door: 'import', actor, mutations, bulk, showsEffects, signal } as const;
     const outcome = await estate.preview(change);
@@ -143,6 +154,12 @@ export async function importEstate(
     if (!dryRun) await staging.drop();
     throw error;
   }
+}
+
+async function usesReviews(store: Estate['store']): Promise<boolean> {
+  const found = await Promise.all([store.hasSchemas(), store.listProtections(), store.listRepositories()]);
+  const [hasSchemas, protections, repositories] = found;
+  return hasSchemas || protections.length + repositories.length > 0;
 }
 
 /** Rejects the whole import. A schema violation can involve several records, so a dry run reports it at line 1. */
@@ -229,8 +246,6 @@ async function* planRecords(
       }
       truncationCheck.count();
       if (record instanceof ColonnadeError) throw record;
-      if (record.kind === 'schema' && !(await store.hasReviews()))
-        throw new ColonnadeError('conflict', 'a schema needs reviews; run "colonnade review enable" first');
       const planned = await planRecord(planning, record);
       const identity = getRecordIdentity(planned);
       if (seen.has(identity))

@@ -79,7 +79,6 @@ const putMaster = (envs: readonly string[], expect?: 'absent'): Mutation => {
 const ref = (to: string) => ({ '!ref': to });
 
 const WRITE = { way: 'write', force: false } as const;
-const ENABLE_REVIEWS: Mutation = { kind: 'reviews.switch', isOn: true };
 const putSchema = (scope: string, name: string, schema: unknown, required = false): Mutation => {
   const location = { collectionId: scope === 'base' ? undefined : scope, name };
   return {
@@ -361,7 +360,7 @@ test('reads no minions for a write that no reference or schema depends on', asyn
   assert.deepEqual(storeCalls, ['pickPillars', 'listOutlines', 'hasSchemas']);
   await estate.write(create('base', 'motd', ref('db')));
   await check([remove('base/ntp')]);
-  await estate.write(ENABLE_REVIEWS, putSchema('base', 'motd', true));
+  await estate.write(putSchema('base', 'motd', true));
   for (const mutation of [remove('base/ntp'), putMaster(['dev']), putCollection('web', 'eu')])
     await check([mutation]);
   assert.ok(!storeCalls.includes('openView'));
@@ -533,7 +532,6 @@ test('a default strategy affects every name that has no entry of its own, in any
 
 test('removing a default strategy is checked against references and schemas', async () => {
   await using estate = await openEstate(
-    ENABLE_REVIEWS,
     create('base', 'colonnade_merge', DEEP),
     create('base', 'app', { port: 1 }),
     create('web', 'app', { user: 2 }),
@@ -548,7 +546,6 @@ const PORT = { properties: { port: { type: 'integer' } } };
 
 test('a schema applies to the merged value, across overrides, references, environments and memberships', async () => {
   await using estate = await openEstate(
-    ENABLE_REVIEWS,
     create('base', 'net', { port: 80 }),
     create('base', 'app', { port: ref('net:port') }),
     create('db', 'app', { user: 'pg' }),
@@ -580,7 +577,6 @@ test('a schema applies to the merged value, across overrides, references, enviro
 test('only new violations are rejected, even among many old ones, and a new minion may lack keys', async () => {
   const many = Object.fromEntries(Array.from({ length: 12 }, (_, i) => [`k${i}`, 'old']));
   await using estate = await openEstate(
-    ENABLE_REVIEWS,
     create('base', 'ports', { ...many, z: 1 }),
     putSchema('base', 'ports', { additionalProperties: { type: 'integer' } }),
     putSchema('base', 'absent', true, true),
@@ -614,7 +610,7 @@ test('secrets count as valid strings, and facts come from the real minion', asyn
   const secret = { '!secret': null };
   const wholeSecret = { ...buildDraft('base', 'licence', { $enc: { ct_b64: 'AA' } }), isSecret: true };
   const pin = { type: 'string', pattern: '^[0-9]{4}$' };
-  await using estate = await openEstate(ENABLE_REVIEWS);
+  await using estate = await openEstate();
   const validate = (schema: unknown, value: unknown) =>
     estate.listViolations(putSchema('db', 'x', schema), create('db', 'x', value));
   const keys = Array.from({ length: 12 }, () => secret);
@@ -646,11 +642,7 @@ test('secrets count as valid strings, and facts come from the real minion', asyn
 });
 
 test('a schema rejects a forced write, but not an automatic one', async () => {
-  await using estate = await openEstate(
-    ENABLE_REVIEWS,
-    putSchema('web', 'app', PORT, true),
-    create('a', 'app', {}),
-  );
+  await using estate = await openEstate(putSchema('web', 'app', PORT, true), create('a', 'app', {}));
   const bad = update('a', 'app', { port: 'x' });
   const message = /app:port must be integer, by the schema in collection web, for 1 minion \(m\/a\)/u;
   await assert.rejects(estate.check(bad), { code: 'unprocessable', message });
@@ -671,7 +663,6 @@ test('a schema rejects a forced write, but not an automatic one', async () => {
 
 test('a broken reference cannot be used to slip in an invalid value', async () => {
   await using estate = await openEstate(
-    ENABLE_REVIEWS,
     putSchema('base', 'app', PORT),
     create('a', 'app', { port: 'many', x: ref('later') }),
     create('c', 'app', { port: ref('later') }),
@@ -685,7 +676,6 @@ test('a broken reference cannot be used to slip in an invalid value', async () =
 
 test('a stricter schema, a moved collection and a new environment are checked', async () => {
   await using estate = await openEstate(
-    ENABLE_REVIEWS,
     putSchema('eu', 'app', PORT),
     create('a', 'app', { port: 80 }),
     create('c', 'app', { port: 'http' }),
@@ -700,7 +690,7 @@ test('a stricter schema, a moved collection and a new environment are checked', 
 
 test('validates all values, even when they exceed one batch', async () => {
   const large = (id: string) => create(id, 'app', { port: 'http', text: id.repeat(100 * 1024) });
-  await using estate = await openEstate(ENABLE_REVIEWS, ...Object.keys(MINIONS).map(large));
+  await using estate = await openEstate(...Object.keys(MINIONS).map(large));
   assert.deepEqual(await estate.listViolations(putSchema('base', 'app', PORT)), [
     'app:port | base | a,b,c,d',
   ]);

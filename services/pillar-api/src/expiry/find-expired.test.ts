@@ -91,11 +91,7 @@ test('an expired token is kept as long as a token that it created exists', async
 
 test('an expired token is kept as long as an open proposal depends on it', async () => {
   const tokenIds = ['approver', 'author', 'supplier'];
-  await writeTick(
-    store,
-    { kind: 'reviews.switch', isOn: true },
-    ...tokenIds.map((id) => putToken(id, EXPIRED)),
-  );
+  await writeTick(store, ...tokenIds.map((id) => putToken(id, EXPIRED)));
   const about = JSON.stringify({
     author: { tokens: buildChain('author') },
     approvals: [{ person: { tokens: buildChain('approver') } }],

@@ -107,7 +107,6 @@ test("an earlier release finds no scopes or trusts in a team's repository, and c
       expect: (await store.getRepository('web'))?.tick ?? 'absent',
       record: buildRepository('web', ...minions),
     });
-  await writeTick(store, { kind: 'reviews.switch', isOn: true });
   await put('m1/web-*');
   const grownAt = await put('m1/web-*', 'm2/*');
   await put('m2/*', 'm1/web-*');

@@ -105,7 +105,6 @@ async function openEstate(...changes: ChangeRequest[]) {
     createGate: () => (attempt) => attempt.commit({}),
   });
   const master = { id: 'm', envs: [], tokenIds: [], onUnknownMinion: 'register' as const };
-  await estate.write({ by: 'ann', mutations: [{ kind: 'reviews.switch', isOn: true }] });
   const fleet = buildChange(
     'automatic',
     { kind: 'master.put', expect: 'absent', record: master },

@@ -35,8 +35,8 @@ export function authorityRoutes(deps: RouteDeps): readonly Route[] {
     }),
     implement('POST /authorities/:name/rotate', async ({ principal, actor, params: { name }, call }) => {
       const step = await requireRotatable(deps, name, call);
-      // Skip the write if reviews are off, so that a change in crypto-kms does not advance the estate's clock.
-      if (actor.way !== 'write' || (await estate.store.hasReviews())) {
+      // Skip the write if nothing is protected, so that a change in crypto-kms does not advance the estate's clock.
+      if (actor.way !== 'write' || (await estate.store.listProtections()).length > 0) {
         const scopes = await findScopesUsingAuthority(estate.store, name);
         const mutations = [{ kind: 'authority.rotate', id: name, step, scopes }] as const;
         await estate.submit({ door: 'rotation', actor, mutations });

@@ -1,8 +1,7 @@
 import { ColonnadeError, missingRecordErrorOptions, type zRepositoryView } from '@colonnade/contracts';
 import type { RepositoryDraft, RepositoryRecord } from '@colonnade/estate-store';
 import type { z } from 'zod';
-import { recordAuditSummary } from '../estate/audit-annotations.ts';
-import { requireServicesUpgraded, requireTeamsSupported } from '../estate/upgrade-checks.ts';
+import { requireTeamsSupported } from '../estate/upgrade-checks.ts';
 import { assertNoOverlap } from '../git/ownership.ts';
 import { hasRepositoryPermission, listTrusts, requireRepositoryRead } from '../git/repository-permissions.ts';
 import {
@@ -16,7 +15,7 @@ import { createRecordHandlers } from '../http/record-handlers.ts';
 import { implement, type Route } from '../http/route.ts';
 import type { RouteDeps } from './deps.ts';
 
-/** Routes that turn reviews on or off and manage the repositories whose files own scopes. */
+/** Routes that manage the repositories whose files own scopes. */
 export function repositoryRoutes({ estate, bus, signInSettings }: RouteDeps): readonly Route[] {
   const repositories = createRecordHandlers(estate, {
     noun: 'repository',
@@ -39,16 +38,13 @@ export function repositoryRoutes({ estate, bus, signInSettings }: RouteDeps): re
       .filter(({ ci }) => !signInSettings?.ci.some(({ name }) => name === ci))
       .map(({ ci }) => `sign_in has no CI rule "${ci}", so no job can sign in with it`);
   return [
-    implement('GET /review', async () => ({ body: { enabled: await estate.store.hasReviews() } })),
-    implement('PUT /review', async ({ principal, body: { enabled } }) => {
-      if (enabled === (await estate.store.hasReviews())) return { body: { enabled } };
-      recordAuditSummary(enabled ? 'enabled' : 'disabled');
-      if (enabled) await requireServicesUpgraded(bus, 'review', 'would refuse the estate');
-      await estate.write({
-        by: principal.sub,
-        mutations: [{ kind: 'reviews.switch', isOn: enabled }],
-      });
-      return { body: { enabled } };
+    implement('GET /review', async () => ({ body: { enabled: true } })),
+    implement('PUT /review', async ({ body }) => {
+      if (body.enabled) return { body };
+      throw new ColonnadeError(
+        'conflict',
+        'reviews are always on; to stop using them, delete your protections, schemas and repositories',
+      );
     }),
     implement('POST /repositories', async ({ principal, actor, body: { id, ...update } }) => {
       const record = await buildDraft({ id, owner: principal.sub }, update);

@@ -46,11 +46,13 @@ export async function adoptPillarDocuments(options: ConfirmedAdoptOptions): Prom
   const { plan, confirmed } = await connection.use(() => buildAdoptionPlan(connection, source));
   checkPlan(plan, options);
   await connection.use(() => migrate(connection, { allowForeignPillars: source.inPlace }));
-  if (await connection.use(() => createRowStore(connection.tables, connection.limit).hasReviews()))
-    throw new ColonnadeError(
-      'conflict',
-      'reviews are enabled for this estate, so only pillar-api may write to it; adopt with --from',
-    );
+  const rows = createRowStore(connection.tables, connection.limit);
+  for (const table of ['protections', 'schemas', 'repositories'] as const)
+    if (await connection.use(async () => rows.has(table, {})))
+      throw new ColonnadeError(
+        'conflict',
+        `this estate has ${table}, so only pillar-api may write to it; adopt with --from`,
+      );
   const queue = createWriteQueue(connection, {
     changeTicksKept: CHANGE_TICKS_KEPT,
     writeTimeoutMs: WRITE_TIMEOUT_MS,
