@@ -6,5 +6,4 @@ await import('./write-asyncapi.ts');
 await import('./write-nats-config.ts');
 await import('./write-dashboards.ts');
 await import('./write-export-markers.ts');
-await import('./write-salt-pillar.ts');
 await import('./write-reference.ts');

@@ -10,3 +10,13 @@ if (process.env.npm_command !== 'exec') {
   const script = fileURLToPath(new URL('forwarding-pages.ts', import.meta.url));
   execFileSync(node, [script, ...process.argv.slice(2)], { stdio: 'inherit' });
 }
+// This changes a tracked file, so it must not follow an ordinary `npm install`. npm sets the second variable only in
+// the temporary clone that it packs for a git URL.
+if (
+  process.env.npm_command === 'pack' ||
+  process.env._PACOTE_NO_PREPARE_ ||
+  process.argv.includes('--clean')
+) {
+  const script = fileURLToPath(new URL('pack-salt-pillar.ts', import.meta.url));
+  execFileSync(node, [script, ...process.argv.slice(2)], { stdio: 'inherit' });
+}

@@ -16,6 +16,7 @@ import { buildDocsForwardingPages } from '../../packages/deploy/src/moved-pages.
 import { listPackageFiles } from '../../packages/deploy/src/release-files.ts';
 import { getBundlePath, PROGRAMS, type ProgramName } from '../../packages/service-kit/src/programs.ts';
 import { listTrackedFiles } from '../../scripts/checks/tracked-files.ts';
+import { readSaltLoader, renderPackedSaltPillar } from '../../scripts/salt-pillar.ts';
 import { ensureNpm, NPM_VERSIONS } from '../bootstrap/npm-versions.ts';
 import { startAsUser } from './start-as-user.ts';
 import { followTutorial } from './tutorial.ts';
@@ -23,6 +24,7 @@ import { followTutorial } from './tutorial.ts';
 const checkout = path.join(import.meta.dirname, '..', '..');
 /** A bundle contains the paths of its sources, so its hash can differ between checkouts. */
 const stripHash = (file: string) => file.replace(/\.[0-9a-f]{12}\.js$/u, '.js');
+const SALT_PILLAR = 'infra/salt/colonnade_salt/pillar/colonnade.py';
 const VERSION = /^\d+\.\d+\.\d+\n$/u;
 
 function readDocumentedGitFlags(): string[] {
@@ -68,6 +70,8 @@ describe('the npm package', { timeout: 900_000 }, () => {
         .sort(),
       [...new Set([...listPackageFiles(), ...buildDocsForwardingPages().keys()])].map(stripHash).sort(),
     );
+    const saltPillar = readFileSync(path.join(installed, SALT_PILLAR), 'utf8');
+    assert.ok(saltPillar === renderPackedSaltPillar(), `${SALT_PILLAR} lacks its copy of the library`);
     const command = path.join(folder, 'node_modules', '.bin', 'colonnade');
     assert.match(await run(folder, [command, 'pillar', 'list', '--help']), /Examples:/u);
     assert.match(
@@ -96,6 +100,10 @@ describe('the npm package', { timeout: 900_000 }, () => {
 
   test('packing leaves no forwarding pages in the checkout', async () => {
     assert.equal(await run(repository, ['git', 'clean', '-ndx', 'docs']), '');
+  });
+
+  test('packing leaves the Salt module of the checkout as it was', () => {
+    assert.equal(readFileSync(path.join(repository, SALT_PILLAR), 'utf8'), readSaltLoader());
   });
 
   test('installs from the tarball, with the console and the API documentation', async () => {

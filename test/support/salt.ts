@@ -5,6 +5,7 @@ import { connect } from 'node:net';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { type Child, startChild } from '@colonnade/embedded/servers';
+import { renderPackedSaltPillar } from '../../scripts/salt-pillar.ts';
 import { findFreePort } from './free-port.ts';
 import { ensureVenv, readRequirements } from './python.ts';
 import { writeSaltConfig } from './salt-config.ts';
@@ -166,8 +167,10 @@ async function installModule(
       const name = kind === 'modules' ? 'colonnade_secret.py' : 'colonnade.py';
       const file = path.join(infra, 'colonnade_salt', kind, name);
       // Write to both folders, as if a sync had copied the first to the second.
-      for (const folder of [`states/_${kind}`, `extmods/${kind}`])
+      for (const folder of [`states/_${kind}`, `extmods/${kind}`]) {
         await cp(file, path.join(dir, folder, name));
+        if (kind === 'pillar') await writeFile(path.join(dir, folder, name), renderPackedSaltPillar());
+      }
     }
     return path.join(dir, 'extmods', 'pillar', 'colonnade.py');
   }

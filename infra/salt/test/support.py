@@ -19,6 +19,8 @@ import redis
 from colonnade_salt.lib import breaker, connection, redis_client
 
 MODULE = pathlib.Path(__file__).parent.parent / "colonnade_salt" / "pillar" / "colonnade.py"
+# unit.long.test.ts builds this file as `npm pack` does.
+PACKED_MODULE = pathlib.Path(os.environ.get("COLONNADE_PACKED_PILLAR", ""))
 MASTER = "m1"
 PASSWORD = "pw-of-the-master-7d1f"
 TOKEN = "eyJhbGciOiJFZERTQSJ9.token-of-the-master.c2lnbmF0dXJl"

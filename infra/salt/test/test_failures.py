@@ -13,7 +13,7 @@ from unittest import mock
 
 from colonnade_salt.lib import connection
 from fake_merger import FUNCTIONS, FakeMerger
-from support import MASTER, MODULE, PASSWORD, TOKEN, ModuleCase, RedisServer, free_port, wait_for
+from support import MASTER, MODULE, PACKED_MODULE, PASSWORD, TOKEN, ModuleCase, RedisServer, free_port, wait_for
 
 
 class Failures(ModuleCase):
@@ -119,7 +119,7 @@ class Failures(ModuleCase):
     def test_the_file_works_without_the_rest_of_its_folder(self):
         self.merger()
         code = (
-            f"import runpy; module = runpy.run_path({shutil.copy(MODULE, self.cachedir)!r}, "
+            f"import runpy; module = runpy.run_path({shutil.copy(PACKED_MODULE, self.cachedir)!r}, "
             f"{{'__opts__': {{'cachedir': {self.cachedir!r}}}}})\n"
             f"print(module['ext_pillar']('web-1', {{}}, **{self.options(budget_ms=10_000)!r})['role'])"
         )
@@ -145,10 +145,9 @@ class WithoutTheLibrary(unittest.TestCase):
             os.mkdir(f"{folder}/pillar")
             code = "import runpy, sys; runpy.run_path(sys.argv[1])['ext_pillar']('web-1', {})"
             file = shutil.copy(MODULE, f"{folder}/pillar")
-            os.truncate(file, MODULE.read_bytes().index(b"# === lib/"))
             done = self.run_isolated(code, file)
         self.assertIn("RuntimeError: COLONNADE_MISCONFIGURED", done.stderr)
-        self.assertIn("install it again", done.stderr)
+        self.assertRegex(done.stderr, "install it again.*take the one in the npm package")
 
     def test_it_loads_and_refuses_without_the_redis_package(self):
         done = self.run_isolated(

@@ -2,6 +2,7 @@
 
 import os
 import pathlib
+import shutil
 from unittest import mock
 
 import salt.cache
@@ -9,6 +10,7 @@ from test_layouts import ConfigCase
 
 from colonnade_salt.lib.setup_checks import check_setup
 
+MODULE = pathlib.Path(__file__).parents[1] / "colonnade_salt"
 CONF = "master.d/colonnade.conf"
 HEALTHY = {
     "master.d/roots.conf": "file_roots: {base: [ROOT/states]}\npidfile: ROOT/pid\n",
@@ -78,6 +80,23 @@ class SetupChecks(ConfigCase):
 
     def test_another_copy_of_the_module(self):
         self.write({"master": "extension_modules: ROOT/synced\n", "synced/pillar/colonnade.py": "# Old\n"})
+        self.assertEqual(self.check(), ["warning duplicate_module"])
+
+    def test_a_change_to_the_library_alone_needs_a_restart(self):
+        self.write({"colonnade_salt/lib/redis_client.py": ""})
+        for path in self.root.rglob("*"):
+            os.utime(path, (1, 1))
+        self.assertEqual(self.check(), [])
+        self.write({"colonnade_salt/lib/redis_client.py": "# Changed"})
+        self.assertEqual(self.check(), ["warning restart_pending"])
+
+    def test_a_single_file_is_a_harmless_duplicate_only_if_it_has_the_same_library(self):
+        shutil.copytree(MODULE, self.root / "colonnade_salt", dirs_exist_ok=True)
+        self.write({"master": "extension_modules: ROOT/synced\n", "synced/pillar/colonnade.py": "", "pid": "2"})
+        shutil.copy(os.environ["COLONNADE_PACKED_PILLAR"], self.root / "synced/pillar")
+        self.assertEqual(self.check(), ["advice duplicate_module"])
+        self.write({"colonnade_salt/lib/api.py": "# Changed"})
+        self.write({"pid": "3"})
         self.assertEqual(self.check(), ["warning duplicate_module"])
 
     def test_a_read_only_module_without_bytecode(self):

@@ -8,7 +8,7 @@ import subprocess
 import sys
 
 from fake_merger import FakeMerger
-from support import MASTER, MODULE, ModuleCase
+from support import MASTER, PACKED_MODULE, ModuleCase
 
 # Runs in a fresh process, where the package can't be imported. Like Salt, it reruns the file for each request.
 REQUESTS = """
@@ -32,9 +32,9 @@ for _ in range(count):
 class SingleFile(ModuleCase):
     def setUp(self):
         super().setUp()
-        self.file = pathlib.Path(self.cachedir, "pillar", MODULE.name)
+        self.file = pathlib.Path(self.cachedir, "pillar", PACKED_MODULE.name)
         self.file.parent.mkdir()
-        shutil.copy(MODULE, self.file)
+        shutil.copy(PACKED_MODULE, self.file)
 
     def requests(self, count: int, **changes) -> list:
         """Return the outcome of each request, and the local ports of the connections that it left open."""
@@ -60,11 +60,11 @@ class SingleFile(ModuleCase):
 
     def test_rerunning_the_file_loads_none_of_the_library_as_code(self):
         # Salt loads every function in the file for every minion, even those that never run.
-        tree = ast.parse(MODULE.read_text(encoding="utf-8"))
+        tree = ast.parse(PACKED_MODULE.read_text(encoding="utf-8"))
         functions = {node.name for node in ast.walk(tree) if isinstance(node, ast.FunctionDef)}
         self.assertIn("ext_pillar", functions)
         self.assertNotIn("pillar_of", functions)
 
     def test_an_unsupported_python_can_still_parse_the_file(self):
         # Salt would skip a file with a syntax error, and run states without their pillar.
-        ast.parse(MODULE.read_text(encoding="utf-8"), feature_version=(3, 8))
+        ast.parse(PACKED_MODULE.read_text(encoding="utf-8"), feature_version=(3, 8))

@@ -1,13 +1,14 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
-import { readFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
 import { after, before, describe, test } from 'node:test';
-import { renderSaltPillar, SALT_PILLAR_FILE } from '../../../scripts/salt-pillar.ts';
+import { readSaltLoader, renderPackedSaltPillar, SALT_PILLAR_FILE } from '../../../scripts/salt-pillar.ts';
 import { isSoakTest } from '../../../test/support/generated-cases.ts';
 import { ensureVenv, readRequirements } from '../../../test/support/python.ts';
 import { findTestServer } from '../../../test/support/servers.ts';
+import { tempDir } from '../../../test/support/temp.ts';
 
 type PythonTestResult = { name: string; outcome: 'passed' | 'failed' | 'skipped'; detail: string };
 
@@ -65,9 +66,9 @@ const runs = [
   })),
 ];
 
-test('the external pillar contains the current library', async () => {
-  const stored = await readFile(new URL(`../../../${SALT_PILLAR_FILE}`, import.meta.url), 'utf8');
-  assert.ok(stored === renderSaltPillar(), `${SALT_PILLAR_FILE} is stale: run npm run generate`);
+test('the external pillar in a checkout is only the loader', async () => {
+  const isLoader = (await readFile(SALT_PILLAR_FILE, 'utf8')) === readSaltLoader();
+  assert.ok(isLoader, 'npm pack did not finish: run npm run postpack');
 });
 
 for (const { title, findPython, modules } of runs) {
@@ -98,9 +99,17 @@ for (const { title, findPython, modules } of runs) {
 
 async function runPython(python: string, modules: readonly string[]): Promise<PythonTestResult[]> {
   const { path: server } = await findTestServer('redis');
+  await using folder = await tempDir('packed');
+  const packed = path.join(folder.path, 'colonnade.py');
+  await writeFile(packed, renderPackedSaltPillar());
   const child = spawn(python, [path.join(import.meta.dirname, 'run_tests.py'), ...modules], {
     stdio: ['ignore', 'pipe', 'inherit'],
-    env: { ...process.env, COLONNADE_REDIS_SERVER: server, PYTHONDONTWRITEBYTECODE: '1' },
+    env: {
+      ...process.env,
+      COLONNADE_REDIS_SERVER: server,
+      COLONNADE_PACKED_PILLAR: packed,
+      PYTHONDONTWRITEBYTECODE: '1',
+    },
   });
   const results: PythonTestResult[] = [];
   for await (const line of createInterface(child.stdout)) results.push(JSON.parse(line) as PythonTestResult);

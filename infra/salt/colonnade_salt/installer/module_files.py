@@ -10,10 +10,11 @@ import sys
 import tempfile
 
 from colonnade_salt.lib.errors import misconfigured
+from colonnade_salt.lib.library_copy import remove_library_copy
 
 _SOURCE_DIR = pathlib.Path(__file__).parents[1]
 _REDIS_REQUIREMENT = "redis>=4.5,<9"
-# The files of any release. packages/cli/src/host/salt-module.ts has the same rule.
+# Our files, including those that this version lacks. packages/cli/src/host/salt-module.ts has the same rule.
 _OWN_FILE = re.compile(r"^(lib|installer|vendor)/|(^|/)colonnade\w*\.(py|sls)$")
 
 # The contents of files by their relative paths.
@@ -32,6 +33,7 @@ def read_installed_module(folder: pathlib.Path) -> Tree:
 def build_module(installed: Tree, wheels: list[str]) -> Tree:
     """Return this installer's module, and the ``redis`` package, which is downloaded only once."""
     module = {name: data for name, data in _read_tree(_SOURCE_DIR).items() if not name.startswith("vendor/")}
+    module["pillar/colonnade.py"] = remove_library_copy(module["pillar/colonnade.py"])
     vendored = {name: data for name, data in installed.items() if name.startswith("vendor/")}
     has_fallback = not wheels and importlib.util.find_spec("redis") is not None
     if wheels or not (vendored or (has_fallback and module == installed)):

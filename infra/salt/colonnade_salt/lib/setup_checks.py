@@ -16,6 +16,7 @@ from colonnade_salt.lib.config_files import ConfigFiles, list_names
 from colonnade_salt.lib.errors import ColonnadeError
 from colonnade_salt.lib.files import describe_unexpected
 from colonnade_salt.lib.keys import AcceptedKeys
+from colonnade_salt.lib.library_copy import list_library_files, read_sources
 from colonnade_salt.lib.options import MARKER, given_options, read_secret
 
 MODULE_VERSION = "0.8.0"
@@ -100,6 +101,10 @@ def list_module_copies(opts: Opts) -> list[pathlib.Path]:
     return list(dict.fromkeys(file for folder in folders if os.path.isfile(file := folder / "colonnade.py")))
 
 
+def _list_loaded_files(opts: Opts) -> list[pathlib.Path]:
+    return [file for loader in list_module_copies(opts)[:1] for file in (loader, *list_library_files(loader))]
+
+
 def find_change_since_start(opts: Opts, config: ConfigFiles) -> pathlib.Path | None:
     """Find a module, configuration file or folder that is newer than the running master."""
     if not os.path.exists(opts["pidfile"]):
@@ -108,7 +113,7 @@ def find_change_since_start(opts: Opts, config: ConfigFiles) -> pathlib.Path | N
     files = [pathlib.Path(file) for file in config.files]
     # Only its folder shows that a file was deleted. The main file's folder also changes for unrelated reasons.
     folders = {main.with_name("master.d"), *(file.parent for file in files)} - {main.parent}
-    paths = [*list_module_copies(opts)[:1], *files, *sorted(folders)]
+    paths = [*_list_loaded_files(opts), *files, *sorted(folders)]
     return next((path for path in paths if path.exists() and path.stat().st_mtime > started_at), None)
 
 
@@ -160,7 +165,7 @@ def _check_restart(opts: Opts, config: ConfigFiles) -> Iterator[Finding]:
     # Salt has already replaced the sdb:// references in its own copy.
     if "sdb://" not in repr(stored) and stored != given_options(opts):
         yield Finding("restart_pending", "warning", "Colonnade's options have changed. Restart salt-master.")
-    elif any(os.path.getmtime(file) > started_at for file in list_module_copies(opts)[:1]):
+    elif any(os.path.getmtime(file) > started_at for file in _list_loaded_files(opts)):
         yield Finding("restart_pending", "warning", "Colonnade's module has changed. Restart salt-master.")
     elif opts.get("__cli") == "salt-run":
         # A runner reads the files itself, so it can't know which options the daemon has.
@@ -175,7 +180,7 @@ def _check_module_files(opts: Opts) -> Iterator[Finding]:
     copies = list_module_copies(opts)
     if copies[1:]:
         message = f"Salt loads {copies[0]}, so remove the other copies: {', '.join(map(str, copies[1:]))}"
-        differ = len({file.read_bytes() for file in copies}) > 1
+        differ = len(set(map(read_sources, copies))) > 1
         yield Finding("duplicate_module", "warning" if differ else "advice", message)
     if copies and _is_recompiled_each_time(copies[0]):
         command = f"{sys.executable} -m compileall -q {copies[0].parents[1]}"

@@ -9,6 +9,7 @@ import { createFileErrorHandler, usageError, usageErrorWithoutHelp } from '../er
 import { BUNDLED_MODULE_DIR } from '../host/salt-module.ts';
 import type { Session } from '../session.ts';
 import { quoteShellWord } from '../terminal/next-steps.ts';
+import { removeLibraryCopy } from './library-copy.ts';
 
 /** The Salt module's options, which refer to one of the files as `./NAME`. */
 export type ModuleSettings = { options: Record<string, unknown>; files: Record<string, string> };
@@ -77,9 +78,10 @@ function readModule(): Record<string, string> {
   const files = readdirSync(BUNDLED_MODULE_DIR, { recursive: true, withFileTypes: true })
     .filter((entry) => entry.isFile() && path.basename(entry.parentPath) !== '__pycache__')
     .map((entry) => path.join(entry.parentPath, entry.name));
-  return Object.fromEntries(
+  const module = Object.fromEntries(
     files.sort().map((file) => [path.relative(BUNDLED_MODULE_DIR, file), readFileSync(file, 'utf8')]),
   );
+  return { ...module, 'pillar/colonnade.py': removeLibraryCopy(String(module['pillar/colonnade.py'])) };
 }
 
 function parseInstaller(text: string): ModuleSettings | undefined {
