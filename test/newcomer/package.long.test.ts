@@ -18,6 +18,8 @@ import { getBundlePath, PROGRAMS, type ProgramName } from '../../packages/servic
 import { listTrackedFiles } from '../../scripts/checks/tracked-files.ts';
 import { readSaltLoader, renderPackedSaltPillar } from '../../scripts/salt-pillar.ts';
 import { ensureNpm, NPM_VERSIONS } from '../bootstrap/npm-versions.ts';
+import { findSaltSkipReason } from '../salt/full-stack.ts';
+import { checkPackedSaltModule } from './packed-salt-module.ts';
 import { startAsUser } from './start-as-user.ts';
 import { followTutorial } from './tutorial.ts';
 
@@ -31,6 +33,8 @@ function readDocumentedGitFlags(): string[] {
   const page = readFileSync(path.join(checkout, 'docs/pillars/command-line.md'), 'utf8');
   return /^npm install .*git\+https/mu.exec(page)?.[0].match(/--\S+/gu) ?? [];
 }
+
+const saltSkipReason = await findSaltSkipReason();
 
 describe('the npm package', { timeout: 900_000 }, () => {
   const resources = new AsyncDisposableStack();
@@ -112,6 +116,16 @@ describe('the npm package', { timeout: 900_000 }, () => {
     assert.match(await (await fetch(`${installation.url}/console/main.js`)).text(), /colonnade/iu);
     assert.equal((await fetch(`${installation.url}/docs`)).status, 200);
   });
+
+  test(
+    'Salt loads its module as single files, while its installer leaves the copy out',
+    { skip: saltSkipReason },
+    () =>
+      checkPackedSaltModule(
+        path.join(dir, 'tarball', 'node_modules', '.bin', 'colonnade'),
+        createFolder('salt'),
+      ),
+  );
 
   test('the tutorial leads from an empty folder to a file on a real minion', async () => {
     cpSync(tarball, path.join(dir, path.basename(tarball)));

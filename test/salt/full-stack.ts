@@ -7,12 +7,11 @@ import { generateByteExactFiles } from '@colonnade/test-support/byte-exact-files
 import { skipWithoutSalt } from '@colonnade/test-support/python';
 import type { SaltOptions } from '@colonnade/test-support/salt';
 import { skipWithout } from '@colonnade/test-support/servers';
-import { soakTest } from '@colonnade/test-support/soak-test';
 import { createEstateWriter, startTestStack, type TestStack } from '@colonnade/test-support/stack';
 import { runInPipe } from '@colonnade/test-support/terminal';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import { fromPlain, toPlain } from '@colonnade/value';
-import { checkOldModule, checkTwoSealedHosts } from './other-hosts.ts';
+import { checkTwoSealedHosts } from './other-hosts.ts';
 import {
   type BridgeConnection,
   checkApply,
@@ -114,7 +113,6 @@ export async function describeSalt({ cases, ...salt }: SaltRun): Promise<void> {
     if (cases.includes('others')) {
       test("two sealed hosts of one master get the pillar, one with the last release's module", () =>
         checkTwoSealedHosts(scenario));
-      soakTest("release 0.2's module works, and refuses bridge_key", () => checkOldModule(scenario));
       test('an orchestration does not register a minion', () => checkOrchestration(scenario, listMinions));
       test("Salt's pillarenv only adds pillars", () => checkEnvironments(scenario));
       test('the module is still there after Salt has synced its modules and cleared its caches', () =>

@@ -104,7 +104,7 @@ def make_reply(answer, entry):
         error = {"code": answer["$error"], "message": answer.get("message", "it was refused")}
         reply = {"error": error, "id": entry, "ok": False, "v": 1}
     else:
-        reply = {"clock": 42, "id": entry, "ok": True, "pillar": answer, "v": 1}
+        reply = {"clock": 42, "collections": [], "id": entry, "ok": True, "pillar": answer, "v": 1}
     return json.dumps(reply, sort_keys=True, separators=(",", ":"), ensure_ascii=False)
 
 

@@ -19,7 +19,7 @@ MERGER_CODES = (
 
 def marked_reply(entry, pillar, names):
     error = {"code": "bad_request", "message": "update the module"}
-    marked = {"clock": 42, "names": names, "pillar": pillar}
+    marked = {"clock": 42, "collections": [], "names": names, "pillar": pillar}
     return json.dumps({"error": error, "id": entry, "marked": marked, "ok": False, "v": 1})
 
 
@@ -32,7 +32,8 @@ class Answers(ModuleCase):
     def test_success_carries_the_pillar_and_the_marker(self):
         self.merger(lambda request, entry: {"role": "web"})
         answer = self.compile()
-        self.assertEqual(answer, {"role": "web", "colonnade": {"bridge": "ok", "clock": 42, "master": MASTER}})
+        marker = {"bridge": "ok", "clock": 42, "collections": [], "master": MASTER}
+        self.assertEqual(answer, {"role": "web", "colonnade": marker})
 
     def test_the_marker_lists_the_collections_with_or_without_markers_in_the_pillar(self):
         def answer(request, entry):
@@ -201,7 +202,7 @@ class Answers(ModuleCase):
 
     def test_what_is_no_reply_to_this_request_is_refused(self):
         def good(entry):
-            return {"clock": 1, "id": entry, "ok": True, "pillar": {}, "v": 1}
+            return {"clock": 1, "collections": [], "id": entry, "ok": True, "pillar": {}, "v": 1}
 
         replies = {
             "another's id": lambda entry: json.dumps({**good(entry), "id": "1-1"}),
@@ -216,6 +217,7 @@ class Answers(ModuleCase):
             "ok missing": lambda entry: json.dumps({"clock": 1, "id": entry, "pillar": {}, "v": 1}),
             "clock a flag": lambda entry: json.dumps({**good(entry), "clock": True}),
             "clock missing": lambda entry: json.dumps({"id": entry, "ok": True, "pillar": {}, "v": 1}),
+            "no collections": lambda entry: json.dumps({**good(entry), "collections": None}),
             "NaN": lambda entry: json.dumps({**good(entry), "pillar": {"x": float("nan")}}),
             "_errors": lambda entry: json.dumps({**good(entry), "pillar": {"_errors": ["x"]}}),
             "unknown code": lambda entry: json.dumps(

@@ -12,7 +12,6 @@ import sys
 import unittest
 from unittest import mock
 
-from colonnade_salt.lib.api import ApiError
 from colonnade_salt.lib.errors import ColonnadeError
 from colonnade_salt.lib.export import comparison, rules
 from colonnade_salt.lib.export.cases import Use, examples_of, survey_grains
@@ -31,7 +30,6 @@ from colonnade_salt.lib.export.secret_guess import looks_secret
 from colonnade_salt.lib.export.shared_secrets import find_copies, share_secrets
 from colonnade_salt.lib.export.stored import Stored, stored_of
 from colonnade_salt.lib.export.unproved import TemplateFails, Unproved
-from colonnade_salt.lib.export.upgraded import find_outdated
 from colonnade_salt.lib.export.values import field_id, merge_all, text_of
 from colonnade_salt.lib.export.wording import format_warnings, refusals_of
 from colonnade_salt.lib.outline import NoOutline, from_outline, to_outline
@@ -555,23 +553,6 @@ class Errors(unittest.TestCase):
     def test_a_message_of_the_api_shows_no_secret_however_short(self):
         known = Secrecy(Estate(), [], [], [("x", text_of({"password": "hunter", "token": LONG}))]).known
         self.assertEqual(known.scrubbed(f'"hunter" or -p{LONG}, hunters'), '"*******" or -p*******, hunters')
-
-    def test_an_older_service_is_named_as_the_cause_only_if_it_refuses_the_syntax(self):
-        def refusing(word):
-            def preview(records):
-                if word in text_of(records):
-                    raise ApiError("409", 409, {"detail": "1 process of an earlier release"})
-                return {"problems": []}
-
-            return preview
-
-        plan, *_ = plan_of({"not web*": (["db1"], lambda *_: 1)}, "whole", os=use())
-        [problem] = find_outdated(plan, {}, refusing('"not"'))
-        self.assertRegex(problem, "^this tree needs rules with not.*Upgrade.*1 process of an earlier release$")
-        self.assertEqual(find_outdated(plan, {}, refusing("collection")), [])
-        self.assertEqual(find_outdated(plan, {}, refusing('"like"')), [])
-        [problem] = find_outdated(plan_of({"db*": (["db1"], lambda *_: 1)})[0], {}, refusing('"like"'))
-        self.assertRegex(problem, "^this tree needs a default merge strategy, which")
 
 
 class Numbers(unittest.TestCase):

@@ -178,13 +178,18 @@ class Engine(unittest.TestCase):
         self.refuse("401 (unauthorized)")
         self.assertTrue(os.path.exists(self.once))
 
-    def test_it_enrols_without_a_secret_where_pillar_api_or_crypto_kms_is_too_old_for_one(self):
-        for refusal in ((422, {}, {"code": "unprocessable"}), (400, {}, {"code": "bad_request"})):
-            self.put(self.once, ONCE)
-            self.api.answer = lambda number, refusal=refusal: refusal if self.api.sent else identity(number)
+    def test_the_one_time_token_may_have_a_byte_order_mark(self):
+        for encoding in ("utf-8-sig", "utf-16"):
+            self.put(self.once, "")
+            pathlib.Path(self.once).write_bytes(f"{ONCE}\r\n".encode(encoding))
             self.assertEqual(self.engine.keep(self.options), "enrolled")
             os.unlink(self.file)
-        self.assertEqual(len(self.api.asked), 4)
+        self.assertEqual(self.api.asked, [("/identity/enrol", f"Bearer {ONCE}")] * 2)
+
+    def test_an_identity_without_a_key_or_a_time_since_boot_is_renewed(self):
+        now = time.time()
+        self.put(self.file, json.dumps({"token": token(0), "issued_at": now - 600, "expires_at": now + 300}))
+        self.assertEqual(self.engine.keep(self.options), "renewed")
 
     def test_the_key_replaces_a_token_that_expired_while_the_host_was_paused(self):
         self.api.answer = lambda number: (201, {}, {**identity(number)[2], "key": "host-key"})

@@ -3,7 +3,7 @@
 import pathlib
 from unittest import mock
 
-from colonnade_salt.lib import grain_check, inventory, pillar
+from colonnade_salt.lib import inventory, pillar
 from colonnade_salt.lib.api import ApiError
 from colonnade_salt.lib.errors import ColonnadeError
 from colonnade_salt.lib.marks import Marks
@@ -18,8 +18,6 @@ class Inventories(ModuleCase):
         super().setUp()
         self.refusals = []
         self.verdict = "stale_inventory"
-        grain_check._unsupported_until.clear()
-        self.addCleanup(grain_check._unsupported_until.clear)
         self.merger = FakeMerger(self.redis.connection(), MASTER, self.answer).__enter__()
         self.addCleanup(self.merger.__exit__)
         self.send = mock.patch.object(inventory, "send_inventory", return_value="d1").start()
@@ -27,7 +25,7 @@ class Inventories(ModuleCase):
 
     def answer(self, request, entry):
         if "grains" in request and self.verdict:
-            return {"$error": self.verdict, "message": 'unknown field "grains"'}
+            return {"$error": self.verdict}
         return {"$error": self.refusals.pop(0)} if self.refusals else {}
 
     def digests(self):
@@ -80,15 +78,14 @@ class Inventories(ModuleCase):
         with self.assertRaisesRegex(Exception, "^COLONNADE_UNAVAILABLE$"):
             self.ask()
         self.assertEqual(self.causes(), ["inventory_token"])
-        for self.verdict in (None, "bad_request"):
-            self.refusals = ["stale_inventory"]
-            self.ask()
-            self.assertEqual(self.causes(), ["inventory_token"])
+        self.verdict, self.refusals = None, ["stale_inventory"]
+        self.ask()
+        self.assertEqual(self.causes(), ["inventory_token"])
 
     def test_changed_grains_fail_if_they_can_be_neither_sent_nor_compared(self):
-        self.verdict, self.send.side_effect = "bad_request", ApiError("refused", 401)
+        self.verdict, self.send.side_effect = None, ApiError("refused", 401)
         with self.assertRaisesRegex(Exception, "^COLONNADE_UNAVAILABLE$"):
-            self.ask()
+            self.ask({**GRAINS, "roles": ["r" * 200] * 60})
 
     def test_a_master_without_a_token_is_served_and_warns_only_if_it_had_one(self):
         self.compile(opts={"grains": GRAINS})
@@ -98,24 +95,29 @@ class Inventories(ModuleCase):
         self.assertRegex(self.logged(), "'web-2' follows its stored inventory.*inventory_token_file")
         self.assertEqual(self.causes(), [])
 
-    def test_a_merger_that_cannot_compare_grains_is_not_asked_to_each_time(self):
-        self.verdict = "bad_request"
-        for _ in range(2):
-            self.compile(opts={"grains": GRAINS, "__role": "minion"})
-        self.assertEqual(["grains" in request for _, request in self.merger.requests], [True, False, False])
-        self.assertNotIn("1234", self.merger.requests[0][1]["grains"])
+    def test_only_the_chosen_grains_are_compared(self):
+        self.verdict = None
+        self.compile(opts={"grains": GRAINS, "__role": "minion"})
+        [(_, request)] = self.merger.requests
+        self.assertIn("Debian", request["grains"])
+        self.assertNotIn("1234", request["grains"])
 
     def test_grains_that_do_not_fit_in_a_request_cause_only_a_warning(self):
         self.compile(opts={"grains": {**GRAINS, "roles": ["r" * 200] * 60}, "__role": "minion"})
         self.assertIn("too large", self.logged())
 
-    def test_older_servers_are_asked_without_a_digest(self):
+    def test_a_refused_request_is_not_repeated_without_its_digest(self):
         self.refusals = ["bad_request"]
-        self.ask()
-        self.send.return_value = None
-        with mock.patch.object(inventory, "RESEND_AFTER_S", -1):
+        with self.assertRaisesRegex(Exception, "^COLONNADE_BAD_REQUEST$"):
             self.ask()
-        self.assertEqual((self.digests(), self.causes()), (["d1", None, None], []))
+        self.assertEqual(self.digests(), ["d1"])
+
+    def test_a_stored_note_without_a_digest_still_counts_as_sent(self):
+        self.ask()
+        [note] = pathlib.Path(self.cachedir, "colonnade-inventories").iterdir()
+        note.write_text(note.read_text().split()[0])
+        self.ask()
+        self.assertEqual((self.digests(), self.send.call_count), (["d1", None], 1))
 
     def test_the_mark_says_why_an_inventory_was_not_stored(self):
         for status, cause in ((401, "inventory_token"), (409, "inventory_refused"), (None, "inventory_unavailable")):
@@ -173,7 +175,6 @@ class Inventories(ModuleCase):
 
     def test_an_existing_ssh_host_keeps_its_pillar_with_a_warning(self):
         for error, warning in (
-            (ApiError("422", 422, {"code": "unprocessable", "detail": "unknown only_new"}), "upgrade pillar-api"),
             (ApiError("409", 409, {"code": "already_exists"}), "keeps its pillar.*colonnade.inventory hosts="),
             (ApiError("pillar-api did not answer"), "was not stored"),
         ):

@@ -65,7 +65,8 @@ class Lookups(unittest.TestCase):
         self.requests.append((name, minion, pillarenv, conf.get("inventory_digest")))
         if name and self.error:
             raise self.error
-        return {"clock": 1, "pillar": {f"colonnade_secret/{name}": f"{name} of {minion}"} if name else {}}
+        secrets = {f"colonnade_secret/{name}": f"{name} of {minion}"} if name else {}
+        return {"clock": 1, "collections": [], "pillar": secrets}
 
     def create_compiler(self, pillarenv: str | None = None, **grains: str) -> salt.pillar.Pillar:
         return salt.pillar.Pillar(self.opts, {"saltversion": "3008", **grains}, "web-1", "base", pillarenv=pillarenv)
@@ -142,12 +143,12 @@ class Lookups(unittest.TestCase):
     def test_a_failure_ends_the_requests_even_in_a_nested_compiler(self) -> None:
         self.write({"own/pillar/nested.py": NESTED_PILLAR, "tree/b.sls": build_line("b", "mail")})
         self.opts["ext_pillar"].insert(0, {"nested": self.opts["pillar_roots"]["base"].pop()})
-        self.error = ColonnadeError("bad_request", "request 1-0: 'unknown field \"secret\"'")
+        self.error = ColonnadeError("bad_request", "request 1-0: 'the name is too long'")
         with self.assertLogs("colonnade_salt") as logs:
             result = self.create_compiler().compile_pillar()
         self.assertEqual(result, {"_errors": ["Failed to load ext_pillar colonnade: COLONNADE_BAD_REQUEST"]})
         self.assertEqual({name for name, *_ in self.requests}, {"db"})
-        self.assertIn("Upgrade all services", logs.output[0])
+        self.assertIn("the name is too long", logs.output[0])
         self.assertEqual(Marks(str(self.root)).read("web-1").cause, "bad_request")
 
     def test_a_nested_compiler_for_another_minion_gets_that_minions_secret(self) -> None:

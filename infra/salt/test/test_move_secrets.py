@@ -8,7 +8,6 @@ import tempfile
 import textwrap
 import types
 import unittest
-from unittest import mock
 
 import salt.utils.templates
 import salt.utils.yaml
@@ -21,7 +20,6 @@ from colonnade_salt.lib.move_secrets.patches import require_patch_path, write_pa
 from colonnade_salt.lib.move_secrets.plan import _find_secrets
 from colonnade_salt.lib.move_secrets.report import _list_warnings
 from colonnade_salt.lib.move_secrets.rewrite import group_by_file, keeps_values, rewrite
-from colonnade_salt.lib.move_secrets.store import SecretStore
 from colonnade_salt.lib.move_secrets.tree_files import read_tree_files
 
 MESSAGE = re.compile(r"-----BEGIN PGP MESSAGE-----\s+([0-9a-f]+)\s+-----END PGP MESSAGE-----")
@@ -231,12 +229,6 @@ class MoveSecrets(unittest.TestCase):
         plan = _find_secrets(self.files, Selection([], [], [], []), decrypt, store)
         self.assertEqual([secret.name for secret in plan.secrets], ["psk", "a/password"])
         self.assertEqual(list(plan.finder.not_moved), ["a.sls:2"])
-
-    def test_the_move_waits_for_the_last_older_service(self):
-        warning = "1 process of an earlier release cannot look secrets up: pillar-merger"
-        store = mock.Mock()
-        store._import.return_value = {"problems": [], "warnings": [{"detail": "harmless"}, {"detail": warning}]}
-        self.assertEqual(SecretStore.check_import(store, {"db": "text"}), [warning])
 
     def test_a_computed_name_is_recognized(self):
         self.find({"a.sls": "a: {{ salt['colonnade.secret']('a/' ~ site) }}\nb: {{ salt.colonnade.secret('b') }}"})

@@ -61,6 +61,22 @@ class Options(ModuleCase):
         self.refuse_naming(missing, **without, **{**good, "password_file": "/nowhere"})
         self.refuse_naming("looks like a secret", **without, **{**good, "token_file": f"{TOKEN}-{'x' * 24}"})
 
+    def encoded_file(self, content):
+        file = self.file("")
+        pathlib.Path(file).write_bytes(content)
+        return file
+
+    def test_a_token_file_may_have_a_byte_order_mark(self):
+        with FakeMerger(self.redis.connection(), MASTER, lambda request, entry: {}) as merger:
+            for encoding in ("utf-8", "utf-16-le", "utf-16-be"):
+                self.compile(token=None, token_file=self.encoded_file(f"\ufeff{TOKEN}\r\n# Café".encode(encoding)))
+        self.assertEqual([request["token"] for _, request in merger.requests], [TOKEN] * 3)
+
+    def test_a_token_file_in_another_encoding_is_named(self):
+        for content in ("café".encode("latin-1"), TOKEN.encode("utf-16-le"), TOKEN.encode("utf-32")):
+            file = self.encoded_file(content)
+            self.refuse_naming(f"{file} is not UTF-8 text: save it as UTF-8", token=None, token_file=file)
+
     @unittest.skipUnless(os.geteuid() == 0, "needs root")
     def test_a_file_that_salts_user_cannot_read_is_named_with_the_user(self):
         path, user = self.file("text"), pwd.getpwnam("nobody")

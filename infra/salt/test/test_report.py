@@ -63,14 +63,11 @@ class Reports(ModuleCase):
         self.assertIn(f"{self.keys}: No such file", self.sent("summary")[0]["keys_fault"])
         self.assertEqual(self.sent("keys"), [])
 
-    def test_old_mergers_get_one_report_an_hour_unless_a_new_one_answers_too(self) -> None:
-        counts, monotonic = [], time.monotonic
-        for minutes, is_new in ((0, False), (1, False), (61, True), (62, False), (63, False)):
-            self.reply = {"ok": is_new, "error": {"code": "bad_request"}}
-            with mock.patch("time.monotonic", lambda ahead=60 * minutes: monotonic() + ahead):
-                self.reporter.send()
-            counts.append(len(self.merger.requests))
-        self.assertEqual(counts, [1, 1, 2, 3, 4])
+    def test_a_refused_report_is_an_error_and_the_next_one_is_sent(self) -> None:
+        self.reply = {"ok": False, "error": {"code": "bad_request"}}
+        for _ in range(2):
+            self.assertRaisesRegex(Exception, "^COLONNADE_BAD_REQUEST$", self.reporter.send)
+        self.assertEqual(len(self.sent("summary")), 2)
 
     def send_at(self, *times_in_minutes: int) -> None:
         monotonic = time.monotonic
@@ -78,21 +75,17 @@ class Reports(ModuleCase):
             with mock.patch("time.monotonic", lambda ahead=60 * minutes: monotonic() + ahead):
                 self.reporter.send()
 
-    def test_the_setup_is_sent_every_ten_minutes_if_the_server_accepts_it(self) -> None:
-        self.send_at(0)
-        self.assertEqual(self.sent("setup"), [])
-        self.reply["accepts"] = ["setup"]
+    def test_the_setup_is_sent_every_ten_minutes(self) -> None:
         self.send_at(1, 2, 10, 12)
         self.assertEqual(len(self.sent("setup")), 2)
 
     def test_a_refused_setup_pauses_nothing(self) -> None:
-        self.reply |= {"accepts": ["setup"], "behind": ["b"]}
+        self.reply |= {"behind": ["b"]}
         self.setup_reply = {"ok": False, "error": {"code": "bad_request"}}
         self.assertEqual([self.reporter.send(), self.reporter.send()], [["b"], ["b"]])
         self.assertEqual(len(self.sent("setup")), 1)
 
     def test_a_problem_comes_first_and_is_checked_again_with_each_report(self) -> None:
-        self.reply["accepts"] = ["setup"]
         findings = [*[Finding("long", "advice", "語\n" * 900)] * 40, Finding("urgent", "problem", "Fix it.")]
         with mock.patch("colonnade_salt.lib.report.check_setup", side_effect=[findings, []]):
             self.send_at(0, 1, 2)
@@ -101,7 +94,6 @@ class Reports(ModuleCase):
         self.assertLess(len(json.dumps(first, ensure_ascii=False).encode()), MAX_REQUEST_BYTES)
 
     def test_an_accepted_inventory_token_is_checked_again_only_daily_or_when_it_changes(self) -> None:
-        self.reply["accepts"] = ["setup"]
         file = pathlib.Path(self.cachedir, "inventory-token")
         file.touch(0o600)
         file.write_text("first")
@@ -118,7 +110,6 @@ class Reports(ModuleCase):
             self.assertEqual(check.call_count, 4)
 
     def test_an_unavailable_api_is_only_a_warning_and_is_checked_again(self) -> None:
-        self.reply["accepts"] = ["setup"]
         outage = [Finding("inventory_unavailable", "problem", "pillar-api answered 429")]
         with mock.patch("colonnade_salt.lib.report.check_inventory_token", side_effect=[outage, []]):
             self.send_at(0, 1, 2)

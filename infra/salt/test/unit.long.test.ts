@@ -52,6 +52,7 @@ const runs = [
     modules: [
       'test_windows',
       'test_key_store',
+      'test_hosts_file',
       'test_layouts',
       'test_installer',
       'test_setup_checks',

@@ -21,8 +21,6 @@ export type HostOptions = {
   opts?: object;
   /** Changes to the module's options. */
   colonnade?: object;
-  /** The checkout that the Salt module comes from. */
-  release?: string;
   /** With a key, the host seals its requests, and uses an identity instead of the master's token. */
   bridgeKey?: string | undefined;
 };
@@ -31,14 +29,14 @@ export type HostOptions = {
 export async function startMasterHost(
   dir: string,
   servers: FleetServers,
-  { release = REPO_ROOT, bridgeKey, ...changes }: HostOptions = {},
+  { bridgeKey, ...changes }: HostOptions = {},
 ) {
   const python = await ensureVenv('cryptography', ['cryptography==50.0.2', 'redis==8.1.0'], '3.14');
   const keys = path.join(dir, 'minions');
   await mkdir(keys, { recursive: true });
   const defaults = await configure(dir, servers, bridgeKey);
   const opts = { ...defaults, ...changes.opts, colonnade: { ...defaults.colonnade, ...changes.colonnade } };
-  const args = [path.join(release, 'infra/salt/colonnade_salt'), JSON.stringify(opts)];
+  const args = [path.join(REPO_ROOT, 'infra/salt/colonnade_salt'), JSON.stringify(opts)];
   let log = '';
   const launch = () => {
     const child = spawn(python, ['-B', path.join(import.meta.dirname, 'master_host.py'), ...args]);

@@ -28,7 +28,8 @@ import time
 runpy.run_path(str(pathlib.Path(__file__).parents[1] / "pillar" / "colonnade.py"))["load_library"]()
 
 from colonnade_salt.lib.api import ApiError, call_api
-from colonnade_salt.lib.files import describe_fault, describe_unexpected, is_missing, unreadable
+from colonnade_salt.lib.files import decode_text, describe_fault, describe_unexpected, is_missing, unreadable
+from colonnade_salt.lib.migrations import migrate_identity
 from colonnade_salt.lib.options import given_options
 
 log = logging.getLogger(__name__)
@@ -148,7 +149,7 @@ def _enrol(options, expired, now):
     # Prepare the file first, so that the one-time token isn't spent on an identity that can't be saved.
     secret_file = f"{options['identity_file']}.enrolling"
     with _prepared(options["identity_file"]) as file:
-        file.commit(_ask_to_enrol(options, token, _kept_secret(secret_file)), now)
+        file.commit(_ask(options, "/identity/enrol", token, {"secret": _kept_secret(secret_file)}), now)
     try:
         os.unlink(secret_file)
         # Remove the spent token so that it isn't mistaken for a valid one.
@@ -167,16 +168,6 @@ def _kept_secret(path):
     return _read_private(path, "the .enrolling file next to identity_file")
 
 
-def _ask_to_enrol(options, token, secret):
-    try:
-        return call_api(options, token, "POST", "/identity/enrol", {"secret": secret})
-    except ApiError as error:
-        if error.code not in ("unprocessable", "bad_request"):
-            raise IdentityError(str(error)) from None
-    # Colonnade 0.1 rejects the secret field without spending the token.
-    return _ask(options, "/identity/enrol", token)
-
-
 # --- Files -------------------------------------------------------------------------------------------------------
 
 
@@ -185,12 +176,9 @@ def read_identity(path):
     if is_missing(path):
         return None
     try:
-        found = json.loads(_read_private(path, "identity_file"))
-        times = {name: float(found[name]) for name in ("issued_at", "expires_at")}
-        # Older engines didn't write these fields, in which case the wall clock is used.
-        life = float(found.get("life", times["expires_at"] - times["issued_at"]))
-        boot = {"boot_id": found.get("boot_id"), "received_boot": float(found.get("received_boot", 0))}
-        return {"token": str(found["token"]), "key": found.get("key"), "life": life, **times, **boot}
+        found = migrate_identity(json.loads(_read_private(path, "identity_file")))
+        times = {name: float(found[name]) for name in ("issued_at", "expires_at", "life", "received_boot")}
+        return {"token": str(found["token"]), "key": found["key"], "boot_id": found["boot_id"], **times}
     except (ValueError, KeyError, TypeError):
         raise IdentityError("identity_file does not contain an identity: delete it and enrol again") from None
 
@@ -198,9 +186,9 @@ def read_identity(path):
 def _read_private(path, option):
     try:
         fd = os.open(path, os.O_RDONLY | os.O_NOFOLLOW | os.O_CLOEXEC)
-        with os.fdopen(fd, encoding="ascii") as file:
+        with os.fdopen(fd, "rb") as file:
             mode = os.fstat(fd).st_mode
-            text = file.read(16_384).strip()
+            text = decode_text(file.read(16_384)).strip()
     except (OSError, UnicodeDecodeError) as error:
         raise IdentityError(unreadable(option, path, error)) from None
     if stat.S_IMODE(mode) & 0o077:
@@ -307,8 +295,8 @@ class _locked:
         os.close(self._fd)
 
 
-def _ask(options, route, token):
+def _ask(options, route, token, body=None):
     try:
-        return call_api(options, token, "POST", route)
+        return call_api(options, token, "POST", route, body)
     except ApiError as error:
         raise IdentityError(str(error), error.code) from None

@@ -12,6 +12,7 @@ from typing import Any
 from colonnade_salt.installer.host import Host
 from colonnade_salt.lib.config_files import Settings
 from colonnade_salt.lib.errors import misconfigured
+from colonnade_salt.lib.files import decode_text
 from colonnade_salt.lib.options import MARKER, given_options
 
 _CREDENTIAL_OPTIONS = {
@@ -129,6 +130,10 @@ def _read_credential(file: pathlib.Path) -> bytes | None:
 
 
 def _should_keep(name: str, current: bytes, offered: bytes, connection: Connection) -> bool:
+    try:
+        current = decode_text(current).encode()
+    except UnicodeDecodeError:
+        return False
     if name == "inventory-token":
         # Protections that trust this token would not trust a new one.
         return not current.startswith(tuple(f"col_{token_id}_".encode() for token_id in connection.expiring_token_ids))

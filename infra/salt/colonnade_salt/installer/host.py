@@ -12,6 +12,7 @@ import salt.syspaths
 
 from colonnade_salt.lib.config_files import ConfigFiles, Settings, list_names
 from colonnade_salt.lib.errors import misconfigured
+from colonnade_salt.lib.migrations import migrate_receipt
 from colonnade_salt.lib.setup_checks import RECEIPT_FILE
 
 
@@ -23,7 +24,7 @@ class Receipt:
     options: Settings = dataclasses.field(default_factory=dict)
     module_digest: str = ""
     created_folders: list[str] = dataclasses.field(default_factory=list)
-    # Empty until an installer has named one. The receipts of 0.6.0 lack it.
+    # Empty until an installer has named one.
     installation_id: str = ""
 
     def to_bytes(self) -> bytes:
@@ -66,7 +67,7 @@ class Host:
 
     def _read_receipt(self) -> Receipt | None:
         try:
-            stored = {"installation_id": "", **json.loads(self.receipt_file.read_bytes())}
+            stored = migrate_receipt(json.loads(self.receipt_file.read_bytes()))
             return Receipt(**{field.name: stored[field.name] for field in dataclasses.fields(Receipt)})
         except FileNotFoundError:
             return None

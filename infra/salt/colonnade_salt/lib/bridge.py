@@ -120,7 +120,6 @@ def _encode_request(seal, conf, minion_id, pillarenv, ttl_ms):
         **_trace_of_salt(),
     }
     if conf.get("register") is False:
-        # Send this field only when necessary, because older mergers reject it.
         request["register"] = False
     if "inventory_digest" in conf:
         request["inventory"] = conf["inventory_digest"]
@@ -147,7 +146,7 @@ def _check_reply(data, entry):
     if not isinstance(reply, dict) or reply.get("id") != entry or reply.get("v") != 1:
         raise ColonnadeError("bad_reply", f"the reply to request {entry} has the wrong id or version")
     if reply.get("ok") is False and "marked" in reply:
-        # The accompanying error is meant for older modules that don't support markers.
+        # The accompanying error is for clients that don't support markers.
         reply = _unmarked(reply["marked"], entry)
     if reply.get("ok") is False:
         raise _refusal(reply.get("error"), entry)
@@ -158,6 +157,8 @@ def _check_pillar(reply, entry):
     pillar, clock = reply.get("pillar"), reply.get("clock")
     if reply.get("ok") is not True or not isinstance(pillar, dict) or type(clock) is not int or clock < 0:
         raise ColonnadeError("bad_reply", f"the reply to request {entry} lacks ok, pillar or clock")
+    if not isinstance(reply.get("collections"), list):
+        raise ColonnadeError("bad_reply", f"the reply to request {entry} lacks the minion's collections")
     if "_errors" in pillar:
         raise ColonnadeError("bad_reply", "a pillar must not be named _errors")
     return reply

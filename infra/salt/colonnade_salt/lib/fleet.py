@@ -13,7 +13,7 @@ import salt.utils.minions
 
 from colonnade_salt.lib.api import ApiError
 from colonnade_salt.lib.errors import misconfigured
-from colonnade_salt.lib.files import unreadable
+from colonnade_salt.lib.files import decode_text, unreadable
 from colonnade_salt.lib.inventory import FAULTS_OF_ONE_MINION, facts_of, send_inventory
 from colonnade_salt.lib.options import required_options
 
@@ -43,8 +43,8 @@ def read_hosts(file, is_wanted):
     advice = "write it with salt-ssh '*' grains.items --static --out=json"
     path = os.path.expanduser(str(file))
     try:
-        hosts = dict(json.loads(pathlib.Path(path).read_bytes()))
-    except OSError as error:
+        hosts = dict(json.loads(decode_text(pathlib.Path(path).read_bytes())))
+    except (OSError, UnicodeDecodeError) as error:
         raise misconfigured(unreadable("the hosts= file", path, error)) from None
     except (TypeError, ValueError):
         raise misconfigured(f"hosts= must name a file with a JSON mapping of ids to grains: {advice}") from None

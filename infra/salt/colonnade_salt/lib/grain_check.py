@@ -7,7 +7,6 @@ request, and the merger refuses it if they would give other values.
 
 import json
 import logging
-import time
 from collections.abc import Callable
 from typing import Any
 
@@ -21,9 +20,6 @@ Fields = dict[str, Any]
 
 # Leaves room in a request for the token and the seal.
 MAX_GRAINS_BYTES = 10_000
-# Mergers up to 0.6.0 refuse grains, and audit each refusal.
-UNSUPPORTED_PAUSE_S = 600
-_unsupported_until: dict[str, float] = {}
 # The failed inventory says more than these errors do. A master that was never registered gets no reply at all.
 _EXPLAINED_BY_INVENTORY = frozenset([STALE_INVENTORY, "unavailable", "unknown_minion", "unknown_master", "timeout"])
 
@@ -85,16 +81,14 @@ class GrainCheck:
         return self._request()
 
     def _ask_with_digest(self, digest: str) -> Fields | None:
-        if digest:
-            try:
-                return self._request(inventory_digest=digest)
-            except ColonnadeError as error:
-                if error.code == STALE_INVENTORY:
-                    return None
-                # Mergers up to 0.5 reject the digest as an unknown field.
-                if error.code != "bad_request":
-                    raise
-        return self._request()
+        if not digest:
+            return self._request()
+        try:
+            return self._request(inventory_digest=digest)
+        except ColonnadeError as error:
+            if error.code != STALE_INVENTORY:
+                raise
+        return None
 
     def _ask_despite(self, failure: ColonnadeError, has_changed: bool) -> Fields:
         """A new minion stays unregistered, because its hooks and rules need the inventory."""
@@ -110,21 +104,11 @@ class GrainCheck:
 
     def _request_comparison(self, is_sender: bool, **options: object) -> Fields | None:
         """Return None if the grains cannot be compared."""
-        master = self._conf["master"]
-        if time.monotonic() < _unsupported_until.get(master, 0):
-            return None
         grains = self._encode_grains(is_sender)
         if len(json.dumps(grains)) > MAX_GRAINS_BYTES:
             log.warning("Colonnade: the grains of %r are too large to compare with its inventory", self._minion)
             return None
-        try:
-            return self._request(grains=grains, **options)
-        except ColonnadeError as error:
-            if error.code != "bad_request" or 'unknown field "grains"' not in error.detail:
-                raise
-        _unsupported_until[master] = time.monotonic() + UNSUPPORTED_PAUSE_S
-        log.warning("Colonnade: until you upgrade the mergers, they can't check that a pillar matches its grains")
-        return None
+        return self._request(grains=grains, **options)
 
     def _encode_grains(self, is_sender: bool) -> str:
         facts, names = facts_of(self._grains, self._conf), sent_grains(self._conf)

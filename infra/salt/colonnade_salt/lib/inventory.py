@@ -13,6 +13,7 @@ import time
 from colonnade_salt.lib.api import ApiError, call_api
 from colonnade_salt.lib.connection import in_time
 from colonnade_salt.lib.errors import ColonnadeError
+from colonnade_salt.lib.migrations import parse_inventory_note
 from colonnade_salt.lib.options import read_secret
 
 log = logging.getLogger(__name__)
@@ -21,7 +22,7 @@ log = logging.getLogger(__name__)
 STANDARD_GRAINS = ("os", "os_family", "osrelease", "osmajorrelease", "oscodename", "osfinger", "osarch")
 STANDARD_GRAINS += ("kernel", "virtual", "domain", "roles")
 MAX_ITEMS = 64
-# Resend unchanged inventories this often, for hooks, and for servers that don't compare digests.
+# Resend unchanged inventories this often, for hooks.
 RESEND_AFTER_S = 86_400
 # pillar-api answers 409 if a protection holds the inventory.
 FAULTS_OF_ONE_MINION = (400, 409, 413, 422)
@@ -75,10 +76,9 @@ def _is_reachable(text):
 
 
 def send_inventory(options, minion, facts, only_new=False):
-    """Send one inventory and return pillar-api's digest of it, if any. Raises ``ApiError`` or ``misconfigured``."""
+    """Send one inventory and return pillar-api's digest of it. Raises ``ApiError`` or ``misconfigured``."""
     body = {"master": options["master"], "minion_id": minion, **facts}
     query = {"only_new": "true"} if only_new else None
-    # Unlike a query parameter, a header is ignored by servers that don't know it.
     token, headers = read_secret(options, "inventory_token"), {"Prefer": "keep-properties"}
     stored = call_api(options, token, "POST", "/inventories", body, query=query, headers=headers)
     return stored.get("digest") if isinstance(stored, dict) else None
@@ -101,8 +101,6 @@ def send_for_ssh_host(opts: dict, options: dict, host: str, deadline: float) -> 
         if error.code == "already_exists":
             inventory.note.write(_KEPT)
             log.warning(_KEPT_WARNING, host, host)
-        elif isinstance(error, ApiError) and error.status == 422 and "only_new" in error.with_detail():
-            log.warning("Colonnade: rules don't see the grains of %r until you upgrade pillar-api", host)
         elif noted == _KEPT:
             log.warning("Colonnade: minion %r: %s", host, _why_not_stored(error))
         else:
@@ -112,7 +110,7 @@ def send_for_ssh_host(opts: dict, options: dict, host: str, deadline: float) -> 
 
 
 class Inventory:
-    """The facts of one request. ``digest`` is pillar-api's digest of them, which is empty up to release 0.5."""
+    """The facts of one request. ``digest`` is pillar-api's digest of them, or empty if that isn't known."""
 
     def __init__(self, opts: dict, options: dict, minion: str, folder: str = _NOTES_FOLDER) -> None:
         self.note = _Note(opts["cachedir"], folder, options["master"], minion)
@@ -122,7 +120,7 @@ class Inventory:
 
     def send_if_changed(self, deadline: float) -> None:
         noted = self.note.read() or ""
-        sent, _, digest = noted.partition(" ")
+        sent, digest = parse_inventory_note(noted)
         if sent == _digest(self._facts):
             self.digest = digest
             if not self.note.is_recent() and (failure := self.try_send(deadline)):

@@ -45,7 +45,7 @@ def look_up_secret(name: str) -> object:
             # A template may change a mapping or a list that it gets.
             return copy.deepcopy(_look_up(compilation, name))
         except ColonnadeError as error:
-            failure = ColonnadeError(error.code, _explain(error), error.cause)
+            failure = error
         except Exception as error:  # The message could contain anything, so it must not reach a minion.
             failure = ColonnadeError("internal", f"{describe_unexpected(error)} in the module")
         shown = name if is_text(name) else ""
@@ -110,9 +110,3 @@ def _get_value(reply: Fields, name: str) -> object:
         return reply["pillar"][f"{LOOKUP_PILLAR_PREFIX}{name}"]
     except KeyError:
         raise ColonnadeError("bad_reply", "the reply lacks the secret") from None
-
-
-def _explain(error: ColonnadeError) -> str:
-    if error.code == "bad_request" and "unknown field" in error.detail:
-        return "a merger of an earlier release cannot look secrets up. Upgrade all services"
-    return str(error.detail)

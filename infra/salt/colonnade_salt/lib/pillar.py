@@ -58,9 +58,8 @@ def _fetch(opts, minion_id, args, kwargs):
     result = dict(reply["pillar"])
     if MARKER in result:
         log.warning("Colonnade: the pillar named %r is hidden by the bridge's marker", MARKER)
-    # An older merger doesn't send the collections, and an empty list would claim that there are none.
-    listed = {"collections": reply["collections"]} if "collections" in reply else {}
-    result[MARKER] = {"bridge": "ok", "clock": reply["clock"], **listed, "master": conf["master"]}
+    clock, collections = reply["clock"], reply["collections"]
+    result[MARKER] = {"bridge": "ok", "clock": clock, "collections": collections, "master": conf["master"]}
     return result
 
 

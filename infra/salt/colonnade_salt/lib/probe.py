@@ -7,7 +7,6 @@ blackout.
 
 import concurrent.futures
 import logging
-import re
 import time
 from collections.abc import Callable
 from typing import Any
@@ -64,6 +63,7 @@ def _is_whole(names: object) -> bool:
 def _find_failures(opts: dict[str, Any], minions: list[str]) -> dict[str, ColonnadeError]:
     # A probe is not repeated, because the pause before each second attempt would delay the other minions.
     conf = {**read_options(opts, (), given_options(opts)), "register": False, "is_probe": True}
+    conf["event"] = "master_compare_pillar_data"
     merge = {**conf, "pillarenv": environments(opts.get("pillarenv"), conf["pillarenv"])}
     cachedir = opts["cachedir"]
 
@@ -92,13 +92,10 @@ def _try_lookups(conf: dict[str, Any], minion: str, names: list[str]) -> Colonna
     return None
 
 
-def _try_merge(conf: dict[str, Any], minion: str, event: str = "master_compare_pillar_data") -> ColonnadeError | None:
+def _try_merge(conf: dict[str, Any], minion: str) -> ColonnadeError | None:
     redis = import_redis()
     try:
-        ask(redis, {**conf, "event": event}, minion, conf["pillarenv"], time.monotonic() + conf["budget_ms"] / 1000)
+        ask(redis, conf, minion, conf["pillarenv"], time.monotonic() + conf["budget_ms"] / 1000)
     except ColonnadeError as error:
-        # Mergers up to 0.5.0 know only the ordinary event, which counts as a request from the minion.
-        if event != "master_get_pillar_data" and re.match(r"request [\d-]+: .event: ", error.detail):
-            return _try_merge(conf, minion, "master_get_pillar_data")
         return error
     return None

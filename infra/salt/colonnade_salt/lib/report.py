@@ -30,8 +30,6 @@ KEY_PAGES = 10
 WAIT_S = 10
 SETUP_EVERY_S = 600
 TOKEN_CHECK_EVERY_S = 86_400
-# Mergers up to 0.5.0 refuse reports, and audit each refusal.
-REFUSED_PAUSE_S = 3600
 # A minion that is up is retried at least once an hour, so an older mark says nothing about today's faults.
 RECENT_MS = 3_900_000
 # Leaves room for the seal, the time, and a page's upper bound.
@@ -54,27 +52,12 @@ class Reporter:
         self._failures_after = ""
         self._keys_after = ""
         self._behind_after: str | None = None
-        self._accepted_at = self._refused_at = self._setup_due_at = self._token_due_at = float("-inf")
+        self._setup_due_at = self._token_due_at = float("-inf")
         self._valid_token: str | None = None
 
     def send(self) -> list[str]:
         """Send a report, and return the minions whose refresh was lost. Raises ``ColonnadeError``."""
-        now = time.monotonic()
-        # During a rolling upgrade, only some mergers refuse.
-        if now - self._refused_at < REFUSED_PAUSE_S < now - self._accepted_at:
-            return []
-        try:
-            behind = self._report(_Channel(self._opts))
-        except ColonnadeError as error:
-            if error.code != "bad_request":
-                raise
-            self._refused_at = now
-            log.warning("Colonnade: a merger refused this master's report, and may need an upgrade: %s", error.detail)
-            return []
-        self._accepted_at = now
-        return behind
-
-    def _report(self, channel: "_Channel") -> list[str]:
+        channel = _Channel(self._opts)
         summary: Fields = {"behind_after": self._behind_after} if self._behind_after else {}
         keys = None
         try:
@@ -89,12 +72,12 @@ class Reporter:
         self._behind_after = reply.get("behind_after")
         if keys is not None:
             self._send_keys(channel, keys)
-        if "setup" in reply.get("accepts", ()) and time.monotonic() >= self._setup_due_at:
+        if time.monotonic() >= self._setup_due_at:
             self._send_setup(channel, has_valid_options="config_fault" not in summary)
         return [minion for minion in reply.get("behind", ()) if isinstance(minion, str)]
 
     def _send_setup(self, channel: "_Channel", *, has_valid_options: bool) -> None:
-        """A failure pauses nothing, because during an upgrade an older merger may get this message."""
+        """A failure is only logged, so that the lost refreshes from the summary are still repaired."""
         self._setup_due_at = time.monotonic() + SETUP_EVERY_S
         options = given_options(self._opts) if has_valid_options else {}
         setup = _build_setup(options, [*check_setup(self._opts), *self._check_token(options)])

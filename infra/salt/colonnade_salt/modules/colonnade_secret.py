@@ -34,7 +34,7 @@ def secret(name: str) -> object:
         from colonnade_salt.lib.lookup import look_up_secret
     except (OSError, ImportError):
         raise RuntimeError(
-            "colonnade.secret works only in pillar files, and needs the external pillar of the same release. "
+            "colonnade.secret works only in pillar files, and needs the external pillar of the same version. "
             "If you have just updated the module, restart salt-master"
         ) from None
     return look_up_secret(name)

@@ -14,6 +14,7 @@ from colonnade_salt.lib.errors import ColonnadeError, misconfigured
 from colonnade_salt.lib.explain import explain_pillar
 from colonnade_salt.lib.files import describe_unexpected
 from colonnade_salt.lib.fleet import send_inventories
+from colonnade_salt.lib.request_checks import check_master
 
 # Without this list, Salt may expose imported functions as commands too.
 __load__ = ["check", "compare", "explain", "export", "inventory", "move_secrets"]
@@ -35,9 +36,6 @@ def check(minion=None):
         salt-run colonnade.check
         salt-run colonnade.check web-1 --out=json
     """
-    # With single files, the library may be older than this runner.
-    from colonnade_salt.lib.request_checks import check_master
-
     return _with_outputter(_report(check_master, minion))
 
 

@@ -75,7 +75,7 @@ def survey_grains(all_grains: Collection[dict], sent: Iterable[str], has_stops: 
 
     def add(path: str, value: object) -> None:
         is_digits = isinstance(value, str) and re.fullmatch(r"[\d.]+", value)
-        # YAML reads an IPv4 address as a string, but an estate without stops keeps the structure of release 0.5.
+        # YAML reads an IPv4 address as a string, but an estate without stops keeps its structure.
         is_digits = is_digits and not (has_stops and re.fullmatch(r"\d+(\.\d+){3}", value))
         types[path].add(DIGITS if is_digits else "dict" if isinstance(value, dict) else type(value).__name__)
         for key, item in value.items() if isinstance(value, dict) else ():
@@ -103,14 +103,6 @@ def find_cases(uses: dict, survey: dict, start: dict) -> tuple[list[Dimension], 
         for path, value in sorted(zip(options, values, strict=True), key=lambda one: not isinstance(one[1], _Missing)):
             set_grain(grains, path, value)
     return dimensions, cases
-
-
-def has_new_idiom(uses: dict[tuple, Use], dimensions: list[Dimension]) -> bool:
-    """Whether release 0.5 left a file with these uses unproved, so that its estates list the members by name."""
-    has_patterns = any(one.op and one.path != ID for one in dimensions)
-    return has_patterns or any(
-        one.is_indirect or one.is_text or one.is_condition or one.is_probed for one in uses.values()
-    )
 
 
 def set_grain(grains: dict, path: tuple, value: object) -> None:

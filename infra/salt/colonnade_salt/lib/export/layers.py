@@ -155,7 +155,7 @@ def find_layers(estate, top_proof, nodegroups, sent):
     made_up = () if "doubt" in top_proof else top_proof["listings"]
     made_up = [tuple((tuple(target), tuple(map(tuple, files))) for target, files in one) for one in made_up]
     listings = list(dict.fromkeys([*estate.listings, *made_up]))
-    # An estate without stops has no samples, and keeps the order that release 0.5 gave it.
+    # An estate without stops has no samples, and keeps its order (see migrations.py).
     order = _sorted(_in_order(listings), listings) if estate.samples else _in_order(listings)
     layers = {file: Layer(file, estate.files.get(file, {})) for file in order}
     targets = {file: [[] for _ in listings] for file in layers}
@@ -275,7 +275,7 @@ def _find_rule(layer, estate, proof, nodegroups, sent):
         rule = rules.joined("all", [rules.joined("any", options), *guards])
         if options and estate.samples and not _fits(rule):
             rule = rules.joined("all", [rules.factored(options), *guards])
-        # An estate without stops has no samples, and keeps the members that release 0.5 listed by name.
+        # An estate without stops has no samples, and keeps the members that it lists by name.
         if options and not estate.samples and rules.matches_item_with_colon(rule, estate.grains.values()):
             raise rules.NoRule
         # If the file has members, the missing grain stops the export instead.

@@ -1,11 +1,9 @@
 """The steps of ``colonnade.export`` and ``colonnade.compare``, and their reports. Reports never contain values."""
 
 import dataclasses
-import functools
 import itertools
 import json
 import os
-import re
 import sys
 import time
 
@@ -28,11 +26,11 @@ from .doubts import doubt_includes, doubt_merges
 from .earlier import Earlier
 from .estate import Estate
 from .facts import grains_used
-from .known_secrets import KnownSecrets
 from .layers import add_proof, doubt_long_stops, find_layers, follow_top, task_of
 from .lookups import check_lookups
 from .markers import ORDER_INFIX
 from .master_id import add_master, is_stopped, with_secrets_of
+from .migrations import doubt_new_idioms
 from .notices import (
     advise_on_new_hosts,
     advise_on_stops,
@@ -58,7 +56,6 @@ from .sources import Sources
 from .stops import Stops
 from .stored import scope_of
 from .targets import keep_targets
-from .upgraded import find_outdated, supports_stops
 from .values import keys_of, matches_any, text_of
 from .withholding import withhold
 from .wording import failed, for_terminal, format_warnings, listed, refusals_of, some_of
@@ -66,7 +63,6 @@ from .wording import failed, for_terminal, format_warnings, listed, refusals_of,
 IMPORT_LIMIT_S = 1800
 COMPARE_LIMIT_MS = 10_000
 _NO_FILES = "this master has no pillar files in pillar_roots or git_pillar"
-_TOO_OLD = "stops need every pillar-api and merger to have the release of this module: upgrade them, then export again"
 _NO_OWN_ID = "the master's own ID is stopped and cannot be exported"
 _REFUSALS = {
     401: "the token is wrong or has expired",
@@ -130,11 +126,6 @@ def export_estate(opts, token_file, **arguments):
         advice = "check pillar_roots or git_pillar, top.sls, pillarenv= and keep="
         return failed("Nothing was imported.", [f"the files give no minion a pillar: {advice}"])
     earlier = Earlier(options, token, estate.pillars, choices.restructure)
-    probe = functools.partial(_importer(options, token, False, KnownSecrets()), dry_run="true")
-    if is_too_old := earlier.names.has_stops and not supports_stops(options["master"], probe):
-        if earlier.had_stops:
-            return failed("Nothing was imported.", [_TOO_OLD])
-        earlier.names.has_stops = False
     choices.partial = earlier.is_partial if choices.partial is None else choices.partial
     estate.samples = _samples_of(estate, options) if earlier.names.has_stops else {}
     layers, top_proof = ([], None) if estate.errors else _prove(opts, sources, estate, choices, sent_grains(options))
@@ -177,8 +168,6 @@ def export_estate(opts, token_file, **arguments):
     records.extend(plain_records(options["master"], sorted({*choices.plain, *remembered})))
     records.extend([*stop_records, *earlier.retire_stops(stop_records)])
     send = _importer(options, token, choices.replace_secrets, secrecy.known)
-    if problems := find_outdated(plan, earlier.names.rules, functools.partial(send, dry_run="true")):
-        return failed("Nothing was imported.", problems)
     say(f"checking {quantity(len(records), 'record')}")
     preview = send(records, dry_run="true")
     is_brief = sys.stdout.isatty() and opts.get("output") in (None, "nested")
@@ -191,7 +180,6 @@ def export_estate(opts, token_file, **arguments):
     found = {reason: secrecy.known.masked(list(subjects)) for reason, subjects in found.items()}
     warnings = format_warnings(found, is_brief)
     warnings.extend(sources.warnings(estate.minions.values(), estate.kept_in, choices.skip))
-    warnings.extend([f"new hosts may get partial pillars, because {_TOO_OLD} with restructure=True"] * is_too_old)
     warnings.extend(f"orchestrations will fail, because {_NO_OWN_ID}: {reason}" for reason in own_id.errors)
     # Salt prints the fields in alphabetical order, and this one must come first.
     report = {"about_new_hosts": summarize_stops(stops.unproved)} if is_stopping else {}
@@ -296,10 +284,9 @@ def _prove(opts, sources, estate, choices, sent):
 
 
 def _run_proofs(estate: Estate, *arguments: object) -> list[dict]:
-    """An estate without stops has no samples. It keeps the structure that the proofs of release 0.5 gave it."""
     proofs = run_proofs(estate, *arguments)
-    for proof in (one for one in proofs if one.get("is_new_idiom") and not estate.samples):
-        proof.update(doubt=(1, "gets rules only with restructure=True"), cells=())
+    if not estate.samples:
+        doubt_new_idioms(proofs)
     return proofs
 
 
@@ -379,7 +366,7 @@ def _render_stopped_master(opts, sources, plan, choices):
 
 
 def _keep_named_members(layers, names, master):
-    """A file whose members an earlier release listed by name gets its rule only with ``restructure``."""
+    """A file whose members an outdated estate lists by name gets its rule only with ``restructure``."""
     for layer in (one for one in layers if names.is_outdated and one.rule and not one.is_own):
         earlier = names.of_file(master, layer.label)
         if not any(map(names.rules.get, earlier)) and (earlier or is_shared_by_name(layer, names, master)):
@@ -496,20 +483,12 @@ def _risks(plan, pillars, secrecy, options):
 def _bridge(opts):
     """Return a function that fetches a minion's pillar as the external pillar does, without registering it."""
     conf = {**read_options(opts, (), given_options(opts)), "budget_ms": COMPARE_LIMIT_MS, "register": False}
+    conf["event"] = "master_compare_pillar_data"
     redis = import_redis()
 
-    def request(minion: dict, **how: str) -> dict:
-        envs = environments(minion["pillarenv"] or opts.get("pillarenv"), conf["pillarenv"])
-        return ask(redis, {**conf, **how}, minion["id"], envs, time.monotonic() + COMPARE_LIMIT_MS / 1000)["pillar"]
-
     def pillar_of(minion):
-        try:
-            return request(minion, event="master_compare_pillar_data")
-        except ColonnadeError as error:
-            # Mergers up to 0.5.0 refuse this event, and name the field that they can't read.
-            if error.code != "bad_request" or not re.match(r"request [\d-]+: .event: ", error.detail):
-                raise
-        return request(minion)
+        envs = environments(minion["pillarenv"] or opts.get("pillarenv"), conf["pillarenv"])
+        return ask(redis, conf, minion["id"], envs, time.monotonic() + COMPARE_LIMIT_MS / 1000)["pillar"]
 
     return pillar_of
 

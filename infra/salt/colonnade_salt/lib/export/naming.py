@@ -1,14 +1,14 @@
 """The ids of collections. An id from an earlier export stays, because pillars and memberships may depend on it."""
 
 import dataclasses
-import hashlib
 import itertools
 import re
 from collections.abc import Sequence
 
 from .markers import FILE_INFIX
+from .migrations import build_fixed_length_variant_id, build_hashed_group_id
 from .rules import rule_to_store
-from .values import host_of, slug, text_of
+from .values import host_of, slug
 
 # Colonnade allows 128 bytes. The rest is left for a number that tells equal ids apart.
 MAX_ID = 120
@@ -24,7 +24,7 @@ class Names:
     members: dict[str, set[str]] = dataclasses.field(default_factory=dict)
     # The minions that Colonnade has selected by each rule.
     selected: dict[str, set[str]] = dataclasses.field(default_factory=dict)
-    # The estate comes from a release that chose other collections, or that guessed their rules.
+    # The estate has other collections than today's export makes, or guessed rules. See migrations.py.
     is_outdated: bool = False
     # The estate is new or restructured, or its earlier export had stops too.
     has_stops: bool = False
@@ -55,16 +55,14 @@ class Names:
         return collection in self.rules and not self.restructure
 
     def of_variant(self, file_id: str, labels: Sequence[str]) -> str:
-        # Releases up to 0.3 cut each label at a fixed length.
-        released = ".".join([file_id, *map(slug, labels)])[:MAX_ID]
-        return released if released in self.rules else ".".join([file_id, *map(_shortened, labels)])[:MAX_ID]
+        stored = build_fixed_length_variant_id(file_id, labels)[:MAX_ID]
+        return stored if stored in self.rules else ".".join([file_id, *map(_shortened, labels)])[:MAX_ID]
 
     def of_group(self, prefix: str, minions: Sequence[str], rule: dict | None = None) -> str:
         """Choose a group's id. Different members get a new id, so they don't inherit an earlier export's values."""
         first, *others = (slug(host_of(minion)) for minion in minions)
-        digest = hashlib.sha256(text_of(sorted(minions)).encode()).hexdigest()[:6]
-        if (released := f"{prefix}.{first}-{digest}"[:MAX_ID]) in self.rules:
-            return released
+        if (stored := build_hashed_group_id(prefix, minions)[:MAX_ID]) in self.rules:
+            return stored
         rest = others if len(others) < 2 else [f"{len(others)}-more"]
         wanted = f"{prefix}.{'-and-'.join([first, *rest])}"[:MAX_ID]
         ids = itertools.chain([wanted], (f"{wanted}-{number}" for number in itertools.count(2)))

@@ -36,7 +36,7 @@ from .values import (
     without,
 )
 
-# Releases up to 0.4 gave the collection of the merge options another name, which is how their estates are recognized.
+# An estate whose merge options are in a collection with another title counts as outdated, so this must not change.
 MERGE_TITLE = "Merge strategies"
 # Colonnade allows 64 collections for a minion. The rest is reserved for later additions.
 MAX_COLLECTIONS = 48

@@ -10,10 +10,11 @@ import json
 import re
 from collections.abc import Callable, Iterator
 
-from .cases import DIGITS, find_cases, has_new_idiom, set_grain
+from .cases import DIGITS, find_cases, set_grain
 from .dimensions import ID, label_of_grain
 from .facts import filled, with_references
 from .failures import find_failures
+from .migrations import has_new_idiom
 from .rules import grain_at
 from .unproved import TemplateFails, Unproved
 from .values import all_keys, host_of, leaves, text_of

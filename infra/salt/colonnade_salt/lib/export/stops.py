@@ -1,7 +1,7 @@
 """
 Makes a pillar fail where the export doesn't know what Salt would give.
 
-A stop is a pillar that refers to a name that doesn't exist, so every release fails on it. The reference holds the
+A stop is a pillar that refers to a name that doesn't exist, so the merge fails on it. The reference holds the
 message. A hidden pillar with the same name lifts the stop.
 """
 

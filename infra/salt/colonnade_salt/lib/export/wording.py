@@ -36,7 +36,7 @@ def refusals_of(records: list[dict], refused: list[dict], own: dict[int, list[st
     """Describe the refused records. The export's ``own`` problems, by line, are more specific than pillar-api's."""
     by_line, with_secrets = dict(own), set()
     for one in (one for one in refused if one["line"] not in own):
-        if one["code"] == "secret_immutable" and "replace_secrets" in one["detail"]:
+        if one["code"] == "secret_immutable":
             with_secrets.add(records[one["line"] - 1]["name"])
         else:
             by_line[one["line"]] = [scrubbed(one["detail"])]

@@ -38,10 +38,7 @@ class SecretStore:
 
     def check_import(self, values: dict[str, object]) -> list[str]:
         """Return the reasons not to import these secrets."""
-        preview = self._import(values, dry_run="true")
-        # Older services can store the secrets, but the patched tree would fail whenever one of them answers.
-        outdated = [warning for warning in preview["warnings"] if "cannot look secrets up" in warning["detail"]]
-        problems = [*preview["problems"], *outdated]
+        problems = self._import(values, dry_run="true")["problems"]
         return list(dict.fromkeys(problem["detail"] for problem in problems))
 
     def add(self, values: dict[str, object]) -> str | None:
