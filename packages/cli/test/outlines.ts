@@ -62,7 +62,7 @@ export function testOutlines(cli: () => TestCli): void {
     await assertRefused(
       'pillar set kept --as yaml --yes',
       5,
-      /password is a secret field/u,
+      /password is secret, and an edit can't make it plain/u,
       '{a: !text b, password: x}',
     );
     await create('piped', '{6379: a}');

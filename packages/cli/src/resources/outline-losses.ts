@@ -3,12 +3,14 @@ import { stringifyCanonical, type Value } from '@colonnade/value';
 import {
   describeFieldPath,
   type FoundMarker,
+  findField,
   formatFieldPath,
   getMarkerContent,
   getRecipe,
   listMarkers,
   listSealedFields,
   markScalarsSecret,
+  outlineToValue,
 } from '@colonnade/value/outline';
 
 const MAX_PATHS_LISTED = 10;
@@ -27,10 +29,15 @@ function findMarkersByTag(outline: Value, tag: FoundMarker['tag']): FoundMarker[
 export function describeDroppedSecrets(before: Value, after: Value): string[] {
   const ids = new Set(findMarkersByTag(after, '!sealed').map(({ marker }) => getMarkerContent(marker)));
   const rewritten = new Set(findMarkersByTag(after, '!secret').map(({ path }) => formatFieldPath(path)));
-  const fields = findMarkersByTag(before, '!sealed').filter(
-    ({ path, marker }) => !ids.has(getMarkerContent(marker)) && !rewritten.has(formatFieldPath(path)),
-  );
-  const droppedRecipes = findGenerateMarkersOnlyIn(before, after);
+  // pillar-api refuses a plain value in place of a secret, so there is nothing to confirm. List items may have moved.
+  const isDropped = ({ path }: FoundMarker) => {
+    const field = path.every((step) => typeof step === 'string') ? findField(after, path) : undefined;
+    return field === undefined || outlineToValue(field.value) === undefined;
+  };
+  const fields = findMarkersByTag(before, '!sealed')
+    .filter(({ path, marker }) => !ids.has(getMarkerContent(marker)) && !rewritten.has(formatFieldPath(path)))
+    .filter(isDropped);
+  const droppedRecipes = findGenerateMarkersOnlyIn(before, after).filter(isDropped);
   const addedRecipes = findGenerateMarkersOnlyIn(after, before);
   const replacementText =
     addedRecipes.length === 0 ? '' : `, and generate a new one at ${formatMarkerPaths(addedRecipes)}`;

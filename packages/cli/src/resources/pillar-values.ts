@@ -2,11 +2,8 @@ import { formatLookupExpression, isLookupPillar } from '@colonnade/api-client/lo
 import { ColonnadeError, hasEncMarker } from '@colonnade/contracts';
 import { describeValueShape, stringifyOrdered, type Value } from '@colonnade/value';
 import {
-  describeFieldPath,
-  findField,
   formatOutline,
   getGeneratedValue,
-  getMarkerTag,
   listMarkers,
   mapMarkers,
   outlineToValue,
@@ -171,15 +168,11 @@ export const PILLAR_VALUE_COMMANDS = [
           `${pillar.name} is encrypted as a whole, so it can't be hidden: delete it, and create it again with --secret --hidden`,
           { field: '--hidden' },
         );
-      const write = (outline: Value) => {
-        assertNoUnsealing(requirePillarOutline(pillar), outline);
-        return writeOutline(session, pillar, outline, { hidden, yes });
-      };
+      const write = (outline: Value) => writeOutline(session, pillar, outline, { hidden, yes });
       if (keys !== undefined) {
         const before = requirePillarOutline(pillar);
         const content = await readPillarContent(session.out, options);
         const value = secret ? asSecretFields(session.out, content) : content;
-        assertNoPlainOverSecret(before, keys, value);
         await write(withUsageErrors('--field', () => setField(before, keys, value)));
         if (secret) warnAboutStringField(session.out, content, options);
         return;
@@ -225,28 +218,6 @@ function formatField(pillar: Pillar, field: string, isJson: boolean): string {
 
 function containsSecret(outline: Value): boolean {
   return listMarkers(outline).some(({ tag }) => tag === '!sealed' || tag === '!generate');
-}
-
-/** @throws ColonnadeError `conflict` */
-function assertNoPlainOverSecret(before: Value, keys: readonly string[], value: Value): void {
-  if (getMarkerTag(findField(before, keys)?.value) !== '!sealed' || outlineToValue(value) === undefined)
-    return;
-  throw new ColonnadeError(
-    'conflict',
-    `${describeFieldPath(keys)} is a secret field: "colonnade pillar replace --field" changes it, and "colonnade pillar unseal --field" makes it plain`,
-  );
-}
-
-/**
- * Refuses to replace a secret field with a plain value. List items are skipped, because they may have moved.
- * @throws ColonnadeError `conflict`
- */
-function assertNoUnsealing(before: Value, after: Value): void {
-  for (const { path } of listMarkers(before)) {
-    const keys = path.filter((step) => typeof step === 'string');
-    const newField = keys.length === path.length ? findField(after, keys) : undefined;
-    if (newField !== undefined) assertNoPlainOverSecret(before, keys, newField.value);
-  }
 }
 
 function plainOverOutlineError({ name }: Pillar): ColonnadeError {

@@ -40,7 +40,9 @@ export function getTextDiagnostics(
 /** Warns about secrets and generated values that a change would lose. */
 export function getLostSecretWarnings(before: Value, after: Value): EditorDiagnostic[] {
   return [
-    ...findSecretsBecomingPlain(before, after).map((path) => `${path} is no longer secret`),
+    ...findSecretsBecomingPlain(before, after).map(
+      (path) => `${path} is secret, so write !secret before its new value`,
+    ),
     ...findDroppedRecipes(before, after).map((path) => `The generated value at ${path} is dropped`),
   ].map((text) => ({ text }));
 }

@@ -31,6 +31,7 @@ import {
   describeValueOutlivingMinion,
   findValuesOutlivingMinion,
 } from '../generated-values/outlived-values.ts';
+import { assertSecretsStaySecret } from '../pipeline/checks/secrecy.ts';
 import { type OutlineSecretsPlan, planOutlineSecrets } from '../secrets/outlines/plan.ts';
 import { createPlainValueMatcher, wasStoredAsPlain } from '../secrets/outlines/write.ts';
 import { checkPlainValue, isSealedValue } from '../secrets/pillar-value.ts';
@@ -92,6 +93,8 @@ export async function planOutlineRecord(
     const message = `outline: it replaces or removes the stored secret ${describeFieldPath(lostSecret.path, input.name)}; keep it, or allow replace_secrets (--replace-secrets)`;
     throw new ColonnadeError('secret_immutable', message, { field: 'outline' });
   }
+  // An export brings back what was stored, and an explicit `is_secret` decides.
+  if (enc === undefined && input.is_secret === undefined) assertSecretsStaySecret(existing, sent);
   if (wasStoredAsPlain(findNewlySecretFields(plan, before?.value ?? null), existing))
     throw createFieldError(
       'outline',

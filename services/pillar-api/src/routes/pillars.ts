@@ -13,6 +13,7 @@ import {
   rootTarget,
 } from '@colonnade/contracts';
 import type { Clock, PillarAddress, PillarRecord } from '@colonnade/estate-store';
+import { assertValidOutline } from '@colonnade/merge';
 import { fromPlain, getValueType, type Value } from '@colonnade/value';
 import { GENERATED_PILLAR_PREFIX, valueToOutline } from '@colonnade/value/outline';
 import { readProposedPillar } from '../approvals/proposed-secrets.ts';
@@ -37,6 +38,7 @@ import { isMinionGeneratedPillar } from '../generated-values/slots.ts';
 import { toCreatePreconditionError } from '../http/etag.ts';
 import { type ChangeDraft, createRecordHandlers } from '../http/record-handlers.ts';
 import { type HandlerInput, implement, type Route } from '../http/route.ts';
+import { assertSecretsStaySecret } from '../pipeline/checks/secrecy.ts';
 import { findSecretFieldType, revealField } from '../secrets/outlines/reveal.ts';
 import { prepareOutline } from '../secrets/outlines/write.ts';
 import { checkPlainValue } from '../secrets/pillar-value.ts';
@@ -96,6 +98,8 @@ export function pillarRoutes({ estate, kms, idempotency }: RouteDeps): readonly 
     implement(
       'PUT /pillars/:pid/outline',
       pillars.change(async (pillar, input) => {
+        assertValidOutline(input.body.outline);
+        assertSecretsStaySecret(pillar, input.body.outline);
         const { value, isSecret, purgesHistory } = await prepareOutline(
           kms,
           input,

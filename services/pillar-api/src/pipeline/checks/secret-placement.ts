@@ -135,7 +135,7 @@ function createMatcher(before: PillarDraft | undefined, after: PillarDraft) {
 export function createPreviousFieldLookup(earlier: Value | undefined, later: Value) {
   const pairings = new Map<Value, (number | undefined)[]>();
   const budget = createComparisonBudget();
-  return ({ path }: FoundMarker): Value | undefined => {
+  return ({ path }: Pick<FoundMarker, 'path'>): Value | undefined => {
     let previous = earlier;
     let current = later;
     for (const step of path) {
