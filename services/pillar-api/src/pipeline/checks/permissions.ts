@@ -34,6 +34,7 @@ import { isMinionGeneratedPillar } from '../../generated-values/slots.ts';
 import { ENTRY_POINT_RULES, isCheckEnforced } from '../entry-points.ts';
 import type { ChangeCheck } from './check.ts';
 import { authorizeLookupAccess } from './lookup-access.ts';
+import { authorizeNewCollectionId } from './reserved-ids.ts';
 import { authorizeSchemaChange } from './schema-access.ts';
 import { authorizeSecretPlacement, type SecretPlacementDeps } from './secret-placement.ts';
 import { checkTeamCollectionChange, checkTeamTaskMembers } from './team-capture.ts';
@@ -80,6 +81,7 @@ export async function authorizeRecordChange(
     case 'collection':
       return await authorizeScopesOrTeams(principal, async (caller, isTeam) => {
         await authorizeCollection(caller, record);
+        if (record.before === undefined) await authorizeNewCollectionId(deps, caller, tgtId);
         if (isTeam) await checkTeamCollectionChange(deps, caller, record);
       });
     case 'minion':

@@ -1,30 +1,17 @@
 // Stops a team from using its own collections and tasks to reach another team's secrets or hosts.
-import {
-  ColonnadeError,
-  LOOKUP_COLLECTION_SUFFIX,
-  minionTarget,
-  STOPS_COLLECTION_SUFFIX,
-} from '@colonnade/contracts';
+import { ColonnadeError, minionTarget } from '@colonnade/contracts';
 import type { EstateStore, TaskTargets } from '@colonnade/estate-store';
-import { isTokenLive } from '../../auth/api-token.ts';
 import type { Principal } from '../../auth/authenticate.ts';
 import { createPermissionFilter } from '../../auth/rights.ts';
-import { locateStoredTask } from '../../auth/task-places.ts';
 import { iterateRows } from '../../estate/estate.ts';
 import type { RecordChange } from '../../estate/pipeline-types.ts';
 import { includeDescendants } from '../../minions/reach.ts';
-import type { ChangeCheckDeps } from './check.ts';
 import { describeHowToListForeignMembers } from './foreign-members.ts';
+import { listTeamCollectionIds, type ReservedIdDeps } from './reserved-ids.ts';
 
-export type TeamCaptureDeps = Pick<ChangeCheckDeps, 'listCollectionHolders'> & {
-  store: Pick<
-    EstateStore,
-    'listCollections' | 'listMinions' | 'listRepositories' | 'listTasks' | 'listTokens'
-  >;
+export type TeamCaptureDeps = ReservedIdDeps & {
+  store: Pick<EstateStore, 'listCollections' | 'listMinions'>;
 };
-
-/** Colonnade's Salt runners write to the collections with these suffixes, wherever they are in the tree. */
-const RESERVED_SUFFIXES = [LOOKUP_COLLECTION_SUFFIX, STOPS_COLLECTION_SUFFIX];
 
 /** @throws ColonnadeError `forbidden` */
 export async function checkTeamCollectionChange(
@@ -32,14 +19,9 @@ export async function checkTeamCollectionChange(
   principal: Principal,
   { id, before, after }: Extract<RecordChange, { kind: 'collection' }>,
 ): Promise<void> {
-  const { declaredTeams = {}, teams } = principal.access;
-  const namedIds = new Set(
-    [...Object.values(declaredTeams), ...teams].flatMap(({ collections, uses }) => [...collections, ...uses]),
-  );
-  if (before === undefined) {
-    if (namedIds.has(id) || (await isReserved(deps, principal, id)))
-      throw createRefusal(`the ID ${id} is reserved, so choose another one, or ask an admin to create it`);
-  } else if (after === undefined) {
+  if (before === undefined) return;
+  const namedIds = listTeamCollectionIds(principal);
+  if (after === undefined) {
     if (namedIds.has(id))
       throw createRefusal(`a team's settings name the collection ${id}, so ask an admin to delete it`);
     if (before.rule !== undefined)
@@ -50,26 +32,6 @@ export async function checkTeamCollectionChange(
         `a team's settings name ${id} or a collection below it, so ask an admin to move it`,
       );
   }
-}
-
-/** Whether somebody else would write to a new collection with this ID, or deliver a task to its members. */
-async function isReserved(
-  { store, listCollectionHolders }: TeamCaptureDeps,
-  principal: Principal,
-  id: string,
-): Promise<boolean> {
-  if (RESERVED_SUFFIXES.some((suffix) => id.endsWith(suffix)) || listCollectionHolders?.(id).length)
-    return true;
-  const scopes = (await store.listTokens()).flatMap((token) =>
-    isTokenLive(token, Date.now()) ? token.scopedRoles : [],
-  );
-  if (scopes.some(({ collections }) => collections?.includes(id))) return true;
-  const repositoryScopes = (await store.listRepositories()).flatMap(({ owns }) => owns);
-  if (repositoryScopes.some((scope) => scope.kind === 'collection' && scope.id === id)) return true;
-  const canWrite = await createPermissionFilter(principal, 'pillar:write');
-  for await (const task of iterateRows((page) => store.listTasks({}, page)))
-    if (task.collections.includes(id) && !canWrite(await locateStoredTask(principal, task))) return true;
-  return false;
 }
 
 /**
