@@ -12,6 +12,17 @@ export type VetoEvent = (typeof VETO_EVENTS)[number];
 export const HOOK_STATUSES = ['ok', 'warning', 'error', 'killed', 'unknown'] as const;
 export type HookStatus = (typeof HOOK_STATUSES)[number];
 
+/**
+ * Cuts a description of a failure, such as `10-check: exit code 1: OUTPUT`, where a hook's output begins. Generations
+ * store such descriptions as one string. Every outcome of a hook that was started must match here.
+ */
+export function cutHookOutput(description: string): string {
+  return (
+    /^.*?: (?:exit code|ended|killed after|terminated because) [^:]*(?=: )/su.exec(description)?.[0] ??
+    description
+  );
+}
+
 export const zHookResult = z.strictObject({
   hook: z.string(),
   status: z.enum(HOOK_STATUSES),

@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { zValue } from '../bus/codec.ts';
 import { buildSubject, defineEndpoint } from '../bus/endpoints.ts';
+import { secretField } from '../http/common.ts';
 import { zMasterId, zMinionId, zTgtType } from '../names.ts';
 import { MERGE_STRATEGIES } from './merge-options.ts';
 
@@ -45,8 +46,8 @@ export const zMinionGenerationStatus = z.strictObject({
   id: z.string().nullable(),
   /** The names of the pillars that have changed since that generation. */
   waiting: z.array(z.string()),
-  /** Why those changes are waiting, if a recent generation failed for the minion. */
-  reason: z.string().optional(),
+  /** Why those changes are waiting, if a recent generation failed for the minion. It can include a hook's output. */
+  reason: secretField(z.string()).optional(),
 });
 
 /** A directive of a policy rule. It is expected to report a result unless it was discarded. */

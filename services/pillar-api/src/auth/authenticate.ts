@@ -69,8 +69,6 @@ export type Principal = {
   groups?: readonly string[] | undefined;
   /** Set for a bearer token from OIDC_ISSUER, which identifies a person but is not a sign-in. */
   bearer?: { identity: SignInIdentity; jti: string | undefined; issuedAtMs: number };
-  /** Set for the job that runs the command in `notify`, which must not see any hook's output. */
-  isWatcher?: true;
   /** The caller's sign-in record, whether it was obtained from an issuer or with an API token. */
   signIn?: ApiTokenRecord | undefined;
   /**

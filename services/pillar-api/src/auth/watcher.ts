@@ -19,7 +19,6 @@ export function findWatcher(
   if (!timingSafeEqual(hash(headers.authorization ?? ''), hash(`Bearer ${healthToken}`))) return undefined;
   const watcher: Principal = {
     sub: 'system:watcher',
-    isWatcher: true,
     tokenId: undefined,
     rateKey: 'watcher',
     workload: undefined,

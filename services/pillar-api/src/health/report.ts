@@ -1,4 +1,4 @@
-import { type HealthReport, LIMITS, toIsoTime } from '@colonnade/contracts';
+import { cutHookOutput, type HealthReport, LIMITS, toIsoTime } from '@colonnade/contracts';
 import {
   condenseFindings,
   getCheckKind,
@@ -9,17 +9,18 @@ import {
   listIssuerStates,
 } from '@colonnade/health';
 import type { Principal } from '../auth/authenticate.ts';
+import { maySeeHookOutput } from '../auth/hook-output.ts';
 import type { HealthExamination } from './examine.ts';
 import { computePartStates } from './parts.ts';
 
 /** Builds the report that this caller may see. Only admins and auditors see other users' API tokens. */
 export function buildHealthReport(
   examination: HealthExamination,
-  { access, tokenId, isWatcher }: Principal,
+  { access, tokenId }: Principal,
 ): HealthReport {
   const { findings, survey, fleet, tls } = examination;
   const { services = [], vitals = [], streams = [], consumers = [] } = survey ?? {};
-  const visible = (isWatcher ? findings.map(omitHookOutput) : findings).filter(
+  const visible = (maySeeHookOutput(access) ? findings : findings.map(omitHookOutput)).filter(
     ({ check, about, permission }) =>
       !permission || access.estateWide.has(permission) || (check === 'token' && about === tokenId),
   );
@@ -59,12 +60,14 @@ export function buildHealthReport(
   };
 }
 
-/** A hook may print a secret, and the watcher passes the details on to mail or chat. */
 function omitHookOutput(finding: HealthFinding): HealthFinding {
   const { check, problem } = finding;
   if (problem === undefined || (problem.run === undefined && check !== 'generation')) return finding;
+  const summary = cutHookOutput(problem.detail);
+  if (summary === problem.detail) return finding;
   const command = problem.run ? `hooks history --event ${problem.run.event}` : 'generation list';
-  return { ...finding, problem: { ...problem, detail: `Run "colonnade ${command}" to see why.` } };
+  const detail = `${summary}. An admin can see the hook's output with "colonnade ${command}".`;
+  return { ...finding, problem: { ...problem, detail } };
 }
 
 function toEntries(findings: readonly HealthFinding[]) {

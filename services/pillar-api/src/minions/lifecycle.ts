@@ -10,6 +10,8 @@ import {
   zInventoryFacts,
 } from '@colonnade/contracts';
 import type { MinionRecord } from '@colonnade/estate-store';
+import type { Principal } from '../auth/authenticate.ts';
+import { redactHookOutput } from '../auth/hook-output.ts';
 import { getMinionPath } from '../estate/estate-events.ts';
 import { waitForHooks } from '../estate/wait-for-hooks.ts';
 import {
@@ -26,7 +28,11 @@ export type MinionLifecycle = {
    * Runs the `node-pre-deletion` hooks. If this throws, nothing is deleted.
    * @throws ColonnadeError `conflict` naming the hook that refused | `unavailable` if hook-runner does not respond
    */
-  beforeDeletion(minion: MinionRecord, author: string, call: CallContext): Promise<void>;
+  beforeDeletion(
+    minion: MinionRecord,
+    caller: Pick<Principal, 'sub' | 'access'>,
+    call: CallContext,
+  ): Promise<void>;
   /** @throws ColonnadeError `conflict` */
   requireCondition(minion: MinionRecord, condition: DeletionCondition): Promise<void>;
 };
@@ -45,14 +51,14 @@ export function createMinionLifecycle(
   return {
     readFacts,
     requireCondition: (minion, condition) => requireDeletionCondition(deps, minion, condition),
-    async beforeDeletion(minion, author, call) {
+    async beforeDeletion(minion, { sub, access }, call) {
       if (hooks === 'off') return;
       const { master, id, tick } = minion;
       const request = {
         event: 'node-pre-deletion',
         run: `${master}/${id}@${tick}`,
         subject: getMinionPath(minion),
-        by: author,
+        by: sub,
         parameters: buildHookParameters(minion, await readFacts(master, id)),
       } as const;
       const advice =
@@ -60,7 +66,7 @@ export function createMinionLifecycle(
       const result = await waitForHooks(call, advice, (extendedCall) =>
         bus.request(hooksRunVetoEvent, request, extendedCall),
       );
-      if (result.status === 'error') throw toRefusalError(result);
+      if (result.status === 'error') throw toRefusalError(result, access);
     },
   };
 }
@@ -75,14 +81,13 @@ function buildHookParameters({ master, id }: MinionRecord, facts: InventoryFacts
   };
 }
 
-/** Builds the error for a refused deletion. The hook's output is meant only for the user who requested the deletion. */
-function toRefusalError({ results, fault }: HookRun): ColonnadeError {
+function toRefusalError({ results, fault }: HookRun, access: Principal['access']): ColonnadeError {
   const last = results.at(-1);
   if (last === undefined) {
     const reason = `the pre-deletion hooks could not be run: ${fault ?? 'no reason given'}`;
     return new ColonnadeError('conflict', reason);
   }
-  const hookOutput = last.message === '' ? undefined : clipText(last.message, 2000);
+  const hookOutput = last.message === '' ? undefined : clipText(redactHookOutput(access, last.message), 2000);
   return new ColonnadeError('conflict', `the hook ${last.hook} refused the deletion (${last.reason})`, {
     said: hookOutput,
   });

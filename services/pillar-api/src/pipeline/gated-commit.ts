@@ -91,6 +91,6 @@ async function runDeletionHooks(
   if (!outcome.events.some(({ type }) => type === 'minion.deleted')) return false;
   const trial = await runTrialCommit(store, change, outcome, clearance);
   if (trial.protections.length > 0) throw trial;
-  await lifecycle.beforeDeletion(minion, request.principal.sub, request.call);
+  await lifecycle.beforeDeletion(minion, request.principal, request.call);
   return true;
 }

@@ -3,10 +3,12 @@ import {
   type CallContext,
   type ExplainResponse,
   hooksGetMinionPolicyStatus,
+  type Rights,
   toColonnadeError,
 } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 import { explainPolicies } from '@colonnade/policies';
+import { redactFailure } from '../auth/hook-output.ts';
 
 /**
  * Adds the order of policies to an explanation. A merger cannot do this, because it never sees previewed or past
@@ -32,11 +34,13 @@ export async function withGeneration(
     bus,
     call,
   }: { store: Pick<EstateStore, 'getMaster'>; bus: Pick<Bus, 'request'>; call: CallContext },
+  rights: Rights,
 ): Promise<ExplainResponse> {
   const { master, minion_id } = explanation;
   if ((await store.getMaster(master))?.serve !== 'generation') return explanation;
-  const { generation } = await bus
-    .request(hooksGetMinionPolicyStatus, { master, minion_id }, call)
-    .catch((error) => ({ generation: { error: toColonnadeError(error).message } }));
+  const generation = await bus.request(hooksGetMinionPolicyStatus, { master, minion_id }, call).then(
+    (status) => redactFailure(rights, status.generation),
+    (error) => ({ error: toColonnadeError(error).message }),
+  );
   return { ...explanation, generation };
 }

@@ -47,7 +47,7 @@ export function explainRoutes({ estate, bus }: RouteDeps): readonly Route[] {
       const noChanges = async () => [];
       if (at === undefined) {
         const current = await explainCurrentPillar(deps, toExplainRequest(query), noChanges);
-        const explanation = await withGeneration(current, deps);
+        const explanation = await withGeneration(current, deps, principal.access);
         return respond(query, deps.guard ? redactGeneration(explanation) : explanation);
       }
       const moment = /^\d+$/u.test(at) ? Number(at) : at;

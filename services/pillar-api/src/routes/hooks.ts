@@ -10,6 +10,7 @@ import {
   hooksRunManually,
   toColonnadeError,
 } from '@colonnade/contracts';
+import { redactFailure, redactHookOutput } from '../auth/hook-output.ts';
 import { waitForHooks } from '../estate/wait-for-hooks.ts';
 import { encodeCursor, parsePageOptions, slicePage } from '../http/pagination.ts';
 import { implement, type Route } from '../http/route.ts';
@@ -23,17 +24,16 @@ export function hookRoutes({ bus }: RouteDeps): readonly Route[] {
       await bus.request(hooksRequestGeneration, { all: body?.all ?? false }, call);
       return {};
     }),
-    implement('GET /generations', async ({ query, call }) => {
+    implement('GET /generations', async ({ principal, query, call }) => {
       const { generations, next } = await bus.request(hooksListGenerations, toPageRequest(query), call);
-      return { body: { items: generations, next_cursor: encodeCursor(next) } };
+      const items = generations.map((generation) => redactFailure(principal.access, generation));
+      return { body: { items, next_cursor: encodeCursor(next) } };
     }),
-    implement('GET /generations/:id', async ({ params, call }) => ({
-      body: await bus.request(hooksGetGeneration, { ...params, explained: true }, call).catch((error) => {
-        // hook-runner 0.1 rejects the `explained` field.
-        if (toColonnadeError(error).code !== 'bad_request') throw error;
-        return bus.request(hooksGetGeneration, params, call);
-      }),
-    })),
+    implement('GET /generations/:id', async ({ principal: { access }, params, call }) => {
+      const generation = await bus.request(hooksGetGeneration, { ...params, explained: true }, call);
+      const failed = generation.failed.map((failure) => redactFailure(access, failure));
+      return { body: { ...redactFailure(access, generation), failed } };
+    }),
     implement('GET /generations/current', async ({ call }) => ({
       body: await bus.request(hooksGenerationProgress, {}, call),
     })),
@@ -41,9 +41,13 @@ export function hookRoutes({ bus }: RouteDeps): readonly Route[] {
     implement('GET /masters/:master/minions/:id/policies/diff', async ({ params: { master, id }, call }) => ({
       body: await bus.request(hooksPolicyDiff, { master, minion_id: id }, call),
     })),
-    implement('GET /masters/:master/minions/:id/policies', async ({ params: { master, id }, call }) => ({
-      body: await bus.request(hooksGetMinionPolicyStatus, { master, minion_id: id }, call),
-    })),
+    implement(
+      'GET /masters/:master/minions/:id/policies',
+      async ({ principal, params: { master, id }, call }) => {
+        const status = await bus.request(hooksGetMinionPolicyStatus, { master, minion_id: id }, call);
+        return { body: { ...status, generation: redactFailure(principal.access, status.generation) } };
+      },
+    ),
     implement('GET /hooks', async ({ query, call }) => {
       const { events } = await bus.request(hooksList, { patterns: true }, call).catch((error) => {
         // An older hook-runner rejects `patterns`.
@@ -53,7 +57,7 @@ export function hookRoutes({ bus }: RouteDeps): readonly Route[] {
       const { rows, next } = slicePage(events, parsePageOptions(query), ({ event }) => event);
       return { body: { items: [...rows], next_cursor: encodeCursor(next) } };
     }),
-    implement('GET /hooks/runs', async ({ query: { event, ...page }, call }) => {
+    implement('GET /hooks/runs', async ({ principal: { access }, query: { event, ...page }, call }) => {
       const request = { ...toPageRequest(page), ...(event === undefined ? {} : { event }) };
       const { runs, next } = await bus
         .request(hooksHistory, { ...request, event_ids: true }, call)
@@ -62,7 +66,14 @@ export function hookRoutes({ bus }: RouteDeps): readonly Route[] {
           if (toColonnadeError(error).code !== 'bad_request') throw error;
           return bus.request(hooksHistory, request, call);
         });
-      return { body: { items: runs, next_cursor: encodeCursor(next) } };
+      const items = runs.map((run) => ({
+        ...run,
+        results: run.results.map((result) => ({
+          ...result,
+          message: redactHookOutput(access, result.message),
+        })),
+      }));
+      return { body: { items, next_cursor: encodeCursor(next) } };
     }),
     // The caller controls the hooks' input, so running them needs a separate permission.
     implement('POST /hooks/:event/run', async ({ principal, params: { event }, body, call }) => {
