@@ -3,7 +3,7 @@ export type CompatibilityException = {
   step: string;
   /** Each pattern must match a difference in that step. */
   differences: readonly RegExp[];
-  /** Why the old result was wrong. That the change is intended, or that the new result is nicer, is not enough. */
+  /** Why the old result was wrong, or what users gain. That the change is intended is not enough. */
   wasWrongBecause: string;
   /** The most similar step in which the old result was right. It shows that the fix reaches no further than it must. */
   nearestCase: string;

@@ -8,7 +8,6 @@ import { findFreePort } from '@colonnade/test-support/free-port';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import { startAsUser } from '../newcomer/start-as-user.ts';
 import type { Shell } from './shell.ts';
-import { prepareShiftedDate } from './shifted-date.ts';
 
 export const LONG_WAIT = { limitMs: 120_000, everyMs: 250 };
 /** One hook runs at a time, so that minions are always listed in the same order. */
@@ -25,7 +24,7 @@ export type Installation = Shell & {
   settle(): Promise<void>;
   stop(): Promise<void>;
   /** Stops everything, and starts the shell's selected version on the same folder and ports. */
-  restart(hoursAhead?: number): Promise<void>;
+  restart(): Promise<void>;
 };
 
 export async function startInstallation(
@@ -45,22 +44,18 @@ export async function startInstallation(
     get: (route, service) => services.get(route, service),
     settle: () => services.settle(),
     stop: () => services.stop(),
-    async restart(hoursAhead) {
+    async restart() {
       await services.stop();
-      services = await startServices(shell, args, hoursAhead);
+      services = await startServices(shell, args);
     },
   };
 }
 
-async function startServices({ dir, settings, getProgram }: Shell, args: readonly string[], hoursAhead = 0) {
+async function startServices({ dir, settings, getProgram }: Shell, args: readonly string[]) {
   await using setup = new AsyncDisposableStack();
   const dataDir = path.join(dir, '.colonnade/data');
   const { output, url, redisPort } = setup.use(
-    await startAsUser(getProgram(), dir, args, {
-      ...SETTINGS,
-      ...settings,
-      ...(hoursAhead > 0 && (await prepareShiftedDate(dir, hoursAhead))),
-    }),
+    await startAsUser(getProgram(), dir, args, { ...SETTINGS, ...settings }),
   );
   const findServiceUrl = (name: string) =>
     new RegExp(`\\] ${name} on (\\S+)`, 'u').exec(output)?.[1] ?? assert.fail(output);

@@ -27,7 +27,7 @@ async function listDifferences(scenario: Scenario): Promise<string[]> {
   const baseline = await recordScenario(scenario, LAST_RELEASE);
   const differences = compareRecordings(baseline, await recordScenario(scenario, THIS_VERSION));
   if (!scenario.steps.some(({ upgrades }) => upgrades)) return differences;
-  const inPlace = await recordScenario(scenario, THIS_VERSION, { upgradeFrom: LAST_RELEASE });
+  const inPlace = await recordScenario(scenario, THIS_VERSION, LAST_RELEASE);
   const onlyInPlace = compareRecordings(baseline, inPlace).filter(
     (difference) => !differences.includes(difference),
   );

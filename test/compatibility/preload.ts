@@ -8,25 +8,15 @@ import { registerHooks } from 'node:module';
 import path from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 
-/**
- * The modules that find the programs, run the CLI or a service in the test's process, and set up NATS and Redis.
- * The bridge client is replaced too, because unlike the released Salt modules it refuses a reply with a new field.
- * Each has a file in `adapters/`, which exports today's module under the released names.
- */
+/** The modules that find the programs, run the CLI in the test's process, and set up NATS and Redis. */
 const REPLACED_MODULES = [
   'packages/service-kit/src/programs.ts',
   'packages/cli/src/run.ts',
-  'packages/embedded/src/bridge-client.ts',
   'packages/embedded/src/stack.ts',
-  'services/pillar-api/test/in-process.ts',
-  'test/support/real-bus.ts',
 ];
 
 const replacements = new Map(
-  REPLACED_MODULES.map((file) => [
-    pathToFileURL(file).href,
-    import.meta.resolve(`./adapters/${path.basename(file)}`),
-  ]),
+  REPLACED_MODULES.map((file) => [pathToFileURL(file).href, import.meta.resolve(`../../${file}`)]),
 );
 /** Lists the modules that were loaded and the arguments of the processes that were started, one per line. */
 const trace = String(process.env.COLONNADE_TEST_TRACE);

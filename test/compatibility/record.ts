@@ -13,23 +13,20 @@ export type Recording = Record<string, JsonObject>;
 /** A health check that times out on a busy machine must not count as a new warning. */
 const FAILED_HEALTH_CHECK = /^warning: The check "\w+" failed/mu;
 
-type RecordOptions = {
-  /** The release that runs the steps before the scenario's upgrade. By default, one version runs them all. */
-  upgradeFrom?: string;
-  settings?: NodeJS.ProcessEnv;
-};
-
-/** Runs a scenario on a version, unless the folder in COLONNADE_TEST_RECORDINGS has that recording. */
+/**
+ * Runs a scenario on a version, unless the folder in COLONNADE_TEST_RECORDINGS has that recording.
+ * @param upgradeFrom the release that runs the steps before the scenario's upgrade
+ */
 export async function recordScenario(
   scenario: Scenario,
   version: string,
-  { upgradeFrom = version, settings = {} }: RecordOptions = {},
+  upgradeFrom = version,
 ): Promise<Recording> {
   const folder = process.env.COLONNADE_TEST_RECORDINGS;
-  const name = [scenario.name, upgradeFrom, version, ...Object.entries(settings).flat()].join('-');
+  const name = [scenario.name, upgradeFrom, version].join('-');
   const file = folder && path.join(folder, `${name}.json`);
   if (file && existsSync(file)) return JSON.parse(await readFile(file, 'utf8'));
-  const recording = await runScenario(scenario, version, { upgradeFrom, settings });
+  const recording = await runScenario(scenario, version, upgradeFrom);
   if (file) {
     await mkdir(folder, { recursive: true });
     await writeFile(file, JSON.stringify(recording, undefined, 2));
@@ -37,13 +34,9 @@ export async function recordScenario(
   return recording;
 }
 
-async function runScenario(
-  scenario: Scenario,
-  version: string,
-  { upgradeFrom, settings }: Required<RecordOptions>,
-): Promise<Recording> {
+async function runScenario(scenario: Scenario, version: string, upgradeFrom: string): Promise<Recording> {
   await using resources = new AsyncDisposableStack();
-  const shell = await openShell(upgradeFrom, { ...scenario.settings, ...settings }, resources);
+  const shell = await openShell(upgradeFrom, {}, resources);
   const target = await scenario.start(shell, resources);
   const takeHookRuns = await scenario.recordHooks?.(target);
   const recording: Recording = {};

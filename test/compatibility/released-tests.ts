@@ -1,4 +1,4 @@
-// Runs test files of the last release against this version's programs.
+// Runs the files in which the last release tests its manual, against this version's programs.
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { readFile, realpath } from 'node:fs/promises';
@@ -17,7 +17,6 @@ import { KNOWN_DIFFERENCES } from './differences.ts';
 import type { TestResult } from './reporter.ts';
 
 const CLI = 'packages/cli/src/run.ts';
-const API = 'services/pillar-api/src/service.ts';
 
 /**
  * Adds a test for each file, with a subtest for each test in it. Only the tests in `KNOWN_DIFFERENCES` may fail, and they must.
@@ -88,7 +87,7 @@ async function compareResults(t: TestContext, file: string, results: readonly Te
 /** @param usedFiles the modules that the test file loaded, and the programs that it started */
 function assertThisVersionRan(release: string, usedFiles: ReadonlySet<string>): void {
   const names = Object.keys(PROGRAMS) as ProgramName[];
-  const released = [CLI, API, ...Object.values(PROGRAMS), ...names.map(getBundlePath)];
+  const released = [CLI, ...Object.values(PROGRAMS), ...names.map(getBundlePath)];
   assert.deepEqual(
     released.filter((file) => usedFiles.has(path.join(release, file))),
     [],

@@ -45,7 +45,7 @@ export const SALT_SCENARIO: Scenario<Installation> = {
     compile('web-1', 'after the export'),
     waitForRollout('with every host placed', [0]),
     healthFindingsProbe,
-    scriptStep('an orchestration, after the export', ORCHESTRATE, { exits: [0, 1] }),
+    scriptStep('an orchestration, after the export', ORCHESTRATE),
     scriptStep('add a property to an inventory', `{ ${ADD_RACK}; } >/dev/null`),
     compile('web-1', 'with an added property'),
     compile('web-2', 'without the property'),

@@ -7,7 +7,6 @@ export type JsonObject = { [key: string]: Json };
 
 export type Scenario<Target extends Shell = Shell> = {
   name: string;
-  settings?: NodeJS.ProcessEnv;
   /** Starts whatever the steps need besides the CLI. */
   start(shell: Shell, resources: AsyncDisposableStack): Promise<Target>;
   recordHooks?(target: Target): Promise<() => Promise<HookRun[]>>;
@@ -51,10 +50,7 @@ export function readAsTextAndJson(...commands: readonly string[]): ScenarioStep[
   return commands.flatMap((command) => [readStep(command), readStep(`${command} --json`)]);
 }
 
-/** A step that stops the installation and starts it again, optionally at a later date. */
-export function restartStep(
-  name: string,
-  { hoursAhead, ...options }: Options & { hoursAhead?: number },
-): ScenarioStep {
-  return { name, observe: ({ restart }) => restart(hoursAhead).then(() => ({})), writes: true, ...options };
+/** A step that stops the installation and starts it again. */
+export function restartStep(name: string, options: Options): ScenarioStep {
+  return { name, observe: ({ restart }) => restart().then(() => ({})), writes: true, ...options };
 }

@@ -1,1 +1,0 @@
-export { runCli as run } from '../../../packages/cli/src/run.ts';
