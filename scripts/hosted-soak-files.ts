@@ -1,4 +1,4 @@
-// Prints the soak files that can run on GitHub's runners, which have neither Debian nor cgroup v1. Leaving out the
+// Prints the test files that can run on GitHub's runners, which have neither Debian nor cgroup v1. Leaving out the
 // others lets the workflow count every skipped test as a failure.
 import path from 'node:path';
 import { createModuleGraph } from '../test/runner/module-graph.ts';

@@ -7,6 +7,7 @@ import { startBackgroundBuilds } from './runner/background-builds.ts';
 import { bundleLibraries } from './runner/bundle-libraries.ts';
 import { prepareServers } from './runner/prepare-servers.ts';
 import { runSuite } from './runner/run-suite.ts';
+import { startSharedCluster } from './runner/shared-cluster.ts';
 import { startSharedMongo } from './runner/shared-mongo.ts';
 
 const root = path.dirname(import.meta.dirname);
@@ -27,5 +28,6 @@ await runSuite(root, {
     if (!coverage) process.env.COLONNADE_TEST_BUNDLES = path.join(root, 'lib');
     return startBackgroundBuilds(root, files, report);
   },
-  startSharedServers: (files, report) => startSharedMongo(root, files, report),
+  startSharedServers: async (files, report) =>
+    (await startSharedCluster(root, files, report)) ?? (await startSharedMongo(root, files, report)),
 });

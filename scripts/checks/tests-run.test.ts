@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { buildTestSource, createFixtureTree, SOAK_SWITCH } from '../../test/runner/fixture-tree.ts';
-import { selectFiles } from '../../test/runner/select-files.ts';
+import { buildTestSource, createFixtureTree } from '../../test/runner/fixture-tree.ts';
 import { skipWithoutPrograms } from '../../test/support/programs.ts';
 import { checkTestsRun } from './tests-run.ts';
 
@@ -44,18 +43,16 @@ test('finds every kind of test that no script runs', { skip }, async () => {
   );
 });
 
-test('a soak test in a helper fails the check until a test file imports it, and then it runs', {
+test('a soak test in a helper fails the check until a test file imports it', {
   skip,
 }, async () => {
   const files = {
     'test/a.test.ts': '',
-    'test/switch.ts': SOAK_SWITCH,
-    'test/steps.ts': "import './switch.ts';\nsoakTest('a variation', () => {});",
+    'test/steps.ts': "soakTest('a variation', () => {});",
   };
   await using tree = await createFixtureTree(files);
   const check = () => checkTestsRun(tree.root, Object.keys(files));
   assert.match((await check()).join(), /^test\/steps\.ts: no test file imports these tests/u);
   await tree.write({ 'test/a.test.ts': "import './steps.ts';" });
   assert.deepEqual(await check(), []);
-  assert.deepEqual(await selectFiles(tree.root, { suite: 'soak', paths: [] }), ['test/a.test.ts']);
 });

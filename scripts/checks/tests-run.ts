@@ -1,6 +1,5 @@
 import path from 'node:path';
 import { createModuleGraph } from '../../test/runner/module-graph.ts';
-import { SUITES } from '../../test/runner/options.ts';
 import { selectFiles, TEST_FOLDERS } from '../../test/runner/select-files.ts';
 
 /** The runner starts this file itself, to wrap other files' tests. */
@@ -12,14 +11,11 @@ const DECLARES_TESTS =
   /^import [^;]*\b(?:test|it|describe|suite)\b[^;]* from 'node:test'|require\('node:test'\)|\b(?:soakTest|getCaseCount|fc\.assert)\(/mu;
 const PYTHON_TEST = /^\s*(?:async )?def test/mu;
 
-/**
- * Finds tests that no npm script runs. The soak run follows imports in the same way, so whatever a test file loads also
- * runs at full size.
- */
+/** Finds tests that no npm script runs. */
 export async function checkTestsRun(root: string, files: readonly string[]): Promise<string[]> {
   const modules = createModuleGraph(root);
-  const selections = await Promise.all(SUITES.map((suite) => selectFiles(root, { suite, paths: [] })));
-  const loaded = new Set(modules.listLoadedFiles([...selections.flat(), SHARED_PROCESS]));
+  const testFiles = await selectFiles(root, { suite: 'soak', paths: [] });
+  const loaded = new Set(modules.listLoadedFiles([...testFiles, SHARED_PROCESS]));
 
   // The runner starts only TypeScript, so a test in another language needs a file nearby that names and starts it.
   const isStarted = (file: string) => {

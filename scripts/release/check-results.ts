@@ -1,5 +1,4 @@
 import { listChangedFiles, readVersion } from '../../test/runner/checkout.ts';
-import { SUITES, type Suite } from '../../test/runner/options.ts';
 import {
   findReleaseBlocker,
   getResultKey,
@@ -9,42 +8,36 @@ import {
 } from '../../test/runner/results.ts';
 import { selectFiles } from '../../test/runner/select-files.ts';
 
-const COMMANDS: Record<Suite, string> = {
-  everyday: 'npm test',
-  long: 'npm run test:long',
-  soak: 'npm run test:soak',
-};
-
 const isSource = (file: string) =>
   /^(?:infra|packages|scripts|services)\//u.test(file) && !/\/test\/|\.test\.\w+$|\.md$/u.test(file);
 
-/** Reports which test files have not passed, with nothing skipped, since the version was raised. */
+/** Reports which test files have not passed in the soak run, with nothing skipped, since the version was raised. */
 export async function checkTestResults(root: string): Promise<{ isComplete: boolean; lines: string[] }> {
   const [version, results] = await Promise.all([readVersion(root), readResults(root)]);
-  const lines: string[] = [];
-  const summary: string[] = [];
+  const files = await selectFiles(root, { suite: 'soak', paths: [] });
   const accepted: RecordedResult[] = [];
-  for (const suite of SUITES) {
-    const files = await selectFiles(root, { suite, paths: [] });
-    const pendingLines = files.flatMap((file) => {
-      const result = results.get(getResultKey(file, suite));
-      const blocker = findReleaseBlocker(result, version);
-      if (blocker !== undefined) return `  ${file}: ${blocker}`;
-      accepted.push(result as RecordedResult);
-      return [];
-    });
-    if (pendingLines.length === 0) continue;
-    lines.push(`Still to pass in ${COMMANDS[suite]}:`, ...pendingLines, '');
-    summary.push(`  ${pendingLines.length} of ${files.length} files: ${COMMANDS[suite]} -- --missing`);
+  const pending: string[] = [];
+  for (const file of files) {
+    const result = results.get(getResultKey(file, 'soak'));
+    const blocker = findReleaseBlocker(result, version);
+    if (blocker === undefined) accepted.push(result as RecordedResult);
+    else pending.push(`  ${file}: ${blocker}`);
   }
-  const isComplete = summary.length === 0 && accepted.length > 0;
-  lines.push(...(await describeAge(root, accepted)));
-  lines.push(
-    isComplete
-      ? `Every test file has passed since the version was raised to ${version}.`
-      : `Not ready to release ${version}. Run the files that have not passed at this version, and commit ${RESULTS_FILE}:`,
-    ...summary,
-  );
+  const isComplete = pending.length === 0 && accepted.length > 0;
+  const age = await describeAge(root, accepted);
+  if (isComplete)
+    return {
+      isComplete,
+      lines: [...age, `Every test file has passed since the version was raised to ${version}.`],
+    };
+  const lines = [
+    'Still to pass in npm run test:soak:',
+    ...pending,
+    '',
+    ...age,
+    `Not ready to release ${version}. Run the files that have not passed at this version, and commit ${RESULTS_FILE}:`,
+    `  ${pending.length} of ${files.length} files: npm run test:soak -- --missing`,
+  ];
   return { isComplete, lines };
 }
 

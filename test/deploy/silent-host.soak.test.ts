@@ -19,9 +19,8 @@ describe('a host that goes silent', { skip: await skipWithoutSite(), timeout: 1_
     test(`Salt gets its secret within 20 seconds of losing host ${index + 1}, and the host rejoins`, async (t) => {
       const host = site.hosts.all[index];
       try {
-        t.diagnostic(
-          `the last request failed after ${await cutLinkDuringSaltRequests(site, host, 'first')} ms`,
-        );
+        const lastFailureMs = await cutLinkDuringSaltRequests(site, host, 'first', { isIdleMachine: true });
+        t.diagnostic(`the last request failed after ${lastFailureMs} ms`);
       } finally {
         await host.restoreLink();
         await site.retryCommand('colonnade doctor');

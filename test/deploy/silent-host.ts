@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { isSoakTest } from '@colonnade/test-support/generated-cases';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import type { SimulatedHost } from './hosts.ts';
 import { type SaltRequestResult, startSaltRequests } from './salt-requests.ts';
@@ -7,10 +6,9 @@ import { LONG_WAIT, type Site } from './site.ts';
 
 /** The recovery time that docs/operate/outages.md promises. */
 const RECOVERY_MS = 20_000;
-/** The long run shares its machine with other tests, so it leaves time for a second round of elections. */
-const LIMIT_MS = isSoakTest ? RECOVERY_MS : 2 * RECOVERY_MS;
-/** A busy machine can make a request miss Salt's budget at any time. */
-const STRAY_FAILURES = isSoakTest ? 0 : 3;
+/** On a busy machine, there may be a second round of elections, and a request can miss Salt's budget at any time. */
+const BUSY_MACHINE = { limitMs: 2 * RECOVERY_MS, strayFailures: 3 };
+const IDLE_MACHINE = { limitMs: RECOVERY_MS, strayFailures: 0 };
 /**
  * This many consecutive requests must succeed after the promised time. If the lost crypto-kms were still in use, it
  * would get a third of them.
@@ -20,6 +18,7 @@ const LATER_REQUESTS = 8;
 /**
  * Cuts a host's link while Salt requests a secret every second, and asserts that requests succeed again within the
  * promised time. The link stays down.
+ * @param isIdleMachine whether the test has the machine to itself. Only then is the promise checked exactly
  * @param onCut called at the moment the link is cut
  * @returns the milliseconds from the cut to the last failed request
  */
@@ -27,19 +26,20 @@ export async function cutLinkDuringSaltRequests(
   { operator }: Site,
   host: SimulatedHost,
   password: string,
-  onCut?: () => Promise<void>,
+  { isIdleMachine = false, onCut }: { isIdleMachine?: boolean; onCut?: () => Promise<void> },
 ): Promise<number> {
+  const { limitMs, strayFailures } = isIdleMachine ? IDLE_MACHINE : BUSY_MACHINE;
   const { results, stop } = await startSaltRequests(operator);
   const isGood = (result: SaltRequestResult) => result.password === password;
   let cutAtMs = 0;
-  const isTooLate = (result: SaltRequestResult) => !isGood(result) && result.atMs > cutAtMs + LIMIT_MS;
+  const isTooLate = (result: SaltRequestResult) => !isGood(result) && result.atMs > cutAtMs + limitMs;
   const isSettled = (result: SaltRequestResult) => isGood(result) && result.atMs > cutAtMs + RECOVERY_MS;
   const hasRecovered = () =>
     results.some(
       (_, end) =>
         end >= LATER_REQUESTS - 1 && results.slice(end + 1 - LATER_REQUESTS, end + 1).every(isSettled),
     );
-  const keepsFailing = () => results.filter(isTooLate).length > STRAY_FAILURES;
+  const keepsFailing = () => results.filter(isTooLate).length > strayFailures;
   try {
     await waitFor('Salt to ask', () => results.length > 3 && results.slice(-2).every(isGood), LONG_WAIT);
     await host.cutLink();

@@ -172,9 +172,10 @@ colonnade deploy apply --yes`);
       JSON.parse(await site.retryCommand('colonnade hooks history --event pillar-changed --json')).items;
     const firstRun = (await readRuns()).at(-1);
     assert.ok(firstRun);
-    const lastFailureMs = await cutLinkDuringSaltRequests(site, a, 'first', async () =>
-      t.diagnostic(`resumed after (ms): ${JSON.stringify(await takeover.waitUntilResumed())}`),
-    );
+    const lastFailureMs = await cutLinkDuringSaltRequests(site, a, 'first', {
+      onCut: async () =>
+        t.diagnostic(`resumed after (ms): ${JSON.stringify(await takeover.waitUntilResumed())}`),
+    });
     t.diagnostic(`Salt's last request failed after ${lastFailureMs} ms`);
     await a.destroy();
     await takeover.assertNothingLost();

@@ -15,9 +15,6 @@ const {
   ...env
 } = process.env;
 
-/** Stands in for `test/support/generated-cases.ts`. Written in parts, so that the soak run doesn't select its users. */
-export const SOAK_SWITCH = `export const isSoakTest = process.env.${'COLONNADE_TEST_SOAK'} === '1';`;
-
 /** Returns the source of a test file with one test. */
 export const buildTestSource = (body = '', options = '{}') =>
   `import { test } from 'node:test';\ntest('one', ${options}, async () => { ${body} });\n`;

@@ -1,4 +1,4 @@
-// Follows the imports of test files, because tests and their sizes are often declared in helpers.
+// Follows the imports of test files, because tests and the servers that they need are often declared in helpers.
 import { globSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { listRelativeImports } from '../../scripts/checks/relative-imports.ts';
@@ -13,7 +13,7 @@ export type ModuleGraph = {
   /** Returns a file's code without comments, or nothing if there is no such file. */
   getSource(file: string): string;
   /** Returns these files and everything that they load, directly or not. */
-  listLoadedFiles(files: readonly string[], ignore?: (importer: string, file: string) => boolean): string[];
+  listLoadedFiles(files: readonly string[]): string[];
 };
 
 /** Reads each file only once, and only when it is needed. All paths are relative to the checkout. */
@@ -26,10 +26,10 @@ export function createModuleGraph(root: string): ModuleGraph {
   };
   return {
     getSource: (file) => read(file).text,
-    listLoadedFiles(files, ignore) {
+    listLoadedFiles(files) {
       const loaded = new Set(files);
       for (const importer of loaded) {
-        for (const file of read(importer).imports) if (!ignore?.(importer, file)) loaded.add(file);
+        for (const file of read(importer).imports) loaded.add(file);
       }
       return [...loaded];
     },

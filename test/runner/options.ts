@@ -7,7 +7,7 @@ npm run test:coverage [-- OPTION ... PATH ...]
 
   npm test           the everyday tests
   npm run test:long  the files named *.long.test.ts: clusters, outages, upgrades, browsers
-  npm run test:soak  the files named *.soak.test.ts, all variations, and all generated cases, from a fresh seed
+  npm run test:soak  every file, including *.soak.test.ts, with all variations and generated cases, from a fresh seed
 
   PATH              a test file, a folder, a part of a path or a glob. npm test -- PATH runs the long tests there too
   --record          saves each file's result in test/results.jsonl. The soak run always does
@@ -28,9 +28,7 @@ The last line is "N passed, N failed".
 COLONNADE_REQUIRE_ALL=1 counts a skipped test as failed. COLONNADE_TEST_SEED=N repeats the cases of a run.
 `;
 
-export const SUITES = ['everyday', 'long', 'soak'] as const;
-
-export type Suite = (typeof SUITES)[number];
+export type Suite = 'everyday' | 'long' | 'soak';
 
 /** `index` starts at 1. */
 export type Shard = { index: number; count: number };

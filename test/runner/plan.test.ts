@@ -42,16 +42,33 @@ test('shards split the committed times evenly, and stay the same while results c
   assert.deepEqual(await planBatches(tree.root, '--shard', '5/5'), []);
 });
 
-test('simulated hosts and rolling upgrades run alone, and earlier failures come last', { skip }, async () => {
+test('hosts share the machine unless they are timed, Kubernetes files share a batch, and failures come last', {
+  skip,
+}, async () => {
   await using tree = await createFixtureTree({
     ...emptyFiles('abc'),
+    'test/deploy/kubernetes/cluster.ts': "import '../../support/kubeadm/cluster.ts';",
     [toFileName('h')]: "import './deploy/hosts.ts';",
     [toFileName('i')]: "import './support/kubeadm/cluster.ts';",
-    [toFileName('j')]: "import './upgrade/rolling.ts';",
+    [toFileName('j')]: "import './deploy/traffic.ts';",
+    [toFileName('k')]: "import './deploy/kubernetes/cluster.ts';",
+    [toFileName('l')]: "import './deploy/kubernetes/cluster.ts';",
     [RESULTS_FILE]: buildResultLine('a', { outcome: 'failed' }),
   });
-  assert.deepEqual(await planBatches(tree.root), ['abc', 'h', 'i', 'j']);
-  assert.deepEqual(await planBatches(tree.root, '--resume'), ['bc', 'h', 'i', 'j', 'a']);
+  assert.deepEqual(await planBatches(tree.root), ['abch', 'kl', 'i', 'j']);
+  assert.deepEqual(await planBatches(tree.root, '--resume'), ['bch', 'kl', 'i', 'j', 'a']);
+});
+
+test('everyday files share a process in the soak run, except one that keeps the seed of its failure', {
+  skip,
+}, async () => {
+  const files = ['a', 'b', 'c'].map((name) => `test/x/${name}.test.ts`);
+  await using tree = await createFixtureTree({
+    ...Object.fromEntries(files.map((file) => [file, ''])),
+    [RESULTS_FILE]: buildResultLine('b', { file: 'test/x/b.test.ts', outcome: 'failed' }),
+  });
+  const { group } = await planRun(tree.root, parseRunOptions(['--soak']));
+  assert.deepEqual(group(files), [[files[0], files[2]], [files[1]]]);
 });
 
 test('a run that starts in a workspace plans only its tests', { skip }, async (t) => {

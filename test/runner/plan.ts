@@ -14,10 +14,12 @@ import {
 } from './results.ts';
 import { sortLongestFirst, type WorkloadForecast } from './schedule.ts';
 import { selectFiles } from './select-files.ts';
+import { CLUSTER_HELPER } from './shared-cluster.ts';
 
 export type RunPlan = Omit<WorkloadForecast, 'waitsForBuild'> & {
-  /** The files of a batch run side by side. */
+  /** The files of a batch share servers, and run side by side unless they need the machine to themselves. */
   batches: string[][];
+  runsAlone: (file: string) => boolean;
   /** Divides files among processes. */
   group: (files: readonly string[]) => string[][];
   alreadyPassed: number;
@@ -27,6 +29,18 @@ export type RunPlan = Omit<WorkloadForecast, 'waitsForBuild'> & {
 
 const TYPICAL_SECONDS: Record<Suite, number> = { everyday: 2, long: 30, soak: 60 };
 
+/**
+ * The soak run gives the whole machine to these files and their importers. They run a kubelet, or check that requests
+ * succeed within a time that the manual promises.
+ */
+const NEEDS_IDLE_MACHINE = [
+  'test/deploy/busy-host.ts',
+  'test/deploy/silent-host.soak.test.ts',
+  'test/deploy/traffic.ts',
+  'test/support/kubeadm/cluster.ts',
+  'test/upgrade/rolling.ts',
+];
+
 /** @throws Error when a path matches no test, or the results file is damaged */
 export async function planRun(root: string, options: RunOptions): Promise<RunPlan> {
   const { suite, shard, resume, missing } = options;
@@ -34,7 +48,7 @@ export async function planRun(root: string, options: RunOptions): Promise<RunPla
   const results = await readResults(root);
   const findResult = (file: string) => results.get(getResultKey(file, suite));
   const modules = createModuleGraph(root);
-  const slowFiles = selected.filter((file) => getSuite(file, suite) !== 'everyday');
+  const slowFiles = selected.filter((file) => getSuite(file, 'everyday') !== 'everyday');
   const findImporters = (helper: string) =>
     new Set(slowFiles.filter((file) => modules.listLoadedFiles([file]).includes(helper)));
   const hostFiles = findImporters('test/deploy/hosts.ts').union(
@@ -43,7 +57,7 @@ export async function planRun(root: string, options: RunOptions): Promise<RunPla
   const clusterFiles = findImporters('test/faults/cluster/cluster.ts');
   // Without a result, guess by what the file starts. The files in test/ tend to run the whole system.
   const guessSeconds = (file: string) => {
-    const typicalSeconds = TYPICAL_SECONDS[getSuite(file, suite)];
+    const typicalSeconds = TYPICAL_SECONDS[getSuite(file, 'everyday')];
     if (hostFiles.has(file)) return 20 * typicalSeconds;
     if (clusterFiles.has(file) || file.includes('.kube.')) return 5 * typicalSeconds;
     return file.startsWith('test/') ? 2 * typicalSeconds : typicalSeconds;
@@ -51,7 +65,8 @@ export async function planRun(root: string, options: RunOptions): Promise<RunPla
 
   // A failed or skipped file may have ended early, so only a pass says how long a file takes.
   const createEstimator = (pastResults: RecordedResults) => (file: string) => {
-    const result = pastResults.get(getResultKey(file, suite));
+    const result =
+      pastResults.get(getResultKey(file, suite)) ?? pastResults.get(getResultKey(file, 'everyday'));
     return result?.outcome === 'passed' ? result.seconds : guessSeconds(file);
   };
   const shardFiles =
@@ -64,32 +79,45 @@ export async function planRun(root: string, options: RunOptions): Promise<RunPla
   const files: string[] = [];
   for (const file of shardFiles) {
     const result = findResult(file);
-    if (missing && findReleaseBlocker(result, version) === undefined) continue;
+    const evidence = result?.version === version ? result : results.get(getResultKey(file, 'soak'));
+    if (missing && findReleaseBlocker(evidence, version) === undefined) continue;
     if (!(resume && result?.outcome === 'passed' && (await passedOnThisCode(result)))) files.push(file);
   }
 
   const estimateSeconds = createEstimator(results);
-  // Simulated hosts and rolling upgrades use the whole machine, and the soak run holds them to real time limits.
-  // They come after the other files, when every build has ended.
-  const demanding = hostFiles.union(findImporters('test/upgrade/rolling.ts'));
+  const demanding = new Set(NEEDS_IDLE_MACHINE.flatMap((helper) => [...findImporters(helper)]));
   const runsAlone = (file: string) => suite === 'soak' && demanding.has(file);
-  const toBatches = (subset: string[]) => [
-    subset.filter((file) => !runsAlone(file)),
-    ...sortLongestFirst(subset.filter(runsAlone), estimateSeconds).map((file) => [file]),
-  ];
+  const kubernetesFiles = findImporters(CLUSTER_HELPER);
+  // Files that run alone come after the others, when every build has ended.
+  const toBatches = (subset: string[]) => {
+    const alone = sortLongestFirst(subset.filter(runsAlone), estimateSeconds);
+    return [
+      subset.filter((file) => !runsAlone(file)),
+      alone.filter((file) => kubernetesFiles.has(file)),
+      ...alone.filter((file) => !kubernetesFiles.has(file)).map((file) => [file]),
+    ];
+  };
   // Files that didn't pass come last, or else they could use up the budget of every attempt to continue.
   const isRetry = (file: string) =>
     (resume || missing) && (findResult(file)?.outcome ?? 'passed') !== 'passed';
   const batches = [files.filter((file) => !isRetry(file)), files.filter(isRetry)].flatMap(toBatches);
+  const findFailingSeed = (file: string) => {
+    const result = findResult(file);
+    return result?.suite === 'soak' && result.outcome !== 'passed' ? result.seed : undefined;
+  };
+  const hasOwnSeed = (file: string) => findFailingSeed(file) !== undefined;
   return {
     batches: batches.filter((batch) => batch.length > 0),
-    // In the soak run, each file may have its own seed.
-    group: (subset) => (suite === 'soak' ? subset.map((file) => [file]) : groupFiles(subset, modules)),
+    runsAlone,
+    group: (subset) => [
+      ...groupFiles(
+        subset.filter((file) => !hasOwnSeed(file)),
+        modules,
+      ),
+      ...subset.filter(hasOwnSeed).map((file) => [file]),
+    ],
     alreadyPassed: shardFiles.length - files.length,
-    findFailingSeed(file) {
-      const result = findResult(file);
-      return result?.suite === 'soak' && result.outcome !== 'passed' ? result.seed : undefined;
-    },
+    findFailingSeed,
     estimateSeconds,
     simulatesHosts: (file) => hostFiles.has(file),
   };

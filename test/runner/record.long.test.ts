@@ -4,7 +4,7 @@ import path from 'node:path';
 import { describe, it } from 'node:test';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import { checkTestResults } from '../../scripts/release/check-results.ts';
-import { buildTestSource, createFixtureTree, SOAK_SWITCH } from './fixture-tree.ts';
+import { buildTestSource, createFixtureTree } from './fixture-tree.ts';
 import { RESULTS_FILE, readResults } from './results.ts';
 
 const A = 'test/a.soak.test.ts';
@@ -130,12 +130,11 @@ describe('the soak run', () => {
   });
 });
 
-it('a release needs a result from every suite that runs a file, at the current version', async () => {
+it('a release needs one result for each file, from the soak run at the current version', async () => {
   const quick = 'test/quick.test.ts';
   const long = 'test/slow.long.test.ts';
   await using tree = await createFixtureTree({
-    [quick]: `import './switch.ts';\n${buildTestSource()}`,
-    'test/switch.ts': SOAK_SWITCH,
+    [quick]: buildTestSource(),
     [long]: buildTestSource(),
   });
   const listMissingResults = async () => {
@@ -148,9 +147,12 @@ it('a release needs a result from every suite that runs a file, at the current v
   assert.equal(existsSync(path.join(tree.root, RESULTS_FILE)), false, 'npm test records only on request');
 
   await tree.run('--record');
-  assert.deepEqual(await listMissingResults(), [`${long}: no result`, `${quick}: no result`]);
-  await Promise.all([tree.run('--long', '--record'), tree.run('--soak')]);
+  assert.deepEqual(await listMissingResults(), [`${quick}: no result`, `${long}: no result`]);
+  assert.deepEqual((await tree.run('--soak', quick)).ran, [quick]);
+  assert.deepEqual((await tree.run('--soak', '--missing')).ran, [long]);
   assert.deepEqual(await listMissingResults(), []);
+  const longRun = await tree.run('--long', '--missing');
+  assert.deepEqual([longRun.status, longRun.ran], [0, []]);
 
   await tree.commit({
     'packages/a/src/a.ts': '',
@@ -165,6 +167,6 @@ it('a release needs a result from every suite that runs a file, at the current v
   await tree.commit({ 'package.json': '{"type":"module","version":"1.1.0"}' });
   assert.deepEqual(
     await listMissingResults(),
-    [quick, long, quick].map((file) => `${file}: last ran at version 1.0.0`),
+    [quick, long].map((file) => `${file}: last ran at version 1.0.0`),
   );
 });

@@ -11,7 +11,7 @@ export const RESULTS_FILE = 'test/results.jsonl';
 
 export type RecordedResult = {
   file: string;
-  /** A file that does more in the soak run has a second result for that run. */
+  /** An everyday or long file has a second result for the soak run, where it may do more. */
   suite: Suite;
   /** When the file ended, in ISO format. */
   at: string;

@@ -50,11 +50,11 @@ export async function runSuite(root: string, setup: SuiteSetup): Promise<void> {
   printCountOnExit();
   const start = Date.now();
   const readCpuUsage = trackCpuUsage();
-  const { options, seed, batches, group, alreadyPassed, findFailingSeed, estimateSeconds, simulatesHosts } =
-    await readCommandLine(root).catch((error: Error) => {
-      console.error(error.message);
-      process.exit(1);
-    });
+  const { options, seed, ...plan } = await readCommandLine(root).catch((error: Error) => {
+    console.error(error.message);
+    process.exit(1);
+  });
+  const { batches, runsAlone, group, alreadyPassed, findFailingSeed, estimateSeconds, simulatesHosts } = plan;
   const files = batches.flat();
   if (alreadyPassed > 0) console.log(`leaving out ${alreadyPassed} files that have already passed`);
   hasNothingToDo = files.length === 0 && (alreadyPassed > 0 || options.shard.index > 1);
@@ -74,7 +74,7 @@ export async function runSuite(root: string, setup: SuiteSetup): Promise<void> {
     (Date.now() - start) / 1000 + estimateGroupSeconds(members) <= options.budgetSeconds;
   const runAndPrint = async (members: readonly string[]) => {
     const [file = ''] = members;
-    if (!fitsBudget(members)) return;
+    if (stop.aborted || !fitsBudget(members)) return;
     startedCount += members.length;
     // A first installation doesn't count against the file's time limit.
     while (members.some(waitsForBuild) && !stop.aborted) await delay(200);
@@ -97,11 +97,13 @@ export async function runSuite(root: string, setup: SuiteSetup): Promise<void> {
     const groups = group(batch);
     if (stop.aborted || !groups.some(fitsBudget)) continue;
     await using _shared = await setup.startSharedServers(batch, report);
-    await runConcurrently(groups, runAndPrint, stop, {
-      estimateSeconds: estimateGroupSeconds,
-      simulatesHosts: (members) => members.some(simulatesHosts),
-      waitsForBuild: (members) => members.some(waitsForBuild),
-    });
+    if (batch.some(runsAlone)) for (const members of groups) await runAndPrint(members);
+    else
+      await runConcurrently(groups, runAndPrint, stop, {
+        estimateSeconds: estimateGroupSeconds,
+        simulatesHosts: (members) => members.some(simulatesHosts),
+        waitsForBuild: (members) => members.some(waitsForBuild),
+      });
   }
   printSlowest(tally);
   printCpuUsage(readCpuUsage(), testsStart - start);

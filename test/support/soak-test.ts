@@ -1,10 +1,7 @@
 import { type TestFn, test } from 'node:test';
 import { isSoakTest } from './generated-cases.ts';
 
-/**
- * Adds a soak-only variation of something that another test already proves against real servers. The soak run includes
- * every file that calls this.
- */
+/** Adds a soak-only variation of something that another test already proves against real servers. */
 export function soakTest(name: string, run: TestFn): void {
   if (isSoakTest) void test(name, run);
 }

@@ -1,2 +1,0 @@
-// Runs the long test with 10,000 minions.
-import './generated-kill.long.test.ts';

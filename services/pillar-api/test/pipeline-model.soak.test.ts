@@ -1,1 +1,0 @@
-import './pipeline-model.long.test.ts';

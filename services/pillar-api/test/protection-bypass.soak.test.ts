@@ -1,2 +1,0 @@
-// Runs the long test on MongoDB.
-import './protection-bypass.long.test.ts';

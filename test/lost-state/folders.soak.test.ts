@@ -1,2 +1,0 @@
-// Runs every row of the table.
-import './folders.long.test.ts';

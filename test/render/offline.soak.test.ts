@@ -1,2 +1,0 @@
-// Runs all generated estates.
-import './offline.long.test.ts';

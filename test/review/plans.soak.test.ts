@@ -1,2 +1,0 @@
-// Runs all generated commits.
-import './plans.long.test.ts';
