@@ -53,6 +53,14 @@ test('a new release starts after provisioning, one service at a time', async (t)
     'audit-sink',
     'pillar-api',
   ]);
+  const listWaiting = async (...versions: string[][]) => {
+    const admitted = await listAdmitted(VERSION, [VERSION], [VERSION], [OLD_VERSION], ...versions);
+    return SERVICES.filter((name) => !admitted.includes(name));
+  };
+  assert.deepEqual(await listWaiting([OLD_VERSION], [OLD_VERSION]), ['pillar-api', 'hook-runner']);
+  assert.deepEqual(await listWaiting([VERSION], [OLD_VERSION]), ['pillar-api']);
+  assert.deepEqual(await listWaiting([VERSION], [VERSION]), []);
+  assert.deepEqual(await listWaiting([VERSION], []), []);
 });
 
 test('a pod waits for its turn, but not for a provisioning pod that cannot tell', async (t) => {

@@ -1,7 +1,7 @@
 // Kubernetes replaces the pods of all services at once. To keep the upgrade order, each new pod asks the provisioning
 // pod for its turn. The two can be of different releases, so the request and its answers must stay compatible.
 import { createServer, type Server } from 'node:http';
-import { SERVICES } from '../../parts.ts';
+import { UPGRADE_ORDER } from '@colonnade/contracts/handover';
 import { getErrorMessage, isVersionAtLeast } from '../../text.ts';
 
 export const PROVISIONER_NAME = 'provision';
@@ -41,9 +41,11 @@ function findEarlierService({ name, version }: Process, running: readonly Proces
     running.filter((instance) => instance.name === service).map((instance) => instance.version);
   const isBehind = (service: string) =>
     listVersions(service).some((runningVersion) => !isVersionAtLeast(runningVersion, version));
-  if (!SERVICES.some(isBehind) || listVersions(name).includes(version)) return undefined;
-  const earlier = SERVICES.slice(0, (SERVICES as readonly string[]).indexOf(name));
-  return earlier.find((service) => isBehind(service) || listVersions(service).length === 0);
+  if (!UPGRADE_ORDER.some(isBehind) || listVersions(name).includes(version)) return undefined;
+  const earlier = UPGRADE_ORDER.slice(0, (UPGRADE_ORDER as readonly string[]).indexOf(name));
+  // A service with one pod is absent while that restarts, but hook-runner may also be turned off.
+  const isRestarting = (service: string) => service !== 'hook-runner' && listVersions(service).length === 0;
+  return earlier.find((service) => isBehind(service) || isRestarting(service));
 }
 
 /**
