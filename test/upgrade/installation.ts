@@ -1,7 +1,7 @@
-import { mkdir, readFile, rm, symlink, writeFile } from 'node:fs/promises';
+import { mkdir, readFile, rm, symlink } from 'node:fs/promises';
 import path from 'node:path';
-import { getPublicKeys, type renderNatsConfig } from '@colonnade/bus';
-import type { buildMergerAclRules } from '@colonnade/contracts';
+import { connectBus, getPublicKeys, type renderNatsConfig } from '@colonnade/bus';
+import type { BusUser, buildMergerAclRules } from '@colonnade/contracts';
 import {
   connectBridge,
   createApiClient,
@@ -10,10 +10,9 @@ import {
   loadSecrets,
   registerMaster,
 } from '@colonnade/embedded';
-import type { NatsServer } from '@colonnade/embedded/servers';
+import { createLogger } from '../../packages/service-kit/src/telemetry.ts';
 import { REPO_ROOT } from '@colonnade/test-support/repo-root';
 import { startTestNats, startTestRedis } from '@colonnade/test-support/servers';
-import { waitFor } from '@colonnade/test-support/wait-for';
 import { createBalancer } from '../faults/cluster/balancer.ts';
 import { provision, resolveReleaseProgram, SERVICES, startReplicas } from '../faults/cluster/replicas.ts';
 import { addObserverUser, connectNatsObserver } from '../faults/nats-observer.ts';
@@ -71,21 +70,17 @@ export async function startInstallation(
     redis,
     balancer,
     createClient,
-    upgradeNats: () => upgradeNats(nats, secrets),
+    provisionStreams: () => provision(REPO_ROOT, secrets, { NATS_URL: nats.url }),
     select,
+    /** Joins the bus as a service of any version, which serves no requests. */
+    async poseAs(name: BusUser, version: string): Promise<AsyncDisposable> {
+      const logger = createLogger({ service: name, level: 'silent' });
+      const nkeySeed = (await readFile(secrets.busNkeyFiles[name], 'utf8')).trim();
+      const bus = await connectBus({ servers: nats.url, user: name, nkeySeed, name, logger });
+      await bus.serve({ name, version, description: name }, []);
+      return bus;
+    },
   };
-}
-
-async function upgradeNats(nats: NatsServer, secrets: InstallationSecrets): Promise<void> {
-  await writeFile(
-    path.join(path.dirname(nats.logFile), 'nats.conf'),
-    await renderReleaseNatsConfig(REPO_ROOT, secrets),
-  );
-  await nats.kill('SIGHUP');
-  const isReloaded = async () =>
-    (await readFile(nats.logFile, 'utf8')).includes('Reloaded server configuration');
-  await waitFor('NATS to load its new configuration', isReloaded);
-  await provision(REPO_ROOT, secrets, { NATS_URL: nats.url });
 }
 
 async function renderReleaseNatsConfig(root: string, secrets: InstallationSecrets): Promise<string> {
@@ -97,8 +92,8 @@ async function renderReleaseNatsConfig(root: string, secrets: InstallationSecret
 }
 
 async function renderReleaseMergerAcl(root: string, secrets: InstallationSecrets): Promise<string> {
-  const contracts: { mergerAclRules: typeof buildMergerAclRules } = await import(
+  const contracts: { buildMergerAclRules: typeof buildMergerAclRules } = await import(
     path.join(root, 'packages/contracts/src/index.ts')
   );
-  return `user pillar-merger ${contracts.mergerAclRules(secrets.redisMergerPassword).join(' ')}`;
+  return `user pillar-merger ${contracts.buildMergerAclRules(secrets.redisMergerPassword).join(' ')}`;
 }

@@ -1,5 +1,8 @@
+import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { setTimeout as delay } from 'node:timers/promises';
 import { type HealthReport, LIMITS } from '@colonnade/contracts';
+import { PREVIOUS_RELEASE, UPGRADE_ORDER } from '@colonnade/contracts/handover';
 import { skipWithoutGo } from '@colonnade/test-support/go';
 import { skipWithoutMongod } from '@colonnade/test-support/mongo';
 import { installRelease } from '@colonnade/test-support/releases';
@@ -24,22 +27,25 @@ const skipMongo = skip || (await skipWithoutMongod());
 const timeout = 900_000;
 /** The simulated operators edit the same pillars, so they cause these errors for each other. */
 const RACES = /^http: (?:404|409|412) /u;
+const PAUSE = /^http: (?:503 unavailable|no answer)$/u;
+/** Longer than a new pillar-api waits after the last older process has gone. */
+const PAST_QUIET_PERIOD_MS = 8000;
 
-/** Adds the test of a rolling upgrade from a release to this checkout, and back. */
+/** Adds the test of a rolling upgrade from a release to this checkout. */
 export function testRollingUpgrade(commit: string, store: StoreKind): void {
   const options = { skip: store === 'mongo' ? skipMongo : skip, timeout };
-  test(`no request fails in a rolling upgrade from ${commit} on ${store}, and back`, options, () =>
-    upgradeAndRollBack(commit, store),
+  test(`an upgrade from ${commit} on ${store} fails no merge and loses no write`, options, () =>
+    upgrade(commit, store),
   );
 }
 
-async function upgradeAndRollBack(commit: string, store: StoreKind): Promise<void> {
+async function upgrade(commit: string, store: StoreKind): Promise<void> {
   await using owner = new AsyncDisposableStack();
   const release = await installRelease(commit);
   const dir = owner.use(await tempDir('upgrade')).path;
   const mongo = store === 'mongo' ? owner.use(await startReplicaSet({ members: 1 })) : undefined;
   const storeUrl = mongo?.url.replace('/?', '/colonnade?') ?? `sqlite://${dir}/estate/estate.sqlite`;
-  const { system, replicas, balancer, createClient, upgradeNats, select } = await startInstallation(
+  const { system, replicas, balancer, createClient, provisionStreams, select, poseAs } = await startInstallation(
     { dir, release, storeUrl },
     owner,
   );
@@ -60,35 +66,62 @@ async function upgradeAndRollBack(commit: string, store: StoreKind): Promise<voi
   const fetchHealth = async () =>
     (await (await system.directApi.stream('GET', '/health')).json()) as HealthReport;
   await exerciseServices();
-  await upgradeNats();
-  const directions = [
-    { version: REPO_ROOT, order: [...replicas] },
-    { version: release, order: [...replicas].reverse() },
-  ];
-  for (const { version, order } of directions) {
-    await select(version);
-    for (const [id, replica] of order) {
-      process.stderr.write(`starting ${id} from ${version}\n`);
-      const replacing = balancer.withDrained(id, async () => {
-        await replica.restart();
-        await waitUntilReady([...replicas.values()]);
-      });
-      await (replica.name === 'hook-runner' ? pollDuringHandover(replacing, system.directApi) : replacing);
-      const apis = [createClient('pillar-api-1'), createClient('pillar-api-2')] as const;
-      await Promise.all([
-        exerciseApis(apis[0], apis[1]),
-        exerciseApis(apis[1], apis[0]),
-        waitForLoad(history),
-      ]);
-      // Exercise everything once both processes of a service have been replaced.
-      if (version === REPO_ROOT && id.endsWith('-2')) await exerciseServices();
+  const installationId = await waitForInstallationId(fetchHealth);
+  const apis = [createClient('pillar-api-1'), createClient('pillar-api-2')] as const;
+  const exerciseBothApis = () =>
+    Promise.all([exerciseApis(apis[0], apis[1]), exerciseApis(apis[1], apis[0]), waitForLoad(history)]);
+  const getReplica = (id: string) => replicas.get(id) ?? assert.fail(id);
+
+  // NATS keeps the release's permissions, as it does in Kubernetes when only the image's tag changes.
+  await provisionStreams();
+  await select(REPO_ROOT);
+  for (const name of UPGRADE_ORDER.filter((service) => service !== 'pillar-api')) {
+    for (const replica of [getReplica(`${name}-1`), getReplica(`${name}-2`)]) {
+      const replacing = replica.restart().then(() => waitUntilReady([...replicas.values()]));
+      await (name === 'hook-runner' ? pollDuringHandover(replacing, system.directApi) : replacing);
+      await exerciseBothApis();
     }
-    if (version === REPO_ROOT) await waitForInstallationId(fetchHealth);
+    await exerciseServices();
   }
+
+  const first = getReplica('pillar-api-1');
+  const restarts: Promise<void>[] = [];
+  await balancer.withDrained('pillar-api-1', async () => {
+    restarts.push(first.restart());
+    await waitForReason(first.url, `is waiting for pillar-api ${PREVIOUS_RELEASE}.`);
+    assert.equal((await fetch(`${first.url}/readyz`)).status, 200);
+    assert.deepEqual(await (await fetch(`${first.url}/healthz?events=any`)).json(), { ok: true, unfit: true });
+    await delay(PAST_QUIET_PERIOD_MS);
+    await Promise.all([exerciseApis(apis[1], apis[1]), waitForLoad(history)]);
+  });
+
+  {
+    await using _ = await poseAs('audit-sink', '0.6.0');
+    restarts.push(getReplica('pillar-api-2').restart());
+    await waitForReason(first.url, 'cannot run beside audit-sink 0.6.0. Stop every service');
+    const merges = history.merges.length + 8;
+    await waitFor('merges without any pillar-api', () => history.merges.length >= merges, { limitMs: 60_000 });
+  }
+  await Promise.all(restarts);
+  await waitUntilReady([...replicas.values()]);
+  for (const kind of history.refusals.keys()) if (PAUSE.test(kind)) history.refusals.delete(kind);
+
+  await exerciseBothApis();
+  assert.equal(await waitForInstallationId(fetchHealth), installationId);
   await exerciseServices();
   await clients.stop();
   await checkRun(system, history, { canary, report: () => {} });
   assertNoFailure(history);
+}
+
+/** Waits until a pillar-api refuses requests as temporary failures, with these words. */
+async function waitForReason(url: string, words: string): Promise<void> {
+  const isRefused = async () => {
+    const response = await fetch(`${url}/pillars`);
+    const { detail } = (await response.json()) as { detail: string };
+    return response.status === 503 && response.headers.has('retry-after') && detail.includes(words);
+  };
+  await waitFor(`pillar-api to say "${words}"`, isRefused, { limitMs: 60_000, everyMs: 200 });
 }
 
 /** Waits until the operators and masters have used the processes that are currently running. */

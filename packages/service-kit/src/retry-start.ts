@@ -18,7 +18,7 @@ export const shouldWaitForSetup = (env: NodeJS.ProcessEnv): boolean =>
  * @throws the last error from `start`
  */
 export async function retryStart<T>(
-  start: () => Promise<T>,
+  start: (stopping: AbortSignal) => Promise<T>,
   stop: Promise<string>,
   logger: { warn(fields: object, message: string): void },
   env: NodeJS.ProcessEnv = process.env,
@@ -37,7 +37,7 @@ export async function retryStart<T>(
     error instanceof ColonnadeError &&
     (error.retryable || (isWaitingForSetup && error.reason === 'not_set_up'));
   try {
-    return await retry({ timeoutMs, pause: BACKOFF, signal, isTransient, onFailure }, start);
+    return await retry({ timeoutMs, pause: BACKOFF, signal, isTransient, onFailure }, () => start(signal));
   } catch (error) {
     if (signal.aborted && (error as Error).name === 'AbortError') return undefined;
     throw error;

@@ -24,7 +24,7 @@ export async function runService(options: {
   settings?: Settings;
   /** The file descriptor to log to. Defaults to 1, standard output. */
   logFd?: (env: NodeJS.ProcessEnv) => 1 | 2;
-  start: (env: NodeJS.ProcessEnv, logger: Logger) => Promise<RunningService>;
+  start: (env: NodeJS.ProcessEnv, logger: Logger, stopping: AbortSignal) => Promise<RunningService>;
 }): Promise<void> {
   const logger = createLogger({
     service: options.name,
@@ -38,7 +38,8 @@ export async function runService(options: {
   try {
     const stopRequested = waitForStopSignal();
     const tracing = await startTracing(options.name, logger);
-    const running = await retryStart(() => options.start(process.env, logger), stopRequested, logger);
+    const start = (stopping: AbortSignal) => options.start(process.env, logger, stopping);
+    const running = await retryStart(start, stopRequested, logger);
     registerNeededFiles(trackInMemoryFileCopies(() => listSettingFiles(options.settings ?? {}, process.env)));
     const fileWatcher = watchNeededFiles(logger, readConfig(fileWatchSettings, process.env).unwatchedPaths);
     if (running !== undefined)

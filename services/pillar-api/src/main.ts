@@ -5,5 +5,5 @@ import { createPillarApi } from './service.ts';
 void runService({
   name: 'pillar-api',
   settings,
-  start: (env, logger) => createPillarApi(readPillarApiConfig(env), logger),
+  start: (env, logger, stopping) => createPillarApi(readPillarApiConfig(env), logger, stopping),
 });

@@ -4,16 +4,20 @@ import { addApiFeature } from './features/api.ts';
 import { openBaseContext } from './features/base.ts';
 import { serveBus } from './features/bus.ts';
 import { addEventsFeature } from './features/events.ts';
+import { waitForHandover } from './features/handover.ts';
 import { addDenialLimit, serveHttp } from './features/http.ts';
 
 /**
  * Starts pillar-api: the store, bus, relay and HTTP server. Disposing of it stops accepting requests, finishes those in
  * progress and drains the bus.
+ * @param stopping ends the wait for the other processes during an upgrade
  */
 export async function createPillarApi(
   config: PillarApiConfig,
   logger: Logger,
+  stopping?: AbortSignal,
 ): Promise<RunningService & { url: string }> {
+  await using waitingServer = await waitForHandover(config, logger, stopping);
   await using stack = new AsyncDisposableStack();
   const base = await openBaseContext(stack, config, logger);
   const eventsFeature = addEventsFeature(base);
@@ -21,6 +25,7 @@ export async function createPillarApi(
   const denials = addDenialLimit(base);
   stack.use(base.jobs.start());
   await serveBus(base, api);
+  await waitingServer[Symbol.asyncDispose]();
   const url = await serveHttp(base, { eventsFeature, api, denials });
   const resources = stack.move();
   return { url, announce: { url }, [Symbol.asyncDispose]: () => resources.disposeAsync() };

@@ -12,7 +12,7 @@ import {
   type ProgramName,
 } from '../../../packages/service-kit/src/programs.ts';
 
-/** Listed in the upgrade order from docs/operate/upgrade.md. */
+/** Listed in the order in which a new installation starts. */
 export const SERVICES = ['audit-sink', 'crypto-kms', 'pillar-api', 'pillar-merger', 'hook-runner'] as const;
 /** These services have one active process and one standby, which reports that it is not ready. */
 const WITH_STANDBY: ReadonlySet<string> = new Set(['audit-sink', 'hook-runner']);

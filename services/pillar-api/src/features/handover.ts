@@ -1,0 +1,95 @@
+// Migrating the store locks out the processes of other releases, so a new pillar-api serves nothing until they are gone.
+import { randomUUID } from 'node:crypto';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import { type Bus, connectService } from '@colonnade/bus';
+import { ColonnadeError, PROBLEM_MEDIA_TYPE } from '@colonnade/contracts';
+import { canRunBeside, compareVersions, UPGRADE_ORDER } from '@colonnade/contracts/handover';
+import { needsMigration } from '@colonnade/estate-store';
+import { getEstateLocation } from '@colonnade/estate-store/settings';
+import type { Logger } from '@colonnade/service-kit';
+import { poll } from '@colonnade/service-kit/retry';
+import { VERSION } from '@colonnade/service-kit/version';
+import type { PillarApiConfig } from '../config.ts';
+import { toProblem } from '../http/problem.ts';
+
+/** A process that is busy, or is reconnecting to NATS, misses a listing or two. */
+const QUIET_MS = 5000;
+const POLL = { timeoutMs: Number.POSITIVE_INFINITY, pause: 250 };
+const MIGRATING = `Colonnade is being upgraded to ${VERSION}, and is about to migrate its store. Try again in a moment`;
+
+/** It is ready, so that a rollout continues with the next process, but unfit, so that proxies prefer the others. */
+const PROBE_RESPONSES = new Map<string, object>([
+  ['/readyz', { ok: true, checks: [] }],
+  ['/healthz', { ok: true, unfit: true }],
+]);
+
+/**
+ * Resolves once the store may be opened.
+ * @returns the server that answers in the meantime, which holds pillar-api's port until it is disposed of
+ * @throws AbortError if `signal` is aborted, or ColonnadeError if NATS or the store can't be used
+ */
+export async function waitForHandover(
+  config: PillarApiConfig,
+  logger: Logger,
+  signal: AbortSignal | undefined,
+): Promise<AsyncDisposable> {
+  await using stack = new AsyncDisposableStack();
+  if (!(await needsMigration(getEstateLocation(config)))) return stack.move();
+  await using bus = await connectService('pillar-api', config, logger);
+  let reason = MIGRATING;
+  stack.use(await startWaitingServer(config, () => reason));
+  let quietSinceMs = performance.now();
+  await poll({ ...POLL, signal }, async () => {
+    const blocker = await describeBlocker(bus);
+    if (blocker !== undefined) {
+      if (blocker !== reason) logger.warn({ reason: blocker }, 'waiting to start');
+      quietSinceMs = performance.now();
+    }
+    reason = blocker ?? MIGRATING;
+    return performance.now() - quietSinceMs >= QUIET_MS;
+  });
+  return stack.move();
+}
+
+async function describeBlocker(bus: Bus): Promise<string | undefined> {
+  const services = await bus
+    .listServices()
+    // An empty listing means nothing if the connection was lost meanwhile.
+    .then((listed) => bus.ping().then(() => listed))
+    .catch(() => undefined);
+  if (services === undefined)
+    return `The upgrade to ${VERSION} is waiting for NATS, to see which versions are running`;
+  const behind = services.filter(
+    ({ name, version }) =>
+      UPGRADE_ORDER.some((service) => service === name) && compareVersions(version, VERSION) < 0,
+  );
+  if (behind.length === 0) return undefined;
+  const names = [...new Set(behind.map(({ name, version }) => `${name} ${version}`))].join(', ');
+  return behind.every(({ version }) => canRunBeside(version))
+    ? `The upgrade to ${VERSION} is waiting for ${names}. pillar-api serves again once they are upgraded too`
+    : `${VERSION} cannot run beside ${names}. Stop every service, and then start them all with ${VERSION}`;
+}
+
+async function startWaitingServer(
+  { httpHost, httpPort }: PillarApiConfig,
+  getReason: () => string,
+): Promise<AsyncDisposable> {
+  const server = createServer(({ url = '' }, response) => {
+    const probe = PROBE_RESPONSES.get(url.split('?', 1)[0] ?? '');
+    const body = probe ?? toProblem(new ColonnadeError('unavailable', getReason()), randomUUID());
+    const headers = probe
+      ? { 'content-type': 'application/json' }
+      : { 'content-type': PROBLEM_MEDIA_TYPE, 'retry-after': '5' };
+    // A connection that was kept alive would be reset when the real server takes the port.
+    response.writeHead(probe ? 200 : 503, { ...headers, connection: 'close' }).end(JSON.stringify(body));
+  });
+  await once(server.listen(httpPort, httpHost), 'listening');
+  return {
+    async [Symbol.asyncDispose]() {
+      const closed = once(server.close(), 'close');
+      server.closeAllConnections();
+      await closed;
+    },
+  };
+}
