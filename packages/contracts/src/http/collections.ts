@@ -171,12 +171,6 @@ export function buildRuleJsonSchemas(): Record<string, JsonSchema> {
   };
 }
 
-/** Whether a rule has `not` or a comparison, which releases before 0.4.0 cannot read. */
-export function usesNewerOperators(rule: CollectionRule): boolean {
-  if ('field' in rule) return RULE_COMPARISONS.some((op) => op === rule.op);
-  return 'not' in rule || ('all' in rule ? rule.all : rule.any).some(usesNewerOperators);
-}
-
 const zMinionSample = z.strictObject({
   count: int(),
   /** The first 100 minions, as `master/id`. */

@@ -26,8 +26,6 @@ import { buildProposalWriteSummary } from './written-changes.ts';
 
 export type DraftDeps = Pick<Estate, 'store' | 'write'> & {
   config: { compatibility: CompatibilityRelease };
-  /** Whether a pillar-api from before 0.4.0 is running, which could not compute a newer digest. */
-  hasOlderApi(): Promise<boolean>;
 };
 
 type ProposalDraft = ProposableWrite & {
@@ -88,7 +86,7 @@ export function draftProposal(
  */
 export async function createProposal(deps: DraftDeps, draft: ProposalDraft): Promise<Proposal> {
   const { store, write } = deps;
-  const since = (await deps.hasOlderApi()) ? undefined : (await readClockAndChangedKeys(store)).clock.tick;
+  const since = (await readClockAndChangedKeys(store)).clock.tick;
   const by = getPersonName(draft.author);
   const mutations = await pinVersions(store, draft.content.mutations);
   const text = serializeProposedWrite({ ...draft.content, mutations, salt: randomUUID() } as ProposalContent);

@@ -41,10 +41,7 @@ export function createImportStaging({ estate, kms, newCall }: Deps, principal: P
       const changedSteps = steps.filter(({ planned }) => planned.change !== undefined);
       await sealPlannedRecords(kms, principal, changedSteps, newCall);
       const changed = changedSteps.map(({ planned }) => ({ planned, record: toRecordChange(planned) }));
-      await stage.add(
-        changed.map(({ planned }) => planned.change as ImportChange),
-        changed.map(({ record }) => record),
-      );
+      await stage.add(changed.map(({ planned }) => planned.change as ImportChange));
       for (const { planned, record } of changed) {
         const entry = toAuditedChange(record);
         events.add(record, planned.event);

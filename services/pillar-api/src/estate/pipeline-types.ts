@@ -112,7 +112,7 @@ export type ChangeRequest = EstateWrite & {
 /** Mutations that stay invisible until they are committed in one transaction. */
 export type BulkStage = {
   id: string;
-  add(mutations: readonly Mutation[], records?: readonly RecordChange[]): Promise<void>;
+  add(mutations: readonly Mutation[]): Promise<void>;
   count(): number;
   /** Discards the staged rows. If this fails, a later sweep removes them. */
   drop(): Promise<void>;

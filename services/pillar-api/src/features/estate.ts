@@ -6,13 +6,11 @@ import { listSignInRoles } from '../auth/sign-in-roles.ts';
 import { createReferenceCache } from '../effects/reference-cache.ts';
 import { createChangeStreams } from '../estate/live-feed/change-streams.ts';
 import { createOutboxRelay } from '../estate/outbox-relay.ts';
-import { createOlderApiCheck } from '../estate/upgrade-checks.ts';
 import { createGeneratedValueScheduler } from '../generated-values/generator.ts';
 import { defineLeases, estateJobs } from '../jobs.ts';
 import { createChangingGrainTracker } from '../minions/changing-grains.ts';
 import { createMinionLifecycle } from '../minions/lifecycle.ts';
 import { createMembershipRepair } from '../minions/membership/repair.ts';
-import { createSyntaxCompatibilityCheck } from '../pipeline/checks/syntax.ts';
 import { createEstate } from '../pipeline/submit.ts';
 import { describeWrite } from '../routes/write-outcome.ts';
 import { createSchemaEngine } from '../schemas/schema-engine.ts';
@@ -53,10 +51,9 @@ export function addEstateFeature(base: BaseContext, { subscriptions }: EventsFea
     references,
     lifecycle,
     compatibility: config.compatibility,
-    createGate: (deps) => createApprovalGate({ ...deps, config, hasOlderApi: createOlderApiCheck(bus) }),
+    createGate: (deps) => createApprovalGate({ ...deps, config }),
     listCollectionHolders: (id) => listCollectionHolders(id, signInSetup.signInSettings, oidc?.groupRoles),
     listSignInRoles: () => listSignInRoles(signInSetup.signInSettings, oidc?.groupRoles),
-    checkSyntax: createSyntaxCompatibilityCheck(bus),
     describeWrite: (change, outcome) =>
       describeWrite(
         { store, references, logFailure: (error) => telemetry.jobFailed('countMinions', error) },

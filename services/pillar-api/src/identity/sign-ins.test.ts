@@ -29,7 +29,7 @@ const ANN = { kind: 'person', issuer: 'https://id.example', subject: 'ann' };
 /** Signs Ann in with `granted`, and returns the IDs of her `earlier` sign-ins that this ends. */
 async function signInAs(
   granted: object,
-  { earlier = [] as object[], protections = [] as object[], kmsAbilities = ['teams'] } = {},
+  { earlier = [] as object[], protections = [] as object[] } = {},
 ): Promise<string[]> {
   const base = { sub: 'ann', identity: ANN, roles: [], scopedRoles: [], expiresAtMs: Date.now() + 60_000 };
   const ended: string[] = [];
@@ -43,25 +43,12 @@ async function signInAs(
         ended.push(...mutations.filter(({ expect }) => expect !== 'absent').map(({ record }) => record.id));
       },
     },
-    bus: { listServices: async () => [{ name: 'crypto-kms', abilities: kmsAbilities }] },
     checkSignIn: async () => ({ ...base, ...granted }),
     kms: { signIn: async () => ({}) },
   } as unknown as Parameters<typeof signIn>[0];
   await signIn(deps, { token: 'id' }, null, startCall(1000));
   return ended;
 }
-
-test('while crypto-kms is older, only someone who has nothing but team roles is refused', async () => {
-  const teamRoles = [{ role: 'editor', team: 'web' }];
-  const older = { kmsAbilities: [] };
-  await assert.rejects(signInAs({ teamRoles }, older), {
-    code: 'conflict',
-    message: /earlier release cannot read team roles: crypto-kms/u,
-  });
-  await signInAs({ teamRoles });
-  await signInAs({ teamRoles, roles: ['admin'] }, older);
-  await signInAs({ teamRoles, scopedRoles: [{ role: 'viewer', collections: ['db'] }] }, older);
-});
 
 test('leaving a group without losing a right ends a sign-in only if the group is an approver', async () => {
   const inGroups = (...groups: string[]) => ({ id: groups.join('+'), roles: ['editor'], groups });

@@ -22,7 +22,6 @@ import {
 } from '../auth/api-token.ts';
 import type { Principal } from '../auth/authenticate.ts';
 import type { Estate } from '../estate/estate.ts';
-import { requireTeamsSupported } from '../estate/upgrade-checks.ts';
 import type { KmsClient } from '../kms/kms.ts';
 import { endWiderSignIns } from './demotion.ts';
 
@@ -63,9 +62,6 @@ export async function signIn(
   });
   // This comes first, because crypto-kms refuses someone who has too many sign-ins.
   if (rule === null) await endWiderSignIns(estate, signedIn.identity, signedIn);
-  // Someone with other roles gets in anyway, because an admin must be able to sign in during an upgrade.
-  if (signedIn.teamRoles !== undefined && signedIn.roles.length + signedIn.scopedRoles.length === 0)
-    await requireTeamsSupported(bus, 'team roles');
   const newSignIn = generateToken(tokenId, { ...signedIn, createdAtMs });
   const key = { token_id: tokenId, grant_key_hex: deriveGrantKeyHex(newSignIn.token) };
   // An older crypto-kms refuses the access token, so send it only if the sign-in would fail without it.

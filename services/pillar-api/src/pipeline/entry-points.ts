@@ -63,10 +63,10 @@ export const ENTRY_POINT_RULES: Readonly<Record<ChangeEntryPoint, EntryPointRule
   inventory: { changes: 'an inventory', except: REPORT, passesHarmless: true },
   minion: { changes: 'moving, renaming or deleting a minion', except: REPORT },
   task: { changes: 'tasks, templates and their defaults', except: SKIP, saltNames: 'written' },
-  // A rotated value has the same shape and syntax as the old one.
+  // A rotated value has the same shape as the old one.
   rotation: {
     changes: 'rotating a generated value or a CA',
-    except: { ...SKIP, syntax: 'skip' },
+    except: SKIP,
     saltNames: 'all',
   },
   settings: {
@@ -75,7 +75,7 @@ export const ENTRY_POINT_RULES: Readonly<Record<ChangeEntryPoint, EntryPointRule
   },
   automatic: {
     changes: "a master's first registration of a minion, generated values that are missing or due, retention",
-    except: { ...SKIP, validity: 'skip', syntax: 'skip', recipeLimit: 'skip', certificateNames: 'skip' },
+    except: { ...SKIP, validity: 'skip', recipeLimit: 'skip', certificateNames: 'skip' },
     isAutomatic: true,
   },
 };

@@ -78,13 +78,7 @@ export function createEstate(baseDeps: Deps): Estate {
     store,
     submit,
     preview,
-    openStage() {
-      const stage = openStage(store);
-      return {
-        ...stage,
-        add: (mutations, records = []) => deps.checkSyntax(records).then(() => stage.add(mutations)),
-      };
-    },
+    openStage: () => openStage(store),
     checkRecord: (context, record) => checkRecord(deps, context, record),
     incarnation: async () => (await deps.clock.read()).incarnation,
     async write({ by, mutations, events = [] }) {

@@ -10,7 +10,6 @@ import { isTokenLive } from '../auth/api-token.ts';
 import type { Principal } from '../auth/authenticate.ts';
 import { buildEstateEvent } from '../estate/estate-events.ts';
 import { createProtectionVisibility } from '../estate/protection-visibility.ts';
-import { requireTeamsSupported } from '../estate/upgrade-checks.ts';
 import { buildEtag, checkPutPreconditions } from '../http/etag.ts';
 import { slicePage } from '../http/pagination.ts';
 import { createRecordHandlers } from '../http/record-handlers.ts';
@@ -43,7 +42,6 @@ export function protectionRoutes(deps: RouteDeps): readonly Route[] {
       const record = draftProtection(id, body);
       requireKnownGroups(record, deps.signInSettings);
       await requireApprovers(deps, record);
-      if (record.approverGroups !== undefined) await requireTeamsSupported(deps.bus, 'approver groups');
       const { clock } = await estate.submit({
         actor,
         door: 'settings',

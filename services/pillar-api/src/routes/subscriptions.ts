@@ -2,7 +2,6 @@ import type { Inbox, StoredMessage } from '@colonnade/bus';
 import { ColonnadeError, LIMITS } from '@colonnade/contracts';
 import type { OutsideServiceRecord } from '@colonnade/estate-store';
 import { createPermissionFilter } from '../auth/rights.ts';
-import { requireServicesUpgraded } from '../estate/upgrade-checks.ts';
 import { type HandlerInput, implement, type Route } from '../http/route.ts';
 import { buildEventViews, parseSeqCursor } from '../service-events/event-views.ts';
 import { type Subscriber, serializeSubscriber, toSubscriber } from '../subscriptions/subscriber.ts';
@@ -86,7 +85,6 @@ export function subscriptionRoutes({ estate, bus, subscriptions, config }: Route
         );
       const rotated = rotateWebhookSecret(subscriber, Date.now());
       const secret = subscriptions.getWebhookSecret(rotated);
-      await requireServicesUpgraded(bus, 'signatures', 'cannot sign with two secrets');
       const record = { ...before, subscription: serializeSubscriber(rotated) };
       const mutations = [{ kind: 'service.put', expect, record }] as const;
       await estate.write({ by: input.principal.sub, mutations, events: [] });

@@ -32,7 +32,6 @@ import { buildCreatorChain } from '../auth/person.ts';
 import { isRevocation } from '../auth/revocations.ts';
 import { recordAuditSummary } from '../estate/audit-annotations.ts';
 import type { BookkeepingMutation, Estate } from '../estate/estate.ts';
-import { requireTeamsSupported } from '../estate/upgrade-checks.ts';
 import { encodeCursor, parsePageOptions, slicePage } from '../http/pagination.ts';
 import { implement, type Route } from '../http/route.ts';
 import { isRetiredBootstrapToken } from '../identity/retired-token.ts';
@@ -55,10 +54,7 @@ export function tokenRoutes({ estate, kms, bus, signInSettings }: RouteDeps): re
         throw new ColonnadeError('unknown_master', 'inventories_of: no such master', {
           field: 'inventories_of',
         });
-      if (body.team_roles?.length) {
-        requireDeclaredTeams(signInSettings?.teams, body.team_roles);
-        await requireTeamsSupported(bus, 'team roles');
-      }
+      if (body.team_roles?.length) requireDeclaredTeams(signInSettings?.teams, body.team_roles);
       const nowMs = Date.now();
       // Without sign-in, API tokens are named after people, so one created with a bearer token counts as its own name.
       const bearer = signInSettings?.people && principal.bearer?.identity;

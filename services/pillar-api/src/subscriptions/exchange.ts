@@ -21,7 +21,6 @@ import type { FitnessMonitor } from '@colonnade/service-kit/fitness';
 import type { RateLimiter } from '@colonnade/service-kit/rate-limiter';
 import { pause } from '@colonnade/service-kit/scheduling';
 import type { SignInSetup } from '../auth/sign-in-setup.ts';
-import { requireServicesUpgraded } from '../estate/upgrade-checks.ts';
 import { getHostRateKey, recordAcceptedKey } from '../http/host-rate-keys.ts';
 import type { InstallationMonitor } from '../installation/monitor.ts';
 import type { KmsClient } from '../kms/kms.ts';
@@ -137,8 +136,6 @@ export function createExchangeGateway(config: ExchangeConfig, deps: ExchangeDeps
       requireAccess();
       if (subscription.webhook !== undefined)
         assertWebhookAllowed(subscription.webhook, config.webhookOrigins);
-      if (options.team !== undefined && options.team !== options.previous?.team)
-        await requireServicesUpgraded(deps.bus, 'teams', "cannot deliver a team's events");
       return await planSubscription(deps.bus, subscription, options);
     },
     /**

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { Readable } from 'node:stream';
 import { after, test } from 'node:test';
-import { ColonnadeError, EXPORT_STOP_PILLAR, rootTarget, startCall } from '@colonnade/contracts';
+import { ColonnadeError, rootTarget, startCall } from '@colonnade/contracts';
 import { type Mutation, openSqliteStore } from '@colonnade/estate-store';
 import { tempDir } from '@colonnade/test-support/temp';
 import { computeRights, type Principal } from '../../auth/authenticate.ts';
@@ -19,7 +19,6 @@ import { ENTRY_POINT_RULES } from '../entry-points.ts';
 import { createEstate } from '../submit.ts';
 import { CHANGE_CHECKS } from './all-checks.ts';
 import type { ChangeCheck } from './check.ts';
-import { createSyntaxCompatibilityCheck } from './syntax.ts';
 
 // This is the new check's file...
 const nameCheck: ChangeCheck = {
@@ -48,9 +47,6 @@ const estateDeps = {
   store,
   references: createReferenceCache(store),
   newCall: () => startCall(60_000),
-  checkSyntax: createSyntaxCompatibilityCheck({
-    listServices: async () => [{ name: 'pillar-merger', abilities: ['markers', 'matching'] }] as never,
-  }),
   listSignInRoles: () => [],
   createGate: () => (attempt: { commit(clearance: object): unknown }) => attempt.commit({}),
   schemas: { async check() {} },
@@ -96,22 +92,11 @@ test('a new check applies to previews', async () => {
   ]);
 });
 
-function importRecord(record: object, dryRun = false) {
+function importRecord(record: object) {
   const stream = Readable.from([Buffer.from(`${JSON.stringify(record)}\n`)]);
-  const flags = { dryRun, replaceSecrets: false, showsEffects: false, confirm: undefined };
+  const flags = { dryRun: false, replaceSecrets: false, showsEffects: false, confirm: undefined };
   return importEstate(deps, { stream, format: 'json', principal, actor, signal, ...flags });
 }
-
-test('even a dry run refuses a stop while a service of 0.5.0 is running', async () => {
-  const stop = { kind: 'pillar', tgt_type: 'root', name: `${EXPORT_STOP_PILLAR}/web`, value: 1 };
-  await assert.rejects(importRecord(stop, true), /the stops of an export.*Upgrade all services first/u);
-});
-
-test("an import's preview warns that an older service cannot look its secret up", async () => {
-  const secret = { kind: 'pillar', tgt_type: 'root', name: 'colonnade_secret/db', hidden: true };
-  const { warnings } = await importRecord({ ...secret, outline: { '!secret': 'text' } }, true);
-  assert.match(warnings.map(({ detail }) => detail).join(), /cannot look secrets up/u);
-});
 
 test('a new check sees the pillars and the other records of an import', async () => {
   for (const buildRecord of [

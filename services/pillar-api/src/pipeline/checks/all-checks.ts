@@ -8,7 +8,6 @@ import { permissionCheck } from './permissions.ts';
 import { recipeLimitCheck, unsignableCertificateCheck } from './recipes.ts';
 import { renamedScopeCheck } from './renamed-scopes.ts';
 import { ruleFieldCheck } from './rule-fields.ts';
-import { syntaxCompatibilityCheck } from './syntax.ts';
 import { validityCheck } from './validity.ts';
 
 /** Every check, in order. If several refuse a change, the caller gets the error of the first. */
@@ -16,7 +15,6 @@ export const CHANGE_CHECKS: readonly ChangeCheck[] = [
   permissionCheck,
   validityCheck,
   valueOutlivingMinionCheck,
-  syntaxCompatibilityCheck,
   referenceCheck,
   schemaCheck,
   recipeLimitCheck,

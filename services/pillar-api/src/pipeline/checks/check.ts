@@ -31,8 +31,6 @@ export type ChangeCheckDeps = {
   references: ReferenceCache;
   schemas: Pick<SchemaEngine, 'check' | 'findViolations'>;
   kms: Pick<KmsClient, 'listAuthorities'>;
-  /** Resolves to a warning if an older service can read the records, but cannot serve them. */
-  checkSyntax(records: ChangeEvaluation['records']): Promise<string | undefined>;
   /** The roles that the settings give to groups and CI jobs. */
   listSignInRoles(): readonly (RoleScope & { holder: string })[];
   /** Lists the teams, groups and CI jobs whose roles name this collection in the settings. */

@@ -3,7 +3,6 @@ import { test } from 'node:test';
 import { joinOutline } from '@colonnade/contracts';
 import type { Value } from '@colonnade/value';
 import { lookupCheck } from './lookups.ts';
-import { createSyntaxCompatibilityCheck } from './syntax.ts';
 
 const visible = { name: 'colonnade_secret/db', pillarenv: 'base', value: 'text', isSecret: false };
 const hide = (value: Value) => ({
@@ -56,27 +55,4 @@ test('a secret that is unencrypted or cannot be looked up gets a warning', async
   assert.match(await check({ after: hide('text') }), /^warning: .* not encrypted/u);
   assert.match(await check({ after: secret }, [], 'generation'), /^warning: .* serve: generation/u);
   assert.match(await check(master, [secret]), /^warning: .* serve: generation/u);
-});
-
-test('a new lookup secret gets a warning while a service of 0.6.0 runs', async (t) => {
-  const abilities = ['markers', 'matching', 'stops'];
-  const listServices = t.mock.fn(async () => [{ name: 'pillar-merger', abilities }] as never);
-  const now = t.mock.method(performance, 'now', () => 0);
-  const checkSyntax = createSyntaxCompatibilityCheck({ listServices });
-  const write = (change: object) => checkSyntax([{ kind: 'pillar', ...change }] as never);
-  assert.equal(await write({ after: visible }), undefined);
-  assert.equal(await write({ before: secret, after: secret }), undefined);
-  for (let batch = 0; batch < 2; batch++)
-    assert.match(String(await write({ after: secret })), /cannot look secrets up: pillar-merger/u);
-  assert.equal(listServices.mock.callCount(), 1);
-  abilities.push('lookups');
-  now.mock.mockImplementation(() => 60_000);
-  assert.equal(await write({ after: secret }), undefined);
-});
-
-test('a new lookup secret does not depend on the bus', async () => {
-  const checkSyntax = createSyntaxCompatibilityCheck({
-    listServices: () => Promise.reject(new Error('no connection')),
-  });
-  assert.equal(await checkSyntax([{ kind: 'pillar', after: secret }] as never), undefined);
 });

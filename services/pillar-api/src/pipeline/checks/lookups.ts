@@ -36,7 +36,7 @@ export const lookupCheck: ChangeCheck = {
   },
 };
 
-export function isNewLookupSecret({ kind, before, after }: RecordChange): boolean {
+function isNewLookupSecret({ kind, before, after }: RecordChange): boolean {
   return (
     kind === 'pillar' && after !== undefined && isLookupSecret(after) && !(before && isLookupSecret(before))
   );

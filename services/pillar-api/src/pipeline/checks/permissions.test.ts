@@ -22,7 +22,7 @@ after(() => resources.disposeAsync());
 const path = `${resources.use(await tempDir('rights')).path}/estate.sqlite`;
 const store = resources.use(await openSqliteStore({ path }));
 const lifecycle = { async beforeDeletion() {} };
-const stubs = { lifecycle, checkSyntax: async () => undefined, onWritten() {}, onReconcileFailed() {} };
+const stubs = { lifecycle, onWritten() {}, onReconcileFailed() {} };
 const estate = createEstate({
   ...(stubs as unknown as Parameters<typeof createEstate>[0]),
   store,
