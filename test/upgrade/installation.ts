@@ -10,9 +10,9 @@ import {
   loadSecrets,
   registerMaster,
 } from '@colonnade/embedded';
-import { createLogger } from '../../packages/service-kit/src/telemetry.ts';
 import { REPO_ROOT } from '@colonnade/test-support/repo-root';
 import { startTestNats, startTestRedis } from '@colonnade/test-support/servers';
+import { createLogger } from '../../packages/service-kit/src/telemetry.ts';
 import { createBalancer } from '../faults/cluster/balancer.ts';
 import { provision, resolveReleaseProgram, SERVICES, startReplicas } from '../faults/cluster/replicas.ts';
 import { addObserverUser, connectNatsObserver } from '../faults/nats-observer.ts';

@@ -45,10 +45,8 @@ async function upgrade(commit: string, store: StoreKind): Promise<void> {
   const dir = owner.use(await tempDir('upgrade')).path;
   const mongo = store === 'mongo' ? owner.use(await startReplicaSet({ members: 1 })) : undefined;
   const storeUrl = mongo?.url.replace('/?', '/colonnade?') ?? `sqlite://${dir}/estate/estate.sqlite`;
-  const { system, replicas, balancer, createClient, provisionStreams, select, poseAs } = await startInstallation(
-    { dir, release, storeUrl },
-    owner,
-  );
+  const { system, replicas, balancer, createClient, provisionStreams, select, poseAs } =
+    await startInstallation({ dir, release, storeUrl }, owner);
   const history = createHistory();
   const canary = buildCanary(1);
   const clients = await startClients(system, history, {
@@ -90,7 +88,10 @@ async function upgrade(commit: string, store: StoreKind): Promise<void> {
     restarts.push(first.restart());
     await waitForReason(first.url, `is waiting for pillar-api ${PREVIOUS_RELEASE}.`);
     assert.equal((await fetch(`${first.url}/readyz`)).status, 200);
-    assert.deepEqual(await (await fetch(`${first.url}/healthz?events=any`)).json(), { ok: true, unfit: true });
+    assert.deepEqual(await (await fetch(`${first.url}/healthz?events=any`)).json(), {
+      ok: true,
+      unfit: true,
+    });
     await delay(PAST_QUIET_PERIOD_MS);
     await Promise.all([exerciseApis(apis[1], apis[1]), waitForLoad(history)]);
   });
@@ -100,7 +101,9 @@ async function upgrade(commit: string, store: StoreKind): Promise<void> {
     restarts.push(getReplica('pillar-api-2').restart());
     await waitForReason(first.url, 'cannot run beside audit-sink 0.6.0. Stop every service');
     const merges = history.merges.length + 8;
-    await waitFor('merges without any pillar-api', () => history.merges.length >= merges, { limitMs: 60_000 });
+    await waitFor('merges without any pillar-api', () => history.merges.length >= merges, {
+      limitMs: 60_000,
+    });
   }
   await Promise.all(restarts);
   await waitUntilReady([...replicas.values()]);

@@ -20,7 +20,6 @@ import { Svcm } from '@nats-io/services';
 import type { NatsConnection, QueuedIterator } from '@nats-io/transport-node';
 import type { z } from 'zod';
 import { findStalledStreams } from './ack-tracker.ts';
-import { type Capability, listCapabilities } from './capabilities.ts';
 import { type BusOptions, openConnection } from './connect.ts';
 import { findServerNames, readDeployMetadata } from './deploy-metadata.ts';
 import { isNotFound } from './not-found.ts';
@@ -38,7 +37,6 @@ export type ServiceInstance = {
   version: string;
   description: string;
   started: string;
-  abilities: readonly Capability[];
   /** The round-trip time of the PING that discovered the process. */
   rttMs: number;
   requests: number;
@@ -230,7 +228,6 @@ export async function listServices(connection: NatsConnection, waitMs = WAIT_MS)
       version,
       started,
       description: infoById.get(id)?.description ?? '',
-      abilities: listCapabilities(infoById.get(id)?.metadata),
       rttMs: rttById.get(id) ?? waitMs,
       requests: endpoints.reduce((sum, endpoint) => sum + endpoint.num_requests, 0),
       endpoints: endpoints.map((endpoint) => ({

@@ -13,7 +13,13 @@ export const canRunBeside = (version: string): boolean => compareVersions(versio
  * The services that must all have the new version before the store migrates, in the order of their restarts. pillar-api
  * is last, because a new one serves nothing until then. tls-rotator is upgraded with its own cluster, at any time.
  */
-export const UPGRADE_ORDER = ['audit-sink', 'crypto-kms', 'pillar-merger', 'hook-runner', 'pillar-api'] as const;
+export const UPGRADE_ORDER = [
+  'audit-sink',
+  'crypto-kms',
+  'pillar-merger',
+  'hook-runner',
+  'pillar-api',
+] as const;
 
 /** Without this metadata on the other services, the previous pillar-api refuses many writes. */
 export const HANDOVER_SERVICE_METADATA: Readonly<Record<string, string>> = Object.fromEntries(

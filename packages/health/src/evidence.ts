@@ -99,7 +99,6 @@ export type FleetEvidence = {
   reports: readonly (MasterReportRow | undefined)[];
   counts: NonNullable<HealthReport['minions']>;
   gap: UnknownStatesReason | undefined;
-  canMergersReport: boolean;
   sample(filter: MinionStateFilter): Promise<MinionSample>;
 };
 
@@ -107,13 +106,12 @@ export type FleetEvidence = {
 export type MinionSample = { count: number; rows: readonly MinionStateRow[] };
 
 /**
- * Why no minion can be called current or behind. `older`: these services run in a release that doesn't report. `absent`:
+ * Why no minion can be called current or behind. `absent`:
  * hook-runner doesn't answer. `failed`: the last generation failed as a whole. `overdue`: changes are waiting for a
  * generation that doesn't come. `unreported`: a generation's report is missing. `nats` and `role`: NATS's
  * configuration or MongoDB's role is still that of an earlier release.
  */
 export type UnknownStatesReason =
-  | { kind: 'older'; services: readonly string[] }
   | { kind: 'absent' | 'failed' | 'role' }
   | { kind: 'overdue' | 'unreported'; forMs: number };
 

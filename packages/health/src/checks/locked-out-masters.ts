@@ -32,7 +32,7 @@ const { skewMs } = CLOCK_PROBLEM.limits;
  * because the refusal could be anyone's attempt to use its name. One without a report is too new to be judged.
  */
 function checkLockedOutMasters({ fleet, vitals }: HealthEvidence): HealthFinding[] {
-  if (!fleet?.canMergersReport) return [];
+  if (fleet === undefined) return [];
   const { masters, reports, nowMs } = fleet;
   const refusals = vitals.flatMap((report) => report.redis_refusals ?? []);
   const newestRefusals = new Map(

@@ -26,7 +26,7 @@ export const silentMastersCheck: HealthCheck = {
  * cannot find, so this silence is the only sign that minions are missing their pillars.
  */
 function checkSilentMasters({ fleet, config }: HealthEvidence): HealthFinding[] {
-  if (!fleet?.canMergersReport || config.masterSilenceS === 0) return [];
+  if (fleet === undefined || config.masterSilenceS === 0) return [];
   const { masters, reports, nowMs } = fleet;
   const findings: HealthFinding[] = [];
   for (const [index, master] of masters.entries()) {

@@ -24,7 +24,6 @@ test('an import holds on to the values that it replaces only if a check needs th
     store,
     references: createReferenceCache(store),
     newCall: () => startCall(60_000),
-    checkSyntax: async () => undefined,
     createGate: () => (attempt: { commit(clearance: object): unknown }) => attempt.commit({}),
     onWritten() {},
   };

@@ -33,8 +33,6 @@ export async function readMinionStateSummary(
     states.unknown += unconfirmedCount;
   }
   const servedMs = reports.reduce((last, report) => Math.max(last, report?.servedAtMs ?? 0), 0);
-  // A master only seems silent if its mergers can't report that they have answered it.
-  const canMergersReport = gap?.kind !== 'older' || !gap.services.includes('pillar-merger');
   const counts = { ...states, last_served_at: servedMs === 0 ? null : toIsoTime(servedMs) };
   return {
     nowMs,
@@ -46,7 +44,6 @@ export async function readMinionStateSummary(
     reports,
     counts,
     gap,
-    canMergersReport,
     sample,
   };
 }

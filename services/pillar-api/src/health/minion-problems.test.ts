@@ -140,7 +140,6 @@ test('a master with minions is silent if the store has no recent pillar for it',
   assert.deepEqual(await findSilentMasters({}), ['east']);
   assert.deepEqual(await findSilentMasters({ afterHours: 23 }), []);
   assert.deepEqual(await findSilentMasters({ silenceHours: 0 }), []);
-  assert.deepEqual(await findSilentMasters({ gap: { kind: 'older', services: ['pillar-merger'] } }), []);
   await recordMinionEvidence(world.store, {
     masters: [{ id: 'east', servedAtMs: Date.now() - 2 * HOUR_MS }],
   });

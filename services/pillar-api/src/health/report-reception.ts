@@ -7,12 +7,6 @@ export function classifyMasterReportReception(
   { services, vitals }: BusSnapshot,
   gap: UnknownStatesReason | undefined,
 ): MasterReportReception {
-  // A process that was too slow to describe itself seems to have no abilities.
-  const hasOlder = services.some(
-    ({ name, description, abilities }) =>
-      (name === 'pillar-merger' || name === 'pillar-api') && description && !abilities.includes('reports'),
-  );
-  if (hasOlder) return 'older';
   const hasBridge = vitals.some(
     (processVitals) => processVitals.service === 'pillar-merger' && processVitals.bridge_fault === undefined,
   );

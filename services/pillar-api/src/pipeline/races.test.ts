@@ -92,7 +92,6 @@ async function openEstate(...changes: ChangeRequest[]) {
   const stubs = {
     kms: { listAuthorities: async () => [] },
     lifecycle,
-    checkSyntax: async () => undefined,
     onWritten() {},
     onReconcileFailed() {},
   };

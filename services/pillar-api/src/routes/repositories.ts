@@ -1,7 +1,6 @@
 import { ColonnadeError, missingRecordErrorOptions, type zRepositoryView } from '@colonnade/contracts';
 import type { RepositoryDraft, RepositoryRecord } from '@colonnade/estate-store';
 import type { z } from 'zod';
-import { requireTeamsSupported } from '../estate/upgrade-checks.ts';
 import { assertNoOverlap } from '../git/ownership.ts';
 import { hasRepositoryPermission, listTrusts, requireRepositoryRead } from '../git/repository-permissions.ts';
 import {
@@ -29,7 +28,6 @@ export function repositoryRoutes({ estate, bus, signInSettings }: RouteDeps): re
   ): Promise<RepositoryDraft> => {
     const record = { id, owner, ...resolveRepositoryUpdate(update, before, signInSettings?.teams ?? {}) };
     assertNoOverlap(record, await estate.store.listRepositories(), await estate.store.listCollections());
-    if (update.team) await requireTeamsSupported(bus, "a team's repository");
     return record;
   };
   /** An unknown rule is only a warning, because it may be added to the settings later. */

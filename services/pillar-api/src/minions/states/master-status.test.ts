@@ -127,7 +127,7 @@ test('silence counts only while Colonnade can listen, and a working master forge
   assert.equal(await isSilentAfter(5), false, 'after a step of the clock');
   markSilentHosts = createMasterSilenceTracker({ store });
   assert.equal(await isSilentAfter(5), false, 'after a restart');
-  assert.deepEqual([await isSilentAfter(9, 'older'), await isSilentAfter(64)], [false, false]);
+  assert.deepEqual([await isSilentAfter(9, 'no'), await isSilentAfter(4)], [false, false]);
   assert.equal(await isSilentAfter(1), true);
 
   nowMs += 8 * 24 * 60 * MINUTE_MS;

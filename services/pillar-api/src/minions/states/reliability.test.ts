@@ -17,7 +17,7 @@ test('states are trusted only while generations run and report, and a lost repor
     if (endpoint === hooksGenerationProgress) return { running: null, is_due: runner.isDue, last: 'g1' };
     return { generations: [{ id: 'g1', status: runner.status, failed_count: 0 }] };
   };
-  const bus = { listServices: async () => [], request } as unknown as Bus;
+  const bus = { request } as unknown as Bus;
   const evidence = createStateReliabilityMonitor({
     store,
     bus,

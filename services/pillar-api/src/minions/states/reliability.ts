@@ -15,17 +15,16 @@ import { readClock, recordMinionEvidence } from './record.ts';
 export type StateReliabilityMonitor = {
   /** Returns the result of the last `refresh`. */
   gap(): UnknownStatesReason | undefined;
-  /** Listing the services takes a second, so this returns early if `signal` is aborted. An outage counts as a gap. */
+  /** Returns early if `signal` is aborted. An outage counts as a gap. */
   refresh(signal: AbortSignal): Promise<void>;
 };
 
 type Deps = {
   store: EstateStore;
-  bus: Pick<Bus, 'listServices' | 'request'>;
+  bus: Pick<Bus, 'request'>;
   nowMs?: () => number;
 };
 
-const REPORTERS = ['pillar-merger', 'hook-runner'];
 const BUDGET_MS = 5000;
 /** Compiling every minion is costly, and doesn't help while hook-runner's reports can't get through. */
 const REQUEST_INTERVAL_MS = 600_000;
@@ -42,19 +41,11 @@ export function createStateReliabilityMonitor({
 
   async function findGap(): Promise<UnknownStatesReason | undefined> {
     const canStore = (await store.canStoreEvidence?.()) ?? true;
-    const services = await bus.listServices();
     if (!canStore) {
       // Ask for the missing reports as soon as they can get through.
       unreported = undefined;
       return { kind: 'role' };
     }
-    // A process that was too slow to describe itself seems to have no abilities.
-    const olderServices = services.filter(
-      ({ name, description, abilities }) =>
-        REPORTERS.includes(name) && description !== '' && !abilities.includes('outcomes'),
-    );
-    if (olderServices.length > 0)
-      return { kind: 'older', services: [...new Set(olderServices.map(({ name }) => name))].sort() };
     const incarnation = await recordNewMasters(store);
     const call = startCall(BUDGET_MS);
     const { running, is_due: isDue, last: lastId } = await bus.request(hooksGenerationProgress, {}, call);

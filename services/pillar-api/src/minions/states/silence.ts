@@ -2,14 +2,12 @@ import { type EstateStore, type MasterReportRow, parseMasterHosts } from '@colon
 import { MASTER_REPORTS_PROBLEM } from '@colonnade/health';
 import { readClock } from './record.ts';
 
-/** Whether a report would get through. `older`: an earlier release is running, which refuses or ignores reports. */
-export type MasterReportReception = 'yes' | 'no' | 'older';
+/** Whether a report would get through. */
+export type MasterReportReception = 'yes' | 'no';
 
 const { silentMs, forgottenMs } = MASTER_REPORTS_PROBLEM.limits;
 /** A longer pause between two checks means that this process was suspended, or that its clock was stepped. */
 const MAX_PAUSE_MS = 150_000;
-/** An engine waits this long after an earlier release has refused its report. */
-const REFUSAL_BACKOFF_MS = 3_600_000;
 
 /** Returns when a master was last heard, if it used to report but now neither reports nor receives pillars. */
 export function findMasterSilentSinceMs(
@@ -34,14 +32,12 @@ export function getLastMasterContactMs(report: MasterReportRow | undefined): num
 export function createMasterSilenceTracker({ store }: { store: EstateStore }) {
   let lastCheckMs = 0;
   let receivingSinceMs = 0;
-  let olderAtMs = 0;
   return async (reception: MasterReportReception, nowMs = Date.now()): Promise<void> => {
     if (reception !== 'yes' || Math.abs(nowMs - lastCheckMs) > MAX_PAUSE_MS) receivingSinceMs = nowMs;
-    olderAtMs = reception === 'older' ? nowMs : Math.min(olderAtMs, nowMs);
     lastCheckMs = nowMs;
     try {
       const clock = await readClock(store);
-      if (nowMs - Math.max(receivingSinceMs, olderAtMs + REFUSAL_BACKOFF_MS) < silentMs) return;
+      if (nowMs - receivingSinceMs < silentMs) return;
       const masters = (await store.listMasters()).map(({ id }) => id);
       const reports = await store.getMasterReports(clock.incarnation, masters);
       for (const silence of masters.flatMap((master, index) =>
