@@ -1,6 +1,5 @@
 // Sign-ins are short-lived API tokens. Each is registered with crypto-kms before it is stored.
 import { randomBytes } from 'node:crypto';
-import type { Bus } from '@colonnade/bus';
 import { type CallContext, ColonnadeError, LIMITS } from '@colonnade/contracts';
 import type { ApiTokenRecord, EstateStore } from '@colonnade/estate-store';
 import {
@@ -39,12 +38,7 @@ const randomId = () => randomBytes(16).toString('hex');
  * @throws ColonnadeError if the check or crypto-kms fails
  */
 export async function signIn(
-  {
-    estate,
-    kms,
-    bus,
-    checkSignIn,
-  }: SignInDeps & { checkSignIn: SignInVerifier; bus: Pick<Bus, 'listServices'> },
+  { estate, kms, checkSignIn }: SignInDeps & { checkSignIn: SignInVerifier },
   proof: SignInTokens,
   rule: string | null,
   call: CallContext,

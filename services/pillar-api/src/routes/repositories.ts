@@ -15,7 +15,7 @@ import { implement, type Route } from '../http/route.ts';
 import type { RouteDeps } from './deps.ts';
 
 /** Routes that manage the repositories whose files own scopes. */
-export function repositoryRoutes({ estate, bus, signInSettings }: RouteDeps): readonly Route[] {
+export function repositoryRoutes({ estate, signInSettings }: RouteDeps): readonly Route[] {
   const repositories = createRecordHandlers(estate, {
     noun: 'repository',
     find: ({ id }: { id: string }) => estate.store.getRepository(id),

@@ -43,7 +43,7 @@ import { toTokenView } from './views.ts';
  * Routes for API tokens. The store keeps only their hashes, and crypto-kms keeps the grant keys of tokens that may
  * reveal secrets or administer.
  */
-export function tokenRoutes({ estate, kms, bus, signInSettings }: RouteDeps): readonly Route[] {
+export function tokenRoutes({ estate, kms, signInSettings }: RouteDeps): readonly Route[] {
   return [
     implement('POST /tokens', async ({ principal, body, call }) => {
       const lifetimeS = body.expires_in_s ?? getMaxTokenLifetimeS(signInSettings);
