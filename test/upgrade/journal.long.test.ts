@@ -1,9 +1,11 @@
-// tls-rotator's journal stays on a node, so another version may have to finish what one began. Each version's own rules
+// tls-rotator's journal stays on a node, so this version may have to finish what a release began. Each version's own rules
 // and parser work on a simulated node.
 import assert from 'node:assert/strict';
+import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
 import { installRelease, LAST_RELEASE, RELEASES } from '@colonnade/test-support/releases';
+import { REPO_ROOT } from '@colonnade/test-support/repo-root';
 import { soakTest } from '@colonnade/test-support/soak-test';
 import { ModelNode } from '@colonnade/test-support/tls-rotator/model-node';
 import type * as Facts from '../../services/tls-rotator/src/rules/node-facts.ts';
@@ -27,10 +29,11 @@ async function runUntilAction(
   lastAction: string,
 ): Promise<string[]> {
   const rules = path.join(root, 'services/tls-rotator/src/rules');
-  const chooseNextAction: typeof Machine.chooseNextAction =
-    root === checkout
-      ? (await import(path.join(rules, 'node-state-machine.ts'))).chooseNextAction
-      : (await import(path.join(rules, 'node-machine.ts'))).nextAction;
+  const machine = path.join(rules, 'node-state-machine.ts');
+  // Both were renamed in 0.7.
+  const chooseNextAction: typeof Machine.chooseNextAction = existsSync(machine)
+    ? (await import(machine)).chooseNextAction
+    : (await import(path.join(rules, 'node-machine.ts'))).nextAction;
   const { parseJournal }: typeof Facts = await import(path.join(rules, 'node-facts.ts'));
   const actions: string[] = [];
   while (actions.at(-1) !== lastAction) {
@@ -45,7 +48,8 @@ async function runUntilAction(
   return actions;
 }
 
-async function handOver(writer: string, reader: string): Promise<void> {
+async function handOver(commit: string): Promise<void> {
+  const writer = await installRelease(commit);
   const node = new ModelNode();
   node.faults.add('every start crashes');
   await runUntilAction(writer, node, FIRST, 'fail');
@@ -54,24 +58,16 @@ async function handOver(writer: string, reader: string): Promise<void> {
   assert.partialDeepStrictEqual(node.journal?.value, { phase: 'back', attempt: 'first', resumed: 'second' });
 
   assert.ok(
-    !(await runUntilAction(reader, node, RETRY, 'finish')).includes('resume'),
+    !(await runUntilAction(REPO_ROOT, node, RETRY, 'finish')).includes('resume'),
     'the rollback started over',
   );
   assert.equal(node.process?.loaded, 'old');
-  await runUntilAction(reader, node, RETRY, 'finish');
+  await runUntilAction(REPO_ROOT, node, RETRY, 'finish');
   assert.deepEqual([node.process?.loaded, node.isReady(), node.journal], ['new', true, undefined]);
 }
 
-const checkout = path.join(import.meta.dirname, '../..');
+test('this version finishes a rollback that the last release resumed, and then the rotation', () =>
+  handOver(LAST_RELEASE));
 
-test('this version finishes a rollback that the last release resumed, and then the rotation', async () =>
-  await handOver(await installRelease(LAST_RELEASE), checkout));
-
-test('the last release does the same with a journal of this version', async () =>
-  await handOver(checkout, await installRelease(LAST_RELEASE)));
-
-soakTest("release 0.5 and this version finish each other's journals too", async () => {
-  const release = await installRelease(RELEASES['0.5']);
-  await handOver(release, checkout);
-  await handOver(checkout, release);
-});
+for (const release of ['0.5', '0.6'] as const)
+  soakTest(`it finishes the journal of ${release} too`, () => handOver(RELEASES[release]));

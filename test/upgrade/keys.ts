@@ -14,16 +14,9 @@ import * as deploy from '../../packages/deploy/src/index.ts';
 import { loadRootKey } from '../../packages/deploy/src/root-key/keys.ts';
 import { createSealOpener, readBridgeKeys } from '../../services/pillar-merger/src/bridge/seals.ts';
 
-// These types use the names that the releases export.
-type ReleasedContracts = {
-  createBridgeKey: typeof Contracts.createBridgeKey;
-  publicBridgeKey: typeof Contracts.derivePublicBridgeKey;
-};
-type ReleasedDeploy = {
-  openInstallation: typeof deploy.openInstallation;
-  writeFiles: typeof deploy.writeDeploymentFiles;
-  deletePlainKeys: typeof deploy.deletePlainKeys;
-};
+// Each release exports one of the two names of a function that 0.7 renamed.
+type ReleasedContracts = typeof Contracts & { publicBridgeKey?: typeof Contracts.derivePublicBridgeKey };
+type ReleasedDeploy = typeof deploy & { writeFiles?: typeof deploy.writeDeploymentFiles };
 
 export function testKeyCompatibility(commit: string): void {
   const importReleased = async <Module>(name: string): Promise<Module> => {
@@ -38,7 +31,8 @@ export function testKeyCompatibility(commit: string): void {
     const file = path.join(dir.path, 'bridge-key');
     const privateKey = contracts.createBridgeKey();
     await writeFile(file, privateKey, { mode: 0o600 });
-    const sender = await released.setUpSender(contracts.publicBridgeKey(privateKey, file), 'east');
+    const derivePublicKey = contracts.publicBridgeKey ?? contracts.derivePublicBridgeKey;
+    const sender = await released.setUpSender(derivePublicKey(privateKey, file), 'east');
     const request = released.sealRequest(sender, 'the request');
 
     const open = createSealOpener({ keys: readBridgeKeys([file]), requireSealed: true, onPlain() {} });
@@ -53,7 +47,7 @@ export function testKeyCompatibility(commit: string): void {
     await using dir = await tempDir('root-key');
     const file = path.join(dir.path, 'colonnade.yaml');
     const recovery = path.join(dir.path, 'recovery');
-    // The releases call `say` instead of `print`.
+    // Releases before 0.7 call `say` instead of `print`.
     const options = { version: '1', signal: t.signal, print() {}, say() {}, createSecrets: true };
     const open = (version: Pick<typeof deploy, 'openInstallation'>, recoveryKey?: string) =>
       version.openInstallation(file, { ...options, recoveryKey });
@@ -63,7 +57,8 @@ export function testKeyCompatibility(commit: string): void {
     await writeFile(file, JSON.stringify({ hosts: ['a'], image: 'i' }));
     const key = open(released).secrets.rootKey();
     await writeFile(file, JSON.stringify({ hosts: ['a'], image: 'i', root_key }));
-    released.writeFiles(open(released, recovery), path.join(dir.path, 'released'));
+    const writeFiles = released.writeFiles ?? released.writeDeploymentFiles;
+    writeFiles(open(released, recovery), path.join(dir.path, 'released'));
     released.deletePlainKeys(open(released));
     await runShellIn(dir.path, '[ ! -e secrets/root-key ]');
 

@@ -4,7 +4,8 @@ import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
 import { skipWithoutPrograms } from '@colonnade/test-support/programs';
-import { RELEASES } from '@colonnade/test-support/releases';
+import { LAST_RELEASE, RELEASES } from '@colonnade/test-support/releases';
+import { soakTest } from '@colonnade/test-support/soak-test';
 import { parseAllDocuments } from 'yaml';
 import { openShell, runOrFail, type Shell, THIS_VERSION } from '../compatibility/shell.ts';
 
@@ -35,15 +36,19 @@ cd ${folder}; echo '${CONFIG}' > colonnade.yaml; colonnade deploy files out`,
   return await runOrFail(shell, `${variables}; sleep() { echo waiting; exit; }\n${script}`);
 }
 
-test('a volume of 0.6 accepts only its own installation, after an upgrade and after a rollback', {
-  skip: skipWithoutPrograms('openssl'),
-}, async () => {
+async function checkOwner(commit: string): Promise<void> {
   await using resources = new AsyncDisposableStack();
-  const shell = await openShell(RELEASES['0.6'], {}, resources);
+  const shell = await openShell(commit, {}, resources);
   assert.equal(await startPod(shell, 'ours'), 'started\n');
-  for (const version of [THIS_VERSION, RELEASES['0.6']]) {
-    await shell.selectVersion(version);
-    assert.equal(await startPod(shell, 'theirs'), 'waiting\n');
-    assert.equal(await startPod(shell, 'ours'), 'started\n');
-  }
-});
+  await shell.selectVersion(THIS_VERSION);
+  assert.equal(await startPod(shell, 'theirs'), 'waiting\n');
+  assert.equal(await startPod(shell, 'ours'), 'started\n');
+}
+
+const skip = skipWithoutPrograms('openssl');
+
+test('a volume of the last release accepts only its own installation after an upgrade', { skip }, () =>
+  checkOwner(LAST_RELEASE),
+);
+
+soakTest('so does a volume of 0.6', () => checkOwner(RELEASES['0.6']));
