@@ -1,4 +1,4 @@
-import { LAST_RELEASE } from '@colonnade/test-support/releases';
-import { testStoredData } from './stored-data.ts';
+import { testFullEstate, testPlainEstate } from './stored-data.ts';
 
-testStoredData(LAST_RELEASE);
+testFullEstate('0.7', 'SQLite');
+testPlainEstate('0.7', 'SQLite');

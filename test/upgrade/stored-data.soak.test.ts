@@ -1,6 +1,7 @@
-import { RELEASES } from '@colonnade/test-support/releases';
-import { testStoredData } from './stored-data.ts';
+import { testFullEstate, testPlainEstate } from './stored-data.ts';
 
-testStoredData(RELEASES['0.3']);
-testStoredData(RELEASES['0.4']);
-testStoredData(RELEASES['0.5']);
+for (const release of ['0.1', '0.2', '0.3', '0.4', '0.5', '0.6'] as const)
+  for (const store of ['SQLite', 'MongoDB'] as const) {
+    testFullEstate(release, store);
+    testPlainEstate(release, store);
+  }
