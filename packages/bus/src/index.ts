@@ -32,7 +32,6 @@ export {
   type StreamStatus,
 } from './inspect.ts';
 export type { BusLogger } from './logger.ts';
-export { isMaxPayloadError } from './max-payload.ts';
 export {
   type NatsConfigOptions,
   renderNatsConfig,

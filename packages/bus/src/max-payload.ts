@@ -1,8 +1,6 @@
 import { ColonnadeError, type ErrorCode, LIMITS } from '@colonnade/contracts';
 import { errors, type NatsConnection } from '@nats-io/transport-node';
 
-const OVER_LIMIT_PHRASE = "is over NATS's max_payload";
-
 export const describeMaxPayloadFix = (bytes: number): string =>
   `set max_payload to at least ${bytes} on every server, and on the account if it has its own limit`;
 
@@ -22,12 +20,12 @@ export function toMaxPayloadError(
   );
   if (!isOver || info === undefined || info.max_payload >= LIMITS.natsPayloadBytes) return undefined;
   const fix = describeMaxPayloadFix(LIMITS.natsPayloadBytes);
-  return new ColonnadeError(code, `${label} ${OVER_LIMIT_PHRASE} of ${info.max_payload} bytes: ${fix}`, {
-    cause: error,
-  });
-}
-
-/** Recognizes an error from `toMaxPayloadError` by its message, because it may come from another service. */
-export function isMaxPayloadError({ message }: ColonnadeError): boolean {
-  return message.includes(OVER_LIMIT_PHRASE);
+  return new ColonnadeError(
+    code,
+    `${label} is over NATS's max_payload of ${info.max_payload} bytes: ${fix}`,
+    {
+      cause: error,
+      reason: 'over_max_payload',
+    },
+  );
 }

@@ -1,7 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { inferReasonFromMessage } from '@colonnade/api-client/legacy-reasons';
-import { ColonnadeError, ERROR_CODES, type ErrorCode } from '@colonnade/contracts';
+import {
+  ColonnadeError,
+  ERROR_CODES,
+  type ErrorCode,
+  type ErrorOptions,
+  missingRecordErrorOptions,
+} from '@colonnade/contracts';
 import { getErrorAdvice } from './advice.ts';
 import { loadCommands } from './commands.ts';
 import { usageError, usageErrorWithoutHelp } from './errors.ts';
@@ -9,9 +14,9 @@ import { usageError, usageErrorWithoutHelp } from './errors.ts';
 const COMMANDS = await loadCommands();
 
 const hasCommand = (commandName: string) => COMMANDS.some(({ path }) => path.join(' ') === commandName);
-/** Replaces the message, to prove that the advice depends only on the reason. */
-const getApiAdvice = (command: string, code: ErrorCode, message = '') =>
-  getErrorAdvice(new ColonnadeError(code, 'reworded', inferReasonFromMessage(message)), {
+const MISSING_COLLECTION = missingRecordErrorOptions('collection');
+const getApiAdvice = (command: string, code: ErrorCode, options?: ErrorOptions) =>
+  getErrorAdvice(new ColonnadeError(code, 'reworded', options), {
     command,
     isFromApi: true,
     hasCommand,
@@ -20,44 +25,37 @@ const getApiAdvice = (command: string, code: ErrorCode, message = '') =>
 test('gives advice only when it applies to the error', () => {
   assert.equal(getApiAdvice('generation run', 'conflict'), undefined);
   assert.match(
-    getApiAdvice('minion delete', 'conflict', 'the minion has pillars') ?? '',
+    getApiAdvice('minion delete', 'conflict', {
+      reason: 'in_use',
+      details: { kind: 'minion', obstacle: 'pillars', summary: '' },
+    }) ?? '',
     /pillar list --minion/u,
   );
   assert.equal(getApiAdvice('pillar set', 'misconfigured'), undefined);
-  assert.equal(getApiAdvice('pillar get', 'not_found', 'there is no such version'), undefined);
-  assert.match(getApiAdvice('pillar get', 'not_found', 'no such collection') ?? '', /collection list$/u);
+  assert.equal(getApiAdvice('pillar get', 'not_found', missingRecordErrorOptions('version')), undefined);
+  assert.match(getApiAdvice('pillar get', 'not_found', MISSING_COLLECTION) ?? '', /collection list$/u);
   assert.match(getApiAdvice('import', 'secret_immutable') ?? '', /--replace-secrets/u);
   assert.doesNotMatch(getApiAdvice('subscription set', 'bus_unavailable') ?? '', /nkey/u);
   assert.match(
-    getApiAdvice('pillar reveal', 'forbidden', 'this needs an API token of your own') ?? '',
+    getApiAdvice('pillar reveal', 'forbidden', { reason: 'needs_api_token' }) ?? '',
     /token create/u,
   );
-  assert.match(
-    getApiAdvice('minion set', 'unprocessable', 'collections.0: no such collection') ?? '',
-    /collection list$/u,
-  );
+  assert.match(getApiAdvice('minion set', 'unprocessable', MISSING_COLLECTION) ?? '', /collection list$/u);
   const localContext = { command: 'pillar get', isFromApi: false, hasCommand };
   assert.equal(getErrorAdvice(usageError('give a target'), localContext), 'see colonnade pillar get --help');
   assert.equal(getErrorAdvice(usageErrorWithoutHelp('not confirmed'), localContext), undefined);
 });
 
 test('advice for event errors blames neither roles nor NATS', () => {
-  assert.equal(
-    getApiAdvice('events publish', 'forbidden', 'type: the service may not publish it.'),
-    undefined,
-  );
+  assert.equal(getApiAdvice('events publish', 'forbidden', { reason: 'event_type_refused' }), undefined);
   assert.doesNotMatch(
-    getApiAdvice('events receive', 'bus_unavailable', 'the exchange does not answer') ?? '',
+    getApiAdvice('events receive', 'bus_unavailable', { reason: 'exchange_down' }) ?? '',
     /NATS/u,
   );
 });
 
 test("a forbidden minion environment is not blamed on the caller's role", () => {
-  const advice = getApiAdvice(
-    'explain',
-    'forbidden',
-    'GET /explain: 403 the pillarenv is not meant for this minion',
-  );
+  const advice = getApiAdvice('explain', 'forbidden', { reason: 'foreign_pillarenv' });
   assert.match(advice ?? '', /^leave out --pillarenv.*colonnade task get/u);
 });
 

@@ -3,8 +3,6 @@ import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import { after, before, describe, test } from 'node:test';
 import { createServer } from 'node:tls';
-import { createBusRoute } from '@colonnade/bus';
-import { tlsStatus } from '@colonnade/contracts';
 import {
   createBundledCli,
   type TestCli,
@@ -145,17 +143,5 @@ describe('commands that query tls-rotator', { skip }, () => {
     assert.equal(await listMissingServices(), false);
     const { code, stderr } = await cli.pipe(['tls', 'status']);
     assert.equal(code, 6, stderr);
-  });
-
-  test('status works with a rotator that does not support served certificates', async () => {
-    const older = { ...tlsStatus, request: tlsStatus.request.refine(({ served }) => served === undefined) };
-    const service = { name: 'tls-rotator', version: '0.1.0', description: 'stands in' } as const;
-    resources.use(
-      await (await bus.connectAs('tls-rotator')).serve(service, [
-        createBusRoute(older, async () => ({ leader: 'old', items: [] })),
-      ]),
-    );
-    const { code, stderr } = await cli.pipe(['tls', 'status']);
-    assert.equal(code, 0, stderr);
   });
 });

@@ -44,12 +44,3 @@ test('an outage stops the cleanup, and says where', async () => {
   assert.ok(!changes.includes('DELETE /masters/lab/minions/b?unseen_s=60&gone_s=60'));
   assert.equal(notes, 'stopped at lab/a, after 0 of 2 minions\n');
 });
-
-test('a server that takes no condition still deletes', async () => {
-  const body = { code: 'unprocessable', detail: 'unknown field "unseen_s", "gone_s"', status: 422 };
-  const { code, changes } = await runCleanup({
-    'DELETE /masters/lab/minions/a?unseen_s=60&gone_s=60': { status: 422, body },
-    'DELETE /masters/lab/minions/a': { status: 204, body: undefined },
-  });
-  assert.deepEqual([code, changes[1]], [0, 'DELETE /masters/lab/minions/a']);
-});

@@ -44,6 +44,8 @@ export const ERROR_REASONS = {
   event_stream_full: {},
   /** The NATS server that delivers events to other services is not responding. */
   exchange_down: {},
+  /** A message between services is larger than NATS's `max_payload`. Raise that setting. */
+  over_max_payload: {},
   /** A server lacks the user or the keys that a service needs, as it does until an installation is provisioned. */
   not_set_up: {},
   /** The store, the keyring, the streams or an inbox is lost, outdated or from another installation. `colonnade health` says which. */

@@ -1,5 +1,6 @@
 // The previous release runs beside this one during an upgrade. Everything that exists only for that is in this file,
 // which each release replaces. See docs/operate/upgrade.md.
+import type { Value } from '@colonnade/value';
 import { compareVersions } from './text/versions.ts';
 
 export { compareVersions };
@@ -27,3 +28,51 @@ export const HANDOVER_SERVICE_METADATA: Readonly<Record<string, string>> = Objec
     (name) => [name, '1'],
   ),
 );
+
+/** The fields of an audit entry that the previous pillar-api expects only if it has sent the flag. */
+const AUDIT_FIELDS_BY_FLAG: Readonly<Record<string, readonly string[]>> = {
+  with_revealed: ['revealed'],
+  with_notes: ['notes'],
+  with_outcome: ['outcome', 'facts'],
+  with_cluster: ['cluster'],
+  with_pillarenv: ['pillarenv'],
+};
+const AUDIT_FLAGS = [
+  ...Object.keys(AUDIT_FIELDS_BY_FLAG),
+  'with_position',
+  'with_reach',
+  'with_missing',
+  'with_coverage',
+];
+
+/** The flags with which the previous release asks for reply fields that are now always sent, by subject. */
+const RETIRED_FLAGS: Readonly<Record<string, readonly string[]>> = {
+  'colonnade.audit-log.v1.search': AUDIT_FLAGS,
+  'colonnade.audit-log.v1.search-copy': AUDIT_FLAGS,
+  'colonnade.hooks.v1.generation': ['explained'],
+  'colonnade.hooks.v1.history': ['event_ids'],
+  'colonnade.hooks.v1.list': ['patterns'],
+  'colonnade.tls.v1.status': ['served', 'outdated'],
+};
+
+/** Wraps the handler of a parsed request, so that it also serves the previous release. */
+export async function handleWithRetiredFlags(
+  subject: string,
+  request: Value,
+  handle: (request: unknown) => Promise<unknown>,
+): Promise<unknown> {
+  const flags = RETIRED_FLAGS[subject];
+  if (flags === undefined || typeof request !== 'object' || request === null || Array.isArray(request))
+    return await handle(request);
+  const reply = await handle(omitFields(request, flags));
+  // The previous pillar-api sends this flag with every search. It relays the entries, and fails on a `pillarenv`.
+  if (!Object.hasOwn(request, 'with_position')) return reply;
+  const unasked = Object.entries(AUDIT_FIELDS_BY_FLAG).flatMap(([flag, fields]) =>
+    Object.hasOwn(request, flag) ? [] : fields,
+  );
+  const page = reply as { items: object[] };
+  return { ...page, items: page.items.map((entry) => omitFields(entry, unasked)) };
+}
+
+const omitFields = (object: object, names: readonly string[]): object =>
+  Object.fromEntries(Object.entries(object).filter(([name]) => !names.includes(name)));

@@ -78,24 +78,20 @@ export const zIngressTlsReport = z.strictObject({
   ),
   /** When the old CAs will be dropped. Absent if no drop is pending. */
   drop_old_at: z.string().optional(),
-  /**
-   * The SHA-256 of the certificates actually served. Included only on request, because older callers reject the field.
-   */
-  served: z
-    .strictObject({
-      hosts: z.array(
-        z.strictObject({
-          namespace: z.string(),
-          host: z.string(),
-          address: z.string(),
-          fingerprint: z.string().optional(),
-          error: z.string().optional(),
-        }),
-      ),
-      hosts_left_off: int({ min: 0 }),
-      api_servers: z.array(z.strictObject({ node: z.string(), fingerprint: z.string() })),
-    })
-    .optional(),
+  /** The SHA-256 of the certificates actually served. */
+  served: z.strictObject({
+    hosts: z.array(
+      z.strictObject({
+        namespace: z.string(),
+        host: z.string(),
+        address: z.string(),
+        fingerprint: z.string().optional(),
+        error: z.string().optional(),
+      }),
+    ),
+    hosts_left_off: int({ min: 0 }),
+    api_servers: z.array(z.strictObject({ node: z.string(), fingerprint: z.string() })),
+  }),
 });
 export type IngressTlsReport = z.infer<typeof zIngressTlsReport>;
 
@@ -107,16 +103,12 @@ export const tlsStatus = defineEndpoint({
   subject: buildSubject('tls', 'status'),
   server: 'tls-rotator',
   callers: ['operator', 'pillar-api'],
-  request: z.strictObject({
-    name: zTlsName.optional(),
-    served: z.boolean().optional(),
-    outdated: z.boolean().optional(),
-  }),
+  request: z.strictObject({ name: zTlsName.optional() }),
   response: z.strictObject({
     /** The holder of the Lease. Null if there is none, so that nothing is rotated, or if Kubernetes cannot be read. */
     leader: z.string().nullable(),
     items: z.array(zIngressTlsReport),
-    /** Why `items` is only the last known state. Included only on request, because older callers reject the field. */
+    /** Why `items` is only the last known state. */
     outdated: z.string().optional(),
   }),
 });

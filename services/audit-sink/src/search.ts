@@ -63,36 +63,31 @@ export function createSearchBusRoute(
 ): BusRoute {
   const readState = () => bus.readConsumerState(logCopy ? auditCopyConsumer : auditFileConsumer);
   const renameCache: RenameCache = new LRUCache({ max: MAX_RENAME_FILES });
-  return createBusRoute(
-    logCopy ? auditSearchLogCopy : auditSearch,
-    async (
-      { with_reach: withReach, with_missing: withMissing, with_coverage: withCoverage, ...request },
-      call,
-    ) => {
-      if (logPath === '-' || logFormat !== 'json') {
-        const requirement = 'audit-sink must write to a file (AUDIT_LOG_PATH) with AUDIT_LOG_FORMAT=json';
-        throw new ColonnadeError('conflict', `the audit log cannot be searched: ${requirement}`);
-      }
-      const waitMs = Math.min(LIMITS.auditCatchUpMs, remainingMs(call) / 3);
-      const completeUntil = withReach ? await waitForLogCatchUp(logPath, readState, waitMs) : undefined;
-      const sinceMs = request.since === undefined ? 0 : Date.parse(request.since);
-      const missingCount = withMissing ? (await listMissingFiles(logPath, sinceMs)).length : 0;
-      const page = await searchLog(
-        logPath,
-        request,
-        Math.min(LIMITS.auditSearchMs, remainingMs(call) / 2),
-        stretchCache,
-        renameCache,
-      );
-      const start = withCoverage ? await readLogCoverage(logPath, sinceMs) : undefined;
-      return {
-        ...page,
-        ...(start && (start.wasPruned || page.next === undefined) && { coverage: start.coverage }),
-        ...(completeUntil && { complete_until: completeUntil }),
-        ...(missingCount > 0 && { missing_files: missingCount }),
-      };
-    },
-  );
+  return createBusRoute(logCopy ? auditSearchLogCopy : auditSearch, async (request, call) => {
+    if (logPath === '-' || logFormat !== 'json') {
+      const requirement = 'audit-sink must write to a file (AUDIT_LOG_PATH) with AUDIT_LOG_FORMAT=json';
+      throw new ColonnadeError('conflict', `the audit log cannot be searched: ${requirement}`);
+    }
+    const waitMs = Math.min(LIMITS.auditCatchUpMs, remainingMs(call) / 3);
+    const isFirstPage = request.after === undefined;
+    const completeUntil = isFirstPage ? await waitForLogCatchUp(logPath, readState, waitMs) : undefined;
+    const sinceMs = request.since === undefined ? 0 : Date.parse(request.since);
+    const missingCount = isFirstPage ? (await listMissingFiles(logPath, sinceMs)).length : 0;
+    const page = await searchLog(
+      logPath,
+      request,
+      Math.min(LIMITS.auditSearchMs, remainingMs(call) / 2),
+      stretchCache,
+      renameCache,
+    );
+    const start = await readLogCoverage(logPath, sinceMs);
+    return {
+      ...page,
+      ...(start && (start.wasPruned || page.next === undefined) && { coverage: start.coverage }),
+      ...(completeUntil && { complete_until: completeUntil }),
+      ...(missingCount > 0 && { missing_files: missingCount }),
+    };
+  });
 }
 
 /**
@@ -117,13 +112,7 @@ export async function searchLog(
     token_id: tokenId,
     name,
     uid,
-    with_revealed: withRevealed,
-    with_notes: withNotes,
-    with_outcome: withOutcome,
-    with_cluster: withCluster,
     omit_routine: omitsRecurring,
-    with_pillarenv: withPillarenv,
-    with_position: withPosition,
     ...query
   } = request;
   const sinceMs = query.since === undefined ? undefined : Date.parse(query.since);
@@ -145,11 +134,11 @@ export async function searchLog(
     if (omitsRecurring && isRecurringWrite(event)) return undefined;
     return {
       ...entry,
-      ...(withCluster && getEventCluster(event)),
-      ...(withRevealed && getRevealDetails(event)),
-      ...(withNotes && { notes: getEventNotes(event) }),
-      ...(withOutcome && getEventOutcome(event)),
-      ...(withPillarenv && { pillarenv: getEventPillarenv(event) }),
+      ...getEventCluster(event),
+      ...getRevealDetails(event),
+      notes: getEventNotes(event),
+      ...getEventOutcome(event),
+      pillarenv: getEventPillarenv(event),
     };
   };
   const search = {
@@ -159,7 +148,7 @@ export async function searchLog(
     limit,
     sinceMs,
     budgetMs: deadlineMs - performance.now(),
-    withPosition,
+    withPosition: true,
     needles: buildQueryNeedles({ ...query, auditID, tokenId, name, uid }, aliases),
     ...(stretchCache && selectStretches(request, stretchCache)),
     // The next request continues to look for renames.
@@ -168,7 +157,7 @@ export async function searchLog(
   const { oldest, position, ...page } = await findNewestEvents(logPath, search);
   return {
     ...page,
-    ...(withRevealed && oldest !== '' && { oldest }),
+    ...(oldest !== '' && { oldest }),
     ...(position && { position: formatAuditPosition(position) }),
   };
 }

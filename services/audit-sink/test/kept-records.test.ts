@@ -76,7 +76,7 @@ test('a search continues where it was after its kept file has been rewritten', a
   await using dir = await tempDir('kept');
   await using log = await openPrunedLog(dir.path);
   await log.rotateThrough([change('c1'), [change('c2'), change('c3')], change('c4')], [change('c5')]);
-  const request = { limit: 3, kind: 'change', with_position: true } as const;
+  const request = { limit: 3, kind: 'change' } as const;
   const { position } = await searchLog(log.file, request, 60_000);
   await log.rotateThrough([]);
   const after = formatAuditCursor({ log: 'first', isLastLog: false, position });
@@ -91,7 +91,7 @@ test('a search that stopped within a message misses nothing after part of that m
   await using dir = await tempDir('kept');
   await using log = await openPrunedLog(dir.path);
   await log.rotateThrough([[publish('p1'), change('c1'), publish('p2')]]);
-  const request = { limit: 1, with_position: true } as const;
+  const request = { limit: 1 } as const;
   const { position } = await searchLog(log.file, request, 60_000);
   await log.rotateThrough([]);
   const after = formatAuditCursor({ log: 'first', isLastLog: false, position });

@@ -25,7 +25,7 @@ import {
 } from './searchable-log.ts';
 
 const GENEROUS_BUDGET_MS = 600_000;
-const NOTABLE: SearchRequest = { kind: 'notable', limit: 50, with_revealed: true };
+const NOTABLE: SearchRequest = { kind: 'notable', limit: 50 };
 
 const buildReads = (count: number): EventKind[] => Array<EventKind>(count).fill('read');
 
@@ -151,10 +151,7 @@ test('a search that skips finds what the plain scan finds, whatever happens to t
       await assertMatchesFullScan(log, NOTABLE, [replicaCache]);
       await MISHAPS[mishap](log, share);
       const span = since === null ? {} : { since: seqToTimestamp(Math.floor(log.lastSeq() * since)) };
-      await assertMatchesFullScan(log, { limit, with_revealed: true, ...filter, ...span }, [
-        log.stretchCache,
-        replicaCache,
-      ]);
+      await assertMatchesFullScan(log, { limit, ...filter, ...span }, [log.stretchCache, replicaCache]);
     }
   });
   await fc.assert(property, { numRuns: getCaseCount(300) });

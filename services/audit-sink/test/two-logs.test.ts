@@ -9,7 +9,7 @@ import { type EventKind, openSearchableLog, type SearchableLog } from './searcha
 const GENEROUS_BUDGET_MS = 600_000;
 
 function readPage(log: SearchableLog, request: SearchRequest, budgetMs = GENEROUS_BUDGET_MS) {
-  return searchLog(log.file, { ...request, with_position: true }, budgetMs, log.stretchCache);
+  return searchLog(log.file, request, budgetMs, log.stretchCache);
 }
 
 function toCursor({ next, position }: { next?: string | undefined; position?: string | undefined }): string {

@@ -29,8 +29,7 @@ test('a hook runs only for the events that it names, unless it names them wrongl
   await waitForLine('c bank:other');
   const listed = await world.api.request(hooksList, { event: 'external-event' }, startCall(30_000));
   assert.match(JSON.stringify(listed), /HOOK_EVENTS is ignored.*SERVICE:TYPE/u);
-  // An older pillar-api would reject the patterns.
-  assert.doesNotMatch(JSON.stringify(listed), /shop:last/u);
+  assert.match(JSON.stringify(listed), /shop:last/u);
 });
 
 test('a slow hook holds up only its own subject', async () => {

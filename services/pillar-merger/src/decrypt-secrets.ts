@@ -1,4 +1,3 @@
-import { isMaxPayloadError } from '@colonnade/bus';
 import {
   type CallContext,
   ColonnadeError,
@@ -102,7 +101,7 @@ const TRANSIENT_CODES: ReadonlySet<ErrorCode> = new Set([
 /** Maps transient errors to `kms_unavailable` and all others to `kms_refused`. The message keeps the original code. */
 export function toKmsError(error: ColonnadeError): ColonnadeError {
   // The fault lies with a NATS setting, which the message names.
-  if (isMaxPayloadError(error)) return error;
+  if (error.reason === 'over_max_payload') return error;
   const code = TRANSIENT_CODES.has(error.code) ? 'kms_unavailable' : 'kms_refused';
   return new ColonnadeError(code, `crypto-kms could not decrypt the secrets: ${error.code}`, {
     cause: error,

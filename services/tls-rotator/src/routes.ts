@@ -31,7 +31,7 @@ type RouteDeps = Pick<ReconcileDeps, 'client' | 'watches' | 'allowed' | 'sync' |
 export function createStatusBusRoutes(deps: RouteDeps): BusRoute[] {
   const { client, watches, getLeader } = deps;
   return [
-    createBusRoute(tlsStatus, async ({ name, served, outdated: wantsReason }) => {
+    createBusRoute(tlsStatus, async ({ name }) => {
       const { ingresses, outdated } = await readCurrentIngressTlsList(client, watches.ingresses);
       const matches = ingresses.filter(({ metadata }) => name === undefined || metadata.name === name);
       if (name !== undefined && matches.length === 0)
@@ -39,14 +39,11 @@ export function createStatusBusRoutes(deps: RouteDeps): BusRoute[] {
           ? createNotFoundError(name)
           : new ColonnadeError('unavailable', outdated);
       const items = matches
-        .map((ingress) => ({
-          ...toTlsReport(ingress),
-          ...(served ? { served: listServedCertificates(ingress) } : {}),
-        }))
+        .map((ingress) => ({ ...toTlsReport(ingress), served: listServedCertificates(ingress) }))
         .sort((a, b) => (a.name < b.name ? -1 : 1));
       if (outdated === undefined) return { leader: getLeader() ?? null, items };
-      // The Lease cannot be confirmed either, and this keeps older callers from reporting success.
-      return { leader: null, items, ...(wantsReason ? { outdated } : {}) };
+      // The Lease cannot be confirmed either.
+      return { leader: null, items, outdated };
     }),
     createBusRoute(tlsPreviewRotation, async ({ name }) => planPass(requireIngress(deps, name), deps)),
   ];
@@ -179,7 +176,7 @@ function createNotFoundError(name: string): ColonnadeError {
  * Formats an IngressTLS's status for callers on the bus. Anything that the API server accepted is used without
  * validation.
  */
-function toTlsReport({ metadata, spec, status = {} }: IngressTls): IngressTlsReport {
+function toTlsReport({ metadata, spec, status = {} }: IngressTls): Omit<IngressTlsReport, 'served'> {
   const { sourceSecretRef, paused = false } = spec as {
     sourceSecretRef: { namespace: string; name: string };
     paused?: boolean;

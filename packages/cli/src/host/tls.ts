@@ -6,7 +6,6 @@ import {
   type TlsRotationStep,
   tlsPreviewRotation,
   tlsStatus,
-  toColonnadeError,
 } from '@colonnade/contracts';
 import { fromPlain } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
@@ -68,16 +67,8 @@ export const TLS_COMMANDS = [
     async run(session, { args: { name } }) {
       await using inspector = await session.openInspector();
       const filter = name === undefined ? {} : { name };
-      const requestStatus = (extras: { served?: true; outdated?: true }) =>
-        inspector.request(tlsStatus, { ...filter, ...extras }, startCall(STATUS_TIMEOUT_MS));
-      // Older versions of tls-rotator reject the fields that they don't know.
-      const retryWith = (extras: { served?: true }) => (error: unknown) => {
-        if (toColonnadeError(error).code !== 'bad_request') throw error;
-        return requestStatus(extras);
-      };
-      const reply = await requestStatus({ served: true, outdated: true })
-        .catch(retryWith({ served: true }))
-        .catch(retryWith({}))
+      const reply = await inspector
+        .request(tlsStatus, filter, startCall(STATUS_TIMEOUT_MS))
         .catch(explainMissingRotator);
       const { leader, items, outdated } = reply;
       const { out } = session;
@@ -178,14 +169,14 @@ async function printReportDetails(out: Output, report: IngressTlsReport): Promis
     {
       title: 'SERVES',
       format: ({ name }) =>
-        report.served?.api_servers.find(({ node }) => node === name)?.fingerprint.slice(0, 12) ?? '-',
+        report.served.api_servers.find(({ node }) => node === name)?.fingerprint.slice(0, 12) ?? '-',
     },
   ]);
   await table.add(report.nodes, { isComplete: true });
 }
 
 async function printHosts(out: Output, { served, source }: IngressTlsReport): Promise<void> {
-  if (served === undefined || served.hosts.length === 0) return;
+  if (served.hosts.length === 0) return;
   await out.line('');
   const table = out.table<(typeof served.hosts)[number]>([
     { title: 'HOST', format: ({ host }) => host },

@@ -1,6 +1,5 @@
 import { Readable } from 'node:stream';
 import type { OperationQuery, OperationResponse } from '@colonnade/api-client';
-import { inferReasonFromMessage } from '@colonnade/api-client/legacy-reasons';
 import { BULK_MEDIA_TYPES } from '@colonnade/contracts';
 import { orderedEntries, stringifyOrdered, toOrderedObject, type Value } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
@@ -201,8 +200,8 @@ export async function showImportReport(
   if (!report.acceptable) out.note('nothing was imported, because a record was refused');
 }
 
-function lacksKind({ field, reason, detail }: Report['problems'][number]): boolean {
-  return field === 'kind' && (reason ?? inferReasonFromMessage(detail)?.reason) === 'missing_field';
+function lacksKind({ field, reason }: Report['problems'][number]): boolean {
+  return field === 'kind' && reason === 'missing_field';
 }
 
 function formatJsonCell(value: Value | undefined): string {

@@ -204,15 +204,8 @@ async function deleteIfUnchanged(
       'its last request, its key or its master has changed since it was listed',
     );
   const headers = buildConditionalHeaders(minion.etag);
-  const condition = buildCondition(span, isGone);
-  const send = (query: typeof condition) =>
-    retryIfRateLimited(session, () => session.api().call(DELETE_MINION, { params, query, headers }));
-  await send(condition).catch((error: unknown) => {
-    // pillar-api 0.6.0 takes no condition, which leaves only the check above.
-    if (error instanceof ColonnadeError && error.message.includes('unknown field "unseen_s"'))
-      return send({});
-    throw error;
-  });
+  const query = buildCondition(span, isGone);
+  await retryIfRateLimited(session, () => session.api().call(DELETE_MINION, { params, query, headers }));
 }
 
 const formatMinion = ({ master, id }: Minion): string => `${master}/${id}`;

@@ -1,4 +1,3 @@
-import { inferReasonFromMessage } from '@colonnade/api-client/legacy-reasons';
 import { type OperationByName, type OperationRequest, toHttpRequest } from '@colonnade/api-client/operations';
 import type {
   ErrorDetails,
@@ -119,10 +118,8 @@ export async function sendRequest(path: string, init: RequestInit): Promise<Resp
   );
   if (response.ok) return response;
   if (response.status === 401 && user.peek()) clearUser('Your token has expired or was revoked.');
-  const errorBody: Partial<ProblemDocument> = await response.json().catch(() => ({}));
-  const { detail = `HTTP status ${response.status}` } = errorBody;
-  const problem: Partial<ProblemDocument> =
-    errorBody.reason === undefined ? { ...errorBody, ...inferReasonFromMessage(detail) } : errorBody;
+  const problem: Partial<ProblemDocument> = await response.json().catch(() => ({}));
+  const { detail = `HTTP status ${response.status}` } = problem;
   // The summary leaves out advice about flags and requests, which a console user cannot follow.
   throw new ApiError(response.status, String(problem.details?.summary ?? detail), problem);
 }

@@ -1,5 +1,5 @@
-// An audit search cursor has the form `PLACE~POSITION~LOG`, or just `PLACE` in earlier releases. pillar-api writes the
-// cursor. audit-sink also has to parse it, because an older pillar-api forwards it unchanged.
+// An audit search cursor has the form `PLACE~POSITION~LOG`, or just `PLACE` if it has no position. pillar-api writes the
+// cursor, and audit-sink reads its place and position.
 import { ColonnadeError } from '../errors.ts';
 
 /** Identifies a message in the AUDIT stream, and one line within that message. */

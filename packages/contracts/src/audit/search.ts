@@ -73,7 +73,10 @@ export const zAuditEntry = z.strictObject({
 });
 export type AuditEntry = z.infer<typeof zAuditEntry>;
 
-/** Searches the audit log, newest first. Errors: `conflict` (no JSON file), `unprocessable` (invalid `after`). */
+/**
+ * Searches the audit log, newest first. The first page waits briefly for the log to catch up with the stream. Errors:
+ * `conflict` (no JSON file), `unprocessable` (invalid `after`).
+ */
 export const auditSearch = defineEndpoint({
   subject: buildSubject('audit-log', 'search'),
   server: 'audit-sink',
@@ -81,21 +84,7 @@ export const auditSearch = defineEndpoint({
   request: zAuditFilter.extend({
     limit: int({ min: 1, max: LIMITS.pageRows }),
     after: z.string().max(1024).optional(),
-    /** Also return `revealed` and `oldest`. They are opt-in because an older pillar-api would reject them. */
-    with_revealed: z.boolean().optional(),
-    with_notes: z.boolean().optional(),
-    with_outcome: z.boolean().optional(),
-    with_cluster: z.boolean().optional(),
     omit_routine: z.boolean().optional(),
-    with_pillarenv: z.boolean().optional(),
-    /** Also return `position`. */
-    with_position: z.boolean().optional(),
-    /** Wait briefly for the log to catch up with the stream, and return `complete_until` if it doesn't. */
-    with_reach: z.boolean().optional(),
-    /** Also return `missing_files`. */
-    with_missing: z.boolean().optional(),
-    /** Also return `coverage`. */
-    with_coverage: z.boolean().optional(),
   }),
   response: z.strictObject({
     items: z.array(
@@ -110,9 +99,9 @@ export const auditSearch = defineEndpoint({
     oldest: z.string().optional(),
     /** The number of lines skipped because they do not match the hash chain. */
     unverified: int({ min: 0 }),
-    /** The log is behind, and lacks the records that were stored after this time. */
+    /** On the first page: the log is behind, and lacks the records that were stored after this time. */
     complete_until: z.string().optional(),
-    /** The number of log files that could not be searched, because they were moved or deleted. */
+    /** On the first page: the number of log files that could not be searched, because they were moved or deleted. */
     missing_files: int({ min: 1 }).optional(),
     /**
      * How far back the log goes, or an empty object if it has the whole period. A log that never had the earlier records

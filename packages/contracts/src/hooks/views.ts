@@ -49,8 +49,7 @@ export const hooksList = defineEndpoint({
   subject: buildSubject('hooks', 'list'),
   server: 'hook-runner',
   callers: ['pillar-api'],
-  /** Hooks include `events` only if `patterns` is set, because pillar-api 0.6.0 and earlier reject that field. */
-  request: z.strictObject({ event: zHookEventName.optional(), patterns: z.literal(true).optional() }),
+  request: z.strictObject({ event: zHookEventName.optional() }),
   response: z.strictObject({ events: z.array(zHookFolder) }),
 });
 
@@ -123,31 +122,18 @@ export const zHookRunView = z.strictObject({
 });
 export const zHookRunPage = pageSchema(zHookRunView);
 
-/** During an upgrade, an older hook-runner responds without these fields. */
-const zReportedRun = zHookRunView.extend({
-  results: z.array(
-    zHookRunView.shape.results.element.extend({
-      message: secretField(z.string().default('')),
-      slow: z.boolean().default(false),
-    }),
-  ),
-  not_run: z.array(z.string()).default([]),
-});
-
 export const hooksHistory = defineEndpoint({
   subject: buildSubject('hooks', 'history'),
   server: 'hook-runner',
   callers: ['pillar-api'],
-  /** Runs include `event_id` only if `event_ids` is set, because an older pillar-api rejects that field. */
   request: z.strictObject({
     event: zHookEventName.optional(),
-    event_ids: z.literal(true).optional(),
-    /** Asks only for the event's latest failure that no success has cleared. 0.5.0 and earlier reject this field. */
+    /** Asks only for the event's latest failure that no success has cleared. */
     unresolved: z.literal(true).optional(),
     ...pageFields,
   }),
   /** Newest first. */
-  response: z.strictObject({ runs: z.array(zReportedRun), next: z.string().optional() }),
+  response: z.strictObject({ runs: z.array(zHookRunView), next: z.string().optional() }),
 });
 
 const generationFields = {
@@ -195,8 +181,8 @@ export const zGenerationDetail = z.strictObject({
    * nothing to refresh or the state is unknown.
    */
   refresh: z.enum(['notified', 'waiting', 'dropped', 'off']).optional(),
-  causes: zCauses.optional(),
-  timing: z.array(z.strictObject({ step: z.string(), ms: int() })).optional(),
+  causes: zCauses,
+  timing: z.array(z.strictObject({ step: z.string(), ms: int() })),
   /** Minions with new policies, at most LIMITS.generationMinions. */
   updated: z.array(zMinionRef),
   /** Minions that keep their old policies and are not told to refresh. The same limit applies. */
@@ -219,10 +205,8 @@ export const hooksGetGeneration = defineEndpoint({
   subject: buildSubject('hooks', 'generation'),
   server: 'hook-runner',
   callers: ['pillar-api'],
-  /** The response includes `causes` and `timing` only if `explained` is set, because pillar-api 0.1 rejects them. */
   request: z.strictObject({
     id: zTimestampId,
-    explained: z.boolean().optional(),
     check_queue: z.boolean().optional(),
   }),
   response: zGenerationDetail.extend({

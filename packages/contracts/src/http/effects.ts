@@ -41,6 +41,8 @@ export const zEffects = z.strictObject({
       before: secretField(zValue).optional(),
       after: secretField(zValue).optional(),
       secret: z.enum(['gained', 'lost', 'changed']).optional(),
+      /** Set if all of these minions have a broken reference in this pillar, so that none would get the value yet. */
+      blocked: z.boolean().optional(),
       ...AFFECTED_MINIONS,
     }),
   ),
@@ -50,6 +52,10 @@ export const zEffects = z.strictObject({
   misfits: z.array(zSchemaViolationRow).optional(),
   /** Whether some rows were omitted. The counts are still complete. */
   more: z.boolean(),
+  /** The number of pillar names that have omitted rows. */
+  more_names: int().optional(),
+  /** For a team: the number of minions that the change reaches, but whose merges the team may not see. */
+  withheld: int().optional(),
 });
 export type Effects = z.output<typeof zEffects>;
 
@@ -64,7 +70,7 @@ const zEffectCollectionCoverage = z.strictObject({
 });
 export type EffectCollectionCoverage = z.output<typeof zEffectCollectionCoverage>;
 
-/** New facts about a plan go here, because released clients reject unknown fields anywhere below the top level. */
+/** What a plan would lead to, besides its changes and effects. */
 export const zPlanOutcome = z.strictObject({
   /** One entry for each row of `effects.changes`, in the same order. */
   coverage: z.array(zEffectCollectionCoverage),

@@ -72,7 +72,7 @@ test('newer columns are copied and shown, but hidden from the previous release',
   next.retries.giveUp('r');
   next.retries.add({ run: 'r', subject: 's', seq: 1, payload: Buffer.from('{}') }, 0);
   assert.deepEqual(next.retries.listDue(1)[0]?.trace, trace, 'an abandoned event keeps its trace');
-  const [runView] = viewRuns({ limit: 1, event_ids: true }, next).runs;
+  const [runView] = viewRuns({ limit: 1 }, next).runs;
   assert.deepEqual([runView?.subject, runView?.event_id], ['shop/1', 'e-1']);
   assert.equal('event_id' in (viewRuns({ limit: 1 }, next).runs[0] ?? assert.fail()), false);
 });

@@ -18,7 +18,7 @@ const MAX_REASON_CHARS = 600;
 
 /** @throws ColonnadeError `bad_request`, `unavailable` */
 export function viewRuns(
-  { event, limit, after, event_ids: withIds, unresolved }: z.output<typeof hooksHistory.request>,
+  { event, limit, after, unresolved }: z.output<typeof hooksHistory.request>,
   store: Pick<RunStore, 'history' | 'findUnresolved'>,
 ): z.output<typeof hooksHistory.response> {
   const hookEvent = event === undefined ? undefined : parseHookEventName(event);
@@ -27,10 +27,7 @@ export function viewRuns(
       ? store.findUnresolved(hookEvent)
       : store.history(limit + 1, hookEvent, parseCursor(after));
   // Always include at least one run, or a paging caller could never get past an oversized one.
-  const runs = takeWithinLimit(
-    rows.slice(0, limit).map((row) => viewRun(row, withIds ? row.eventId : undefined)),
-    1,
-  );
+  const runs = takeWithinLimit(rows.slice(0, limit).map(viewRun), 1);
   const last = rows[runs.length - 1];
   const next = rows.length > runs.length && last !== undefined ? { next: String(last.place) } : {};
   return { runs, ...next };
@@ -44,10 +41,18 @@ function parseCursor(after: string | undefined): number | undefined {
   });
 }
 
-function viewRun(
-  { id, event, subject, begunMs, endedMs, status, fault, results, notRun }: RunRecord,
-  eventId: string | undefined,
-) {
+function viewRun({
+  id,
+  event,
+  subject,
+  eventId,
+  begunMs,
+  endedMs,
+  status,
+  fault,
+  results,
+  notRun,
+}: RunRecord) {
   return {
     run: id,
     event,
@@ -78,7 +83,7 @@ export function viewGenerations(
 
 /** @throws ColonnadeError `not_found`, `unavailable` */
 export function viewGenerationDetail(
-  { id, explained, check_queue }: z.output<typeof hooksGetGeneration.request>,
+  { id, check_queue }: z.output<typeof hooksGetGeneration.request>,
   store: Pick<GenerationStore, 'find' | 'isFullyQueued'>,
   findRun: RunStore['findFinished'] = () => undefined,
 ): z.output<typeof hooksGetGeneration.response> {
@@ -108,7 +113,8 @@ export function viewGenerationDetail(
       failedCount: record.failed.length,
     }),
     ...(record.refresh === undefined ? {} : { refresh: record.refresh }),
-    ...(explained ? { causes: record.causes, timing: record.timing } : {}),
+    causes: record.causes,
+    timing: record.timing,
     ...(check_queue ? { is_fully_queued: store.isFullyQueued(record) } : {}),
     updated,
     failed,

@@ -16,14 +16,10 @@ export function parseHookEventName(name: string): HookEventName {
 }
 
 /** Lists each event's hooks in run order, along with the folder entries that are ignored. */
-export async function listHookFolders(
-  config: Config,
-  event: string | undefined,
-  withPatterns = false,
-): Promise<HookFolder[]> {
+export async function listHookFolders(config: Config, event: string | undefined): Promise<HookFolder[]> {
   const names = event === undefined ? HOOK_EVENT_NAMES : [parseHookEventName(event)];
   const misplaced = await findMisplacedHooks(config.hooksDir, config.ignoredSuffixes);
-  const folders = await Promise.all(names.map((name) => viewFolder(config, name, withPatterns)));
+  const folders = await Promise.all(names.map((name) => viewFolder(config, name)));
   for (const { file, meant } of misplaced)
     folders
       .find((folder) => folder.event === meant)
@@ -34,7 +30,6 @@ export async function listHookFolders(
 async function viewFolder(
   { hooksDir, ignoredSuffixes, allowedEnv }: Config,
   event: HookEventName,
-  withPatterns: boolean,
 ): Promise<HookFolder> {
   const { when, veto, parameters, timeouts } = HOOK_EVENTS[event];
   const eventInfo = {
@@ -50,7 +45,7 @@ async function viewFolder(
       name,
       warn_ms: Math.ceil(declared.warnMs ?? timeouts.warnMs),
       kill_ms: Math.ceil(declared.killMs ?? timeouts.killMs),
-      ...(withPatterns && declared.events !== undefined ? { events: [...declared.events] } : {}),
+      ...(declared.events !== undefined ? { events: [...declared.events] } : {}),
       faults: [
         ...declared.faults,
         ...(unsafe === undefined ? [] : [unsafe]),

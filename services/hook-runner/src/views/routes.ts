@@ -24,8 +24,8 @@ export function hookInspectionBusRoutes(
 ): readonly BusRoute[] {
   const { store, runner, env } = deps;
   return [
-    createBusRoute(hooksList, async ({ event, patterns }) => ({
-      events: await listHookFolders(config, event, patterns),
+    createBusRoute(hooksList, async ({ event }) => ({
+      events: await listHookFolders(config, event),
     })),
     createBusRoute(hooksRunManually, (request) =>
       runHooksManually(request, config, { runner, env, nextId: randomUUID }, signal),

@@ -32,11 +32,6 @@ export function isTrusting(mergers: readonly Vitals[]): boolean {
   return mergers.some(({ pillarenv_policy }) => pillarenv_policy === 'trust');
 }
 
-/** An older merger shows it only by what it reports about the channel. */
-function usesSaltBox({ uses_salt_box, salt_box_fault, salt_box_subscribers }: Vitals): boolean {
-  return uses_salt_box ?? (salt_box_fault ?? salt_box_subscribers) !== undefined;
-}
-
 export function describeMergerRisks(mergers: readonly Vitals[]): string[] {
   const warnings: string[] = [];
   if (isTrusting(mergers))
@@ -45,7 +40,7 @@ export function describeMergerRisks(mergers: readonly Vitals[]): string[] {
     warnings.push(
       'not every pillar-merger reported its settings. With PILLARENV_POLICY=trust, minions that are not listed can request it too',
     );
-  if (mergers.some(usesSaltBox))
+  if (mergers.some(({ uses_salt_box }) => uses_salt_box))
     warnings.push(
       "the Salt.Box channel is on, so anyone who can publish and subscribe on Salt.Box's Redis can get the pillars of its masters",
     );

@@ -1,7 +1,6 @@
 // Carries a proposal's edits of a pillar over to its current value.
 import {
   type CallContext,
-  ColonnadeError,
   getSealedPart,
   hasOutline,
   isWholeSecret,
@@ -102,7 +101,7 @@ export async function toStoredValue(
     const keep = selectFields(present.value, requiredIds.intersection(getSealedIds(present.value)));
     const also = selectFields(proposed, requiredIds.difference(getSealedIds(present.value)));
     const request = { context: present, keep, also, set: [], generate: [] };
-    const [result] = await kms.changeFields([request], call).catch(explainOlderKms);
+    const [result] = await kms.changeFields([request], call);
     return result?.enc ?? null;
   };
   const reusable = [present.value, proposed].find(
@@ -111,12 +110,6 @@ export async function toStoredValue(
   const value = joinOutline(reusable ?? (await combineFields()), outline);
   checkStoredOutlineSize(value);
   return { value, isSecret: true };
-}
-
-function explainOlderKms(error: unknown): never {
-  if (!(error instanceof ColonnadeError) || error.code !== 'bad_request') throw error;
-  const reason = 'crypto-kms could not combine the secret fields of this proposal with the current ones';
-  throw new ColonnadeError('kms_unavailable', `${reason}; check that it is upgraded`, { cause: error });
 }
 
 function getOutline({ value }: StoredValue): Outline {

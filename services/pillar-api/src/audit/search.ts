@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Bus, isNoResponders, isNotPermitted, isTimeout } from '@colonnade/bus';
+import { type Bus, isNoResponders, isTimeout } from '@colonnade/bus';
 import {
   type AuditCoverage,
   type AuditCursor,
@@ -16,10 +16,7 @@ import {
 import type { z } from 'zod';
 
 type Requester = Pick<Bus, 'request'>;
-type SearchQuery = Omit<
-  z.output<typeof auditSearch.request>,
-  'with_position' | 'with_reach' | 'with_missing' | 'with_coverage'
->;
+type SearchQuery = z.output<typeof auditSearch.request>;
 type SearchReply = z.output<typeof auditSearch.response>;
 type Page = Omit<SearchReply, 'position'>;
 /** `complete_since` and `kept_since` are present if the search's period begins before the full log does. */
@@ -155,9 +152,7 @@ async function continueInOtherLog(
       return toPage(await queryLog(bus, search, cursor, withNewDeadline(limitMs, call)));
     } catch (error) {
       if (!(error instanceof ColonnadeError)) throw error;
-      const isAbsent = isNoResponders(error.cause) || isNotPermitted(error.cause);
-      // An audit-sink from an earlier release cannot resume from a position.
-      if (isAbsent || error.code === 'bad_request') return EMPTY_PAGE;
+      if (isNoResponders(error.cause)) return EMPTY_PAGE;
       if (!isTimeout(error.cause)) throw error;
     }
   }
@@ -169,33 +164,11 @@ async function queryLog(
   cursor: AuditCursor,
   call: CallContext,
 ): Promise<LogResult> {
-  const endpoint = ENDPOINTS[cursor.log];
-  const sendSearch = (
-    after: string,
-    flags?: { with_position: true; with_reach?: true; with_missing?: true; with_coverage?: true },
-  ) => bus.request(endpoint, { ...search, ...(after && { after }), ...flags }, call);
-  const fetchPage = (flags = {}) => sendSearch(formatAuditCursor(cursor), { with_position: true, ...flags });
-  const retryWith = (flags: object) => (error: unknown) =>
-    isEarlierRelease(error) ? fetchPage(flags) : Promise.reject(error);
-  const isFirstPage = cursor.place === undefined && cursor.position === undefined;
-  const pendingReply = isFirstPage
-    ? fetchPage({ with_reach: true, with_missing: true, with_coverage: true })
-        .catch(retryWith({ with_reach: true, with_missing: true }))
-        .catch(retryWith({ with_reach: true }))
-        .catch(retryWith({}))
-    : fetchPage({ with_coverage: true }).catch(retryWith({}));
-  const reply = await pendingReply.catch((error: unknown) => {
-    // The earliest releases also reject `with_position`, and understand only `place`.
-    if (!isEarlierRelease(error) || (cursor.place === undefined && cursor.position !== undefined))
-      throw error;
-    return sendSearch(cursor.place ?? '');
-  });
-  return { answer: reply, cursor };
-}
-
-/** An audit-sink from an earlier release rejects the fields that it doesn't know. */
-function isEarlierRelease(error: unknown): boolean {
-  return error instanceof ColonnadeError && error.code === 'bad_request';
+  const after = formatAuditCursor(cursor);
+  return {
+    answer: await bus.request(ENDPOINTS[cursor.log], { ...search, ...(after && { after }) }, call),
+    cursor,
+  };
 }
 
 const getFailoverDelayMs = (call: CallContext): number =>

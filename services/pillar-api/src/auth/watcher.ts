@@ -23,7 +23,10 @@ export function findWatcher(
     rateKey: 'watcher',
     workload: undefined,
     ...computeRights({ roles: ['auditor'], scopedRoles: [] }, tree),
-    withGrant: () => Promise.reject(new ColonnadeError('forbidden', 'this needs an API token')),
+    withGrant: () =>
+      Promise.reject(
+        new ColonnadeError('forbidden', 'this needs an API token', { reason: 'needs_api_token' }),
+      ),
     renew: async () => watcher,
   };
   return watcher;

@@ -192,8 +192,7 @@ function withholdUnreadable(
   const { visible = [], hidden = [] } = Object.groupBy(page, (member) =>
     viewer.canSee(member) ? 'visible' : 'hidden',
   );
-  for (const member of hidden)
-    if (viewer.isReached(member, changed)) tally.addWithheld(viewer.listUnreadable(member));
+  for (const member of hidden) if (viewer.isReached(member, changed)) tally.addWithheld();
   return visible;
 }
 

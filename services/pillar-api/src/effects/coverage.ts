@@ -7,7 +7,6 @@ import { formatMinionKey } from '../minions/reach.ts';
 import type { AffectedCollections } from './affected-minions.ts';
 import type { EstateDiff } from './estate-diff.ts';
 import type { MinionMemberships } from './simulate-mutations.ts';
-import { countTruncatedPillarNames } from './tally.ts';
 
 type Row = Effects['changes'][number];
 export type CollectionCoverageLookup = (row: Row) => EffectCollectionCoverage;
@@ -136,6 +135,6 @@ export function viewPlanOutcome(
     // A change to a few minions has no coverage, because their names describe it.
     coverage: effects.changes.map((row) => getCoverage?.(row) ?? {}),
     warnings: warnings?.length ? warnings : undefined,
-    effects_more: countTruncatedPillarNames(effects) || undefined,
+    effects_more: effects.more_names,
   };
 }

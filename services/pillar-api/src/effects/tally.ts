@@ -8,31 +8,6 @@ type Recipient = { minion: string } | 'new' | 'nobody';
 type Row = Effects['changes'][number];
 type RowCounts = Pick<Effects['broken'][number], 'env' | 'count' | 'minions' | 'new_minion'>;
 
-// Released clients reject new fields in `Effects`. Symbols survive a copy, but are never sent.
-const BLOCKED = Symbol('blocked');
-const WITHHELD = Symbol('withheld');
-const OMITTED_NAMES = Symbol('omitted names');
-
-/** Whether all minions of a row have a broken reference in its pillar, so that none would get the value yet. */
-export function isBlockedByBrokenReference(row: Row): boolean {
-  return BLOCKED in row;
-}
-
-/** Counts the pillar names that have more rows than `effects` lists. */
-export function countTruncatedPillarNames(effects: Effects & { [OMITTED_NAMES]?: number }): number {
-  return effects[OMITTED_NAMES] ?? 0;
-}
-
-/** The minions that a change reaches, but whose merges a team may not see. `collections` are those that stop it. */
-type WithheldMinions = { count: number; collections: Set<string> };
-
-/** Returns undefined unless the effects were computed for a team, and leave minions out. */
-export function getWithheldMinions(
-  effects: (Effects & { [WITHHELD]?: WithheldMinions }) | undefined,
-): Readonly<WithheldMinions> | undefined {
-  return effects?.[WITHHELD];
-}
-
 export type EffectsTally = ReturnType<typeof createEffectsTally>;
 
 /**
@@ -45,7 +20,7 @@ export function createEffectsTally(onOmitted?: (path: string) => void) {
   const violations = new Map<string, SchemaViolationRow>();
   const delivered = new Set<Row>();
   const truncatedNames = new Set<string>();
-  const withheld: WithheldMinions = { count: 0, collections: new Set() };
+  let withheld = 0;
   let bytes = 0;
   let affected = 0;
   let more = false;
@@ -105,21 +80,18 @@ export function createEffectsTally(onOmitted?: (path: string) => void) {
     ): void {
       count(violations, key, violation, 0, env, recipient);
     },
-    addWithheld(unreadable: readonly string[]): void {
-      withheld.count += 1;
-      for (const id of unreadable) withheld.collections.add(id);
+    addWithheld(): void {
+      withheld += 1;
     },
-    hasWithheld: () => withheld.count > 0,
+    hasWithheld: () => withheld > 0,
     affected: () => affected,
     /** The rows with the most minions come first. */
     result(): Effects {
       const sortByCount = <T extends RowCounts>(rows: Map<string, T>) =>
         [...rows.values()].sort((a, b) => b.count - a.count);
       const violationsField = violations.size === 0 ? {} : { misfits: sortByCount(violations) };
-      const omittedField = truncatedNames.size === 0 ? {} : { [OMITTED_NAMES]: truncatedNames.size };
-      const rows = sortByCount(changes).map((row) =>
-        delivered.has(row) ? row : { ...row, [BLOCKED]: true },
-      );
+      const omittedField = truncatedNames.size === 0 ? {} : { more_names: truncatedNames.size };
+      const rows = sortByCount(changes).map((row) => (delivered.has(row) ? row : { ...row, blocked: true }));
       return {
         affected,
         changes: rows,
@@ -127,7 +99,7 @@ export function createEffectsTally(onOmitted?: (path: string) => void) {
         ...violationsField,
         more,
         ...omittedField,
-        ...(withheld.count > 0 && { [WITHHELD]: withheld }),
+        ...(withheld > 0 && { withheld }),
       };
     },
   };

@@ -1,4 +1,4 @@
-import { type Bus, isMaxPayloadError } from '@colonnade/bus';
+import type { Bus } from '@colonnade/bus';
 import {
   type CallContext,
   ColonnadeError,
@@ -16,7 +16,7 @@ import { explainOutlines } from './outlines.ts';
 import { readPastMemberships } from './past-memberships.ts';
 import { openPastView } from './past-view.ts';
 import type { FindPillar, ResolvedPreviewChange } from './preview-changes.ts';
-import type { ExplainGuard, MergedScopes } from './team-guard.ts';
+import type { ExplainGuard } from './team-guard.ts';
 
 type ExplainRequest = z.output<typeof mergerExplain.request>;
 type Key = ExplainResponse['keys'][number];
@@ -74,10 +74,12 @@ export async function explainPastPillar(
   at: z.output<typeof zScopeRestore>['at'],
 ): Promise<ExplainResponse> {
   const placement = await readPastMemberships(deps.store, currentRequest, at);
-  const { request, merge, gap } = await findScopes(deps, currentRequest, placement.memberships);
+  const former = placement.memberships;
+  const request = former === undefined ? currentRequest : { ...currentRequest, former };
+  const merge = await fetchExplanation(deps, { ...request, omit_values: true });
   const { scopes } = merge;
   const past = await openPastView(deps.store, at, scopes, placement.nextChanges);
-  const gaps = gap === undefined ? placement.listGaps(past.tick) : [gap];
+  const gaps = placement.listGaps(past.tick);
   const marksByScope = new Map<string, readonly VersionMetadata[]>();
   for (const scope of scopes) marksByScope.set(scope, await past.readScope(scope));
   await deps.guard?.requireMerge(merge, past.tick);
@@ -111,29 +113,6 @@ export async function explainPastPillar(
     };
   });
   return await withMerges(deps, { ...explanation, at: past.tick, gaps, keys }, changes, request);
-}
-
-/**
- * Finds the scopes that a minion had. An older merger rejects `former`, in which case the current memberships are used.
- */
-async function findScopes(
-  deps: Deps,
-  currentRequest: ExplainRequest,
-  former: ExplainRequest['former'],
-): Promise<{ request: ExplainRequest; merge: MergedScopes; gap?: string }> {
-  const request = former === undefined ? currentRequest : { ...currentRequest, former };
-  try {
-    return {
-      request,
-      merge: await fetchExplanation(deps, { ...request, omit_values: true }),
-    };
-  } catch (error) {
-    if (former === undefined || !(error instanceof ColonnadeError) || error.code !== 'bad_request')
-      throw error;
-    const gap =
-      'the current memberships and collections were used, because pillar-merger is not upgraded yet';
-    return { ...(await findScopes(deps, currentRequest, undefined)), gap };
-  }
 }
 
 async function withMerges(
@@ -229,7 +208,7 @@ function explainTooLarge(
   error: unknown,
   { past, omit_values }: Pick<ExplainRequest, 'past' | 'omit_values'>,
 ): unknown {
-  if (!(error instanceof ColonnadeError) || error.code !== 'too_large' || isMaxPayloadError(error))
+  if (!(error instanceof ColonnadeError) || error.code !== 'too_large' || error.reason === 'over_max_payload')
     return error;
   const limit = `${LIMITS.natsPayloadBytes / 1024 / 1024} MiB`;
   const envHint = 'for some of its environments with pillarenv';

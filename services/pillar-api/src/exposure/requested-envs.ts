@@ -41,13 +41,7 @@ export async function readRequestedEnvs(
   let after = auditCursor || undefined;
   for (let key = keys[keyIndex]; key !== undefined; key = keys[keyIndex]) {
     if (remainingMs(call) < reservedMs) return { ...result, next: `${keyIndex}:${after ?? ''}` };
-    const filter = {
-      resource: 'minions',
-      verb: 'get',
-      namespace: key.master,
-      name: key.id,
-      with_pillarenv: true,
-    };
+    const filter = { resource: 'minions', verb: 'get', namespace: key.master, name: key.id };
     const search = { ...filter, limit: LIMITS.pageRows, ...(after && { after }) };
     try {
       const page = await searchAudit(bus, search, withNewDeadline(remainingMs(call) * 0.8, call));

@@ -120,12 +120,7 @@ function addAliases({ tokens, names, position }: Search, name: string): void {
 /** Finds the tokens that the user created and that have since been deleted. */
 async function readCreatedTokens(search: Search): Promise<string | undefined> {
   const { user, tokens, names, position, results } = search;
-  const page = await readAudit(search, {
-    resource: 'tokens',
-    verb: 'create',
-    kind: 'change',
-    with_notes: true,
-  });
+  const page = await readAudit(search, { resource: 'tokens', verb: 'create', kind: 'change' });
   for (const { user: creator, uid, notes } of page?.items.toReversed() ?? []) {
     const name = tokens.find(({ id }) => id === uid)?.sub ?? /^user: (.+)$/u.exec(notes?.summary ?? '')?.[1];
     position.isKnown ||= name === user || creator === user;
@@ -150,7 +145,6 @@ async function readReveals(search: Search): Promise<string | undefined> {
   const { user, names, results } = search;
   const page = await readAudit(search, {
     resource: 'pillars/reveal',
-    with_revealed: true,
     ...(names.size === 1 && { user }),
   });
   if (page === undefined) return undefined;
@@ -167,7 +161,7 @@ async function readReveals(search: Search): Promise<string | undefined> {
  * decrypt only when the proposal is applied, and say so in the record's summary.
  */
 async function readUnseals(search: Search): Promise<string | undefined> {
-  const page = await readAudit(search, { resource: 'pillars/unseal', with_notes: true });
+  const page = await readAudit(search, { resource: 'pillars/unseal' });
   const plaintextProposals =
     page?.items.filter(({ status, notes }) => status === 202 && !notes?.summary) ?? [];
   for (const [pid, entries] of Map.groupBy(plaintextProposals, ({ uid }) => uid)) {

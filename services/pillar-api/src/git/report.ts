@@ -11,7 +11,6 @@ import {
 import type { ProtectionRecord } from '@colonnade/estate-store';
 import { stringifyOrdered, toOrderedObject, type Value } from '@colonnade/value';
 import { computeRecordFingerprint } from '../bulk/plan.ts';
-import { getWithheldMinions, isBlockedByBrokenReference } from '../effects/tally.ts';
 import { buildChangeRows, buildMoveRow, getChangeOp, limitChangeRows, separateMoves } from './change-rows.ts';
 import type { ComparisonContext, FileDifference } from './comparison.ts';
 
@@ -42,7 +41,7 @@ export function buildPlanReport(
         ? undefined
         : protections.map(({ id, approvals, via }) => ({ id, approvals, via })),
     effects,
-    withheld: effects && getWithheldMinions(effects)?.count,
+    withheld: effects?.withheld,
     outcome: buildPlanOutcome(comparison, outcome),
   };
 }
@@ -80,16 +79,16 @@ function buildRows(difference: FileDifference): ProposalChangeRow[] {
 
 /**
  * The digest omits counts, sample minions and rule-based memberships, so that a new minion does not invalidate a plan.
- * Earlier releases must get the same result.
+ * Approvals store it, so a change to it voids them.
  */
 export function computePlanDigest(
   changes: readonly string[],
   effects: Effects | undefined,
   protections: readonly ProtectionRecord[],
 ): string {
-  // Leave out the rows that 0.4.0 didn't have, so that its digest still confirms the same plan.
+  // A blocked row shows a value that no minion gets, such as one with a placeholder for a missing grain.
   const valueChanges = (effects?.changes ?? []).filter(
-    (row) => row.path !== COLLECTIONS_PILLAR_PATH && !isBlockedByBrokenReference(row),
+    (row) => row.path !== COLLECTIONS_PILLAR_PATH && !row.blocked,
   );
   const rows = valueChanges.map(({ path, env, before, after, secret }) => {
     const fields = Object.entries({ path, env, before, after, secret });

@@ -179,17 +179,14 @@ test('an outage is one problem, however many checks it stops', async () => {
   );
 });
 
-test('hook-runner is asked for its unresolved failure, and an older one for its latest runs', async () => {
+test('hook-runner is asked for its unresolved failure', async () => {
   const event = 'key-changed';
   const failed = { event, subject: 'a', status: 'error', begun_at: new Date().toISOString(), results: [] };
-  for (const isOlder of [false, true]) {
-    const request = async (endpoint: unknown, { unresolved = false }) => {
-      if (endpoint !== hooksHistory) return { events: [{ event, hooks: [{}] }], generations: [] };
-      if (isOlder && unresolved) throw new ColonnadeError('bad_request', 'unknown field');
-      return { runs: isOlder || unresolved ? [failed] : [] };
-    };
-    assert.equal((await examine({ bus: { request } })).listTitles('hook').length, 1);
-  }
+  const request = async (endpoint: unknown, { unresolved = false }) => {
+    if (endpoint !== hooksHistory) return { events: [{ event, hooks: [{}] }], generations: [] };
+    return { runs: unresolved ? [failed] : [] };
+  };
+  assert.equal((await examine({ bus: { request } })).listTitles('hook').length, 1);
 });
 
 test('the latest pass over the generated values counts, whichever replica made it', async () => {

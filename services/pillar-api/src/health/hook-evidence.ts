@@ -6,7 +6,6 @@ import {
   hooksList,
   hooksListGenerations,
   LIMITS,
-  toColonnadeError,
   VETO_EVENTS,
 } from '@colonnade/contracts';
 import type { HookEvidence, HookRun } from '@colonnade/health';
@@ -26,11 +25,7 @@ export async function fetchHookHealthEvidence(
       const latest = { event, limit: LIMITS.healthHookRuns };
       if (VETO_EVENTS.some((veto) => veto === event))
         return { runs: findBrokenVetoes(hooks, (await bus.request(hooksHistory, latest, call)).runs) };
-      return bus.request(hooksHistory, { ...latest, unresolved: true }, call).catch((error: unknown) => {
-        // An older hook-runner rejects `unresolved`.
-        if (toColonnadeError(error).code !== 'bad_request') throw error;
-        return bus.request(hooksHistory, latest, call);
-      });
+      return bus.request(hooksHistory, { ...latest, unresolved: true }, call);
     }),
   );
   const [last] = (await bus.request(hooksListGenerations, { limit: 1 }, call)).generations;

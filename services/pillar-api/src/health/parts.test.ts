@@ -43,8 +43,8 @@ test('a failing flow is blamed on its subject if that is a part, and otherwise o
   );
 });
 
-test('the audit webhook works only once it has accepted a record, which an older audit-sink does not report', () => {
-  const describe = (webhook_records: number | undefined) => {
+test('the audit webhook works only once it has accepted a record', () => {
+  const describe = (webhook_records: number) => {
     const survey = {
       services: [],
       streams: [],
@@ -55,9 +55,8 @@ test('the audit webhook works only once it has accepted a record, which an older
     const { state, note, count } = parts.find(({ name }) => name === 'audit-webhook') ?? assert.fail();
     return [state, note ?? count];
   };
-  assert.deepEqual([3, 0, undefined].map(describe), [
+  assert.deepEqual([3, 0].map(describe), [
     ['working', 3],
     ['unknown', 'It has accepted no record since audit-sink started.'],
-    ['unknown', 'This version of audit-sink does not count its deliveries.'],
   ]);
 });

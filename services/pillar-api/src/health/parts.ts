@@ -84,7 +84,7 @@ function getActivityCount(
   return sumIfKnown(vitals.filter((report) => report.service === service).map(({ requests }) => requests));
 }
 
-/** Processes from before 0.5.0 report no counts. */
+/** Not every service counts its requests. */
 function sumIfKnown(counts: readonly (number | undefined)[]): number | undefined {
   return counts.every((count) => count !== undefined) ? sum(counts) : undefined;
 }
@@ -129,13 +129,11 @@ function observeBackend(backend: 'file' | 'webhook', survey: BusSnapshot | undef
   const sinks = survey.vitals.filter(({ service }) => service === 'audit-sink');
   if (sinks.length === 0) return unknownState('Only audit-sink can see it, and it sent no report.');
   // The webhook's position proves nothing, because it also advances past the records that were skipped.
-  const count =
-    backend === 'file' ? reader.handledSeq : sumIfKnown(sinks.map((sink) => sink.webhook_records));
+  const count = backend === 'file' ? reader.handledSeq : sum(sinks.map((sink) => sink.webhook_records ?? 0));
   const failures = sinks
     .flatMap(({ flows = [] }) => flows)
     .find(({ name, about }) => name === 'audit_backend' && about === backend)?.failures;
   if (failures) return { state: 'warning', note: `Last error: ${failures.error}`, count };
-  if (count === undefined) return unknownState('This version of audit-sink does not count its deliveries.');
   return count > 0
     ? { state: 'working', count }
     : unknownState('It has accepted no record since audit-sink started.');

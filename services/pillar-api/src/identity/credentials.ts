@@ -43,8 +43,7 @@ export async function revokeExpiredCredentials(
       await kms.revokeUnlessEnrolled(principal, id, call);
       return [id];
     } catch (error) {
-      // An older crypto-kms can't do the check, and answers `bad_request`.
-      if (['conflict', 'bad_request'].includes(toColonnadeError(error).code)) return [];
+      if (toColonnadeError(error).code === 'conflict') return [];
       throw error;
     }
   };

@@ -58,19 +58,15 @@ export async function signIn(
   if (rule === null) await endWiderSignIns(estate, signedIn.identity, signedIn);
   const newSignIn = generateToken(tokenId, { ...signedIn, createdAtMs });
   const key = { token_id: tokenId, grant_key_hex: deriveGrantKeyHex(newSignIn.token) };
-  // An older crypto-kms refuses the access token, so send it only if the sign-in would fail without it.
+  // The access token is a credential, so send it only if the sign-in would fail without it.
   const access = usedUserInfo && { access_token: proof.accessToken };
-  await kms.signIn({ proof: proof.token, rule, ...key, ...access }, call).catch((cause: unknown) => {
-    if (!(usedUserInfo && cause instanceof ColonnadeError && cause.code === 'bad_request')) throw cause;
-    const reason = "this sign-in needs the issuer's UserInfo endpoint: upgrade crypto-kms to 0.4.0 or later";
-    throw new ColonnadeError('kms_unavailable', reason, { cause });
-  });
+  await kms.signIn({ proof: proof.token, rule, ...key, ...access }, call);
   return await saveSignIn(estate, newSignIn);
 }
 
 /**
  * Trades the caller's API token for a short-lived sign-in. The sign-in has no roles of its own and takes them from the
- * API token on each request, so it expires with that token and an older pillar-api grants it nothing.
+ * API token on each request, so it expires with that token.
  * @throws ColonnadeError `conflict` if the caller has no API token | `rate_limited` | any crypto-kms error
  */
 export async function tradeToken(

@@ -1,4 +1,4 @@
-import { type Bus, isMaxPayloadError } from '@colonnade/bus';
+import type { Bus } from '@colonnade/bus';
 import {
   attachKeyOrder,
   type CallContext,
@@ -293,7 +293,7 @@ export function createKmsClient(bus: Pick<Bus, 'request'>) {
 
 /** Keeps a timeout or a refused grant from looking like a problem with the caller's own API token. */
 function toKmsError(error: unknown): unknown {
-  if (!(error instanceof ColonnadeError) || isMaxPayloadError(error)) return error;
+  if (!(error instanceof ColonnadeError) || error.reason === 'over_max_payload') return error;
   switch (error.code) {
     case 'bus_unavailable':
     case 'unavailable':

@@ -115,8 +115,7 @@ async function retryRemovedEvent(bus: RouteDeps['bus'], seq: number, call: CallC
   try {
     await bus.request(hooksRetryServiceEvent, { seq }, call);
   } catch (cause) {
-    // An older hook-runner keeps no copy, and rejects a request that does not include the event.
-    if (!['not_found', 'bad_request'].includes(toColonnadeError(cause).code)) throw cause;
+    if (toColonnadeError(cause).code !== 'not_found') throw cause;
     const reason = 'this event has expired or was removed to make room, and hook-runner has no copy';
     const hint =
       'hook-runner discards its copy once the hooks succeed, and "colonnade events dead" then shows the event as retried';

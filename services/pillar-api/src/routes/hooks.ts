@@ -8,7 +8,6 @@ import {
   hooksPolicyDiff,
   hooksRequestGeneration,
   hooksRunManually,
-  toColonnadeError,
 } from '@colonnade/contracts';
 import { redactFailure, redactHookOutput } from '../auth/hook-output.ts';
 import { waitForHooks } from '../estate/wait-for-hooks.ts';
@@ -30,7 +29,7 @@ export function hookRoutes({ bus }: RouteDeps): readonly Route[] {
       return { body: { items, next_cursor: encodeCursor(next) } };
     }),
     implement('GET /generations/:id', async ({ principal: { access }, params, call }) => {
-      const generation = await bus.request(hooksGetGeneration, { ...params, explained: true }, call);
+      const generation = await bus.request(hooksGetGeneration, params, call);
       const failed = generation.failed.map((failure) => redactFailure(access, failure));
       return { body: { ...redactFailure(access, generation), failed } };
     }),
@@ -49,23 +48,13 @@ export function hookRoutes({ bus }: RouteDeps): readonly Route[] {
       },
     ),
     implement('GET /hooks', async ({ query, call }) => {
-      const { events } = await bus.request(hooksList, { patterns: true }, call).catch((error) => {
-        // An older hook-runner rejects `patterns`.
-        if (toColonnadeError(error).code !== 'bad_request') throw error;
-        return bus.request(hooksList, {}, call);
-      });
+      const { events } = await bus.request(hooksList, {}, call);
       const { rows, next } = slicePage(events, parsePageOptions(query), ({ event }) => event);
       return { body: { items: [...rows], next_cursor: encodeCursor(next) } };
     }),
     implement('GET /hooks/runs', async ({ principal: { access }, query: { event, ...page }, call }) => {
       const request = { ...toPageRequest(page), ...(event === undefined ? {} : { event }) };
-      const { runs, next } = await bus
-        .request(hooksHistory, { ...request, event_ids: true }, call)
-        .catch((error) => {
-          // An older hook-runner rejects `event_ids`.
-          if (toColonnadeError(error).code !== 'bad_request') throw error;
-          return bus.request(hooksHistory, request, call);
-        });
+      const { runs, next } = await bus.request(hooksHistory, request, call);
       const items = runs.map((run) => ({
         ...run,
         results: run.results.map((result) => ({

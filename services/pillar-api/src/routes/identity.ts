@@ -5,6 +5,7 @@ import {
   HOST_KEY_PATTERN,
   listWorkloadScopes,
   minionEnv,
+  missingRecordErrorOptions,
   toIsoTime,
   type Workload,
 } from '@colonnade/contracts';
@@ -133,7 +134,12 @@ function requireMasterId(workload: Workload): string {
  */
 export async function requireMinionOfCallingMaster(estate: Estate, workload: Workload, id: string) {
   const minion = await estate.store.getMinion(requireMasterId(workload), id);
-  if (minion === undefined) throw new ColonnadeError('not_found', 'the master has no such minion');
+  if (minion === undefined)
+    throw new ColonnadeError(
+      'not_found',
+      'the master has no such minion',
+      missingRecordErrorOptions('minion'),
+    );
   return minion;
 }
 

@@ -1,4 +1,4 @@
-import { ColonnadeError, minionTarget, type Place } from '@colonnade/contracts';
+import { ColonnadeError, minionTarget, missingRecordErrorOptions, type Place } from '@colonnade/contracts';
 import {
   type Clock,
   getExplicitCollections,
@@ -130,7 +130,12 @@ export function minionRoutes(deps: RouteDeps): readonly Route[] {
         await requirePermissionOn(withoutScopes(principal), permission, minionTarget(id, master));
         const allStates = await estate.store.readStates('minions', `${master}/${id}`);
         const states = principal.access.estateWide.has(permission) ? allStates : omitFormerStates(allStates);
-        if (states.length === 0) throw new ColonnadeError('not_found', 'there is no such minion');
+        if (states.length === 0)
+          throw new ColonnadeError(
+            'not_found',
+            'there is no such minion',
+            missingRecordErrorOptions('minion'),
+          );
         const toSortKey = ({ clock }: { clock: number }) => String(clock).padStart(16, '0');
         const { rows, next } = slicePage(toMembershipHistory(states), parsePageOptions(query), toSortKey);
         return { body: { items: await withReasons(estate.store, rows), next_cursor: encodeCursor(next) } };

@@ -1,4 +1,4 @@
-import { ColonnadeError, LIMITS, zTime } from '@colonnade/contracts';
+import { type AuditEntry, LIMITS, zTime } from '@colonnade/contracts';
 import { searchAudit } from '../audit/search.ts';
 import { createPermissionFilter, withoutScopes } from '../auth/rights.ts';
 import { listReferrers } from '../effects/referrers.ts';
@@ -29,28 +29,14 @@ export function overviewRoutes({ estate, bus, examine, installation }: RouteDeps
           ...filter,
           limit,
           ...(after === undefined ? {} : { after }),
-          ...(notes === 'show' && { with_notes: true }),
-        };
-        const search = (extraFields = {}) => searchAudit(bus, { ...request, ...extraFields }, call);
-        const fallBackTo = (extraFields: object) => (error: unknown) =>
-          error instanceof ColonnadeError && error.code === 'bad_request'
-            ? search(extraFields)
-            : Promise.reject(error);
-        const outcomeFields = notes === 'show' ? { with_outcome: true } : {};
-        const newestFields = {
-          ...(notes === 'show' && { with_cluster: true, with_revealed: true }),
           ...(routine === 'omit' && { omit_routine: true }),
         };
-        // An audit-sink from an earlier release rejects the fields that it doesn't know.
-        const { next, oldest, items, ...page } = await (Object.keys(newestFields).length === 0
-          ? search()
-          : search({ ...outcomeFields, ...newestFields })
-              .catch(fallBackTo(outcomeFields))
-              .catch(fallBackTo({})));
+        const { next, oldest, items, ...page } = await searchAudit(bus, request, call);
         const reached = new Date(oldest ?? Number.NaN);
-        const progress = next !== undefined &&
+        const progress = notes === 'show' &&
+          next !== undefined &&
           zTime.safeParse(reached.toJSON()).success && { searched_back_to: reached.toJSON() };
-        const entries = items.map(({ revealed: _, ...entry }) => entry);
+        const entries = items.map((item) => toAuditEntry(item, notes === 'show'));
         return { body: { items: entries, ...page, ...progress, next_cursor: encodeCursor(next) } };
       },
     ),
@@ -104,4 +90,16 @@ export function overviewRoutes({ estate, bus, examine, installation }: RouteDeps
       return { body: { items, next_cursor: encodeCursor(next) } };
     }),
   ];
+}
+
+function toAuditEntry(
+  {
+    revealed: _revealed,
+    pillarenv: _pillarenv,
+    ...entry
+  }: Awaited<ReturnType<typeof searchAudit>>['items'][number],
+  showsNotes: boolean,
+): AuditEntry {
+  const { notes: _notes, outcome: _outcome, facts: _facts, cluster: _cluster, ...briefEntry } = entry;
+  return showsNotes ? entry : briefEntry;
 }

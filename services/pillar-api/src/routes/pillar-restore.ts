@@ -3,6 +3,7 @@ import {
   ColonnadeError,
   hasOutline,
   isWholeSecret,
+  missingRecordErrorOptions,
   type PillarContext,
   pillarAad,
   readOutline,
@@ -110,7 +111,8 @@ async function findCurrentPillar(
     return pillar;
   }
   const last = await estate.store.getVersion(pid);
-  if (last === undefined) throw new ColonnadeError('not_found', 'there is no such pillar');
+  if (last === undefined)
+    throw new ColonnadeError('not_found', 'there is no such pillar', missingRecordErrorOptions('pillar'));
   if (conditions.ifMatch !== undefined)
     throw new ColonnadeError('precondition_failed', 'the pillar was deleted', { field: 'If-Match' });
   if (conditions.ifNoneMatch === undefined) {

@@ -56,7 +56,6 @@ import { readWrittenChanges } from '../approvals/written-changes.ts';
 import type { Principal } from '../auth/authenticate.ts';
 import { listCollectionHolders } from '../auth/collection-holders.ts';
 import { viewPlanOutcome } from '../effects/coverage.ts';
-import { getWithheldMinions } from '../effects/tally.ts';
 import { annotateAudit, getCurrentReason } from '../estate/audit-annotations.ts';
 import { createRequestlessActor } from '../estate/pipeline-types.ts';
 import { createProposalVisibility, type ProposalVisibility } from '../estate/proposal-visibility.ts';
@@ -377,7 +376,7 @@ function toPlanView(
   return {
     digest,
     effects: visibleFacts?.effects,
-    withheld: visibleFacts && getWithheldMinions(outcome?.effects)?.count,
+    withheld: visibleFacts && outcome?.effects?.withheld,
     newly_protected: visibleFacts?.newlyProtected,
     more_paths: visibleFacts?.morePaths.length ? visibleFacts.morePaths : undefined,
     authors: [...new Set(listAuthors(proposal).map(getPersonName))],

@@ -1,5 +1,11 @@
 import { setImmediate } from 'node:timers/promises';
-import { ColonnadeError, isWholeSecret, remainingMs, toIsoTime } from '@colonnade/contracts';
+import {
+  ColonnadeError,
+  isWholeSecret,
+  missingRecordErrorOptions,
+  remainingMs,
+  toIsoTime,
+} from '@colonnade/contracts';
 import type { EstateStore, PillarVersion } from '@colonnade/estate-store';
 import { valuesEqualWithKeyOrder } from '@colonnade/value';
 import { isMarker, valueToOutline } from '@colonnade/value/outline';
@@ -121,7 +127,7 @@ export function versionRoutes({ estate, retention }: RouteDeps): readonly Route[
 }
 
 function pillarNotFoundError(): ColonnadeError {
-  return new ColonnadeError('not_found', 'there is no such pillar');
+  return new ColonnadeError('not_found', 'there is no such pillar', missingRecordErrorOptions('pillar'));
 }
 
 async function readVersions(

@@ -15,7 +15,6 @@ import { describeFieldPath, isMarker, listMarkers, valueToOutline } from '@colon
 import type { CollectionCoverageLookup } from '../effects/coverage.ts';
 import { findEffects } from '../effects/effects.ts';
 import type { ReferenceCache } from '../effects/reference-cache.ts';
-import { getWithheldMinions } from '../effects/tally.ts';
 import type { ChangeEvaluation, ChangeRequest, PillarRecordChange } from '../estate/pipeline-types.ts';
 import { isMinionGeneratedPillar } from '../generated-values/slots.ts';
 import { findDriftedRepository } from '../git/drift-warnings.ts';
@@ -140,8 +139,7 @@ async function countMinions(
         getCoverage = lookup;
       },
     });
-    const { affected: count, changes } = effects;
-    const withheld = getWithheldMinions(effects)?.count;
+    const { affected: count, changes, withheld } = effects;
     const commonChange = changes.find((row) => row.count === count);
     return { affected: { count, ...(commonChange && getCoverage?.(commonChange)) }, withheld, warnings };
   } catch (error) {

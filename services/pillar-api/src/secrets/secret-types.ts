@@ -10,8 +10,8 @@ import type { KmsClient } from '../kms/kms.ts';
 import { type SealedValue, splitIntoChunks, toWireContext } from '../kms/kms-check.ts';
 
 /**
- * Returns the types of stored secrets, in order. A type is undefined if crypto-kms does not report it: earlier releases
- * can't, and a damaged secret must remain replaceable. Uses at most half of the call's remaining time.
+ * Returns the types of stored secrets, in order. A type is undefined if crypto-kms does not report it, because
+ * a damaged secret must remain replaceable. Uses at most half of the call's remaining time.
  */
 export async function fetchSecretTypes(
   kms: Pick<KmsClient, 'types'>,

@@ -214,9 +214,13 @@ export async function inspectNodes(
 }
 
 /** Classifies an inspection error that needs an operator. Returns undefined if the error may be temporary. */
-function classifyInspectionError({ code, message, retryable }: ColonnadeError): RotationRefusal | undefined {
+function classifyInspectionError({
+  code,
+  field,
+  message,
+  retryable,
+}: ColonnadeError): RotationRefusal | undefined {
   if (retryable || code === 'internal') return undefined;
-  if (code === 'unauthorized' || message.includes('SSH key')) return { reason: 'SSHKeyRefused', message };
-  const isHostKey = code === 'forbidden' && /host (?:key|certificate)|pinned/u.test(message);
-  return { reason: isHostKey ? 'HostKeyRefused' : 'NodeUnusable', message };
+  if (code === 'unauthorized' || field === 'privateKey') return { reason: 'SSHKeyRefused', message };
+  return { reason: field === 'knownHosts' ? 'HostKeyRefused' : 'NodeUnusable', message };
 }

@@ -74,7 +74,7 @@ export async function connectSsh(target: SshTarget): Promise<SshConnection> {
   try {
     client.connect(config);
   } catch (cause) {
-    throw new ColonnadeError('unprocessable', 'the SSH key cannot be read', { cause });
+    throw new ColonnadeError('unprocessable', 'the SSH key cannot be read', { cause, field: 'privateKey' });
   }
   await promise;
   // A later error closes the connection, which callers will notice.
@@ -101,12 +101,13 @@ function createUnpinnedError({ host, port }: SshTarget): ColonnadeError {
   return new ColonnadeError(
     'forbidden',
     `no host key of ${host} is pinned. Get the key with: ssh-keyscan ${option}${host} (then compare it with ssh-keygen -lf on the node)`,
+    { field: 'knownHosts' },
   );
 }
 
 function createHostKeyError(endpoint: string, reason: 'revoked' | 'changed' | 'new'): ColonnadeError {
   const problem = { revoked: 'is revoked', changed: 'is not the pinned one', new: 'is not pinned' }[reason];
-  return new ColonnadeError('forbidden', `the host key of ${endpoint} ${problem}`);
+  return new ColonnadeError('forbidden', `the host key of ${endpoint} ${problem}`, { field: 'knownHosts' });
 }
 
 function toSshError(cause: Error & { level?: string }, endpoint: string, user: string): ColonnadeError {
@@ -118,7 +119,10 @@ function toSshError(cause: Error & { level?: string }, endpoint: string, user: s
     return new ColonnadeError('unavailable', `${endpoint} offers no usable key exchange: ${fix}`, { cause });
   }
   if (/no matching.*host key/iu.test(cause.message))
-    return new ColonnadeError('forbidden', `${endpoint} has no key of any pinned type`, { cause });
+    return new ColonnadeError('forbidden', `${endpoint} has no key of any pinned type`, {
+      cause,
+      field: 'knownHosts',
+    });
   return new ColonnadeError('unavailable', `${endpoint} cannot be reached by SSH: ${cause.message}`, {
     cause,
   });

@@ -57,7 +57,9 @@ export function normalizeSshKey(text: string): string {
   try {
     key = createPrivateKey(text);
   } catch {
-    throw new ColonnadeError('unprocessable', 'the SSH key is not a readable PKCS#8 key');
+    throw new ColonnadeError('unprocessable', 'the SSH key is not a readable PKCS#8 key', {
+      field: 'privateKey',
+    });
   }
   if (key.asymmetricKeyType === 'rsa') return key.export({ type: 'pkcs1', format: 'pem' }).toString();
   if (key.asymmetricKeyType === 'ec') return key.export({ type: 'sec1', format: 'pem' }).toString();
@@ -65,6 +67,7 @@ export function normalizeSshKey(text: string): string {
   throw new ColonnadeError(
     'unprocessable',
     `the SSH key has an unsupported type: ${key.asymmetricKeyType ?? 'unknown'}`,
+    { field: 'privateKey' },
   );
 }
 

@@ -146,7 +146,7 @@ async function waitForLogin(
 
 function createMissingSshError(host: string, cause: unknown): ColonnadeError {
   const message = `${host} is pinned only through the authority of its host certificate (@cert-authority). That needs OpenSSH, but ssh was not found. Install it, or pin the node's plain key too`;
-  return new ColonnadeError('forbidden', message, { cause });
+  return new ColonnadeError('forbidden', message, { cause, field: 'knownHosts' });
 }
 
 /** Classifies a failure by `ssh`'s error text, which is all that it provides. Unrecognized text is passed through. */
@@ -154,11 +154,14 @@ function classifyLoginFailure(stderr: string, endpoint: string, user: string): C
   // Skip the banners of `@` signs that surround warnings.
   const lines = stderr.split(/\r?\n/u).filter((line) => line.trim() !== '' && !line.startsWith('@'));
   const firstLine = (lines[0] ?? 'ssh gave no reason').slice(0, 300);
-  if (/^Load key/mu.test(stderr)) return new ColonnadeError('unprocessable', 'the SSH key cannot be read');
+  if (/^Load key/mu.test(stderr))
+    return new ColonnadeError('unprocessable', 'the SSH key cannot be read', { field: 'privateKey' });
   if (/Permission denied/u.test(stderr))
     return new ColonnadeError('unauthorized', `${endpoint} does not accept the key for ${user}`);
   if (/host key|certificate/iu.test(stderr))
-    return new ColonnadeError('forbidden', `the host certificate of ${endpoint} is refused: ${firstLine}`);
+    return new ColonnadeError('forbidden', `the host certificate of ${endpoint} is refused: ${firstLine}`, {
+      field: 'knownHosts',
+    });
   if (/No user exists/u.test(stderr))
     return new ColonnadeError('forbidden', `ssh cannot run here: ${firstLine} (in /etc/passwd)`);
   return new ColonnadeError('unavailable', `${endpoint} cannot be reached by SSH: ${firstLine}`);

@@ -4,10 +4,10 @@ import type { AuditEntry, PillarView } from '@colonnade/contracts';
 import { describeAuditCoverage } from '@colonnade/contracts/audit-coverage';
 import { DAY_MS } from '@colonnade/contracts/time';
 import { isGeneratedPillarName } from '@colonnade/value/outline';
-import { callApi, isApiErrorWithStatus, type ListItem } from '../../api/client.ts';
+import { callApi, type ListItem } from '../../api/client.ts';
 import { PAGE_SIZE, readPages } from '../../api/load.ts';
 import { hasGlobalPermission } from '../../api/permissions.ts';
-import { ignoreNotFound, proposalAffectsTarget } from '../../api/safeguards.ts';
+import { proposalAffectsTarget } from '../../api/safeguards.ts';
 import { formatCount, formatDateTime } from '../../lib/format.ts';
 import { linkTo } from '../../lib/router.ts';
 import { describeScope } from '../../lib/scopes.ts';
@@ -61,16 +61,11 @@ export async function readActivityEntries(
   if (show === 'pillars' || !hasGlobalPermission('audit:read'))
     return await readPillarEntries(filter, isPoll, signal);
   const kind = show === 'all' ? undefined : (KINDS.find((candidate) => candidate === show) ?? 'notable');
-  const fetchAudit = (extraQuery: { notes?: 'show'; routine?: 'omit' }) =>
-    callApi('GET /audit', { query: { ...filter, ...query, kind, ...extraQuery }, signal });
-  // During an upgrade, an older process rejects the parameters that it doesn't know.
-  const retryWith = (extraQuery: { notes?: 'show' }) => (error: unknown) =>
-    isApiErrorWithStatus(error, 400) || isApiErrorWithStatus(error, 422)
-      ? fetchAudit(extraQuery)
-      : Promise.reject(error);
-  const auditPage = await fetchAudit({ notes: 'show', routine: show === 'all' ? undefined : 'omit' })
-    .catch(retryWith({ notes: 'show' }))
-    .catch(retryWith({}));
+  const routine = show === 'all' ? undefined : 'omit';
+  const auditPage = await callApi('GET /audit', {
+    query: { ...filter, ...query, kind, notes: 'show', routine },
+    signal,
+  });
   const items = show === 'all' ? auditPage.items : omitDuplicateApplies(auditPage.items);
   const page = mapPage({ ...auditPage, items }, fromAudit);
   const at = page.items[0]?.at ?? new Date().toISOString();
@@ -214,10 +209,9 @@ async function readPillarEntries(
   return { items: name ? items : collapseGeneratedValueEntries(items, pillars), next_cursor: null };
 }
 
-/** Reads the latest emergencies. An older pillar-api has no proposals. */
 async function readEmergencies(signal?: AbortSignal) {
   const query = { state: 'overridden', limit: ENTRY_PAGE_SIZE } as const;
-  return (await callApi('GET /proposals', { query, signal }).catch(ignoreNotFound))?.items;
+  return (await callApi('GET /proposals', { query, signal })).items;
 }
 
 function searchPillars(

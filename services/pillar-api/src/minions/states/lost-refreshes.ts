@@ -40,8 +40,6 @@ export function createLostRefreshFinder({
       if (!(error instanceof ColonnadeError)) throw error;
       // A long generation is not found while it runs, and an old one once it has been removed.
       if (error.code === 'not_found' && Date.now() - Date.parse(id) > DAY_MS) wasFullyQueued.set(id, false);
-      // Up to 0.5.0, hook-runner refuses the question and doesn't record which minions were queued.
-      else if (error.code === 'bad_request') wasFullyQueued.set(id, false);
       // An absent hook-runner has its own health check, and the next call asks again.
       else if (error.code !== 'not_found' && !error.retryable) throw error;
     }
