@@ -374,7 +374,7 @@ export function testProtections(getStoreEnv: () => Promise<Record<string, string
     );
     const { changes, plan } = JSON.parse(await run('lead', `proposal get ${renameId} --json`));
     assert.deepEqual(changes[0].moved_from, { scope: 'collection prod', name: 'shop' });
-    assert.equal(plan.changes[0].moved_from, undefined, 'the CLI of 0.3.0 would reject the plan');
+    assert.equal(plan.changes[0].moved_from, undefined);
     await run('admin', `proposal close ${renameId}`);
   });
 

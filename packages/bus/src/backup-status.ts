@@ -61,7 +61,7 @@ export function findLastBackup(metadata: Metadata, installedAt: string): LastBac
   if (backupAt === undefined) return undefined;
   const exists = backupAt !== NEVER;
   const { failure, ...status } = parseStatus(metadata);
-  // Version 0.6.0 records a backup without clearing the failure.
+  // A later backup supersedes a failure.
   const isCurrent = failure !== undefined && (!exists || failure.at > backupAt);
   return {
     exists,

@@ -19,7 +19,7 @@ export function withTlsHostnameCheck(tls: TlsOptions, logger: Pick<BusLogger, 'w
     const address = this.socket?.remoteAddress;
     if (address === undefined) return new Error('the connection closed during the TLS handshake');
     if (new X509Certificate(certificate.raw).checkIP(address) !== undefined) return undefined;
-    // Earlier releases demanded this name, so existing certificates may have no other.
+    // Node.js alone would demand this name, so a certificate may have no other.
     if (checkServerIdentity('localhost', certificate) !== undefined) {
       const names = certificate.subjectaltname ?? 'no address';
       return new Error(

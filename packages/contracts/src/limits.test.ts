@@ -75,7 +75,3 @@ test('the largest compiled pillar, or a full batch of smaller ones, fits in one 
   assert.ok(LIMITS.compileBytes <= LIMITS.compilePillarBytes);
   assert.ok(LIMITS.compilePillarBytes + 2 * RECORD_OVERHEAD <= LIMITS.natsPayloadBytes);
 });
-
-test('there are as many limits as in 0.6.0, because each is a row in the piped output of "limits"', () => {
-  assert.equal(Object.keys(LIMITS).length, 126, 'define a new limit as a constant of its own');
-});

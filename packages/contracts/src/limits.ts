@@ -114,7 +114,7 @@ export const LIMITS = {
   auditSilenceMs: 2000,
   /** Characters in each string of an audit log search result. */
   auditSearchChars: 256,
-  /** Recent runs per event that `colonnade health` checks for a failed hook, if hook-runner is 0.5.0 or older. */
+  /** Recent runs per veto event that `colonnade health` checks for a hook that could not run. */
   healthHookRuns: 50,
   /** Differences shown between two values. */
   diffChanges: 1000,

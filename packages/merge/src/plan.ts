@@ -62,7 +62,6 @@ export function planMerge(
   const { envs, scopes } = resolveScopes(request.pillarenv, minion, tree, allowedEnvs);
   const forbidden = findForbiddenEnv(envs, { master, minion, tree, task: view.task, nowMs }, policy);
   if (forbidden !== undefined) {
-    // The environment comes first, because released clients match the end of this message.
     const prefix = envs.length > 1 ? `${JSON.stringify(clipText(forbidden, MAX_QUOTED_CHARS))}: ` : '';
     throw new ColonnadeError('forbidden', `${prefix}the pillarenv is not meant for this minion`, {
       reason: 'foreign_pillarenv',

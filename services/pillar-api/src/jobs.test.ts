@@ -3,23 +3,7 @@ import { test } from 'node:test';
 import type { EstateSnapshot } from '@colonnade/estate-store';
 import { startJob } from '@colonnade/service-kit/jobs';
 import { createChangeFeed } from './estate/live-feed/feed.ts';
-import { defineLeases, estateJobs, type JobDeps } from './jobs.ts';
-
-test('the leases keep the names that earlier versions use', () => {
-  const leases = defineLeases({} as JobDeps['store'], { relayLeaseMs: 1 });
-  assert.deepEqual(
-    Object.values(leases).map(({ name }) => name),
-    [
-      'outbox-relay',
-      'history-retention',
-      'key-rewrap',
-      'deliver-events',
-      'generate-values',
-      'close-proposals',
-      'sweep-sign-ins',
-    ],
-  );
-});
+import { estateJobs, type JobDeps } from './jobs.ts';
 
 test('listeners are notified of a write that arrives during a poll, without waiting for the next one', async () => {
   let tick = 1;

@@ -37,7 +37,7 @@ import { createFailureReporters, deliverEvents } from './subscriptions/jobs.ts';
 import type { TaskStatePublisher } from './tasks/task-states.ts';
 import type { Telemetry } from './telemetry.ts';
 
-/** The leases kept in the store. Their names must not change, because two versions share them during an upgrade. */
+/** The leases kept in the store. */
 export function defineLeases(store: EstateStore, { relayLeaseMs }: Pick<PillarApiConfig, 'relayLeaseMs'>) {
   return {
     relay: { store, name: 'outbox-relay', ttlMs: relayLeaseMs },

@@ -79,7 +79,7 @@ test('a moved pillar is checked like any other, apart from the move', async () =
   }
 });
 
-test("plans list a move's source outside its row, which the CLI of 0.3.0 decodes strictly", async () => {
+test("plans list a move's source outside its row", async () => {
   const { send } = await addApp('listed');
   const location = { scope: 'collection listed', path: 'app2 (moved from collection listed app)' };
   const moved_from = { scope: 'collection listed', name: 'app' };

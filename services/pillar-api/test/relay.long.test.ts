@@ -247,7 +247,7 @@ describe('the relay', () => {
     return () => update(config);
   }
 
-  test('a stream provisioned by an earlier release gets events one at a time', async () => {
+  test('a stream without atomic batches gets events one at a time', async () => {
     const startIndex = expected;
     await changeStream({ allow_atomic: false });
     await write(20);

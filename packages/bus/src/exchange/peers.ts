@@ -7,10 +7,7 @@ import { PING_SETTINGS } from '../ping-settings.ts';
 import type { FitnessStatus } from '../subscribe-while-healthy.ts';
 import { kickConnection } from './clients.ts';
 
-/**
- * This subject exists only in pillar-api's own account. Earlier releases send no heartbeats, so their instances are
- * never disconnected.
- */
+/** This subject exists only in pillar-api's own account. */
 const SUBJECT = 'colonnade.heartbeat.v1';
 export const HEARTBEAT_MS = 1000;
 /** The number of heartbeats that a peer may miss, which matches the ping timeout on the bus. */

@@ -103,7 +103,7 @@ export type BridgeErrorCode = (typeof BRIDGE_ERROR_CODES)[number];
  */
 export const COLLECTIONS_PILLAR_PATH = 'colonnade:collections';
 
-/** The minion's collections and their ancestors, sorted. Mergers up to 0.4.0 don't send them. */
+/** The minion's collections and their ancestors, sorted. */
 const zCollections = z.array(z.string()).optional();
 
 export const zBridgeReply = z.union([

@@ -95,7 +95,7 @@ export const zMasterStatus = z.object({
 export type MasterStatus = z.infer<typeof zMasterStatus>;
 
 export const zStatusReply = z.object({
-  /** The newer parts of a report that the host may send. A 0.6.0 merger would refuse them, and drops this field. */
+  /** The optional parts of a report that the host may send. */
   accepts: z.array(z.string()).optional(),
   /** Minions whose refresh seems lost. The next summary passes `behind_after` back to get more. */
   behind: z.array(z.string()).optional(),

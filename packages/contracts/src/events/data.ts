@@ -1,5 +1,5 @@
-// Schemas for the `data` of Colonnade's events, which never contains a pillar's value. Readers see events from other
-// releases, so new fields must be optional, and the schemas ignore unknown fields.
+// Schemas for the `data` of Colonnade's events, which never contains a pillar's value. Streams keep events for
+// a long time, so new fields must be optional, and the schemas ignore unknown fields.
 import { z } from 'zod';
 import { int, zValue } from '../bus/codec.ts';
 import { zTgtType } from '../names.ts';

@@ -37,6 +37,6 @@ export type DeadLetter = z.infer<typeof zDeadLetter>;
 
 /**
  * Marks a dead letter as a success notice: the hooks have now succeeded for the earlier `hook_failed` letter with the
- * same `seq`. This is a header rather than a field because older CLIs reject unknown fields.
+ * same `seq`.
  */
 export const HEADER_HOOKS_SUCCEEDED = 'Colonnade-Hooks-Succeeded';

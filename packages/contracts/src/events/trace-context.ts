@@ -20,7 +20,7 @@ export function readTraceContext(carrier: Readonly<Record<string, unknown>>): Tr
   return { traceparent: `00${ids}`, ...(PRINTABLE.test(state) && { tracestate: state }) };
 }
 
-/** Removes the tabs between entries, which earlier releases reject, and drops whole entries until the rest fit. */
+/** Removes the tabs between entries, which are not printable, and drops whole entries until the rest fit. */
 function normalizeState(state: string): string {
   if (state.length <= MAX_STATE_CHARS && !state.includes('\t')) return state;
   const entries = state

@@ -42,7 +42,7 @@ export const estateRecordRequestOutcomes = defineEndpoint({
   request: z.object({
     outcomes: z.array(zMinionRequestOutcome).max(LIMITS.pageRows),
     served: z.array(z.object({ master: z.string(), at_ms: int() })),
-    /** A master's own report, which is sent by itself. Without one, the response is empty, as 0.5.0 requires. */
+    /** A master's own report, which is sent by itself. Without one, the response is empty. */
     status: zMasterStatus.optional(),
   }),
   response: zStatusReply,

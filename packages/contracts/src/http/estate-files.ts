@@ -34,7 +34,7 @@ export const zFilesHeader = z.strictObject({
   max_deletions: int().optional(),
   /** The paths of generated values that may be dropped or regenerated. */
   drop_generated: z.array(z.string()).optional(),
-  /** Renamed or moved collections, pillars and secret fields. Releases before 0.4.0 reject this. */
+  /** Renamed or moved collections, pillars and secret fields. */
   moved: zMovedEntries.optional(),
 });
 export type FilesHeader = z.output<typeof zFilesHeader>;

@@ -102,7 +102,7 @@ export const zExplainResponse = zExplanation.extend({
       ).optional(),
       /** Whether the minion gets the key only through references. Set only if a layer has an outline. */
       hidden: z.boolean().optional(),
-      /** Set if a layer has an outline and values are not omitted. `value` is then masked for older clients. */
+      /** Set if a layer has an outline and values are not omitted. `value` is then masked. */
       fields: secretField(z.array(zExplainedField)).optional(),
     }),
   ),

@@ -45,7 +45,7 @@ export const zMasterPage = pageSchema(zMasterView);
 /** One of a master's token IDs. An `enrollment` becomes an `identity`, which doesn't expire, once a host has used it. */
 export const zCredential = z.strictObject({
   id: z.string(),
-  /** Null until its next use if it is from an earlier release, or the estate was restored. */
+  /** Null until its next use if it wasn't recorded, as after a restore. */
   kind: z.enum(['token', 'enrollment', 'identity']).nullable(),
   expires_at: zTime.nullable(),
   last_used_at: zTime.nullable(),

@@ -26,7 +26,7 @@ export const zMinionView = z.strictObject({
   etag: z.string(),
 });
 
-/** Whether a minion has its current pillar. Releases up to 0.4.0 send none of these fields. */
+/** Whether a minion has its current pillar. */
 const zMinionStatus = z.strictObject({
   state: z.enum(MINION_STATES),
   last_request_at: zTime.optional(),

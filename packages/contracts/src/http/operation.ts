@@ -144,8 +144,8 @@ const zFlag = z.enum(['true', 'false'], 'must be "true" or "false"').optional();
 const zPropose = z.enum(['true', 'false', 'git'], 'must be "true", "false" or "git"').optional();
 
 /**
- * Adds `propose` and `emergency` to the query. They are not headers because an older pillar-api would ignore a header
- * and perform the write.
+ * Adds `propose` and `emergency` to the query. They are not headers because a misspelled or stripped header would
+ * be ignored, and the write performed.
  */
 function withReviewFields(query: z.ZodType | undefined): z.ZodType {
   const shape = query instanceof z.ZodObject ? query.shape : {};

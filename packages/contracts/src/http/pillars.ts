@@ -47,7 +47,7 @@ const zOutlineUpdate = z.strictObject({
   hidden: z.boolean('must be true or false').optional(),
 });
 
-/** Extra response fields for a pillar with an outline. Its `value` is masked, so older clients see a secret. */
+/** Extra response fields for a pillar with an outline. Its `value` is masked like a secret's. */
 export const OUTLINE_FIELDS = { outline: secretField(zValue).optional(), hidden: z.boolean().optional() };
 
 /** A pillar as the API shows it. A secret's value is replaced with SECRET_MASK. */

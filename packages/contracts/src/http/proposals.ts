@@ -9,7 +9,7 @@ import { defineOperation } from './operation.ts';
 export const PROPOSAL_STATES = ['open', 'applied', 'closed', 'overridden'] as const;
 export type ProposalState = (typeof PROPOSAL_STATES)[number];
 
-/** A plan has `moves` instead of the extra field, because the CLI of 0.3.0 rejects unknown fields in a plan's rows. */
+/** A plan has `moves` instead of the extra field. */
 const zProposalChangeRow = zChangeRow.extend({
   /** For a move or a rename: the pillar's previous scope and name. */
   moved_from: zPlannedMove.shape.moved_from.optional(),

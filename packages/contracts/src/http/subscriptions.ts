@@ -41,7 +41,7 @@ const zSubscriptionState = zSubscription.extend({
 /** A CloudEvent. Its data could contain anything, so it is kept out of audit records. */
 const zEvent = secretField(documentedAs(zValue, schemaRef('Event')));
 export const zStoredEvent = z.strictObject({ number: int(), stored_at: zTime, event: zEvent });
-/** `reason` says why the last attempt failed. Dead letters from earlier releases have neither field. */
+/** `reason` says why the last attempt failed. Both fields are absent if the attempts weren't recorded. */
 const zInboxDeadLetter = zStoredEvent.extend({ attempts: int().optional(), reason: z.string().optional() });
 const zReceipt = z
   .string()

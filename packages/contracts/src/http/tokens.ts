@@ -53,7 +53,7 @@ export const zScopedRole = z
   );
 export type ScopedRole = z.infer<typeof zScopedRole>;
 
-/** A role for whatever a team owns. It is never part of a scope, because earlier releases ignore unknown fields there. */
+/** A role for whatever a team owns. It is never part of a scope. */
 export const zTeamRole = z.strictObject({
   role: z.enum(SCOPED_ROLES, `must be one of ${SCOPED_ROLES.join(', ')}; a team has no admins or auditors`),
   team: zTeamName,

@@ -78,7 +78,7 @@ export const zWorkloadClaims = z.object({
   iat: z.number().int().nonnegative(),
   jti: z.string().min(16).max(64),
   sid: zSid.optional(),
-  /** The key version that signed the first token in this chain of renewals. Older tokens lack it. */
+  /** The key version that signed the first token in this chain of renewals. */
   gen: z.number().int().min(1).optional(),
   colonnade: zWorkload,
 });

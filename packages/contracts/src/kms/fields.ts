@@ -23,7 +23,7 @@ export const kmsChangeSecretFields = defineEndpoint({
         context: zDecryptContext,
         /** The stored `$enc`, and the IDs of the fields to keep. */
         keep: zKeptFields.optional(),
-        /** Fields to keep from a second `$enc` for the same location. Releases before 0.4.0 reject this. */
+        /** Fields to keep from a second `$enc` for the same location. */
         also: zKeptFields.optional(),
         set: z.array(z.strictObject({ id: zFieldId, value: zValue })),
         generate: z.array(zGeneratedValueRecipe),

@@ -172,7 +172,6 @@ export const kmsRegisterGrantKey = defineGrantedEndpoint({
       rights: z.array(z.enum(GRANT_KEY_RIGHTS)),
       /** Limits `reveal` to these scopes. If omitted, it applies everywhere. */
       reveal_scopes: z.array(zRoleScope).min(1).max(LIMITS.scopedRoles).optional(),
-      /** 0.6.0 and earlier reject the field. */
       team_roles: z.array(zTeamRole).min(1).max(LIMITS.scopedRoles).optional(),
       grant_key_hex: z.string().regex(/^[0-9a-f]{64}$/u),
       /** Milliseconds since the epoch. */
@@ -251,7 +250,7 @@ export const kmsRevokeIdentity = defineGrantedEndpoint({
   request: z.strictObject({
     grant: zGrant,
     jti: z.string().min(16).max(64),
-    /** Fail with `conflict` if a host has a key for this ID. 0.5.0 and earlier reject the field. */
+    /** Fail with `conflict` if a host has a key for this ID. */
     unless_enrolled: z.literal(true).optional(),
   }),
   response: z.strictObject({}),

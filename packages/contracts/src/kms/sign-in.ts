@@ -23,7 +23,7 @@ export const kmsSignIn = defineEndpoint({
     /** The CI rule that the proof must match, or null if the proof is a person's ID token. */
     rule: zCiRuleName.nullable(),
     ...NEW_TOKEN_FIELDS,
-    /** For the issuer's UserInfo endpoint. Since 0.4.0, and sent only if the ID token lacks a claim. */
+    /** For the issuer's UserInfo endpoint. It is sent only if the ID token lacks a claim. */
     access_token: z.string().min(1).max(LIMITS.oidcTokenChars).optional(),
   }),
   response: z.strictObject({}),

@@ -74,8 +74,8 @@ function listKeyPositions(value: Value): number[] {
 }
 
 /**
- * Returns the stored key positions, unless they are stale. Earlier releases leave the old order behind when they
- * replace a value, which shows up as a nonce mismatch.
+ * Returns the stored key positions, unless they are stale. An order that belongs to a replaced value
+ * has another nonce.
  */
 function getStoredPositions(stored: Value): string | undefined {
   const [nonce, positions] = splitKeyOrder(stored).order?.split(' ') ?? [];

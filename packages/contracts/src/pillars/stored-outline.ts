@@ -22,8 +22,8 @@ import { ENC_MARKER, hasEncMarker } from './enc.ts';
 /**
  * A pillar with an outline is stored as a secret: `{"$enc": …, "$outline": "…"}`. `$enc` maps the IDs of its secret
  * fields to their values, or holds null. `$outline` is a JSON string, because stores sort the keys of an encrypted
- * value. crypto-kms rejects a value with other keys next to `$enc`, so a merger that predates outlines refuses the
- * pillar.
+ * value. crypto-kms rejects a value with other keys next to `$enc`, so it can't be mistaken for a whole
+ * secret.
  */
 const OUTLINE_MEMBER = '$outline';
 

@@ -29,7 +29,7 @@ import { findReviewableProtections } from './team-review.ts';
 type Deps = SecretPlacementDeps & { store: Estate['store']; signInSettings?: SignInSettings | undefined };
 type OptionalRefusal = ColonnadeError | undefined;
 
-/** `deleted` is an API token that is gone. `unknown` is a sign-in whose roles 0.3.0 did not record. */
+/** `deleted` is an API token that is gone. `unknown` is a sign-in whose roles the proposal does not record. */
 type CredentialStatus = GrantedRoles | ApiTokenRecord | 'deleted' | 'revoked' | 'unknown';
 
 /** `teams` is set if the approver reads only through them. */
@@ -134,7 +134,7 @@ function createStatusReader(store: Deps['store']) {
       const token = await store.getToken(ownToken.id);
       return token === undefined || isForceExpired(token) ? 'deleted' : token;
     }
-    // Check again, because revocations from 0.3.0 withdrew nothing, and newer ones miss requests in flight.
+    // Check again, because a revocation misses requests in flight.
     const [sub = ownToken.sub, signInName] = listPersonNames(person);
     if (await isRevoked(store, { sub, signInName, jti, issuedAtMs })) return 'revoked';
     // Bearer tokens get their roles from another file, so a sign-in says nothing about them.

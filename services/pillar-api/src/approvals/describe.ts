@@ -60,7 +60,7 @@ function buildVisibleRows({ replaced = [], ...compared }: DescribedChange): Chan
   ];
 }
 
-/** A purge, restore or unseal is named in the row's path, because released clients reject any other `op`. */
+/** A purge, restore or unseal is named in the row's path, because `op` is only ever a creation, an update or a deletion. */
 async function describeWithVerb(
   store: Store,
   { id, before, after, isPurged, isRestored, deferred }: PillarRecordChange & { id: string },

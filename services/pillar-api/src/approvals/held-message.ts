@@ -4,7 +4,7 @@ import { formatShellCommand } from '../estate/shell-command.ts';
 import { getNameIfCredentialAccepted, type Person } from './people.ts';
 
 /**
- * Says what was held and how to proceed. Released clients match "held by the protection NAME." in it.
+ * Says what was held and how to proceed.
  * @param protections at least those that the error names
  */
 export function describeHeldWrite(

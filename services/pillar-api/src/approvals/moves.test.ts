@@ -39,7 +39,7 @@ test('in the form of 0.4, a move still shows that its pillar is no longer hidden
   );
 });
 
-test('the source of a move is stored outside its row, so that earlier releases can still show the proposal', () => {
+test('the source of a move is stored outside its row', () => {
   const stored = JSON.parse(
     JSON.stringify(summarizeChanges(describePillarChange(buildDraft('app', {}), buildDraft('app2', {})))),
   );

@@ -14,17 +14,13 @@ import {
 import type { ReferenceCache } from '../effects/reference-cache.ts';
 import { getExistingPid, getNewValue } from '../effects/simulate-mutations.ts';
 import type { Estate } from '../estate/estate.ts';
-import type {
-  ChangeEntryPoint,
-  ChangeEvaluation,
-  ChangeRequest,
-  ProposalContent,
-} from '../estate/pipeline-types.ts';
+import type { ChangeEvaluation, ChangeRequest, ProposalContent } from '../estate/pipeline-types.ts';
 import { readClockAndChangedKeys } from '../estate/read-snapshot.ts';
 import { findScopesUsingAuthority } from '../generated-values/rotate-authority.ts';
 import { computePlanDigest } from '../git/report.ts';
 import type { KmsClient } from '../kms/kms.ts';
 import { omitUnacknowledgedAdditions } from './emergencies.ts';
+import { guessEntryPoint } from './migrations.ts';
 import { type CompatiblyChangedPillar, compareWithCurrent, withAutoRegisteredMinions } from './outdated.ts';
 import { getPersonName, isApprover, isSamePerson, type Person, type PersonWithGroups } from './people.ts';
 import { findGitOnlyRefusal, listAuthors, type Proposal } from './proposal.ts';
@@ -163,15 +159,6 @@ function findSizeRefusal({ pathCount }: ProtectedMinionEffects): ColonnadeError 
     'too_large',
     `${reason}, which is too many to review; close it and split the change`,
   );
-}
-
-/** Infers the entry point of a proposal made before 0.4.0, which has no `door` field. */
-function guessEntryPoint({ mutations, staged, isForced }: ProposalContent): ChangeEntryPoint {
-  if (staged !== undefined) return isForced ? 'import' : 'git';
-  const hasKind = (kind: string) => mutations.some((mutation) => mutation.kind.startsWith(kind));
-  if (hasKind('minion.delete')) return 'minion';
-  if (hasKind('collection.rule')) return 'rule';
-  return hasKind('pillar.') || hasKind('schema.') ? 'pillar' : 'membership';
 }
 
 /** Looks up the scopes again, because protected minions may have started using a CA since its rotation was proposed. */

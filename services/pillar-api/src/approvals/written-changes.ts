@@ -46,7 +46,7 @@ export function buildProposalWriteSummary(
 }
 
 /**
- * Returns undefined if the proposal wrote nothing, or predates 0.4.0.
+ * Returns undefined if the proposal wrote nothing, or has no `trace`.
  * @param isShared whether the caller's team may read all of its records
  */
 export async function readWrittenChanges(

@@ -95,7 +95,7 @@ export function createPastTargetLocator(store: Store, caller: Caller) {
             ? holders.includes(formatJobHolder(role, sub))
             : groups?.some((group) => holders.includes(formatGroupHolder(role, group))),
         );
-    // An earlier release recorded no holders or groups, so take a successor under another parent to be another team's.
+    // Without recorded holders or groups, take a successor under another parent to be another team's.
     const successor = statesById.get(id)?.at(-1);
     return successor?.record.parentId === record.parentId;
   }
@@ -112,7 +112,7 @@ export function createPastTargetLocator(store: Store, caller: Caller) {
     if (!dependsOnPast(version) || op === 'delete') return await locateAt(version, tick);
     if (await (tgtType === 'minion' ? readLastMinionState(version, tick) : readLastState(tgtId, tick)))
       return await locateAt(version, tick);
-    // Retention removes old states, and early releases kept none. But a collection or minion can't be deleted while it
+    // The state may be missing, as after retention has removed it. But a collection or minion can't be deleted while it
     // has pillars, so it was still the same one when this pillar left it.
     const departures = departuresByPid.get(pid) ?? (await readDepartures(store, pid));
     departuresByPid.set(pid, departures);

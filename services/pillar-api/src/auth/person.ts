@@ -13,7 +13,7 @@ import { isRevocation } from './revocations.ts';
  */
 export type CredentialChainLink = { id: string; sub: string; tick: number };
 
-/** The holder of a credential. Proposals store this, and 0.3.0 reads `tokens` and `identity` from them. */
+/** The holder of a credential. Proposals store this. */
 export type Person = {
   /** The credential itself, followed by the chain of credentials that created it. */
   tokens: readonly [CredentialChainLink, ...CredentialChainLink[]];

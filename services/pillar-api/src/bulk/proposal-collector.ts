@@ -33,7 +33,6 @@ export function createProposalCollector(importId: string) {
       staged.push(audited);
     },
     read: (door: ChangeEntryPoint): ProposableWrite => ({
-      // Releases before 0.4.0 ignore `door`, and let an import break references only if it is forced.
       content: {
         mutations,
         events: events.buildDrafts(),

@@ -30,11 +30,11 @@ type ProposalDetails = Pick<ProposalView, 'reason' | 'changes' | 'repository' | 
    */
   protections: readonly ProtectionRecord[];
   changesMore: number;
-  /** Where the changed records are. No team sees a proposal without them, such as one from before teams. */
+  /** Where the changed records are. No team sees a proposal without them. */
   places?: readonly ProposalPlace[] | undefined;
-  /** The sources of the moves in `changes`. They are kept apart because earlier releases reject a row with a new field. */
+  /** The sources of the moves in `changes`. */
   moves?: readonly PlannedMove[] | undefined;
-  /** Missing in proposals from before 0.4.0. */
+  /** Without it, the proposal's view has no `written`. */
   trace?: ProposalWriteSummary;
   /** The tick of an emergency write, once an acknowledgment has changed the record's own tick. */
   writtenTick?: number | undefined;
@@ -45,8 +45,8 @@ type ProposalDetails = Pick<ProposalView, 'reason' | 'changes' | 'repository' | 
   isForGit?: boolean | undefined;
   renames?: readonly string[] | undefined;
   /**
-   * The estate's tick when the proposal was made. Without it, approvals use the digest of releases before 0.4.0, which
-   * covers only the effects as they are shown.
+   * The estate's tick when the proposal was made. Without it, the digest of an approval covers only the effects as
+   * they are shown.
    */
   since?: number | undefined;
   approvals: readonly Approval[];

@@ -12,7 +12,7 @@ import {
 
 /** Follows one pillar's secrets through its versions, without I/O or access to plaintext. */
 
-/** A reveal in the audit log. Older releases recorded only the time. */
+/** A reveal in the audit log. If its record has only the time, the version is inferred from that. */
 export type AuditedReveal = {
   atMs: number;
   clock?: number | undefined;

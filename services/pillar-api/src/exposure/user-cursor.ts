@@ -31,8 +31,7 @@ export function formatUserExposureCursor(cursor: UserExposureCursor): string {
 /** @throws ColonnadeError `unprocessable` */
 export function parseUserExposureCursor(cursor: string | undefined): UserExposureCursor {
   const start: UserExposureCursor = { stage: 'tokens', carried: [], hasGrown: false, isKnown: false };
-  // A cursor from 0.3.0 restarts the search. That is allowed, because a secret may appear on several pages.
-  if (cursor === undefined || /^(?:audit|pillars):/u.test(cursor)) return start;
+  if (cursor === undefined) return start;
   try {
     return zUserExposureCursor.parse(JSON.parse(cursor));
   } catch (cause) {

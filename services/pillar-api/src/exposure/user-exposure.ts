@@ -157,8 +157,8 @@ async function readReveals(search: Search): Promise<string | undefined> {
 }
 
 /**
- * Finds the proposals to unseal that 0.3.0 stored with their plaintext, which every viewer could read. Later releases
- * decrypt only when the proposal is applied, and say so in the record's summary.
+ * Finds the proposals to unseal that were stored with their plaintext, which every viewer could read. One that is
+ * decrypted only when it is applied says so in its record's summary.
  */
 async function readUnseals(search: Search): Promise<string | undefined> {
   const page = await readAudit(search, { resource: 'pillars/unseal' });

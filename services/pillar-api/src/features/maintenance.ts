@@ -20,11 +20,7 @@ export function addMaintenanceFeature(base: BaseContext, { estate }: EstateFeatu
       dateGuard: base.dateGuard,
       telemetry,
       lease: defineLeases(store, config).retention,
-      // Only log a failure, because MongoDB's role may predate the right to remove proposals.
-      removeProposals: (beforeMs, signal): Promise<void> =>
-        removeEndedProposals(estate, beforeMs, signal).catch((error) =>
-          telemetry.jobFailed('trimHistory', error),
-        ),
+      removeProposals: (beforeMs, signal): Promise<void> => removeEndedProposals(estate, beforeMs, signal),
     },
   );
   const rewrap = createRewrapWorker(

@@ -81,9 +81,7 @@ export function buildChangeRows({ kind, scope, name, before, after, hidden }: Co
   ];
 }
 
-/**
- * Returns the row that says where a pillar comes from. Released clients reject any other `op`, so the path names the move.
- */
+/** Returns the row that says where a pillar comes from. Its path tells it from the rows of a value that changes too. */
 export function buildMoveRow(
   { kind, scope, name = '', before }: ComparedRecord,
   from: { scope: string; name: string },
@@ -92,7 +90,7 @@ export function buildMoveRow(
   return { op: 'update', kind, scope, path, secret: containsSecret(before), moved_from: from };
 }
 
-/** Lists the sources of moves apart from the rows, for readers that reject a row with a new field. */
+/** A plan lists the sources of moves apart from its rows. */
 export function separateMoves(rows: readonly ProposalChangeRow[]): {
   changes: ChangeRow[];
   moves: PlannedMove[] | undefined;

@@ -13,8 +13,8 @@ export type RepositoryUpdate = {
 type Contents = Pick<RepositoryDraft, 'owns' | 'trusts' | 'team'>;
 
 /**
- * Returns the scopes and trusts to store. A request that omits `team` keeps it: an earlier client sends back only what
- * it knows, and must not turn a team's CI jobs into readers of the whole estate.
+ * Returns the scopes and trusts to store. A request that omits `team` keeps it: leaving out a field
+ * must not turn a team's CI jobs into readers of the whole estate.
  * @throws ColonnadeError `unprocessable`
  */
 export function resolveRepositoryUpdate(
@@ -40,7 +40,7 @@ export function resolveRepositoryUpdate(
   );
 }
 
-/** Leaves out a team's minions, because earlier clients know no scope for them. */
+/** Leaves out a team's minions, because `owns` has no kind of scope for them. */
 export function listVisibleScopes(repository: Omit<Contents, 'trusts'>): RepositoryScope[] {
   return listRepositoryScopes(repository).filter((scope) => scope.kind !== 'minions');
 }

@@ -22,7 +22,7 @@ export function toMembershipHistory(states: readonly RecordState<MinionRecord>[]
             by: null,
             at: null,
           };
-    // If an ended state has no successor, an older release changed or deleted the minion.
+    // If an ended state has no successor, the minion was changed or deleted without a record of it.
     if (end === undefined || (!end.isDeleted && i < states.length - 1)) return [startState];
     const endState = { clock: end.tick, collections: [], rule_collections: [] };
     if (!end.isDeleted) return [startState, { ...endState, op: 'gap', by: null, at: null }];

@@ -1,6 +1,6 @@
 // An export lists the members of some collections by name, because it could not prove a rule for their files. No new
 // minion joins those by itself, so somebody has to be told. An export with stops knows exactly who is affected, so
-// this file covers only the older ones.
+// this file covers only exports without them.
 import {
   ColonnadeError,
   formatQuantity,

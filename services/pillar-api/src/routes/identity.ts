@@ -24,7 +24,7 @@ import type { RouteDeps } from './deps.ts';
 
 /** Routes that workloads call with their own identity. */
 export function identityRoutes({ estate, kms, rates, telemetry }: RouteDeps): readonly Route[] {
-  // Renewals count too, in case an earlier release enrolled the host, or the first record was lost.
+  // Renewals count too, in case the record of the enrollment is missing.
   const recordUse = (workload: Workload, id: string | undefined): void => {
     if (id === undefined || (workload.kind !== 'master' && workload.kind !== 'service')) return;
     void recordCredentialMetadata(estate.store, telemetry, {

@@ -6,7 +6,7 @@ import { decodeInput } from '../http/body.ts';
 import { type DecodedOperationPart, getOperation, implement, type Route } from '../http/route.ts';
 import type { RouteDeps } from './deps.ts';
 
-/** The thresholds of `health`, under the names that scripts have read since 0.4 or earlier. */
+/** The thresholds of `health`, under the names that `colonnade limits` shows. */
 const HEALTH_LIMITS = {
   healthWarningMs: TOKEN_PROBLEM.limits.leftMs,
   freeDiskBytes: DISK_PROBLEM.limits.freeBytes,

@@ -25,7 +25,7 @@ export function inPublishSpan<T>(
     { kind: 'producer', traceparent: undefined, ...parent, attributes },
     () => {
       const trace = getCurrentTrace() ?? parent;
-      // The short form gets its attributes only on delivery, because the hook-runner of 0.1.0 would reject them.
+      // The short form has no place for attributes, so it gets them only on delivery.
       const shouldAddTrace = 'specversion' in event && !('traceparent' in event);
       return store({ ...incoming, trace, event: shouldAddTrace ? { ...trace, ...event } : event });
     },

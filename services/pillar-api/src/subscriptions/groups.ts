@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import type { JobLeaseOptions } from '@colonnade/service-kit/jobs';
 
-/** Releases share the groups' leases during an upgrade, so their number, names and members must not change. */
+/** Each group has a lease, so all replicas must agree on their number, names and members. */
 export const DELIVERY_GROUPS: readonly number[] = [0, 1, 2, 3, 4, 5, 6, 7];
 
 export function getDeliveryGroup(service: string): number {

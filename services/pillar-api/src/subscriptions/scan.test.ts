@@ -87,6 +87,6 @@ test('the services are listed again only when the clock has moved', async () => 
   }
 });
 
-test('subscribers stay in the groups that other releases expect', () => {
+test('subscribers stay in the groups that other replicas expect', () => {
   assert.deepEqual(['shop', 'billing', 'audit'].map(getDeliveryGroup), [5, 4, 0]);
 });

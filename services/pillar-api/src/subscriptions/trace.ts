@@ -8,7 +8,7 @@ type OutgoingEvent = { payload: string | Uint8Array; attempt?: number };
 
 /**
  * Writes an event as its subscribers get it. Most events are stored with their trace only in a header, because
- * released readers of the streams reject unknown attributes.
+ * the schema of a stored event has no such attributes.
  */
 export function serializeWithTrace(event: ValueObject, { headers }: Pick<StoredMessage, 'headers'>): string {
   const trace = 'traceparent' in event ? undefined : readTraceFromHeaders(headers);

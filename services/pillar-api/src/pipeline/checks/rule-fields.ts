@@ -43,7 +43,7 @@ export const ruleFieldCheck: ChangeCheck = {
   },
 };
 
-/** It doesn't validate, so that a rule from a later release can still be replaced. */
+/** It doesn't validate, so that an invalid rule can still be replaced. */
 function parseConditions(rule: string | undefined): RuleCondition[] {
   return rule === undefined ? [] : listRuleConditions(parseValue(rule) as CollectionRule);
 }
