@@ -237,14 +237,14 @@ function buildViolationRows(effects: Effects | undefined): MinionEffectRow[] {
 /** Lists removed values first, then secrets. */
 function buildValueSections(id: 'effects' | 'entering', effects: Effects | undefined, outcome?: PlanOutcome) {
   if (effects === undefined) return [];
-  // Broken references and schema violations have sections of their own.
-  const { affected, changes, more, broken, misfits, ...unhandledFields } = effects;
+  // Broken references and schema violations have sections of their own, and the plan repeats the last two counts.
+  const { affected, changes, more, broken, misfits, more_names, withheld, ...unhandledFields } = effects;
   assertNoFieldsLeft(unhandledFields);
   const rank = ({ after, secret }: Effects['changes'][number]) => (after === undefined ? 0 : secret ? 1 : 2);
   const rows = changes
     .map((row, i) => ({ ...outcome?.coverage[i], ...row }))
     .sort((a, b) => rank(a) - rank(b))
-    .map(({ path, env, before, after, secret, ...affectedMinions }): MinionEffectRow => {
+    .map(({ path, env, before, after, secret, blocked: _, ...affectedMinions }): MinionEffectRow => {
       const sides = { before: effectValueToOutline(before), after: effectValueToOutline(after) };
       // A newly protected minion's pillar has no earlier side, so its secrets are not necessarily new.
       const remark = secret && (id === 'entering' ? 'secret' : describeSecret(secret, after));

@@ -78,20 +78,22 @@ export const zIngressTlsReport = z.strictObject({
   ),
   /** When the old CAs will be dropped. Absent if no drop is pending. */
   drop_old_at: z.string().optional(),
-  /** The SHA-256 of the certificates actually served. */
-  served: z.strictObject({
-    hosts: z.array(
-      z.strictObject({
-        namespace: z.string(),
-        host: z.string(),
-        address: z.string(),
-        fingerprint: z.string().optional(),
-        error: z.string().optional(),
-      }),
-    ),
-    hosts_left_off: int({ min: 0 }),
-    api_servers: z.array(z.strictObject({ node: z.string(), fingerprint: z.string() })),
-  }),
+  /** The SHA-256 of the certificates actually served. The health report leaves them out. */
+  served: z
+    .strictObject({
+      hosts: z.array(
+        z.strictObject({
+          namespace: z.string(),
+          host: z.string(),
+          address: z.string(),
+          fingerprint: z.string().optional(),
+          error: z.string().optional(),
+        }),
+      ),
+      hosts_left_off: int({ min: 0 }),
+      api_servers: z.array(z.strictObject({ node: z.string(), fingerprint: z.string() })),
+    })
+    .optional(),
 });
 export type IngressTlsReport = z.infer<typeof zIngressTlsReport>;
 

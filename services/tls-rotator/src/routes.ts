@@ -176,7 +176,7 @@ function createNotFoundError(name: string): ColonnadeError {
  * Formats an IngressTLS's status for callers on the bus. Anything that the API server accepted is used without
  * validation.
  */
-function toTlsReport({ metadata, spec, status = {} }: IngressTls): Omit<IngressTlsReport, 'served'> {
+function toTlsReport({ metadata, spec, status = {} }: IngressTls): IngressTlsReport {
   const { sourceSecretRef, paused = false } = spec as {
     sourceSecretRef: { namespace: string; name: string };
     paused?: boolean;

@@ -169,14 +169,14 @@ async function printReportDetails(out: Output, report: IngressTlsReport): Promis
     {
       title: 'SERVES',
       format: ({ name }) =>
-        report.served.api_servers.find(({ node }) => node === name)?.fingerprint.slice(0, 12) ?? '-',
+        report.served?.api_servers.find(({ node }) => node === name)?.fingerprint.slice(0, 12) ?? '-',
     },
   ]);
   await table.add(report.nodes, { isComplete: true });
 }
 
 async function printHosts(out: Output, { served, source }: IngressTlsReport): Promise<void> {
-  if (served.hosts.length === 0) return;
+  if (served === undefined || served.hosts.length === 0) return;
   await out.line('');
   const table = out.table<(typeof served.hosts)[number]>([
     { title: 'HOST', format: ({ host }) => host },

@@ -181,8 +181,8 @@ export const zGenerationDetail = z.strictObject({
    * nothing to refresh or the state is unknown.
    */
   refresh: z.enum(['notified', 'waiting', 'dropped', 'off']).optional(),
-  causes: zCauses,
-  timing: z.array(z.strictObject({ step: z.string(), ms: int() })),
+  causes: zCauses.optional(),
+  timing: z.array(z.strictObject({ step: z.string(), ms: int() })).optional(),
   /** Minions with new policies, at most LIMITS.generationMinions. */
   updated: z.array(zMinionRef),
   /** Minions that keep their old policies and are not told to refresh. The same limit applies. */

@@ -73,7 +73,7 @@ const zHealthReport = z.strictObject({
     .optional(),
   /** The state and traffic of each service, server and audit backend. Absent before 0.5.0. */
   parts: z.array(zHealthPart).optional(),
-  /** The status of each IngressTLS. Absent unless tls-rotator answers, and before 0.5.0. */
+  /** The status of each IngressTLS. Absent unless tls-rotator answers. */
   rotations: z.array(zIngressTlsReport).optional(),
   /** One entry for each process. */
   services: z.array(

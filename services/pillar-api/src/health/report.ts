@@ -37,7 +37,7 @@ export function buildHealthReport(
     ...(isCondensed && { condensed: toEntries(condensed) }),
     ...(fleet && { minions: fleet.counts }),
     parts: computePartStates({ ...examination, findings: visible }),
-    ...(tls && { rotations: tls.items }),
+    ...(tls && { rotations: tls.items.map(({ served: _, ...rotation }) => rotation) }),
     services: services.map(({ name, version, started }) => ({ name, version, started_at: started })),
     processes: vitals
       .map(({ service, host, hook_runner }) => ({
