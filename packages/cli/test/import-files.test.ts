@@ -142,7 +142,7 @@ test('refuses a file without records, and explains what to do with other kinds o
     assert.match(String(error), /contains no records/u);
     assert.deepEqual(changes, []);
   }
-  const problems = [{ line: 1, code: 'unprocessable', field: 'kind', detail: 'kind: is missing' }];
+  const problems = [{ line: 1, code: 'unprocessable', field: 'kind', reason: 'missing_field', detail: '' }];
   const emptyCounts = { pillars: { created: 0, updated: 0, unchanged: 0 } };
   const body = { ...report, acceptable: false, problems, counts: emptyCounts };
   const { code, notes, text } = await run('own.yaml', { 'POST /import?format=yaml&dry_run=true': { body } });

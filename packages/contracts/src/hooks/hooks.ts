@@ -96,10 +96,7 @@ export const hooksRetryServiceEvent = defineEndpoint({
 /** Used with HOOKS_HISTORY_COPY. Holds one message for each row of hook-runner's history, plus the leader's lease. */
 export const HOOK_HISTORY_STREAM = 'HOOK_HISTORY';
 export const HOOK_HISTORY_PREFIX = 'colonnade.hook-history.v1';
-/**
- * The subject of the lease that names the leading hook-runner. It has the form of a history row's subject, so that
- * earlier releases skip it.
- */
+/** The subject of the lease that names the leading hook-runner. It has the form of a history row's subject. */
 export const HOOK_LEASE_SUBJECT = `${HOOK_HISTORY_PREFIX}.lease.0`;
 
 /** The subject on which one hook-runner hears from the others, if standbys run hooks. */

@@ -45,7 +45,7 @@ export function createMergeStrategyLookup(
   return (name) => strategies.get(name) ?? fallback;
 }
 
-/** Returns the default that one value of MERGE_OPTIONS_PILLAR sets, which releases up to 0.4.0 cannot read. */
+/** Returns the default that one value of MERGE_OPTIONS_PILLAR sets. */
 export function findDefaultStrategy(value: Value): MergeStrategy | undefined {
   const entry = isMapping(value) ? value[DEFAULT_MERGE_KEY] : undefined;
   if (!isMapping(entry) || Object.keys(entry).length !== 1) return undefined;

@@ -44,7 +44,7 @@ export type AuthenticationDeps = {
   workloads: WorkloadAuthenticator;
   recordUse: ReturnType<typeof createTokenUseRecorder>;
   /**
-   * The `retire_bootstrap_token` setting. It is checked whenever a token is used, because a pillar-api with older
+   * The `retire_bootstrap_token` setting. It is checked whenever a token is used, because a pillar-api with other
    * settings may still register a bootstrap token.
    */
   isBootstrapRetired: boolean;

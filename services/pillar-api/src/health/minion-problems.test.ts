@@ -102,7 +102,7 @@ test('a mistyped pillarenv becomes a problem only if the minion asks for it agai
   assert.deepEqual(await refuse('other', atMs + 2), ['failed_minions now']);
 });
 
-test('a minion that an earlier release has deleted is not reported', async () => {
+test('a minion that was deleted without its state is not reported', async () => {
   await using world = await start();
   await world.fail('refusal', ['web-10']);
   using db = new DatabaseSync(world.path);

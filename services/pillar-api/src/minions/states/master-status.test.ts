@@ -59,7 +59,6 @@ test('a refresh is repeated only if its hook queued every minion, and long lists
   for (const reply of [
     ...['off', 'waiting', 'notified'].map((refresh) => ({ refresh, is_fully_queued: false })),
     new ColonnadeError('unavailable', 'down'),
-    new ColonnadeError('bad_request', 'an earlier release'),
   ])
     assert.deepEqual((await world.report({ summary }, reply)).behind, []);
   const queued = { refresh: 'notified', is_fully_queued: true };

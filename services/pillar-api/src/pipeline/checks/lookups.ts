@@ -1,4 +1,4 @@
-// Up to 0.6.0, these names meant nothing special, so an estate that doesn't use lookups only gets warnings.
+// An estate that doesn't use lookups may have ordinary pillars with these names, so it only gets warnings.
 import { setImmediate } from 'node:timers/promises';
 import {
   ColonnadeError,
