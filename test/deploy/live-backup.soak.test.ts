@@ -3,7 +3,6 @@ import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { DatabaseSync } from 'node:sqlite';
 import { test } from 'node:test';
-import { installRelease, LAST_RELEASE } from '@colonnade/test-support/releases';
 import { startTestNats } from '@colonnade/test-support/servers';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import { jetstreamManager } from '@nats-io/jetstream';
@@ -103,22 +102,17 @@ test('a busy host is backed up without anyone noticing', {
     assert.ok(unpublishedCount > 0, 'no write fell between the copies of the events and the estate');
   });
 
-  await t.test(
-    "this release and the last one can drill them, and another operator's doctor knows",
-    async () => {
-      const last = `'${process.execPath}' '${await installRelease(LAST_RELEASE)}/lib/colonnade.cjs'`;
-      await operator.run(`mkdir other; cp -r colonnade.yaml secrets other; rm other/secrets/last-*
-mkdir last; cp -r secrets last; sed '/^sign_in:/,$d' colonnade.yaml >last/colonnade.yaml
-(cd last; ${last} backup drill ../${backups[0]}); colonnade backup drill ${backups.at(-1)}`);
-      const time = await readFile(operator.resolvePath('secrets/last-proven-backup'), 'utf8');
-      const { stdout } = await operator.attempt('colonnade doctor --file other/colonnade.yaml');
-      assert.equal(
-        stdout.match(new RegExp(`^ok +(proven )?backup +the last one is from ${time.trim()}`, 'gmu'))?.length,
-        2,
-        stdout,
-      );
-    },
-  );
+  await t.test("they pass a drill, and another operator's doctor knows", async () => {
+    await operator.run(`mkdir other; cp -r colonnade.yaml secrets other; rm other/secrets/last-*
+colonnade backup drill ${backups[0]}; colonnade backup drill ${backups.at(-1)}`);
+    const time = await readFile(operator.resolvePath('secrets/last-proven-backup'), 'utf8');
+    const { stdout } = await operator.attempt('colonnade doctor --file other/colonnade.yaml');
+    assert.equal(
+      stdout.match(new RegExp(`^ok +(proven )?backup +the last one is from ${time.trim()}`, 'gmu'))?.length,
+      2,
+      stdout,
+    );
+  });
 
   await t.test('a second backup is refused while one runs, which is no problem', async () => {
     await operator.run(`mkdir slow; cat >slow/ssh <<'END'\n${OVERLAPPING_SSH}\nEND\nchmod +x slow/ssh`);

@@ -1,7 +1,6 @@
 // Follows one host through lost data and outdated folders. Each test builds on the previous one.
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { installRelease, LAST_RELEASE } from '@colonnade/test-support/releases';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import type { SimulatedHost } from './hosts.ts';
 import { compileInSalt, type Operator } from './operator.ts';
@@ -48,12 +47,15 @@ echo 'settings: {hook-runner: {LOG_LEVEL: debug}}' >>colonnade.yaml`);
     assert.doesNotMatch(await operator.run(`cp -a colonnade.yaml hooks.d stale; ${stale}`), ALARM);
   });
 
-  test('names a downgrade', async () => {
+  test('refuses hosts that have a newer release', async () => {
     const unit = '/etc/systemd/system/colonnade-pillar-api.service';
     await host.sh(`sed -i.saved 's|=/opt/colonnade/|&9|' ${unit}`);
-    const output = await operator.run(DRY_RUN);
-    await host.sh(`mv ${unit}.saved ${unit}`);
-    assert.match(output, /warning: this is a downgrade: the hosts have version 9/u);
+    await operator
+      .assertRefused(
+        'colonnade deploy apply',
+        /nothing was changed: the hosts have version 9.*backup restore/u,
+      )
+      .finally(() => host.sh(`mv ${unit}.saved ${unit}`));
   });
 
   test('asks before it replaces a lost host with an empty estate, and warns a script', async () => {
@@ -126,18 +128,6 @@ echo 'settings: {hook-runner: {LOG_LEVEL: debug}}' >>colonnade.yaml`);
     const isServed = async () => (await compileInSalt(operator, 'salt-east', 'web-1')).password === 'first';
     await waitFor('the secret in Salt', isServed, LONG_WAIT);
     await operator.run('printf second | colonnade pillar create later --root --secret');
-  });
-
-  test("the last release can roll back, and the host's own CLI follows the next upgrade", async () => {
-    const readLauncher = () => host.sh('cat /opt/colonnade/bin/colonnade');
-    const launcher = await readLauncher();
-    await operator.run(
-      `'${process.execPath}' '${await installRelease(LAST_RELEASE)}/lib/colonnade.cjs' deploy apply`,
-    );
-    assert.notEqual(await readLauncher(), launcher);
-    await site.assertReveals();
-    assert.doesNotMatch(await operator.run('colonnade deploy apply 2>&1'), ALARM);
-    assert.equal(await readLauncher(), launcher);
   });
 
   test('says that a new root key outdates the safe copy', async () => {

@@ -1,4 +1,4 @@
-// Steady traffic on three hosts, and the promises that must hold for it whatever happens to them.
+// Steady traffic on the hosts, and the promises that must hold for it whatever happens to them.
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
@@ -20,10 +20,13 @@ const RECOVERY_WAIT = { limitMs: 90_000, everyMs: 500 };
 /** The secret is the time at which it was written, so a later one is always greater. */
 type Attempt = { askedMs: number; atMs: number; error?: string };
 
+/** Gives the operator a hook that records its event. */
+export const WRITE_EVENT_HOOK = `printf '#!/bin/sh\\necho $COLONNADE_EVENT_ID >>${EVENT_LOG}\\n' >hooks.d/pillar-changed/10-note`;
+
 /** Installs three hosts with a standby hook-runner, a hook that records its event, and a secret for Salt. */
 export async function installForTraffic(site: Site, overrides: object = {}): Promise<void> {
   await site.writeSiteConfig({ settings: {}, instances: { 'hook-runner': 2 }, ...overrides });
-  await site.operator.run(`printf '#!/bin/sh\\necho $COLONNADE_EVENT_ID >>${EVENT_LOG}\\n' >hooks.d/pillar-changed/10-note
+  await site.operator.run(`${WRITE_EVENT_HOOK}
 colonnade deploy apply; . ./cli.env; colonnade deploy master salt-east
 printf t0 | colonnade pillar create password --root --secret`);
   await site.waitForSaltPassword('t0');
@@ -40,6 +43,7 @@ const readEventIds = async (host: SimulatedHost): Promise<string[]> =>
  * Runs `work` while Salt requests a secret every second, and a client changes it as often through each of `proxies` in
  * turn. Asserts that Salt never got an older secret than the last acknowledged one, and that no hook ran twice.
  * @param work can wait until the traffic is steady again
+ * @param options `expectsEveryEvent` also asserts that every acknowledged write has run its hook
  * @returns the number of Salt's requests that failed
  */
 export async function runWithTraffic(
@@ -47,8 +51,9 @@ export async function runWithTraffic(
   t: TestContext,
   work: (waitUntilSteady: () => Promise<void>) => Promise<void>,
   proxies: readonly SimulatedHost[] = site.hosts.all,
+  options: { saltConfig?: object; expectsEveryEvent?: boolean } = {},
 ): Promise<number> {
-  const salt = await startSaltRequests(site.operator);
+  const salt = await startSaltRequests(site.operator, undefined, options.saltConfig);
   await using cleanup = new AsyncDisposableStack();
   cleanup.defer(salt.stop);
   const writer = await startWrites(site, proxies);
@@ -87,7 +92,18 @@ export async function runWithTraffic(
     if (password !== null && last) assert.ok(Number(password.slice(1)) >= last.askedMs, 'a stale pillar');
   }
   await writer.assertAllStored();
-  const eventIds = (await Promise.all(site.hosts.all.map(readEventIds))).flat();
+  const readAllEventIds = async () => (await Promise.all(site.hosts.all.map(readEventIds))).flat();
+  async function hasEveryEvent(): Promise<boolean> {
+    // An event's ID is INCARNATION.CLOCK.INDEX.
+    const clocks = new Set((await readAllEventIds()).map((id) => Number(id.split('.').at(-2))));
+    assert.deepEqual(
+      writer.acknowledgedClocks.filter((clock) => !clocks.has(clock)),
+      [],
+    );
+    return true;
+  }
+  if (options.expectsEveryEvent) await waitFor('the hook of every write', hasEveryEvent, RECOVERY_WAIT);
+  const eventIds = await readAllEventIds();
   assert.ok(eventIds.length > 0);
   assert.equal(new Set(eventIds).size, eventIds.length, 'a hook ran twice');
   return listFailures(listRequests()).length;
@@ -98,7 +114,7 @@ async function startWrites({ operator }: Site, proxies: readonly SimulatedHost[]
   const [ca, token] = await Promise.all([read('ca.crt'), read('admin-token')]);
   const { pid } = JSON.parse(await operator.run('colonnade pillar get password --root --json'));
   const writes: Attempt[] = [];
-  let acknowledgedClock = 0;
+  const acknowledgedClocks: number[] = [];
   let lostWrites = 0;
 
   async function send(method: string, path = '', extraHeaders: object = {}, body?: object) {
@@ -121,7 +137,7 @@ async function startWrites({ operator }: Site, proxies: readonly SimulatedHost[]
 
   async function readEtag(): Promise<string> {
     const { etag, clock } = await send('GET');
-    if (clock < acknowledgedClock) lostWrites += 1;
+    if (clock < (acknowledgedClocks.at(-1) ?? 0)) lostWrites += 1;
     return etag;
   }
 
@@ -129,7 +145,7 @@ async function startWrites({ operator }: Site, proxies: readonly SimulatedHost[]
     const askedMs = Date.now();
     try {
       const condition = { 'if-match': await readEtag() };
-      acknowledgedClock = (await send('POST', '/replace', condition, { value: `t${askedMs}` })).clock;
+      acknowledgedClocks.push((await send('POST', '/replace', condition, { value: `t${askedMs}` })).clock);
       writes.push({ askedMs, atMs: Date.now() });
     } catch (error) {
       writes.push({ askedMs, atMs: Date.now(), error: String(error) });
@@ -142,6 +158,7 @@ async function startWrites({ operator }: Site, proxies: readonly SimulatedHost[]
   })();
   return {
     writes: writes as readonly Attempt[],
+    acknowledgedClocks: acknowledgedClocks as readonly number[],
     async stop(): Promise<void> {
       isStopped = true;
       await writeLoop;

@@ -1,3 +1,4 @@
+import { UPGRADE_ORDER } from '@colonnade/contracts/handover';
 import { STATE_FOLDER_SERVICES } from './backup/manifest.ts';
 import { assertNoPartialRestore, parseRestoreMark, RESTORE_MARK_KEY } from './backup/restore-mark.ts';
 import { BRIDGE_KEY_FILE } from './bridge-keys.ts';
@@ -9,7 +10,7 @@ import { recordDeployed, wasDeployed } from './history/folder-record.ts';
 import { clearRestoreMarks, recordRevision } from './history/host-records.ts';
 import { dropHost, wasNatsClusterMember } from './hosts/drop.ts';
 import { getHostRuntime, STARTED_DIGESTS_DIR, uninstallInstance } from './hosts/install.ts';
-import { listSurplusInstances } from './hosts/installed.ts';
+import { listSurplusInstances, readInstalledInstances } from './hosts/installed.ts';
 import {
   createMissingSecrets,
   installProgramsOrPullImages,
@@ -23,6 +24,7 @@ import {
   type Installation,
   type Instance,
   isSameInstance,
+  listHostsRunningPart,
   listInstances,
   usesSqlite,
 } from './installation.ts';
@@ -30,12 +32,12 @@ import { installJobs, removeSurplusJobs } from './jobs/install.ts';
 import { adviseOnUnscheduledJobs } from './jobs/list.ts';
 import { lockHosts } from './jobs/lock.ts';
 import { signInAsDoctor } from './key-sign-ins.ts';
-import { type Part, SERVICES, THIRD_PARTY_SERVERS } from './parts.ts';
+import { isService, type Part, SERVICES, THIRD_PARTY_SERVERS } from './parts.ts';
 import { type DeploymentPlan, isUpToDate } from './plan.ts';
 import { recordProduction } from './rehearsal.ts';
 import { renewSecrets } from './renew.ts';
 import { retryWithProgress } from './retry.ts';
-import { type RolloutContext, rollOut } from './roll-out.ts';
+import { type RolloutContext, rollOut, startTogether } from './roll-out.ts';
 import { adviseOnSafeCopy } from './root-key/advice.ts';
 import { cleanUpRootKeys, verifyRootKeysOnHosts } from './root-key/hosts.ts';
 import { hasRootKey } from './root-key/keys.ts';
@@ -47,6 +49,9 @@ import { syncRedisUsers, syncSentinelClientAcl } from './servers/redis.ts';
 import { replaceLostHostWithSpare } from './servers/spare.ts';
 import { verifyNewIssuers } from './sign-in-issuers.ts';
 import { deleteRetiredAdminToken } from './token-retirement.ts';
+import { backUpBeforeUpgrade, describeWayBack } from './upgrade/backup.ts';
+import { clearUpgradeMarks, writeUpgradeMarks } from './upgrade/mark.ts';
+import { stopServices } from './upgrade/stop-services.ts';
 
 /** Every process that uses one of these secrets must have the same value, so a change restarts them all at once. */
 const PART_BY_SHARED_SECRET: Readonly<Record<string, Part>> = {
@@ -70,7 +75,13 @@ const STOP_FIRST: readonly Part[] = ['exchange', ...STATE_FOLDER_SERVICES];
  * @throws ColonnadeError `misconfigured`; `unavailable` for the first process that does not become ready
  */
 export async function applyPlan(site: Installation, plan: DeploymentPlan): Promise<string[]> {
-  const { release, installed, replaced } = plan;
+  const { release, installed, replaced, upgrade } = plan;
+  // Until the hosts are marked for the upgrade, a failure starts the installed services again.
+  await using restarter = new AsyncDisposableStack();
+  if (upgrade?.stopsServices) await stopServices(site, installed, upgrade.isResumed ? undefined : restarter);
+  // This comes before the lock, which the backup takes too.
+  if (upgrade?.isResumed === false) await backUpBeforeUpgrade(site, upgrade, installed);
+  if (upgrade) site.print(describeWayBack(upgrade));
   await removeSurplusJobs(site, plan.jobs);
   await using _lock = await lockHosts(site);
   await installProgramsOrPullImages(site, release);
@@ -90,6 +101,8 @@ export async function applyPlan(site: Installation, plan: DeploymentPlan): Promi
     cleanupSteps.push(cleanupStep);
   }
   await markHostsAndUploadRelease(site, release);
+  if (upgrade) await writeUpgradeMarks(site, { from: upgrade.from, to: upgrade.to, backup: upgrade.backup });
+  restarter.move();
   await recordRevision(site, plan.records);
   recordProduction(site);
   // The copy needs a new root key before the data does. A failure is reported at the end, if it happens again.
@@ -97,10 +110,8 @@ export async function applyPlan(site: Installation, plan: DeploymentPlan): Promi
   if (isUpToDate(site, plan))
     site.print('nothing to change on the hosts; checking that every process is ready');
   const surplus = listSurplusInstances(site, installed);
-  await stopSurplus(
-    site,
-    surplus.filter(({ part }) => STOP_FIRST.includes(part)),
-  );
+  const stopsFirst = ({ part }: Instance) => STOP_FIRST.includes(part);
+  await stopSurplus(site, surplus.filter(stopsFirst));
   const instancesSharingSecrets = listInstances(site, [
     ...new Set(replaced.flatMap((name) => PART_BY_SHARED_SECRET[name] ?? [])),
   ]);
@@ -119,6 +130,16 @@ export async function applyPlan(site: Installation, plan: DeploymentPlan): Promi
   );
   const rollout = { release, installed, replacesCredentials: replaced.length > 0 };
   await startThirdPartyServers(site, rollout, lateProxies);
+  let remaining = surplus.filter((instance) => !stopsFirst(instance));
+  if (upgrade?.stopsServices === false) {
+    await handOverServices(
+      site,
+      rollout,
+      remaining.filter(({ part }) => isService(part)),
+    );
+    remaining = remaining.filter(({ part }) => !isService(part));
+    rollout.installed = await readInstalledInstances(site);
+  }
   // A new process for events can be probed only once its proxy knows it.
   const lateApiInstances = listInstances(site, ['pillar-api']).filter((instance) =>
     lateProxies.some(({ host }) => host === instance.host),
@@ -126,13 +147,12 @@ export async function applyPlan(site: Installation, plan: DeploymentPlan): Promi
   await startServices(site, rollout, lateApiInstances);
   await rollOut(site, lateProxies, rollout);
   await rollOut(site, lateApiInstances, rollout);
-  await stopSurplus(
-    site,
-    surplus.filter(({ part }) => !STOP_FIRST.includes(part)),
-  );
+  await stopSurplus(site, remaining);
   await installJobs(site, plan.jobs, release);
+  if (upgrade || plan.records.some((record) => record.upgrade)) await clearUpgradeMarks(site);
   if (plan.records.some(({ restore }) => restore !== undefined)) await clearRestoreMarks(site);
   const steps = [
+    ...(upgrade ? [describeWayBack(upgrade)] : []),
     ...cleanupSteps,
     ...adviseOnUnreachableHosts(site),
     ...adviseOnUnscheduledJobs(site),
@@ -220,6 +240,22 @@ export async function startServices(
   writeCliAndPrometheusConfigs(site);
 }
 
+/**
+ * Replaces the previous release's services. A new pillar-api refuses requests until every process of that release has
+ * gone, so the pillar-apis come last, and restart all at once. Salt doesn't need them.
+ */
+async function handOverServices(
+  site: Installation,
+  rollout: RolloutContext,
+  surplus: readonly Instance[],
+): Promise<void> {
+  await retryWithProgress(site, 'the streams', () => provisionStreams(site, false));
+  const apis = filterReachable(site, listInstances(site, ['pillar-api']));
+  await rollOut(site, excludeInstances(listInstances(site, UPGRADE_ORDER), apis), rollout);
+  await stopSurplus(site, surplus);
+  await startTogether(site, apis, rollout.release);
+}
+
 /** Also warns about lost or foreign data, because the services become ready in spite of it. */
 async function waitForApi(site: Installation): Promise<void> {
   const listFaults = () => fetchInstallationFaults(site).catch(() => []);
@@ -230,7 +266,9 @@ async function waitForApi(site: Installation): Promise<void> {
       const api = await findApiUrl(site);
       // Avoid the operator's sign-in, which may have expired by now.
       doctor ??= await signInAsDoctor(site, api);
-      await callApi(doctor, `${api}/masters`);
+      // A pillar-api that waits for the store's migration is ready, but refuses requests.
+      for (const host of filterReachable(site, listHostsRunningPart(site, 'pillar-api')))
+        await callApi(doctor, `https://${host}:${site.ports.proxy}/masters`);
       return await listFaults();
     } catch (error) {
       // With the wrong store or keyring, the API may never accept our token.

@@ -1,6 +1,6 @@
 /** Third-party programs that store or carry the data. */
 export const THIRD_PARTY_SERVERS = ['nats', 'exchange', 'mongodb', 'redis', 'sentinel'] as const;
-/** Listed in upgrade order. */
+/** Listed in the order of a start: pillar-api creates or migrates the store that pillar-merger reads. */
 export const SERVICES = ['audit-sink', 'crypto-kms', 'pillar-api', 'pillar-merger', 'hook-runner'] as const;
 export const PARTS = [...THIRD_PARTY_SERVERS, 'proxy', ...SERVICES] as const;
 

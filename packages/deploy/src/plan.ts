@@ -54,12 +54,20 @@ import { warnIfSaltRejectsCa } from './strict-ca.ts';
 import { createTempDir } from './temp-dir.ts';
 import type { FileMap } from './text.ts';
 import { checkBootstrapTokenRetirement, listRetiredAdminTokenFiles } from './token-retirement.ts';
+import {
+  assertNoDowngrade,
+  findRunningServices,
+  planUpgrade,
+  type Upgrade,
+  warnAboutUninstalledData,
+} from './upgrade/plan.ts';
 
 export type DeploymentPlan = {
   release: ReleaseLocation;
   installed: readonly InstalledInstance[];
   jobs: readonly InstalledJob[];
   records: readonly HostRecord[];
+  upgrade: Upgrade | undefined;
   /** Effects that an operator confirms on a terminal. A script gets only their warnings. */
   doubtfulEffects: readonly string[];
   /** The files in `secrets` to regenerate. */
@@ -105,6 +113,7 @@ export async function planDeployment(
   const release = await runPreflightChecks(site);
   const records = await readHostRecords(site);
   for (const { restore, host } of records) assertNoPartialRestore(restore, host);
+  assertNoDowngrade(site, records);
   await requireProofForHostKeys(site);
   const installed = await readInstalledInstances(site);
   checkConsoleCertificate(site, installed);
@@ -142,6 +151,8 @@ export async function planDeployment(
   reportLostOperatorFiles(site, installed);
   await assertNoMasterLockedOut(site, credentials);
   const replaced = [...new Set([...changed, ...renewed])];
+  const running = await findRunningServices(site, records);
+  const upgrade = planUpgrade(site, { records, installed, replaced, running });
   warnAboutOldCa(site);
   warnIfSaltRejectsCa(site);
   await warnAboutPlacement(site, installed);
@@ -158,7 +169,12 @@ export async function planDeployment(
     installed,
     jobs: await readInstalledJobs(site),
     records,
-    doubtfulEffects: [...findings.flatMap(({ effect }) => effect ?? []), ...warnAboutRehearsal(site)],
+    upgrade,
+    doubtfulEffects: [
+      ...findings.flatMap(({ effect }) => effect ?? []),
+      ...warnAboutRehearsal(site),
+      ...warnAboutUninstalledData(site, records),
+    ],
     renewed,
     replaced,
     droppedHosts,
@@ -264,6 +280,7 @@ export async function listDeploymentChanges(
     (name) => !name.startsWith('.') && !realSite.secrets.has(name) && !plan.replaced.includes(name),
   );
   return [
+    ...listUpgradeChanges(plan),
     ...created.map((what) => ({ where: 'secrets', what, change: 'create' })),
     ...plan.replaced.map((what) => ({ where: 'secrets', what, change: 'replace on the hosts (asks first)' })),
     ...plan.droppedHosts.map((where) => ({
@@ -304,6 +321,13 @@ export async function listDeploymentChanges(
       change: 'delete',
     })),
   ];
+}
+
+function listUpgradeChanges({ upgrade }: DeploymentPlan): DeploymentChange[] {
+  if (upgrade === undefined) return [];
+  const stop = { where: 'all hosts', what: 'all services', change: 'stop until the upgrade is done' };
+  const backup = { where: 'this machine', what: upgrade.backup.dir, change: 'create a backup' };
+  return [...(upgrade.stopsServices ? [stop] : []), ...(upgrade.isResumed ? [] : [backup])];
 }
 
 function listProcessChanges(

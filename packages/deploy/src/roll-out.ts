@@ -90,7 +90,12 @@ function createFullDiskError(site: Installation, instance: Instance): ColonnadeE
   );
 }
 
-async function startTogether(site: Installation, stopped: readonly Instance[], release: ReleaseLocation) {
+/** Starts or restarts processes on all hosts at once, and doesn't wait for them. */
+export async function startTogether(
+  site: Installation,
+  stopped: readonly Instance[],
+  release: ReleaseLocation,
+) {
   await Promise.all(
     [...Map.groupBy(stopped, ({ host }) => host)].map(async ([host, hostInstances]) => {
       const started: string[] = [];

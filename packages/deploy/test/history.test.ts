@@ -55,7 +55,7 @@ test('empty hosts mean lost data only if the folder has been deployed', async (t
   writePrivateFile(path.join(site.dir, 'cli.env'), '');
   assert.equal(compare(site, EMPTY), '', 'starting over without the secrets');
   site.secrets.rootKey();
-  assert.match(compare(site, EMPTY), /^asks: .*backup restore/u, 'a folder from 0.6.0');
+  assert.match(compare(site, EMPTY), /^asks: .*backup restore/u, 'a folder without the record');
   recordDeployed(site, false);
   assert.equal(compare(site, EMPTY), '', 'an interrupted first apply');
   recordDeployed(site, true);
@@ -87,15 +87,6 @@ test("a folder is stale only if it would undo another folder's changes", async (
 
 test('a damaged history counts as empty', () => {
   for (const text of ['', '[{', '{}', '[1]']) assert.deepEqual(parseRevisions(text), []);
-});
-
-test('a downgrade gets a warning, but no question', async (t) => {
-  const open = await createFolder(t);
-  assert.match(compare(open(), { versions: ['0.9.0', '0.10.0'] }), /^warns: .*downgrade.*0\.10\.0/u);
-  assert.equal(compare(open(), { versions: ['0.8.0', '0.9.0'] }), '');
-  const config = { image: 'colonnade:latest' };
-  assert.match(compare(open(config), { revisions: apply(open(config, '1.0.0')) }), /downgrade/u);
-  assert.equal(compare(open(config), { revisions: apply(open(config, '0.9.0-rc.1')) }), '');
 });
 
 test('a new root key outdates the safe copy, whose other secrets stay useful', async (t) => {
@@ -131,7 +122,7 @@ sh -c "$(printf %s "$2" | sed -E "s#sudo -n##; s#([ >])/(etc|var)/#\\1$PWD/$1/\\
   assert.deepEqual(await listAfterWriting('b', 'nats'), ['a', 'b']);
   assert.deepEqual(await listAfterWriting('a', 'pillar-api'), ['b']);
   assert.deepEqual(await listAfterWriting('c', '.restore', 'loading 1'), ['b', 'c']);
-  assert.deepEqual(await listAfterWriting('b', 'audit-sink'), [], 'completed by an earlier release');
+  assert.deepEqual(await listAfterWriting('b', 'audit-sink'), [], 'the services have started');
 });
 
 test('the provisioning pod does not complete a partial restore', async (t) => {

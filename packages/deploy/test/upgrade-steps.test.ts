@@ -1,85 +1,125 @@
+// Tests how `apply` plans an upgrade, and the steps that it names.
 import assert from 'node:assert/strict';
 import path from 'node:path';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
+import { PREVIOUS_RELEASE } from '@colonnade/contracts/handover';
+import { VERSION } from '@colonnade/service-kit/version';
 import { tempDir } from '@colonnade/test-support/temp';
 import type { HostRecord } from '../src/history/host-records.ts';
 import { openInstallation } from '../src/installation.ts';
 import { writePrivateFile } from '../src/secrets.ts';
+import { assertNoDowngrade, planUpgrade, warnAboutUninstalledData } from '../src/upgrade/plan.ts';
 import { listUpgradeSteps } from '../src/upgrade-steps.ts';
 
-/** A host as 0.6.0 left it. */
-const HOST: HostRecord = {
+const COMPOSE = { image: 'colonnade:mine' };
+
+const appliedBy = (version: string, changes: Partial<HostRecord> = {}): HostRecord => ({
   host: 'a.example',
   hasData: true,
   hasServices: true,
-  versions: ['0.6.0'],
-  revisions: [],
-  restore: undefined,
-};
-
-const appliedBy = (version: string): Partial<HostRecord> => ({
   versions: [version],
   revisions: [{ id: 'a', serial: 1, version, applied_at: '', applied_from: '', inputs: {} }],
+  restore: undefined,
+  ...changes,
 });
+const UNINSTALLED = { hasServices: false, versions: [] };
 
-type Setup = { config?: object; host?: Partial<HostRecord>; files?: string[] };
-
-async function listSteps({ config, host, files = [] }: Setup = {}): Promise<string[]> {
-  await using dir = await tempDir('upgrade');
+async function openSite(t: TestContext, config: object = {}) {
+  const dir = await tempDir('upgrade');
+  t.after(() => dir[Symbol.asyncDispose]());
   const file = path.join(dir.path, 'colonnade.yaml');
-  writePrivateFile(file, JSON.stringify({ hosts: [HOST.host], ...config }));
-  for (const name of files) writePrivateFile(path.join(dir.path, name), '');
-  const caller = { version: '0.7.0', signal: new AbortController().signal, print() {}, createSecrets: false };
-  const steps = listUpgradeSteps(openInstallation(file, caller), { records: [{ ...HOST, ...host }] });
-  return steps.map(({ when, text }) => `${when}: ${text}`);
+  writePrivateFile(file, JSON.stringify({ hosts: ['a.example'], ...config }));
+  const site = openInstallation(file, {
+    version: VERSION,
+    signal: t.signal,
+    print() {},
+    createSecrets: false,
+  });
+  const plan = (record: HostRecord, evidence: Partial<Parameters<typeof planUpgrade>[1]> = {}) =>
+    planUpgrade(site, { records: [record], installed: [], replaced: [], running: [], ...evidence });
+  const listSteps = (record: HostRecord) =>
+    listUpgradeSteps(site, { upgrade: plan(record) })
+      .map(({ when, text }) => `${when}: ${text}`)
+      .join('\n');
+  return { site, plan, listSteps };
 }
 
-test('a first installation, a second apply and a rollback have no upgrade steps', async () => {
-  for (const config of [{}, { image: 'colonnade:mine' }])
-    for (const host of [{ hasServices: false, versions: [] }, appliedBy('0.7.0'), appliedBy('0.8.0')])
-      assert.deepEqual(await listSteps({ config, host }), [], JSON.stringify([config, host]));
-});
-
-test('a plain upgrade needs a backup and disk space, also after a rollback or an interruption', async () => {
-  for (const host of [{}, { ...appliedBy('0.7.0'), versions: ['0.7.0', '0.6.0'] }]) {
-    const steps = await listSteps({ host });
-    assert.equal(steps.length, 2, steps.join('\n'));
-    assert.match(String(steps[0]), /^Before: .*colonnade backup create/u);
-    assert.match(String(steps[1]), /^Before: .*2 GiB .* a\.example/u);
+test('a first installation, a second apply and a host that missed the upgrade are no upgrade', async (t) => {
+  for (const config of [{}, COMPOSE]) {
+    const { listSteps } = await openSite(t, config);
+    assert.equal(listSteps(appliedBy(VERSION, { ...UNINSTALLED, hasData: false, revisions: [] })), '');
+    assert.equal(listSteps(appliedBy(VERSION)), '');
+    assert.equal(listSteps(appliedBy(VERSION, { versions: [VERSION, PREVIOUS_RELEASE] })), '');
   }
 });
 
-test('each other step appears only where it applies', async () => {
-  const usual = await listSteps();
-  const cases: [Setup, RegExp][] = [
-    [
-      { files: ['secrets/masters/east/users.acl'] },
-      /^After: .*Salt module on east\. .*master module.*admin token/u,
-    ],
-    [{ host: { versions: ['0.5.0'] } }, /^Before: .*have 0\.5\.0.*CHANGELOG\.md/u],
-    [{ files: ['backups/2026-01-04/backup.json'] }, /^After: Move backups\/2026-01-04 /u],
-    [{ config: { notify: 'mail ops' } }, /^Before: 0\.6\.0 refuses "notify"/u],
-  ];
-  for (const [setup, pattern] of cases) {
-    const added = (await listSteps(setup)).filter((step) => !usual.includes(step));
-    assert.equal(added.length, 1, added.join('\n'));
-    assert.match(String(added[0]), pattern);
-  }
+test('only the previous release keeps running during an upgrade', async (t) => {
+  const { listSteps } = await openSite(t);
+  const steps = listSteps(appliedBy(PREVIOUS_RELEASE));
+  assert.match(steps, /^During: "apply" first takes a backup.*\nDuring: Salt keeps getting pillars/u);
+  assert.match(steps, /^After: Move \S+\/before-\S+ away from "secrets"/mu);
+  assert.match(listSteps(appliedBy('0.5.0')), /^Before: .*have 0\.5\.0.*CHANGELOG\.md.*All services stop/su);
 });
 
-test('containers are told which default images they need, and that their release is unknown', async () => {
-  const config = { image: 'colonnade:mine', images: { redis: 'mirror.example/redis:7.4' } };
-  const steps = (await listSteps({ config, host: { versions: [] } })).join('\n');
-  assert.match(steps, /^Before: If you mirror images.* haproxy:/mu);
+test('containers tell their release on the bus, and an unknown one counts as old', async (t) => {
+  const { plan, listSteps } = await openSite(t, {
+    ...COMPOSE,
+    images: { redis: 'mirror.example/redis:7.4' },
+  });
+  const running = [{ name: 'pillar-api', version: PREVIOUS_RELEASE }];
+  assert.equal(plan(appliedBy(VERSION), { running })?.from, PREVIOUS_RELEASE);
+  const steps = listSteps(appliedBy(VERSION, { versions: [], revisions: [] }));
+  assert.match(steps, /If you mirror images.* haproxy:.*All services stop/su);
   assert.doesNotMatch(steps, /redis|mongo/u);
-  assert.match(steps, /^Before: If the hosts have a release before 0\.6\.0/mu);
 });
 
-test('an audit log whose size is already set needs no more space', async () => {
-  for (const [settings, needsSpace] of [
-    [{ all: { AUDIT_LOG_MAXBACKUP: 10 } }, false],
-    [{ 'audit-sink': { AUDIT_LOG_KEPT_MAXSIZE: 0 } }, false],
-    [{ 'audit-sink': { AUDIT_LOG_MAXAGE: 30 } }, true],
-  ] as const)
-    assert.equal((await listSteps({ config: { settings } })).join().includes('2 GiB'), needsSpace);
+test('an interrupted upgrade keeps its backup, even once every unit has the new release', async (t) => {
+  const { plan } = await openSite(t);
+  const upgrade = { from: PREVIOUS_RELEASE, to: VERSION, backup: { dir: '/first', machine: 'laptop' } };
+  for (const versions of [[PREVIOUS_RELEASE], [PREVIOUS_RELEASE, VERSION], [VERSION]])
+    assert.deepEqual(plan(appliedBy(VERSION, { versions, upgrade })), {
+      ...upgrade,
+      isResumed: true,
+      stopsServices: false,
+    });
+  const earlierMark = { ...upgrade, to: PREVIOUS_RELEASE };
+  assert.equal(plan(appliedBy(PREVIOUS_RELEASE, { upgrade: earlierMark }))?.isResumed, false);
+});
+
+test('an upgrade refuses a new root key, and services that it cannot restart', async (t) => {
+  const { site, plan } = await openSite(t);
+  const record = appliedBy(PREVIOUS_RELEASE);
+  assert.throws(() => plan(record, { replaced: ['root-key'] }), /cannot change the root key too/u);
+  assert.equal(plan(appliedBy(VERSION), { replaced: ['root-key'] }), undefined);
+  site.missing.set('c.example', 'timed out');
+  const installed = [{ part: 'pillar-api' as const, host: 'a.example', files: {}, started: '' }];
+  const api = { name: 'pillar-api', version: PREVIOUS_RELEASE };
+  assert.equal(plan(record, { installed, running: [api] })?.from, PREVIOUS_RELEASE);
+  assert.throws(() => plan(record, { installed, running: [api, api] }), /still run on c\.example/u);
+});
+
+test('a newer release is refused, and the backup is named as the way back', async (t) => {
+  for (const config of [{}, COMPOSE]) {
+    const { site } = await openSite(t, config);
+    for (const changes of [{}, UNINSTALLED])
+      assert.throws(
+        () => assertNoDowngrade(site, [appliedBy('10.0.0', changes)]),
+        /nothing was changed: the hosts have version 10\.0\.0.*backup restore DIR --replace/u,
+      );
+    assertNoDowngrade(site, [appliedBy(`${VERSION}-rc.1`)]);
+  }
+});
+
+test('the data of an uninstalled release gets a warning that there is no backup', async (t) => {
+  const { site } = await openSite(t);
+  const countEffects = (record: HostRecord) => warnAboutUninstalledData(site, [record]).length;
+  assert.equal(countEffects(appliedBy(PREVIOUS_RELEASE, UNINSTALLED)), 1);
+  assert.equal(countEffects(appliedBy(VERSION, UNINSTALLED)), 0);
+  assert.equal(countEffects(appliedBy(PREVIOUS_RELEASE)), 0);
+});
+
+test('the masters are named for their new module', async (t) => {
+  const { site, listSteps } = await openSite(t);
+  writePrivateFile(site.secrets.path('masters/east/users.acl'), '');
+  assert.match(listSteps(appliedBy(PREVIOUS_RELEASE)), /^After: .*Salt module on east\. .*master module/mu);
 });

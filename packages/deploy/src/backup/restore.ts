@@ -4,7 +4,7 @@ import { ColonnadeError } from '@colonnade/contracts';
 import { startServices, startThirdPartyServers } from '../apply.ts';
 import { checkConsoleCertificate } from '../console-certificate.ts';
 import { saveFolderCopy, stopWatchingFolder, updateFolderCopy } from '../folder-copy/update.ts';
-import { checkDowngrade, isNewerThanCli } from '../history/compare.ts';
+import { isNewerThanCli } from '../history/compare.ts';
 import {
   buildMarkRestoreScript,
   clearRestoreMarks,
@@ -128,7 +128,6 @@ async function restoreOnHosts(
   await using _lock = await lockHosts(site);
   const id = computeRestoreId(site, manifest);
   const records = await readHostRecords(site);
-  for (const { warning } of checkDowngrade(site, records)) site.print(`warning: ${warning}`);
   const partialHosts = listPartlyRestoredHosts(records);
   const isRepeated = records.some(({ restore }) => restore?.id === id);
   // --replace starts over, unless the estate is in an outside MongoDB, where it can't be moved aside.

@@ -5,14 +5,18 @@ import type { Installation } from '../installation.ts';
 import { STATE_ROOT } from '../parts.ts';
 import { compareVersions } from '../text.ts';
 import { readKnownRevisionIds, wasDeployed } from './folder-record.ts';
-import { getNewestHistory, type HostRecord, listInstalledVersions } from './host-records.ts';
+import { getNewestHistory, type HostRecord } from './host-records.ts';
 import { listUndoneChanges, SALT_FILE } from './revisions.ts';
 
 /** `effect` completes "this would", and is set if an operator at a terminal should confirm it. */
 export type HistoryFinding = { warning: string; effect?: string };
 
+/** Negative for an earlier release than this CLI's. A prerelease counts as its release. */
+export const compareWithCli = (site: Installation, version: string): number =>
+  compareVersions(extractDottedNumber(version) ?? '', extractDottedNumber(site.version) ?? '');
+
 export const isNewerThanCli = (site: Installation, version: string): boolean =>
-  compareVersions(extractDottedNumber(version) ?? '', extractDottedNumber(site.version) ?? '') > 0;
+  compareWithCli(site, version) > 0;
 
 /** @param changedSecrets the files in `secrets` that are missing, or differ on the hosts */
 export function compareWithHosts(
@@ -22,7 +26,6 @@ export function compareWithHosts(
 ): HistoryFinding[] {
   return [
     ...checkLostData(site, records),
-    ...checkDowngrade(site, records),
     // With another salt, no digest matches. Replacing that file needs a confirmation anyway.
     ...(changedSecrets.includes(SALT_FILE) ? [] : checkStaleFolder(site, records)),
   ];
@@ -35,16 +38,6 @@ function checkLostData(site: Installation, records: readonly HostRecord[]): Hist
     {
       warning: `this folder has been deployed before, but there is no data in ${STATE_ROOT} on ${hosts}. Applying creates an empty estate, which can give minions empty pillars. To get your data back, mount its volume, or run "colonnade backup restore DIR --replace"`,
       effect: 'replace the lost data with an empty estate',
-    },
-  ];
-}
-
-export function checkDowngrade(site: Installation, records: readonly HostRecord[]): HistoryFinding[] {
-  const newer = listInstalledVersions(site, records).find((version) => isNewerThanCli(site, version));
-  if (newer === undefined) return [];
-  return [
-    {
-      warning: `this is a downgrade: the hosts have version ${newer}, and this CLI installs ${site.version}. Unless you mean to roll back, use version ${newer} of the CLI`,
     },
   ];
 }

@@ -6,11 +6,11 @@ import { CODE_ROOT } from '../hosts/release.ts';
 import { runOnHost } from '../hosts/shell.ts';
 import { filterReachable, type Installation } from '../installation.ts';
 import { CONFIG_ROOT, SERVICES, STATE_ROOT } from '../parts.ts';
+import { parseUpgradeMark, UPGRADE_MARK_FILE, type UpgradeMark } from '../upgrade/mark.ts';
 import { recordLatestRevision } from './folder-record.ts';
 import { appendRevision, parseRevisions, type Revision } from './revisions.ts';
 
 export const HISTORY_FILE = `${CONFIG_ROOT}/history.json`;
-/** Earlier releases delete this folder when they restore, so the mark can't outlive the data that it describes. */
 const RESTORE_MARK_FILE = `${STARTED_DIGESTS_DIR}/.restore`;
 /** Tells this process's marks from those of a second restore, which takes the first for interrupted. */
 const RUN_ID = randomUUID();
@@ -25,6 +25,7 @@ export type HostRecord = {
   versions: readonly string[];
   revisions: readonly Revision[];
   restore: RestoreMark | undefined;
+  upgrade?: UpgradeMark | undefined;
 };
 
 const READ_SCRIPT = [
@@ -33,6 +34,7 @@ const READ_SCRIPT = [
   `cat ${HISTORY_FILE}`,
   `cat ${RESTORE_MARK_FILE}`,
   `ls ${STARTED_DIGESTS_DIR}`,
+  `cat ${UPGRADE_MARK_FILE}`,
 ]
   .map((command) => `printf :; (${command}) 2>/dev/null | tr '\\n' ' '; echo`)
   .join('\n');
@@ -44,7 +46,7 @@ export async function readHostRecords(site: Installation): Promise<HostRecord[]>
   );
   if (!records.some(({ restore, hasServices }) => restore?.phase === 'loading' && hasServices))
     return records;
-  // The `apply` of 0.6.0 ignores the mark and starts the services. That data is in use, and matches no backup.
+  // Services have started in spite of the mark. That data is in use, and matches no backup.
   return records.map((record) => ({ ...record, restore: { phase: 'starting', id: '' } }));
 }
 
@@ -56,7 +58,7 @@ export function listPartlyRestoredHosts(records: readonly HostRecord[]): string[
 
 async function readHostRecord(site: Installation, host: string): Promise<HostRecord> {
   const lines = (await runOnHost(site, host, READ_SCRIPT)).split('\n');
-  const [dataFile, versions = '', history = '', restore, started = ''] = lines.map((line) =>
+  const [dataFile, versions = '', history = '', restore, started = '', upgrade = ''] = lines.map((line) =>
     line.slice(1).trim(),
   );
   return {
@@ -66,6 +68,7 @@ async function readHostRecord(site: Installation, host: string): Promise<HostRec
     versions: versions.match(/\S+/gu) ?? [],
     revisions: parseRevisions(history),
     restore: parseRestoreMark(restore),
+    upgrade: parseUpgradeMark(upgrade),
   };
 }
 
@@ -75,9 +78,9 @@ export function getNewestHistory(records: readonly HostRecord[]): readonly Revis
   return records.toSorted((a, b) => getSerial(b) - getSerial(a))[0]?.revisions ?? [];
 }
 
-/** An image's tag needn't be a version, so containers rely on the history, which began after 0.6.0. */
+/** An image's tag needn't be a version, so containers rely on the history. So do hosts that were uninstalled. */
 export const listInstalledVersions = (site: Installation, records: readonly HostRecord[]): string[] =>
-  site.config.image
+  site.config.image || !records.some(({ hasServices }) => hasServices)
     ? getNewestHistory(records)
         .slice(-1)
         .map(({ version }) => version)

@@ -24,6 +24,12 @@ import { runOnHost } from './shell.ts';
 export const INSTALLATION_MARKER_FILE = `${CONFIG_ROOT}/installation`;
 const WRITE_MARKER_SCRIPT = `mkdir -p ${CONFIG_ROOT} ${STATE_ROOT}; cat >${INSTALLATION_MARKER_FILE}.new; mv ${INSTALLATION_MARKER_FILE}.new ${INSTALLATION_MARKER_FILE}`;
 
+/**
+ * Ends the marker's layout. A CLI that doesn't expect it sees another layout, so its `apply` refuses the hosts and advises
+ * a restore, which it still allows.
+ */
+const VERSION_SEPARATOR = ', at version ';
+
 /** These ports are part of the addresses that cluster members store for each other. */
 const CLUSTER_PORTS = ['natsRoutes', 'exchangeRoutes', 'mongodb', 'redis', 'sentinel'] as const;
 
@@ -108,7 +114,7 @@ export const writeMissingInstallationMarkers = (site: Installation): Promise<voi
   writeMarkers(site, `[ -e ${INSTALLATION_MARKER_FILE} ] || { ${WRITE_MARKER_SCRIPT}; }`);
 
 async function writeMarkers(site: Installation, script: string): Promise<void> {
-  const text = `${getRootKeyId(site)}\n${describeLayout(site)}\n${hasHostJobs(site) ? `${HAS_JOBS_MARK}\n` : ''}`;
+  const text = `${getRootKeyId(site)}\n${describeLayout(site)}${VERSION_SEPARATOR}${site.version}\n${hasHostJobs(site) ? `${HAS_JOBS_MARK}\n` : ''}`;
   await Promise.all(filterReachable(site, site.hosts).map((host) => runOnHost(site, host, script, text)));
 }
 
@@ -129,7 +135,7 @@ export async function findConflicts(
     `cat ${INSTALLATION_MARKER_FILE} 2>/dev/null || ls -A ${CONFIG_ROOT} 2>/dev/null | head -n 1`,
   );
   if (marker === '') return [];
-  const [, layout] = marker.split('\n');
+  const layout = marker.split('\n')[1]?.split(VERSION_SEPARATOR)[0];
   if (layout === undefined)
     return [`${host} has a ${CONFIG_ROOT} that "colonnade deploy apply" did not write`];
   const { secrets } = site;
