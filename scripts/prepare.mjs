@@ -5,11 +5,6 @@ import { fileURLToPath } from 'node:url';
 import { ensureBundle } from './bootstrap/bundle.mjs';
 
 const { node } = await ensureBundle();
-// `npx .` runs this too, but packs nothing. With a git URL, npx first runs `npm install`, which writes the pages.
-if (process.env.npm_command !== 'exec') {
-  const script = fileURLToPath(new URL('forwarding-pages.ts', import.meta.url));
-  execFileSync(node, [script, ...process.argv.slice(2)], { stdio: 'inherit' });
-}
 // This changes a tracked file, so it must not follow an ordinary `npm install`. npm sets the second variable only in
 // the temporary clone that it packs for a git URL.
 if (

@@ -143,10 +143,9 @@ describe('doctor outside the cluster', {
     assert.doesNotMatch(stderr, /kubectl context/u);
   });
 
-  test('exits with 0 and prints the same JSON, for a healthy cluster with an earlier release', async () => {
-    const { code, stdout, stderr } = await runWithPod('doctor --json', () => HEALTHY_LOG);
+  test('exits with 0 and prints the same JSON, for a healthy cluster', async () => {
+    const { code, stdout } = await runWithPod('doctor --json', () => HEALTHY_LOG);
     assert.deepEqual([code, JSON.parse(stdout)], [0, { findings: HEALTHY }]);
-    assert.match(stderr, /^not checked: .*earlier release/mu);
   });
 
   test('warns if the cluster runs other files, and adds what only the folder shows', async () => {

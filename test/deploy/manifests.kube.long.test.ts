@@ -24,13 +24,13 @@ function buildResourceUrl({ apiVersion, kind, metadata }: Manifest): string {
   return `${group}${scope}/${plural}/${metadata.name}?fieldManager=test&fieldValidation=Strict`;
 }
 
-test('kube-apiserver accepts the kustomization with the overlay of 0.5.0, an upgrade to it, and its pods under the "restricted" policy', {
+test('kube-apiserver accepts the kustomization with an operator’s overlay, an upgrade to it, and its pods under the "restricted" policy', {
   skip: (await skipWithoutKube()) || skipWithoutPrograms('age'),
 }, async () => {
   await using operator = await createOperator();
   await using kube = await startKube();
   const tools = await installFromConda('deployTools');
-  const overlay = await readFile(`${checkout}/test/deploy/overlay-0.5.yaml`, 'utf8');
+  const overlay = await readFile(`${checkout}/test/deploy/overlay.yaml`, 'utf8');
   await mkdir(operator.resolvePath('overlay'));
   await writeFile(operator.resolvePath('overlay/kustomization.yaml'), overlay);
   const send = (manifest: Manifest) =>

@@ -185,16 +185,6 @@ describe('scheduled backups on a host', { skip: await skipWithoutTimers(), timeo
     assert.equal(await host.sh('sort -u /var/lib/colonnade/crypto-kms/calls'), 'colonnade-crypto-kms\n');
   });
 
-  test('the jobs do nothing once version 0.6.0 has rewritten the marker', async () => {
-    const newest = await readNewestBackup();
-    await host.sh(`sed -i '3,$d' /etc/colonnade/installation`);
-    for (const job of ['backup', 'notify'] as const) {
-      await site.runJob(job);
-      await waitFor('its log', async () => /^Skipped, /mu.test(await readJournal(host, job)), LONG_WAIT);
-    }
-    assert.equal(await readNewestBackup(), newest);
-  });
-
   test('removing the keys removes the timers and their secrets, but not the backups', async () => {
     await changeConfig({ backup: undefined, notify: undefined });
     assert.match(

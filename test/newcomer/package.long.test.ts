@@ -12,7 +12,6 @@ import { getToolsCacheDir } from '@colonnade/embedded/servers';
 import { createTestAuthority } from '@colonnade/test-support/certificates';
 import { soakTest } from '@colonnade/test-support/soak-test';
 import { tempDir } from '@colonnade/test-support/temp';
-import { buildDocsForwardingPages } from '../../packages/deploy/src/moved-pages.ts';
 import { listPackageFiles } from '../../packages/deploy/src/release-files.ts';
 import { getBundlePath, PROGRAMS, type ProgramName } from '../../packages/service-kit/src/programs.ts';
 import { listTrackedFiles } from '../../scripts/checks/tracked-files.ts';
@@ -72,7 +71,7 @@ describe('the npm package', { timeout: 900_000 }, () => {
       files
         .map((entry) => stripHash(path.relative(installed, path.join(entry.parentPath, entry.name))))
         .sort(),
-      [...new Set([...listPackageFiles(), ...buildDocsForwardingPages().keys()])].map(stripHash).sort(),
+      listPackageFiles().map(stripHash).sort(),
     );
     const saltPillar = readFileSync(path.join(installed, SALT_PILLAR), 'utf8');
     assert.ok(saltPillar === renderPackedSaltPillar(), `${SALT_PILLAR} lacks its copy of the library`);
@@ -101,10 +100,6 @@ describe('the npm package', { timeout: 900_000 }, () => {
     tarball = path.join(repository, readdirSync(repository).find((name) => name.endsWith('.tgz')) ?? '');
   });
   after(() => resources.disposeAsync());
-
-  test('packing leaves no forwarding pages in the checkout', async () => {
-    assert.equal(await run(repository, ['git', 'clean', '-ndx', 'docs']), '');
-  });
 
   test('packing leaves the Salt module of the checkout as it was', () => {
     assert.equal(readFileSync(path.join(repository, SALT_PILLAR), 'utf8'), readSaltLoader());

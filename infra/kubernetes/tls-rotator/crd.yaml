@@ -88,7 +88,6 @@ spec:
                           key: {type: string, maxLength: 317, pattern: "^([-a-z0-9.]+/)?[-A-Za-z0-9_.]+$"}
                           operator: {type: string, enum: [In, NotIn, Exists, DoesNotExist]}
                           values: {type: array, maxItems: 1024, items: {type: string, maxLength: 63}}
-                # `verify` itself has no default, because tls-rotator 0.1.0 rejects a spec that contains it.
                 verify:
                   description: How tls-rotator checks which certificate each ingress host serves.
                   type: object

@@ -19,10 +19,9 @@ import { getErrorMessage } from './text.ts';
 const CHECK_NAME = 'bridge keys';
 const KEY_FILES = [BRIDGE_KEY_FILE, OLD_BRIDGE_KEY_FILE];
 
-/** @throws Error if the API is unreachable or too old */
+/** @throws Error if the API is unreachable */
 async function fetchKeyUses(site: Installation, api: string): Promise<BridgeKeyUse[]> {
-  const { bridge_keys: uses } = await callApi<HealthReport>(site, `${api}/health`);
-  if (uses === undefined) throw new Error('pillar-api is older than 0.4.0');
+  const { bridge_keys: uses = [] } = await callApi<HealthReport>(site, `${api}/health`);
   return uses;
 }
 

@@ -70,10 +70,6 @@ async function examineFromHere(site: TimedSite): Promise<DoctorReport> {
 async function examineInCluster(site: TimedSite): Promise<DoctorReport> {
   const { findings, notes } = await runDoctorJob(site);
   const advice = notes.filter(isChecklistLine);
-  if (advice.length === 0)
-    advice.push(
-      formatUnchecked('the checklist for production, because the cluster runs an earlier release.'),
-    );
   const rehearsalAdvice = adviseOnRehearsal(site);
   if (rehearsalAdvice !== undefined && !advice.includes(rehearsalAdvice)) advice.unshift(rehearsalAdvice);
   if (site.secrets.has(OLD_BRIDGE_KEY_FILE))
@@ -87,7 +83,7 @@ async function examineInCluster(site: TimedSite): Promise<DoctorReport> {
   for (const note of notes) if (note.startsWith('warning: ')) print(note);
   await Promise.all([
     warnIfClusterDiffers({ ...site, print }),
-    warnAboutUnusedKeysIfAccepted({ ...site, print }, false),
+    warnAboutUnusedKeysIfAccepted({ ...site, print }),
   ]);
   return { findings: [...findings, ...checkLeftoverPlainRootKeys(site)], advice, warnings: [...warnings] };
 }

@@ -103,12 +103,8 @@ export async function runDoctor(originalSite: Installation, timeoutMs: number): 
     checkLeftoverPlainRootKeys(site),
     checkRootKeyProtector(site),
   ]);
-  const isSignedInToNats = await streams.then(
-    () => true,
-    () => false,
-  );
   // The warning goes to standard error, because a new row would change what scripts read.
-  await warnAboutUnusedKeysIfAccepted(site, isSignedInToNats);
+  await warnAboutUnusedKeysIfAccepted(site);
   return findings.flat();
 }
 

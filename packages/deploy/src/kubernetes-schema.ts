@@ -1,5 +1,5 @@
 // The keys of colonnade.yaml that only apply in Kubernetes. Pods read the parsed file again, so every result must also
-// be valid input. None has a default, because the pods of an earlier release refuse keys that they don't know.
+// be valid input.
 import { isIPv4 } from 'node:net';
 import { z } from 'zod';
 

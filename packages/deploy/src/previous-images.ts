@@ -58,6 +58,6 @@ function readPreviousImages({ config, hosts }: Installation, dir: string, part: 
   if (config.kubernetes === undefined)
     return hosts.flatMap((host) => findComposeImage(read(host, COMPOSE_FILE), part) ?? []);
   const name = `${part === 'proxy' ? GATEWAY_NAME : part}.yaml`;
-  // A clone has only the first file, and 0.5.0 wrote only the second.
+  // A clone has only the first file, and an operator may have kept only the second.
   return (read(GITOPS_DIR, name) || read(name)).match(/(?<=^[ -]+image: ["']?)[^\s"']+/gmu) ?? [];
 }

@@ -3,12 +3,11 @@ import { cpSync, globSync, mkdirSync, readFileSync, statSync, writeFileSync } fr
 import path from 'node:path';
 import { getBundlePath, PACKAGE_ROOT, PROGRAMS, type ProgramName } from '@colonnade/service-kit/programs';
 import { runProgramOrThrowSync } from '@colonnade/service-kit/subprocess';
-import { writeDocsForwardingPages } from './moved-pages.ts';
 
 /** npm adds these to the list in package.json. */
 const ALWAYS_INCLUDED = ['package.json', 'README.md', 'LICENSE', 'scripts/colonnade.mjs'];
 
-/** The package's files, as sorted relative paths. A checkout normally lacks the forwarding pages. */
+/** The package's files, as sorted relative paths. */
 export function listPackageFiles(): string[] {
   const { files } = JSON.parse(readFileSync(path.join(PACKAGE_ROOT, 'package.json'), 'utf8')) as {
     files: string[];
@@ -34,7 +33,6 @@ export function listPackageFilesWithoutDocs(): string[] {
 /** Writes a release into a new folder. Each program can also be started by its source path, as in a checkout. */
 export function writeRelease(folder: string): void {
   for (const file of listPackageFiles()) cpSync(path.join(PACKAGE_ROOT, file), path.join(folder, file));
-  writeDocsForwardingPages(folder);
   for (const [name, source] of Object.entries(PROGRAMS)) {
     const bundle = path.relative(path.dirname(source), getBundlePath(name as ProgramName));
     mkdirSync(path.join(folder, path.dirname(source)), { recursive: true });

@@ -64,7 +64,7 @@ export function withLostSecretGuard<T>(site: Installation, renewed: readonly str
       `nothing was written: files that an earlier run used are missing in ${secrets.path('')}: ${replaced.join(', ')}. Restore them, or replace each with --renew NAME${renewed.length > 0 ? `. ${renewed.join(', ')}: already renewed` : ''}`,
     );
   }
-  // This folder was created by an earlier release or by `apply`.
+  // This folder has no record of the secrets in use, as when `apply` created it.
   if (
     used === undefined &&
     before.includes('redis-merger') &&

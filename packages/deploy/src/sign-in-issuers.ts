@@ -72,8 +72,7 @@ export async function checkIssuers(
   const checkIssuer = (issuer: string) =>
     runCheck(`issuer ${issuer}`, async () => {
       report ??= signedInSite.then((doctor) => callApi<HealthReport>(doctor, `${api}/health`));
-      const { issuers } = await report;
-      if (issuers === undefined) return 'not checked, because pillar-api is older than 0.4.0';
+      const { issuers = [] } = await report;
       const states = issuers.filter((state) => state.issuer === issuer);
       if (states.length === 0)
         throw new Error('no running service has checked it: apply colonnade.yaml, or try again in a moment');

@@ -147,22 +147,18 @@ test('a drill runs the nats-server of the runtime archive', needsRuntime, async 
   await assert.rejects(runRestoreDrill(site, dir), /failed the check of the keys/u);
 });
 
-test(
-  'git ignores a backup, and its manifest has no name that version 0.6.0 would refuse',
-  needsNats,
-  async (t) => {
-    const { dir } = await prepare(t);
-    assert.equal(await readFile(path.join(dir, '.gitignore'), 'utf8'), '*\n');
-    await rm(path.join(dir, 'backup.json'));
-    const { files } = await writeManifest(dir, {
-      version: '0',
-      created_at: CREATED_AT,
-      root_key: '',
-      streams: [],
-    });
-    assert.deepEqual(Object.keys(files), [ESTATE_FILE]);
-  },
-);
+test('git ignores a backup, and its manifest lists no hidden file', needsNats, async (t) => {
+  const { dir } = await prepare(t);
+  assert.equal(await readFile(path.join(dir, '.gitignore'), 'utf8'), '*\n');
+  await rm(path.join(dir, 'backup.json'));
+  const { files } = await writeManifest(dir, {
+    version: '0',
+    created_at: CREATED_AT,
+    root_key: '',
+    streams: [],
+  });
+  assert.deepEqual(Object.keys(files), [ESTATE_FILE]);
+});
 
 test('decrypts structured values and secrets with ordered keys', async () => {
   await using temp = await tempDir('drill');

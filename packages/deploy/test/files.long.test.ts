@@ -296,7 +296,7 @@ test('the manifests limit disruptions and connections, and scale the stateless s
     assert.deepEqual(listKinds(part), ['Service', 'Deployment', 'HorizontalPodAutoscaler', ...guards]);
 });
 
-test('without instances, every runtime keeps the placement of earlier releases', async (t) => {
+test('without instances, every runtime has its default placement', async (t) => {
   const getPlacement = async (text: string) => {
     const site = await createSite(t, text);
     const listShortHosts = (part: Service) =>
@@ -380,7 +380,7 @@ test('in Kubernetes, instances sets replicas and the minimum of an autoscaler', 
   const readSecretFile = (name: string, file: string) =>
     String(Buffer.from(secrets.find(({ metadata }) => metadata.name.startsWith(name)).data[file], 'base64'));
   assert.match(readSecretFile('crypto-kms', '3.start'), /^exec node/mu);
-  assert.match(readSecretFile('hook-runner', '1.start'), /HOOKS_FAILOVER=standby/u);
+  assert.match(readSecretFile('hook-runner', '0.start'), /HOOKS_FAILOVER=standby/u);
   assert.deepEqual(
     (await createSite(t, readSecretFile('operator', 'colonnade.yaml'))).config.instances,
     parse(instances).instances,

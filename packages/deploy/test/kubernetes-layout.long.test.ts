@@ -16,11 +16,9 @@ import { parse, parseAllDocuments } from 'yaml';
 import { writeBackup } from '../src/backup/create.ts';
 import { openKubernetesBackupSource, restoreInCluster } from '../src/backup/kubernetes.ts';
 import { ESTATE_FILE } from '../src/backup/manifest.ts';
-import { recordBackupStatus } from '../src/backup/status.ts';
 import { runDoctor } from '../src/doctor.ts';
 import { openInstallation } from '../src/installation.ts';
 import { addMaster } from '../src/masters.ts';
-import { SCRATCH_DIR } from '../src/parts.ts';
 import { adviseOnDeletedPlainKey } from '../src/root-key/advice.ts';
 import { warnAboutUnusedKeysIfAccepted } from '../src/root-key/unused-secrets.ts';
 import { writePrivateFile } from '../src/secrets.ts';
@@ -29,8 +27,6 @@ import { writeDeploymentFiles } from '../src/write-files.ts';
 
 const SMALL = { kubernetes: 'c', image: 'i:1', url: 'https://c.example', size: 'small' };
 const ROTATE = 'cd secrets; mv root-key old-root-key; openssl rand -base64 32 >root-key';
-/** How the image of version 0.6.0 answers a step that it lacks. */
-const REFUSE_STEP = `echo 'unknown step "x": use the same version of the CLI as this image' >&2; exit 1`;
 
 type Folder = Awaited<ReturnType<typeof createFolder>>;
 
@@ -100,7 +96,7 @@ function createPod(t: TestContext, home: Folder, part: string, program = 'echo s
     const script = spec.containers[0].command[2]
       // The kubelet does this too.
       .replaceAll('$$', '$')
-      .replaceAll(/\/(?:secret|former|etc\/colonnade|var\/lib\/colonnade)\//gu, `${home.getPath('pod')}$&`)
+      .replaceAll(/\/(?:secret|etc\/colonnade|var\/lib\/colonnade)\//gu, `${home.getPath('pod')}$&`)
       .replaceAll(/sleep \d/gu, 'echo asleep; sleep 0.1');
     const env = {
       PATH: process.env.PATH,
@@ -210,21 +206,18 @@ describe('the files for Kubernetes', { skip: skipWithoutPrograms('openssl', 'git
     );
   });
 
-  for (const isMarked of [true, false]) {
-    test(`keep another installation away from ${isMarked ? 'a volume' : 'a volume of 0.5.0'}`, async (t) => {
-      const right = await createFolder(t);
-      const wrong = await createFolder(t);
-      const pod = createPod(t, right, 'mongodb');
-      if (isMarked) await pod.restart(right);
-      else await right.sh('mkdir -p pod/former pod/var/lib/colonnade/mongodb; cp secrets/ca.crt pod/former');
-      pod.mount(wrong);
-      const waiting = await pod.start(right);
-      await waitFor('a pause or the program', () => /asleep|started/u.test(waiting.log()));
-      assert.match(waiting.log(), /another installation.*\nasleep/u);
-      pod.mount(right);
-      await waiting.started();
-    });
-  }
+  test('keep another installation away from a volume', async (t) => {
+    const right = await createFolder(t);
+    const wrong = await createFolder(t);
+    const pod = createPod(t, right, 'mongodb');
+    await pod.restart(right);
+    pod.mount(wrong);
+    const waiting = await pod.start(right);
+    await waitFor('a pause or the program', () => /asleep|started/u.test(waiting.log()));
+    assert.match(waiting.log(), /another installation.*\nasleep/u);
+    pod.mount(right);
+    await waiting.started();
+  });
 
   test('still own a volume after every key has been replaced', async (t) => {
     const folder = await createFolder(t);
@@ -249,28 +242,25 @@ describe('the files for Kubernetes', { skip: skipWithoutPrograms('openssl', 'git
     assert.deepEqual(await early.exited, [null, 'SIGTERM']);
   });
 
-  test('provision with an image that lacks the provisioning program', async (t) => {
+  test("provision with the image's program, and let the Job wait for it", async (t) => {
     const folder = await createFolder(t);
-    const { metadata, spec } = folder.findPodTemplate('gitops/provision');
-    fakeProgram(
-      t,
-      folder,
-      'node',
-      `*can-provision) [ ! -e old ] && '${process.execPath}' '${getProgramPath('in-pod')}' $2 ;;
-*) echo "$*" ;;`,
-    );
-    const run = ({ containers } = spec) =>
-      folder.sh(`FILES_DIGEST=${metadata.annotations['colonnade/files']}
-echo ${atob(folder.findSecret('operator').data.digest)} >digest; export FILES_DIGEST
-${containers[0].command.map(shellQuote).join(' ').replace('/site/secrets/', '')}`);
-    assert.equal(await run(), 'lib/in-pod.cjs provision');
+    fakeProgram(t, folder, 'node', '*) echo "$*" ;;');
+    const run = ({ containers }: { containers: [{ command: string[] }] }) =>
+      folder.sh(containers[0].command.map(shellQuote).join(' '));
+    assert.equal(await run(folder.findPodTemplate('gitops/provision').spec), 'lib/in-pod.cjs provision');
     const job = folder.readManifests('operator.yaml').at(-1).spec.template.spec;
     assert.match(await run(job), /fetch.*deploy provision/su);
-    await folder.sh('touch old');
-    assert.match(await run(), /deploy provision .*\n.*listen/u);
   });
 
-  test('own a restored volume, even if 0.5.0 left a Secret with another CA', async (t) => {
+  test("pass the check with which the previous release's manifests start the provisioning program", async (t) => {
+    const { sh } = await createFolder(t);
+    assert.equal(
+      await sh(`'${process.execPath}' '${getProgramPath('in-pod')}' can-provision && echo yes`),
+      'yes',
+    );
+  });
+
+  test('own a restored volume', async (t) => {
     const folder = await createFolder(t);
     fakeProgram(
       t,
@@ -280,9 +270,7 @@ ${containers[0].command.map(shellQuote).join(' ').replace('/site/secrets/', '')}
 */var/lib/*) shift $(($# - 1)); sh -ec "$(echo "$1" | sed 's|/var/lib/|pod&|g')" ;;
 *) cat >/dev/null ;;`,
     );
-    await folder.sh(
-      `mkdir -p pod/former; echo other >pod/former/ca.crt; touch ${ESTATE_FILE}; tar -czf audit-sink.tar.gz ${ESTATE_FILE}`,
-    );
+    await folder.sh(`touch ${ESTATE_FILE}; tar -czf audit-sink.tar.gz ${ESTATE_FILE}`);
     const manifest = { created_at: '', streams: [], files: { 'audit-sink.tar.gz': '' } };
     await restoreInCluster(folder.open(), folder.getPath(''), manifest as never, false);
     assert.match((await createPod(t, folder, 'audit-sink').restart(folder)).log(), /^started/u);
@@ -318,25 +306,6 @@ ${containers[0].command.map(shellQuote).join(' ').replace('/site/secrets/', '')}
 });
 
 describe('commands that ask the cluster', { skip: skipWithoutPrograms('openssl') }, () => {
-  test("a backup brings its own program if the image's needs the services to be stopped", async (t) => {
-    const folder = await createFolder(t);
-    writePrivateFile(folder.getPath('secret.json'), JSON.stringify(folder.findSecret('crypto-kms')));
-    fakeProgram(
-      t,
-      folder,
-      'kubectl',
-      `*'get secret '*) cat secret.json ;;
-*' lib/in-pod.cjs '*) ${REFUSE_STEP} ;;
-*${SCRATCH_DIR}/program*) shift $(($# - 1)); sh -ec "$(echo "$1" | sed 's|${SCRATCH_DIR}/program|./program|g')" ;;`,
-    );
-    await using source = await openKubernetesBackupSource(folder.open());
-    // It gets as far as reading the pod's settings. The sources have no bundle to send.
-    await assert.rejects(
-      source.saveServers(folder.getPath('out')),
-      process.env.COLONNADE_TEST_BUNDLES ? /pod backup: .*colonnade\.yaml/u : /i:1 is older than this CLI/u,
-    );
-  });
-
   test('a backup passes on a warning of lost data before it copies anything', async (t) => {
     const folder = await createFolder(t);
     writePrivateFile(folder.getPath('secret.json'), JSON.stringify(folder.findSecret('crypto-kms')));
@@ -358,41 +327,21 @@ describe('commands that ask the cluster', { skip: skipWithoutPrograms('openssl')
     await assert.rejects(backUp(''), /began to copy/u);
   });
 
-  test('a backup keeps quiet about a result that an older image has no use for', async (t) => {
-    const folder = await createFolder(t);
-    writePrivateFile(folder.getPath('secret.json'), JSON.stringify(folder.findSecret('crypto-kms')));
-    fakeProgram(t, folder, 'kubectl', `*'get secret '*) cat secret.json ;;\n*' record '*) ${REFUSE_STEP} ;;`);
-    const messages: string[] = [];
-    await recordBackupStatus(folder.open(messages), { provenAt: '2026-01-31T12:00:00.000Z' });
-    assert.deepEqual(messages, []);
-  });
-
-  test("a restore sends the streams' tails, and brings its own program if the image's would ignore them", async (t) => {
+  test("a restore sends the streams' tails", async (t) => {
     const folder = await createFolder(t);
     fakeProgram(
       t,
       folder,
       'kubectl',
       `*' lib/in-pod.cjs load '*) tar -tzf - >sent ;;
-*' lib/in-pod.cjs '*) tar -tzf - >sent; if [ -e old ]; then ${REFUSE_STEP}; fi ;;
-*${SCRATCH_DIR}/program*) shift $(($# - 1)); sh -ec "$(echo "$1" | sed 's|${SCRATCH_DIR}/program|./program|g')" ;;
 *--output=json) echo '{"spec":{},"status":{"readyReplicas":9}}' ;;
 *) cat >/dev/null ;;`,
     );
     const files = [ESTATE_FILE, 'INBOX_shop.json', 'INBOX_shop.snapshot', 'INBOX_shop.tail'];
     for (const file of files) writePrivateFile(folder.getPath(file), 'data');
     const manifest = { created_at: '', streams: ['INBOX_shop'], files: {} };
-    const restore = () => restoreInCluster(folder.open(), folder.getPath(''), manifest as never, false);
-    await restore();
+    await restoreInCluster(folder.open(), folder.getPath(''), manifest as never, false);
     assert.deepEqual(folder.read('sent').trim().split('\n'), files);
-    await folder.sh('touch old');
-    // It gets as far as reading the pod's settings. The sources have no bundle to send.
-    await assert.rejects(
-      restore(),
-      process.env.COLONNADE_TEST_BUNDLES ? /pod backup: .*colonnade\.yaml/u : /i:1 is older than this CLI/u,
-    );
-    await folder.sh('rm INBOX_shop.tail');
-    await restore();
   });
 
   test('a repeated restore moves the partial data aside, and deletes only pending claims', async (t) => {
@@ -478,42 +427,16 @@ describe('doctor in Kubernetes', { skip: skipWithoutPrograms('openssl') }, () =>
     const both = `secret/crypto-kms\n${active}`;
     assert.doesNotMatch(JSON.stringify(await runDoctor(prepare(both), 8000)), /root key/u);
     assert.match(String(messages.pop()), /kubectl -n c delete secret crypto-kms$/u);
-    await warnAboutUnusedKeysIfAccepted(prepare(active), false);
+    await warnAboutUnusedKeysIfAccepted(prepare(active));
     assert.equal(messages.join(), '', 'the Secret is gone');
-    await warnAboutUnusedKeysIfAccepted(prepare(both, 0), false);
+    await warnAboutUnusedKeysIfAccepted(prepare(both, 0));
     assert.equal(messages.join(), '', 'the pods refuse these files');
     const restrictedSite = prepare(both);
     await folder.sh('rm names');
-    await warnAboutUnusedKeysIfAccepted(restrictedSite, false);
+    await warnAboutUnusedKeysIfAccepted(restrictedSite);
     assert.equal(messages.join(), '', 'the user cannot list Secrets');
     await folder.sh(ROTATE);
-    await warnAboutUnusedKeysIfAccepted(prepare(both), false);
+    await warnAboutUnusedKeysIfAccepted(prepare(both));
     assert.equal(messages.join(), '', 'the cluster has another key');
-  });
-
-  test("sees 0.5.0's Secret from its CronJob, without kubectl or the key", async (t) => {
-    const folder = await createFolder(t);
-    fakeProgram(t, folder, 'kubectl', '*) exit 127 ;;');
-    const cronJob = folder.readManifests('operator.yaml').find(({ kind }) => kind === 'CronJob');
-    const { volumes, containers } = cronJob.spec.jobTemplate.spec.template.spec;
-    assert.deepEqual(volumes.at(-1).secret, {
-      secretName: 'crypto-kms',
-      optional: true,
-      items: [{ key: '0.nats-ca', path: 'ca.crt' }],
-    });
-    const dir = folder.getPath(containers[0].volumeMounts.at(-1).mountPath);
-    const warn = async (isSignedIn: boolean) => {
-      const messages: string[] = [];
-      await warnAboutUnusedKeysIfAccepted(
-        { ...folder.open(messages, false), timeoutMs: 15_000 },
-        isSignedIn,
-        dir,
-      );
-      return messages.join();
-    };
-    assert.equal(await warn(true), '');
-    writePrivateFile(path.join(dir, 'ca.crt'), '');
-    assert.match(await warn(true), /delete secret crypto-kms$/u);
-    assert.equal(await warn(false), '');
   });
 });

@@ -244,6 +244,5 @@ test('in Kubernetes, events get a Deployment that reaches the servers and that a
   assert.match(stringifyManifest('HorizontalPodAutoscaler'), /"minReplicas":3/u);
   for (const server of ['nats', 'exchange', 'mongodb'])
     assert.match(stringifyManifest('NetworkPolicy', server), /pillar-api-events/u);
-  assert.match(stringifyManifest('Role', 'backup'), /pillar-api-events/u);
   assert.match(stringifyManifest('StatefulSet', 'nats'), /"storage":"20Gi"/u);
 });

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
-import { existsSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { type TestContext, test } from 'node:test';
 import { createUserNkey, deriveExchangeUserKey } from '@colonnade/bus';
@@ -22,21 +22,15 @@ import { AckPolicy, DiscardPolicy, jetstream, jetstreamManager, RetentionPolicy 
 import { headers, type NatsConnection } from '@nats-io/transport-node';
 import { runRestoreDrill } from '../src/backup/drill.ts';
 import { writeManifest } from '../src/backup/manifest.ts';
-import { saveServers } from '../src/backup/servers.ts';
+import { PARTIAL_SUFFIX, saveServers } from '../src/backup/servers.ts';
 import { getTailFile } from '../src/backup/stream-tail.ts';
 import { holdAuditRecords, restoreStreams, saveLiveStream, saveStream } from '../src/backup/streams.ts';
 import { BACKUP_AUDIT_READERS, BACKUP_PERMISSIONS } from '../src/config/nats.ts';
 import type { Installation } from '../src/installation.ts';
 import { withNats } from '../src/servers/nats.ts';
 
-/** The subjects that the `backup` user may publish to in version 0.6.0. */
-const OLD_PERMISSIONS = [
-  '$JS.API.STREAM.NAMES',
-  '$JS.API.STREAM.INFO.*',
-  '$JS.API.STREAM.SNAPSHOT.*',
-  '$JS.API.STREAM.RESTORE.*',
-  '$JS.SNAPSHOT.>',
-];
+/** Without its own reader, a backup cannot keep AUDIT's records in the stream. */
+const WITHOUT_READERS = BACKUP_PERMISSIONS.publish.filter((subject) => !subject.includes('.CONSUMER.'));
 
 /** The users `operator` and `exchange` may do anything. */
 async function startSite(dir: string, publish = BACKUP_PERMISSIONS.publish) {
@@ -210,9 +204,9 @@ for (const [name, user, retention] of [
   });
 }
 
-test("with version 0.6.0's permissions, a copy of AUDIT with a hole is taken again, and would fail a drill", async () => {
+test('without a hold, a copy of AUDIT with a hole is taken again, and would fail a drill', async () => {
   await using dir = await tempDir('restore');
-  await using server = await startSite(dir.path, OLD_PERMISSIONS);
+  await using server = await startSite(dir.path, WITHOUT_READERS);
   const { site } = server;
   await withNats(site, 'operator', async (nats) => {
     const { streams } = await jetstreamManager(nats);
@@ -347,59 +341,53 @@ test('the copy of a busy inbox has its position, and the events that became dead
   });
 });
 
-for (const [name, subject, getChangedSubject, change] of [
-  [
-    'SHARED_FILES',
-    'colonnade.file',
-    (count: number) => `colonnade.new.${count}`,
-    "new files and version 0.6.0's permissions",
-  ],
-  ['KMS_STATE', KMS_SNAPSHOT_SUBJECT, () => KMS_READ_BARRIER_SUBJECT, 'reads'],
-] as const) {
-  test(`the copy of ${name} is whole despite ${change}, but not if its data keeps being replaced`, async () => {
-    await using dir = await tempDir('restore');
-    await using server = await startSite(dir.path, name === 'SHARED_FILES' ? OLD_PERMISSIONS : undefined);
-    const { site } = server;
-    await withNats(site, 'operator', async (nats) => {
-      const { streams } = await jetstreamManager(nats);
-      await streams.add({ name, subjects: ['colonnade.>'], max_msgs_per_subject: 1, allow_direct: true });
-      const publish = (to: string) => jetstream(nats).publish(to, 'data');
-      // The copy must take long enough for a write to get in.
-      for (let index = 0; index < 24; index += 1)
-        await jetstream(nats).publish(`colonnade.large.${index}`, randomBytes(500_000));
-      await publish(subject);
-      await publish(getChangedSubject(0));
-      let snapshots = 0;
-      let write = async () => {
-        await publish(getChangedSubject(snapshots));
-        // This stands for an expiry.
-        await streams.deleteMessage(name, snapshots, false);
-      };
-      nats.subscribe('$JS.SNAPSHOT.ACK.>', {
-        callback(_, { subject: ack }) {
-          if (!ack.includes(name) || !ack.endsWith('.1')) return;
-          snapshots += 1;
-          void write();
-        },
-      });
-      await nats.flush();
-      assert.equal((await saveLiveStream(site, name, dir.path)).isWhole, true);
-      assert.equal(snapshots, 1);
-      await streams.delete(name);
-      await restoreStreams(site, dir.path, true);
-      assert.equal((await streams.getMessage(name, { last_by_subj: subject }))?.string(), 'data');
-      write = async () => void (await publish(subject));
-      if (name === 'KMS_STATE')
-        return await assert.rejects(saveLiveStream(site, name, dir.path), /may lack the keys/u);
-      for (const other of ['EVENTS', 'AUDIT']) await streams.add({ name: other });
-      const warnings = await saveServers(site, dir.path, { saveEstate: async () => {} });
-      assert.match(warnings.join(), /^warning: SHARED_FILES kept changing/u);
-      const metadata = { version: '1', root_key: 'k', created_at: new Date().toISOString(), streams: [name] };
-      await writeManifest(dir.path, metadata);
-      await assert.rejects(runRestoreDrill(site, dir.path), /may lack messages of SHARED_FILES/u);
+test('the copy of KMS_STATE is whole despite reads, but not if the keys keep being replaced', async () => {
+  const name = 'KMS_STATE';
+  const subject = KMS_SNAPSHOT_SUBJECT;
+  await using dir = await tempDir('restore');
+  await using server = await startSite(dir.path);
+  const { site } = server;
+  await withNats(site, 'operator', async (nats) => {
+    const { streams } = await jetstreamManager(nats);
+    await streams.add({ name, subjects: ['colonnade.>'], max_msgs_per_subject: 1, allow_direct: true });
+    const publish = (to: string) => jetstream(nats).publish(to, 'data');
+    // The copy must take long enough for a write to get in.
+    for (let index = 0; index < 24; index += 1)
+      await jetstream(nats).publish(`colonnade.large.${index}`, randomBytes(500_000));
+    await publish(subject);
+    await publish(KMS_READ_BARRIER_SUBJECT);
+    let snapshots = 0;
+    let write = async () => {
+      await publish(KMS_READ_BARRIER_SUBJECT);
+      // This stands for an expiry.
+      await streams.deleteMessage(name, snapshots, false);
+    };
+    nats.subscribe('$JS.SNAPSHOT.ACK.>', {
+      callback(_, { subject: ack }) {
+        if (!ack.includes(name) || !ack.endsWith('.1')) return;
+        snapshots += 1;
+        void write();
+      },
     });
+    await nats.flush();
+    assert.equal((await saveLiveStream(site, name, dir.path)).isWhole, true);
+    assert.equal(snapshots, 1);
+    await streams.delete(name);
+    await restoreStreams(site, dir.path, true);
+    assert.equal((await streams.getMessage(name, { last_by_subj: subject }))?.string(), 'data');
+    write = async () => void (await publish(subject));
+    await assert.rejects(saveLiveStream(site, name, dir.path), /may lack the keys/u);
   });
-}
+});
+
+test('a copy that is marked as partial fails a drill', async () => {
+  await using dir = await tempDir('restore');
+  await using server = await startSite(dir.path);
+  writeFileSync(`${dir.path}/SHARED_FILES${PARTIAL_SUFFIX}`, '');
+  const metadata = { version: '1', root_key: 'k', created_at: new Date().toISOString() };
+  await writeManifest(dir.path, { ...metadata, streams: ['SHARED_FILES'] });
+  await assert.rejects(runRestoreDrill(server.site, dir.path), /may lack messages of SHARED_FILES/u);
+});
 
 test('the estate is copied with the events since their copy, and again if a key was barred meanwhile', async () => {
   await using dir = await tempDir('restore');

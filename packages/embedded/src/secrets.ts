@@ -19,7 +19,7 @@ export type InstallationSecrets = {
   redisMergerPasswordFile: string;
   redisMergerPassword: string;
   redisAdminPassword: string;
-  /** Undefined in a folder created by an earlier release, until its owner creates the file. */
+  /** Undefined in an existing folder that lacks the file. */
   bridgeKey: { file: string; publicKey: string } | undefined;
   /** This file may be missing once the KEK is in the keyring. */
   kekFile: string;
@@ -54,7 +54,7 @@ export async function loadSecrets(dir: string, keyring?: string): Promise<Instal
     if (!existsSync(file)) await writeSecret(file, generate());
     return { file, text: (await readFile(file, 'utf8')).trimEnd() };
   };
-  // Masters set up with an earlier release may have modules that reject `bridge_key`, so only a new folder gets a key.
+  // Only a new folder gets a key, because the masters of an existing one are set up without it.
   const hasBridgeKey = existsSync(path.join(dir, 'bridge-key')) || !existsSync(path.join(dir, 'admin-token'));
   const bridge = hasBridgeKey ? await ensureSecret('bridge-key', createBridgeKey) : undefined;
   const generateNkeySeed = () => createUserNkey().seed;

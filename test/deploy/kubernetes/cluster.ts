@@ -24,8 +24,6 @@ export type Cluster = AsyncDisposable & {
   sh(command: string): Promise<string>;
   addOutsideMachine(): Promise<OutsideMachine>;
   loadImage(build: ImageBuild): Promise<void>;
-  /** Gives a loaded image a second name. */
-  tagImage(image: string, name: string): Promise<void>;
   /** Returns the folder on this machine that holds a claim's volume. */
   findVolumeDir(namespace: string, claim: string): Promise<string>;
 };
@@ -61,8 +59,6 @@ function createCluster(node: NodeAccess, resources: AsyncDisposableStack): Clust
         `tar -c -C ${pathOnNode} oci-layout index.json blobs | ${CTR_IMAGES} import - && rm -r ${pathOnNode}`,
       );
     },
-    tagImage: async (image, name) =>
-      void (await sh(`${CTR_IMAGES} tag --force ${toFullImageName(image)} ${toFullImageName(name)}`)),
     async findVolumeDir(namespace, claim) {
       const volume = await sh(`${KUBECTL} -n ${namespace} get pvc ${claim} -o jsonpath={.spec.volumeName}`);
       return path.join(node.root, VOLUMES_DIR, volume);

@@ -2,15 +2,14 @@
 import assert from 'node:assert/strict';
 import { mkdtemp } from 'node:fs/promises';
 import { after, before, describe, test } from 'node:test';
+import { UPGRADE_ORDER } from '@colonnade/contracts/handover';
 import { runShellIn } from '@colonnade/test-support/protectors';
-import { RELEASES } from '@colonnade/test-support/releases';
-import { SERVICES } from '../../../packages/deploy/src/parts.ts';
 import { VERSION } from '../../../packages/service-kit/src/version.ts';
 import { checkout } from '../operator.ts';
 import { type Cluster, skipWithoutCluster, startCluster } from './cluster.ts';
 import { buildColonnadeImage } from './image.ts';
 import { waitForPillar } from './salt.ts';
-import { type KubeSite, openKubeSite, PASSWORD } from './site.ts';
+import { type KubeSite, openKubeSite } from './site.ts';
 
 const NEXT_VERSION = '99.0.0';
 
@@ -73,7 +72,7 @@ echo '${JSON.stringify({ resources: ['out/gitops'], images })}' >synced/kustomiz
 kubectl apply -k synced`);
       await site.waitUntilReady();
       const timestamps: string[] = [];
-      for (const label of ['component=provision', ...SERVICES.map((name) => `name=${name}`)]) {
+      for (const label of ['component=provision', ...UPGRADE_ORDER.map((name) => `name=${name}`)]) {
         const logs = `kubectl logs --timestamps --tail=-1 -l app.kubernetes.io/${label}`;
         timestamps.push(
           await site.run(`${logs} | grep -E '"ready"|is complete' | cut -c -23 | sort | tail -n 1 | grep .`),
@@ -102,24 +101,5 @@ colonnade deploy files out 2>&1`);
       assert.match(await site.run('colonnade backup create saved 2>&1'), /delete secret crypto-kms-\w+$/mu);
       await waitForPillar(site);
     });
-  });
-
-  test('an installation of 0.5, whose volumes name no owner, survives the wrong files', async () => {
-    await using site = await openKubeSite(cluster, 'wrong-files', RELEASES['0.5']);
-    await site.writeSiteConfig();
-    await site.apply();
-    await site.login();
-    await site.retryCommand(`printf ${PASSWORD} | colonnade pillar create password --root --secret`);
-    const waitUntilDecrypted = () =>
-      site.retryCommand(`colonnade pillar reveal password --root | grep ${PASSWORD}`);
-    await site.useRelease();
-    await site.writeSiteConfig();
-    await applyWrongFiles(site, 'mongodb-2');
-    await waitUntilDecrypted();
-    // Without their majorities, the rollouts must still get past the first pod.
-    await site.run('kubectl delete pod mongodb-1 nats-1');
-    await site.retryCommand("kubectl logs mongodb-1 | grep 'another installation'");
-    await site.apply();
-    await waitUntilDecrypted();
   });
 });

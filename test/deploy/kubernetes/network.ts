@@ -22,8 +22,6 @@ export type OutsideMachine = AsyncDisposable & {
   range: string;
   /** The machine's second address, which is not in `range`. */
   unlistedAddress: string;
-  /** Gives the machine a route to the pods, and the cluster's name server. */
-  joinPodNetwork(): Promise<void>;
 };
 
 async function configure(namespace: string, ...steps: readonly string[]): Promise<void> {
@@ -90,10 +88,6 @@ export async function startOutsideMachine(dir: string, nodeNamespace: string): P
     address,
     range: `${subnet}.2/32`,
     unlistedAddress: `${subnet}.3`,
-    async joinPodNetwork() {
-      await configure(namespace, `route replace ${POD_RANGE} via ${subnet}.1`);
-      await writeFile(path.join(etc, 'resolv.conf'), `nameserver ${NODE_ADDRESS}\nsearch cluster.local\n`);
-    },
     [Symbol.asyncDispose]: () => resources.disposeAsync(),
   };
 }

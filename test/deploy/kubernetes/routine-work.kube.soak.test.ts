@@ -1,6 +1,7 @@
 // Each test reports how many of Salt's requests failed. On a quiet machine, only the kills should fail any.
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
+import { LAST_RELEASE } from '@colonnade/test-support/releases';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import { type Cluster, skipWithoutCluster, startCluster } from './cluster.ts';
 import { ROLLOUT_WAIT } from './rollout.ts';
@@ -66,10 +67,27 @@ describe('Salt outside a Kubernetes cluster', {
 
   before(async () => {
     cluster = resources.use(await startCluster());
-    site = resources.use(await openKubeSite(cluster, 'routine'));
+    site = resources.use(await openKubeSite(cluster, 'routine', LAST_RELEASE));
     await site.install(buildConfig());
   });
   after(() => resources.disposeAsync());
+
+  test('an upgrade from the previous release, by changing only the tag of its manifests', async (t) => {
+    await runWithSaltTraffic(site, t, async () => {
+      await site.useCheckout();
+      const images = [{ name: 'colonnade', newTag: site.image.replace('colonnade:', '') }];
+      await site.run(`mkdir synced; echo '${JSON.stringify({ resources: ['../out/gitops'], images })}' >synced/kustomization.yaml
+kubectl apply -k synced`);
+      await site.waitUntilReady();
+      await site.retryCommand('printf later | colonnade pillar create afterwards --root --secret');
+    });
+    assert.match(await site.run('colonnade pillar reveal password --root'), new RegExp(PASSWORD, 'u'));
+  });
+
+  test("applying this release's manifests", async (t) => {
+    await site.writeSiteConfig(buildConfig());
+    await runWithSaltTraffic(site, t, site.apply);
+  });
 
   test('the exchange admits only the allowed range', async () => {
     await site.retryCommand(greetExchange());
@@ -129,12 +147,6 @@ describe('Salt outside a Kubernetes cluster', {
       await site.retryCommand('! kubectl get pods | grep Terminating');
       await site.waitUntilReady();
     });
-  });
-
-  test('an upgrade to another image', async (t) => {
-    await cluster.tagImage(site.image, 'colonnade:routine');
-    await site.writeSiteConfig({ ...buildConfig(), image: 'colonnade:routine' });
-    await runWithSaltTraffic(site, t, site.apply);
   });
 
   for (const part of CRITICAL_PATH_PARTS) {

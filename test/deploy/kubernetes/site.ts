@@ -26,8 +26,8 @@ export type KubeSite = Operator &
     /** This is also kubectl's default namespace. */
     namespace: string;
     url: string;
-    /** Switches the CLI, the Salt module and `image` to a released commit, or else back to the checkout. */
-    useRelease(commit?: string): Promise<void>;
+    /** Switches the CLI, the Salt module and `image` to the checkout. */
+    useCheckout(): Promise<void>;
     /** Writes colonnade.yaml. */
     writeSiteConfig(overrides?: object): Promise<void>;
     /** Writes and applies the manifests, and waits for the rollouts. */
@@ -40,8 +40,6 @@ export type KubeSite = Operator &
     login(): Promise<void>;
     /** Installs, logs in, stores `PASSWORD` and adds the master `salt-east`, whose user may reach Redis a little later. */
     install(overrides?: object): Promise<void>;
-    /** Lets the outside machine resolve and reach the Redis and Sentinel pods, which masters need without `outside`. */
-    allowPodAccess(): Promise<void>;
   };
 
 /**
@@ -71,8 +69,7 @@ export async function openKubeSite(
     range,
     unlistedAddress,
     url: 'https://pillars.example',
-    useRelease: async (otherCommit) =>
-      void Object.assign(site, await loadVersion(cluster, operator, otherCommit)),
+    useCheckout: async () => void Object.assign(site, await loadVersion(cluster, operator)),
     writeSiteConfig: (overrides) =>
       site.writeConfig({
         kubernetes: namespace,
@@ -93,7 +90,6 @@ export async function openKubeSite(
     login: async () =>
       void (await site.retryCommand(`colonnade login --url ${site.url} <secrets/admin-token`)),
     install: (overrides) => install(site, overrides),
-    allowPodAccess: () => allowPodAccess(operator, machine),
     [Symbol.asyncDispose]: () => resources.disposeAsync(),
   };
   return site;
@@ -149,16 +145,4 @@ async function install(site: KubeSite, overrides?: object): Promise<void> {
   await site.retryCommand(`printf ${PASSWORD} | colonnade pillar create password --root --secret`);
   await site.run('colonnade deploy master salt-east');
   await site.apply();
-}
-
-async function allowPodAccess({ run }: Operator, machine: OutsideMachine): Promise<void> {
-  await machine.joinPodNetwork();
-  await run(`kubectl apply -f - <<END
-apiVersion: networking.k8s.io/v1
-kind: NetworkPolicy
-metadata: {name: outside-machine}
-spec:
-  podSelector: {matchExpressions: [{key: app.kubernetes.io/name, operator: In, values: [redis, sentinel]}]}
-  ingress: [{from: [{ipBlock: {cidr: ${machine.range}}}]}]
-END`);
 }

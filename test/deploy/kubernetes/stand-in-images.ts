@@ -37,13 +37,6 @@ const IMAGES = [
   { name: SERVER_PROGRAMS.redis.image, layers: ['debian', 'redis'] },
   { name: SERVER_PROGRAMS.mongodb.image, layers: ['debian', 'mongodb'] },
   { name: SERVER_PROGRAMS.proxy.image, layers: ['debian', 'proxy'] },
-  // Release 0.6.0 uses these names.
-  { name: 'redis:7.4.11', layers: ['debian', 'redis'] },
-  { name: 'mongo:8.0.29', layers: ['debian', 'mongodb'] },
-  { name: 'haproxy:3.2.22', layers: ['debian', 'proxy'] },
-  // Release 0.5.0 uses these names.
-  { name: 'redis:7.4', layers: ['debian', 'redis'] },
-  { name: 'mongo:8.0', layers: ['debian', 'mongodb'] },
 ];
 
 export const IMAGE_ENV = ['PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'];

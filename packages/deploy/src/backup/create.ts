@@ -70,7 +70,7 @@ export async function writeBackup(
 
 /** Tells `health` and `doctor` about a backup that has been kept. */
 export async function recordLastBackup(site: Installation, backupAt: string): Promise<void> {
-  // Version 0.6.0's `doctor` looks only in these two places.
+  // These records outlive the streams, and provisioning copies them there again.
   if (!site.config.kubernetes) site.secrets.put(LAST_BACKUP_FILE, backupAt);
   else if (!isInsideCluster(site)) await recordInOperatorSecret(site, LAST_BACKUP_FILE, backupAt);
   await recordBackupStatus(site, { backupAt });

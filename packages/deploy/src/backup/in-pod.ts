@@ -1,11 +1,10 @@
 // The program that runs inside the pods for backup, restore and provisioning.
-import { appendFileSync, mkdirSync, readFileSync, statSync } from 'node:fs';
-import { isIPv6 } from 'node:net';
+import { appendFileSync, mkdirSync, statSync } from 'node:fs';
 import { poll } from '@colonnade/service-kit/retry';
 import { provisionReplicaSet } from '../apply.ts';
 import { listInstances, openInstallation } from '../installation.ts';
 import { retryWithProgress } from '../retry.ts';
-import { BACKUP_HEARTBEAT_FILE, POD_CONFIG_FILE, SERVICE_ACCOUNT_DIR } from '../runtimes/kubernetes/pods.ts';
+import { BACKUP_HEARTBEAT_FILE, POD_CONFIG_FILE } from '../runtimes/kubernetes/pods.ts';
 import { runProvisioner } from '../runtimes/kubernetes/provisioner.ts';
 import { requireEmptyDatabase, requireExternalMongodbUsers } from '../servers/external-mongodb.ts';
 import { provisionStreams, writeBackupUpdate } from '../servers/nats.ts';
@@ -25,11 +24,8 @@ const openSite = () =>
     createSecrets: false,
   });
 
-/**
- * Waits until the CLI stops sending heartbeats, then restarts the workloads that version 0.6.0's CLI pauses.
- * @param scales a list of `KIND/NAME=REPLICAS`
- */
-async function runWatchdog(...scales: string[]): Promise<void> {
+/** Keeps a backup's pod running until the CLI stops sending heartbeats. */
+async function waitWhileInUse(): Promise<void> {
   appendFileSync(BACKUP_HEARTBEAT_FILE, '');
   const readHeartbeat = (): number => statSync(BACKUP_HEARTBEAT_FILE).mtimeMs;
   let lastHeartbeat = readHeartbeat();
@@ -40,23 +36,6 @@ async function runWatchdog(...scales: string[]): Promise<void> {
     )
   )
     lastHeartbeat = readHeartbeat();
-  const { KUBERNETES_SERVICE_HOST: host = '', KUBERNETES_SERVICE_PORT: port } = process.env;
-  const readAccountFile = (name: string) => readFileSync(`${SERVICE_ACCOUNT_DIR}/${name}`, 'utf8').trim();
-  for (const [workload, replicas] of scales.map((scale) => scale.split('='))) {
-    const server = `https://${isIPv6(host) ? `[${host}]` : host}:${port}`;
-    const response = await fetch(
-      `${server}/apis/apps/v1/namespaces/${readAccountFile('namespace')}/${workload}/scale`,
-      {
-        method: 'PATCH',
-        headers: {
-          authorization: `Bearer ${readAccountFile('token')}`,
-          'content-type': 'application/merge-patch+json',
-        },
-        body: JSON.stringify({ spec: { replicas: Number(replicas) } }),
-      },
-    );
-    if (!response.ok) throw new Error(`cannot start ${workload}: ${await response.text()}`);
-  }
 }
 
 async function save(dir: string): Promise<void> {
@@ -84,22 +63,19 @@ async function load(dir: string, verify?: string, isRepeated?: string): Promise<
 }
 
 const STEPS: Record<string, (...args: string[]) => Promise<unknown>> = {
-  guard: runWatchdog,
+  guard: waitWhileInUse,
   check: async () => process.stdout.write((await runPreflight(openSite())).join('\n')),
-  // Version 0.6.0 has only `save`, which needs the services stopped. Its CLI still asks for that.
-  save,
   'save-live': save,
-  note: (backupAt) => writeBackupUpdate(openSite(), { backupAt }),
   record: (update) => writeBackupUpdate(openSite(), JSON.parse(update)),
   'require-empty': requireEmpty,
   load,
-  // Version 0.6.0's `load` would ignore the tails, but it refuses this name.
-  'load-with-tails': load,
   provision: runProvisioner,
-  'can-provision': () => Promise.resolve(),
 };
 
-async function main([step = '', ...args]: string[]): Promise<void> {
+async function main(argv: string[]): Promise<void> {
+  const translated = translatePodStep(argv);
+  if (translated === undefined) return;
+  const [step = '', ...args] = translated;
   const run = STEPS[step];
   if (run === undefined)
     throw new Error(`unknown step "${step}": use the same version of the CLI as this image`);
@@ -110,3 +86,13 @@ main(process.argv.slice(2)).catch((error: unknown) => {
   console.error(getErrorMessage(error));
   process.exitCode = 1;
 });
+
+/**
+ * Translates the arguments that the previous release's manifests and CLI pass to the program in a pod.
+ * @returns undefined if the program only has to succeed
+ */
+function translatePodStep([step = '', ...args]: readonly string[]): string[] | undefined {
+  if (step === 'can-provision') return undefined;
+  if (step === 'note') return ['record', JSON.stringify({ backupAt: args[0] })];
+  return [step === 'load-with-tails' ? 'load' : step, ...args];
+}

@@ -1,9 +1,8 @@
 // Backup and restore in Kubernetes. kubectl takes the place of SSH, and `in-pod.ts` talks to the servers.
 
-import { createReadStream, existsSync, globSync } from 'node:fs';
+import { createReadStream } from 'node:fs';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
-import { getProgramPath } from '@colonnade/service-kit/programs';
 import { type RunningProgram, startProgram } from '@colonnade/service-kit/subprocess';
 import { createBridgeKeyOnFirstInstall } from '../bridge-keys.ts';
 import { getStateDir, type Installation, listHostsRunningPart, withEventsWorkload } from '../installation.ts';
@@ -26,7 +25,7 @@ import { readClusterRestoreMark, setAsidePartialRestore } from './interrupted-in
 import { type BackupManifest, ESTATE_FILE, LAST_BACKUP_FILE } from './manifest.ts';
 import { restoreOperatorFiles } from './operator-files.ts';
 import { buildPackerProgram } from './packer.ts';
-import { type BackupPod, isUnknownStepError, kubectl, startInPod, startPod, startVolumePod } from './pods.ts';
+import { kubectl, startInPod, startPod, startVolumePod } from './pods.ts';
 import { runPreflight } from './preflight.ts';
 import { computeRestoreId, RESTORE_MARK_KEY, RESUME_NOTICE } from './restore-mark.ts';
 import { saveServers } from './servers.ts';
@@ -35,9 +34,6 @@ import { getTailFile, measureTail } from './stream-tail.ts';
 
 /** The estate and streams are staged in this folder inside the pod. */
 const STAGING_DIR = `${SCRATCH_DIR}/backup`;
-const PROGRAM_DIR = `${SCRATCH_DIR}/program`;
-/** The bundle of `in-pod.ts`, and everything that it loads. */
-const PROGRAM_FILES = '{in-pod,mongodb,warm-start}.{cjs,*.js}';
 /** Prints a page or the error, because a runner that is down must not stop a backup. */
 const PRINT_PAGE_SCRIPT =
   'fetch(process.argv[1], { signal: AbortSignal.timeout(5000) }).then((page) => page.text()).then(console.log, console.log)';
@@ -45,9 +41,9 @@ const PRINT_PAGE_SCRIPT =
 /** Starts the pod `backup`, which reaches the servers. @throws ColonnadeError `misconfigured`, `unavailable` */
 export async function openKubernetesBackupSource(site: Installation): Promise<BackupSource> {
   const keySecret = await requireMatchingClusterRootKey(site);
-  const pod = await startPod(site, 'backup', buildServerBackupPod(site, []));
-  const runStep = async (step: string, program = IN_POD_PROGRAM) =>
-    (await readOutput(pod.start(`node ${program} ${step}`))).split('\n').filter((line) => line !== '');
+  const pod = await startPod(site, 'backup', buildServerBackupPod(site));
+  const runStep = async (step: string) =>
+    (await readOutput(pod.start(`node ${IN_POD_PROGRAM} ${step}`))).split('\n').filter((line) => line !== '');
   return {
     async check() {
       const warnings = await runStep('check');
@@ -61,11 +57,7 @@ export async function openKubernetesBackupSource(site: Installation): Promise<Ba
     findLeader: () =>
       findLeader(site, (url) => readOutput(pod.start(`node -e '${PRINT_PAGE_SCRIPT}' ${url}`))),
     async saveServers(dir) {
-      const step = `save-live ${STAGING_DIR}`;
-      const warnings = await runStep(step).catch(async (error: unknown) => {
-        if (!isUnknownStepError(error)) throw error;
-        return await runStep(step, await sendOwnProgram(site, pod));
-      });
+      const warnings = await runStep(`save-live ${STAGING_DIR}`);
       await pipe(
         pod.start(`tar -czf - -C ${STAGING_DIR} .`),
         startTar(site, '-xzf', '-', '--no-same-owner', '--no-overwrite-dir', '-C', dir),
@@ -83,27 +75,6 @@ export async function openKubernetesBackupSource(site: Installation): Promise<Ba
     },
     [Symbol.asyncDispose]: pod[Symbol.asyncDispose],
   };
-}
-
-/**
- * Copies this CLI's `in-pod.ts` into the pod, because up to version 0.6.0, the image's needs the services to be stopped
- * for a backup, and ignores the streams' tails in a restore.
- * @returns its path there
- * @throws ColonnadeError `misconfigured` if this CLI has no such bundle; `unavailable`
- */
-async function sendOwnProgram(site: Installation, pod: BackupPod): Promise<string> {
-  const program = getProgramPath('in-pod');
-  if (!program.endsWith(IN_POD_PROGRAM) || !existsSync(program))
-    throw new ColonnadeError(
-      'misconfigured',
-      `the image ${site.config.image} is older than this CLI, so a backup or restore needs the whole npm package: install colonnade-VERSION.tgz with npm, or take the backup with the CLI of that image's version`,
-    );
-  const { dir, base } = path.parse(program);
-  await pipe(
-    startTar(site, '-czf', '-', '-C', dir, ...globSync(PROGRAM_FILES, { cwd: dir })),
-    pod.start(`mkdir ${PROGRAM_DIR}; tar -xzf - -C ${PROGRAM_DIR}`),
-  );
-  return `${PROGRAM_DIR}/${base}`;
 }
 
 /** For a job in the installation's namespace, which may neither create pods nor read Secrets. */
@@ -215,7 +186,7 @@ async function loadVolumes(site: Installation, dir: string, manifest: BackupMani
     const claim = buildVolumeClaim(site, folder);
     await applyManifests(site, [claim]);
     await using volume = await startVolumePod(site, claim.metadata.name);
-    // Without an owner, the volume would be taken for one from 0.5.0, whose Secret may still be in the namespace.
+    // Without an owner, any installation's pod would take the volume.
     const unpack = `${folder.unpack}; echo ${getRootKeyId(site)} >${VOLUME_OWNER_FILE}`;
     await readOutput(volume.start(unpack), createReadStream(path.join(dir, folder.file)));
   }
@@ -227,7 +198,7 @@ async function loadServers(
   { streams }: BackupManifest,
   { verify, id, isRepeated }: { verify: boolean; id: string; isRepeated: boolean },
 ): Promise<void> {
-  await using pod = await startPod(site, 'backup', buildServerBackupPod(site, []));
+  await using pod = await startPod(site, 'backup', buildServerBackupPod(site));
   // The ID lets the next run keep the estate in an outside MongoDB, so it must never vouch for one that was there before.
   // If the check fails, `load` reports why.
   const check = `if node ${IN_POD_PROGRAM} require-empty 2>/dev/null; then echo empty; fi`;
@@ -235,14 +206,11 @@ async function loadServers(
     await recordInOperatorSecret(site, RESTORE_MARK_KEY, `loading ${id}`);
   const files = [ESTATE_FILE, ...streams.flatMap((name) => [`${name}.json`, `${name}.snapshot`])];
   const tails = streams.filter((name) => measureTail(dir, name) > 0).map((name) => getTailFile('.', name));
-  const step = `${tails.length > 0 ? 'load-with-tails' : 'load'} ${STAGING_DIR} ${verify} ${isRepeated}`;
+  const step = `load ${STAGING_DIR} ${verify} ${isRepeated}`;
   await pipe(
     startTar(site, '-czf', '-', '-C', dir, ...files, ...tails),
     pod.start(`mkdir ${STAGING_DIR}; tar -xzf - -C ${STAGING_DIR}; node ${IN_POD_PROGRAM} ${step}`),
-  ).catch(async (error: unknown) => {
-    if (!isUnknownStepError(error)) throw error;
-    await readOutput(pod.start(`node ${await sendOwnProgram(site, pod)} ${step}`));
-  });
+  );
 }
 
 /**

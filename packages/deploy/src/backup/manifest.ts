@@ -7,7 +7,7 @@ import { writePrivateFile } from '../secrets.ts';
 import { getErrorMessage } from '../text.ts';
 
 export const MANIFEST_FILE = 'backup.json';
-/** Keeps a backup out of git. The manifest doesn't list it, because version 0.6.0 refuses such a name. */
+/** Keeps a backup out of git. The manifest lists no hidden files. */
 export const GITIGNORE_FILE = '.gitignore';
 export const ESTATE_FILE = 'estate.db';
 /** The file in `secrets` that records the time of the last backup. */
@@ -16,9 +16,7 @@ export const LAST_BACKUP_FILE = 'last-backup';
 export const LAST_PROVEN_BACKUP_FILE = 'last-proven-backup';
 /** Services whose state folder is in a backup. */
 export const STATE_FOLDER_SERVICES = ['audit-sink', 'hook-runner'] as const;
-/** Services that version 0.6.0's CLI stops for a backup. */
-export const PAUSED_SERVICES = ['pillar-api', ...STATE_FOLDER_SERVICES] as const;
-/** Paused services restart after this many seconds without a heartbeat from the CLI. */
+/** A backup's pod ends after this many seconds without a heartbeat from the CLI. */
 export const PAUSE_HEARTBEAT_TIMEOUT_S = 120;
 
 const zName = z.string().regex(/^\w[\w.-]*$/u);

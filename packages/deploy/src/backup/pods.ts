@@ -33,10 +33,6 @@ export const kubectl = (site: Installation, args: readonly string[], input?: str
 export const startInPod = (site: Installation, name: string, script: string): RunningProgram =>
   startKubectl(site, ['exec', '--stdin', name, '--', 'sh', '-ec', `ulimit -c 0; ${script}`], `pod ${name}`);
 
-/** Whether the image's `in-pod.ts` is too old for the step that it was asked to run. */
-export const isUnknownStepError = (error: unknown): boolean =>
-  getErrorMessage(error).includes('unknown step');
-
 /** Detaches the installation from its abort signal, so that cleanup continues after Ctrl-C. */
 export const withoutAbortSignal = (site: Installation): Installation => ({
   ...site,

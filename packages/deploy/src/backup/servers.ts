@@ -1,7 +1,6 @@
 // Copies the estate and the streams while the services keep working. docs/decisions/backups.md explains the order.
 import { rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { isNotPermitted } from '@colonnade/bus';
 import {
   AUDIT_STREAM,
   ColonnadeError,
@@ -46,15 +45,7 @@ export async function saveServers(site: Installation, dir: string, deps = { save
         if ((await listNames()).includes(name)) throw error;
       });
     const lastSavedSeq = await save(EVENTS_STREAM);
-    let canReadEvents = true;
-    await deps.saveEstate(site, dir, (clock) =>
-      readPublishedRows(site, lastSavedSeq, clock).catch((error: unknown) => {
-        canReadEvents = !isNotPermitted(error);
-        return canReadEvents ? Promise.reject(error) : [];
-      }),
-    );
-    // Version 0.6.0's NATS doesn't let us read events. A later copy has a few too many, which is better than too few.
-    if (!canReadEvents) await save(EVENTS_STREAM);
+    await deps.saveEstate(site, dir, (clock) => readPublishedRows(site, lastSavedSeq, clock));
     names = await listNames();
     if (names.includes(KMS_STATE_STREAM)) await save(KMS_STATE_STREAM);
     const hasSameInboxes = names.filter(isSubscriberInboxStream).join() === inboxes.join();

@@ -11,7 +11,7 @@ import { writeBackupUpdate } from '../servers/nats.ts';
 import { getErrorMessage } from '../text.ts';
 import { requireMatchingClusterRootKey } from './kubernetes.ts';
 import { LAST_BACKUP_FILE, LAST_PROVEN_BACKUP_FILE } from './manifest.ts';
-import { isUnknownStepError, kubectl, withoutAbortSignal } from './pods.ts';
+import { kubectl, withoutAbortSignal } from './pods.ts';
 
 /** After this long, `health` reports the backup as overdue anyway. */
 const RECORD_TIMEOUT_HOURS = 2;
@@ -22,18 +22,9 @@ export const isInsideCluster = ({ config }: Installation): boolean =>
 
 async function writeBackupStatus(site: Installation, update: BackupUpdate): Promise<void> {
   if (site.config.kubernetes && !isInsideCluster(site)) {
-    // The image of version 0.6.0 has only `note`, and stores whatever that gets as the time of the last backup.
-    const { backupAt, ...rest } = update;
-    const isOnlyTime = backupAt !== undefined && Object.keys(rest).length === 0;
-    const step = isOnlyTime ? ['note', backupAt] : ['record', JSON.stringify(update)];
-    const command = ['node', IN_POD_PROGRAM, ...step];
+    const command = ['node', IN_POD_PROGRAM, 'record', JSON.stringify(update)];
     await requireMatchingClusterRootKey(withoutAbortSignal(site));
-    await kubectl(withoutAbortSignal(site), ['exec', 'deployment/provision', '--', ...command]).catch(
-      (error) => {
-        // That version's `health` would show nothing else anyway.
-        if (!isUnknownStepError(error)) throw error;
-      },
-    );
+    await kubectl(withoutAbortSignal(site), ['exec', 'deployment/provision', '--', ...command]);
   }
   // A folder with only the root key can drill, but cannot connect.
   else if (site.secrets.has('ca.crt')) await writeBackupUpdate(site, update);
@@ -78,8 +69,8 @@ async function recordRunOutcome(site: Installation, runFailure: string | null): 
 }
 
 /**
- * The times of the last backup and of the last proven one. The folder's own record counts too, because version 0.6.0
- * and a drill without a connection write only that.
+ * The times of the last backup and of the last proven one. The folder's own record counts too, because a drill
+ * without a connection writes only that.
  * @param streams empty if NATS does not answer
  */
 export function findBackupDates(

@@ -5,7 +5,6 @@ import path from 'node:path';
 import {
   INBOX_STREAM_PREFIX,
   isNoResponders,
-  isNotPermitted,
   keepOnlyBackupDates,
   ORIGINAL_CREATION_TIME_KEY,
 } from '@colonnade/bus';
@@ -34,8 +33,6 @@ import { listAllStreams, withNats } from '../servers/nats.ts';
 import { getTailFile, measureTail, readTail, saveTail } from './stream-tail.ts';
 
 const IDLE_TIMEOUT_MS = 60_000;
-/** For a stream whose tail we may not read, as with the shared files under version 0.6.0's permissions. */
-const MAX_ATTEMPTS = 3;
 /** The keys and the audit queue are quick to copy. */
 const MAX_SMALL_STREAM_ATTEMPTS = 20;
 /** How long a hold on AUDIT outlives its connection. */
@@ -65,26 +62,23 @@ export function saveLiveStream(
   dir: string,
 ): Promise<{ lastSeq: number; isWhole: boolean }> {
   return withNats(site, getNatsUser(name), async (nats) => {
-    const filter = name === SHARED_FILES_STREAM ? JSON.stringify({ subjects_filter: '>' }) : '';
-    const readInfo = (): Promise<StreamInfo> => callJetStream(nats, `$JS.API.STREAM.INFO.${name}`, filter);
+    const readInfo = (): Promise<StreamInfo> => callJetStream(nats, `$JS.API.STREAM.INFO.${name}`, '');
     const needsTail = name === SHARED_FILES_STREAM || isSubscriberInboxStream(name);
     await rm(getTailFile(dir, name), { force: true });
     for (let attempt = 1; ; attempt += 1) {
-      const { config, created, state: before } = await readInfo();
+      const { created, state: before } = await readInfo();
       await using hold = name === AUDIT_STREAM ? await holdAuditRecords(nats) : undefined;
       const saved = await saveStream(nats, name, created, dir);
       const { state } = await readInfo();
       const lastSeq = saved.last_seq;
-      if (state.last_seq > lastSeq && needsTail && config.allow_direct) {
-        const isWhole = await saveTail(nats, name, lastSeq, dir).catch((error: unknown) =>
-          isNotPermitted(error) ? undefined : Promise.reject(error),
-        );
-        if (isWhole !== undefined) return { lastSeq, isWhole };
-      }
+      if (state.last_seq > lastSeq && needsTail)
+        return { lastSeq, isWhole: await saveTail(nats, name, lastSeq, dir) };
       const isWhole = hold
         ? (await hold.release()) || saved.messages === 0 || state.first_seq === saved.first_seq
-        : state.last_seq === lastSeq || (await areWritesHarmless(nats, name, before, state));
-      if (!isWhole && attempt < (needsTail ? MAX_ATTEMPTS : MAX_SMALL_STREAM_ATTEMPTS)) continue;
+        : state.last_seq === lastSeq ||
+          name !== KMS_STATE_STREAM ||
+          !(await haveKeysChanged(nats, before.last_seq));
+      if (!isWhole && attempt < MAX_SMALL_STREAM_ATTEMPTS) continue;
       if (!isWhole && name === KMS_STATE_STREAM)
         throw new ColonnadeError(
           'unavailable',
@@ -95,33 +89,16 @@ export function saveLiveStream(
   });
 }
 
-/** Whether the writes between two states of a stream replaced nothing that a restore would need. */
-async function areWritesHarmless(
-  nats: NatsConnection,
-  name: string,
-  before: StreamInfo['state'],
-  after: StreamInfo['state'],
-): Promise<boolean> {
-  if (name === SHARED_FILES_STREAM) {
-    // If every write made a new subject, then whatever is gone has expired. NATS cuts a very long list short.
-    const known = before.subjects ?? {};
-    const added = Object.keys(after.subjects ?? {}).filter((subject) => !(subject in known));
-    const isListed = Object.keys(known).length === (before.num_subjects ?? 0);
-    return isListed && added.length === after.last_seq - before.last_seq;
-  }
-  if (name !== KMS_STATE_STREAM) return !isSubscriberInboxStream(name);
-  // Every read of the keys writes a barrier. Version 0.6.0's permissions don't let us tell those from changes.
+/** Whether the keys were replaced after a sequence number. The other writes are barriers, which every read adds. */
+async function haveKeysChanged(nats: NatsConnection, afterSeq: number): Promise<boolean> {
   const query = JSON.stringify({ last_by_subj: KMS_SNAPSHOT_SUBJECT });
-  return await callJetStream(nats, `$JS.API.STREAM.MSG.GET.${name}`, query).then(
-    ({ message }) => message.seq <= before.last_seq,
-    () => false,
-  );
+  const { message } = await callJetStream(nats, `$JS.API.STREAM.MSG.GET.${KMS_STATE_STREAM}`, query);
+  return message.seq > afterSeq;
 }
 
 /**
  * Adds a reader that acknowledges nothing, so that AUDIT keeps its records. NATS removes it once nobody listens to it:
- * if this process dies, and after a restore. `release` returns false if it was not there all along, as with version
- * 0.6.0's permissions.
+ * if this process dies, and after a restore. `release` returns false if it was not there all along.
  */
 export async function holdAuditRecords(
   nats: NatsConnection,

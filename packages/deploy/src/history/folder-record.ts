@@ -1,8 +1,7 @@
 // The folder's record of its deployments. It is kept in `secrets`, so that a safe copy has it too.
-import { existsSync } from 'node:fs';
-import path from 'node:path';
 import { LAST_BACKUP_FILE } from '../backup/manifest.ts';
 import type { Installation } from '../installation.ts';
+import { wasDeployedWithoutRecord } from '../migrations.ts';
 import { hasRootKey, ROOT_KEY_NAMES } from '../root-key/keys.ts';
 import { MAX_REVISIONS, type Revision } from './revisions.ts';
 
@@ -18,13 +17,13 @@ export function recordLatestRevision(site: Installation, revisions: readonly Rev
   writeFolderRecord(site, REVISIONS_FILE, [...ids].slice(-MAX_REVISIONS).join('\n'));
 }
 
-/** Whether an installation has run with these secrets. Up to 0.6.0, only other files show that. */
+/** Whether an installation has run with these secrets. */
 export function wasDeployed(site: Installation): boolean {
-  const { secrets, dir } = site;
+  const { secrets } = site;
   if (!ROOT_KEY_NAMES.some((name) => hasRootKey(site, name))) return false;
   if ([LAST_BACKUP_FILE, 'masters'].some(secrets.has)) return true;
   const record = secrets.find(DEPLOYED_FILE);
-  return record === undefined ? existsSync(path.join(dir, 'cli.env')) : record === 'yes';
+  return record === undefined ? wasDeployedWithoutRecord(site) : record === 'yes';
 }
 
 export const recordDeployed = (site: Installation, isDeployed: boolean): void =>

@@ -2,8 +2,6 @@ import { ColonnadeError } from '@colonnade/contracts';
 import { createBridgeKeyOnFirstInstall } from '../bridge-keys.ts';
 import { buildInstanceFiles } from '../config/files.ts';
 import { filterReachable, type Installation, listHostsRunningPart, listInstances } from '../installation.ts';
-import { HAS_JOBS_MARK } from '../jobs/job.ts';
-import { hasHostJobs } from '../jobs/list.ts';
 import { CONFIG_ROOT, DEFAULT_PORTS, STATE_ROOT } from '../parts.ts';
 import { getRootKeyId, hasRootKey, isRotationRequested, listRootKeyIds } from '../root-key/keys.ts';
 import { assertRootKeysMatchConfig, protectRootKeys } from '../root-key/protect.ts';
@@ -114,7 +112,7 @@ export const writeMissingInstallationMarkers = (site: Installation): Promise<voi
   writeMarkers(site, `[ -e ${INSTALLATION_MARKER_FILE} ] || { ${WRITE_MARKER_SCRIPT}; }`);
 
 async function writeMarkers(site: Installation, script: string): Promise<void> {
-  const text = `${getRootKeyId(site)}\n${describeLayout(site)}${VERSION_SEPARATOR}${site.version}\n${hasHostJobs(site) ? `${HAS_JOBS_MARK}\n` : ''}`;
+  const text = `${getRootKeyId(site)}\n${describeLayout(site)}${VERSION_SEPARATOR}${site.version}\n`;
   await Promise.all(filterReachable(site, site.hosts).map((host) => runOnHost(site, host, script, text)));
 }
 

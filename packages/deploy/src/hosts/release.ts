@@ -37,11 +37,6 @@ export async function readRelease({ config, dir, version, print }: Installation)
       `${archive} has version ${archiveVersion}, but this CLI has version ${version}: use version ${archiveVersion} of the CLI`,
     );
   }
-  if (readArchiveFile(archive, getBundlePath('colonnade')) === undefined)
-    throw new ColonnadeError(
-      'misconfigured',
-      `${archive} is from an earlier release: use that release's CLI, or remove "release" to install this one`,
-    );
   return { archive, folder: getReleaseFolder(hash) };
 }
 

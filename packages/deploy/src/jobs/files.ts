@@ -2,7 +2,6 @@
 import { shellQuote } from '@colonnade/contracts/shell-quote';
 import { getBundlePath } from '@colonnade/service-kit/programs';
 import { readOperatorFiles } from '../config/operator-files.ts';
-import { INSTALLATION_MARKER_FILE } from '../hosts/prepare.ts';
 import type { Installation } from '../installation.ts';
 import { listRehearsalSecretFiles } from '../rehearsal.ts';
 import { renderPathExport } from '../shipped/path-export.ts';
@@ -12,7 +11,6 @@ import {
   getJobDir,
   getJobStateDir,
   getJobUnitPath,
-  HAS_JOBS_MARK,
   type HostJob,
   JOB_HOST_FILE,
 } from './job.ts';
@@ -48,10 +46,7 @@ function renderStartScript(site: Installation, job: HostJob, releaseDir: string)
   const pathExports = (['node', 'nats-server'] as const).map((name) =>
     renderPathExport(site, job.host, name),
   );
-  return `${job.prelude ?? ''}if [ -e ${INSTALLATION_MARKER_FILE} ] && ! grep -qx '${HAS_JOBS_MARK}' ${INSTALLATION_MARKER_FILE}; then
-  echo 'Skipped, because the colonnade.yaml that was last applied has no "${job.name}".'; exit
-fi
-${pathExports.join('')}exec node ${releaseDir}/${getBundlePath('colonnade')} ${job.args.map(shellQuote).join(' ')}
+  return `${job.prelude ?? ''}${pathExports.join('')}exec node ${releaseDir}/${getBundlePath('colonnade')} ${job.args.map(shellQuote).join(' ')}
 `;
 }
 

@@ -47,12 +47,6 @@ export function findJobHost(dir: string): string | undefined {
 /** The script in a job folder that prints a root key. */
 export const getRootKeyScriptName = (keyName: string): string => `print-${keyName}`;
 
-/**
- * A line of a host's installation marker. Version 0.6.0 doesn't know how to remove the jobs, but it rewrites the marker
- * without this line, which turns them off.
- */
-export const HAS_JOBS_MARK = 'with jobs';
-
 type UnitKind = 'service' | 'timer';
 export const getJobUnitName = (name: JobName, kind: UnitKind): string => `colonnade-${name}.${kind}`;
 export const getJobUnitPath = (name: JobName, kind: UnitKind): string =>

@@ -15,9 +15,6 @@ export function listJobHosts({ config, hosts }: Installation, name: JobName): re
   return canRun && config[name] !== undefined ? hosts : [];
 }
 
-export const hasHostJobs = (site: Installation): boolean =>
-  JOB_NAMES.some((name) => listJobHosts(site, name).length > 0);
-
 /** Creates the secrets that the jobs need, if they are missing. */
 export const listHostJobs = (site: Installation, releaseDir: string): HostJob[] =>
   JOB_NAMES.flatMap((name) =>

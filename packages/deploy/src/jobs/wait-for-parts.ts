@@ -1,4 +1,4 @@
-import { PAUSED_SERVICES } from '../backup/manifest.ts';
+import { STATE_FOLDER_SERVICES } from '../backup/manifest.ts';
 import { isInsideCluster } from '../backup/status.ts';
 import { type Installation, listInstances } from '../installation.ts';
 import { tryUntilTimeout } from '../retry.ts';
@@ -13,7 +13,7 @@ const TIMEOUT_MS = 120_000;
  */
 export async function waitForPartsInJob(site: Installation): Promise<void> {
   if (site.jobHost === undefined && !isInsideCluster(site)) return;
-  const instances = listInstances(site, ['nats', 'exchange', ...PAUSED_SERVICES]);
+  const instances = listInstances(site, ['nats', 'exchange', 'pillar-api', ...STATE_FOLDER_SERVICES]);
   const probeAll = () => Promise.all(instances.map((instance) => probeInstance(site, instance)));
   if ((await tryUntilTimeout(site, 0, probeAll)) === undefined) return;
   site.print('waiting for the services to start');

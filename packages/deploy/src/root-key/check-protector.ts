@@ -44,7 +44,7 @@ done`;
 }
 
 /**
- * Warns about a key that is bound to a PCR that colonnade.yaml doesn't list. Release 0.3.0 always used PCR 7.
+ * Warns about a key that is bound to a PCR that colonnade.yaml doesn't list.
  * @param credentials files from `systemd-creds encrypt`, which are in base64
  */
 export function evaluateTpmBinding(

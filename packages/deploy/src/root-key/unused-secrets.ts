@@ -1,9 +1,7 @@
 // Names the Kubernetes Secrets that still hold an earlier or unprotected root key. Only the operator deletes them.
-import { existsSync } from 'node:fs';
 import { kubectl } from '../backup/pods.ts';
 import type { Installation } from '../installation.ts';
 import { getSecretName } from '../runtimes/kubernetes/root-key.ts';
-import { LEGACY_CA_VOLUME } from '../runtimes/kubernetes/start.ts';
 import { getWorkloadRef } from '../runtimes/kubernetes/workloads.ts';
 
 /** @throws ColonnadeError `unavailable`, including without the right to list Secrets */
@@ -17,15 +15,11 @@ export async function warnAboutUnusedKeys(site: Installation, activeSecret: stri
 /**
  * Warns only once the cluster has accepted these secrets. If someone applied files from the wrong folder, the key that
  * looks unused is the real one.
- * @param legacyDir where the CronJob's pod, which can't list Secrets, sees the CA from 0.5.0's Secret
  */
 export async function warnAboutUnusedKeysIfAccepted(
   site: Installation & { timeoutMs: number },
-  isSignedInToNats: boolean,
-  legacyDir = LEGACY_CA_VOLUME.mount.mountPath,
 ): Promise<void> {
   if (site.config.kubernetes === undefined) return;
-  if (isSignedInToNats && existsSync(`${legacyDir}/ca.crt`)) return printWarning(site, ['crypto-kms']);
   const limitedSite = {
     ...site,
     signal: AbortSignal.any([site.signal, AbortSignal.timeout(site.timeoutMs)]),

@@ -155,7 +155,7 @@ export async function listRunningProcesses(site: Installation): Promise<{ name: 
   return await inspector.listServices(1000);
 }
 
-/** Asks crypto-kms which installation its keys belong to. @throws Error if it is down, or from 0.6.0 or earlier */
+/** Asks crypto-kms which installation its keys belong to. @throws Error if it is down */
 export async function fetchInstallationId(site: Installation): Promise<string> {
   await using inspector = await connectInspector(buildConnectionOptions(site, 'operator'));
   return (await inspector.request(kmsDescribeInstallation, {}, startCall(site.timeoutMs ?? 5000)))

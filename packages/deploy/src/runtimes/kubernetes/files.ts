@@ -2,7 +2,7 @@ import { hasFullPackage } from '@colonnade/service-kit/programs';
 import { ensureCaCertificate } from '../../certificates.ts';
 import { buildInstanceFiles } from '../../config/files.ts';
 import { type Installation, listHostsRunningPart, withEventsWorkload } from '../../installation.ts';
-import { PARTS, type Part } from '../../parts.ts';
+import { isService, PARTS, type Part } from '../../parts.ts';
 import { type FileMap, prefixPaths, toYaml } from '../../text.ts';
 import { buildGatewayManifestGroups } from './gateway.ts';
 import { buildJobSecretData } from './job-folders.ts';
@@ -10,7 +10,7 @@ import { buildJobManifestGroups } from './jobs.ts';
 import { computeRestartDigest } from './lifecycle.ts';
 import { buildManifest, type KubernetesManifest } from './manifest.ts';
 import { buildPrometheusRule } from './monitoring.ts';
-import { buildBackupRbac, buildProvisionJob, buildProvisionManifests } from './provision.ts';
+import { buildProvisionJob, buildProvisionManifests } from './provision.ts';
 import { renderRedactedConfigSummary } from './review.ts';
 import { NO_PRUNE_ANNOTATIONS } from './root-key.ts';
 import { buildOperatorSecretData, buildPartSecret, buildSecret } from './secrets.ts';
@@ -42,13 +42,7 @@ export function buildManifestGroups(site: Installation): [string, KubernetesMani
     ],
     ...parts.map((part): [string, KubernetesManifest[]] => [part, buildPartManifests(site, part)]),
     ...buildGatewayManifestGroups(site),
-    [
-      'backup',
-      [
-        buildSecret('operator', { ...buildOperatorSecretData(site), ...buildJobSecretData(site) }),
-        ...buildBackupRbac(site),
-      ],
-    ],
+    ['backup', [buildSecret('operator', { ...buildOperatorSecretData(site), ...buildJobSecretData(site) })]],
     ['provision', [...buildProvisionManifests(site), rotator]],
     ...buildJobManifestGroups(site),
     ...buildTlsRotatorManifestGroups(site),
@@ -74,10 +68,12 @@ export function buildKubernetesFiles(site: Installation, namespace: string): Fil
     return { ...files, 'kustomization.yaml': toYaml({ ...header, resources: Object.keys(files) }) };
   };
   const publicFiles = Object.fromEntries(
-    groups.map(([name, manifests]) => [
-      `${name}.yaml`,
-      renderManifests(manifests.filter((manifest) => !isSecret(manifest))),
-    ]),
+    groups
+      .filter(([, manifests]) => !manifests.every(isSecret))
+      .map(([name, manifests]) => [
+        `${name}.yaml`,
+        renderManifests(manifests.filter((manifest) => !isSecret(manifest))),
+      ]),
   );
   const { 'provision.yaml': provision, ...others } = publicFiles;
   return {
@@ -97,8 +93,10 @@ export function buildKubernetesFiles(site: Installation, namespace: string): Fil
 }
 
 function buildPartManifests(site: Installation, part: Part): KubernetesManifest[] {
+  // Every pod of a service reads the first set.
+  const hosts = listHostsRunningPart(site, part).slice(0, isService(part) ? 1 : undefined);
   const files = Object.fromEntries(
-    listHostsRunningPart(site, part).flatMap((host, pod) =>
+    hosts.flatMap((host, pod) =>
       Object.entries(buildInstanceFiles(site, { part, host })).map(([name, text]) => [
         `${pod}.${name}`,
         text,

@@ -33,7 +33,7 @@ const SCRIPT_MODE = 0o550;
 export const getJobAccount = (site: Installation, job: JobName): string =>
   job === 'backup' && hasServiceAccount(site, 'crypto-kms') ? 'crypto-kms' : getJobObjectName(job);
 
-/** The name of a job's Role and network policy. `backup` belongs to the pod of a manual backup. */
+/** The name of a job's Role and network policy. */
 export const getJobObjectName = (job: JobName): string => `${job}-job`;
 
 /** Applying manifests never deletes an object. */

@@ -36,9 +36,7 @@ export function buildProbesAndStopHook(site: Installation, part: Part): object {
 /** Changes whenever a part's pods must restart. Redis loads its users while it runs. */
 export function computeRestartDigest(part: Part, files: FileMap): string {
   const isLoadedLive = (name: string) => part === 'redis' && name.endsWith('.users.acl');
-  // Every pod of a service reads the first set. The others are for pods from 0.5.0 that restart during an upgrade.
-  const isRead = (name: string) => !isService(part) || name.startsWith('0.');
-  const startupFiles = Object.entries(files).filter(([name]) => isRead(name) && !isLoadedLive(name));
+  const startupFiles = Object.entries(files).filter(([name]) => !isLoadedLive(name));
   return computeDigest(Object.fromEntries(startupFiles));
 }
 

@@ -25,7 +25,7 @@ import {
 import { buildProbesAndStopHook } from './lifecycle.ts';
 import { getResourceRequests } from './resources.ts';
 import { getSecretName } from './root-key.ts';
-import { buildStartScript, FILES_DIGEST_ENV, LEGACY_CA_VOLUME } from './start.ts';
+import { buildStartScript, FILES_DIGEST_ENV } from './start.ts';
 import { buildProvisionerWaitProgram, PROVISION_PORT, PROVISIONER_NAME } from './upgrade-order.ts';
 
 export const NAME_LABEL = 'app.kubernetes.io/name';
@@ -33,7 +33,6 @@ export const NAME_LABEL = 'app.kubernetes.io/name';
 /** Paths inside the command and backup pods. */
 export const IN_POD_PROGRAM = getBundlePath('in-pod');
 export const POD_CONFIG_FILE = '/site/colonnade.yaml';
-export const SERVICE_ACCOUNT_DIR = '/var/run/secrets/kubernetes.io/serviceaccount';
 export const BACKUP_HEARTBEAT_FILE = `${SCRATCH_DIR}/beat`;
 
 export type Volume = { name: string; mountPath: string; [source: string]: unknown };
@@ -114,10 +113,7 @@ export const buildSpreadConstraints = (name: string): object[] => [
 export function buildPartPod(site: Installation, workload: KubernetesWorkloadName) {
   const part = toPart(workload);
   const dir = getConfigDir(part);
-  const extras = [
-    ...(isStateless(part) ? [] : [LEGACY_CA_VOLUME]),
-    ...(hasServiceAccount(site, part) ? [UNWRAP_TOKEN] : []),
-  ];
+  const extras = hasServiceAccount(site, part) ? [UNWRAP_TOKEN] : [];
   const container = {
     name: part,
     image: getImage(site, part),
@@ -164,14 +160,12 @@ export function buildPartPod(site: Installation, workload: KubernetesWorkloadNam
   };
 }
 
-/** A pod that runs `doctor`. It mounts the CA from 0.5.0's Secret to see whether that Secret still exists. */
-export function buildDoctorPod(site: Installation) {
-  return buildToolPod(
+export const buildDoctorPod = (site: Installation) =>
+  buildToolPod(
     site,
     [getBundlePath('colonnade'), 'doctor', '--file', POD_CONFIG_FILE],
-    [buildSiteVolume(site), { ...LEGACY_CA_VOLUME.volume, mountPath: LEGACY_CA_VOLUME.mount.mountPath }],
+    [buildSiteVolume(site)],
   );
-}
 
 const PROVISION_COMMAND = `node ${getBundlePath('colonnade')} deploy provision --file ${POD_CONFIG_FILE}`;
 
@@ -183,39 +177,23 @@ export function buildProvisionJobPod(site: Installation) {
   return { ...pod, containers: pod.containers.map((container) => ({ ...container, command })) };
 }
 
-/** Images up to 0.5.0 lack the provisioning program, so they provision once and then let every pod start. */
-const PROVISION_SCRIPT = `ulimit -c 0; trap 'exit 143' TERM
-if node ${IN_POD_PROGRAM} can-provision 2>/dev/null; then exec node ${IN_POD_PROGRAM} provision; fi
-echo 'This image cannot order upgrades. It provisions once the Secret "operator" matches its manifest.' >&2
-until grep -qsxF "$FILES_DIGEST" /site/secrets/digest; do sleep 5; done
-${PROVISION_COMMAND} & wait $!
-node -e 'require("http").createServer((_, response) => response.end()).listen(${PROVISION_PORT})' & wait $!`;
-
 /** The pod that provisions the servers, and then tells the services' pods when they may upgrade. */
 export function buildProvisionPod(site: Installation) {
-  const pod = buildToolPod(site, [], [buildSiteVolume(site)], [FILES_DIGEST_ENV]);
-  const command = ['/bin/sh', '-ec', PROVISION_SCRIPT];
+  const pod = buildToolPod(site, [IN_POD_PROGRAM, 'provision'], [buildSiteVolume(site)], [FILES_DIGEST_ENV]);
   const readinessProbe = { tcpSocket: { port: PROVISION_PORT }, periodSeconds: 2 };
   return {
     ...pod,
     restartPolicy: 'Always',
-    containers: pod.containers.map((container) => ({ ...container, command, readinessProbe })),
+    containers: pod.containers.map((container) => ({ ...container, readinessProbe })),
   };
 }
 
-/**
- * The backup pod that connects to the servers.
- * @param scales the workloads to restart if the CLI dies, each as `KIND/NAME=REPLICAS`
- */
-export function buildServerBackupPod(site: Installation, scales: readonly string[]) {
-  const env = [{ name: 'NODE_EXTRA_CA_CERTS', value: `${SERVICE_ACCOUNT_DIR}/ca.crt` }];
-  const pod = buildToolPod(
-    site,
-    [IN_POD_PROGRAM, 'guard', ...scales],
-    [buildSiteVolume(site), SCRATCH_VOLUME],
-    env,
-  );
-  return { ...pod, ...BACKUP_POD_DEFAULTS, serviceAccountName: 'backup', automountServiceAccountToken: true };
+/** The backup pod that connects to the servers. */
+export function buildServerBackupPod(site: Installation) {
+  return {
+    ...buildToolPod(site, [IN_POD_PROGRAM, 'guard'], [buildSiteVolume(site), SCRATCH_VOLUME]),
+    ...BACKUP_POD_DEFAULTS,
+  };
 }
 
 /** The backup pod that mounts the volume of a stopped part. */

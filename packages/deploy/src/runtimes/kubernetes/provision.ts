@@ -1,31 +1,9 @@
-import { PAUSED_SERVICES } from '../../backup/manifest.ts';
-import { type Installation, withEventsWorkload } from '../../installation.ts';
+import type { Installation } from '../../installation.ts';
 import { buildManifest, type KubernetesManifest } from './manifest.ts';
 import { buildPodTemplate, type PodSpec } from './pod-settings.ts';
 import { buildDoctorPod, buildProvisionJobPod, buildProvisionPod, buildSelector } from './pods.ts';
 import { buildOperatorSecretData } from './secrets.ts';
 import { PROVISION_PORT, PROVISIONER_NAME } from './upgrade-order.ts';
-import { getWorkloadRef } from './workloads.ts';
-
-/** The account of the `backup` pod, which can only scale the services that version 0.6.0's CLI pauses. */
-export function buildBackupRbac(site: Installation): KubernetesManifest[] {
-  const apiGroup = 'rbac.authorization.k8s.io';
-  const name = 'backup';
-  const rules = withEventsWorkload(site, PAUSED_SERVICES).map((part) => ({
-    apiGroups: ['apps'],
-    resources: [getWorkloadRef(part).replace(part, 'scale')],
-    resourceNames: [part],
-    verbs: ['patch'],
-  }));
-  return [
-    buildManifest('v1', 'ServiceAccount', name, {}),
-    buildManifest(`${apiGroup}/v1`, 'Role', name, { rules }),
-    buildManifest(`${apiGroup}/v1`, 'RoleBinding', name, {
-      roleRef: { apiGroup, kind: 'Role', name },
-      subjects: [{ kind: 'ServiceAccount', name }],
-    }),
-  ];
-}
 
 const buildJobTemplate = (site: Installation, pod: PodSpec) =>
   buildPodTemplate(site, { labels: buildSelector('operator').matchLabels }, pod);

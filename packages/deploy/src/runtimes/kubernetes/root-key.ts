@@ -14,7 +14,7 @@ export const NO_PRUNE_ANNOTATIONS = {
 export const getSecretName = (site: Installation, part: Part): string =>
   part === 'crypto-kms' ? `${part}-${getRootKeyId(site)}` : part;
 
-/** Applying never deletes a root key, so the operator has to. Up to 0.5.0, the Secret's name had no suffix. */
+/** Applying never deletes a root key, so the operator has to. */
 export function warnAboutPreviousKeys(site: Installation): void {
   const oldId = findKeyId(site, 'old-root-key');
   const isRotating = oldId !== undefined && oldId !== getRootKeyId(site);

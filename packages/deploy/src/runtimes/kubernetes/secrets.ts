@@ -1,4 +1,3 @@
-import { ensureCaCertificate } from '../../certificates.ts';
 import type { Installation } from '../../installation.ts';
 import type { Part } from '../../parts.ts';
 import { listRootKeyIds } from '../../root-key/keys.ts';
@@ -33,10 +32,8 @@ export function buildPartSecret(
   filesDigest: string,
 ): KubernetesManifest {
   const name = getSecretName(site, part);
-  // The last full line of a certificate is part of its signature, so no other certificate has it.
-  const ca = (ensureCaCertificate(site.secrets).match(/^\S+(?=\s+\S+\s+-----END)/gmu) ?? []).join('\n');
   const metadata = { name, ...(part === 'crypto-kms' && { annotations: NO_PRUNE_ANNOTATIONS }) };
-  return { ...buildSecret(name, { ...files, digest: filesDigest, owner: recordOwner(site), ca }), metadata };
+  return { ...buildSecret(name, { ...files, digest: filesDigest, owner: recordOwner(site) }), metadata };
 }
 
 /**

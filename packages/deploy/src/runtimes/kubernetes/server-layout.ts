@@ -2,6 +2,7 @@
 // another MongoDB has no estate. `deploy files` never asks the cluster, so `secrets` records each namespace's choice.
 import { ColonnadeError } from '@colonnade/contracts';
 import type { Installation } from '../../installation.ts';
+import { findUnrecordedServerLayout } from '../../migrations.ts';
 import { requireExternalMongodbPasswords } from '../../servers/external-mongodb.ts';
 
 const getLayoutFileName = ({ config }: Installation): string => `.servers-${config.kubernetes}`;
@@ -18,9 +19,7 @@ export function requireSameServerLayout(site: Installation): void {
   const { secrets, config } = site;
   const layoutFile = getLayoutFileName(site);
   const desired = describeServerLayout(site);
-  // Releases up to 0.5.0 had one size, and kept no record.
-  const hasMembers = secrets.has(`mongodb-mongodb-1.mongodb.${config.kubernetes}.svc.key`);
-  const current = secrets.find(layoutFile) ?? (hasMembers ? 'standard' : desired);
+  const current = secrets.find(layoutFile) ?? findUnrecordedServerLayout(site) ?? desired;
   if (current !== desired)
     throw new ColonnadeError(
       'misconfigured',

@@ -13,15 +13,6 @@ export const SECRET_MATCHES_VOLUME_SCRIPT = `grep -qxFf /secret/owner ${VOLUME_O
 /** A shell condition: the mounted Secret was written with the pod's manifest. */
 export const SECRET_MATCHES_MANIFEST_SCRIPT = 'grep -qsxF "$FILES_DIGEST" /secret/digest';
 
-/** Volumes from 0.5.0 have no owner file. That release's Secret is never overwritten, so its CA identifies them. */
-export const LEGACY_CA_VOLUME = {
-  mount: { name: 'former', mountPath: '/former', readOnly: true },
-  volume: {
-    name: 'former',
-    secret: { secretName: 'crypto-kms', optional: true, items: [{ key: '0.nats-ca', path: 'ca.crt' }] },
-  },
-};
-
 /** Gives a pod the digest of the files that its manifest was written for. */
 export const FILES_DIGEST_ENV = {
   name: 'FILES_DIGEST',
@@ -52,7 +43,7 @@ export function buildStartScript(site: Installation, part: Part): string {
     "umask 077; ulimit -c 0; trap 'exit 143' TERM",
     `pod=${isService(part) ? '0' : `\${POD_NAME##*-}`}`,
     ...(isService(part) ? [`node -e ${shellQuote(upgradeWaitProgram)} & wait $!`] : []),
-    ...(isStateless(part) ? [] : [buildSecretWaitScript(state)]),
+    ...(isStateless(part) ? [] : [buildSecretWaitScript()]),
     RESTART_ON_MATCH_SCRIPT,
     `for file in /secret/$pod.*; do cat "$file" >"${dir}/\${file#/secret/$pod.}"; done`,
     `mkdir -p ${state}`,
@@ -66,12 +57,8 @@ export function buildStartScript(site: Installation, part: Part): string {
  * A server that started with foreign credentials would let their provisioning pod change its data. Waiting also halts
  * the rollout at its first pod. A full disk must not keep the pod from starting.
  */
-function buildSecretWaitScript(state: string): string {
-  return `is_own() {
-  if [ -s ${VOLUME_OWNER_FILE} ]; then ${SECRET_MATCHES_VOLUME_SCRIPT}
-  elif [ -d ${state} ] && [ -s /former/ca.crt ]; then grep -qFf /secret/ca /former/ca.crt
-  fi
-}
+function buildSecretWaitScript(): string {
+  return `is_own() { [ ! -s ${VOLUME_OWNER_FILE} ] || ${SECRET_MATCHES_VOLUME_SCRIPT}; }
 is_own || echo 'Waiting: this volume belongs to another installation than the Secret. Apply files from the right "secrets" folder. See docs/operate/kubernetes.md#if-you-applied-the-wrong-files' >&2
 until is_own; do sleep 2; done
 cat /secret/owner >${VOLUME_OWNER_FILE}.new && mv ${VOLUME_OWNER_FILE}.new ${VOLUME_OWNER_FILE} || true`;

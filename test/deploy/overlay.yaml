@@ -1,4 +1,4 @@
-# The overlay from the manual of 0.5.0, which must keep working.
+# An overlay that patches what operators commonly change.
 resources: [../out]
 patches:
   # Run every server, service and job on chosen nodes.
