@@ -528,17 +528,5 @@ export function testProposals(getContext: () => { world: TestStack; tab: Console
       assert.deepEqual(await listDecisions(), ['Reject']);
       assert.equal((await callApi('GET', `/proposals/${id}`)).state, 'open');
     });
-
-    test('with a pillar-api that lacks these routes, the screen says so and a save works', async () => {
-      await tab.page.route(
-        ({ pathname }) => /^\/(proposals|protections|repositories)/u.test(pathname),
-        (route) => route.fulfill({ status: 404, json: { detail: 'there is no such path' } }),
-      );
-      await save('author', 'size', 'medium');
-      await tab.waitForText('size was saved');
-      await tab.goTo('proposals');
-      await tab.waitForText('This pillar-api does not support proposals');
-      await tab.page.unrouteAll({ behavior: 'wait' });
-    });
   });
 }

@@ -111,11 +111,11 @@ describe("a service's page", { skip: browserSkipReason, timeout: 900_000 }, () =
       { text: 'New check.', check: 'new', about: '', part: 'crypto-kms' },
       { text: 'New part.', check: 'new', about: '', part: 'new' },
     ];
-    const warnings = [...findings.map(({ text }) => text), 'From an older process.'];
+    const warnings = [...findings.map(({ text }) => text), 'From no check.'];
     const json = { ...(await system.admin('GET /health')), problems: [], warnings, findings };
     await tab.page.route('**/health', (route) => route.fulfill({ json }));
     await tab.goTo('health');
-    await tab.waitForText('From an older process.');
+    await tab.waitForText('From no check.');
     const links = await tab.page.locator('.needs a').all();
     assert.deepEqual(await Promise.all(links.map((link) => link.getAttribute('href'))), [
       '#/system/events/billing',

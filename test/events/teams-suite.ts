@@ -159,12 +159,7 @@ export function defineTeamServiceTests(createStoreEnv: () => Promise<Record<stri
     await ok(web, 'POST /services', { id: 'web-mill', types: NOTES });
     for (const id of ['db-baker', 'web-baker'])
       await ok(admin, 'POST /services', { id, types: [], subscription: { events: ['web-mill:note'] } });
-    const removal = await ok(
-      web,
-      'PUT /services/web-mill',
-      { types: [] },
-      { ...IF_EXISTS, prefer: 'details' },
-    );
+    const removal = await ok(web, 'PUT /services/web-mill', { types: [] }, IF_EXISTS);
     assert.match(removal.text, /web-baker subscribes/u);
     const typo = await subscribe(web, 'web-mill', { events: ['web-typo:*', 'key.*'] });
     assert.doesNotMatch(removal.text + typo.text, /db-/u);

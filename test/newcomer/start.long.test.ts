@@ -59,7 +59,6 @@ test('settings reach the services, ignored ones are named, and a new master can 
     METRICS_ANONYMOUS: 'true',
     EVENTS_MAX_MIB: '512',
     LOG_LEVEL: 'warn',
-    COMPATIBILITY: '0.4,0.5',
     REDIS_URL: 'redis://127.0.0.1:9',
     STORE_PATH: resolvePath('other'),
   };
@@ -105,8 +104,7 @@ test('after a restart the master still works, no sample is loaded, and a new boo
   });
   const errors = new Set<string>();
   engine.on('error', ({ message }) => errors.add(message));
-  await using installation = await start([], { COMPATIBILITY: '0.4,0.5' }).finally(() => engine.disconnect());
-  assert.doesNotMatch(installation.output, /COMPATIBILITY/u);
+  await using installation = await start().finally(() => engine.disconnect());
   assert.doesNotMatch([...errors].join(), /WRONGPASS/u);
   assert.equal(installation.redisPort, redisPort);
   assert.equal(await read('.colonnade/data/cli.env'), addresses);
@@ -131,10 +129,9 @@ test('after a restart the master still works, no sample is loaded, and a new boo
   await installation.shell(`export COLONNADE_TOKEN_FILE=first-token; colonnade token delete ${id} --yes`);
 });
 
-test('a deleted bootstrap token stays deleted, secrets decrypt without the KEK file, and a forgotten COMPATIBILITY is named', async () => {
+test('a deleted bootstrap token stays deleted, and secrets decrypt without the KEK file', async () => {
   await rm(resolvePath('.colonnade/data/secrets/pillars-kek'));
   await using installation = await start();
-  assert.match(installation.output, /previous start had COMPATIBILITY=0\.4,0\.5, but this one does not/u);
   const reveal = 'export COLONNADE_TOKEN_FILE=first-token; colonnade pillar reveal pin --base';
   assert.match(await installation.shell(reveal), /^kept/u);
   await installation.shell(

@@ -70,10 +70,8 @@ test('rendering from the server', { skip: await findSaltSkipReason(), timeout: 6
     assert.match(readDecrypted('web-1'), /word: of-dev/u);
   });
 
-  await t.test('COMPATIBILITY=0.4 leaves out the collections', async () => {
+  await t.test("a minion's pillar lists its collections", () => {
     assert.match(readDecrypted('web-1'), /^colonnade:/mu);
-    await run(`${RENDER} --minion web-1`, 0, { COMPATIBILITY: '0.4' });
-    assert.doesNotMatch(readDecrypted('web-1'), /^colonnade:/mu);
   });
 
   await t.test(

@@ -15,9 +15,9 @@ import threading
 import redis
 
 # Use the real Redis functions, because they are part of the protocol.
-FUNCTIONS = (
-    pathlib.Path(__file__).parents[3] / "services" / "pillar-merger" / "src" / "bridge" / "bridge-functions.lua"
-).read_text(encoding="utf-8")
+BRIDGE_FOLDER = pathlib.Path(__file__).parents[3] / "services" / "pillar-merger" / "src" / "bridge"
+FUNCTIONS = (BRIDGE_FOLDER / "bridge-functions.lua").read_text(encoding="utf-8")
+REPLY_FUNCTIONS = (BRIDGE_FOLDER / "replies.lua").read_text(encoding="utf-8")
 ALIVE = "colonnade:bridge:alive"
 GROUP = "mergers"
 
@@ -55,6 +55,7 @@ class FakeMerger:
     def announce(self):
         """Load the functions, create the consumer group and set the alive key, as a merger does when it connects."""
         self._client.execute_command("FUNCTION", "LOAD", "REPLACE", FUNCTIONS)
+        self._client.execute_command("FUNCTION", "LOAD", "REPLACE", REPLY_FUNCTIONS)
         try:
             self._client.xgroup_create(self._stream, GROUP, "0", mkstream=True)
         except redis.exceptions.ResponseError as error:
@@ -94,7 +95,7 @@ class FakeMerger:
     def _reply(self, entry, reply):
         key = f"colonnade:bridge:rep:{self._master}:{entry}"
         self._client.execute_command(
-            "FCALL", "colonnade_bridge_reply", 2, self._stream, key, GROUP, entry, 10_000, 10_000, reply
+            "FCALL", "colonnade_replies", 2, self._stream, key, GROUP, entry, 10_000, 10_000, reply
         )
 
 

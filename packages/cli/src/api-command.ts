@@ -80,8 +80,6 @@ type ApiCommand<
   idField?: string;
   /** The response contains a token that the API shows only once. --save writes it to a file. */
   createsToken?: true;
-  /** Sends `Prefer: details`, without which the response has only the fields that released CLIs expect. */
-  wantsDetails?: true;
   /** Makes this a list command, which prints these columns page by page. */
   columns?: Columns<ListResponseItem<Name>>;
   /** Returns a note that precedes the list on a terminal. `id` is the first path parameter. */
@@ -124,7 +122,6 @@ export function defineApiCommand<
   const {
     idField = 'id',
     createsToken,
-    wantsDetails,
     columns,
     listNote,
     mustBeComplete,
@@ -183,9 +180,8 @@ export function defineApiCommand<
       const risk = before && (await warning?.(session, before, input));
       if (risk !== undefined) session.out.note(`warning: ${risk}`);
       if (question !== undefined && warnsFirst) await confirm(question, yes === true);
-      const conditions =
+      const headers =
         ifMatch === undefined && etag === undefined ? {} : buildConditionalHeaders(etag ?? before?.etag);
-      const headers = wantsDetails ? { ...conditions, prefer: 'details' } : conditions;
       const confirmSideEffect = () =>
         confirmLoss(
           session.out,

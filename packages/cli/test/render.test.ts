@@ -233,12 +233,9 @@ test('--secrets supplies values by path or as a nested mapping', async (t) => {
   );
 });
 
-test('COMPATIBILITY=0.4 leaves out the collections, and any other value only gets a warning', async (t) => {
+test('COMPATIBILITY only gets a warning', async (t) => {
   const { render, readPillar, cli } = await setUpEstate(t);
-  const withCompatibility = (COMPATIBILITY: string) => (args: readonly string[]) =>
-    cli.pipe(args, { env: { COMPATIBILITY } });
-  assert.match(await render('', 0, withCompatibility('legacy')), /warning: COMPATIBILITY is ignored/u);
+  const run = (args: readonly string[]) => cli.pipe(args, { env: { COMPATIBILITY: '0.4' } });
+  assert.match(await render('', 0, run), /warning: COMPATIBILITY is gone/u);
   assert.deepEqual(readPillar('web-1').colonnade.collections, ['web']);
-  await render('', 0, withCompatibility('0.4'));
-  assert.deepEqual(readPillar('web-1').colonnade, { bridge: 'ok', master: 'east' });
 });

@@ -54,7 +54,7 @@ test('the file extension decides how a secret is parsed, as for a plain pillar',
   assert.equal(extractValue((await replace('a.key')).changes), JSON.stringify(MAPPING));
 });
 
-test('replace warns about a likely type change when an older pillar-api does not report the old type', async () => {
+test('replace warns about a likely type change when pillar-api does not report the old type', async () => {
   assert.match((await replace('a.yaml')).notes, /^warning: .*new value is a mapping, .*--as text\)\n/u);
   assert.match(
     (await replace('a.key')).notes,

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { IngressTlsReport } from '@colonnade/contracts';
-import { getNodeRotationStatus, getTlsRotationStatus } from '../app/screens/system/rotation-state.ts';
+import { getTlsRotationStatus } from '../app/screens/system/rotation-state.ts';
 import { addSample, computeCounterGrowth } from '../app/screens/system/traffic.ts';
 
 test('traffic is the growth of a counter within a minute, and a new process is not traffic', () => {
@@ -66,12 +66,4 @@ test('a rotation is up to date only if it is ready under its current spec', () =
     'Paused',
     'Needs attention: Why',
   ]);
-});
-
-test('a node that finished an earlier rollout is not done with the current one', () => {
-  const describeFinishedNode = (rotated: 'True' | 'False', finished_at: string) =>
-    getNodeRotationStatus(buildReport({ APIServersRotated: rotated }), { phase: 'Done', finished_at }).text;
-  assert.equal(describeFinishedNode('False', '2026-01-01T10:00:00Z'), 'Unchanged so far');
-  assert.equal(describeFinishedNode('False', '2026-03-01T10:01:00Z'), 'Done');
-  assert.equal(describeFinishedNode('True', '2026-01-01T10:00:00Z'), 'Done');
 });

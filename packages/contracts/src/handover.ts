@@ -76,3 +76,15 @@ export async function handleWithRetiredFlags(
 
 const omitFields = (object: object, names: readonly string[]): object =>
   Object.fromEntries(Object.entries(object).filter(([name]) => !names.includes(name)));
+
+/**
+ * Explains that `COMPATIBILITY` is gone, if any of these environments relies on it. Other values never had an effect,
+ * and may be meant for another program.
+ */
+export function describeRemovedSetting(
+  ...environments: readonly Readonly<Record<string, string | undefined>>[]
+): string | undefined {
+  if (!environments.some(({ COMPATIBILITY = '' }) => /^0\.[45](?: *, *0\.[45])?$/u.test(COMPATIBILITY)))
+    return undefined;
+  return 'COMPATIBILITY is gone, so scripts that need it must change. Follow the step "Remove COMPATIBILITY" under 0.8.0 in CHANGELOG.md, then delete it from "settings" in colonnade.yaml, or from your environment and cli.env';
+}

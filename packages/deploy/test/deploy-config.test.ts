@@ -16,9 +16,6 @@ test('names the mistakes in colonnade.yaml that are hard to see', async () => {
   assert.throws(() => read('hosts: [a]\ninstances:\n\u00a0\u00a0pillar-api: 2\n'), /no-break.*\(line 3\)/u);
   assert.throws(() => read('hosts: [a]\ninstances:\n  pillar-api:\u00a02\n'), /no-break.*\(line 3\)/u);
   assert.throws(() => read('hosts:\n  - "a\n\n\nexchange: true\n'), /quote that is not closed.*\(line 2\)/u);
-  for (const COMPATIBILITY of ['0.4', 'legacy']) {
-    const { settings } = read(`hosts: [a]\nsettings: {all: {COMPATIBILITY: ${COMPATIBILITY}}}`);
-    assert.deepEqual(settings, { all: { COMPATIBILITY } });
-  }
+  assert.deepEqual(read('hosts: [a]\nsettings: {all: {RATIO: 0.4}}').settings, { all: { RATIO: '0.4' } });
   assert.deepEqual(read('# one\rhost\nhosts: [a]\n').hosts, ['a']);
 });

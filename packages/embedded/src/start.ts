@@ -3,16 +3,12 @@ import { mkdir, mkdtemp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { createApiClient } from '@colonnade/api-client';
-import {
-  encodeTree,
-  parseCompatibility,
-  warnIfInvalidCompatibility,
-  zExplainResponse,
-} from '@colonnade/contracts';
+import { ColonnadeError, encodeTree, zExplainResponse } from '@colonnade/contracts';
+import { describeRemovedSetting } from '@colonnade/contracts/handover';
 import { PACKAGE_ROOT } from '@colonnade/service-kit/programs';
 import { stringifyOrdered } from '@colonnade/value';
 import { connectBridge } from './bridge-client.ts';
-import { listCompatibilityWarnings, writeCliEnv } from './cli-env.ts';
+import { writeCliEnv } from './cli-env.ts';
 import { createConsoleSignInLink } from './console-link.ts';
 import { fetchDemoPillar, formatDemoPillar } from './demo.ts';
 import { getForwardedSettings, listIgnoredSettings } from './forwarded-settings.ts';
@@ -59,7 +55,8 @@ const STOP_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
  */
 export async function start(options: StartOptions): Promise<void> {
   const { env } = options;
-  const compatibility = parseCompatibility(env.COMPATIBILITY);
+  const removedSetting = describeRemovedSetting(env);
+  if (removedSetting !== undefined) throw new ColonnadeError('misconfigured', removedSetting);
   const startedMs = performance.now();
   const report = (text: string) =>
     process.stderr.write(`[${((performance.now() - startedMs) / 1000).toFixed(1).padStart(5)} s] ${text}\n`);
@@ -67,11 +64,10 @@ export async function start(options: StartOptions): Promise<void> {
   const dir = await prepareFolder(options, cleanup);
   const ignored = listIgnoredSettings(env);
   if (ignored.length > 0) report(`ignoring settings that this command manages itself: ${ignored.join(', ')}`);
-  warnIfInvalidCompatibility(env.COMPATIBILITY, report);
   const signals = watchSignals();
   const redisUsersDir = path.join(dir, 'redis-users');
   await mkdir(redisUsersDir, { recursive: true, mode: 0o700 });
-  const warnings = await listCompatibilityWarnings(dir, compatibility);
+  const warnings: string[] = [];
   const recordExchangeWarning = ({ message }: Error): undefined => {
     warnings.push(`Warning: the exchange did not start, so services cannot subscribe to events: ${message}`);
   };
@@ -129,7 +125,7 @@ export async function start(options: StartOptions): Promise<void> {
     [
       formatEndpoints(stack, link),
       [...describeServices(stack), ...warnings].join('\n'),
-      formatNextSteps(stack, await writeCliEnv(stack, compatibility), options.command),
+      formatNextSteps(stack, await writeCliEnv(stack), options.command),
     ].join('\n\n'),
   );
   const stopped = new AbortController();

@@ -1,6 +1,5 @@
 import type { BusSnapshot, ConsumerLag, StreamStatus } from '@colonnade/bus';
 import type {
-  CompatibilityRelease,
   HealthReport,
   HookFolder,
   hooksListGenerations,
@@ -37,7 +36,6 @@ export type HealthEvidence = BusEvidence &
   HealthQueries & {
     store: EstateStore;
     config: {
-      compatibility?: CompatibilityRelease;
       exchangeUrl?: string | undefined;
       outboxMaxAgeMs: number;
       masterSilenceS: number;

@@ -22,7 +22,7 @@ export type HealthFinding = {
   problem?: Omit<HealthProblem, 'kind' | 'check' | 'unknown'> | undefined;
   /** Something worth knowing while all work succeeds. It stays out of `problems`, which scripts expect to be empty. */
   warning?: string;
-  /** The warning was released as a problem, so alerts still read its series of `health_problem`. */
+  /** The warning keeps its series of `health_problem`, so it still raises its alert. */
   wasProblem?: boolean;
   /** The evidence that is missing because of this problem. */
   missingEvidence?: readonly EvidenceSource[];
@@ -65,7 +65,7 @@ export function buildMissingEvidenceFinding(
   return { check: 'unknown', part: undefined, about, problem, missingEvidence };
 }
 
-/** Turns a released problem into a warning. */
+/** Turns a problem into a warning that still raises its alert. */
 export function demoteToWarning({ problem, ...finding }: HealthFinding): HealthFinding {
   return problem ? { ...finding, warning: describeHealthProblem(problem), wasProblem: true } : finding;
 }

@@ -3,8 +3,8 @@ import { ALL_CHECKS } from './all-checks.ts';
 import type { ProblemDefinition } from './check.ts';
 import type { HealthFinding } from './findings.ts';
 
-/** The released order of the alerts and of a problem's `unknown`. Newer problems come last, and need no entry. */
-const RELEASED_ORDER = [
+/** The order of the alerts and of a problem's `unknown`. Problems without an entry come last. */
+const PROBLEM_ORDER = [
   'service',
   'unknown',
   'host',
@@ -58,7 +58,7 @@ const RELEASED_ORDER = [
 ];
 
 const getRank = ({ name }: ProblemDefinition) =>
-  RELEASED_ORDER.includes(name) ? RELEASED_ORDER.indexOf(name) : RELEASED_ORDER.length;
+  PROBLEM_ORDER.includes(name) ? PROBLEM_ORDER.indexOf(name) : PROBLEM_ORDER.length;
 
 let definitions: readonly ProblemDefinition[] | undefined;
 

@@ -5,7 +5,7 @@ import path from 'node:path';
 import { after, describe, test } from 'node:test';
 import { inspect } from 'node:util';
 import { ColonnadeError } from '@colonnade/contracts';
-import { compatibilitySettings, optionalSetting, readConfig, secretSetting, setting } from './config.ts';
+import { optionalSetting, readConfig, secretSetting, setting } from './config.ts';
 import { milliseconds, oneOf, portNumber, trueOrFalse, urlWithProtocol } from './setting-parsers.ts';
 
 const settings = {
@@ -73,19 +73,4 @@ describe('configuration', () => {
       assert.ok(!output.includes('hidden'), output);
     }
   });
-});
-
-test("another program's COMPATIBILITY does not stop a service", () => {
-  const read = (COMPATIBILITY: string) => readConfig(compatibilitySettings, { COMPATIBILITY }).compatibility;
-  assert.deepEqual(['0.4', 'legacy', ''].map(read), ['0.4', undefined, undefined]);
-});
-
-test('COMPATIBILITY takes both releases, in either order', () => {
-  const read = (COMPATIBILITY: string) => readConfig(compatibilitySettings, { COMPATIBILITY }).compatibility;
-  assert.deepEqual(['0.5', '0.4,0.5', '0.5, 0.4', '0.4,x'].map(read), [
-    '0.5',
-    '0.4,0.5',
-    '0.4,0.5',
-    undefined,
-  ]);
 });

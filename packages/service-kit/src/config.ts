@@ -1,4 +1,4 @@
-import { ColonnadeError, formatQuantity, parseCompatibility } from '@colonnade/contracts';
+import { ColonnadeError, formatQuantity } from '@colonnade/contracts';
 import { createSecret, readPrivateText, type Secret } from './secret.ts';
 import {
   commaSeparated,
@@ -127,12 +127,6 @@ export function opsServerSettings(defaultPort: number, purpose = 'health and met
     }),
   };
 }
-
-export const compatibilitySettings = {
-  compatibility: optionalSetting('COMPATIBILITY', parseCompatibility, {
-    help: "Keeps the results that older scripts depend on: `0.4` for hooks' files, effects and proposed moves, `0.5` for skipped hooks and stopped minions, or `0.4,0.5` for both",
-  }),
-};
 
 export const fileWatchSettings = {
   unwatchedPaths: optionalSetting('UNWATCHED_PATHS', commaSeparated(filePath, { min: 1 }), {

@@ -1,6 +1,5 @@
 export {
   busSettings,
-  compatibilitySettings,
   fileWatchSettings,
   type InferConfig,
   logSettings,

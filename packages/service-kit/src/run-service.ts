@@ -1,4 +1,5 @@
-import { ColonnadeError, warnIfInvalidCompatibility } from '@colonnade/contracts';
+import { ColonnadeError } from '@colonnade/contracts';
+import { describeRemovedSetting } from '@colonnade/contracts/handover';
 import { fileWatchSettings, readConfig, type Settings } from './config.ts';
 import { installDnsFallback } from './dns-fallback.ts';
 import { trackInMemoryFileCopies } from './restart/file-copies.ts';
@@ -34,7 +35,8 @@ export async function runService(options: {
   process.on('uncaughtException', (err) => exitWithError(logger, err, 'uncaught exception'));
   process.on('unhandledRejection', (err) => exitWithError(logger, err, 'unhandled rejection'));
   installDnsFallback();
-  warnIfInvalidCompatibility(process.env.COMPATIBILITY, (message) => logger.warn({}, message));
+  const removedSetting = describeRemovedSetting(process.env);
+  if (removedSetting !== undefined) logger.warn({}, removedSetting);
   try {
     const stopRequested = waitForStopSignal();
     const tracing = await startTracing(options.name, logger);

@@ -12,6 +12,7 @@ const contracts = import.meta.resolve('@colonnade/contracts');
 function spawnService(
   start: string,
   stdout: 'pipe' | number = 'pipe',
+  env = {},
 ): { child: ChildProcess; output: () => string } {
   const program = `
     import { runService } from ${JSON.stringify(kit)};
@@ -19,6 +20,7 @@ function spawnService(
     await runService({ name: 'test', start: ${start} });`;
   const child = spawn(process.execPath, ['--input-type=module-typescript', '-e', program], {
     stdio: ['ignore', stdout, 'pipe'],
+    env: { ...process.env, ...env },
   });
   let text = '';
   for (const stream of [child.stdout, child.stderr])
@@ -40,6 +42,16 @@ async function waitUntilReady(service: { child: ChildProcess; output: () => stri
 }
 
 describe('service lifecycle', () => {
+  test('starts with COMPATIBILITY, and logs that it is gone', async () => {
+    const start = 'async () => ({ async [Symbol.asyncDispose]() {} })';
+    const service = spawnService(start, 'pipe', { COMPATIBILITY: '0.4' });
+    const exit = waitForExit(service.child);
+    await waitUntilReady(service);
+    service.child.kill('SIGTERM');
+    assert.equal(await exit, 0);
+    assert.match(service.output(), /COMPATIBILITY is gone/u);
+  });
+
   test('logs ready, then disposes of the service and exits 0 on SIGTERM', async () => {
     const service = spawnService(
       `async () => ({ announce: { url: 'http://x' }, async [Symbol.asyncDispose]() { console.log('DISPOSED'); } })`,

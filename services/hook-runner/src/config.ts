@@ -4,7 +4,6 @@ import {
   busSettings,
   byteCount,
   commaSeparated,
-  compatibilitySettings,
   filePath,
   fileWatchSettings,
   type InferConfig,
@@ -97,7 +96,6 @@ export const hookRunnerSettings = {
   ...auditPolicySettings,
   ...busSettings('hook-runner'),
   ...opsServerSettings(8086),
-  ...compatibilitySettings,
   ...fileWatchSettings,
   ...logSettings,
   generationLogLevel: optionalSetting('GENERATION_LOG_LEVEL', logSettings.logLevel.parse, {

@@ -5,7 +5,6 @@ import { OIDC_ALGORITHMS } from '@colonnade/identity';
 import {
   busSettings,
   commaSeparated,
-  compatibilitySettings,
   filePath,
   fileWatchSettings,
   type InferConfig,
@@ -198,7 +197,6 @@ export const settings = {
   trustedProxies: optionalSetting('TRUSTED_PROXIES', proxyList, {
     help: 'Addresses and networks of proxies whose `X-Forwarded-For` is trusted, separated by commas',
   }),
-  ...compatibilitySettings,
   ...fileWatchSettings,
   ...logSettings,
 };

@@ -44,7 +44,7 @@ export function assertPillarMatchesGrains(
   if (request.grains === undefined) return;
   const { master, minionId: id } = request;
   const rules = getRules(view.tree());
-  if (!(rules.testsFacts || hasGrainReferences(merged)) || !view.canReadInventory(master, id)) return;
+  if (!rules.testsFacts && !hasGrainReferences(merged)) return;
   const minion = view.minion(master, id);
   const sent = parseGrains(request.grains);
   const stored = view.inventory(master, id)?.facts as InventoryFacts | undefined;

@@ -115,7 +115,7 @@ function buildSizedItem(
   let bytes = ERROR_BYTES;
   const keys = toLayeredPillarKeys(merged);
   const compiled = buildCompiledPillar(merged, keys, context);
-  // A generation that is served needs even an empty list, to tell it from one that an earlier release compiled.
+  // A generation that is served needs even an empty list, because a missing one means that its memberships are unknown.
   if (servesGeneration || collections.length > 0) compiled.pillar[COLLECTIONS_PILLAR_PATH] = collections;
   if (lookupDigest !== undefined) compiled.pillar[LOOKUP_DIGEST_KEY] = { secrets: lookupDigest };
   const result = servesGeneration

@@ -296,23 +296,6 @@ test("an inventory's digest outlasts other writes, but follows each change to th
   assert.equal(await hasInventory('c'), false);
 });
 
-test('a role that cannot read inventories skips digests, but still fails a reference to a grain', async () => {
-  const snapshot = async (query: EstateSnapshotQuery) => {
-    if (query.inventories) throw new ColonnadeError('misconfigured', 'the MongoDB user lacks a privilege');
-    return await store.snapshot(query);
-  };
-  const cache = createEstateCache({ reader: { snapshot }, mode: 'on', maxBytes: 1e6, readTimeoutMs: 60_000 });
-  const { result } = await cache.read(call(), (view) => [
-    view.lacksInventory('m1', 'web-1', 'digest'),
-    view.master('m1')?.id,
-  ]);
-  assert.deepEqual(result, [false, 'm1']);
-  await assert.rejects(
-    cache.read(call(), (view) => view.inventory('m1', 'web-1')),
-    { code: 'misconfigured' },
-  );
-});
-
 test('an inventory is read only for a pillar that refers to a grain, and again after any write', async () => {
   const { cache, queries } = await openCache();
   const request = { master: 'm1', minionId: 'db-1', pillarenv: 'auto', tokenId: undefined };

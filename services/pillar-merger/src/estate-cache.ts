@@ -1,11 +1,5 @@
 import { type CallContext, ColonnadeError, remainingMs, startCall } from '@colonnade/contracts';
-import type {
-  ChangeKey,
-  Clock,
-  EstateReader,
-  EstateSnapshot,
-  EstateSnapshotQuery,
-} from '@colonnade/estate-store';
+import type { ChangeKey, Clock, EstateReader, EstateSnapshot } from '@colonnade/estate-store';
 import { withTimeout } from '@colonnade/service-kit';
 import { withSpan } from '@colonnade/service-kit/spans';
 import { LRUCache } from 'lru-cache';
@@ -127,7 +121,7 @@ function createPieceCache(options: EstateCacheOptions) {
       const query = buildEstateQuery(clock, keysToRead);
       const startedMs = performance.now();
       const snapshot = await withTimeout(
-        readPieces(options, query, keysToRead),
+        options.reader.snapshot(query),
         options.readTimeoutMs,
         createStoreTimeoutError,
       );
@@ -141,22 +135,6 @@ function createPieceCache(options: EstateCacheOptions) {
       if (cleared || hasMasterChanges(snapshot)) options.onMastersChanged?.();
     },
   };
-}
-
-/** The MongoDB role of releases before 0.4 can't read inventories. The store warns about it, and we skip the digests. */
-async function readPieces(
-  { reader }: EstateCacheOptions,
-  query: EstateSnapshotQuery,
-  keys: readonly EstatePieceKey[],
-): Promise<EstateSnapshot> {
-  try {
-    return await reader.snapshot(query);
-  } catch (error) {
-    const requiredKeys = keys.filter((key) => !key.startsWith('digest:'));
-    const isRefused = error instanceof ColonnadeError && error.code === 'misconfigured';
-    if (!isRefused || requiredKeys.length === keys.length) throw error;
-    return await reader.snapshot(buildEstateQuery(query.since, requiredKeys));
-  }
 }
 
 /** Pieces are immutable, so identical objects mean that the estate is unchanged. */

@@ -26,8 +26,6 @@ export type EstatePieceKey = ChangeKey | `inventory:${string}` | `digest:${strin
 export type CachedView = EstateLookup & {
   /** Whether the minion's stored inventory is missing or has another digest. */
   lacksInventory(master: string, id: string, digest: string): boolean;
-  /** False with the MongoDB role of a release before 0.4. */
-  canReadInventory(master: string, id: string): boolean;
 };
 
 export type EstatePiece =
@@ -36,7 +34,7 @@ export type EstatePiece =
   | { kind: 'master'; record: MasterRecord | undefined }
   | { kind: 'minion'; record: MinionRecord | undefined }
   | { kind: 'inventory'; record: InventoryRecord | undefined }
-  | { kind: 'digest'; digest: string | undefined; isAccepted: boolean; wasRead: boolean }
+  | { kind: 'digest'; digest: string | undefined; isAccepted: boolean }
   | { kind: 'task'; record: TaskRecord | undefined };
 
 /** One run of a computation and the pieces that it used. The outcome is only valid if no piece was missing. */
@@ -68,8 +66,8 @@ function taskKey(id: string): ChangeKey {
 }
 
 /**
- * Whether a piece is valid only until the clock advances. The store doesn't report changes to pending inventories, and
- * release 0.4 reports none at all. An outdated digest is less harmful than outdated facts, and every merge needs one.
+ * Whether a piece is valid only until the clock advances. The store doesn't report changes to pending inventories.
+ * An outdated digest is less harmful than outdated facts, and every merge needs one.
  */
 export function expiresOnNextTick(piece: EstatePiece): boolean {
   return piece.kind === 'inventory' || (piece.kind === 'digest' && !piece.isAccepted);
@@ -120,11 +118,7 @@ function createCachedView(getPiece: (key: EstatePieceKey) => EstatePiece | undef
     lacksInventory: (master, id, digest) => {
       // An unread digest counts as a match, so that the attempt continues and one read fetches all of its pieces.
       const piece = getPiece(`digest:${master}/${id}`);
-      return piece?.kind === 'digest' && piece.wasRead && piece.digest !== digest;
-    },
-    canReadInventory: (master, id) => {
-      const piece = getPiece(`digest:${master}/${id}`);
-      return piece?.kind === 'digest' && piece.wasRead;
+      return piece?.kind === 'digest' && piece.digest !== digest;
     },
     task: (id) => {
       const piece = getPiece(taskKey(id));
@@ -226,8 +220,7 @@ function buildInventoryPieces(
   const digests = listNamesWithPrefix(keys, 'digest:').map((name): LoadedPiece => {
     const record = inventories?.get(name);
     const digest = record && digestInventory(record);
-    const wasRead = inventories !== undefined;
-    const piece: EstatePiece = { kind: 'digest', digest, isAccepted: record?.accepted === true, wasRead };
+    const piece: EstatePiece = { kind: 'digest', digest, isAccepted: record?.accepted === true };
     return { key: `digest:${name}`, piece, bytes: 3 * ENTRY_BYTES };
   });
   return [...fullInventories, ...digests];

@@ -25,7 +25,6 @@ const view: CachedView = {
   task: () => undefined,
   inventory: () => undefined,
   lacksInventory: () => true,
-  canReadInventory: () => true,
   tree: () => createCollectionTree([]),
   scope: (env) => (env === secret.pillarenv ? [secret] : []),
 };

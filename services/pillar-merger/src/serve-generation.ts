@@ -80,8 +80,8 @@ export function snapshotSecretLayers(merged: MergedRecords, grains: ValueObject 
 }
 
 /**
- * Returns the keys of a minion's accepted pillar, overridden by those of its tasks. A generation from 0.4.0 or earlier
- * has no `collections`.
+ * Returns the keys of a minion's accepted pillar, overridden by those of its tasks. `collections` is undefined if
+ * the generation did not record them.
  * @throws ColonnadeError `forbidden` if nothing has been accepted yet, or `unavailable`
  */
 export async function fetchAcceptedPillarKeys(

@@ -5,7 +5,6 @@ import { after, before, test } from 'node:test';
 import {
   BRIDGE_ALIVE_KEY,
   BRIDGE_CONSUMER_GROUP,
-  BRIDGE_FN_REPLY,
   BRIDGE_FN_REQUEST,
   BRIDGE_MASTERS_KEY,
   bridgeRefreshKey,
@@ -135,7 +134,7 @@ const deniedCommands: readonly (readonly [what: string, ...command: string[]])[]
   [
     'a reply through the function',
     'FCALL',
-    BRIDGE_FN_REPLY,
+    'colonnade_replies',
     '2',
     OWN_STREAM,
     bridgeReplyKey('m1', '1-1'),
@@ -345,7 +344,7 @@ test('a merger learns which masters Redis refuses, and nothing else from the log
   assert.deepEqual(await pollRefusals(), ['gone password', 'm1 permission', 'off password']);
   await assert.rejects(merger.acl('LIST'), /NOPERM/u);
 
-  // The user of an earlier release may not read the log.
+  // The user may not be allowed to read the log.
   await admin.acl('SETUSER', 'pillar-merger', '-acl|log');
   assert.deepEqual(await pollRefusals(), []);
   await admin.acl('SETUSER', 'pillar-merger', '+acl|log');

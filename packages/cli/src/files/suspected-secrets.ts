@@ -20,7 +20,7 @@ export type SuspectedSecret = {
   secretKeyPath: string | undefined;
 };
 
-/** The only keys that stop a pull. They are unchanged since 0.3, so a sharper guess cannot block an estate. */
+/** The only keys that stop a pull. A sharper guess only warns, so that it cannot block an estate. */
 const SECRET_KEY_PATTERN = /passw|passphrase|secret|token|(?:^|[^a-z]|api|private)(?:key|pass|pwd)$/iu;
 
 /** Finds the plain values that look like secrets, unless `not_secret` lists the path or one of its parents. */

@@ -22,7 +22,7 @@ function formatObject({ objectRef, requestURI }: ParsedEvent): string {
   return [resource, namespace, name, subresource].filter(Boolean).join('/') || String(requestURI);
 }
 
-/** Whether an import was a dry run. In records from earlier releases, only the URI shows this. */
+/** Whether an import was a dry run. In a record without the annotation, the URI shows this. */
 function isDryRun({ annotations, requestURI }: ParsedEvent): boolean {
   return (
     asRecord(annotations)[DRY_RUN_ANNOTATION] === 'true' ||

@@ -54,7 +54,7 @@ export const auditVerifyCommand = defineCommand({
       session.out.note('warning: the log is empty, so nothing was verified');
     if (violation === undefined && kept?.unprovenLines)
       session.out.note(
-        `warning: the hash chain cannot vouch for ${kept.unprovenLines} of the kept records, because their file was damaged or an earlier release has removed files since`,
+        `warning: the hash chain cannot vouch for ${kept.unprovenLines} of the kept records, because their file was damaged or files were removed without a record`,
       );
     const checkedAnchors = anchors === undefined ? null : matchedAnchors;
     if (session.json) {

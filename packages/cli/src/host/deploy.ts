@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
-import { ColonnadeError, formatQuantity, warnIfInvalidCompatibility } from '@colonnade/contracts';
+import { ColonnadeError, formatQuantity } from '@colonnade/contracts';
 import { findClosestName } from '@colonnade/contracts/closest';
+import { describeRemovedSetting } from '@colonnade/contracts/handover';
 import type { DoctorFinding, Installation } from '@colonnade/deploy';
 import { VERSION } from '@colonnade/service-kit/version';
 import { fromPlain } from '@colonnade/value';
@@ -61,7 +62,7 @@ export const DEPLOY_COMMANDS = [
       ['deploy apply --dry-run', 'show what would change'],
     ],
     async run(session, { options }) {
-      const deployment = await openDeployment(session, options, { createSecrets: true });
+      const deployment = await openForChange(session, options, { createSecrets: true });
       if (!options['dry-run']) return await applyDeployment(session, deployment, options.renew, options.yes);
       const { deploy, site } = deployment;
       const plan = await deploy.planDeployment(site, options.renew);
@@ -92,7 +93,8 @@ export const DEPLOY_COMMANDS = [
     ],
     async run(session, { args, options }) {
       if (args.backup !== undefined) await recoverFromBackup(session, options, args.backup);
-      const deployment = await openDeployment(session, options, { createSecrets: true });
+      const open = args.backup === undefined ? openForChange : openDeployment;
+      const deployment = await open(session, options, { createSecrets: true });
       if (args.backup !== undefined || (await deployment.deploy.recoverFromFolderCopy(deployment.site))) {
         const { deploy, site } = deployment;
         if (site.hosts.length > 0) deploy.writeCliAndPrometheusConfigs(site);
@@ -127,7 +129,7 @@ export const DEPLOY_COMMANDS = [
       ['deploy uninstall --delete-data', 'leave only the backups'],
     ],
     async run(session, { options }) {
-      const { deploy, site } = await openDeployment(session, options);
+      const { deploy, site } = await openForChange(session, options);
       const notes = await deploy.uninstall(site, {
         deleteData: options['delete-data'],
         confirm: (effect) => confirmEffect(effect, options.yes),
@@ -153,7 +155,7 @@ export const DEPLOY_COMMANDS = [
     },
     examples: [['deploy files out', 'then: kubectl apply -k out']],
     async run(session, { args, options }) {
-      const { deploy, site } = await openDeployment(session, options, { createSecrets: true });
+      const { deploy, site } = await openForChange(session, options, { createSecrets: true });
       // This command never changes an installation, even if it fails. The copy is part of its output.
       deploy.stopWatchingFolder(site);
       const shouldDeletePlainKey = options['delete-plain-key'];
@@ -197,7 +199,7 @@ export const DEPLOY_COMMANDS = [
     options: { ...FILE_OPTION, ...RECOVERY_KEY_OPTION },
     examples: [['deploy login --recovery-key recovery.txt', 'while the issuer is down']],
     async run(session, { options }) {
-      const { deploy, site } = await openDeployment(session, options);
+      const { deploy, site } = await openForChange(session, options);
       const { name, existingProfile } = resolveProfileToSave(session.env, session.selection);
       const signInResult = await deploy.signInWithRootKey(site);
       const matchingProfile = existingProfile?.url === site.url ? existingProfile : undefined;
@@ -226,7 +228,7 @@ export const DEPLOY_COMMANDS = [
     async run(session, { args: { id }, options }) {
       const { installer } = options;
       if (installer !== undefined) await prepareInstallerFile(installer, id);
-      const { deploy, site } = await openDeployment(session, options);
+      const { deploy, site } = await openForChange(session, options);
       const folder = await deploy.addMaster(site, id);
       if (installer !== undefined) await writeDeployedInstaller(session, site, id, installer);
       await printResult(session, `Wrote the files for master ${id}`, {
@@ -248,7 +250,9 @@ export const DEPLOY_COMMANDS = [
     },
     examples: [['deploy provision', 'after installing the output of "deploy files" with your own tools']],
     async run(session, { options }) {
-      const { deploy, site } = await openDeployment(session, options);
+      // The services wait for the provisioning pod, so a setting that they ignore must not stop it.
+      const open = session.env.KUBERNETES_SERVICE_HOST ? openDeployment : openForChange;
+      const { deploy, site } = await open(session, options);
       await deploy.provision(site, options.shrink);
       await printResult(session, 'Provisioning is complete', { provisioned: site.url });
     },
@@ -545,8 +549,20 @@ async function openDeployment(session: Session, options: DeploymentOptions, { cr
   session.finalizers.push(deploy.watchFolder(site));
   const { 'tls-rotator': _notDeployed, ...knownSettings } = deploy.SETTING_NAMES;
   if (createSecrets) warnAboutTypos(site.config.settings, knownSettings, out.note);
+  const removedSetting = describeRemovedSetting(...Object.values(site.config.settings));
+  if (removedSetting !== undefined) out.note(`warning: ${removedSetting}`);
   return { deploy, site };
 }
+
+/** Refuses a setting that is gone. Backups, restores and monitoring only warn, because they must keep working. */
+const openForChange: typeof openDeployment = async (session, options, flags) => {
+  const { openInstallation } = await import('@colonnade/deploy');
+  const caller = { ...buildCallerContext(session, options), createSecrets: false };
+  const { settings } = openInstallation(getConfigFile(options), caller).config;
+  const removedSetting = describeRemovedSetting(...Object.values(settings));
+  if (removedSetting !== undefined) throw new ColonnadeError('misconfigured', removedSetting);
+  return await openDeployment(session, options, flags);
+};
 
 /**
  * Returns the operator's token. Ignores the retired bootstrap token, which an old `cli.env` may have left in the
@@ -584,6 +600,4 @@ function warnAboutTypos(
     if (suggestion !== undefined)
       note(`warning: no service has the setting ${name}; did you mean ${suggestion}?`);
   }
-  for (const { COMPATIBILITY } of Object.values(settings))
-    warnIfInvalidCompatibility(COMPATIBILITY, (message) => note(`warning: ${message}`));
 }

@@ -233,9 +233,8 @@ async function signIn(
   if (port !== undefined)
     return await signInByBrowser(session, api, parseIntegerOption('port', port, 1, 65_535));
   if (hasOwnToken || !canAsk()) return undefined;
-  // An older pillar-api refuses this request.
-  const signInInfo = await api.tryCall('GET /sign-in');
-  return signInInfo?.methods.includes('browser')
+  const signInInfo = await api.call('GET /sign-in');
+  return signInInfo.methods.includes('browser')
     ? await signInByBrowser(session, api, CALLBACK_PORT)
     : undefined;
 }

@@ -128,8 +128,6 @@ export const ENVIRONMENT_VARIABLE_HELP: Readonly<Record<string, string>> = {
   COLONNADE_NATS_KEY_FILE: 'private key for `COLONNADE_NATS_CERT_FILE`',
   COLONNADE_AUDIT_LOG: 'the audit log that `audit` reads, like `--log`',
   COLONNADE_EXPECT: 'optional services that `status` requires, like `--expect`',
-  COMPATIBILITY:
-    '`0.4` makes `render` leave out `colonnade:collections`, `0.5` keeps piped `health` as short as in 0.5.0, and `0.4,0.5` does both',
   HTTPS_PROXY: 'proxy for requests to pillar-api; `HTTP_PROXY` and `NO_PROXY` also apply',
   BROWSER: 'program that `login` uses to open the issuer’s page',
   EDITOR: 'editor for `pillar edit`; `VISUAL` takes precedence',

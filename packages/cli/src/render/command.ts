@@ -1,4 +1,4 @@
-import { isCompatibleWith, parseCompatibility, warnIfInvalidCompatibility } from '@colonnade/contracts';
+import { describeRemovedSetting } from '@colonnade/contracts/handover';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
 
@@ -41,9 +41,8 @@ export const renderCommand = defineCommand({
   ],
   async run(session, { args: { folder }, options }) {
     const { gpg, grains, secrets, collection } = options;
-    const { COMPATIBILITY } = session.env;
-    warnIfInvalidCompatibility(COMPATIBILITY, (message) => session.out.note(`warning: ${message}`));
-    const listsCollections = !isCompatibleWith(parseCompatibility(COMPATIBILITY), '0.4');
+    const removedSetting = describeRemovedSetting(session.env);
+    if (removedSetting !== undefined) session.out.note(`warning: ${removedSetting}`);
     if (folder === undefined) {
       if (gpg === undefined)
         throw usageError(
@@ -52,12 +51,12 @@ export const renderCommand = defineCommand({
       if (grains !== undefined || secrets !== undefined || collection.length > 0)
         throw usageError('--grains, --secrets and --collection work only with a FOLDER');
       const { renderFromServer } = await import('./from-server.ts');
-      return await renderFromServer(session, { ...options, gpg, listsCollections });
+      return await renderFromServer(session, { ...options, gpg });
     }
     if (gpg !== undefined)
       throw usageError('--gpg encrypts the real secrets, which only the server has: omit FOLDER');
     // Import lazily, because the help loads every command and doesn't need the key libraries.
     const { renderOffline } = await import('./offline/render.ts');
-    return await renderOffline(session, folder, { ...options, listsCollections });
+    return await renderOffline(session, folder, options);
   },
 });

@@ -23,7 +23,6 @@ type Options = {
   /** Empty for all of the master's minions. */
   minion: readonly string[];
   env: readonly string[];
-  listsCollections: boolean;
 };
 
 /** Salt refuses to run states with this pillar, whereas a minion without a file would run them with an empty one. */
@@ -85,7 +84,7 @@ export async function renderFromServer(session: Session, options: Options): Prom
           await decrypt(record);
         const { collections, ...built } = build(plaintexts, estate.grains.get(id));
         // Top files may still target collections after Colonnade is gone.
-        yield { id, ...built, ...(options.listsCollections && { status: { collections } }) };
+        yield { id, ...built, status: { collections } };
       } catch (error) {
         if (!(error instanceof ColonnadeError) || error.code !== 'value_invalid') throw error;
         failures.push({ id, why: error.message });

@@ -190,7 +190,7 @@ export const MINION_COMMANDS = [
     run(session, { args: { master }, options }) {
       const { collection, search, state, gone, 'not-gone': notGone, rekeyed, unseen, limit } = options;
       if (gone && notGone) throw usageError('use either --gone or --not-gone, not both');
-      // Scripts rely on the columns of earlier releases.
+      // Scripts read piped columns by position, so only an option adds one.
       const pipedColumns = state === undefined ? COLUMNS : COLUMNS_WITH_STATE;
       const columns =
         gone || rekeyed || unseen

@@ -33,7 +33,7 @@ export async function readMinionToCopy(api: TypedApiClient, master: string, id: 
       collectionsWithRules.push(collectionId);
   const names = (await readScope(api, minionEnv(id, master))).map(({ name }) => name);
   const hasStops = await readHasStops(api, master);
-  const legacyCollections = hasStops
+  const unmarkedCollections = hasStops
     ? []
     : collections.filter((collectionId) => collectionId.startsWith(master + FILE_COLLECTION_INFIX));
   const caveats = [
@@ -43,8 +43,8 @@ export async function readMinionToCopy(api: TypedApiClient, master: string, id: 
     ],
     ['these collections are copied even if a minion does not match their rules', collectionsWithRules],
     [
-      `these secrets may belong to ${id} alone, which an older export can't tell (export again with restructure=True)`,
-      (await readPillarsInheritedFromCollections(api, legacyCollections)).secrets,
+      `these secrets may belong to ${id} alone, which an export without stops can't tell (export again with restructure=True)`,
+      (await readPillarsInheritedFromCollections(api, unmarkedCollections)).secrets,
     ],
   ] as const;
   const warnings = caveats.flatMap(([message, subjects]) =>

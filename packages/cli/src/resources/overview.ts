@@ -7,12 +7,10 @@ import {
   describeHealthProblem,
   describeMissingAuditFiles,
   formatQuantity,
-  isCompatibleWith,
   MINION_STATES,
   OPTIONAL_SERVICES,
-  parseCompatibility,
-  warnIfInvalidCompatibility,
 } from '@colonnade/contracts';
+import { describeRemovedSetting } from '@colonnade/contracts/handover';
 import { defineApiCommand } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { EXIT } from '../errors.ts';
@@ -153,8 +151,8 @@ export const AUDIT_HEALTH_IMPACT_COMMANDS = [
       const response = await api.call('GET /health', {});
       const report = session.isHumanReadable ? toCondensedReport(response) : response;
       await showResult(session, report, () => getHealthFields(report, session));
-      if (!session.json && !session.out.isTerminal)
-        warnIfInvalidCompatibility(session.env.COMPATIBILITY, (text) => session.out.note(`warning: ${text}`));
+      const removedSetting = describeRemovedSetting(session.env);
+      if (removedSetting !== undefined) session.out.note(`warning: ${removedSetting}`);
       for (const warning of report.warnings ?? []) session.out.note(`warning: ${warning}`);
       if (!session.json) for (const step of listNextSteps(report)) session.out.note(`to do: ${step}`);
     },
@@ -200,12 +198,12 @@ export const AUDIT_HEALTH_IMPACT_COMMANDS = [
   }),
 ];
 
-/** Terminals and scripts for 0.5.0 get only the summaries. Others also get each process, reader and expiry. */
+/** A terminal gets only the summaries. A pipe also gets each process, reader and expiry. */
 function getHealthFields(
   report: OperationResponse<'GET /health'>,
-  { out, env, isHumanReadable }: Session,
+  { out, isHumanReadable }: Session,
 ): OutputField[] {
-  const showsAllRows = !out.isTerminal && !isCompatibleWith(parseCompatibility(env.COMPATIBILITY), '0.5');
+  const showsAllRows = !out.isTerminal;
   const { problems, services, processes = [], members = [], minions, readers, ends: expiries } = report;
   const hosts = Map.groupBy(processes, ({ host }) => host);
   return [

@@ -87,10 +87,9 @@ export const REPOSITORY_COMMANDS = [
     calls: ['PUT /repositories/:id'],
     run(session, { args: { name }, options }) {
       const scopes = parseScopeOptions(options);
-      // An earlier server refuses the field, so send it only if a team is involved.
-      return updateRepository(session, name, ({ team }) => ({
+      return updateRepository(session, name, () => ({
         owns: undefined,
-        team: team === undefined ? undefined : null,
+        team: null,
         ...scopes,
       }));
     },

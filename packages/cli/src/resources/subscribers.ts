@@ -64,7 +64,7 @@ export async function describeAbandonedSubscribers(
   return findings.map(({ warning }) => warning).join('. ') || undefined;
 }
 
-/** Counts the events that a subscriber has yet to acknowledge. Older servers count only the inbox. */
-export function countBacklog({ waiting, unacknowledged, waiting_in_streams = 0n }: Subscription): bigint {
+/** Counts the events that a subscriber has yet to acknowledge. */
+export function countBacklog({ waiting, unacknowledged, waiting_in_streams }: Subscription): bigint {
   return waiting + unacknowledged + waiting_in_streams;
 }

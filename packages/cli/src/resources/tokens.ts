@@ -29,7 +29,6 @@ export const TOKEN_COMMANDS = [
       ['revocation create --jti 5f1c9b7e02d4a683', 'one token'],
     ],
     calls: 'POST /revocations',
-    wantsDetails: true,
     body({ options: { user, jti } }) {
       if ((user === undefined) === (jti === undefined)) throw usageError('specify --user or --jti');
       return { sub: user, jti };

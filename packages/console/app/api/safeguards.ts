@@ -29,12 +29,10 @@ export type ScopeSafeguards = {
 /** @throws ApiError */
 export async function readScopeSafeguards(pillarenv: string, signal: AbortSignal): Promise<ScopeSafeguards> {
   const env = parseEnv(pillarenv);
-  const [protections = [], schemas = [], proposals = [], scoped, repository] = await Promise.all([
-    listProtections(signal).catch(ignoreNotFound),
-    readPages((cursor) => callApi('GET /schemas', { query: { cursor, limit: PAGE_SIZE }, signal })).catch(
-      ignoreNotFound,
-    ),
-    readOpenProposals(signal).catch(ignoreNotFound),
+  const [protections, schemas, proposals, scoped, repository] = await Promise.all([
+    listProtections(signal),
+    readPages((cursor) => callApi('GET /schemas', { query: { cursor, limit: PAGE_SIZE }, signal })),
+    readOpenProposals(signal),
     readScopedSafeguards(pillarenv, signal),
     canReadEstate() || env.kind !== 'collection'
       ? findOwningRepository(pillarenv).catch(ignoreNotFound)
@@ -114,7 +112,7 @@ async function readInheritedCollections(pillarenv: string, signal: AbortSignal):
   return minion === undefined ? [] : listMemberships(minion).flatMap(getCollectionAncestry);
 }
 
-/** An older pillar-api lacks some of these routes, and a deleted pillar may have outlived its minion. */
-export function ignoreNotFound(error: unknown): undefined {
+/** A deleted pillar may have outlived its scope. */
+function ignoreNotFound(error: unknown): undefined {
   if (!isApiErrorWithStatus(error, 404)) throw error;
 }

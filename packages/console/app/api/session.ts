@@ -26,15 +26,14 @@ export async function resumeSession(): Promise<void> {
     const { present } = await (await sendRequest(COOKIE_PATH, {})).json();
     if (present) setUser(await callApi('GET /whoami'));
   } catch (error) {
-    // An older pillar-api has no cookie route, and a rejected origin is reported later, when the user signs in.
-    if (isApiErrorWithStatus(error, 404) || isApiErrorWithStatus(error, 401)) return;
+    // A rejected origin is reported later, when the user signs in.
+    if (isApiErrorWithStatus(error, 401)) return;
     signInNote.value = `Could not check your sign-in: ${(error as Error).message}.`;
   }
 }
 
 /**
- * Signs in with a token. This tab keeps using the token rather than the cookie, because both old and new processes
- * accept it during an upgrade.
+ * Signs in with a token. This tab keeps using the token rather than the cookie, which may not have been set.
  * @returns a warning if the sign-in will not survive a reload
  * @throws ApiError
  */
@@ -61,11 +60,10 @@ export async function signOut(): Promise<void> {
   clearUser(failure && `Your sign-in may still be valid: ${failure.message}. Reload, and sign out again.`);
 }
 
-/** Ignores a sign-in that has already ended (401) or that an older pillar-api never created (404). */
+/** Ignores a sign-in that has already ended (401). */
 function captureFailure(request: Promise<unknown>): Promise<Error | undefined> {
   return request.then(
     () => undefined,
-    (error: Error) =>
-      isApiErrorWithStatus(error, 401) || isApiErrorWithStatus(error, 404) ? undefined : error,
+    (error: Error) => (isApiErrorWithStatus(error, 401) ? undefined : error),
   );
 }

@@ -89,7 +89,7 @@ export async function submitWrite<N extends OperationName>(
     lastFailedWrite = undefined;
     return response;
   };
-  // An older pillar-api has no repositories, and a failed lookup must never stop someone from fixing a value.
+  // A failed lookup must never stop someone from fixing a value.
   const repository = await findOwningRepository(target.pillarenv).catch(() => undefined);
   const firstDecision: WritePromptAnswer =
     repository === undefined

@@ -22,7 +22,7 @@ export function useSecretTypeConfirmation(
   field?: string,
 ) {
   const loaded = useLoad(
-    // An older pillar-api does not have this route.
+    // The type is only a hint, so a failed lookup must not block the editor.
     (signal) =>
       is_secret && pid !== undefined
         ? callApi('GET /pillars/:pid/type', { params: { pid }, query: { field }, signal }).catch(() => ({

@@ -26,14 +26,11 @@ function showFailure({ message }: Error): void {
   signInNote.value = `Could not sign in: ${message}.`;
 }
 
-/** Whether sign-in through an issuer is available. An older pillar-api rejects this request. */
+/** Whether sign-in through an issuer is available. */
 function useHasIssuer(): boolean {
   const [hasIssuer, setHasIssuer] = useState(false);
   useEffect(() => {
-    callApi('GET /sign-in').then(
-      ({ methods }) => setHasIssuer(methods.includes('browser')),
-      (error: Error) => isApiErrorWithStatus(error, 401) || showFailure(error),
-    );
+    callApi('GET /sign-in').then(({ methods }) => setHasIssuer(methods.includes('browser')), showFailure);
   }, []);
   return hasIssuer;
 }

@@ -17,7 +17,6 @@ export const BRIDGE_HEALTHY_KEY = 'colonnade:bridge:fit';
 export const BRIDGE_MASTERS_KEY = 'colonnade:bridge:masters';
 export const BRIDGE_FN_REQUEST = 'colonnade_bridge_request';
 export const BRIDGE_FN_GUARD = 'colonnade_bridge_guard';
-export const BRIDGE_FN_REPLY = 'colonnade_bridge_reply';
 /** The only field of a stream entry. */
 export const BRIDGE_PAYLOAD_FIELD = 'data';
 

@@ -276,7 +276,6 @@ export const COLLECTION_OPERATIONS = [
     floor: false,
     body: z.strictObject({ rule: zCollectionRule.nullable() }),
     answer: zRulePreview,
-    detailFields: ['warnings'],
     fields: { rule: 'The rule, as in `PUT /collections/:id/rule`, or `null` for no rule.' },
     example: { params: { id: 'web' }, body: { rule: { field: 'minion_id', op: 'glob', pattern: 'web-*' } } },
   }),

@@ -104,8 +104,6 @@ type OperationSpec<P, Q, B, A> = {
    * The headers that only some requests need, each with a description of when it is needed. The handler checks them.
    */
   conditions?: { 'If-Match'?: string; 'If-None-Match'?: string };
-  /** The response fields that only a request with `Prefer: details` gets. */
-  detailFields?: readonly string[];
   /** Descriptions of the query and body fields that `field-descriptions.ts` does not cover. */
   fields?: Readonly<Record<string, string>>;
   example?: OperationExample;

@@ -149,7 +149,6 @@ export const SERVICE_OPERATIONS = [
     team: 'own',
     body: zServiceUpdate,
     answer: zServiceView.extend({ warnings: zWarnings }),
-    detailFields: ['warnings'],
     ifMatch: '/services/:id',
     example: {
       params: { id: 'shop' },

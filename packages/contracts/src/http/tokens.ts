@@ -188,7 +188,7 @@ export const zRevocationView = z.strictObject({
 const zRevocationCreated = zRevocationView.extend({
   /** The valid API tokens that are named after the user or that the user created. They keep working until deleted. */
   api_tokens: z.array(zTokenView).optional(),
-  /** The number of the user's sign-ins that were still valid. This and `warnings` need `Prefer: details`. */
+  /** The number of the user's sign-ins that were still valid. */
   sign_ins_ended: int().optional(),
   warnings: zWarnings,
 });
@@ -247,7 +247,6 @@ export const TOKEN_OPERATIONS = [
     team: 'never',
     body: zRevocationCreate,
     answer: zRevocationCreated,
-    detailFields: ['sign_ins_ended', 'warnings'],
     status: 201,
     fields: {
       jti: 'Revoke this one token.',

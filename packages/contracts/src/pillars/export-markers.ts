@@ -30,11 +30,3 @@ export function isExportStopPillarName(name: string): boolean {
 
 /** Precedes a stop's own message in the error of a merge. */
 export const EXPORT_STOP_MESSAGE = 'the export stopped this pillar';
-
-/**
- * Whether a merge failed on a stop. Only the message can tell, because hook-runner 0.6.0 rejects a merger's error that
- * has a new code or field.
- */
-export function isExportStopError({ code, message }: { code: string; message: string }): boolean {
-  return code === 'value_invalid' && message.includes(EXPORT_STOP_MESSAGE);
-}

@@ -2,10 +2,7 @@ import { DEFAULT_MAX_DELETIONS, int, zMovedEntries, zRepositoryId } from '@colon
 import { z } from 'zod';
 
 export const SETTINGS_FILE = 'estate.yaml';
-/**
- * Marks the folder of a repository that owns only part of the estate. It is a file of its own, because earlier releases
- * refuse an unknown setting but ignore a Markdown file.
- */
+/** Marks the folder of a repository that owns only part of the estate. */
 export const PARTIAL_ESTATE_MARKER_FILE = 'PARTIAL.md';
 /** Holds what a team's repository inherits, in the same layout. Only `pull` writes it, and only `render` reads it. */
 export const INHERITED_FOLDER = 'inherited';

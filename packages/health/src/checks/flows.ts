@@ -181,7 +181,7 @@ function formatNames(names: readonly (string | undefined)[]): string {
   return formatShortList(uniqueNames, MAX_LISTED_NAMES);
 }
 
-/** A later release may report a flow that this one does not know, and it still counts. */
+/** A flow without a definition still counts. */
 function getFlowDefinition(name: string): FlowDefinition {
   return (
     DEFINITIONS[name] ?? {

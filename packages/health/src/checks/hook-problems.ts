@@ -3,7 +3,6 @@ import {
   DAY_MS,
   formatQuantity,
   type HookFolder,
-  isCompatibleWith,
   pluralize,
   type Vitals,
 } from '@colonnade/contracts';
@@ -37,7 +36,7 @@ const SKIPPED_HOOK_PROBLEM = {
   name: 'skipped_hook',
   kind: 'hook',
   needs: ['vitals'],
-  when: "an event's folder has a program that hook-runner may not execute, or a link to nothing, or a folder with hooks is named like an event but misspelled. If the event's hooks can't veto, this raises the alert but is listed under `warnings`, unless `COMPATIBILITY` includes `0.5`",
+  when: "an event's folder has a program that hook-runner may not execute, or a link to nothing, or a folder with hooks is named like an event but misspelled. If the event's hooks can't veto, this raises the alert but is listed under `warnings`",
   alert: 'HookIsSkipped',
   summary: 'The hook @ is skipped, because it is not executable or its folder is misspelled.',
   remedy:
@@ -48,7 +47,7 @@ export const skippedHooksCheck: HealthCheck = {
   name: 'skipped_hook',
   part: 'hook-runner',
   defines: [SKIPPED_HOOK_PROBLEM],
-  run: ({ vitals, config }) => checkSkippedHooks(vitals, isCompatibleWith(config.compatibility, '0.5')),
+  run: ({ vitals }) => checkSkippedHooks(vitals),
 };
 
 export const HOOK_PROBLEM = {
@@ -127,10 +126,7 @@ function checkLastGeneration({ last }: HookEvidence): HealthFinding[] {
 }
 
 /** Reports hooks that never run. Such a file may be a library that hooks share, so only a lost veto is a problem. */
-function checkSkippedHooks(
-  vitals: readonly Pick<Vitals, 'host' | 'hook_runner'>[],
-  isAlwaysProblem: boolean,
-): HealthFinding[] {
+function checkSkippedHooks(vitals: readonly Pick<Vitals, 'host' | 'hook_runner'>[]): HealthFinding[] {
   const skipped = vitals.flatMap(({ host, hook_runner }) =>
     (hook_runner?.skipped_hooks ?? []).map((hook) => ({
       hook,
@@ -147,7 +143,7 @@ function checkSkippedHooks(
       about: hook,
       problem: { urgency: 'soon', title, detail },
     };
-    return isAlwaysProblem || occurrences.some(({ canVeto }) => canVeto) ? finding : demoteToWarning(finding);
+    return occurrences.some(({ canVeto }) => canVeto) ? finding : demoteToWarning(finding);
   });
 }
 

@@ -3,8 +3,8 @@ import { test } from 'node:test';
 import type { BusEvidence } from '../evidence.ts';
 import { lostFilesCheck } from './lost-files.ts';
 
-async function getAdvice(faults: string[], path = '/data/file'): Promise<string> {
-  const files = faults.map((fault) => ({ path, fault }));
+async function getAdvice(faults: string[]): Promise<string> {
+  const files = faults.map((fault) => ({ path: '/data/file', fault }));
   const vitals = [{ service: 'crypto-kms', host: 'a', lost_files: { pid: 7, count: files.length, files } }];
   const findings = await lostFilesCheck.run({ vitals } as unknown as BusEvidence);
   return `${findings?.[0]?.problem?.title}. ${findings?.[0]?.problem?.detail}`;
@@ -20,9 +20,4 @@ test('a file that has replaced the loaded one may be the real one', async () => 
 
 test('a process with the only copy must not be restarted', async () => {
   assert.match(await getAdvice(['is missing']), /^Don't restart.*"kill -USR2 7"/u);
-});
-
-test("an API token's file may have been deleted by an older replica", async () => {
-  assert.match(await getAdvice(['is missing'], '/kms/readers/abcdefgh.json'), /0\.6\.0.*without sending/u);
-  assert.doesNotMatch(await getAdvice(['is missing'], '/kms/revoked/stolen'), /without sending/u);
 });

@@ -15,11 +15,6 @@ const RESTART_PROBLEM = {
     "Don't restart the service yet, because it may hold the only copy. [Have it write the files back](../operate/troubleshooting.md#lost-files), unless you have just put the real ones in place yourself.",
 } as const satisfies ProblemDefinition;
 
-const TOKEN_FILE_PATTERN = /\/readers\/\w+\.json$/u;
-/** 0.6.0 leaves no trace when it deletes an API token, so its replicas can't tell that from a loss. */
-const OLD_REPLICA_ADVICE =
-  ' If these are API tokens that were deleted while crypto-kms 0.6.0 shared the folder, nothing is lost: restart without sending the signal.';
-
 export const lostFilesCheck: HealthCheck<BusEvidence> = {
   name: 'restart',
   defines: [RESTART_PROBLEM],
@@ -43,9 +38,7 @@ function checkLostFiles(vitals: readonly Vitals[]): HealthFinding[] {
           title: `Don't restart ${about}: it has lost ${formatQuantity(lost.count, 'file')} that it needs to start`,
           advice: `The process still has the contents. Move any damaged file to a safe place, and ${writeBack}`,
         };
-    const hasOnlyTokens =
-      lost.count === lost.files.length && lost.files.every(({ path }) => TOKEN_FILE_PATTERN.test(path));
-    const detail = `${shortenList(problems, problems.length, lost.count).join('; ')}. ${advice}.${hasOnlyTokens ? OLD_REPLICA_ADVICE : ''} If the folder is read-only or the change was deliberate, see docs/operate/troubleshooting.md#lost-files.`;
+    const detail = `${shortenList(problems, problems.length, lost.count).join('; ')}. ${advice}. If the folder is read-only or the change was deliberate, see docs/operate/troubleshooting.md#lost-files.`;
     return [
       {
         check: RESTART_PROBLEM.name,

@@ -38,7 +38,7 @@ const ADVICE: Readonly<Record<string, string>> = {
   Sentinel: 'Without a majority of the Sentinels, a failed Redis is not replaced.',
 };
 
-/** One member, with the hosts that see it working and those that see its `fault`. Releases up to 0.5.0 send no `role`. */
+/** One member, with the hosts that see it working and those that see its `fault`. */
 type MemberViews = ClusterMember & { role: string | undefined; working: string[]; failing: string[] };
 
 function collectViews(vitals: readonly Observer[]): MemberViews[] {

@@ -102,7 +102,7 @@ function findUnfinished(name: string, conditions: IngressTlsReport['conditions']
   return { urgency: 'soon', title, detail: 'Run "colonnade tls status" to see what it is waiting for.' };
 }
 
-/** Checks when a source expires. An older tls-rotator reports no stages, so its certificates count as long-lived. */
+/** Checks when a source expires. Until the stages are in the vitals, its certificate counts as long-lived. */
 export function checkSourceCertificateExpiry(
   {
     name,

@@ -129,7 +129,7 @@ function findMissing(
   const hosts = new Set(placement.map(({ host }) => host));
   // If no running process is on a listed host, the placement was restored from another installation's backup.
   if (!running.some(({ host }) => hosts.has(host))) return [];
-  // Older releases report the system's host name, so such a process could be any instance of its service.
+  // A process that reports a host that isn't listed could be any instance of its service.
   const ambiguousServices = new Set(
     running.filter(({ host }) => !hosts.has(host)).map(({ service }) => service),
   );
@@ -195,10 +195,7 @@ function describeStandbys(running: readonly Process[]): string | undefined {
   );
 }
 
-/**
- * Reports more than one leading hook-runner. An older one counts as a leader, because it reports no role and answers
- * only while it leads.
- */
+/** Reports more than one leading hook-runner. */
 export function checkMultipleHookRunnerLeaders(running: readonly Process[]): HealthFinding[] {
   const leaders = running.filter(
     (instance) => instance.service === 'hook-runner' && instance.hook_runner?.role !== 'standby',

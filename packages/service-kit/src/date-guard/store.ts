@@ -9,7 +9,7 @@ export type LastSeenDateStore = {
   write(line: string): Promise<void>;
 };
 
-/** @param fallbackFile a file whose last change dates a folder that an earlier release wrote */
+/** @param fallbackFile a file whose last change dates a folder without a recorded date */
 export function createFolderDateStore(dir: string, fallbackFile?: string): LastSeenDateStore {
   const file = path.join(dir, '.last-date');
   let isCreated = false;

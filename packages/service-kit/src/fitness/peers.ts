@@ -30,7 +30,7 @@ const READING_MAX_AGE_MS = 2.5 * PEER_POLL_INTERVAL_MS;
 /** An answer proves fitness for this long after its question, however late it arrives. */
 const EVIDENCE_MAX_AGE_MS = 4000;
 
-/** Answers other processes, and collects their answers. Earlier releases take no part, and so prove nothing. */
+/** Answers other processes, and collects their answers. */
 export function startPeerTracker({
   channel,
   service,

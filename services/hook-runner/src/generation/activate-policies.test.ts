@@ -4,7 +4,7 @@ import { mkdir, readFile, stat, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { describe, test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import { type AffectedMinionInfo, ColonnadeError, type CompatibilityRelease } from '@colonnade/contracts';
+import { type AffectedMinionInfo, ColonnadeError } from '@colonnade/contracts';
 import { tempDir } from '@colonnade/test-support/temp';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import { fromPlain, parseValue, type Value } from '@colonnade/value';
@@ -13,13 +13,7 @@ import { openRunStore } from '../store/run-store.ts';
 import { createCompareAndWriteStep } from './compare-and-write-step.ts';
 import type { GenerationHookRunner } from './generation-hooks.ts';
 import { packPolicy, unpackPolicy } from './packed-policy.ts';
-import {
-  COLLECTIONS_FILE,
-  getPolicyFolders,
-  readPolicy,
-  readPolicyDigest,
-  repairInterruptedSwap,
-} from './policy-folders.ts';
+import { getPolicyFolders, readPolicy, readPolicyDigest, repairInterruptedSwap } from './policy-folders.ts';
 import { createStopwatch } from './step-times.ts';
 
 const IDS = ['a', 'b', 'c'];
@@ -33,7 +27,7 @@ const buildMinion = (id: string): AffectedMinionInfo => ({
 const SEALED = { $enc: { v: 1, alg: 'A', kid: 'k', nonce_b64: 'n', ct_b64: 'c', dek_wrapped_b64: 'w' } };
 
 /** Sets up a state folder and database for running generations, each with its own hooks. */
-async function startWorld(compatibility?: CompatibilityRelease) {
+async function startWorld() {
   const resources = new AsyncDisposableStack();
   const dir = resources.use(await tempDir('put')).path;
   const file = path.join(dir, 'hooks.sqlite');
@@ -55,7 +49,7 @@ async function startWorld(compatibility?: CompatibilityRelease) {
   ) =>
     createCompareAndWriteStep(
       false,
-      { stateDir: dir, generationHooksMs, concurrency, compatibility },
+      { stateDir: dir, generationHooksMs, concurrency },
       {
         progress: { minions, done: 0 },
         telemetry: { writingPolicies: (_, ...counts) => void loggedCounts.push(counts) },
@@ -94,35 +88,33 @@ const throwUnavailable = () => {
   throw new ColonnadeError('unavailable', 'cut');
 };
 
-test('COMPATIBILITY=0.4 keeps the collections out of pillar.json, but in the policies and their copies', async () => {
-  await using world = await startWorld('0.4');
+test('a folder whose collections are in a file of their own is read, copied and replaced as a whole', async () => {
+  await using world = await startWorld();
   const store = world.open();
   const values = '"10":1.0,"9":{"z":1,"2":2},"__proto__":12345678901234567';
+  const formatPillar = (collection: string) => `{${values},"colonnade:collections":["${collection}"]}\n`;
   const generate = (collection: string) => {
-    const pillar = parseValue(`{${values},"colonnade:collections":["${collection}"]}`);
+    const pillar = parseValue(formatPillar(collection));
     return world
-      .createStep(store, { hasHooks: async () => true }, collection, { minions: 1 })
+      .createStep(store, {}, collection, { minions: 1 })
       .processBatch([{ minion: buildMinion('a'), result: { pillar, secrets: [], sources: [] } }]);
   };
   const readPillarText = (id: string) =>
     readFile(path.join(world.getFolders(id).current, 'pillar.json'), 'utf8');
-  for (const collection of ['web', 'web', 'db']) await generate(collection);
-  assert.deepEqual(world.ran, ['ready web a', 'finished web a', 'ready db a', 'finished db a']);
+  const { current } = world.getFolders('a');
+  const collectionsFile = path.join(current, 'colonnade-collections.json');
+  await generate('web');
+  await writeFile(path.join(current, 'pillar.json'), `{${values}}\n`);
+  await writeFile(collectionsFile, '["web"]\n');
+  assert.equal(await readPolicyDigest(current), store.readAllDigests().get('east/a'));
 
-  const packed = await packPolicy(world.getFolders('a').current);
-  assert.ok(packed);
-  await unpackPolicy(packed, world.getFolders('b'), '0.4');
-  await unpackPolicy(packed, world.getFolders('c'), undefined);
-  assert.deepEqual(await Promise.all(IDS.map(readPillarText)), [
-    `{${values}}\n`,
-    `{${values}}\n`,
-    `{${values},"colonnade:collections":["db"]}\n`,
-  ]);
-  for (const id of IDS)
-    assert.equal(await readPolicyDigest(world.getFolders(id).current), store.readAllDigests().get('east/a'));
+  await unpackPolicy((await packPolicy(current)) ?? assert.fail(), world.getFolders('b'));
+  assert.equal(await readPillarText('b'), formatPillar('web'));
 
-  const { current } = world.getFolders('c');
-  await mkdir(path.join(current, COLLECTIONS_FILE));
+  await generate('db');
+  assert.equal(await readPillarText('a'), formatPillar('db'));
+  // This fails if the old list is still there.
+  await mkdir(collectionsFile);
   assert.equal(await readPolicy(current), undefined, 'an unreadable list must not pass for a missing one');
 });
 

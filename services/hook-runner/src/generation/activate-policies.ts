@@ -1,5 +1,5 @@
 import { rm } from 'node:fs/promises';
-import type { AffectedMinionInfo, CompatibilityRelease } from '@colonnade/contracts';
+import type { AffectedMinionInfo } from '@colonnade/contracts';
 import { forEachConcurrently } from '../for-each.ts';
 import type { AcceptedPolicy } from '../store/failover-policy-store.ts';
 import type { GenerationStore, SwappedPolicy } from '../store/generation-store.ts';
@@ -27,7 +27,6 @@ export type NewPolicy = SwappedPolicy & {
 export type ActivationContext = {
   generation: string;
   stateDir: string;
-  compatibility: CompatibilityRelease;
   /** The remaining time for node-ready hooks, shared by all minions. */
   hooksTime: { leftMs: number };
   store: GenerationStore;
@@ -40,7 +39,6 @@ export type MinionFailure = {
   reason: string;
   retryable: boolean;
   gone?: true;
-  isStopped?: boolean;
 };
 /** Whether each of the per-minion events has any hooks. */
 export type NodeHookPresence = { ready: boolean; finished: boolean };
@@ -128,13 +126,8 @@ export async function activatePolicies(
 }
 
 function stagePolicy({ minion, text, origin }: NewPolicy, context: ActivationContext): Promise<void> {
-  const { generation, compatibility } = context;
-  return writeNextPolicy(
-    getFolders(context, minion),
-    text,
-    origin && { ...origin, generation },
-    compatibility,
-  );
+  const { generation } = context;
+  return writeNextPolicy(getFolders(context, minion), text, origin && { ...origin, generation });
 }
 
 /**

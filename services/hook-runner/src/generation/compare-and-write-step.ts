@@ -1,4 +1,4 @@
-import { ColonnadeError, isExportStopError, LIMITS, POLICIES_PILLAR_KEY } from '@colonnade/contracts';
+import { ColonnadeError, LIMITS, POLICIES_PILLAR_KEY } from '@colonnade/contracts';
 import type { HookRunnerConfig } from '../config.ts';
 import { createLimitedForEach } from '../for-each.ts';
 import { formatMinionName } from '../store/touched-targets.ts';
@@ -23,8 +23,8 @@ import { GENERATION_STEPS } from './step-times.ts';
 const MAX_BUFFERED_CHARS = 8 * 2 ** 20;
 const BATCH_CONCURRENCY = 4;
 
-type StepConfig = Pick<HookRunnerConfig, 'stateDir' | 'generationHooksMs' | 'concurrency' | 'compatibility'>;
-type StepDeps = Omit<ActivationContext, 'stateDir' | 'compatibility' | 'hooksTime'> & {
+type StepConfig = Pick<HookRunnerConfig, 'stateDir' | 'generationHooksMs' | 'concurrency'>;
+type StepDeps = Omit<ActivationContext, 'stateDir' | 'hooksTime'> & {
   progress: { minions: number; done: number };
   telemetry: Pick<Telemetry, 'writingPolicies'>;
   /** Once this is aborted, no more minions are started. */
@@ -38,8 +38,8 @@ type StepDeps = Omit<ActivationContext, 'stateDir' | 'compatibility' | 'hooksTim
 export function createCompareAndWriteStep(rewrite: boolean, config: StepConfig, deps: StepDeps) {
   const { store, watch, progress } = deps;
   const failed: MinionFailure[] = [];
-  const { stateDir, compatibility } = config;
-  const context = { ...deps, stateDir, compatibility, hooksTime: { leftMs: config.generationHooksMs } };
+  const { stateDir } = config;
+  const context = { ...deps, stateDir, hooksTime: { leftMs: config.generationHooksMs } };
   const write = createWriter(config.concurrency, context, failed);
   const digested: MinionPolicyDigest[] = [];
   const buffered: NewPolicy[] = [];
@@ -97,8 +97,7 @@ function toFailures({ minion, result }: CompiledMinion): MinionFailure[] {
   if (!(result instanceof ColonnadeError) || isGone(result)) return [];
   // An internal error is the merger's problem rather than the minion's, so another merger may succeed.
   const retryable = result.retryable || result.code === 'internal';
-  const isStopped = isExportStopError(result);
-  return [{ minion, reason: `${result.code}: ${result.message}`, retryable, isStopped }];
+  return [{ minion, reason: `${result.code}: ${result.message}`, retryable }];
 }
 
 /**

@@ -1,10 +1,5 @@
 import type { Bus } from '@colonnade/bus';
-import {
-  type AffectedMinionInfo,
-  ColonnadeError,
-  formatQuantity,
-  isCompatibleWith,
-} from '@colonnade/contracts';
+import { type AffectedMinionInfo, ColonnadeError, formatQuantity } from '@colonnade/contracts';
 import type { HookRunnerConfig } from '../config.ts';
 import { getRefreshFolder, isRefreshQueued, queueRefresh } from '../refresh-queue.ts';
 import type { Runner } from '../runner.ts';
@@ -132,11 +127,10 @@ export async function runGeneration(
   const failed = step.failed.map(({ minion, reason }) => ({ minion: formatMinionName(minion), reason }));
   const retries = planRetries(step.failed, pending.tries);
   if (retries.length > 0) telemetry.minionRetriesScheduled(id, retries);
-  // The exports of 0.5.0 had no stops, so an unplaced host failed no generation.
-  const toleratesStops = isCompatibleWith(config.compatibility, '0.5');
-  const reason = step.failed.every(({ isStopped }) => isStopped && toleratesStops)
-    ? undefined
-    : `${formatQuantity(failed.length, 'minion keeps its', 'minions keep their')} old policies`;
+  const reason =
+    failed.length === 0
+      ? undefined
+      : `${formatQuantity(failed.length, 'minion keeps its', 'minions keep their')} old policies`;
   skipRefreshes(id, volatileNames, store);
   for (const minion of minions) store.failedMinions.delete(formatMinionName(minion));
   for (const { minion } of failed) store.failedMinions.add(minion);

@@ -1,23 +1,9 @@
 import { mkdir, readdir, readFile, rename, rm, rmdir, stat, unlink, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import {
-  COLLECTIONS_PILLAR_PATH,
-  type CompatibilityRelease,
-  decode,
-  encodeOrdered,
-  type HookAcceptedPillar,
-  hooksGetAcceptedPillar,
-  isCompatibleWith,
-} from '@colonnade/contracts';
-import {
-  orderedEntries,
-  parseValue,
-  stringifyOrdered,
-  toOrderedObject,
-  type Value,
-  type ValueObject,
-} from '@colonnade/value';
-import { formatPolicy, isNewlySealed, listSealedNames, serializePolicy } from './policy-text.ts';
+import { decode, encodeOrdered, type HookAcceptedPillar, hooksGetAcceptedPillar } from '@colonnade/contracts';
+import { parseValue, type Value, type ValueObject } from '@colonnade/value';
+import { COLLECTIONS_FILE, mergeCollectionsFile } from './migrations/collections-file.ts';
+import { isNewlySealed, listSealedNames, serializePolicy } from './policy-text.ts';
 
 /** A minion's policy folders: the active policies, the new ones during a generation, and the previous ones. */
 export type PolicyFolders = { current: string; next: string; archive: string };
@@ -36,21 +22,17 @@ export function getPolicyFolders(stateDir: string, master: string, minion: strin
 }
 
 export const POLICY_FILE = 'pillar.json';
-/**
- * With `COMPATIBILITY=0.4`, a minion's collections are here instead of in its pillar. They remain part of its policies,
- * so that a change of membership still passes the hooks and refreshes the minion.
- */
-export const COLLECTIONS_FILE = 'colonnade-collections.json';
 
-/** Returns the pillar in a policy folder with its collections, or undefined if it is missing or unreadable. */
+/** Returns the pillar in a policy folder, or undefined if it is missing or unreadable. */
 export async function readPolicy(folder: string): Promise<{ readonly [name: string]: Value } | undefined> {
-  const text = await readFile(path.join(folder, POLICY_FILE)).catch(() => undefined);
-  if (text === undefined) return undefined;
-  // Without its list, a generation would be served with memberships that no hook has accepted.
-  return await readIfExists(path.join(folder, COLLECTIONS_FILE)).then(
-    (collections) => parsePolicy(text, collections),
-    () => undefined,
-  );
+  const text = await readPolicyText(folder).catch(() => undefined);
+  return text === undefined ? undefined : (parseValue(text) as ValueObject);
+}
+
+/** @throws Error if a file exists but cannot be read */
+export async function readPolicyText(folder: string): Promise<Buffer | string | undefined> {
+  const text = await readIfExists(path.join(folder, POLICY_FILE));
+  return text && mergeCollectionsFile(text, await readIfExists(path.join(folder, COLLECTIONS_FILE)));
 }
 
 export function readIfExists(file: string): Promise<Buffer | undefined> {
@@ -60,19 +42,6 @@ export function readIfExists(file: string): Promise<Buffer | undefined> {
 /** Rethrows an error unless it says that the file does not exist. */
 export function rethrowUnlessMissing(error: NodeJS.ErrnoException): undefined {
   if (error.code !== 'ENOENT' && error.code !== 'ENOTDIR') throw error;
-}
-
-export function parsePolicy(text: Uint8Array, collections: Uint8Array | undefined): ValueObject {
-  const pillar = parseValue(text) as ValueObject;
-  if (collections === undefined) return pillar;
-  return toOrderedObject([...orderedEntries(pillar), [COLLECTIONS_PILLAR_PATH, parseValue(collections)]]);
-}
-
-function buildPolicyFiles(text: string, compatibility: CompatibilityRelease): Record<string, string> {
-  if (!isCompatibleWith(compatibility, '0.4')) return { [POLICY_FILE]: text };
-  const { [COLLECTIONS_PILLAR_PATH]: collections, ...pillar } = parseValue(text) as ValueObject;
-  if (collections === undefined) return { [POLICY_FILE]: text };
-  return { [POLICY_FILE]: formatPolicy(pillar), [COLLECTIONS_FILE]: `${stringifyOrdered(collections)}\n` };
 }
 
 /** Stored next to the pillar if the minion has rules or its master serves generations. */
@@ -110,7 +79,6 @@ export async function writeNextPolicy(
   { next }: PolicyFolders,
   text: string,
   origin?: PolicyOrigin,
-  compatibility?: CompatibilityRelease,
 ): Promise<void> {
   // The usual case: the folder is missing, and its parent exists.
   const isCreated = await mkdir(next, { mode: 0o700 }).then(
@@ -122,8 +90,7 @@ export async function writeNextPolicy(
     await mkdir(next, { recursive: true, mode: 0o700 });
   }
   const options = { flag: 'wx', mode: 0o600, flush: true };
-  for (const [name, content] of Object.entries(buildPolicyFiles(text, compatibility)))
-    await writeFile(path.join(next, name), content, options);
+  await writeFile(path.join(next, POLICY_FILE), text, options);
   if (origin !== undefined)
     await writeFile(path.join(next, ORIGIN_FILE), encodeOrdered(zPolicyOrigin, origin), options);
 }

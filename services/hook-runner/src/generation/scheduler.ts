@@ -63,7 +63,7 @@ export function createScheduler(
       lastId = store.history(1)[0]?.id ?? '';
     }
     if (isFromFuture(Date.parse(lastId)) && !deps.dateGuard?.isSetBack()) {
-      // Return to today's date at once, because released clients wait for an ID that is higher than the last.
+      // Return to today's date at once, because a client may wait for an ID that is higher than the last.
       store.touch([{ kind: 'all', cause: 'a corrected date' }]);
       lastId = '';
     }

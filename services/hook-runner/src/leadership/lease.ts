@@ -34,7 +34,7 @@ const zLease = z.object({
   has_policies: z.boolean(),
   /** Whether the leader has stopped and its hooks have finished. */
   is_released: z.boolean(),
-  /** Set by a leader that stood down, once its hooks have finished. Releases before 0.5.0 wait for the lease to expire. */
+  /** Set by a leader that stood down, once its hooks have finished. */
   is_handed_over: z.boolean().optional(),
 });
 export type LeaseRecord = z.infer<typeof zLease>;

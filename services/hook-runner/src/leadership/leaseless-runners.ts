@@ -13,7 +13,7 @@ const MAX_POLLS = TAKEOVER_MS / LEASE_POLL_MS;
 export type LeaselessRunnerPresence = 'now' | 'lately' | 'none';
 
 /**
- * Detects runners that consume events without holding a lease: earlier releases, and runners with the history copy
+ * Detects runners that consume events without holding a lease, because their history copy is
  * turned off. Such a runner has no open pull between batches or while it reconnects, so one missed poll proves nothing.
  * The longer it was seen, the longer it must be missing to count as gone, up to TAKEOVER_MS.
  */

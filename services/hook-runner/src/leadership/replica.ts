@@ -15,7 +15,7 @@ import { readHistoryRows, TOMBSTONE_TTL_S } from './history-copy.ts';
 const MAX_LAG_MS = (TOMBSTONE_TTL_S - 15) * 1000;
 const FOLDER_CONCURRENCY = 8;
 
-type Config = Pick<HookRunnerConfig, 'stateDir' | 'compatibility'>;
+type Config = Pick<HookRunnerConfig, 'stateDir'>;
 
 /** A state folder that follows the leader's copy. */
 export type HistoryReplica = {
@@ -75,7 +75,7 @@ async function clearStateFolder(store: RunStore, stateDir: string, isShared: boo
 }
 
 function writePolicies(
-  { stateDir, compatibility }: Config,
+  { stateDir }: Config,
   changed: ReadonlyMap<string, Uint8Array | undefined>,
 ): Promise<void> {
   return forEachConcurrently([...changed], FOLDER_CONCURRENCY, async ([name, packed]) => {
@@ -83,6 +83,6 @@ function writePolicies(
     // The name comes from the stream, so make sure that it cannot escape `share`.
     if (!zMasterId.safeParse(master).success || !zMinionId.safeParse(id).success) return;
     const folders = getPolicyFolders(stateDir, master, id);
-    await (packed === undefined ? removeFolders(folders) : unpackPolicy(packed, folders, compatibility));
+    await (packed === undefined ? removeFolders(folders) : unpackPolicy(packed, folders));
   });
 }

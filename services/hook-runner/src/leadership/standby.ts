@@ -25,7 +25,7 @@ const QUIET_POLLS = 5;
 const UNLEASED_MS = TAKEOVER_MS + 10_000;
 
 export type StandbyDeps = {
-  config: Pick<HookRunnerConfig, 'stateDir' | 'failover' | 'compatibility'>;
+  config: Pick<HookRunnerConfig, 'stateDir' | 'failover'>;
   bus: Bus;
   store: RunStore;
   telemetry: Telemetry;

@@ -2,7 +2,6 @@ import {
   APPROVERS_ANNOTATION,
   type CallContext,
   ColonnadeError,
-  type CompatibilityRelease,
   formatQuantity,
   LIMITS,
   REASON_ANNOTATION,
@@ -45,13 +44,12 @@ export function hasEnoughApprovals({ approvals, approvedBy }: ApprovalRequiremen
 export async function prepareApply(
   deps: AuthorityRotationDeps & {
     telemetry: Pick<Telemetry, 'jobFailed'>;
-    config: { compatibility: CompatibilityRelease };
   },
   proposal: Proposal,
   plan: PlannedProposal,
   caller: Caller,
 ): Promise<ProposalTransition> {
-  const { estate, config } = deps;
+  const { estate } = deps;
   const { content, change, outcome, needs, clock } = plan;
   requireApprovals(proposal, plan);
   const rotations = await requireRotations(deps, content, caller);
@@ -64,9 +62,7 @@ export async function prepareApply(
   });
 
   const atMs = Date.now();
-  const written = summarizeChanges(
-    await describeChanges(estate.store, outcome?.records ?? [], config.compatibility),
-  );
+  const written = summarizeChanges(await describeChanges(estate.store, outcome?.records ?? []));
   const applied = endProposal({ ...proposal, ...written }, 'applied', appliedBy);
   const proposalWrite = buildProposalWrite(applied, { type: 'proposal.applied', by: appliedBy });
   const sharedGuard = { kind: 'scope.requireSharedUnchanged', since: clock.tick } as const;

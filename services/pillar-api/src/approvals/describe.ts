@@ -1,12 +1,4 @@
-import {
-  type ChangeRow,
-  type CompatibilityRelease,
-  formatFileScope,
-  isCompatibleWith,
-  type ProposalChangeRow,
-  readOutline,
-  SECRET_MASK,
-} from '@colonnade/contracts';
+import { type ChangeRow, formatFileScope, type ProposalChangeRow, readOutline } from '@colonnade/contracts';
 import { type EstateStore, getExplicitCollections, type PillarDraft } from '@colonnade/estate-store';
 import { fromPlain, stringifyCanonical, type Value } from '@colonnade/value';
 import { formatReference, parsePath, valueToOutline } from '@colonnade/value/outline';
@@ -27,11 +19,10 @@ type DescribedChange = ComparedRecord & { isSecret?: boolean; replaced?: readonl
 export async function describeChanges(
   store: Store,
   records: readonly RecordChange[],
-  compatibility: CompatibilityRelease,
 ): Promise<ProposalChangeRow[]> {
   const rows: ProposalChangeRow[] = [];
   for (const record of records) {
-    if (record.kind === 'pillar') rows.push(...(await describeWithVerb(store, record, compatibility)));
+    if (record.kind === 'pillar') rows.push(...(await describeWithVerb(store, record)));
     else if (record.kind !== 'history') rows.push(...buildRows(compareRecord(record)));
   }
   return rows;
@@ -64,17 +55,12 @@ function buildVisibleRows({ replaced = [], ...compared }: DescribedChange): Chan
 async function describeWithVerb(
   store: Store,
   { id, before, after, isPurged, isRestored, deferred }: PillarRecordChange & { id: string },
-  compatibility: CompatibilityRelease,
 ): Promise<ProposalChangeRow[]> {
   const withVerb = (verb: string) => (row: ProposalChangeRow) => ({ ...row, path: `${row.path} (${verb})` });
   // A deleted pillar can be purged too.
   if (isPurged)
     return describePillarChange(before ?? (await store.getVersion(id)), undefined).map(withVerb('purge'));
-  if (isRestored) return describePillarChange(before, after, compatibility).map(withVerb('restore'));
-  if (isCompatibleWith(compatibility, '0.4') && before && after && isMoved(before, after)) {
-    const verb = before.pillarenv === after.pillarenv ? 'rename' : 'move';
-    return describePillarChange(before, after, compatibility).map(withVerb(verb));
-  }
+  if (isRestored) return describePillarChange(before, after).map(withVerb('restore'));
   if (deferred?.step !== 'unseal' || before === undefined) return describePillarChange(before, after);
   const path = `${formatReference(before.name, parsePath(deferred.field ?? ''))} (${deferred.step})`;
   return [{ op: 'update', kind: 'pillar', scope: describePillarenv(before.pillarenv), path, secret: true }];
@@ -84,7 +70,6 @@ async function describeWithVerb(
 export function describePillarChange(
   before: PillarDraft | undefined,
   after: PillarDraft | undefined,
-  compatibility?: CompatibilityRelease,
 ): ProposalChangeRow[] {
   const pillar = after ?? before;
   if (pillar === undefined) return [];
@@ -101,16 +86,6 @@ export function describePillarChange(
     replaced: isSecret ? findReplacedSecrets(pillar.name, before.value, after.value) : [],
   };
   if (before === undefined || !isMoved(before, pillar)) return buildRows({ ...change, isSecret });
-  if (isCompatibleWith(compatibility, '0.4')) {
-    // The two values would not show that a secret was replaced, or that the pillar is no longer hidden.
-    const extraRows = buildVisibleRows({ ...change, before: change.after });
-    // If the diff masks a value that is becoming secret, the deletion must not show it.
-    const isMasked = buildChangeRows(change).some((row) => row.before === SECRET_MASK);
-    const deletionRows = describePillarChange(before, undefined).map((row) =>
-      isMasked ? { ...row, before: SECRET_MASK } : row,
-    );
-    return [...deletionRows, ...describePillarChange(undefined, after), ...extraRows];
-  }
   // A move encrypts a whole secret again, so another ciphertext doesn't mean another value.
   const from = { scope: describePillarenv(before.pillarenv), name: before.name };
   return [buildMoveRow(change, from), ...buildVisibleRows(change)];

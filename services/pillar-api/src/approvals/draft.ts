@@ -2,7 +2,6 @@ import { randomUUID } from 'node:crypto';
 import {
   type ChangeRow,
   ColonnadeError,
-  type CompatibilityRelease,
   LIMITS,
   type ProposalChangeRow,
   type ProposalState,
@@ -24,9 +23,7 @@ import { getPersonName, type Person } from './people.ts';
 import { buildProposalWrite, newProposalId, type Proposal } from './proposal.ts';
 import { buildProposalWriteSummary } from './written-changes.ts';
 
-export type DraftDeps = Pick<Estate, 'store' | 'write'> & {
-  config: { compatibility: CompatibilityRelease };
-};
+export type DraftDeps = Pick<Estate, 'store' | 'write'> & {};
 
 type ProposalDraft = ProposableWrite & {
   author: Person;
@@ -91,12 +88,7 @@ export async function createProposal(deps: DraftDeps, draft: ProposalDraft): Pro
   const mutations = await pinVersions(store, draft.content.mutations);
   const text = serializeProposedWrite({ ...draft.content, mutations, salt: randomUUID() } as ProposalContent);
   // Compare with the pinned versions, because a scheduled rotation may already have replaced one.
-  const rows = await describeChangesFromBase(
-    store,
-    { ...draft.content, mutations },
-    true,
-    deps.config.compatibility,
-  );
+  const rows = await describeChangesFromBase(store, { ...draft.content, mutations }, true);
   assertReviewable(draft, text, rows);
   const offer = await findProposedSecretFields(store, mutations);
   const sealed = offer && (await store.listRepositories()).length > 0 ? offer : undefined;

@@ -71,7 +71,7 @@ export function createApprovalGate(estate: DraftDeps): ApprovalGate {
       });
     }
     const draft = { ...attempt.offer(), author, protections, skipped: await attempt.findSkipped() };
-    const rows = await describeChanges(store, draft.records, estate.config.compatibility);
+    const rows = await describeChanges(store, draft.records);
     const proposal = draftProposal(draft, rows, 'overridden');
     annotateAudit({ [PROPOSAL_ANNOTATION]: proposal.id });
     const record = buildProposalWrite(proposal, { type: 'proposal.overridden', by: principal.sub });

@@ -1,12 +1,6 @@
 // A rename or a move deletes one minion and writes another, so the pipeline compares only the new one, with a blank.
 // Checks and approvals rely on that comparison. This one is only shown.
-import {
-  type CompatibilityRelease,
-  type Effects,
-  LIMITS,
-  minionEnv,
-  type Rights,
-} from '@colonnade/contracts';
+import { type Effects, LIMITS, minionEnv, type Rights } from '@colonnade/contracts';
 import { getExplicitCollections, type MinionRecord, type Mutation } from '@colonnade/estate-store';
 import { findEffects } from '../effects/effects.ts';
 import type { ReferenceCache } from '../effects/reference-cache.ts';
@@ -28,7 +22,6 @@ export async function withMinionRemovalEffects(
   references: ReferenceCache,
   records: readonly RecordChange[],
   effects: Effects,
-  compatibility: CompatibilityRelease,
   viewer?: Rights,
 ): Promise<{ effects: Effects; notes: string[] }> {
   const minions = filterChangesByKind(records, 'minion');
@@ -39,7 +32,6 @@ export async function withMinionRemovalEffects(
     ? simulateMove(store, departed, successor)
     : simulateDeletion(store, departed));
   const hostEffects = await findEffects(store, references, mutations, {
-    compatibility,
     viewer,
     minionScopes: [minionEnv(departed.id, departed.master)],
   });

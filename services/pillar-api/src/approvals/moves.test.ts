@@ -27,18 +27,6 @@ test('a moved pillar is a move and a diff, and a removal marker does not make it
   );
 });
 
-test('in the form of 0.4, a move still shows that its pillar is no longer hidden', () => {
-  const rows = describePillarChange(
-    buildDraft('app', { port: 1 }, true),
-    buildDraft('app2', { port: 1 }),
-    '0.4',
-  );
-  assert.deepEqual(
-    rows.map(({ op, path }) => `${op} ${path}`),
-    ['delete app', 'create app2', 'update app2 (hidden)'],
-  );
-});
-
 test('the source of a move is stored outside its row', () => {
   const stored = JSON.parse(
     JSON.stringify(summarizeChanges(describePillarChange(buildDraft('app', {}), buildDraft('app2', {})))),
@@ -48,10 +36,8 @@ test('the source of a move is stored outside its row', () => {
   assert.deepEqual(viewChanges(stored), [{ ...row, moved_from: { scope: 'base', name: 'app' } }]);
 });
 
-test('neither form of a move shows a value that is becoming secret', () => {
+test('a move does not show a value that is becoming secret', () => {
   const after = buildDraft('app2', { password: { '!sealed': '00000000000a' } });
-  for (const compatibility of [undefined, '0.4'] as const) {
-    const rows = describePillarChange(buildDraft('app', { password: 'hunter2' }), after, compatibility);
-    assert.doesNotMatch(JSON.stringify(rows), /hunter2/u, `COMPATIBILITY=${compatibility}`);
-  }
+  const rows = describePillarChange(buildDraft('app', { password: 'hunter2' }), after);
+  assert.doesNotMatch(JSON.stringify(rows), /hunter2/u);
 });

@@ -1,7 +1,6 @@
 // Compares an open proposal with the writes that came after it. Nothing is stored, so the result is always current.
 import {
   type ChangeRow,
-  type CompatibilityRelease,
   type Outline,
   type ProposalChangeRow,
   type ProposalView,
@@ -70,7 +69,6 @@ export async function describeChangesFromBase(
   store: Store,
   { mutations }: ProposalContent,
   canReadAll: boolean,
-  compatibility: CompatibilityRelease,
   isShown: (record: RecordChange) => boolean = () => true,
 ): Promise<ProposalChangeRow[]> {
   const pillars = new Map<string, PillarRecord | undefined>();
@@ -84,7 +82,7 @@ export async function describeChangesFromBase(
   }
   const records = await buildRecordChanges(store, mutations, { pillars });
   const shownRecords = records.filter((record) => record.kind === 'pillar' || isShown(record));
-  return await describeChanges(store, shownRecords, compatibility);
+  return await describeChanges(store, shownRecords);
 }
 
 /**

@@ -1,10 +1,4 @@
-import {
-  ColonnadeError,
-  type CompatibilityRelease,
-  LIMITS,
-  type Rights,
-  startCall,
-} from '@colonnade/contracts';
+import { ColonnadeError, LIMITS, type Rights, startCall } from '@colonnade/contracts';
 import {
   type Clock,
   type Mutation,
@@ -52,7 +46,7 @@ export type ReplayDeps = {
   kms: Pick<KmsClient, 'changeFields' | 'listAuthorities'>;
   config: { requestBudgetMs: number };
 };
-type Deps = ReplayDeps & { references: ReferenceCache; config: { compatibility?: CompatibilityRelease } };
+type Deps = ReplayDeps & { references: ReferenceCache };
 
 /**
  * @param emergencies those that are not acknowledged yet

@@ -1,14 +1,7 @@
 // The facts that an approval covers: which protected minion gets what.
 
 import { createHash, hash } from 'node:crypto';
-import {
-  type CompatibilityRelease,
-  type Effects,
-  LIMITS,
-  minionEnv,
-  type Rights,
-  startCall,
-} from '@colonnade/contracts';
+import { type Effects, LIMITS, minionEnv, type Rights, startCall } from '@colonnade/contracts';
 import {
   getExplicitCollections,
   joinMemberships,
@@ -43,7 +36,6 @@ import { formatMinionKey } from '../minions/reach.ts';
 import { withRuleMemberships } from '../pipeline/evaluate.ts';
 import { canChangeMinionScopes } from '../pipeline/records.ts';
 import { findGainedScopesAndTasks } from './gained-scopes.ts';
-import { createMembershipNoteCollector } from './membership-notes.ts';
 import { withMinionRemovalEffects } from './minion-removal-effects.ts';
 import { createSecretVersionResolver } from './secret-ids.ts';
 
@@ -69,7 +61,7 @@ type Deps = {
   estate: Estate;
   references: ReferenceCache;
   kms: Pick<KmsClient, 'listAuthorities'>;
-  config: { requestBudgetMs: number; compatibility?: CompatibilityRelease };
+  config: { requestBudgetMs: number };
 };
 type Row = Effects['changes'][number];
 
@@ -84,7 +76,7 @@ export async function previewProtectedMinionEffects(
   change: ChangeRequest,
   since: number,
 ): Promise<{ outcome: ChangeEvaluation; facts: ProtectedMinionEffects }> {
-  const { estate, references, config } = deps;
+  const { estate, references } = deps;
   const collector = await createFactCollector(deps, change, since);
   const watched: WatchedChange = { ...change, watch: collector.watch };
   const outcome = await estate.preview(watched);
@@ -98,7 +90,6 @@ export async function previewProtectedMinionEffects(
   await findEffects(estate.store, references, mutations, {
     watch,
     viewer,
-    compatibility: config.compatibility,
   });
   const { effects, newlyProtected, morePaths, notes } = await finish(outcome);
   return { outcome, facts: { ...facts, effects, newlyProtected, morePaths, notes } };
@@ -151,12 +142,7 @@ async function createFactCollector(
     };
 
   const watch = createWatcherFactory(changed, (covering) => covering.flat().length > 0);
-  const membershipNotes = createMembershipNoteCollector();
-  const watchAll: WatcherFactory = (estateChange) => ({
-    ...watch(estateChange),
-    addUnlisted: membershipNotes.add,
-  });
-  return { watch: watchAll, finish };
+  return { watch, finish };
 
   async function finish(outcome: ChangeEvaluation): Promise<ProtectedMinionEffects> {
     const { mutations, records } = withRuleMemberships(outcome);
@@ -197,12 +183,11 @@ async function createFactCollector(
         references,
         records,
         prioritizeEffects(changedResult.shown, outcome.effects),
-        config.compatibility,
         team?.viewer,
       ));
     return {
       hash: hash('sha256', changedResult.hash + enteringResult.hash + gainedLines.join('\n')),
-      notes: [...(display?.notes ?? []), ...(gains?.notes ?? []), ...membershipNotes.result()],
+      notes: [...(display?.notes ?? []), ...(gains?.notes ?? [])],
       effects: display?.effects,
       newlyProtected: enteringResult.shown.affected > 0 ? enteringResult.shown : undefined,
       morePaths: [...changedResult.omitted.union(enteringResult.omitted)].slice(0, LIMITS.proposalPaths),

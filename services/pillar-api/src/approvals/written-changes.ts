@@ -2,7 +2,6 @@
 // and retention remove them here too.
 import {
   type ChangeRow,
-  type CompatibilityRelease,
   decodeTree,
   encodeOrdered,
   type ProposalView,
@@ -53,7 +52,6 @@ export async function readWrittenChanges(
   store: Estate['store'],
   principal: Principal,
   proposal: Proposal,
-  compatibility: CompatibilityRelease,
   isShared = false,
 ): Promise<ProposalView['written']> {
   const { state, trace, changesMore, tick, writtenTick = tick } = proposal;
@@ -69,7 +67,7 @@ export async function readWrittenChanges(
       versions.map((version) => version && pastTargets.locateVersion(version)),
     );
     if (targets.every((version) => version === undefined || canRead(version)))
-      rows.push(...describePillarChange(...versions, compatibility));
+      rows.push(...describePillarChange(...versions));
   }
   const changes = viewChanges(proposal);
   const getChangeKey = ({ kind, scope, path }: (typeof changes)[number]) =>

@@ -1,5 +1,5 @@
 import { setImmediate } from 'node:timers/promises';
-import { ColonnadeError, type Effects, isCompatibleWith, minionEnv, parseEnv } from '@colonnade/contracts';
+import { ColonnadeError, type Effects, minionEnv, parseEnv } from '@colonnade/contracts';
 import type { EstateView, PillarRecord } from '@colonnade/estate-store';
 import { BASE_ENV } from '@colonnade/merge';
 import type { ValueObject } from '@colonnade/value';
@@ -231,18 +231,12 @@ function compareMinion(
   ownScope: BeforeAfter<ScopePillars> | undefined,
   grains: BeforeAfter<ValueObject> | undefined,
 ): void {
-  const { options, comparer, watcher, viewer, author, tally, validator, coverage, warningFinder } = run;
+  const { options, comparer, viewer, author, tally, validator, coverage, warningFinder } = run;
   const { minion } = member;
-  const hidesMemberships = isCompatibleWith(options.compatibility, '0.4');
   const allOutcomes = comparer.compare(groups, ownScope, grains);
   const outcomes = viewer?.filterOutcomes(allOutcomes) ?? allOutcomes;
-  if (hidesMemberships) watcher?.addUnlisted?.(key, joined);
   // These rows bypass `notifyWatcher`, so that they change neither what an approval covers nor its limits.
-  tally.add(
-    { minion: key },
-    hidesMemberships ? outcomes : [...outcomes, ...joined],
-    coverage?.createCounter(minion.collections),
-  );
+  tally.add({ minion: key }, [...outcomes, ...joined], coverage?.createCounter(minion.collections));
   if (outcomes.some(({ broken }) => broken.length > 0)) options.onBroken?.(scope);
   validator.add(minion, author?.omitProbingChecks(member, outcomes) ?? outcomes);
   warningFinder?.add(groups[0]?.scopes[1] ?? [], ownScope?.[1]);

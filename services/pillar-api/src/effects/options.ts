@@ -1,4 +1,4 @@
-import type { CompatibilityRelease, MergeWarning, Rights } from '@colonnade/contracts';
+import type { MergeWarning, Rights } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
 import type { ComparedMinion } from './affected-minions.ts';
 import type { PillarComparison } from './compare.ts';
@@ -21,8 +21,6 @@ export type EffectsWatcher = {
     shownOutcomes: readonly PillarComparison[],
     exactOutcomes: readonly PillarComparison[],
   ): void;
-  /** Receives the rows of memberships that the effects leave out, for all minions. */
-  addUnlisted?(minion: string, joined: readonly PillarComparison[]): void;
 };
 export type WatcherFactory = (change: EstateDiff) => EffectsWatcher;
 
@@ -38,8 +36,6 @@ export type EffectsOptions = {
    * could write one that confirms a guess about the others.
    */
   author?: Rights | undefined;
-  /** With `0.4`, memberships are neither listed nor counted. The same minions are compared and checked. */
-  compatibility?: CompatibilityRelease;
   /** Skips comparing values, and stops once more minions are broken than a message can list. */
   firstBroken?: boolean;
   /** Validates pillars against their schemas. If omitted, schemas are not checked. */

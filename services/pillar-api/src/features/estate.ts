@@ -50,8 +50,7 @@ export function addEstateFeature(base: BaseContext, { subscriptions }: EventsFea
     schemas,
     references,
     lifecycle,
-    compatibility: config.compatibility,
-    createGate: (deps) => createApprovalGate({ ...deps, config }),
+    createGate: createApprovalGate,
     listCollectionHolders: (id) => listCollectionHolders(id, signInSetup.signInSettings, oidc?.groupRoles),
     listSignInRoles: () => listSignInRoles(signInSetup.signInSettings, oidc?.groupRoles),
     describeWrite: (change, outcome) =>

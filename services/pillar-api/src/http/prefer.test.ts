@@ -3,14 +3,14 @@ import { test } from 'node:test';
 import { hasPreference } from './prefer.ts';
 
 test('a preference is found in any position and case, but not inside another', () => {
-  const headers = ['details', 'outcome; affected=omit , Details; x', 'no-details', 'outcome; details', ''];
+  const headers = ['wait', 'outcome; affected=omit , Wait; x', 'no-wait', 'outcome; wait', ''];
   assert.deepEqual(
-    headers.map((header) => hasPreference(header, 'details')),
+    headers.map((header) => hasPreference(header, 'wait')),
     [true, true, false, false, false],
   );
 });
 
 test('a parameter belongs to its own preference', () => {
-  assert.equal(hasPreference('details, outcome ; affected=omit', 'outcome', 'affected=omit'), true);
-  assert.equal(hasPreference('outcome, details; affected=omit', 'outcome', 'affected=omit'), false);
+  assert.equal(hasPreference('wait, outcome ; affected=omit', 'outcome', 'affected=omit'), true);
+  assert.equal(hasPreference('outcome, wait; affected=omit', 'outcome', 'affected=omit'), false);
 });

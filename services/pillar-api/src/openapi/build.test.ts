@@ -49,9 +49,3 @@ test('the result of a publish is either for one event or for a batch', () => {
   assertValid('PublishResult', { items: [publishedEvent] });
   assert.throws(() => assertValid('PublishResult', { id: 'a' }), /duplicate/u);
 });
-
-test('the operations that honor Prefer: details say so', () => {
-  const paths = buildOpenApi().paths as Record<string, Record<string, unknown>>;
-  for (const operation of [paths['/revocations']?.post, paths['/services/{id}']?.put])
-    assert.match(JSON.stringify(operation), /With `details`, the response can also have .*`warnings`/u);
-});

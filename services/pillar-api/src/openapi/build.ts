@@ -192,12 +192,6 @@ function buildParameters(operation: Operation): Json[] {
           '`outcome` adds the field `outcome` to the response, which says what changed and for how many minions. Counting them can delay the write by up to three seconds, which `outcome; affected=omit` avoids.',
         )
       : [],
-    operation.detailFields
-      ? buildHeaderParameter(
-          'Prefer',
-          `With \`details\`, the response can also have ${operation.detailFields.map((field) => `\`${field}\``).join(' and ')}.`,
-        )
-      : [],
     answers?.includes('text/event-stream')
       ? buildHeaderParameter('Last-Event-ID', 'Resume after the event with this id.')
       : [],

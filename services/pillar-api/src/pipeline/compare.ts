@@ -1,10 +1,4 @@
-import {
-  ColonnadeError,
-  type CompatibilityRelease,
-  type Effects,
-  type MergeWarning,
-  type Rights,
-} from '@colonnade/contracts';
+import { ColonnadeError, type Effects, type MergeWarning, type Rights } from '@colonnade/contracts';
 import type { Clock, EstateStore } from '@colonnade/estate-store';
 import type { CollectionCoverageLookup } from '../effects/coverage.ts';
 import type { ValidationDependencies } from '../effects/dependencies.ts';
@@ -31,7 +25,6 @@ export type MinionComparisonDeps = {
   references: ReferenceCache;
   schemas: SchemaRunner;
   clock: ClockCache;
-  compatibility?: CompatibilityRelease;
 };
 
 /** The result of comparing minions. `clock` is read before any of the compared data. */
@@ -61,7 +54,7 @@ export async function compareMinions(
   verdicts: CheckEnforcementLevels,
   { viewer, author }: Pick<EffectsOptions, 'viewer' | 'author'> = {},
 ): Promise<MinionComparison> {
-  const { store, references, schemas, compatibility } = deps;
+  const { store, references, schemas } = deps;
   let readGraph = createGraphReader(deps);
   const canBreakReferences = async () =>
     !showsEffects && verdicts.references === 'refuse' && (await touchesReferences(readGraph, records));
@@ -91,7 +84,6 @@ export async function compareMinions(
   const warnings: MergeWarning[] = [];
   const schemaOptions = checksSchemas ? { schemas, onlyViolations: !showsEffects && !checksReferences } : {};
   const effects = await findEffects(store, references, mutations, {
-    compatibility,
     firstBroken: checksReferences,
     watch: viewer ? undefined : watch,
     viewer,

@@ -17,7 +17,6 @@ import { buildCollectionEvent } from '../estate/estate-events.ts';
 import { createOwnershipCheck, listRepositoryScopes } from '../git/ownership.ts';
 import { toCreatePreconditionError } from '../http/etag.ts';
 import { slicePage } from '../http/pagination.ts';
-import { prefersDetails } from '../http/prefer.ts';
 import { createRecordHandlers, withWarningsInBody } from '../http/record-handlers.ts';
 import { implement, type Route } from '../http/route.ts';
 import { previewRule } from '../minions/membership/preview.ts';
@@ -140,9 +139,7 @@ export function collectionRoutes({ estate, idempotency }: RouteDeps): readonly R
     implement('POST /collections/:id/rule/preview', async (input) => {
       const { id } = await collections.find(input);
       const preview = await previewRule(estate, input.principal.sub, id, input.body.rule);
-      const risks = prefersDetails(input.prefer)
-        ? await warnOfForgeableRule(estate.store, id, input.body.rule)
-        : [];
+      const risks = await warnOfForgeableRule(estate.store, id, input.body.rule);
       return {
         body:
           risks.length === 0 ? preview : { ...preview, warnings: [...(preview.warnings ?? []), ...risks] },

@@ -62,7 +62,6 @@ export type RouteDeps = SignInSetup & {
   config: Pick<
     PillarApiConfig,
     | 'masterSilenceS'
-    | 'compatibility'
     | 'requestsPerMinute'
     | 'requestsBurst'
     | 'denialsPerMinute'

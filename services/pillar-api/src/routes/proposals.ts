@@ -86,7 +86,7 @@ const NOT_YOUR_TEAMS_PROPOSAL =
 
 /** Routes for proposals, which are writes that wait for a second person's approval. */
 export function proposalRoutes(deps: RouteDeps): readonly Route[] {
-  const { estate, config, signInSettings } = deps;
+  const { estate, signInSettings } = deps;
   const enqueue = createRequestQueue();
   const readEmergencies = createUnacknowledgedEmergencyReader(estate);
   const getPermissionDeps = () => ({
@@ -208,7 +208,6 @@ export function proposalRoutes(deps: RouteDeps): readonly Route[] {
         estate.store,
         input.principal,
         proposal,
-        config.compatibility,
         found.isShared,
       );
       return {
@@ -224,12 +223,11 @@ export function proposalRoutes(deps: RouteDeps): readonly Route[] {
       const { mutations = [], records = [], pillars = [] } = planned.outcome ?? {};
       const showsDetails = isShared || canReadEstate(input.principal);
       const rows = planned.outcome
-        ? await describeChanges(estate.store, records, config.compatibility)
+        ? await describeChanges(estate.store, records)
         : await describeChangesFromBase(
             estate.store,
             planned.content,
             canReadEstate(input.principal),
-            config.compatibility,
             team && ((record) => team.canReadRecords([record])),
           );
       const notes = showsDetails

@@ -10,7 +10,6 @@ import { suggestUserName } from '../auth/similar-users.ts';
 import type { BookkeepingMutation, Estate } from '../estate/estate.ts';
 import { readOpenProposals } from '../estate/stored-proposals.ts';
 import { encodeCursor, parsePageOptions, slicePage } from '../http/pagination.ts';
-import { prefersDetails } from '../http/prefer.ts';
 import { implement, type Route } from '../http/route.ts';
 import { buildExpiredTokenDeletions, endSignIns } from '../identity/sign-ins.ts';
 import type { RouteDeps } from './deps.ts';
@@ -27,7 +26,7 @@ export function revocationRoutes({
   dateGuard,
 }: RouteDeps): readonly Route[] {
   return [
-    implement('POST /revocations', async ({ principal, body, call, prefer }) => {
+    implement('POST /revocations', async ({ principal, body, call }) => {
       if (oidc === undefined && signInSettings === undefined) {
         throw new ColonnadeError(
           'conflict',
@@ -64,7 +63,6 @@ export function revocationRoutes({
       const api_tokens = person?.apiTokens.filter((token) => isTokenLive(token, nowMs)).map(toTokenView);
       const view = { ...toRevocationView(record), api_tokens };
       const location = `/revocations/${record.id}`;
-      if (!prefersDetails(prefer)) return { body: view, location };
       const sign_ins_ended = person?.signIns.filter((token) => isTokenLive(token, nowMs)).length;
       const warnings =
         person === undefined || (await isKnownUser(bus, record.sub, person, call))

@@ -14,7 +14,6 @@ import { createPermissionFilter, requirePermissionOn } from '../auth/rights.ts';
 import type { Estate } from '../estate/estate.ts';
 import { createRequestlessActor } from '../estate/pipeline-types.ts';
 import { slicePage } from '../http/pagination.ts';
-import { prefersDetails } from '../http/prefer.ts';
 import { createRecordHandlers } from '../http/record-handlers.ts';
 import { implement, type Route } from '../http/route.ts';
 import { recordCredentialMetadata, revokeExpiredCredentials } from '../identity/credentials.ts';
@@ -86,9 +85,7 @@ export function serviceRoutes({ estate, kms, schemas, subscriptions }: RouteDeps
       await checkEventTypeSchemas(schemas, input.principal.rateKey, input.body.types);
       const record = { ...before, types: toStoredEventTypes(input.body.types) };
       const canRead = await createPermissionFilter(input.principal, 'estate:read');
-      const findings = prefersDetails(input.prefer)
-        ? await checkRemovedTypes(estate.store, [record], canRead)
-        : [];
+      const findings = await checkRemovedTypes(estate.store, [record], canRead);
       const warnings = findings.map(({ warning }) => warning);
       const mutations = [{ kind: 'service.put', expect, record }] as const;
       const { clock } = await estate.submit({ door: 'settings', actor: input.actor, mutations, events: [] });

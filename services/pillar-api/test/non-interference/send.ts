@@ -31,7 +31,7 @@ export async function observe(
       headers: {
         authorization: `Bearer ${sender.token}`,
         'colonnade-reason': 'Why',
-        prefer: 'outcome, details',
+        prefer: 'outcome',
         ...init.headers,
       },
     });

@@ -27,28 +27,6 @@ local function request(keys, args)
   return redis.call('XADD', keys[1], '*', 'data', args[2])
 end
 
--- For mergers of the first release, during an upgrade. Later ones use replies.lua.
--- KEYS: request stream, reply key. ARGV: group, entry id, ttl_ms, keep_ms, reply.
--- Returns 1 when the reply was stored, 0 when it is late or the entry was answered already. Only the call that acknowledges
--- the entry answers it, so at most one reply is ever stored. An entry's ttl runs from its id, on Redis's clock.
-local function reply(keys, args)
-  if redis.call('XACK', keys[1], args[1], args[2]) == 0 then
-    return 0
-  end
-  redis.call('XDEL', keys[1], args[2])
-  local time = redis.call('TIME')
-  local now = tonumber(time[1]) * 1000 + math.floor(tonumber(time[2]) / 1000)
-  -- An id can be in the future if a master chose it or the clock was set back.
-  local start = math.min(tonumber(string.match(args[2], '^(%d+)%-%d+$')), now)
-  if now - start >= tonumber(args[3]) then
-    return 0
-  end
-  redis.call('DEL', keys[2])
-  redis.call('RPUSH', keys[2], args[5])
-  redis.call('PEXPIRE', keys[2], args[4])
-  return 1
-end
-
 -- KEYS: request stream. ARGV: group, most entries, most bytes, how far an id may be ahead of the clock in ms.
 -- The request function runs with the master's permissions, so a master can also write to its stream directly. This
 -- repairs any resulting damage, and returns the problem and the number of dropped entries. The stream is recreated for
@@ -124,7 +102,6 @@ end
 
 -- no-cluster: the keys of one call lie in different slots. allow-oom: an answer frees more than it takes.
 redis.register_function{ function_name = 'colonnade_bridge_request', callback = request, flags = { 'no-cluster' } }
-redis.register_function{ function_name = 'colonnade_bridge_reply', callback = reply, flags = { 'no-cluster', 'allow-oom' } }
 redis.register_function{ function_name = 'colonnade_bridge_forget', callback = forget, flags = { 'no-cluster', 'allow-oom' } }
 redis.register_function{ function_name = 'colonnade_bridge_guard', callback = guard, flags = { 'no-cluster', 'allow-oom' } }
 redis.register_function{ function_name = 'colonnade_bridge_counts', callback = counts, flags = { 'no-cluster', 'no-writes' } }

@@ -96,7 +96,7 @@ export function getRequestTtlMs(request: BridgeRequest | undefined): number {
 }
 
 /**
- * Included in replies that have `marked`, so that an older Salt module reports this error instead of delivering values
+ * Included in replies that have `marked`, so that a Salt module that can't read it reports this error instead of delivering values
  * of the wrong type.
  */
 const NEEDS_NEWER_MODULE = stringifyCanonical({

@@ -34,7 +34,7 @@ export function createRefusedMasterWatch(
       const pendingRead = withConnection(createRedis(address, 'commands', 'health'), (redis) =>
         readRefusals(redis, listMasters()),
       );
-      // The bridge reports an unusable Redis, and the user of an earlier release may not read the log.
+      // The bridge reports an unusable Redis, and reading the log is an optional right.
       refusals =
         (await unlessAborted(
           pendingRead.catch(() => []),

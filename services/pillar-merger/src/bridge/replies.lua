@@ -1,7 +1,5 @@
 #!lua name=colonnade_replies
 
--- This is a separate library because, during an upgrade, mergers of the first release replace colonnade_bridge.
-
 -- Only the call that acknowledges an entry answers it, so at most one reply is ever stored.
 local function store(now, group, stream, key, id, ttl_ms, keep_ms, text)
   local acknowledged = redis.pcall('XACK', stream, group, id)

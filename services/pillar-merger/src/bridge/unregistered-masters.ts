@@ -24,7 +24,7 @@ export function createUnregisteredMasterWatch(
   const findMasters = async (redis: Redis): Promise<UnregisteredMaster[]> => {
     const registered = new Set((await listMasters()).map(({ id }) => id));
     const loggedIn = trackRequests(await readRequestCounts(redis), registered);
-    // The user of an earlier release may not read the log.
+    // Reading the log is an optional right.
     const refused = trackLogins(await countRefusedLogins(redis).catch(() => new Map()), registered);
     return [...new Set([...loggedIn, ...refused])]
       .slice(0, MAX_LISTED)
@@ -32,7 +32,7 @@ export function createUnregisteredMasterWatch(
   };
   return {
     async poll({ signal }) {
-      // Other checks report an unusable Redis or store, and an older merger may have loaded a library without counts.
+      // Other checks report an unusable Redis or store.
       const search = withConnection(createRedis(address, 'commands', 'health'), findMasters).catch(() => []);
       masters = (await unlessAborted(search, signal)) ?? masters;
     },

@@ -24,7 +24,7 @@ export type BundledSecretDecryptor = (
   call: CallContext,
 ) => Promise<ReadonlyMap<PillarRecord, Value> | undefined>;
 
-/** During an upgrade, crypto-kms or the NATS permissions may not support bundles yet. Try again after this long. */
+/** While bundles are unavailable, merges skip them for this long, so that they don't each wait twice. */
 const PAUSE_MS = 5000;
 /** A timer may fire slightly before its deadline. */
 const MIN_REMAINING_MS = 5;

@@ -42,7 +42,7 @@ export function openSubscription(options: SubscriptionOptions): SaltBoxSubscript
   };
   const countStatus = createConnectionStatus(() => {});
   let subscribers: number | undefined;
-  // A Redis user that was set up before 0.4.0 may not count, which must not keep the merger from answering.
+  // The count is only for health, so a Redis user without that right must not keep the merger from answering.
   const countSubscribers = async (): Promise<void> => {
     try {
       subscribers = Number((await commands.pubsub('NUMSUB', GET_PILLAR_EVENT))[1]);

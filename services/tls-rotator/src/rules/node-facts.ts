@@ -60,7 +60,7 @@ export type NodeJournal = {
   file?: string;
   /** The failure that caused the rollback. */
   failure?: StepFailure;
-  /** The attempt that failed. Releases up to 0.4.0 did not record it. */
+  /** The attempt that failed, if it is known. */
   attempt?: string;
   /** The later attempt for which the rollback was started over. */
   resumed?: string;

@@ -25,7 +25,6 @@ type Options = RenderTargetOptions & {
   out: string;
   grains: string | undefined;
   secrets: string | undefined;
-  listsCollections: boolean;
 };
 
 /**
@@ -62,7 +61,7 @@ export async function renderOffline(
   for (const warning of fleet.warnings) out.note(`warning: ${warning}`);
 
   const compiler = createPillarCompiler(estate, options.env, getTestValue);
-  const count = await writePillarTree(options.out, compileAll(fleet, compiler, options, out.note), {
+  const count = await writePillarTree(options.out, compileAll(fleet, compiler, out.note), {
     signal,
     note: out.note,
     renderLookups: () =>
@@ -97,7 +96,6 @@ export async function renderOffline(
 function* compileAll(
   { master, minions }: RenderTargets,
   { compile }: PillarCompiler,
-  { listsCollections }: Options,
   note: (text: string) => void,
 ): Generator<RenderedMinion> {
   const failures: MergeFailure[] = [];
@@ -109,7 +107,7 @@ function* compileAll(
       try {
         const { collections, ...compiled } = compile(minion);
         // The guard state stops a run whose pillar lacks this key. It has no clock, so that renders can be compared.
-        const status = { bridge: 'ok', ...(listsCollections && { collections }), master };
+        const status = { bridge: 'ok', collections, master };
         if (failures.length === 0) yield { id, ...compiled, status };
       } catch (error) {
         if (!(error instanceof ColonnadeError)) throw error;

@@ -29,7 +29,7 @@ export function describeEntry(
   const action = version && isFromPillar ? getVersionVerb(version, before) : entry.action;
   if (version?.op === 'move' && before && (isFromPillar || entry.isMove))
     return { action, ...describeMove(before, version) };
-  // An older audit record does not say which minion or environment a pillar belongs to, but the version does.
+  // An audit record may not say which minion or environment a pillar belongs to, but the version does.
   const { place } = version ?? entry;
   return { action, object: entry.object, where: place ? ` in ${place}` : (entry.where ?? '') };
 }

@@ -38,8 +38,7 @@ export function MembershipRuleDialog({
     (signal) => {
       if (debounced.problem !== undefined) return undefined;
       const body = { rule: debounced.rule ?? null };
-      const headers = { prefer: 'details' };
-      return callApi('POST /collections/:id/rule/preview', { params: { id }, body, headers, signal });
+      return callApi('POST /collections/:id/rule/preview', { params: { id }, body, signal });
     },
     [debounced],
   );

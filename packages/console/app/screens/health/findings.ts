@@ -10,11 +10,10 @@ export type RemedyPage = { label: string; link: string };
 export type DisplayedFinding = { text: string; problem?: HealthProblem; view?: ViewId; remedy?: RemedyPage };
 
 /** Lists the problems and then the warnings. One whose check has no page of its own leads to the view of its part. */
-export function listFindings({ problems, warnings = [], findings, parts }: HealthReport): DisplayedFinding[] {
+export function listFindings({ problems, warnings = [], findings }: HealthReport): DisplayedFinding[] {
   const toFinding = (text: string, problem?: HealthProblem): DisplayedFinding => {
     const source = findings?.find((finding) => finding.text === text);
-    // During an upgrade, an older pillar-api names only the parts of problems, and a newer one may have more parts.
-    const part = source?.part ?? parts?.find((candidate) => candidate.problems.includes(text))?.name;
+    const part = source?.part;
     const view: ViewId | undefined = PART_DESCRIPTIONS[part as PartName]?.view;
     const specificRemedy = problem?.proposal
       ? { label: 'Review and acknowledge it', link: linkTo(['proposals', problem.proposal]) }

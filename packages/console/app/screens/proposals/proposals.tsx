@@ -1,7 +1,7 @@
 import type { ProposalView } from '@colonnade/contracts';
 import { escapeInvisible } from '@colonnade/value/json';
 import { useMemo } from 'preact/hooks';
-import { callApi, canReadEstate, isApiErrorWithStatus } from '../../api/client.ts';
+import { callApi, canReadEstate } from '../../api/client.ts';
 import { useLoad, usePages } from '../../api/load.ts';
 import { isTeamMember } from '../../api/permissions.ts';
 import { readWaitingProposals } from '../../api/proposals.ts';
@@ -53,17 +53,11 @@ export function ProposalsScreen() {
         </div>
       </div>
       <div class="table wide">
-        {isApiErrorWithStatus(loaded.error, 404) ? (
-          <EmptyState title="This pillar-api does not support proposals">
-            <p>Proposals require a later release. Everything else works.</p>
-          </EmptyState>
-        ) : (
-          <Await loaded={{ ...loaded, retry }} subject="the proposals">
-            {(proposals) => (
-              <Rows proposals={proposals} loadMore={allProposals.loadMore} isFiltered={searchTerm !== ''} />
-            )}
-          </Await>
-        )}
+        <Await loaded={{ ...loaded, retry }} subject="the proposals">
+          {(proposals) => (
+            <Rows proposals={proposals} loadMore={allProposals.loadMore} isFiltered={searchTerm !== ''} />
+          )}
+        </Await>
       </div>
     </div>
   );

@@ -22,8 +22,7 @@ export function formatEventTypes({ types }: ServiceWithInbox): string {
 
 export function describeBacklog({ inbox, inboxError }: ServiceWithInbox): string | undefined {
   if (inbox === undefined) return inboxError && 'unknown';
-  // During an upgrade, an older pillar-api counts only the events in the inbox.
-  const count = formatNumber(inbox.waiting + (inbox.waiting_in_streams ?? 0));
+  const count = formatNumber(inbox.waiting + inbox.waiting_in_streams);
   return inbox.is_full ? `${count}, inbox full` : count;
 }
 

@@ -59,7 +59,7 @@ function Rotation({ rotation, isUncertain }: { rotation: IngressTlsReport; isUnc
           columns={{
             Node: (node) => node.name,
             Address: (node) => node.address,
-            Phase: (node) => <StatusBadge {...getNodeRotationStatus(rotation, node)} />,
+            Phase: (node) => <StatusBadge {...getNodeRotationStatus(node)} />,
             Message: (node) => node.message,
             'Last finished': (node) => node.finished_at && formatAgo(node.finished_at),
           }}

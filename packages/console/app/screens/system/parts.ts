@@ -67,7 +67,7 @@ export const PART_DESCRIPTIONS: Record<PartName, PartDescription> = {
   nats: { title: 'NATS', role: 'Connects the six services', view: 'nats', unit: 'message' },
 };
 
-/** During an upgrade, an older pillar-api reports no parts, so nothing is known about them. */
+/** Nothing is known about a part that the report leaves out. */
 export function getPartHealth({ parts }: HealthReport, name: PartName): HealthPart {
   return parts?.find((part) => part.name === name) ?? { name, state: 'unknown', problems: [] };
 }

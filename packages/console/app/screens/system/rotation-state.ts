@@ -35,14 +35,7 @@ export function getTlsRotationStatus(rotation: IngressTlsReport): BadgeStatus {
   return { tone: 'busy', text: 'In progress' };
 }
 
-/** Before 0.5.0, tls-rotator left a node `Done` from its previous rollout until its turn came in the current one. */
-export function getNodeRotationStatus(
-  { conditions }: IngressTlsReport,
-  { phase, finished_at }: Pick<IngressTlsReport['nodes'][number], 'phase' | 'finished_at'>,
-): BadgeStatus {
-  const rollout = conditions.find(({ type, status }) => type === 'APIServersRotated' && status === 'False');
-  if (phase === 'Done' && rollout && !(Date.parse(finished_at) > Date.parse(rollout.since)))
-    return { tone: 'idle', text: 'Unchanged so far' };
+export function getNodeRotationStatus({ phase }: IngressTlsReport['nodes'][number]): BadgeStatus {
   return PHASES[phase] ?? { tone: 'unknown', text: phase };
 }
 

@@ -12,7 +12,7 @@ const HEADER = '# A summary of colonnade.yaml and its files, for reviewers. Edit
 
 /** Any setting may hold a secret, even a number, so a value is shown only if the name says that it is harmless. */
 const HARMLESS_NAME =
-  /_(?:MS|S|DAYS|VERSIONS|BYTES|MIB|PORT|FILE|LEVEL|MODE|FORMAT|CONCURRENCY|BURST|PER_[A-Z]+|MAX_?(?:AGE|SIZE|BACKUP))$|^(?:COMPATIBILITY|TRUSTED_PROXIES|PILLARENV_POLICY|SECRET_WRITERS)$/u;
+  /_(?:MS|S|DAYS|VERSIONS|BYTES|MIB|PORT|FILE|LEVEL|MODE|FORMAT|CONCURRENCY|BURST|PER_[A-Z]+|MAX_?(?:AGE|SIZE|BACKUP))$|^(?:TRUSTED_PROXIES|PILLARENV_POLICY|SECRET_WRITERS)$/u;
 /** A hook's own variable can have such a name too, so the value must be a number, addresses, a word or a path. */
 const HARMLESS_VALUE = /^(?:\d{1,12}|\d{1,3}\.[\d./, ]+|[a-z-]{1,16}|\/[a-z\d/._-]+)$/u;
 

@@ -1,7 +1,6 @@
-// Results that scripts for 0.5.0 depend on, each next to the result that scripts for 0.6.0 expect.
+// Warnings, exit codes and piped output that scripts depend on.
 import assert from 'node:assert/strict';
-import { globSync } from 'node:fs';
-import { chmod, readFile, rm, writeFile } from 'node:fs/promises';
+import { chmod, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { after, test } from 'node:test';
@@ -20,7 +19,7 @@ const LONGER_TIMEOUTS = 'const { timeout } = AbortSignal; AbortSignal.timeout = 
 
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
-const dir = resources.use(await tempDir('earlier-scripts')).path;
+const dir = resources.use(await tempDir('script-results')).path;
 const host = resources.use(await createFaultyHost(dir, {}));
 const cli = resources.use(await createBundledCli());
 const preload = path.join(dir, 'longer-timeouts.cjs');
@@ -42,11 +41,11 @@ async function run(line: string, expectedCode = 0, env = {}) {
 const runJson = async (line: string) => JSON.parse((await run(`${line} --json`)).stdout);
 
 /** Repeats the command until it has read NATS's streams in time, and the hooks have caught up. */
-function runHealth(COMPATIBILITY: string) {
+function runHealth() {
   return waitFor(
     'a report with idle readers',
     async () => {
-      const result = await run('health', 0, { COMPATIBILITY });
+      const result = await run('health');
       assert.doesNotMatch(
         result.stdout,
         /NATS is unreachable|stream is not responding|^EVENTS\S+ +[1-9]\d* waiting/mu,
@@ -58,11 +57,11 @@ function runHealth(COMPATIBILITY: string) {
 }
 
 /** Under load, `--wait` can report a later generation, which a delayed event has started for other minions. */
-function runGeneration(...flags: string[]) {
+function runGeneration() {
   return waitFor(
     'a generation that includes web-9',
     async () => {
-      const result = await cli.pipe(['generation', 'run', '--wait', ...flags], { env: getCliEnv() });
+      const result = await cli.pipe(['generation', 'run', '--wait'], { env: getCliEnv() });
       assert.match(result.stdout, /web-9/u);
       return result;
     },
@@ -142,28 +141,18 @@ test('the warning names no pillar or minion to a scoped editor', async () => {
   }
 });
 
-test('by default, a stopped host fails the generation', async () => {
+test('a stopped host fails the generation', async () => {
   await run('minion add east web-9 --collection unplaced');
   const { code, stdout } = await runGeneration();
   assert.equal(code, 5);
   assert.match(stdout, /web-9 .*place this host/u);
 });
 
-test('piped health lists idle readers unless COMPATIBILITY includes 0.5', async () => {
-  for (const COMPATIBILITY of ['', '0.4'])
-    assert.match((await runHealth(COMPATIBILITY)).stdout, / 0 waiting/u);
-  for (const COMPATIBILITY of ['0.5', '0.4,0.5'])
-    assert.doesNotMatch((await runHealth(COMPATIBILITY)).stdout, / 0 waiting/u);
+test('piped health lists idle readers', async () => {
+  assert.match((await runHealth()).stdout, / 0 waiting/u);
 });
 
-test('piped health warns about a COMPATIBILITY that it ignores', async () => {
-  const { stdout, stderr } = await runHealth('0.5.0');
-  assert.match(stdout, / 0 waiting/u);
-  assert.match(stderr, /warning: COMPATIBILITY is ignored/u);
-  assert.doesNotMatch((await run('health --json', 0, { COMPATIBILITY: '0.5.0' })).stderr, /COMPATIBILITY/u);
-});
-
-test('two days later, with COMPATIBILITY=0.4,0.5', async (t) => {
+test('two days later', async (t) => {
   await run('pillar set port --minion web-1 --value 81');
   assert.deepEqual(await runJson('retention run --yes'), { removed: 0, finished: true });
   const { rootKeyFile, busNkeyFiles } = stack.secrets;
@@ -176,7 +165,7 @@ test('two days later, with COMPATIBILITY=0.4,0.5', async (t) => {
     db.exec('DELETE FROM reports');
   }
   await host.advanceTime(2 * 86_400_000);
-  stack = await start({ COMPATIBILITY: '0.4,0.5', UNWATCHED_PATHS: rootKeyFile });
+  stack = await start({ UNWATCHED_PATHS: rootKeyFile });
   await rm(rootKeyFile);
   await rm(busNkeyFiles['crypto-kms']);
   await chmod(path.join(stack.hooksDir, 'policy-generation-failed', '50-salt-refresh-pillar'), 0o644);
@@ -186,20 +175,6 @@ test('two days later, with COMPATIBILITY=0.4,0.5', async (t) => {
       async () => (await runJson('health')).problems.find(({ check }: { check: string }) => check === name),
       LONG_WAIT,
     );
-
-  await t.test('a stopped host is only a warning, but a broken reference still fails', async () => {
-    const { code, stdout, stderr } = await runGeneration('--all');
-    assert.equal(code, 0, stderr);
-    assert.match(stdout, /^status +finished$/mu);
-    assert.match(stderr, /warning: east\/web-9 .*place this host/u);
-    await run('minion add east web-2 --collection shop');
-    assert.equal((await runGeneration()).code, 5);
-  });
-
-  await t.test("hooks' files are as in 0.4.0", async () => {
-    const [file = ''] = globSync('**/share/east/web-1/rules/pillar.json', { cwd: dir });
-    assert.doesNotMatch(await readFile(path.join(dir, file), 'utf8'), /colonnade/u);
-  });
 
   await t.test(
     'retention says that it is paused, and removes versions once the date is confirmed',
@@ -218,8 +193,9 @@ test('two days later, with COMPATIBILITY=0.4,0.5', async (t) => {
     assert.ok(detail.startsWith(busNkeyFiles['crypto-kms']), detail);
   });
 
-  await t.test('a skipped refresh hook is a problem', async () => {
-    assert.match((await waitForProblem('skipped_hook')).title, /50-salt-refresh-pillar/u);
+  await t.test('a skipped refresh hook is a warning', async () => {
+    const isReported = async () => /50-salt-refresh-pillar/u.test(String((await runJson('health')).warnings));
+    await waitFor('the warning', isReported, LONG_WAIT);
   });
 
   await t.test("a master's tokens of unknown expiry are kept, but only the others count", async () => {
