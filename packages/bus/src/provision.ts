@@ -115,7 +115,8 @@ export async function planStreams(
   const changes = steps.flatMap((step) => step.changes);
   const isNew = !present.has(EVENTS_STREAM) && !present.has(SERVICE_EVENTS_STREAM);
   const requirements = { streams, consumers, present, newConsumers, foreign };
-  if (changes.length > 0) await checkProvisioningRequirements(connection, requirements, logger);
+  if (changes.length > 0)
+    await checkProvisioningRequirements(connection, requirements, logger).catch(rethrowWithAccessAdvice);
   return {
     changes,
     warnings,

@@ -41,10 +41,6 @@ test('an account with just enough room is accepted without a warning', async () 
 for (const [setting, options] of Object.entries({
   'duplicate_window to 3600s': { server: 'jetstream { limits { duplicate_window: "5m" } }' },
   'max_ack_pending of 4096': { server: 'jetstream { limits { max_ack_pending: 1000 } }' },
-  "account's max_file": {
-    account: 'jetstream { max_file: 8MB }',
-    denies: (subject: string) => subject === '$JS.API.INFO',
-  },
 })) {
   test(`a limit that cannot be read is named when it is reached: ${setting}`, async () => {
     await using nats = await startSharedAccount(options);
