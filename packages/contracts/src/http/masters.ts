@@ -56,7 +56,7 @@ export type CredentialKind = NonNullable<z.infer<typeof zCredential>['kind']>;
 const zMasterHost = z.strictObject({
   name: z.string(),
   last_report_at: zTime,
-  /** Null for a module up to 0.6.0. */
+  /** Null if the module doesn't report it. */
   module_version: z.string().nullable(),
   /** The findings of the host's setup checks. The level is `problem`, `warning` or `advice`. */
   findings: z.array(z.strictObject({ code: z.string(), level: z.string(), message: z.string() })),

@@ -24,7 +24,7 @@ const zHealthProblem = z.strictObject({
   title: z.string(),
   /** Treated as secret because it can include a hook's output. */
   detail: secretField(z.string()),
-  /** The check that found the problem. Absent before 0.5.0. */
+  /** The check that found the problem. */
   check: z.string().optional(),
   /** The checks that lack their evidence because of this problem, so that their silence proves nothing. */
   unknown: z.array(z.string()).optional(),
@@ -41,7 +41,7 @@ const entryFields = {
   warnings: zWarnings,
   /**
    * The check and subject behind each problem and warning. `text` is the problem's title, or the warning. Absent if
-   * there are none, and up to 0.5.0.
+   * there are none.
    */
   findings: z
     .array(
@@ -53,13 +53,12 @@ const entryFields = {
 const zHealthReport = z.strictObject({
   at: zTime,
   ...entryFields,
-  /** The installation that the store belongs to. Absent until it has been matched with a keyring, and up to 0.6.0. */
+  /** The installation that the store belongs to. Absent until it has been matched with a keyring. */
   installation_id: z.string().optional(),
-  /** The same entries for people to read, with one for each cause. Absent if nothing differs, and up to 0.6.0. */
+  /** The same entries for people to read, with one for each cause. Absent if nothing differs. */
   condensed: z.strictObject(entryFields).optional(),
   /**
-   * The number of minions in each state, and when any master last got a pillar. Absent if the store is unreachable,
-   * and up to 0.4.0.
+   * The number of minions in each state, and when any master last got a pillar. Absent if the store is unreachable.
    */
   minions: z
     .strictObject({
@@ -71,7 +70,7 @@ const zHealthReport = z.strictObject({
       last_served_at: zTime.nullable(),
     })
     .optional(),
-  /** The state and traffic of each service, server and audit backend. Absent before 0.5.0. */
+  /** The state and traffic of each service, server and audit backend. */
   parts: z.array(zHealthPart).optional(),
   /** The status of each IngressTLS. Absent unless tls-rotator answers. */
   rotations: z.array(zIngressTlsReport).optional(),
@@ -83,7 +82,7 @@ const zHealthReport = z.strictObject({
       started_at: z.string().meta({ format: 'date-time' }),
     }),
   ),
-  /** Where each process runs, including standbys. Only hook-runner has a `role`. Absent before 0.4.0. */
+  /** Where each process runs, including standbys. Only hook-runner has a `role`. */
   processes: z
     .array(
       z.strictObject({
@@ -93,11 +92,11 @@ const zHealthReport = z.strictObject({
       }),
     )
     .optional(),
-  /** The servers of MongoDB, and those of a Redis that has Sentinels. Absent before 0.5.0. */
+  /** The servers of MongoDB, and those of a Redis that has Sentinels. */
   members: z.array(z.strictObject(zClusterMember.shape)).optional(),
-  /** The result of each process's last check of each sign-in issuer. Absent before 0.4.0. */
+  /** The result of each process's last check of each sign-in issuer. */
   issuers: z.array(zIssuerCheckResult).optional(),
-  /** The bridge keys that masters have used in the last day, or since the mergers started. Absent before 0.4.0. */
+  /** The bridge keys that masters have used in the last day, or since the mergers started. */
   bridge_keys: z.array(zBridgeKeyUse).optional(),
   streams: z.array(z.strictObject({ name: z.string(), messages: zCount, bytes: zCount, max_bytes: zCount })),
   readers: z.array(z.strictObject({ stream: z.string(), name: z.string(), waiting: zCount })),

@@ -22,7 +22,7 @@ import { viewChanges } from './proposal.ts';
 /** A trace is read with every list of proposals, so it must stay small. */
 const MAX_PILLARS = 100;
 const MAX_ROW_CHARS = 8192;
-/** The suffix that a proposal adds to a path, for moves only in the form of 0.4.0. The rows from the history lack it. */
+/** The suffix that a proposal adds to a path. The rows from the history lack it. */
 const VERB_SUFFIX = / \((?:unseal|move|rename|restore)\)$/u;
 
 export function buildProposalWriteSummary(

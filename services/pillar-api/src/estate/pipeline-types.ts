@@ -217,7 +217,7 @@ export type ChangeEvaluation = Required<EstateWrite> & {
 
 /** The changes that an open proposal would write. */
 export type ProposalContent = ProposedWrite & {
-  /** Missing in proposals from before 0.4.0. */
+  /** If a stored proposal lacks it, `guessEntryPoint` infers it. */
   door?: ChangeEntryPoint;
   /**
    * The audit records of an import or an apply, which must be staged again. Undefined if the change was a single batch.
