@@ -102,6 +102,9 @@ catalogs:
     string-width:
       specifier: 8.2.1
       version: 8.2.1
+    tar-stream:
+      specifier: 3.2.2
+      version: 3.2.2
     yaml:
       specifier: 2.9.1
       version: 2.9.1
@@ -463,6 +466,9 @@ importers:
       mongodb:
         specifier: 'catalog:'
         version: 7.9.0(socks@2.8.11)
+      tar-stream:
+        specifier: 'catalog:'
+        version: 3.2.2(bare-buffer@3.7.3)
       yaml:
         specifier: 'catalog:'
         version: 2.9.1

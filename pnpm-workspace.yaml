@@ -39,6 +39,7 @@ catalog:
   reflect-metadata: 0.2.2
   ssh2: 1.17.0
   string-width: 8.2.1
+  tar-stream: 3.2.2
   yaml: 2.9.1
   zod: 4.6.7
 # @nats-io/services pins an older nats-core; two copies of it do not recognize each other's errors.

@@ -306,7 +306,7 @@ describe("the copy of the operator's folder", { skip: skipWithoutPrograms('age')
         7,
       );
     const names = ['colonnade.yaml', 'files/../stray'];
-    const tar = packTar(names.map((name) => ({ name, bytes: Buffer.from('x'), isExecutable: false })));
+    const tar = await packTar(names.map((name) => ({ name, bytes: Buffer.from('x'), isExecutable: false })));
     writeFileSync(path.join(first.dir, 'stray.tar'), tar);
     await first.sh(`age -r ${key} -o stray.age stray.tar`);
     await pack('stray.age');

@@ -16,7 +16,7 @@ export async function decryptFolderCopy(
   encrypted: Buffer,
 ): Promise<ArchivedFile[]> {
   const label = "the copy of the operator's folder";
-  const files = unpackTar(await decryptBytes(context, encrypted, label));
+  const files = await unpackTar(await decryptBytes(context, encrypted, label));
   const isInside = ({ name }: ArchivedFile) => {
     const [folder = '', ...rest] = name.split('/');
     return (

@@ -222,7 +222,7 @@ async function createCopy(
   { digest, files }: FolderDigests,
   previous: FolderCopy | undefined,
 ): Promise<FolderCopy> {
-  const tar = packTar(readFolder(site));
+  const tar = await packTar(readFolder(site));
   const recipients = listBackupRecipients(site.config);
   const isTooLarge = site.config.kubernetes !== undefined && tar.length > MAX_UNCOMPRESSED_SECRET_BYTES;
   return {
