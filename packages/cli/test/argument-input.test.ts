@@ -104,9 +104,27 @@ test('lists the targets of a pillar that was named without one', async () => {
 
 test('a time is a span, a date or RFC 3339, and nothing is guessed', () => {
   const parseSince = (text: string) => parseTimeOption('since', text, Date.parse('2026-12-24T08:00:00Z'));
-  for (const text of ['8h', '2026-12-24', '2026-12-24T01:00:00+01:00', 'Thu Dec 24 00:00:00 UTC 2026'])
+  for (const text of [
+    '8h',
+    '2026-12-24',
+    '2026-12-24T01:00:00+01:00',
+    '2026-12-24 01:00:00+01:00',
+    '2026-12-24t00:00:00.000z',
+  ])
     assert.equal(parseSince(text), '2026-12-24T00:00:00.000Z', text);
-  for (const text of ['8', '01/02/2026', '1.2.2026', '2026-02-30', 'week 1'])
+  for (const text of [
+    '8',
+    '01/02/2026',
+    '1.2.2026',
+    '2026-02-30',
+    'week 1',
+    'marketing 2027',
+    'Feb 30 2027',
+    '2027-1-5',
+    '2027/01/05',
+    '2027-01-05 00:00',
+    '2027-01-05T00:00:00',
+  ])
     assert.throws(() => parseSince(text), /is not a time/u, text);
   const seconds = Number(parseOptionalSeconds('expires-in', '2999-01-01'));
   assert.ok(Math.abs(Date.now() + seconds * 1000 - Date.parse('2999-01-01')) < 60_000);

@@ -1,5 +1,6 @@
 import { DAY_MS } from '@colonnade/contracts/time';
 import type { Value, ValueObject } from '@colonnade/value';
+import { z } from 'zod';
 import { usageError } from '../errors.ts';
 
 const UNIT_MS: Readonly<Record<string, number>> = {
@@ -10,16 +11,16 @@ const UNIT_MS: Readonly<Record<string, number>> = {
   w: 604_800_000,
 };
 
+const zInstant = z.union([z.iso.date(), z.iso.datetime({ offset: true })]);
+
 /**
- * Parses a date or time into epoch milliseconds. Returns NaN for input that Date.parse would only guess at, such as `8`
- * or `01/02/2026`.
+ * Parses a date, which means midnight UTC, or a time with its zone into epoch milliseconds. Returns NaN for anything
+ * else, so the result never depends on this machine's time zone.
  */
 function parseInstant(text: string): number {
-  const [, year, month, day] = /^(\d{4})[-/](\d\d?)(?:[-/](\d\d?))?(?:$|[Tt ])/u.exec(text) ?? [];
-  const isDay =
-    new Date(Date.UTC(Number(year), Number(month) - 1, Number(day ?? 1))).getUTCMonth() === Number(month) - 1;
-  const hasMonthName = /\b(?:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec).* \d{4}\b/iu.test(text);
-  return isDay || hasMonthName ? Date.parse(text) : Number.NaN;
+  // RFC 3339 also allows lowercase letters, and a space before the time.
+  const iso = text.toUpperCase().replace(' ', 'T');
+  return zInstant.safeParse(iso).success ? Date.parse(iso) : Number.NaN;
 }
 
 /**
@@ -32,7 +33,9 @@ export function parseTimeOption(option: string, text: string | undefined, nowMs:
   const [, count, unit] = /^(\d{1,6})([smhdw])$/u.exec(text) ?? [];
   const ms = count === undefined ? parseInstant(text) : nowMs - Number(count) * (UNIT_MS[unit ?? ''] ?? 0);
   if (!Number.isNaN(ms)) return new Date(ms).toISOString();
-  throw usageError(`--${option}: "${text}" is not a time such as 8h, 2026-12-24 or 2026-12-24T18:00:00Z`);
+  throw usageError(
+    `--${option}: "${text}" is not a time such as 8h, 2026-12-24 or 2026-12-24T18:00:00Z. A time of day needs Z or an offset such as +01:00`,
+  );
 }
 
 /**
