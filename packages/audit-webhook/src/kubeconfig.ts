@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
+import { decodeTextFile } from '@colonnade/contracts/text-file';
 import { type Value, valueFromYaml } from '@colonnade/value';
 import { z } from 'zod';
 import { readTlsMaterial, type TlsMaterial } from './tls-material.ts';
@@ -102,8 +103,9 @@ export function readKubeconfig(file: string): WebhookTarget {
 function parseKubeconfigFile(file: string): z.infer<typeof zKubeconfig> {
   let tree: Value;
   try {
-    tree = valueFromYaml(readFileSync(file, 'utf8'), { maxBytes: MAX_FILE_BYTES });
+    tree = valueFromYaml(decodeTextFile(readFileSync(file), file), { maxBytes: MAX_FILE_BYTES });
   } catch (cause) {
+    if (cause instanceof ColonnadeError) throw cause;
     throw new ColonnadeError('misconfigured', `${file} is not a readable kubeconfig file`, { cause });
   }
   const result = zKubeconfig.safeParse(tree);
@@ -150,7 +152,7 @@ function createAuthorizationGetter(file: string, user: User): WebhookTarget['aut
  */
 function readToken(tokenPath: string, fallbackToken: string | undefined): string {
   try {
-    const token = readFileSync(tokenPath, 'utf8').trim();
+    const token = decodeTextFile(readFileSync(tokenPath), tokenPath).trim();
     if (token !== '') return token;
   } catch (error) {
     if (!fallbackToken) throw error;

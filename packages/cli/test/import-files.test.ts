@@ -159,7 +159,7 @@ test('reports each unusable file once, before sending anything', async () => {
   });
   for (const [file, expectedError] of [
     ['comment.json', /JSON does not allow comments \(line 1\)/u],
-    ['nul.csv', /a NUL character in line 2/u],
+    ['nul.csv', /nul\.csv has a NUL character/u],
     ['many.jsonl', /has 100001 records/u],
   ] as const) {
     const { error, changes } = await runWithStub(['import', path.join(folder, file), '--dry-run'], DRY_RUN);

@@ -204,8 +204,15 @@ test('a byte order mark and CRLF change nothing in JSON, YAML or one line of tex
   }
 });
 
-test('a multiline text file is preserved byte for byte', async () => {
-  const text = '\ufeffa\r\nb\r\n';
+test('a file may be UTF-16, and one in another encoding is refused by name', async () => {
+  const read = (encoding: BufferEncoding) =>
+    readFileAsEditorContent(new File([Uint8Array.from(Buffer.from('\ufeffé', encoding))], 'a.txt'), true);
+  assert.equal((await read('utf16le')).text, 'é');
+  await assert.rejects(read('latin1'), /a\.txt is not UTF-8 text; save it as UTF-8/u);
+});
+
+test('a multiline text file keeps its line endings', async () => {
+  const text = 'a\r\nb\r\n';
   for (const isSecret of [false, true]) assert.equal(await readFileValue('a.conf', text, isSecret), text);
 });
 

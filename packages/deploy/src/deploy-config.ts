@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { isIPv4, isIPv6 } from 'node:net';
 import { ColonnadeError, DOCTOR_RULE_NAME, zSignInBlock } from '@colonnade/contracts';
 import { findClosestName } from '@colonnade/contracts/closest';
+import { decodeTextFile } from '@colonnade/contracts/text-file';
 import { findYamlMistake } from '@colonnade/value';
 import { parse, type YAMLError } from 'yaml';
 import { z } from 'zod';
@@ -261,8 +262,9 @@ function describeUnknownKey(key: string, knownKeys: readonly string[]): string {
 
 function readText(file: string): string {
   try {
-    return readFileSync(file, 'utf8');
+    return decodeTextFile(readFileSync(file), file);
   } catch (error) {
+    if (error instanceof ColonnadeError) throw error;
     if ((error as NodeJS.ErrnoException).code !== 'ENOENT')
       throw createReadError(file, getErrorMessage(error));
     throw new ColonnadeError('misconfigured', `${file} does not exist. Here is an example: ${EXAMPLE}`);

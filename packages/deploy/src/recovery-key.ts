@@ -2,7 +2,7 @@
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
-import { decodeTextFile } from '@colonnade/value';
+import { decodeTextFile } from '@colonnade/contracts/text-file';
 
 const MAX_KEY_FILE_BYTES = 65_536;
 const PIPED_KEY_FILE = '/dev/fd/4';
@@ -32,8 +32,8 @@ function readCleanedKey(file: string): string | undefined {
     const stats = statSync(file);
     if (!stats.isFile() || stats.size > MAX_KEY_FILE_BYTES) return undefined;
     const bytes = readFileSync(file);
-    const lines = decodeTextFile(bytes)?.split(/\r\n?|\n/u);
-    const text = lines?.map((line) => line.trim()).join('\n');
+    const lines = decodeTextFile(bytes, file).split(/\r\n?|\n/u);
+    const text = lines.map((line) => line.trim()).join('\n');
     return text === String(bytes) ? undefined : text;
   } catch {
     return undefined;

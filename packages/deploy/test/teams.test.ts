@@ -136,3 +136,21 @@ test('SIGN_IN_FILE may start with a byte order mark', () => {
   const settings = readSignInSettings(writeFile('sign-in.json', `\ufeff${text}`));
   assert.deepEqual(settings?.teams?.web?.minions, ['m1/web-*']);
 });
+
+test('colonnade.yaml and SIGN_IN_FILE may be UTF-16, but not Latin-1', () => {
+  for (const [name, text, read] of [
+    ['colonnade.yaml', 'hosts: [a] # é', readDeployConfig],
+    [
+      'sign-in.json',
+      '{"url": "https://pillars.example", "teams": {"web": {"minions": ["m1/é*"]}}}',
+      readSignInSettings,
+    ],
+  ] as const) {
+    const file = writeFile(name, text);
+    const expected = read(file);
+    writeFileSync(file, `\ufeff${text}`, 'utf16le');
+    assert.deepEqual(read(file), expected);
+    writeFileSync(file, text, 'latin1');
+    assert.throws(() => read(file), new RegExp(`${name}.* save it as UTF-8`, 'u'));
+  }
+});

@@ -12,6 +12,7 @@ import {
   type Teams,
   zGroupRoles,
 } from '@colonnade/contracts';
+import { decodeTextFile } from '@colonnade/contracts/text-file';
 import type { JWTPayload } from 'jose';
 import { type TokenErrorWording, tokenRejectedError } from './issuer-token.ts';
 
@@ -29,7 +30,7 @@ export type GrantedRoles = {
  */
 export function readGroupRoles(path: string, teams?: Teams): readonly GroupRole[] {
   try {
-    const lines = decode(zGroupRoles, readFileSync(path));
+    const lines = decode(zGroupRoles, decodeTextFile(readFileSync(path), 'it'));
     const problems = listUndeclaredTeams(teams, lines).map(
       (problem) => `${problem.path.join('.')}: ${problem.message}`,
     );

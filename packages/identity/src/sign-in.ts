@@ -1,4 +1,5 @@
 // Both pillar-api and crypto-kms run these sign-in checks, so that neither has to trust the other.
+
 import { hash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import {
@@ -14,6 +15,7 @@ import {
   type SignInSettings,
   zSignInSettings,
 } from '@colonnade/contracts';
+import { decodeTextFile } from '@colonnade/contracts/text-file';
 import { createLocalJWKSet, type JWTPayload } from 'jose';
 import { type TokenErrorWording, tokenRejectedError, verifyIssuerToken } from './issuer-token.ts';
 import { buildKeySignInRule, getKeyProofAgeLimit } from './key-proof.ts';
@@ -99,7 +101,7 @@ export function readSignInSettings(file: string | undefined): SignInSettings | u
 
 function readJson(file: string): unknown {
   try {
-    const text = readFileSync(file, 'utf8').replace(/^\ufeff/u, '');
+    const text = decodeTextFile(readFileSync(file), 'it');
     const settings = JSON.parse(text);
     // JSON.parse would silently drop a team whose name is repeated. Files without teams were never this strict.
     if (settings?.teams !== undefined) parseMessage(text);

@@ -1,13 +1,10 @@
 const ESCAPES: Readonly<Record<string, string>> = { t: '\t', n: '\n', r: '\r', f: '\f' };
 
-/**
- * Reads default-directive-names.conf, a Java properties file that maps `ID` or `ID/VERSION` to a name. The file may be
- * UTF-8 or, as in Rudder, Latin-1.
- */
-export function parseDefaultDirectiveNames(content: Uint8Array): ReadonlyMap<string, string> {
+/** Reads default-directive-names.conf, a Java properties file that maps `ID` or `ID/VERSION` to a name. */
+export function parseDefaultDirectiveNames(text: string): ReadonlyMap<string, string> {
   const names = new Map<string, string>();
   let entry = '';
-  for (const line of [...decodeText(content).split(/\r\n|\r|\n/u), '']) {
+  for (const line of [...text.split(/\r\n|\r|\n/u), '']) {
     if (entry === '' && /^\s*[#!]/u.test(line)) continue;
     entry += line.trimStart();
     // An odd number of backslashes at the end continues the line.
@@ -20,14 +17,6 @@ export function parseDefaultDirectiveNames(content: Uint8Array): ReadonlyMap<str
     entry = '';
   }
   return names;
-}
-
-function decodeText(content: Uint8Array): string {
-  try {
-    return new TextDecoder('utf-8', { fatal: true }).decode(content);
-  } catch {
-    return Buffer.from(content).toString('latin1');
-  }
 }
 
 function decodeEscapes(text: string): string {

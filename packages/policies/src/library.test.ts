@@ -9,13 +9,16 @@ const folder = (path: string, overrides: Record<string, string | undefined> = {}
       text === undefined ? [] : [[`techniques/${path}/${file}`, Buffer.from(text)] as const],
   );
 
-test('parses default names with any separator, comments, escapes and either encoding', () => {
+test('parses default names with any separator, comments and escapes', () => {
   const text =
     '# a \\\r\n! b\r\na= Site <host>: <port>\r\na/2.0: Café\r\n  b   one \\\r\n   two\r\nc\\:d=\\u00e9\\\\\r\ne=\r\n';
   const expected = { a: 'Site <host>: <port>', 'a/2.0': 'Café', b: 'one two', 'c:d': 'é\\' };
-  for (const content of [Buffer.from(`\ufeff${text}`), Buffer.from(text, 'latin1')]) {
-    assert.deepEqual(Object.fromEntries(parseDefaultDirectiveNames(content)), expected);
-  }
+  assert.deepEqual(Object.fromEntries(parseDefaultDirectiveNames(text)), expected);
+});
+
+test('default names in Latin-1 are refused, with the name of their file', () => {
+  const files = new Map([['techniques/default-directive-names.conf', Buffer.from('a: Café', 'latin1')]]);
+  assert.throws(() => readTechniqueLibrary(files), /names\.conf is not UTF-8 text; save it as UTF-8/u);
 });
 
 test("a version's default name takes precedence over its technique's", () => {

@@ -1,5 +1,6 @@
 import { hash } from 'node:crypto';
 import { ColonnadeError, decodeTree } from '@colonnade/contracts';
+import { decodeTextFile } from '@colonnade/contracts/text-file';
 import {
   createKeyLineFinder,
   toOrderedObject,
@@ -25,7 +26,9 @@ const TECHNIQUE_FILE = 'technique.yaml';
  */
 export function readTechniqueLibrary(files: RepositoryFiles): TechniqueLibraryEntry[] {
   const names = files.get(DEFAULT_NAMES_FILE);
-  const defaults = parseDefaultDirectiveNames(typeof names === 'object' ? names : new Uint8Array());
+  const defaults = parseDefaultDirectiveNames(
+    typeof names === 'object' ? decodeTextFile(names, DEFAULT_NAMES_FILE) : '',
+  );
   const entries = findFolders([...files.keys()]).map((path) => readEntry(path, files, defaults));
   for (const entry of entries) {
     const duplicate = entries.find((other) => other !== entry && other.id === entry.id);
@@ -91,16 +94,16 @@ function* findFolderProblems(path: string, folderFiles: ReadonlyMap<string, Buff
 /** Returns the fields of a technique.yaml, or an error message. */
 function parseTechniqueFile(file: string, content: Buffer | undefined): ValueObject | string {
   if (content === undefined) return `${file}: is missing`;
-  // Salt never reads this file, so a byte order mark does no harm.
-  const yaml = content.subarray(content.indexOf('\ufeff') === 0 ? 3 : 0);
+  let yaml = '';
   try {
+    yaml = decodeTextFile(content, 'it');
     const fields = valueFromSaltYaml(yaml) ?? {};
     decodeTree(zTechniqueFile, fields);
     return fields as ValueObject;
   } catch (error) {
     if (error instanceof ValueError) return `${file}: ${error.message}`;
     if (!(error instanceof ColonnadeError)) throw error;
-    const line = error.field && createKeyLineFinder(yaml.toString())([error.field]);
+    const line = error.field && createKeyLineFinder(yaml)([error.field]);
     return `${file}:${line ?? 1}: ${error.message}`;
   }
 }

@@ -1,6 +1,7 @@
 import { readFileSync, statSync } from 'node:fs';
 import { inspect } from 'node:util';
 import { ColonnadeError } from '@colonnade/contracts';
+import { decodeTextFile } from '@colonnade/contracts/text-file';
 
 /** A secret setting. Logging, printing or serializing it gives `[secret]`; only `reveal()` returns the value. */
 export type Secret = { reveal(): string; toString(): string; toJSON(): string };
@@ -36,7 +37,5 @@ export function readPrivateFile(path: string, setting: string): Buffer {
 
 /** Like `readPrivateFile`, but returns a string without the trailing newline. */
 export function readPrivateText(path: string, setting: string): string {
-  return readPrivateFile(path, setting)
-    .toString('utf8')
-    .replace(/\r?\n$/u, '');
+  return decodeTextFile(readPrivateFile(path, setting), `${setting}: ${path}`).replace(/\r?\n$/u, '');
 }

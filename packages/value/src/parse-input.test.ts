@@ -14,8 +14,7 @@ test('keeps multiline text byte for byte, and strips the line ending from a sing
   for (const format of [asText, asJsonOrText]) {
     for (const text of ['a\nb\n', 'a\r\nb\r\n', 'a\n\n', '\ufeffa\r\nb', ' a '])
       assert.equal(parseUserInput(Buffer.from(text), format).value, text);
-    for (const text of ['a\n', 'a\r\n', '\ufeffa'])
-      assert.equal(parseUserInput(Buffer.from(text), format).value, 'a');
+    for (const text of ['a\n', 'a\r\n']) assert.equal(parseUserInput(Buffer.from(text), format).value, 'a');
   }
 });
 

@@ -55,11 +55,11 @@ export const asExactText: InputParser = (text) => ({
 });
 
 /**
- * Reads the input as a string. Multiline input is kept byte for byte, but a single line loses the line ending and byte
- * order mark that editors and `echo` add.
+ * Reads the input as a string. Multiline input is kept byte for byte, but a single line loses the line ending that
+ * editors and `echo` add.
  */
 export const asText: InputParser = (text) =>
-  asExactText(/\n./su.test(text) ? text : text.replace(/^\ufeff|\r?\n$/gu, ''));
+  asExactText(/\n./su.test(text) ? text : text.replace(/\r?\n$/u, ''));
 
 const STRING_NUMBER_OR_LINE_END = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*|\r\n?|\n/gu;
 

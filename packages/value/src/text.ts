@@ -46,21 +46,6 @@ export function isUtf16([first, second]: Uint8Array): boolean {
   return (first === 0xff && second === 0xfe) || (first === 0xfe && second === 0xff);
 }
 
-/**
- * Decodes UTF-8, or UTF-16 with a byte order mark, and drops the mark.
- * @returns undefined for any other encoding
- */
-export function decodeTextFile(bytes: Uint8Array): string | undefined {
-  if (isUtf16(bytes)) return new TextDecoder(bytes[0] === 0xff ? 'utf-16le' : 'utf-16be').decode(bytes);
-  // UTF-16 without a byte order mark can pass as valid UTF-8 in which every other byte is NUL.
-  if (bytes.subarray(0, 2).includes(0)) return undefined;
-  try {
-    return sharedDecoder.decode(bytes).replace(/^\ufeff/u, '');
-  } catch {
-    return undefined;
-  }
-}
-
 function createStrictDecoder() {
   return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 }

@@ -1,4 +1,5 @@
 import { AUDIT_LEVELS, AUDIT_STAGES, LIMITS } from '@colonnade/contracts';
+import { decodeTextFile } from '@colonnade/contracts/text-file';
 import { decodeDocument } from './decode.ts';
 import { policyDecoder, type RawPolicy } from './policy-decoder.ts';
 import {
@@ -99,12 +100,10 @@ export function loadPolicy(input: string | Uint8Array, options: { strict: boolea
 }
 
 function parseInput(input: string | Uint8Array): { node: DocumentNode; warnings: string[] } {
-  const bytes = typeof input === 'string' ? Buffer.from(input) : input;
-  if (bytes.length > MAX_BYTES) throw createPolicyError(`larger than ${MAX_BYTES} bytes`);
-  const text = Buffer.from(bytes).toString('utf8');
+  if (Buffer.byteLength(input) > MAX_BYTES) throw createPolicyError(`larger than ${MAX_BYTES} bytes`);
+  const text = typeof input === 'string' ? input : decodeTextFile(input, 'it');
   if (/^\s*\{/u.test(text) && !text.startsWith('\ufeff'))
     return { node: parseJsonDocument(text), warnings: [] };
-  if (!Buffer.from(text).equals(bytes)) throw createPolicyError('not valid UTF-8');
   // YAML forbids these characters, but the parser would accept them.
   const control = text.search(/[\0-\x08\x0b\x0c\x0e-\x1f\x7f\x80-\x84\x86-\x9f\ufffe\uffff]|(?!^)\ufeff/u);
   if (control >= 0)

@@ -1,5 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { ColonnadeError, decode, formatQuantity } from '@colonnade/contracts';
+import { decodeTextFile } from '@colonnade/contracts/text-file';
 import {
   type AdoptionPlan,
   type AdoptOptions,
@@ -84,7 +85,7 @@ async function printPlan({ out, json }: Session, plan: AdoptionPlan): Promise<vo
 
 /** @throws ColonnadeError `misconfigured` | `bad_request` naming the field */
 async function readFields(file: string): Promise<Partial<SourceFieldNames>> {
-  const text = await readFile(file).catch(createFileErrorHandler(file));
+  const text = decodeTextFile(await readFile(file).catch(createFileErrorHandler(file)), file);
   const names = Object.keys(SALT_BOX_FIELDS).map((name) => [name, z.string().optional()]);
   return decode(z.strictObject(Object.fromEntries(names)), text) as Partial<SourceFieldNames>;
 }

@@ -1,6 +1,7 @@
 import { mkdirSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { LIMITS } from '@colonnade/contracts';
+import { decodeTextFile } from '@colonnade/contracts/text-file';
 import {
   classifyEstateFile,
   type FileProblem,
@@ -8,7 +9,6 @@ import {
   SETTINGS_FILE,
 } from '@colonnade/estate-files';
 import { replaceFileSync } from '@colonnade/service-kit/replace-file';
-import { isUtf16 } from '@colonnade/value';
 import { createFileErrorHandler, usageErrorWithoutHelp } from '../errors.ts';
 import { listCommittedFiles, readCommittedFiles } from '../git.ts';
 import { toEstateGitFolder } from './git.ts';
@@ -24,7 +24,6 @@ export const INHERITED_HEADER =
 
 const MAX_FILE_BYTES = 16 * 1024 * 1024;
 const LINK_REASON = 'a link or a submodule, whose content git does not store; copy the files here instead';
-const UTF8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
 /**
  * Whether a directory entry could affect a plan. Links and submodules can, because they may point to a folder of files.
@@ -44,10 +43,10 @@ function addText({ texts, problems }: FolderTexts, file: string, size: number, r
     return void problems.push({ file, reason: `it is larger than ${MAX_FILE_BYTES} bytes; split it` });
   const bytes = read();
   try {
-    const text = UTF8.decode(bytes);
+    const text = decodeTextFile(bytes, 'it');
     if (!isInInheritedFolder(file) || !text.startsWith(INHERITED_HEADER)) texts.set(file, text);
-  } catch {
-    problems.push({ file, reason: `it is ${isUtf16(bytes) ? 'UTF-16' : 'not UTF-8'}; save it as UTF-8` });
+  } catch (error) {
+    problems.push({ file, reason: (error as Error).message });
   }
 }
 

@@ -1,8 +1,8 @@
 import { open, readdir, realpath, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { Readable } from 'node:stream';
-import { TextDecoder } from 'node:util';
 import { type BulkRecord, ColonnadeError } from '@colonnade/contracts';
+import { decodeTextFile } from '@colonnade/contracts/text-file';
 import {
   type ConversionResult,
   convertMinionFiles,
@@ -10,8 +10,8 @@ import {
   type StoredCollection,
   toJsonLines,
 } from '@colonnade/estate-files';
-import { fromPlain, isUtf16, stringifyOrdered } from '@colonnade/value';
-import { createFileErrorHandler, usageError, usageErrorWithoutHelp } from '../errors.ts';
+import { fromPlain, stringifyOrdered } from '@colonnade/value';
+import { createFileErrorHandler, usageError } from '../errors.ts';
 import type { Session } from '../session.ts';
 import { inferFileFormat, readTextFile } from '../terminal/input.ts';
 import { parseCsvRecords } from './csv-records.ts';
@@ -301,12 +301,9 @@ async function readText(filePath: string, maxBytes: number): Promise<string> {
       if (bytes > maxBytes) throw usageError(`${filePath} is too large to import`);
       chunks.push(chunk as Buffer);
     }
-    const content = Buffer.concat(chunks);
-    if (isUtf16(content)) throw usageErrorWithoutHelp(`${filePath} is UTF-16; save it as UTF-8`);
-    return new TextDecoder('utf-8', { fatal: true }).decode(content);
+    return decodeTextFile(Buffer.concat(chunks), filePath);
   } catch (error) {
     if (error instanceof ColonnadeError) throw error;
-    if (error instanceof TypeError) throw usageError(`${filePath} is not UTF-8`);
     return createFileErrorHandler(filePath)(error as NodeJS.ErrnoException);
   } finally {
     await handle.close();

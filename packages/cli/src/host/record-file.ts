@@ -1,5 +1,8 @@
 import { open, stat } from 'node:fs/promises';
+import { createInterface } from 'node:readline';
+import { Readable } from 'node:stream';
 import { ColonnadeError, LIMITS } from '@colonnade/contracts';
+import { decodeTextStream } from '@colonnade/contracts/text-file';
 import {
   asJson,
   type ParsedInput,
@@ -10,7 +13,7 @@ import {
   ValueError,
 } from '@colonnade/value';
 import { createFileErrorHandler, usageError } from '../errors.ts';
-import { warnAboutRespellings } from '../terminal/input.ts';
+import { describeSource, warnAboutRespellings } from '../terminal/input.ts';
 import type { Output } from '../terminal/output.ts';
 
 /** The input to an import. A file can be opened repeatedly, but standard input only once. */
@@ -39,8 +42,8 @@ export async function openRecordFile(
   const peekedChunks: Uint8Array[] = [];
   let text = '';
   while (isBlank(text, format)) {
-    const next = await chunks.next().catch(createFileErrorHandler(file));
-    if (next.done) throw usageError(`${file === '-' ? 'standard input' : file} contains no records`);
+    const next = await chunks.next();
+    if (next.done) throw usageError(`${describeSource(file)} contains no records`);
     peekedChunks.push(next.value);
     text = Buffer.from(next.value).toString();
   }
@@ -82,18 +85,29 @@ export function assertRecordCountWithinLimit(label: string, recordCount: number)
 /** Returns a lower bound, because it counts only the lines that definitely belong to separate records. */
 async function countRecords(file: string, format: ImportSource['format']): Promise<number> {
   const start = format === 'json' ? /^\s*\{/u : /^kind:/u;
-  await using handle = await open(file).catch(createFileErrorHandler(file));
+  const lines = createInterface({ input: Readable.from(await openFile(file)), crlfDelay: Infinity });
   let records = 0;
-  for await (const line of handle.readLines()) if (start.test(line)) records += 1;
+  for await (const line of lines) if (start.test(line)) records += 1;
   return records;
 }
 
+/** Returns the file's text in UTF-8, which is what the API takes. */
 async function openFile(file: string): Promise<AsyncIterable<Uint8Array>> {
-  if (file === '-') return process.stdin;
+  if (file === '-') return toUtf8(process.stdin, file);
   const handle = await open(file).catch(createFileErrorHandler(file));
-  if (!(await handle.stat()).isDirectory()) return handle.createReadStream();
+  if (!(await handle.stat()).isDirectory()) return toUtf8(handle.createReadStream(), file);
   await handle.close();
   throw usageError(`${file} is a folder`);
+}
+
+async function* toUtf8(chunks: AsyncIterable<Uint8Array>, file: string): AsyncGenerator<Uint8Array> {
+  try {
+    for await (const text of decodeTextStream(chunks, describeSource(file)))
+      if (text !== '') yield Buffer.from(text);
+  } catch (error) {
+    if (error instanceof ColonnadeError) throw error;
+    createFileErrorHandler(file)(error as NodeJS.ErrnoException);
+  }
 }
 
 /** In YAML, comments and document separators also count as blank. */

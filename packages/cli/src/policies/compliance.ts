@@ -1,10 +1,9 @@
-import { readFile } from 'node:fs/promises';
-import { buffer } from 'node:stream/consumers';
 import { ColonnadeError } from '@colonnade/contracts';
 import { checkCompliance, type SaltStateResult } from '@colonnade/policies';
 import type { Value } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
-import { createFileErrorHandler, EXIT } from '../errors.ts';
+import { EXIT } from '../errors.ts';
+import { readTextFile } from '../terminal/input.ts';
 import { showTableIfAny } from '../terminal/results.ts';
 import { asMapping } from './as-mapping.ts';
 import { formatGenerationLines } from './explain.ts';
@@ -43,12 +42,9 @@ export const complianceCommand = defineCommand({
 });
 
 async function readJson(file: string): Promise<Value> {
-  const bytes = await (file === '-'
-    ? buffer(process.stdin)
-    : readFile(file).catch(createFileErrorHandler(file)));
+  const text = await readTextFile(file, Infinity);
   try {
-    // PowerShell redirects output as UTF-16.
-    return JSON.parse(new TextDecoder(bytes[0] === 0xff ? 'utf-16le' : 'utf-8').decode(bytes));
+    return JSON.parse(text);
   } catch {
     throw new ColonnadeError(
       'value_invalid',

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { ProposalCreated } from '@colonnade/api-client';
 import { ColonnadeError, LIMITS } from '@colonnade/contracts';
+import { decodeTextFile } from '@colonnade/contracts/text-file';
 import { runProgram } from '@colonnade/service-kit/subprocess';
 import {
   asOutlineYaml,
@@ -110,7 +111,8 @@ async function openDraft(name: string, text: string, env: NodeJS.ProcessEnv): Pr
         process.stderr.write(`${result}\n`);
         const reply = canAsk() ? await ask('Edit again? (yes/no) ') : 'no';
         if (reply.trim().toLowerCase().startsWith('y')) continue;
-        if (/!secret[ \t]+[^\s#,\]}]/u.test(await readFile(file, 'utf8')))
+        // The draft may be in any encoding, even one that was refused.
+        if (/!secret[ \t]+[^\s#,\]}]/u.test((await readFile(file, 'latin1')).replaceAll('\0', '')))
           throw usageErrorWithoutHelp(
             'the YAML is not a valid value, and the file was deleted because it contains the text of a !secret',
           );
@@ -131,13 +133,13 @@ async function openDraft(name: string, text: string, env: NodeJS.ProcessEnv): Pr
 async function readDraft(file: string): Promise<ParsedInput | string> {
   try {
     const limits = { maxBytes: LIMITS.httpBodyBytes, maxDepth: LIMITS.valueDepth };
-    const parsed = parseUserInput(await readFile(file), asOutlineYaml, limits);
+    const parsed = parseUserInput(decodeTextFile(await readFile(file), file), asOutlineYaml, limits);
     const problem = await removeSecrets(file, parsed.value);
     if (problem !== undefined) return problem;
     checkOutline(parsed.value, LIMITS.valueDepth);
     return parsed;
   } catch (error) {
-    if (error instanceof ValueError) return error.message;
+    if (error instanceof ValueError || error instanceof ColonnadeError) return error.message;
     throw error;
   }
 }

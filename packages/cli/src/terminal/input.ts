@@ -1,14 +1,13 @@
-import { isUtf8 } from 'node:buffer';
 import { readFile } from 'node:fs/promises';
 import { buffer } from 'node:stream/consumers';
 import { ColonnadeError, hasEncMarker, LIMITS } from '@colonnade/contracts';
+import { decodeTextFile } from '@colonnade/contracts/text-file';
 import {
   asJson,
   asJsonOrText,
   asOutlineYaml,
   asText,
   asYaml,
-  decodeTextFile,
   describeNormalizedScalar,
   describeSecretYamlOmission,
   describeValueShape,
@@ -29,7 +28,7 @@ import {
   valueToOutline,
 } from '@colonnade/value/outline';
 import type { OptionSpec } from '../command.ts';
-import { createFileErrorHandler, usageError, usageErrorWithoutHelp } from '../errors.ts';
+import { createFileErrorHandler, usageError } from '../errors.ts';
 import { readPrivateFile } from '../host/profiles.ts';
 import type { Output } from './output.ts';
 import { ask, askHiddenTwice, canAsk } from './prompt.ts';
@@ -59,7 +58,7 @@ export const INLINE_VALUE_OPTION = {
 } satisfies Record<string, OptionSpec>;
 
 const INPUT_DETAILS =
-  'Otherwise, on a terminal, you are prompted for it, and secrets are hidden as you type. Multiline text is stored byte for byte, but a single line loses its trailing newline. Empty input is refused.';
+  'Otherwise, on a terminal, you are prompted for it, and secrets are hidden as you type. Multiline text keeps its line endings, but a single line loses its trailing newline. Empty input is refused.';
 export const VALUE_INPUT_HELP = `The value comes from --value, --value-file or standard input. ${INPUT_DETAILS}`;
 export const SECRET_INPUT_HELP = `The value comes from --value-file or standard input. ${INPUT_DETAILS}`;
 
@@ -85,8 +84,12 @@ export async function readPillarValue(
   options: ValueOptions,
   { isSecret = false, allowEmpty = false } = {},
 ): Promise<Value> {
-  const { input, source } = await readRawInput(options, isSecret);
+  const { input: raw, source } = await readRawInput(options, isSecret);
   const format = getRequestedFormat(options) ?? (isSecret ? 'text' : undefined);
+  const input =
+    typeof raw === 'string' || format === 'binary'
+      ? raw
+      : decodeTextFile(raw, source, { code: 'value_invalid', hint: 'to store its bytes: --as binary' });
   const parsed = parseInput(input, format, source);
   const { value, isEmpty } = parsed;
   if (typeof value === 'string' && Buffer.byteLength(value) > LIMITS.valueBytes) throw tooLargeError(source);
@@ -102,8 +105,7 @@ export async function readPillarValue(
     checkUnparsedYamlTags(out, source, value);
   if (isSecret) warnAboutRespellings(out, source, parsed, true);
   else warnAboutOutlineRespellings(out, source, parsed);
-  const isNewlineStripped =
-    format === 'text' && !isEmpty && Buffer.byteLength(value as string) < input.length;
+  const isNewlineStripped = format === 'text' && !isEmpty && (value as string).length < input.length;
   if (isNewlineStripped && source === options['value-file'])
     out.note(`${source} has only one line, so its trailing newline is removed`);
   return value;
@@ -148,8 +150,6 @@ function parseInput(input: string | Buffer, format: FormatName | undefined, sour
   } catch (error) {
     if (!(error instanceof ValueError)) throw error;
     if (Buffer.byteLength(input) > limits.maxBytes) throw tooLargeError(source);
-    if (!isUtf8(Buffer.from(input)))
-      throw toInvalidValueError(error, source, ' (to store its bytes: --as binary)');
     if (format !== 'yaml' && findMarkerTags(String(input)).length > 0)
       throw toInvalidValueError(error, source, ' (for YAML with tags: --as yaml; for plain text: --as text)');
     const couldBeText = format !== 'yaml' && (error.code === 'syntax' || error.code === 'number_range');
@@ -239,7 +239,7 @@ export async function readNamedValues(
   },
 ): Promise<NamedValue[]> {
   const { values, secrets } = options;
-  const parseRows = (file: string, text: string | Buffer, is_secret: boolean) => {
+  const parseRows = (file: string, text: string, is_secret: boolean) => {
     const { value: document, ...findings } = parseDocument(file, text);
     if (!isMapping(document))
       throw new ColonnadeError('value_invalid', `${file} must hold a mapping of names to values`);
@@ -247,7 +247,7 @@ export async function readNamedValues(
     for (const name of Object.keys(document)) warnIfConfusableName(out, name);
     return Object.entries(document).map(([name, value]) => ({ name, value, is_secret }));
   };
-  const plain = values === undefined ? [] : parseRows(values, await readInput(values), false);
+  const plain = values === undefined ? [] : parseRows(values, await readDocumentText(values), false);
   if (secrets === undefined) return plain;
   const text = readPrivateFile(secrets, 'the secrets file');
   if (text === undefined) throw usageError(`${secrets} does not exist`);
@@ -267,7 +267,7 @@ export function printSavedSecretSummaries(out: NoteWriter, saved: readonly Named
  * values
  */
 export async function readDocument(file: string, out?: NoteWriter): Promise<Value> {
-  const { value, ...findings } = parseDocument(file, await readInput(file));
+  const { value, ...findings } = parseDocument(file, await readDocumentText(file));
   if (out !== undefined) warnAboutRespellings(out, describeSource(file), findings, false);
   return value;
 }
@@ -281,11 +281,15 @@ export async function readTaggedDocument(
   file: string,
   text?: string,
 ): Promise<{ value: Value; isOutline: boolean }> {
-  const { value } = parseDocument(file, text ?? (await readInput(file)), asOutlineYaml);
+  const { value } = parseDocument(file, text ?? (await readDocumentText(file)), asOutlineYaml);
   return { value, isOutline: inferFileFormat(file) !== 'json' };
 }
 
-function parseDocument(file: string, text: string | Buffer, yaml = asYaml): ParsedInput {
+async function readDocumentText(file: string): Promise<string> {
+  return decodeTextFile(await readInput(file), describeSource(file), { code: 'value_invalid' });
+}
+
+function parseDocument(file: string, text: string, yaml = asYaml): ParsedInput {
   try {
     return parseUserInput(text, inferFileFormat(file) === 'json' ? asJson : yaml);
   } catch (error) {
@@ -293,7 +297,7 @@ function parseDocument(file: string, text: string | Buffer, yaml = asYaml): Pars
   }
 }
 
-function describeSource(file: string): string {
+export function describeSource(file: string): string {
   return file === '-' ? 'standard input' : file;
 }
 
@@ -318,10 +322,5 @@ export async function readTextFile(file: string, maxMib = 64): Promise<string> {
   const name = describeSource(file);
   if (bytes.length > maxMib * 2 ** 20)
     throw new ColonnadeError('too_large', `${name} is larger than ${maxMib} MiB`);
-  const text = decodeTextFile(bytes);
-  if (text === undefined)
-    throw usageErrorWithoutHelp(`${name} is not UTF-8; save it as UTF-8 (in a spreadsheet: "CSV UTF-8")`);
-  if (!text.includes('\0')) return text;
-  const line = text.slice(0, text.indexOf('\0')).split(/\r\n?|\n/u).length;
-  throw usageErrorWithoutHelp(`${name} has a NUL character in line ${line}; remove it`);
+  return decodeTextFile(bytes, name);
 }

@@ -1,4 +1,5 @@
 // Converts between values and the editor's text.
+import { decodeTextFile } from '@colonnade/contracts/text-file';
 import {
   asExactText,
   asJson,
@@ -99,18 +100,10 @@ function findMarkerLine(text: string, outline: Value, message: string): number |
  * @throws Error
  */
 export async function readFileAsEditorContent(file: File, isSecret: boolean): Promise<EditorContent> {
-  const text = decodeUtf8(await file.arrayBuffer());
-  const normalized = text.replace(/^\ufeff/u, '').replaceAll(/\r\n?/gu, '\n');
+  const text = decodeTextFile(new Uint8Array(await file.arrayBuffer()), file.name);
+  const normalized = text.replaceAll(/\r\n?/gu, '\n');
   if (/\.json$/iu.test(file.name)) return { text: normalized, syntax: 'json' };
   return !isSecret && /\.ya?ml$/iu.test(file.name)
     ? { text: normalized, syntax: 'yaml' }
     : toEditorContent(asText(text).value);
-}
-
-function decodeUtf8(bytes: ArrayBuffer): string {
-  try {
-    return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes);
-  } catch {
-    throw new Error('the file is not UTF-8 text');
-  }
 }

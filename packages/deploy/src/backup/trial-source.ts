@@ -1,11 +1,12 @@
 // Saves the data folder of `colonnade start` as an ordinary backup. Only copies of its files are opened.
-import { isUtf8 } from 'node:buffer';
+
 import { createSecretKey } from 'node:crypto';
 import { existsSync, globSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { cp, mkdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { connectBus, createUserNkey } from '@colonnade/bus';
 import { ColonnadeError, LIMITS, parseApiTokenId } from '@colonnade/contracts';
+import { decodeTextFile } from '@colonnade/contracts/text-file';
 import { lockFolder } from '@colonnade/embedded';
 import { findNatsServer, startNats } from '@colonnade/embedded/servers';
 import { copyStore } from '@colonnade/estate-store';
@@ -154,11 +155,21 @@ async function assembleHookRunnerFolder({ dataDir, workDir }: Trial): Promise<st
   await mkdir(folder, { mode: 0o700 });
   await copyIfPresent(path.join(dataDir, 'hooks'), path.join(folder, 'state'));
   await copyIfPresent(path.join(dataDir, HOOKS_DIR_NAME), hooksDir);
-  const isTextFile = (file: string) => statSync(file).isFile() && isUtf8(readFileSync(file));
   const lines = globSync('**', { cwd: hooksDir })
     .filter((name) => !SHIPPED_EXAMPLE_PATTERN.test(name) && !PILLAR_REFRESH_HOOK_PATHS.includes(name))
     .filter((name) => isTextFile(path.join(hooksDir, name)))
     .map((name) => `${STATE_ROOT}/hook-runner/${HOOKS_DIR_NAME}/${name}\n`);
   await writeFile(path.join(folder, DEPLOYED_HOOKS_FILE), lines.join(''), { mode: 0o600 });
   return folder;
+}
+
+function isTextFile(file: string): boolean {
+  if (!statSync(file).isFile()) return false;
+  const bytes = readFileSync(file);
+  try {
+    decodeTextFile(bytes, file);
+    return true;
+  } catch {
+    return false;
+  }
 }

@@ -1,8 +1,9 @@
 // Files that the operator keeps next to colonnade.yaml.
-import { isUtf8 } from 'node:buffer';
+
 import { globSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { ColonnadeError, shellQuote } from '@colonnade/contracts';
+import { decodeTextFile } from '@colonnade/contracts/text-file';
 import { getStateDir, type Installation } from '../installation.ts';
 import type { JobName } from '../jobs/job.ts';
 import { getConfigDir, type Service } from '../parts.ts';
@@ -94,8 +95,10 @@ export function readTextFiles(dir: string, shouldInclude = (_name: string) => tr
       const file = path.join(dir, name);
       const stats = statSync(file, { throwIfNoEntry: false });
       if (!stats?.isFile()) return [];
-      const bytes = readFileSync(file);
-      if (!isUtf8(bytes)) throw new ColonnadeError('misconfigured', `${file} must be UTF-8 text`);
-      return { name, text: String(bytes), mode: stats.mode & 0o100 ? '700' : '600' };
+      return {
+        name,
+        text: decodeTextFile(readFileSync(file), file),
+        mode: stats.mode & 0o100 ? '700' : '600',
+      };
     });
 }

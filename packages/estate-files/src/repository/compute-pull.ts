@@ -13,7 +13,6 @@ import {
 } from '@colonnade/value';
 import { describeFieldPath, encodeOutlineKey } from '@colonnade/value/outline';
 import type { FileProblem } from '../problem.ts';
-import { BYTE_ORDER_MARK } from './read-file.ts';
 import {
   type EstateFolder,
   getPillarSectionEntries,
@@ -216,9 +215,8 @@ function rewrite(
   rawText: string,
   after: ValueObject,
 ): void {
-  const bom = rawText.startsWith(BYTE_ORDER_MARK) ? BYTE_ORDER_MARK : '';
-  const edited = editTwice(rawText.slice(bom.length), after);
-  if (edited !== undefined) return void texts.set(file, bom + edited);
+  const edited = editTwice(rawText, after);
+  if (edited !== undefined) return void texts.set(file, edited);
   const before = readMapping(rawText);
   const names = PILLAR_SECTIONS.flatMap((section) => {
     const desired = new Map(getPillarSectionEntries(after, section));
@@ -245,5 +243,5 @@ function editTwice(text: string, after: ValueObject): string | undefined {
 }
 
 function readMapping(rawText: string): ValueObject {
-  return asOutlineYaml(rawText.replace(BYTE_ORDER_MARK, '')).value as ValueObject;
+  return asOutlineYaml(rawText).value as ValueObject;
 }

@@ -26,9 +26,9 @@ function pull(files: Files, estate: Files) {
   return problems.length > 0 ? problems : Object.fromEntries(texts);
 }
 
-test('reads the same records despite CRLF, a byte order mark, a split scope or unrelated files', () => {
+test('reads the same records despite CRLF, a split scope or unrelated files', () => {
   for (const files of [
-    { 'collections/web.yaml': `\ufeff${WEB.replaceAll('\n', '\r\n')}` },
+    { 'collections/web.yaml': WEB.replaceAll('\n', '\r\n') },
     { 'collections/web.yaml': 'name: Web\n', 'collections/web/nginx.yaml': WEB.replace('name: Web\n', '') },
     { ...CLEAN, 'README.md': '#', '.gitlab-ci.yml': 'a', 'collections/web.yaml.orig': '' },
   ] as Files[])
@@ -71,8 +71,8 @@ for (const [file, text, line, reason] of INVALID_FILES)
     assert.match(problem?.reason ?? '', reason);
   });
 
-test('a pull changes only what differs, and keeps a byte order mark and CRLF', () => {
-  const toWindowsText = (text: string) => `\ufeff${text.replaceAll('\n', '\r\n')}`;
+test('a pull changes only what differs, and keeps CRLF', () => {
+  const toWindowsText = (text: string) => text.replaceAll('\n', '\r\n');
   const changed = WEB.replace('8', '16');
   assert.deepEqual(pull(CLEAN, CLEAN), {});
   assert.deepEqual(

@@ -10,7 +10,6 @@ import {
 import type { FileProblem, FileWarning } from '../problem.ts';
 import { isPlainMapping } from '../read-sls.ts';
 
-export const BYTE_ORDER_MARK = '\ufeff';
 const CONFLICT_MARKER = /^(?:<{7}|>{7})(?: |\r?$)/u;
 
 export type ParsedFile = {
@@ -25,10 +24,9 @@ export type FileFindings = { problems: FileProblem[]; notes: FileWarning[] };
 /** Returns undefined after adding a problem if the file is invalid. Problems and notes never quote a value. */
 export function parseEstateFile(
   file: string,
-  rawText: string,
+  text: string,
   { problems, notes }: FileFindings,
 ): ParsedFile | undefined {
-  const text = rawText.startsWith(BYTE_ORDER_MARK) ? rawText.slice(1) : rawText;
   const addProblem = (line: number | undefined, reason: string) => void problems.push({ file, line, reason });
   const markerIndex = text.split('\n').findIndex((line) => CONFLICT_MARKER.test(line));
   if (markerIndex >= 0)

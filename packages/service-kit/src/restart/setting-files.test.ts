@@ -10,12 +10,12 @@ test('credentials that may be deleted after their first use are not needed', () 
   assert.deepEqual(paths, ['/ca']);
 });
 
-test('a byte order mark counts as damage only in a file whose reader refuses it', () => {
+test('a byte order mark does not count as damage', () => {
   const check = (name: string, text: string) => {
     const settings = { file: optionalSetting(name, String, { help: '' }) };
     return listSettingFiles(settings, { [name]: '/file' })[0]?.check?.(Buffer.from(text), Buffer.from('{}'));
   };
   assert.doesNotThrow(() => check('SIGN_IN_FILE', '\ufeff{}'));
   assert.throws(() => check('SIGN_IN_FILE', '{'), SyntaxError);
-  assert.throws(() => check('OIDC_ROLES_FILE', '\ufeff{}'), SyntaxError);
+  assert.doesNotThrow(() => check('OIDC_ROLES_FILE', '\ufeff{}'));
 });
