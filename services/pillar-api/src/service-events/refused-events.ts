@@ -13,12 +13,10 @@ import {
 } from '@colonnade/contracts';
 import type { OutsideServiceRecord } from '@colonnade/estate-store';
 import type { Value } from '@colonnade/value';
+import { maySeeHookOutput, WITHHELD_HOOK_OUTPUT } from '../auth/hook-output.ts';
 import { stripEventData } from './dead-letters.ts';
 import { hasSecretEventFields } from './event-types.ts';
 import { getVisibleSinceMs } from './visible-since.ts';
-
-/** Hooks belong to the installation, and their output could hold anything. */
-const WITHHELD_HOOK_DETAIL = "ask an admin for the hook's output";
 
 /**
  * Lists a service's refused events, and those whose hooks failed and have not succeeded since, newest first.
@@ -41,11 +39,11 @@ export async function listRefusedEvents(
     if (succeededSeqs.has(seq) || storedAtMs < sinceMs) return [];
     const body = decodeBody(payload_b64);
     const event = hidesData ? stripEventData(body) : body;
-    const isWithheld = reason === 'hook_failed' && !rights.estateWide.has('service:write');
+    const isWithheld = reason === 'hook_failed' && !maySeeHookOutput(rights);
     return {
       at: toIsoTime(storedAtMs),
       reason,
-      detail: isWithheld ? WITHHELD_HOOK_DETAIL : detail,
+      detail: isWithheld ? WITHHELD_HOOK_OUTPUT : detail,
       event,
       number: seq || undefined,
       audit_id,
