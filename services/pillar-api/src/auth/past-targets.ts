@@ -1,5 +1,5 @@
 // The ID of a deleted record can be reused by anyone, so today's estate can't say who may read its history.
-import { LIMITS, parseEnv, type TargetPlace } from '@colonnade/contracts';
+import { LIMITS, parseEnv, type SignInIdentity, type TargetPlace } from '@colonnade/contracts';
 import type {
   ApiTokenRecord,
   CollectionRecord,
@@ -13,7 +13,10 @@ import { formatGroupHolder, formatJobHolder, formatTeamHolder } from './collecti
 import { locateTask } from './task-places.ts';
 
 type Store = Pick<EstateStore, 'readStates' | 'listVersions' | 'getToken' | 'getTask'>;
-type Caller = Pick<Principal, 'access'> & Partial<Pick<Principal, 'sub' | 'tokenId' | 'groups' | 'identity'>>;
+type Caller = Pick<Principal, 'access'> &
+  Partial<Pick<Principal, 'sub' | 'tokenId' | 'groups'>> & {
+    identity?: Pick<SignInIdentity, 'kind'> | undefined;
+  };
 type CollectionState = RecordState<CollectionRecord>;
 
 const VERSIONS_PAGE_SIZE = 100;

@@ -2,6 +2,7 @@ import { protectedCertificateNameCheck } from './certificate-names.ts';
 import type { ChangeCheck } from './check.ts';
 import { referenceCheck, schemaCheck } from './effects.ts';
 import { lookupCheck } from './lookups.ts';
+import { newReadersCheck } from './new-readers.ts';
 import { orchestrationCheck } from './orchestrations.ts';
 import { valueOutlivingMinionCheck } from './outlived-values.ts';
 import { permissionCheck } from './permissions.ts';
@@ -13,6 +14,7 @@ import { validityCheck } from './validity.ts';
 /** Every check, in order. If several refuse a change, the caller gets the error of the first. */
 export const CHANGE_CHECKS: readonly ChangeCheck[] = [
   permissionCheck,
+  newReadersCheck,
   validityCheck,
   valueOutlivingMinionCheck,
   referenceCheck,

@@ -1,5 +1,6 @@
-import type { Effects, Rights, RoleScope } from '@colonnade/contracts';
+import type { Effects, Rights } from '@colonnade/contracts';
 import type { Principal } from '../../auth/authenticate.ts';
+import type { SignInRole } from '../../auth/sign-in-roles.ts';
 import type { VisiblePillarNames } from '../../effects/describe.ts';
 import type { ReferenceCache } from '../../effects/reference-cache.ts';
 import type { Estate } from '../../estate/estate.ts';
@@ -32,7 +33,7 @@ export type ChangeCheckDeps = {
   schemas: Pick<SchemaEngine, 'check' | 'findViolations'>;
   kms: Pick<KmsClient, 'listAuthorities'>;
   /** The roles that the settings give to groups and CI jobs. */
-  listSignInRoles(): readonly (RoleScope & { holder: string })[];
+  listSignInRoles(): readonly SignInRole[];
   /** Lists the teams, groups and CI jobs whose roles name this collection in the settings. */
   listCollectionHolders?(id: string): readonly string[];
 };

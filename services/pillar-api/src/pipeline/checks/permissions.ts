@@ -7,6 +7,7 @@ import {
   minionTarget,
   type Permission,
   parseSchemaId,
+  type SignInSettings,
 } from '@colonnade/contracts';
 import { getExplicitCollections, isEndState, type MinionRecord } from '@colonnade/estate-store';
 import type { Principal } from '../../auth/authenticate.ts';
@@ -20,6 +21,7 @@ import {
   requirePermissionOn,
   requireSaltControlNamePermission,
 } from '../../auth/rights.ts';
+import { listSignInRoles } from '../../auth/sign-in-roles.ts';
 import { withNewTasks } from '../../auth/task-places.ts';
 import {
   type ChangeEntryPoint,
@@ -34,6 +36,7 @@ import { isMinionGeneratedPillar } from '../../generated-values/slots.ts';
 import { ENTRY_POINT_RULES, isCheckEnforced } from '../entry-points.ts';
 import type { ChangeCheck } from './check.ts';
 import { authorizeLookupAccess } from './lookup-access.ts';
+import { authorizeNewReaders, type NewReadersDeps } from './new-readers.ts';
 import { authorizeNewCollectionId } from './reserved-ids.ts';
 import { authorizeSchemaChange } from './schema-access.ts';
 import { authorizeSecretPlacement, type SecretPlacementDeps } from './secret-placement.ts';
@@ -208,7 +211,7 @@ function includeNewTasks(principal: Principal, records: readonly RecordChange[])
  * @throws ColonnadeError `forbidden`
  */
 export async function authorizeProposal(
-  deps: SecretPlacementDeps,
+  deps: SecretPlacementDeps & Pick<NewReadersDeps, 'store'> & { signInSettings?: SignInSettings | undefined },
   principal: Principal,
   entryPoint: ChangeEntryPoint,
   { records, ruled, pillars, faults }: ChangeEvaluation,
@@ -225,6 +228,8 @@ export async function authorizeProposal(
   const byRule =
     entryPoint === 'git' && !principal.access.estateWide.has('minion:write') ? ruled.records : [];
   for (const record of [...records, ...byRule]) await authorizeRecordChange(deps, author, entryPoint, record);
+  const readerDeps = { store: deps.store, listSignInRoles: () => listSignInRoles(deps.signInSettings) };
+  await authorizeNewReaders(readerDeps, author, entryPoint, records);
   const forcedProblem = isCheckEnforced(entryPoint, 'references') ? faults.find(isForcible) : undefined;
   if (forcedProblem !== undefined && !(await canForceBreakingChange(principal, pillars)))
     throw toForceDenial(forcedProblem).error;

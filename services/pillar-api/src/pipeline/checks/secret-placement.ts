@@ -121,7 +121,7 @@ function describeMove({ path }: FoundMarker): string {
   return `to move a secret field to ${describeFieldPath(path)}${advice}`;
 }
 
-function listGeneratedNames(outline: Value): string[] {
+export function listGeneratedNames(outline: Value): string[] {
   return listMarkers(outline).flatMap(({ tag, marker }) =>
     tag === '!generate' ? (getGeneratedPillarName(marker) ?? []) : [],
   );

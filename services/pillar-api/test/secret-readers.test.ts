@@ -1,0 +1,186 @@
+// A secret gains readers only through someone who may reveal it, even if the pillar itself doesn't move.
+import assert from 'node:assert/strict';
+import { after, before, test } from 'node:test';
+import {
+  type ApiUser,
+  assertRefused,
+  createToken,
+  IF_ABSENT,
+  IF_MATCH_ANY,
+  type JsonRow,
+  sendAs,
+  sendOk,
+} from '@colonnade/test-support/pillar-api/review-requests';
+import { startTeamsWorld, type TeamsWorld } from '@colonnade/test-support/pillar-api/teams';
+import { inProcess } from './in-process.ts';
+
+const REFUSAL = /needs the permission secret:reveal.*new readers/u;
+
+let teams: TeamsWorld;
+let admin: ApiUser;
+/** Edits the whole estate, and reveals nothing. */
+let editor: ApiUser;
+let web: ApiUser;
+
+before(async () => {
+  teams = await startTeamsWorld({ start: inProcess });
+  ({ admin } = teams);
+  await sendOk(admin, 'PUT /review', { enabled: true });
+  editor = await createToken(admin, 'editor', 'editor');
+  web = await teams.createMember('web');
+});
+after(() => teams[Symbol.asyncDispose]());
+
+const addCollection = (id: string, parent_id: string) =>
+  sendOk(admin, 'POST /collections', { id, name: id, parent_id });
+const remove = (path: string) => sendOk(admin, `DELETE ${path}`, undefined, IF_MATCH_ANY);
+const move = (user: ApiUser, id: string, parent_id: string) =>
+  sendAs(user, `PATCH /collections/${id}`, { parent_id }, IF_MATCH_ANY);
+const restore = (user: ApiUser, { pid, clock }: JsonRow, conditions: object = IF_ABSENT) =>
+  sendAs(user, `POST /pillars/${pid}/restore`, { tick: clock }, conditions);
+const addPillar = (collection_id: string, content: object = { value: 'old', is_secret: true }, query = '') =>
+  sendOk(admin, `POST /pillars${query}`, { tgt_type: 'collection', collection_id, name: 'key', ...content });
+
+async function addSecretCollection(id: string, parent = 'db', content?: object): Promise<JsonRow> {
+  await addCollection(id, parent);
+  return await addPillar(id, content);
+}
+
+async function createMember(...roles: [role: string, team: string][]): Promise<ApiUser> {
+  const team_roles = roles.map(([role, team]) => ({ role, team }));
+  return { ...admin, token: (await sendOk(admin, 'POST /tokens', { sub: 'both', team_roles })).token };
+}
+
+async function sendRecords(user: ApiUser, path: string, ...records: object[]) {
+  const response = await fetch(new URL(path, user.url), {
+    method: 'POST',
+    headers: { authorization: `Bearer ${user.token}`, 'content-type': 'application/x-ndjson' },
+    body: records.map((record) => JSON.stringify(record)).join('\n'),
+  });
+  return { status: response.status, detail: await response.text() };
+}
+
+async function reuseId(id: string, parent: string, content?: object): Promise<JsonRow> {
+  const secret = await addSecretCollection(id, 'db', content);
+  await remove(`/pillars/${secret.pid}`);
+  await remove(`/collections/${id}`);
+  await addCollection(id, parent);
+  return secret;
+}
+
+test('moving a collection to another team needs the right to reveal its secrets', async () => {
+  const { pid } = await addSecretCollection('pay');
+  const editors: [string, string][] = [
+    ['editor', 'web'],
+    ['editor', 'db'],
+  ];
+  for (const user of [editor, await createMember(...editors, ['secret-reader', 'web'])])
+    assertRefused(await move(user, 'pay', 'web'), 403, REFUSAL);
+  assert.equal((await sendAs(web, `POST /pillars/${pid}/reveal`)).status, 403);
+  assert.equal(
+    (await move(await createMember(...editors, ['secret-reader', 'db']), 'pay', 'web')).status,
+    200,
+  );
+});
+
+test('a move that gives nobody a secret needs no such right', async () => {
+  await addSecretCollection('inner');
+  await addCollection('shelf', 'db');
+  await addSecretCollection('plain', 'db', { value: 1 });
+  await addSecretCollection('linked', 'db', { outline: { a: 1 }, hidden: true });
+  await createToken(admin, 'other-names', {
+    role: 'secret-reader',
+    collections: ['shelf'],
+    name_prefixes: ['x'],
+  });
+  await createToken(admin, 'had-it', { role: 'secret-reader', collections: ['shelf', 'db'] });
+  assert.equal((await move(editor, 'inner', 'shelf')).status, 200);
+  assert.equal((await move(editor, 'inner', 'monitoring')).status, 200);
+  for (const id of ['plain', 'linked']) assert.equal((await move(editor, id, 'web')).status, 200);
+});
+
+test('a scoped secret-reader counts as a new reader', async () => {
+  await addSecretCollection('scoped');
+  await addCollection('vendor', 'db');
+  await createToken(admin, 'vendor', { role: 'secret-reader', collections: ['vendor'] });
+  assertRefused(await move(editor, 'scoped', 'vendor'), 403, REFUSAL);
+});
+
+const SECRET_PLACES: Record<string, (id: string) => Promise<unknown>> = {
+  'a collection below it': (id) => addSecretCollection(`${id}-child`, id),
+  'a recipe': (id) => addPillar(id, { outline: { '!generate': { type: 'password', per: 'minion' } } }),
+  'a deleted pillar': async (id) => remove(`/pillars/${(await addPillar(id)).pid}`),
+  'an earlier version': async (id) => {
+    const { pid } = await addPillar(id, { outline: { a: { '!secret': 'old' } } });
+    await sendOk(admin, `PUT /pillars/${pid}/outline`, { outline: {} }, IF_MATCH_ANY);
+  },
+  'a deleted collection below it': async (id) => {
+    await remove(`/pillars/${(await addSecretCollection(`${id}-child`, id)).pid}`);
+    await remove(`/collections/${id}-child`);
+  },
+  'an open proposal': (id) => addPillar(id, undefined, '?propose=true'),
+  'a task for it': async (id) => {
+    await sendOk(admin, 'POST /tasks/templates', { id, name: id, schema: true });
+    const pillars = [{ name: 'key', value: 'old', is_secret: true }];
+    await sendOk(admin, 'POST /tasks', { tpl_id: id, collections: [id], pillars });
+  },
+};
+
+for (const [i, [title, addSecret]] of Object.entries(SECRET_PLACES).entries())
+  test(`a collection takes along a secret in ${title}`, async () => {
+    await addCollection(`place${i}`, 'db');
+    await addSecret(`place${i}`);
+    assertRefused(await move(editor, `place${i}`, 'web'), 403, REFUSAL);
+  });
+
+test('the moves of one import are judged together', async () => {
+  await addSecretCollection('cargo');
+  await addCollection('ferry', 'db');
+  const put = (id: string, parent_id: string) => ({ kind: 'collection', id, name: id, parent_id });
+  const moves = [put('cargo', 'ferry'), put('ferry', 'web')];
+  assertRefused(await sendRecords(editor, '/import', ...moves), 403, REFUSAL);
+  assert.equal((await sendRecords(admin, '/import', ...moves)).status, 200);
+});
+
+test("restoring into another team's collection with the same ID needs the right to reveal", async () => {
+  const secret = await reuseId('cache', 'web');
+  assertRefused(await restore(editor, secret), 403, REFUSAL);
+  const request = { pillarenv: 'collection:cache', at: secret.clock };
+  const { etag, refusal } = await sendOk(editor, 'POST /scopes/restore', { ...request, dry_run: true });
+  assert.match(String(refusal), REFUSAL);
+  assertRefused(await sendAs(editor, 'POST /scopes/restore', request, { 'if-match': etag }), 403, REFUSAL);
+  assert.equal((await restore(admin, secret)).status, 200);
+});
+
+test('a restore that gives nobody a secret needs no such right', async () => {
+  assert.equal((await restore(editor, await reuseId('again', 'db'))).status, 200);
+  assert.equal((await restore(editor, await reuseId('public', 'web', { value: 1 }))).status, 200);
+  const secret = await addSecretCollection('kept');
+  await sendOk(admin, `POST /pillars/${secret.pid}/replace`, { value: 'new' }, IF_MATCH_ANY);
+  assert.equal((await restore(editor, secret, IF_MATCH_ANY)).status, 200);
+});
+
+test("files can neither move a collection's secrets nor bring them back under another team", async () => {
+  await addCollection('repo', 'db');
+  await addCollection('repo-vendor', 'repo');
+  await createToken(admin, 'repo-vendor', { role: 'secret-reader', collections: ['repo-vendor'] });
+  const { pid } = await addSecretCollection('repo-cache', 'repo', { outline: { a: { '!secret': 'old' } } });
+  const owns = [{ kind: 'collection', id: 'repo' }];
+  const scope = { kind: 'collection', id: 'repo-cache' };
+  const apply = (seen: unknown) =>
+    sendRecords(
+      editor,
+      '/estate-files/apply',
+      { kind: 'head', records: 4, seen, repository: 'repo' },
+      { kind: 'collection', id: 'repo', name: 'repo' },
+      { kind: 'collection', id: 'repo-vendor', name: 'repo-vendor', parent: 'repo' },
+      { ...scope, name: scope.id, parent: 'repo-vendor' },
+      { kind: 'pillar', scope, name: 'key', form: { a: { '!secret': null } }, hidden: false },
+    );
+  const { clock } = await sendOk(admin, 'POST /repositories', { id: 'repo', owns });
+  assert.match((await apply(clock)).detail, REFUSAL);
+
+  await remove(`/pillars/${pid}`);
+  await remove('/collections/repo-cache');
+  assert.match((await apply((await addCollection('repo-cache', 'repo-vendor')).clock)).detail, REFUSAL);
+});
