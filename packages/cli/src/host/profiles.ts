@@ -3,6 +3,7 @@ import { mkdir } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import path from 'node:path';
 import { decode, int } from '@colonnade/contracts';
+import { decodeTextFile } from '@colonnade/contracts/text-file';
 import { replaceFile } from '@colonnade/service-kit/replace-file';
 import { fromPlain, stringifyCanonical } from '@colonnade/value';
 import { z } from 'zod';
@@ -102,7 +103,7 @@ export function readPrivateFile(file: string, label: string): string | undefined
         throw usageError(`${label} ${file} belongs to another user`);
       }
     }
-    return readFileSync(file, 'utf8');
+    return decodeTextFile(readFileSync(file), `${label} ${file}`);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
     if (error instanceof Error && 'syscall' in error) {
