@@ -18,7 +18,6 @@ import {
 import { createReservedNameError } from '../bulk/plan-outline.ts';
 import type { PlannedRecord } from '../bulk/planned-record.ts';
 import type { KmsClient } from '../kms/kms.ts';
-import { assertSecretsStaySecret } from '../pipeline/checks/secrecy.ts';
 import { isSecretReference, toMarkerKey } from '../pipeline/checks/secret-placement.ts';
 import { combineSecretFields } from '../secrets/outlines/move.ts';
 import { planOutlineSecrets } from '../secrets/outlines/plan.ts';
@@ -132,11 +131,10 @@ function planWholeSecret(
 }
 
 function planFields(
-  { file: { form, hidden }, address, existing }: PillarPlanRequest,
+  { file: { form, hidden }, address }: PillarPlanRequest,
   origins: readonly SecretOrigin[],
 ): Content {
   assertValidOutline(form);
-  assertSecretsStaySecret(existing, form);
   const byPath = new Map(origins.map(({ at, marker }) => [formatFieldPath(at.path), marker]));
   const plan = planOutlineSecrets(
     form,

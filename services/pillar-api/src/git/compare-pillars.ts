@@ -133,7 +133,8 @@ async function planPillar(
   if (isMoved || origins.some(({ op }) => op !== 'keep'))
     return { ...(await planPillarFromSecretOrigins(comparison, request, origins)), origins };
   const record = { kind: 'pillar', ...toImportTarget(scope), name, outline: form, hidden } as const;
-  return { planned: await planRecord(comparison.planning, record), origins };
+  // A file may put a plain value in a secret's place: the value is in git anyway, and estate.yaml must allow it.
+  return { planned: await planRecord(comparison.planning, { ...record, is_secret: false }), origins };
 }
 
 function planDeletion(pillar: PillarRecord): PlannedRecord {

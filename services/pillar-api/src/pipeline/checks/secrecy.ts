@@ -22,9 +22,10 @@ export function assertSecretsStaySecret(stored: PillarDraft | undefined, outline
     ? isPlain(outline) && []
     : findPlainOverSecret(readOutline(stored.value)?.value ?? null, outline);
   if (!path) return;
+  const option = path.length === 0 ? '' : ' --field';
   throw new ColonnadeError(
     'conflict',
-    `${describeFieldPath(path, stored.name)} is secret, and an edit can't make it plain. To change it, write !secret before the new value, or use "colonnade pillar replace". To make it plain, use "colonnade pillar unseal", or remove it first`,
+    `${describeFieldPath(path, stored.name)} is secret, and an edit can't make it plain. To change it, write !secret before the new value, or use "colonnade pillar replace${option}". To make it plain, use "colonnade pillar unseal${option}", or remove it first`,
   );
 }
 
