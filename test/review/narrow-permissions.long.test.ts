@@ -122,8 +122,18 @@ describe('exposure', () => {
 
   test('lists a field for everyone while a proposal shows its plain value', async () => {
     const outline = { key: { '!secret': 'hunter2' } };
-    const { pid } = await callOk('POST /pillars', { ...collectionTarget('vault'), name: 'field', outline });
-    await callOk(`PUT /pillars/${pid}/outline?propose=true`, { outline: { key: 'hunter2' } }, ANY_VERSION);
+    const pillar = { ...collectionTarget('vault'), name: 'field' };
+    await callOk('POST /pillars', { ...pillar, outline });
+    const response = await fetch(`${world.stack.api.url}/import?propose=true&replace_secrets=true`, {
+      method: 'POST',
+      headers: {
+        authorization: `Bearer ${world.stack.secrets.adminToken}`,
+        'content-type': 'application/x-ndjson',
+        'colonnade-reason': 'Testing',
+      },
+      body: JSON.stringify({ kind: 'pillar', ...pillar, value: { key: 'hunter2' }, is_secret: false }),
+    });
+    assert.equal(response.status, 202, await response.text());
     assert.deepEqual(await listExposure('user=lead'), ['field was-plain']);
   });
 

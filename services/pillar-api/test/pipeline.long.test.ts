@@ -192,9 +192,9 @@ describe('an editor cannot relocate a secret', () => {
   test('by renaming a pillar without its recipe, and then restoring the recipe', async () => {
     const outline = { text: { '!generate': { type: 'password', per: 'minion' } } };
     const first = await addPillar('banners', 'host_key', { outline });
-    expectOk(await edit(first, { text: 'none' }));
+    expectOk(await edit(first, { port: 22 }));
     expectOk(await undo(first));
-    expectOk(await edit(first, { text: 'none' }));
+    expectOk(await edit(first, { port: 22 }));
     expectOk(await send('POST', `/pillars/${first.pid}/rename`, { name: 'greeting' }, editor));
     assertDenied(await undo(first), /to move a secret field to text/u);
     expectOk(await undo(first, world.admin));

@@ -8,6 +8,7 @@ import {
   isMarker,
   isScalarTag,
   listMarkers,
+  listSealedFields,
   type PathStep,
 } from '@colonnade/value/outline';
 import { createPreviousFieldLookup } from './secret-placement.ts';
@@ -31,9 +32,12 @@ export function assertSecretsStaySecret(stored: PillarDraft | undefined, outline
 
 function findPlainOverSecret(before: Value, after: Value): readonly PathStep[] | undefined {
   const findPrevious = createPreviousFieldLookup(before, after);
+  const keptIds = new Set(listSealedFields(after).map(({ id }) => id));
   const search = (value: Value, path: readonly PathStep[]): readonly PathStep[] | undefined => {
     const previous = findPrevious({ path });
     const tag = getMarkerTag(previous);
+    // A secret that moves to another field is not replaced. secret-placement.ts checks that.
+    if (tag === '!sealed' && listSealedFields(previous ?? null).every(({ id }) => keptIds.has(id))) return;
     if (tag === '!sealed' || tag === '!generate') return isPlain(value) ? path : undefined;
     if (previous === undefined || typeof value !== 'object' || value === null || isMarker(value)) return;
     for (const [step, member] of Array.isArray(value) ? value.entries() : Object.entries(value)) {
