@@ -7,7 +7,6 @@ export {
   type ListRowsToResend,
   snapshotStore,
 } from './copy/copy-store.ts';
-export { createEstateDateStore, createExpectedServiceStore } from './lease-backed.ts';
 export {
   type EstateLocation,
   needsMigration,
@@ -15,6 +14,7 @@ export {
   openEstateStore,
   parseEstateLocation,
 } from './location.ts';
+export { createEstateDateStore, createExpectedServiceStore, type MetadataStore } from './metadata.ts';
 export type { MongoAccessReport } from './mongo/inspect.ts';
 export {
   inspectMongoAccess,
@@ -27,7 +27,6 @@ export { buildApiRole, buildMergerRole, type CreateRoleCommand } from './mongo/r
 export type { MongoStoreOptions } from './mongo/store.ts';
 export type { WriteBatch, WriteBatchResult } from './mutations/batch.ts';
 export type { ImportChange } from './mutations/import.ts';
-export { INSTALLATION_NOTE_ID } from './mutations/installation-mark.ts';
 export type { Mutation } from './mutations/mutations.ts';
 export type { DeferredSecretMove, DeferredSecretStep, DeferredUnseal } from './mutations/pillars.ts';
 export type { ProtectionDraft } from './mutations/protections.ts';
@@ -75,6 +74,6 @@ export {
 } from './rules/protection.ts';
 export { listApprovalExemptUsers } from './rules/trust.ts';
 export { CLAIM_ALL, LINK_CLAIM_PREFIX, type WriteBasis } from './rules/write-conflict-claims.ts';
-export { openSqliteSource } from './sqlite/archive.ts';
+export { openSqliteSource, readSqliteInstallationId } from './sqlite/archive.ts';
 export { openSqliteReader, openSqliteStore, type SqliteStoreOptions } from './sqlite/store.ts';
 export { findSqliteVersionProblem } from './sqlite/version.ts';

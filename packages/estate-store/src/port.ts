@@ -1,6 +1,7 @@
 import type { TgtType } from '@colonnade/contracts';
 import type { NeededFile } from '@colonnade/service-kit/restart';
 import type { Value } from '@colonnade/value';
+import type { MetadataStore } from './metadata.ts';
 import type { WriteBatch, WriteBatchResult } from './mutations/batch.ts';
 import type { InstallationMarkSwap } from './mutations/installation-mark.ts';
 import type { MinionEvidence } from './mutations/record-minion-evidence.ts';
@@ -90,6 +91,7 @@ export interface EstateStore
     MinionStateReads,
     BulkStore,
     HistoryStore,
+    MetadataStore,
     KeyRotationStore {
   /**
    * Writes a batch atomically, as one tick. Can fail with already_exists, precondition_failed, not_found, conflict,
@@ -122,11 +124,6 @@ export interface EstateStore
   swapInstallationMark(swap: InstallationMarkSwap): Promise<boolean>;
   /** Stores evidence about minions, without advancing the clock. */
   recordMinionEvidence(evidence: MinionEvidence): Promise<void>;
-  /**
-   * Checks again whether the user's role covers the evidence. While it doesn't, reads find none and
-   * `recordMinionEvidence` fails with `unavailable`. Stores without roles omit this method.
-   */
-  canStoreEvidence?(): Promise<boolean>;
   findSavedResponse(
     scope: string,
   ): Promise<{ fingerprint: string; response: Value; tick: number } | undefined>;

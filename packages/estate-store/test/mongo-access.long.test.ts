@@ -8,12 +8,10 @@ import type { ColonnadeError } from '@colonnade/contracts';
 import {
   buildApiRole,
   buildMergerRole,
-  type Mutation,
   openMongoReader,
   openMongoStore,
 } from '@colonnade/estate-store';
 import { createTestAuthority } from '@colonnade/test-support/certificates';
-import { putMaster, putMinion } from '@colonnade/test-support/estate-store/harness';
 import { startHealthApi } from '@colonnade/test-support/health';
 import { generateDatabaseName, skipWithoutMongod } from '@colonnade/test-support/mongo';
 import { formatDaysFromNow, loadTestCa } from '@colonnade/test-support/pki';
@@ -156,70 +154,46 @@ describe('access to the database', { skip: await skipWithoutMongod() }, () => {
     await assert.rejects(api.db(database).collection('pillars').drop(), { code: 13 });
   });
 
-  test("0.4.0's role is enough for everything but the states of minions, until it is updated", async () => {
+  test("pillar-api's role is enough to migrate, although it may not remove notes or update the outbox", async () => {
     let isAuthEnabled = false;
     await using mongo = await startReplicaSet({ members: 1, auth: () => isAuthEnabled });
     const database = generateDatabaseName();
-    const { privileges } = buildApiRole(database);
-    const olderPrivileges = privileges.filter(
-      ({ resource }) => !/_(?:minion_states|reports)$/u.test(resource.collection),
-    );
+    await (await openMongoStore({ url: mongo.url, database, selectTimeoutMs: 30_000 }))[
+      Symbol.asyncDispose
+    ]();
+    const traceparent = `00-${'a'.repeat(32)}-${'b'.repeat(16)}-01`;
     {
-      await using client = new MongoClient(mongo.url);
-      await client.db(database).command({ createRole: 'api', privileges: olderPrivileges, roles: [] });
-      await client.db(database).command({ createUser: 'api', pwd: 'api-password', roles: ['api'] });
-      await client.db('admin').command({ createUser: 'root', pwd: 'root-password', roles: ['root'] });
+      await using client = new MongoClient(mongo.url, { w: 'majority' });
+      const db = client.db(database);
+      const open = (name: string) =>
+        db.collection<{ _id?: string; [field: string]: unknown }>(`colonnade_${name}`);
+      await db.command(buildApiRole(database));
+      await db.command({ createUser: 'api', pwd: 'api-password', roles: ['colonnade_api'] });
+      await open('meta').updateOne({ _id: 'clock' }, { $set: { schema_version: 7 } });
+      await open('notes').insertOne({ _id: 'installation', reason: 'mark', tick: 0 });
+      await open('leases').insertOne({ _id: 'last-date', holder: 'date', fence: 1, expires_at: new Date(1) });
+      await open('outbox').insertOne({
+        tick: 0,
+        index: 0,
+        time: new Date(1),
+        data: JSON.stringify({ traceparent }),
+      });
     }
     isAuthEnabled = true;
     await mongo.members[0]?.restart();
-    const options = {
+    const login = { authDatabase: database, user: 'api', password: 'api-password' };
+    await using store = await openMongoStore({
       url: mongo.url,
       database,
-      authDatabase: database,
-      user: 'api',
-      password: 'api-password',
-    };
-    await useStore(options);
-
-    await using store = await openMongoStore(options);
-    const write = (...mutations: Mutation[]) => store.write({ mutations, events: [], by: 'ada', atMs: 1 });
-    const web = { master: 'm1', id: 'web' };
-    await write(putMaster('m1'), putMaster('m2'), putMinion('m1', 'web'), putMinion('m2', 'db'));
-    await write({ kind: 'minion.delete', master: 'm2', id: 'db', expect: undefined });
-    await write({ kind: 'master.delete', id: 'm2', expect: undefined });
-    const { clock } = await store.snapshot(query);
-    const recordEvidence = () =>
-      store.recordMinionEvidence({ clock, nowMs: 2, outcomes: [{ ...web, at_ms: 1, clock: 1 }] });
-    const read = async (incarnation = clock.incarnation) => [
-      await store.canStoreEvidence?.(),
-      (await store.getMinionStates(incarnation, [web]))[0]?.state,
-      await store.countMinionStates(incarnation, { state: 'current' }),
-      await store.findMinionStates(incarnation, { isRejected: true }, 1),
-      await store.getMasterReports(incarnation, ['m1']),
-      await store.getReportedGeneration(incarnation),
-    ];
-    assert.match(await captureRefusal(recordEvidence()), /^unavailable: .*MongoDB role/u);
-    assert.deepEqual(await read(), [false, undefined, 0, [], [undefined], undefined]);
-
-    const url = new URL(mongo.url);
-    url.pathname = database;
-    await using bus = await startRealBus();
-    const login = { STORE_USER: 'api', STORE_PASSWORD: 'api-password', STORE_AUTH_DATABASE: database };
-    await using health = await startHealthApi(bus, { STORE_URL: url.href, ...login });
-    await health.waitForFinding('minion_states', /MongoDB role doesn't cover .*updateRole/u);
-    assert.doesNotMatch(await health.fetchProblemText(), /The store is unreachable/u);
-    const headers = { authorization: `Bearer ${health.token}` };
-    assert.match(await (await fetch(`${health.api.url}/minions`, { headers })).text(), /"state":"unknown"/u);
-
-    await using root = new MongoClient(mongo.url, { auth: { username: 'root', password: 'root-password' } });
-    await root.db(database).command({ updateRole: 'api', privileges });
-    assert.equal(await store.canStoreEvidence?.(), true);
-    await recordEvidence();
-    assert.deepEqual((await read()).slice(0, 3), [true, 'current', 1]);
-    const isCleared = async () => !/MongoDB role/u.test(await health.fetchProblemText());
-    await waitFor('the problem to clear', isCleared, { limitMs: 120_000, everyMs: 500 });
-    await write({ kind: 'minion.delete', ...web, expect: undefined });
-    assert.equal(await store.countMinionStates(clock.incarnation, { state: 'current' }), 0);
+      ...login,
+      selectTimeoutMs: 30_000,
+      newIncarnation: true,
+    });
+    assert.deepEqual(
+      [await store.readInstallationMark(), await store.readMetadata('last-date')],
+      ['mark', 'date'],
+    );
+    assert.deepEqual((await store.readOutbox(1))[0]?.trace, { traceparent });
   });
 
   test('TLS requires a certificate from the given CA, and health reports its expiry and a filling disk', async (t) => {

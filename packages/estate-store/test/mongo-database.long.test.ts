@@ -150,14 +150,10 @@ describe("an estate's MongoDB database", { skip: await skipWithoutMongo() }, () 
     await createPillar(store, 'p1');
   });
 
-  test('accepts the next schema, but writers and readers refuse a later one even when already open', async () => {
+  test('writers and readers refuse a newer schema, even when already open', async () => {
     await using store = await openMongoStore(options);
     await using reader = await openMongoReader(options);
     await reader.ping();
-    await db.collection('colonnade_meta').updateOne({}, { $inc: { schema_version: 1 } });
-    await using reopened = await openMongoStore(options);
-    await createPillar(reopened, 'p0');
-    await readSnapshot(reader);
     await db.collection('colonnade_meta').updateOne({}, { $set: { schema_version: 99 } });
     await assertRefused(
       openMongoStore(options),

@@ -24,9 +24,7 @@ import {
   openSqliteReader,
   openSqliteStore,
 } from '@colonnade/estate-store';
-import { openConnection } from '../src/sqlite/connection.ts';
-import { migrate } from '../src/sqlite/migrate.ts';
-import { MIGRATIONS, SCHEMA_VERSION } from '../src/sqlite/schema.ts';
+import { MIGRATIONS, SCHEMA_VERSION } from '../src/migrations/sqlite.ts';
 
 const readMode = (path: string) => (statSync(path).mode & 0o777).toString(8);
 
@@ -122,7 +120,7 @@ describe('the estate file', () => {
   test('migrates a file with an earlier schema without losing data', async () => {
     mkdirSync(join(path, '..'), { recursive: true });
     const old = new DatabaseSync(path);
-    for (const sql of MIGRATIONS.slice(0, 2)) old.exec(sql);
+    for (const version of [1, 2]) old.exec(String(MIGRATIONS[version]));
     old.exec(`
       INSERT INTO meta (id, schema_version, incarnation, tick, changes_floor) VALUES (1, 2, 'life', 7, 0);
       INSERT INTO pillars VALUES ('p1', 'minion', 'é:a', 'n', 'minion_id:é:a;master:m1', '1', 0, 'ada', 'bob', 1, 2, 7);
@@ -146,37 +144,11 @@ describe('the estate file', () => {
     assert.deepEqual([await countMasterPillars('m1'), await countMasterPillars('1')], [1, 0]);
   });
 
-  test('adds a new table or column once, and earlier releases can still open the file', async () => {
-    await (await openSqliteStore({ path }))[Symbol.asyncDispose]();
-    const db = openConnection(path, { readOnly: false, busyTimeoutMs: 1000 });
-    const additions = {
-      racks: 'CREATE TABLE racks (id TEXT NOT NULL PRIMARY KEY) STRICT',
-      'services.owner': 'ALTER TABLE services ADD COLUMN owner TEXT',
-    };
-    for (let i = 0; i < 2; i++) migrate(db, { newIncarnation: false }, additions);
-    assert.deepEqual(db.all('SELECT id FROM racks'), []);
-    assert.deepEqual(db.all('SELECT owner FROM services'), []);
-    db.close();
-    await using store = await openSqliteStore({ path });
-    assert.equal((await createPillar(store, 'p1')).clock.tick, 1);
-    assert.equal(SCHEMA_VERSION, 10);
-  });
-
   test('stores that open a new file concurrently all find it migrated, with the same clock', async () => {
     const stores = await Promise.all(Array.from({ length: 6 }, () => openSqliteStore({ path })));
     const clocks = await Promise.all(stores.map(async (store) => (await readSnapshot(store)).clock));
     assert.equal(new Set(clocks.map(({ incarnation }) => incarnation)).size, 1);
     await Promise.all(stores.map((store) => store[Symbol.asyncDispose]()));
-  });
-
-  test('reads and writes a file with the next schema, and keeps its version number', async () => {
-    await (await openSqliteStore({ path }))[Symbol.asyncDispose]();
-    using db = new DatabaseSync(path);
-    db.exec('UPDATE meta SET schema_version = schema_version + 1');
-    await using store = await openSqliteStore({ path, newIncarnation: true });
-    const { clock } = await createPillar(store, 'p1');
-    assert.equal((await readSnapshot(store)).clock.tick, clock.tick);
-    assert.equal(db.prepare('SELECT schema_version AS n FROM meta').get()?.n, SCHEMA_VERSION + 1);
   });
 
   test('writers and readers refuse a newer schema and leave the file unchanged', async () => {
@@ -188,21 +160,22 @@ describe('the estate file', () => {
     await assertRefused(
       openSqliteStore({ path }),
       'misconfigured',
-      new RegExp(`schema 99, but this release supports only up to ${SCHEMA_VERSION + 3}`, 'u'),
+      new RegExp(`schema 99, but this release supports only up to ${SCHEMA_VERSION}`, 'u'),
     );
     await assertRefused(openSqliteStore({ path, newIncarnation: true }), 'misconfigured', /schema 99/u);
     await assertRefused(readSnapshot(reader), 'misconfigured', /schema 99/u);
     await reader[Symbol.asyncDispose]();
   });
 
-  test('an open reader stops reading when the file gets a newer schema', async () => {
-    await using _store = await openSqliteStore({ path });
+  test('an open reader and an open writer stop when the file gets the next schema', async () => {
+    await using store = await openSqliteStore({ path });
     await using reader = await openSqliteReader({ path });
     await reader.ping();
     const db = new DatabaseSync(path);
-    db.exec('UPDATE meta SET schema_version = 99');
+    db.exec('UPDATE meta SET schema_version = schema_version + 1');
     db.close();
-    await assertRefused(reader.ping(), 'misconfigured', /schema 99/u);
+    await assertRefused(reader.ping(), 'misconfigured', /run a newer release/u);
+    await assertRefused(createPillar(store, 'p1'), 'misconfigured', /run a newer release/u);
   });
 
   test('deletes changes after the configured number of ticks, and saved responses when they expire', async () => {

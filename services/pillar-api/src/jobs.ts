@@ -32,7 +32,6 @@ import type { RewrapWorker } from './secrets/rewrap/worker.ts';
 import type { StreamCapacityManager } from './service-events/stream-capacity.ts';
 import type { DeliveryDeps } from './subscriptions/deliver.ts';
 import type { ExchangeGateway } from './subscriptions/exchange.ts';
-import { toSharedLegacyLease } from './subscriptions/groups.ts';
 import { createFailureReporters, deliverEvents } from './subscriptions/jobs.ts';
 import type { TaskStatePublisher } from './tasks/task-states.ts';
 import type { Telemetry } from './telemetry.ts';
@@ -305,11 +304,10 @@ export function eventJobs(
       run: subscriptions.heartbeat,
       logFailure: (error) => telemetry.jobFailed('exchangeHeartbeat', error),
     },
-    // Each round lasts as long as the lease is held, and runs the jobs in subscriptions/jobs.ts.
+    // One round lasts until the service stops. It runs the jobs in subscriptions/jobs.ts, which take the leases.
     deliverEvents: {
       everyMs: 1000,
       when: () => config.apiRole !== 'api' && subscriptions.getDeliveryDeps() !== undefined,
-      lease: toSharedLegacyLease(leases.delivery),
       run: ({ signal }) =>
         subscriptions.closeAfter(
           deliverEvents(subscriptions.getDeliveryDeps() as DeliveryDeps, leases.delivery, signal),

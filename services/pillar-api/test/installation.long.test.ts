@@ -147,7 +147,7 @@ for (const isStoreLost of [false, true])
       await kms.kill('SIGTERM');
       await rm(path.join(folder, 'installation.json'), { force: true });
       const db = new DatabaseSync(world.storePath);
-      db.exec("DELETE FROM notes WHERE id = 'installation'");
+      db.exec("DELETE FROM metadata WHERE name = 'installation'");
       db.close();
       await (await world.bus.connectObserver()).request(`$JS.API.STREAM.PURGE.${TASK_STATES_STREAM}`, '', {
         timeout: 30_000,

@@ -6,9 +6,9 @@ import {
   type CopyReport,
   copyStore,
   type EstateLocation,
-  INSTALLATION_NOTE_ID,
   type ListRowsToResend,
   openSqliteSource,
+  readSqliteInstallationId,
   snapshotStore,
   TargetLockedError,
 } from '@colonnade/estate-store';
@@ -66,13 +66,8 @@ async function saveStore(
 }
 
 /** Reads which installation a backup is from. The ID survives a restore and a change of the root key. */
-export async function readBackupInstallationId(dir: string): Promise<string | undefined> {
-  await using source = await openSqliteSource(toSqliteLocation(dir).path);
-  for await (const notes of source.readRows('notes')) {
-    const mark = notes.find(({ id }) => id === INSTALLATION_NOTE_ID);
-    if (mark) return JSON.parse(mark.reason).installation;
-  }
-  return undefined;
+export function readBackupInstallationId(dir: string): Promise<string | undefined> {
+  return readSqliteInstallationId(toSqliteLocation(dir).path);
 }
 
 /** Copies the estate of a backup into the empty store. */

@@ -11,7 +11,7 @@ const MIN_WIRE_VERSION = 13;
 const DOCUMENT_BYTES = 16 * 1024 * 1024;
 
 /**
- * @param role the privileges to warn about. Their lack is not an error, because earlier releases' roles still work
+ * @param role the privileges to warn about. Their lack is not an error, because most operations may still work
  * @throws ColonnadeError `misconfigured` with every problem; or the driver's error
  */
 export async function checkServer(db: Db, options: MongoOptions, role?: CreateRoleCommand): Promise<void> {

@@ -1,15 +1,17 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import type { ClientSession } from 'mongodb';
+import { SCHEMA_VERSION } from '../migrations/mongo.ts';
+import { UNMIGRATED_SCHEMA } from '../migrations/unmigrated.ts';
 import type { Clock } from '../records/bookkeeping.ts';
 import type { ClockState } from '../rules/clock.ts';
-import { assertSchemaSupported } from '../rules/schema-number.ts';
+import { assertSchemaSupported, notMigratedError } from '../rules/schema-number.ts';
 import type { LastClaimTicks } from '../rules/write-conflict-claims.ts';
 import type { ClockDocument, Connection, Tables } from './connection.ts';
 import { toNumber } from './documents.ts';
-import { SCHEMA_VERSION } from './schema.ts';
 
 /** Every MongoDB writer updates the clock, so state that all writers must respect is stored in the same document. */
-export type MongoClockState = ClockState & LastClaimTicks & { closedKids: readonly string[] };
+export type MongoClockState = ClockState &
+  LastClaimTicks & { closedKids: readonly string[]; schemaVersion: number };
 
 /**
  * Reads the clock in a session. As a transaction's first read, this fixes the transaction's snapshot.
@@ -17,7 +19,7 @@ export type MongoClockState = ClockState & LastClaimTicks & { closedKids: readon
  */
 export async function readClock(
   tables: Tables,
-  queryOptions: { session: ClientSession },
+  queryOptions: { session?: ClientSession },
 ): Promise<MongoClockState> {
   return toClock(await tables.meta.findOne({ _id: 'clock' }, queryOptions));
 }
@@ -44,12 +46,7 @@ function toClock(raw: unknown): MongoClockState {
   if (raw === null) throw new ColonnadeError('unavailable', 'the database holds no estate yet');
   const document = raw as ClockDocument;
   assertSchemaSupported(document.schema_version, SCHEMA_VERSION);
-  if (document.schema_version < SCHEMA_VERSION) {
-    throw new ColonnadeError(
-      'unavailable',
-      'the estate has an older schema: start this version of pillar-api to migrate it',
-    );
-  }
+  if (document.schema_version < UNMIGRATED_SCHEMA.mongodb) throw notMigratedError();
   return {
     incarnation: document.incarnation,
     tick: toNumber(document.tick),
@@ -57,6 +54,7 @@ function toClock(raw: unknown): MongoClockState {
     claimedTick: toNumber(document.claimed_tick ?? 0),
     linkedTick: toNumber(document.linked_tick ?? 0),
     closedKids: document.closed_kids ?? [],
+    schemaVersion: document.schema_version,
   };
 }
 

@@ -1,12 +1,12 @@
-import { readInstallationMark } from '../mutations/installation-mark.ts';
-import { type ClockDocument, openConnection } from './connection.ts';
+import { readInstallationId } from '../migrations/unmigrated.ts';
+import { openConnection } from './connection.ts';
 import { ignoreServerError, isLoginRefused, waitForLogin } from './errors.ts';
+import { hasOlderEstate } from './migrate.ts';
 import type { MongoOptions } from './options.ts';
 import { describeForeignPillarsUse } from './ownership.ts';
 import { comparePrivileges } from './privileges.ts';
 import type { CreateRoleCommand } from './roles.ts';
 import { createRowStore } from './rows.ts';
-import { SCHEMA_VERSION } from './schema.ts';
 
 export type MongoAccessReport = {
   /** The user's roles, as `DATABASE.ROLE`. */
@@ -54,16 +54,11 @@ export async function inspectMongoAccess(
  */
 export async function readMongoInstallationId(options: MongoOptions): Promise<string | undefined> {
   await using connection = openConnection(options);
-  const mark = await connection.use(() =>
-    readInstallationMark(createRowStore(connection.tables, connection.limit)),
-  );
-  return JSON.parse(mark ?? '{}').installation;
+  return await connection.use(() => readInstallationId(createRowStore(connection.tables, connection.limit)));
 }
 
 /** @throws ColonnadeError `misconfigured` | `unavailable` */
 export async function needsMongoMigration(options: MongoOptions): Promise<boolean> {
   await using connection = openConnection(options);
-  const { tables, limit, use } = connection;
-  const clock = await use(() => tables.meta.findOne<ClockDocument>({ _id: 'clock' }, limit));
-  return clock !== null && clock.schema_version < SCHEMA_VERSION;
+  return await connection.use(() => hasOlderEstate(connection));
 }

@@ -2,20 +2,14 @@ import { randomUUID } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import { ColonnadeError } from '@colonnade/contracts';
 import { Long } from 'mongodb';
+import { EXPECTED_SERVICE_PREFIX } from '../metadata.ts';
+import { MIGRATIONS, SCHEMA_VERSION } from '../migrations/mongo.ts';
 import { INCARNATION_JUMP } from '../rules/clock.ts';
 import { assertSchemaSupported } from '../rules/schema-number.ts';
 import type { ClockDocument, Connection } from './connection.ts';
-import { addHistoryIndexes } from './history-indexes.ts';
 import { acquireMigrationLock } from './migration-lock.ts';
 import { describeForeignPillarsUse } from './ownership.ts';
-import {
-  ensureAddedCollections,
-  ensureAddedIndexes,
-  INDEX,
-  MIGRATIONS,
-  SCHEMA_VERSION,
-  tryAddEvidenceCollections,
-} from './schema.ts';
+import { INDEX } from './schema.ts';
 import type { SharedTransaction } from './transaction.ts';
 
 const LOCK_POLL_MS = 100;
@@ -37,17 +31,17 @@ export async function migrate(connection: Connection, options: MigrateOptions): 
     if (lock === undefined) await delay(LOCK_POLL_MS);
     else await runMigrations(connection, options);
   }
-  await ensureAddedCollections(connection.db);
-  await ensureAddedIndexes(connection.db);
-  await addHistoryIndexes(connection.db);
-  connection.rights.canAccessEvidence = await tryAddEvidenceCollections(connection.db);
 }
 
 async function runMigrations(connection: Connection, options: MigrateOptions): Promise<void> {
   const fromVersion = await readSchemaVersion(connection, options);
   if (fromVersion < SCHEMA_VERSION) options.onMigrate?.(SCHEMA_VERSION);
-  for (const [index, step] of MIGRATIONS.entries()) {
-    if (index >= fromVersion) await step(connection.db);
+  for (const [version, step] of Object.entries(MIGRATIONS)) {
+    if (Number(version) <= fromVersion) continue;
+    await step(connection.db);
+    // A new estate has no clock until it is complete.
+    const reached = { $max: { schema_version: Number(version) } };
+    await connection.tables.meta.updateOne({ _id: 'clock' }, reached, connection.limit);
   }
   const zero = Long.fromNumber(0);
   const initialClock = { incarnation: randomUUID(), tick: zero, changes_floor: zero };
@@ -78,7 +72,13 @@ async function readSchemaVersion(connection: Connection, options: MigrateOptions
   throw new ColonnadeError('misconfigured', foreignUse);
 }
 
-/** Invalidates all caches and leases from before a restore. */
+/** Whether the database holds an estate whose schema is below today's. */
+export async function hasOlderEstate({ tables, limit }: Connection): Promise<boolean> {
+  const clock = await tables.meta.findOne<ClockDocument>({ _id: 'clock' }, limit);
+  return clock !== null && clock.schema_version < SCHEMA_VERSION;
+}
+
+/** Invalidates all caches, leases and expected services from before a restore. */
 export async function renewClockAfterRestore({
   tables,
   queryOptions,
@@ -90,6 +90,11 @@ export async function renewClockAfterRestore({
   await tables.leases.updateMany(
     {},
     { $set: { expires_at: new Date(0) } },
+    { ...queryOptions, hint: INDEX.id },
+  );
+  await tables.meta.updateMany(
+    { _id: { $regex: `^${EXPECTED_SERVICE_PREFIX}` } },
+    { $unset: { value: true } },
     { ...queryOptions, hint: INDEX.id },
   );
   await tables.meta.updateOne({ _id: 'clock' }, { $set: renewed }, queryOptions);

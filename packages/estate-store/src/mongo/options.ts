@@ -1,5 +1,5 @@
 import { ColonnadeError } from '@colonnade/contracts';
-import type { CommandStartedEvent, MongoClientOptions } from 'mongodb';
+import type { CommandStartedEvent, MongoClientOptions, TransactionOptions } from 'mongodb';
 
 export type MongoOptions = {
   /** The URL of a replica set, `mongodb://host:port,…` or `mongodb+srv://…`, without a password. */
@@ -138,3 +138,10 @@ function readUrlOptions(url: string): ReadonlyMap<string, string> {
   }
   return new Map(options.map(([key, value]) => [key.toLowerCase(), value]));
 }
+
+export const TRANSACTION_OPTIONS: TransactionOptions = {
+  readConcern: { level: 'snapshot' },
+  writeConcern: WRITE_CONCERN,
+  readPreference: 'primary',
+  maxCommitTimeMS: WRITE_CONCERN.wtimeoutMS,
+};

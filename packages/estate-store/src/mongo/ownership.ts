@@ -1,6 +1,8 @@
 // Keeps Colonnade out of another program's `pillars`, the only collection whose name lacks our prefix.
+
+import { isConflictingIndex } from '../migrations/mongo.ts';
 import type { Connection } from './connection.ts';
-import { INDEX, isConflictingIndex } from './schema.ts';
+import { INDEX } from './schema.ts';
 
 const OUR_FIELDS: ReadonlySet<string> = new Set(Object.values(INDEX).flatMap(Object.keys));
 const ADVICE = 'choose another database';

@@ -79,7 +79,7 @@ export function toRow<T extends Table>(table: T, document: Document): RowByTable
     const raw = document[toDocumentFieldName(table, name)] ?? undefined;
     const read = FIELD_READERS[kind];
     if (raw !== undefined) row[name] = read === undefined ? raw : read(raw as never);
-    // Documents written by earlier releases lack the lists that were added later.
+    // A missing list is empty.
     else if (missing !== 'left out') row[name] = kind === 'plain' ? [] : undefined;
   }
   return row as RowByTable[T];

@@ -5,7 +5,13 @@ import type { ChangeKey } from '../records/bookkeeping.ts';
 import type { PillarRecord } from '../records/pillars.ts';
 import { getRowKey, type RowByTable, type Table } from '../records/records.ts';
 import type { RowQuery, RowStore } from '../records/rows.ts';
-import type { ClockDocument, Connection, HistoryFloorDocument, Tables } from './connection.ts';
+import type {
+  ClockDocument,
+  Connection,
+  HistoryFloorDocument,
+  MetadataDocument,
+  Tables,
+} from './connection.ts';
 import { fromPillar, toNumber, toPillar } from './documents.ts';
 import { createVersionQueries } from './history-rows.ts';
 import {
@@ -204,6 +210,13 @@ export function createRowStore(tables: Tables, queryOptions: object) {
       }
       const clock = (await tables.meta.findOne({ _id: 'clock' }, queryOptions)) as ClockDocument | null;
       return { changes, floor: clock === null ? upTo : toNumber(clock.changes_floor) };
+    },
+    async readMetadata(name) {
+      return (await tables.meta.findOne<MetadataDocument>({ _id: name }, queryOptions))?.value;
+    },
+    async writeMetadata(name, value) {
+      const change = value === undefined ? ({ $unset: { value: true } } as const) : { $set: { value } };
+      await tables.meta.updateOne({ _id: name }, change, { ...queryOptions, upsert: true, hint: INDEX.id });
     },
     async readHistoryFloor() {
       const document = (await tables.meta.findOne(

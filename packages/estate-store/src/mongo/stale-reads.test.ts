@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ColonnadeError } from '@colonnade/contracts';
 import { MongoNetworkError } from 'mongodb';
+import { SCHEMA_VERSION } from '../migrations/mongo.ts';
 import type { Connection } from './connection.ts';
-import { SCHEMA_VERSION } from './schema.ts';
 import { createSnapshotReader } from './snapshot.ts';
 import { createWriteQueue } from './write-queue.ts';
 

@@ -14,10 +14,6 @@ export const LOGICAL_TABLE_NAMES = [
   'imports',
 ] as const;
 
-/** The evidence about minions. 0.4.0's role doesn't cover these collections, so everything else must work without them. */
-export const EVIDENCE_TABLES = ['minion_states', 'reports'] as const;
-export const isEvidenceTable = (table: string): boolean => EVIDENCE_TABLES.some((name) => name === table);
-
 /** The names of the collections in the database. */
 export const COLLECTION_NAME_BY_TABLE = Object.fromEntries(
   LOGICAL_TABLE_NAMES.map((key) => [key, key === 'pillars' ? key : `colonnade_${key}`]),

@@ -10,7 +10,6 @@ import {
 } from '../rules/write-conflict-claims.ts';
 import { createPillarWriter } from './pillars.ts';
 import { createRowStore } from './rows.ts';
-import { isEvidenceTable } from './table-names.ts';
 import type { SharedTransaction } from './transaction.ts';
 
 /**
@@ -24,10 +23,6 @@ export function createTransaction(group: SharedTransaction): Transaction {
     put(table, record) {
       if (table === 'protections') group.isUnprotected = false;
       return baseRows.put(table, record);
-    },
-    // A refused operation would abort the transaction that deletes a minion or a master.
-    async delete(table, key) {
-      if (group.privileges.canAccessEvidence || !isEvidenceTable(table)) await baseRows.delete(table, key);
     },
   };
   const { incarnation } = group.clock;

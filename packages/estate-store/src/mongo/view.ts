@@ -5,9 +5,9 @@ import type { CollectionCache } from '../reads/collection-cache.ts';
 import { isAtLeastAsNew, readClock, readNewestClock } from './clock.ts';
 import type { Connection } from './connection.ts';
 import { staleReadError } from './errors.ts';
+import { TRANSACTION_OPTIONS } from './options.ts';
 import { createRowStore, readPages } from './rows.ts';
 import { INDEX } from './schema.ts';
-import { TRANSACTION_OPTIONS } from './transaction.ts';
 
 const PAGE_ROWS = 100;
 

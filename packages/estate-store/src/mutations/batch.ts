@@ -39,7 +39,12 @@ export type PackedBatch = BatchHeader & {
 };
 
 export function packEvents(events: readonly OutboxDraft[]): BatchHeader['events'] {
-  return events.map(({ type, subject, data }) => ({ type, subject, data: packValueAsText(data) }));
+  return events.map(({ type, subject, data, trace }) => ({
+    type,
+    subject,
+    data: packValueAsText(data),
+    ...(trace && { trace }),
+  }));
 }
 
 /**

@@ -1,13 +1,10 @@
-// The mark is a row of `notes`, which every release keeps and copies, so it needs no new schema or MongoDB right.
 import type { RowStore } from '../records/rows.ts';
-
-export const INSTALLATION_NOTE_ID = 'installation';
 
 /** `from` is undefined for a store without a mark. */
 export type InstallationMarkSwap = { from: string | undefined; to: string };
 
-export async function readInstallationMark(rows: Pick<RowStore, 'get'>): Promise<string | undefined> {
-  return (await rows.get('notes', INSTALLATION_NOTE_ID))?.reason;
+export async function readInstallationMark(rows: RowStore): Promise<string | undefined> {
+  return await rows.readMetadata('installation');
 }
 
 export async function swapInstallationMark(
@@ -15,6 +12,6 @@ export async function swapInstallationMark(
   { from, to }: InstallationMarkSwap,
 ): Promise<boolean> {
   if ((await readInstallationMark(rows)) !== from) return false;
-  await rows.put('notes', { id: INSTALLATION_NOTE_ID, reason: to, tick: 0 });
+  await rows.writeMetadata('installation', to);
   return true;
 }

@@ -20,11 +20,10 @@ export const reviewSetupMutations: MutationHandlers<ReviewSetupMutation> = {
     checkExpectedTick('repository', existing, expect);
     const ownsSince =
       existing && isDeepStrictEqual(getScopeKeys(existing), getScopeKeys(record)) ? existing.ownsSince : tick;
-    const scopes = record.owns.map((scope) => ({
+    const scopeTicks = record.owns.map((scope) => ({
       ...scope,
       since: (existing && findOwnedSince(existing, scope)) ?? tick,
     }));
-    const scopeTicks = { asOf: ownsSince, scopes };
     const { team: _, ...kept } = existing ?? {};
     await rows.put('repositories', { ...kept, ...record, ownsSince, scopeTicks, tick });
   },

@@ -32,7 +32,7 @@ type Reads = RecordReads &
     | ('listScopePids' | 'readScopePage' | 'findScopeChange' | 'getBranch' | 'readStates' | 'readReasons')
     | ('findSavedResponse' | 'readOutbox' | 'getVersionBefore' | 'listDeleted' | 'listOutlines' | 'findMoves')
     | ('wasApplied' | 'listNewestChanges' | 'filterEverOutlined')
-    | ('getLease' | 'readInstallationMark')
+    | ('getLease' | 'readInstallationMark' | 'readMetadata')
   >;
 
 /**
@@ -90,6 +90,7 @@ export function createReads(
     readReasons: (ticks) => read((rows) => readReasons(rows, ticks)),
     wasApplied: (tick) => read((rows) => rows.has('notes', { id: toAppliedCommitNoteKey(tick) })),
     readInstallationMark: () => read(readInstallationMark),
+    readMetadata: (name) => read((rows) => rows.readMetadata(name)),
     getLease: (name) => read((rows) => rows.get('leases', name)),
     getBranch: (id) => readInSnapshot((rows) => readBranch(rows, id)),
     findSavedResponse: (scope) =>
@@ -111,9 +112,7 @@ function listPillars(rows: RowStore, { tgtTypes, master, ...rest }: PillarFilter
   return readPage(rows, 'pillars', where, { ...page, after: page.after ?? '' });
 }
 
-/**
- * Rechecks each value, because on MongoDB an earlier release leaves the indexed flag set when it replaces an outline.
- */
+/** Rechecks each value, because on MongoDB another program that replaces an outline leaves the indexed flag set. */
 async function listOutlines(rows: RowStore, page: StorePageRequest) {
   const result = await readPage(rows, 'pillars', { hasOutline: true }, { ...page, after: page.after ?? '' });
   return { ...result, rows: result.rows.filter(({ value }) => hasOutline(value)) };

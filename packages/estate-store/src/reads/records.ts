@@ -3,7 +3,6 @@ import type { Awaitable } from '../records/awaitable.ts';
 import {
   getRowKey,
   type MinionRecord,
-  type RepositoryRecord,
   type RowByTable,
   type Table,
   type TaskState,
@@ -76,13 +75,8 @@ export function createRecordReads(read: ReadRunner) {
     listSchemas: (pageRequest: StorePageRequest) => listPage('schemas', {}, pageRequest),
     /** @param names the pillar names to check; omit it to match any schema */
     hasSchemas: (names?: readonly string[]) => read((rows) => rows.has('schemas', { name: names })),
-    getRepository: (id: string) =>
-      read(async (rows) => {
-        const repository = await rows.get('repositories', id);
-        return repository && withoutStaleTeam(repository);
-      }),
-    listRepositories: (): Promise<readonly RepositoryRecord[]> =>
-      read(async (rows) => (await rows.find('repositories')).map(withoutStaleTeam)),
+    getRepository: (id: string) => read((rows) => rows.get('repositories', id)),
+    listRepositories: () => read((rows) => rows.find('repositories')),
     getProtection: (id: string) => read((rows) => rows.get('protections', id)),
     listProtections: () => read((rows) => rows.find('protections')),
     getProposal: (id: string) => read((rows) => rows.get('proposals', id)),
@@ -104,12 +98,6 @@ export function createRecordReads(read: ReadRunner) {
 /** Unlike `begins`, a range lets SQLite seek in the key's index. */
 function toPrefixRange(prefix: string | undefined) {
   return prefix ? { from: prefix, below: `${prefix}\u{10FFFF}` } : undefined;
-}
-
-/** An earlier release that gives a team's repository other scopes leaves the column that it doesn't know. */
-function withoutStaleTeam(repository: RepositoryRecord): RepositoryRecord {
-  const { team: _, ...rest } = repository;
-  return repository.owns.length > 0 ? rest : repository;
 }
 
 /** @throws ColonnadeError bad_request */

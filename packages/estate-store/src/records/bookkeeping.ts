@@ -1,3 +1,4 @@
+import type { TraceContext } from '@colonnade/contracts';
 import type { Value } from '@colonnade/value';
 
 /** The data that writes store besides the records themselves. */
@@ -16,7 +17,13 @@ export type ChangeKey =
   | `task:${string}`;
 
 /** An event to publish, before the transaction assigns its clock and position in the batch. */
-export type OutboxDraft = { type: string; subject: string; data: Value };
+export type OutboxDraft = {
+  type: string;
+  subject: string;
+  data: Value;
+  /** The trace of the write, if tracing is on. */
+  trace?: TraceContext;
+};
 
 export type OutboxRow = OutboxDraft & {
   tick: number;

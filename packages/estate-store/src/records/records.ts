@@ -45,11 +45,11 @@ export type ApiTokenRecord = {
   roles: readonly Role[];
   /** Roles that apply to a part of the estate. */
   scopedRoles: readonly ScopedRole[];
-  /** Roles in teams. Earlier releases don't read them, and so grant nothing for them. */
+  /** Roles in teams. */
   teamRoles?: readonly TeamRole[];
   /** For a person's sign-in, their groups at the issuer that a role line names. */
   groups?: readonly string[];
-  /** The master whose inventories this token may send. It has no roles, so earlier releases refuse it. */
+  /** The master whose inventories this token may send. It has no roles. */
   inventoriesOf?: string;
   createdAtMs: number;
   expiresAtMs: number | undefined;
@@ -87,7 +87,7 @@ export type OutsideServiceRecord = {
   enrolmentIds: readonly string[];
   /** The events that the service receives, serialized by pillar-api. */
   subscription?: string;
-  /** Separates the service's events from those of a deleted one with its ID. Absent up to 0.6.0. */
+  /** Separates the service's events from those of a deleted one with its ID. Absent if it is unknown. */
   createdAtMs?: number;
   tick: number;
 };
@@ -110,12 +110,12 @@ export type RepositoryRecord = {
   owner: string;
   owns: readonly RepositoryScope[];
   trusts: readonly RepositoryTrust[];
-  /** Set for a team's repository. `owns` and `trusts` are then empty, so that an earlier release grants nothing. */
+  /** Set for a team's repository. `owns` and `trusts` are then empty. */
   team?: RepositoryTeam | undefined;
   /** The tick at which the repository got its current scopes. Files that were pulled earlier may lack some of them. */
   ownsSince: number;
-  /** When it got each scope in `owns`. This is valid only while `asOf` equals `ownsSince`, so use `findOwnedSince`. */
-  scopeTicks?: { asOf: number; scopes: readonly (RepositoryScope & { since: number })[] };
+  /** When it got each scope in `owns`. */
+  scopeTicks: readonly (RepositoryScope & { since: number })[];
   /** The last applied commit. `comparedTick` and `appliedTick` are set along with it. */
   appliedCommit?: string;
   /** The tick of the estate that the commit was compared with. */
@@ -130,7 +130,7 @@ export type ProtectionRecord = {
   /** The protection covers the members of this collection and its descendants, or all minions if absent. */
   collection?: string;
   approvers: readonly string[];
-  /** Groups whose members may approve too. An earlier release ignores them, and so accepts fewer approvals. */
+  /** Groups whose members may approve too. */
   approverGroups?: readonly string[];
   approvals: number;
   /** The repository whose CI needs no approval. */
@@ -282,7 +282,15 @@ const TABLES = {
   },
   pillars: pillarFields,
   versions: { ...pillarFields, op: 'text', purged: 'flag' },
-  outbox: { tick: 'number', index: 'count', timeMs: 'time', type: 'text', subject: 'text', data: 'json' },
+  outbox: {
+    tick: 'number',
+    index: 'count',
+    timeMs: 'time',
+    type: 'text',
+    subject: 'text',
+    data: 'json',
+    trace: 'plain??',
+  },
   answers: { scope: 'text', fingerprint: 'text', response: 'json', tick: 'number', expiresAtMs: 'time' },
   fences: { name: 'text', fence: 'count' },
   templates: { id: 'text', name: 'text', schema: 'json', ...writeFields, tick: 'number' },

@@ -1,3 +1,4 @@
+import type { MetadataName } from '../metadata.ts';
 import type { Awaitable } from './awaitable.ts';
 import type { ChangeKey } from './bookkeeping.ts';
 import type { VersionQueries } from './history-rows.ts';
@@ -72,6 +73,8 @@ export type RowStore = VersionQueries & {
     upTo: number,
     limit: number,
   ): Awaitable<{ changes: { tick: number; key: ChangeKey }[]; floor: number }>;
+  readMetadata(name: MetadataName): Awaitable<string | undefined>;
+  writeMetadata(name: MetadataName, value: string | undefined): Awaitable<void>;
   readHistoryFloor(): Awaitable<HistoryFloor>;
   raiseHistoryFloor(floor: HistoryFloor): Awaitable<void>;
   /** Does not advance the clock, because nothing that readers cache changes. The recorded time never moves backward. */

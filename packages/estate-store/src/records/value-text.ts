@@ -4,7 +4,7 @@ import { ALL_TABLES, TABLE_FIELDS } from './records.ts';
 
 /**
  * Serializes a value for storage, preserving key order. Encrypted values use canonical text, because a rewrap must find
- * them by their text no matter which release wrote them.
+ * them by their text.
  * @throws ColonnadeError `value_invalid` if it is not a valid value
  */
 export function packValueAsText(value: Value): string {

@@ -8,14 +8,9 @@ export const toScopeKey = (scope: RepositoryScope): string =>
 
 /** Returns the tick since which a repository has named a scope or the whole estate, or undefined if it names neither. */
 export function findOwnedSince(
-  { owns, ownsSince, scopeTicks }: RepositoryOwnership,
+  { scopeTicks: scopes }: Pick<RepositoryRecord, 'scopeTicks'>,
   scope: RepositoryScope,
 ): number | undefined {
-  // 0.6.0 changes the scopes and `ownsSince` without updating the ticks.
-  const scopes =
-    scopeTicks?.asOf === ownsSince
-      ? scopeTicks.scopes
-      : owns.map((owned) => ({ ...owned, since: ownsSince }));
   const match = scopes.find((owned) => toScopeKey(owned) === toScopeKey(scope));
   return (match ?? scopes.find(({ kind }) => kind === 'all'))?.since;
 }

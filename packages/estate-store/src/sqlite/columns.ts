@@ -19,9 +19,7 @@ export function toColumns(kind: FieldKind, field: unknown): SQLInputValue[] {
   return [write === undefined ? (field as SQLInputValue) : write(field as never)];
 }
 
-/**
- * A secret's `$order` is stored in the `key_order` column, because earlier releases accept no other key next to `$enc`.
- */
+/** A secret's `$order` is stored in the `key_order` column. */
 const ORDER_MARKER = ',"$order":';
 
 /** Splits a serialized value into the `value` and `key_order` columns. */
@@ -32,18 +30,5 @@ export function toValueColumns(text: string): [value: string, keyOrder: string |
     : [`${text.slice(0, index)}}`, JSON.parse(text.slice(index + ORDER_MARKER.length, -1))];
 }
 
-/**
- * Returns the SQL expression that rejoins the two columns. A reader may open a file before any writer has added
- * `key_order`, in which case the name resolves to the NULL in the enclosing query.
- */
-export function buildValueSelectSql(table: string): string {
-  const joined = `SELECT json_set(o.value, '$."$order"', key_order) FROM main.${table} o
-    WHERE o.pid = ${table}.pid AND o.tick = ${table}.tick AND key_order IS NOT NULL`;
-  return `coalesce(iif(is_secret, (SELECT (${joined}) FROM (SELECT NULL AS key_order)), NULL), value)`;
-}
-
-/** Selects a column that older files may lack, with the same fallback as `buildValueSelectSql`. */
-export function buildAddedColumnSelectSql(table: string, column: string, key: readonly string[]): string {
-  const isSameRow = key.map((keyColumn) => `o.${keyColumn} = ${table}.${keyColumn}`).join(' AND ');
-  return `(SELECT (SELECT ${column} FROM main.${table} o WHERE ${isSameRow}) FROM (SELECT NULL AS ${column}))`;
-}
+/** The SQL expression that rejoins the two columns. */
+export const VALUE_SELECT_SQL = `iif(is_secret AND key_order IS NOT NULL, json_set(value, '$."$order"', key_order), value)`;

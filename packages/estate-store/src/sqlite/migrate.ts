@@ -1,29 +1,24 @@
 import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { ColonnadeError } from '@colonnade/contracts/basics';
-import { RECORD_TABLES } from '../records/records.ts';
+import { EXPECTED_SERVICE_PREFIX } from '../metadata.ts';
+import { runMigrations, SCHEMA_VERSION } from '../migrations/sqlite.ts';
 import { INCARNATION_JUMP } from '../rules/clock.ts';
 import { assertSchemaSupported } from '../rules/schema-number.ts';
 import { type Db, openConnection } from './connection.ts';
 import { withStoreErrors } from './errors.ts';
-import { MIGRATIONS, SCHEMA_ADDITIONS, SCHEMA_VERSION } from './schema.ts';
 
 /**
  * Migrates the file to the current schema. The write lock ensures that only one process does the work. With
  * `newIncarnation`, the clock gets a new incarnation in the same transaction.
  * @throws ColonnadeError `misconfigured` for a newer schema or a file that is not an estate
  */
-export function migrate(db: Db, options: { newIncarnation: boolean }, additions = SCHEMA_ADDITIONS): void {
-  const isCurrent =
-    readSchemaVersion(db) >= SCHEMA_VERSION && findMissingAdditions(db, additions).length === 0;
-  if (isCurrent && !options.newIncarnation) return;
+export function migrate(db: Db, options: { newIncarnation: boolean }): void {
+  if (readSchemaVersion(db) === SCHEMA_VERSION && !options.newIncarnation) return;
   db.exec('BEGIN IMMEDIATE');
   try {
     const fromVersion = readSchemaVersion(db);
-    for (const [index, sql] of MIGRATIONS.entries()) {
-      if (index >= fromVersion) db.exec(sql);
-    }
-    for (const sql of findMissingAdditions(db, additions)) db.exec(sql);
+    runMigrations(db, fromVersion);
     if (fromVersion === 0) {
       db.run(
         'INSERT INTO meta (id, schema_version, incarnation, tick, changes_floor) VALUES (1, ?, ?, 0, 0)',
@@ -31,7 +26,7 @@ export function migrate(db: Db, options: { newIncarnation: boolean }, additions 
         randomUUID(),
       );
     } else {
-      db.run('UPDATE meta SET schema_version = ?', Math.max(fromVersion, SCHEMA_VERSION));
+      db.run('UPDATE meta SET schema_version = ?', SCHEMA_VERSION);
       if (options.newIncarnation) renewIncarnation(db);
     }
     db.exec('COMMIT');
@@ -55,42 +50,13 @@ export function needsSqliteMigration(path: string): boolean {
   });
 }
 
-/**
- * Lets a read-only connection read a file from an earlier release. Missing tables appear empty, and missing columns
- * NULL.
- */
-export function emulateAddedColumns(db: Db): void {
-  const missing = findMissingAdditions(db, SCHEMA_ADDITIONS);
-  for (const table of RECORD_TABLES) {
-    const create = missing.find((sql) => sql === SCHEMA_ADDITIONS[table]);
-    const added = Object.entries(SCHEMA_ADDITIONS).filter(
-      ([name, sql]) => name.startsWith(`${table}.`) && missing.includes(sql),
-    );
-    if (create !== undefined) {
-      db.exec(create.replace('CREATE TABLE', 'CREATE TEMP TABLE'));
-      for (const [, sql] of added) db.exec(sql);
-      continue;
-    }
-    const columns = added.map(([name]) => `NULL AS ${name.slice(table.length + 1)}`);
-    if (columns.length > 0) db.exec(`CREATE TEMP VIEW ${table} AS SELECT *, ${columns} FROM main.${table}`);
-  }
-}
-
-/** Returns the statements for the additions that the file does not have yet. */
-function findMissingAdditions(db: Db, additions: typeof SCHEMA_ADDITIONS): readonly string[] {
-  const rows = db.all<{ name: string }>(`
-    SELECT name FROM sqlite_schema WHERE type IN ('table', 'index')
-    UNION ALL SELECT t.name || '.' || c.name FROM sqlite_schema t, pragma_table_xinfo(t.name) c WHERE t.type = 'table'`);
-  const names = new Set(rows.map(({ name }) => name));
-  return Object.entries(additions).flatMap(([name, sql]) => (names.has(name) ? [] : [sql]));
-}
-
-/** Invalidates all caches and leases from before a restore. */
+/** Invalidates all caches, leases and expected services from before a restore. */
 function renewIncarnation(db: Db): void {
   db.run('UPDATE meta SET incarnation = ?, tick = tick + ?', randomUUID(), INCARNATION_JUMP);
   db.run('UPDATE meta SET changes_floor = tick');
   db.run('DELETE FROM changes');
   db.run('UPDATE leases SET expires_at_ms = 0');
+  db.run('DELETE FROM metadata WHERE instr(name, ?) = 1', EXPECTED_SERVICE_PREFIX);
 }
 
 /**

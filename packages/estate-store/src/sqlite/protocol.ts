@@ -1,3 +1,4 @@
+import type { MetadataName } from '../metadata.ts';
 import type { PackedBatch } from '../mutations/batch.ts';
 import type { PackedImportChange } from '../mutations/import.ts';
 import type { InstallationMarkSwap } from '../mutations/installation-mark.ts';
@@ -37,6 +38,7 @@ export type WriterJobs = {
   swapSealed: { ask: readonly { pid: string; from: string; to: string }[]; answer: number };
   closeKids: { ask: readonly string[]; answer: undefined };
   writeRewrap: { ask: RewrapProgress; answer: undefined };
+  writeMetadata: { ask: { name: MetadataName; value: string | undefined }; answer: undefined };
   swapInstallationMark: { ask: InstallationMarkSwap; answer: boolean };
   rescue: { ask: undefined; answer: undefined };
   ping: { ask: undefined; answer: undefined };

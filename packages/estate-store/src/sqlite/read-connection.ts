@@ -1,13 +1,13 @@
-import { ColonnadeError } from '@colonnade/contracts';
+import { ColonnadeError } from '@colonnade/contracts/basics';
+import { SCHEMA_VERSION } from '../migrations/sqlite.ts';
 import type { Awaitable } from '../records/awaitable.ts';
 import type { Clock } from '../records/bookkeeping.ts';
 import { assertClockNotRewound, type ClockState } from '../rules/clock.ts';
-import { assertSchemaSupported } from '../rules/schema-number.ts';
+import { assertSchemaSupported, notMigratedError } from '../rules/schema-number.ts';
 import { type Db, openConnection } from './connection.ts';
 import { toStoreError } from './errors.ts';
 import { readSchemaVersion } from './migrate.ts';
 import { createRowStore, type SqliteRowStore } from './rows.ts';
-import { SCHEMA_VERSION } from './schema.ts';
 
 /**
  * Reads on the calling thread. Opens the file on first use, and reopens it after a failure or after the file is
@@ -32,7 +32,14 @@ export type ReadConnection = {
 /** An open file and its number of active readers. */
 type Session = { db: Db; rows: SqliteRowStore; readers: number; clock: ClockState | undefined };
 
-export function createReadConnection(path: string, busyTimeoutMs: number): ReadConnection {
+/** Tells whether a file whose schema is below today's will do. */
+type AcceptsUnmigrated = (db: Db, version: number) => boolean;
+
+export function createReadConnection(
+  path: string,
+  busyTimeoutMs: number,
+  accepts?: AcceptsUnmigrated,
+): ReadConnection {
   let session: Session | undefined;
   let lastClock: Clock | undefined;
   let closed = false;
@@ -48,7 +55,7 @@ export function createReadConnection(path: string, busyTimeoutMs: number): ReadC
     if (closed) throw new ColonnadeError('unavailable', 'the estate store is closed');
     if (session !== undefined && isReplaced(session.db)) retire(session);
     if (session !== undefined) return session;
-    const db = openReadOnly(path, busyTimeoutMs);
+    const db = openReadOnly(path, busyTimeoutMs, accepts);
     session = { db, rows: createRowStore(db), readers: 0, clock: undefined };
     return session;
   };
@@ -132,16 +139,11 @@ function isReplaced(db: Db): boolean {
   }
 }
 
-export function openReadOnly(path: string, busyTimeoutMs: number): Db {
+export function openReadOnly(path: string, busyTimeoutMs: number, accepts?: AcceptsUnmigrated): Db {
   const db = openConnection(path, { readOnly: true, busyTimeoutMs });
   try {
     const version = readSchemaVersion(db);
-    if (version < SCHEMA_VERSION) {
-      throw new ColonnadeError(
-        'unavailable',
-        'the estate file has an older schema: start this version of pillar-api to migrate it',
-      );
-    }
+    if (version < SCHEMA_VERSION && !accepts?.(db, version)) throw notMigratedError();
     return db;
   } catch (error) {
     db.close();

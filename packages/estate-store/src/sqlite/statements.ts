@@ -15,9 +15,8 @@ import {
 import type { RangeCondition, RowQuery, Where } from '../records/rows.ts';
 import { unpackValueText } from '../records/value-text.ts';
 import { parseMinionCursor } from '../rules/page.ts';
-import { buildAddedColumnSelectSql, buildValueSelectSql } from './columns.ts';
+import { VALUE_SELECT_SQL } from './columns.ts';
 import type { Db } from './connection.ts';
-import { SCHEMA_ADDITIONS } from './schema.ts';
 
 /** The tables whose SQL names differ from those in `records.ts`. */
 const SQL_TABLE_NAMES: { readonly [T in Table]?: string } = {
@@ -30,14 +29,8 @@ const toTableName = (table: Table) => SQL_TABLE_NAMES[table] ?? table;
 export const toColumnName = (name: string) => (name === 'index' ? 'idx' : snakeCase(name));
 export const listColumnNames = ({ name, kind }: FieldDefinition) =>
   kind === 'value' ? [name, 'key_order'] : [toColumnName(name)];
-function buildSelectExpression(table: Table, { name, kind }: FieldDefinition): string {
-  const tableName = toTableName(table);
-  const column = toColumnName(name);
-  if (kind === 'value') return buildValueSelectSql(tableName);
-  // The fallback needs the table itself. `emulateAddedColumns` covers the tables that were added too.
-  if (tableName in SCHEMA_ADDITIONS || !(`${tableName}.${column}` in SCHEMA_ADDITIONS)) return column;
-  return buildAddedColumnSelectSql(tableName, column, getKeyFields(table).map(toColumnName));
-}
+const buildSelectExpression = ({ name, kind }: FieldDefinition) =>
+  kind === 'value' ? VALUE_SELECT_SQL : toColumnName(name);
 
 /** Memberships are stored in their own table, and are selected as ordered JSON lists. */
 const selectMemberships = (condition: string) => `(
@@ -64,7 +57,7 @@ export const TABLE_SQL = objectFromKeys(ALL_TABLES, (table) => {
   const key = getKeyFields(table).map(toColumnName);
   const keyClause = `WHERE ${key.map((column) => `${column} = ?`).join(' AND ')}`;
   const columns = TABLE_FIELDS[table].map((field) =>
-    isMembership(table, field.name) ? MEMBERSHIPS.get(field.name) : buildSelectExpression(table, field),
+    isMembership(table, field.name) ? MEMBERSHIPS.get(field.name) : buildSelectExpression(field),
   );
   const storedFields = TABLE_FIELDS[table].filter((field) => !isMembership(table, field.name));
   const names = storedFields.flatMap(listColumnNames);

@@ -12,7 +12,7 @@ import {
 import type { Db } from './connection.ts';
 import { readClosedKids } from './key-use.ts';
 import { createPillarWriter } from './pillars.ts';
-import { createRowStore } from './rows.ts';
+import { createRowStore, insertRow } from './rows.ts';
 
 const NEXT_TICK = `UPDATE meta SET tick = tick + 1 RETURNING incarnation, tick, changes_floor AS "changesFloor",
   ifnull(claimed_tick, 0) AS "claimedTick", ifnull(linked_tick, 0) AS "linkedTick"`;
@@ -36,9 +36,8 @@ export function createTransaction(db: Db, changeTicksKept: number): Transaction 
       const markChanged: Tx['markChanged'] = (key) => void changedKeys.add(key);
       await run({ tick, by, atMs, markChanged, rows, pillars: createPillarWriter(db, { tick, by, atMs }) });
       for (const key of changedKeys) db.run('INSERT INTO changes VALUES (?, ?)', tick, key);
-      for (const [index, { type, subject, data }] of events.entries()) {
-        db.run('INSERT INTO outbox VALUES (?, ?, ?, ?, ?, ?)', tick, index, atMs, type, subject, data);
-      }
+      for (const [index, event] of events.entries())
+        insertRow(db, 'outbox', { ...event, tick, index, timeMs: atMs });
       storeClaims(db, getClaimsToStore(basis), clock);
       trimChanges(db, tick - changeTicksKept);
       db.run('DELETE FROM idempotency WHERE expires_at_ms <= ?', Date.now());

@@ -83,21 +83,35 @@ export function testOutbox(create: h.CreateHarness): void {
     });
   });
 
-  test('the last date and the expected services use the same leases as in 0.6.0', async () => {
-    await h.withStore(create, async (store) => {
+  test('a restore keeps the last date and the mark, but forgets the expected services', async () => {
+    await using harness = await create();
+    {
+      await using store = await harness.openStore();
       const dates = createEstateDateStore(store);
-      await store.acquireLease('last-date', 'first', TTL_MS);
-      assert.equal(await dates.read(), 'first');
-      await dates.write('second');
-      assert.equal((await store.getLease('last-date'))?.holder, 'second');
-
+      assert.equal(await dates.read(), undefined);
+      for (const line of ['first', 'second']) await dates.write(line);
+      await store.swapInstallationMark({ from: undefined, to: 'mark' });
       const services = createExpectedServiceStore(store);
-      assert.equal(await services.has('hook-runner'), false);
-      await services.add('hook-runner');
-      assert.equal((await store.getLease('expect-hook-runner'))?.holder, 'health');
-      assert.equal(await services.has('hook-runner'), true);
-      await services.delete('hook-runner');
-      assert.equal(await services.has('hook-runner'), false);
+      for (const service of ['hook-runner', 'tls-rotator']) await services.add(service);
+      await services.delete('tls-rotator');
+      assert.deepEqual([await services.has('hook-runner'), await services.has('tls-rotator')], [true, false]);
+      assert.equal((await h.takeSnapshot(store)).clock.tick, 0);
+    }
+    await using restored = await harness.openStore({ newIncarnation: true });
+    assert.equal(await createEstateDateStore(restored).read(), 'second');
+    assert.equal(await restored.readInstallationMark(), 'mark');
+    assert.equal(await createExpectedServiceStore(restored).has('hook-runner'), false);
+  });
+
+  test("an event keeps its write's trace apart from its data", async () => {
+    await h.withStore(create, async (store) => {
+      const traced = { ...h.event({ n: 1 }), trace: { traceparent: 'parent', tracestate: 'a=1' } };
+      await store.write(h.batch([], [traced, h.event({ n: 2 })]));
+      const rows = await store.readOutbox(2);
+      assert.deepEqual(
+        rows.map(({ tick: _, index: __, timeMs: ___, ...event }) => event),
+        [traced, h.event({ n: 2 })],
+      );
     });
   });
 

@@ -173,7 +173,7 @@ export function testReviews(create: h.CreateHarness): void {
       const widened = await store.getRepository('main');
       assert.deepEqual(
         [widened?.ownsSince, widened?.scopeTicks],
-        [widenedTick, { asOf: widenedTick, scopes: [{ kind: 'all', since: widenedTick }] }],
+        [widenedTick, [{ kind: 'all', since: widenedTick }]],
       );
 
       await h.writeTick(store, { kind: 'repository.delete', id: 'main', expect: widenedTick });

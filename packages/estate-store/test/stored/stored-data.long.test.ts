@@ -9,7 +9,6 @@ import { skipWithoutMongo, startTestMongo } from '@colonnade/test-support/mongo'
 import { tempDir } from '@colonnade/test-support/temp';
 import { parseValue, stringifyCanonical } from '@colonnade/value';
 import { BSON, type Db, type Document, MongoClient } from 'mongodb';
-import { SCHEMA_ADDITIONS } from '../../src/sqlite/schema.ts';
 import { dumpEstate, seedEstate } from './seed-estate.ts';
 
 /**
@@ -26,16 +25,12 @@ test('a file from the first release reads the same as it did then, and a new fil
   const freshPath = path.join(dir.path, 'fresh.db');
   await writeFile(fixturePath, gunzipSync(await fixture('estate.sqlite.gz')));
   const before = readRows(fixturePath);
-  {
-    // A merger may be upgraded before any writer has added columns.
-    await using reader = await openSqliteReader({ path: fixturePath });
-    const query = { since: undefined, scopes: ['base'], collections: false, masters: [], minions: [] };
-    assert.ok((await reader.snapshot(query)).scopes.get('base')?.some(({ isSecret }) => isSecret));
-    assert.equal((await reader.listMasters()).length, 2);
-  }
+  await using reader = await openSqliteReader({ path: fixturePath });
+  await assert.rejects(reader.listMasters(), { code: 'unavailable', message: /older schema/u });
   {
     await using store = await openSqliteStore({ path: fixturePath });
     assert.equal(await dumpEstate(store), expected);
+    assert.equal((await reader.listMasters()).length, 2);
   }
   {
     await using store = await openSqliteStore({ path: freshPath });
@@ -49,24 +44,17 @@ test('a file from the first release reads the same as it did then, and a new fil
 /** Returns each table's rows as text, leaving out the fields that differ between runs. */
 function readRows(file: string): Record<string, string[]> {
   using db = new DatabaseSync(file, { readOnly: true });
-  const tables = db.prepare("SELECT name, sql FROM sqlite_schema WHERE type = 'table' ORDER BY name").all();
+  const tables = db.prepare("SELECT name FROM sqlite_schema WHERE type = 'table' ORDER BY name").all();
   return Object.fromEntries(
-    tables.map(({ name, sql }) => {
+    tables.map(({ name }) => {
       const rows = db.prepare(`SELECT * FROM ${name}`).all();
       // Any column added since then must be empty.
       const texts = rows.map(({ incarnation: _, touched_at_ms: __, schema_version: ___, ...row }) =>
         JSON.stringify(row, (_column, value) => value ?? undefined),
       );
-      return [String(name), [withoutAdditions(String(sql)), ...texts.sort()]];
+      return [String(name), texts.sort()];
     }),
   );
-}
-
-function withoutAdditions(sql: string): string {
-  const columns = Object.values(SCHEMA_ADDITIONS).flatMap(
-    (addition) => / ADD COLUMN ([^;]+)/u.exec(addition)?.[1] ?? [],
-  );
-  return columns.reduce((rest, column) => rest.replace(`, ${column}`, ''), sql);
 }
 
 const skip = await skipWithoutMongo();

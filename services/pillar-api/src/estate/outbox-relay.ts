@@ -21,7 +21,6 @@ import {
 import { createRateLimiter } from '@colonnade/service-kit/rate-limiter';
 import { withSpan } from '@colonnade/service-kit/spans';
 import type { Telemetry } from '../telemetry.ts';
-import { splitTrace } from './outbox-trace.ts';
 import { readClockAndChangedKeys } from './read-snapshot.ts';
 
 type RelayOptions = {
@@ -88,14 +87,15 @@ export function createOutboxRelay(options: RelayOptions): OutboxRelay {
     const { clock } = await readClockAndChangedKeys(store);
     let lastPublished: OutboxRow | undefined;
     try {
-      const traced = rows.map(splitTrace);
       const canPublish = () => !signal.aborted && leadership.hasTimeToPublish();
-      const isStored = canPublish() && (await publishAtomically(options, traced, clock.incarnation));
+      const isStored = canPublish() && (await publishAtomically(options, rows, clock.incarnation));
       if (isStored) lastPublished = rows.at(-1);
-      for (const { row, trace } of isStored ? [] : traced) {
+      for (const row of isStored ? [] : rows) {
         if (!canPublish()) break;
-        await withSpan(`publish ${row.type}`, { kind: 'producer', traceparent: undefined, ...trace }, () =>
-          publishRow(options, row, clock.incarnation),
+        await withSpan(
+          `publish ${row.type}`,
+          { kind: 'producer', traceparent: undefined, ...row.trace },
+          () => publishRow(options, row, clock.incarnation),
         );
         lastPublished = row;
       }
@@ -178,13 +178,13 @@ export async function measureOutbox(
 /** @returns false if the rows must be published one at a time, which lets the rows before a bad one get through */
 async function publishAtomically(
   { bus, telemetry }: RelayOptions,
-  rows: readonly ReturnType<typeof splitTrace>[],
+  rows: readonly OutboxRow[],
   incarnation: string,
 ): Promise<boolean> {
-  if (!bus.isConnected() || !rows.every(({ row }) => isEstateEventType(row.type))) return false;
-  const messages = rows.map(({ row, trace }) => ({
+  if (!bus.isConnected() || !rows.every((row) => isEstateEventType(row.type))) return false;
+  const messages = rows.map((row) => ({
     ...toMessage(row, incarnation),
-    ...(trace && { headers: trace }),
+    ...(row.trace && { headers: row.trace }),
   }));
   if (!(await bus.publishBatch(messages, BATCH_BUDGET_MS))) return false;
   for (const _ of rows) telemetry.relayed({ duplicate: false });

@@ -68,6 +68,7 @@ export async function readOwnedEstate(
   repository: RepositoryOwnership & Pick<RepositoryRecord, 'team'> = {
     owns: [{ kind: 'all' }],
     ownsSince: 0,
+    scopeTicks: [{ kind: 'all', since: 0 }],
   },
 ): Promise<OwnedEstate> {
   const { ownsSince, team } = repository;

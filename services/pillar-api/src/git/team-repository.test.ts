@@ -84,7 +84,7 @@ test("a team's plan reads only its own minions, even to move a collection", asyn
   const counted = countMinionReads(store);
   const { minions } = await readOwnedEstate(counted, {
     ...buildRepository('web', 'm1/web-*', '*/*.shop', 'm2/www'),
-    ownsSince: 0,
+    ownsSince: 0, scopeTicks: [],
   });
   assert.deepEqual(
     [...minions.keys()].filter((key) => !key.startsWith('m1/web-')),
@@ -141,7 +141,7 @@ test('not even an admin plans or applies the files of a scope that the team has 
   await using stack = new AsyncDisposableStack();
   const { store } = await openStore(stack);
   const admin = { sub: 'ada', ...computeRights({ roles: ['admin'], scopedRoles: [] }, store) } as Principal;
-  const repository = { ...buildRepository('web', 'm1/web-*'), ownsSince: 0, tick: 1 };
+  const repository = { ...buildRepository('web', 'm1/web-*'), ownsSince: 0, scopeTicks: [], tick: 1 };
   const web = { collections: ['web'], minions: [], services: [], uses: [], secret_refs: [] };
   for (const authorize of [authorizePlanner, authorizeApplier])
     assert.throws(() => authorize(admin, repository, { web }), /no longer lists/u);

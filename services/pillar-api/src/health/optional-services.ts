@@ -1,8 +1,7 @@
 // An optional service is expected once it has answered. That survives restarts, but a restore clears it.
 import { ColonnadeError, OPTIONAL_SERVICES } from '@colonnade/contracts';
-import { createExpectedServiceStore, type EstateStore } from '@colonnade/estate-store';
+import { createExpectedServiceStore, type MetadataStore } from '@colonnade/estate-store';
 
-type Store = Pick<EstateStore, 'getLease' | 'acquireLease' | 'releaseLease'>;
 type RunningServices = readonly { name: string }[];
 
 /**
@@ -10,7 +9,7 @@ type RunningServices = readonly { name: string }[];
  * @throws ColonnadeError `unavailable`
  */
 export async function trackExpectedOptionalServices(
-  store: Store,
+  store: MetadataStore,
   running: RunningServices,
 ): Promise<string[]> {
   const knownServices = createExpectedServiceStore(store);
@@ -29,7 +28,7 @@ export async function trackExpectedOptionalServices(
  * @throws ColonnadeError `conflict` while the service answers, `bus_unavailable`, `unavailable`
  */
 export async function forgetService(
-  store: Store,
+  store: MetadataStore,
   service: string,
   running: RunningServices | undefined,
 ): Promise<void> {

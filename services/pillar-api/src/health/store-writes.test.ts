@@ -52,7 +52,7 @@ test('a locked store is urgent whoever writes to it, until a write succeeds', as
 
 for (const [description, overrides] of Object.entries({
   "a lease or a token's use on MongoDB": {
-    canStoreEvidence() {},
+    file: undefined,
     acquireLease: async () => ({}),
     recordTokenUse() {},
   },

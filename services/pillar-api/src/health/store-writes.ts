@@ -11,7 +11,7 @@ const NEXT_WRITE_MS = 30_000;
  */
 export function withWriteHealthTracking(store: EstateStore, metrics: Pick<Metrics, 'flow'>): EstateStore {
   const flow = metrics.flow('store');
-  const isSqlite = store.canStoreEvidence === undefined;
+  const isSqlite = store.file !== undefined;
   /** After a transaction fails, only another transaction counts as a recovery until this time. */
   let failingUntilMs = 0;
   /** @param needsTransaction whether a call with this result, or a failed one without any, needed a transaction */
@@ -39,7 +39,6 @@ export function withWriteHealthTracking(store: EstateStore, metrics: Pick<Metric
     // MongoDB needs no transaction for these two, and SQLite writes nothing for a lease that it refuses.
     acquireLease: watchWrite(store.acquireLease, (lease) => isSqlite && lease !== undefined),
     recordTokenUse: watchWrite(store.recordTokenUse, () => isSqlite),
-    // An outdated MongoDB role refuses only these writes, and has a check of its own.
-    recordMinionEvidence: isSqlite ? watchWrite(store.recordMinionEvidence) : store.recordMinionEvidence,
+    recordMinionEvidence: watchWrite(store.recordMinionEvidence),
   };
 }

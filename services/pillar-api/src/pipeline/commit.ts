@@ -6,11 +6,10 @@ import {
   type ProtectionClearance,
   type WriteBatch,
 } from '@colonnade/estate-store';
-import { withSpan } from '@colonnade/service-kit/spans';
+import { getCurrentTrace, withSpan } from '@colonnade/service-kit/spans';
 import { getCurrentReason } from '../estate/audit-annotations.ts';
 import type { CommittedWrite } from '../estate/estate.ts';
 import { toHttpError } from '../estate/field-error.ts';
-import { withTrace } from '../estate/outbox-trace.ts';
 import {
   type ChangeEvaluation,
   type ChangeRequest,
@@ -87,9 +86,10 @@ export async function writeBatch(
 }
 
 function stampBatch<T extends Pick<WriteBatch, 'events' | 'reason'>>(batch: T) {
+  const trace = getCurrentTrace();
   return {
     ...batch,
-    events: withTrace(batch.events),
+    events: trace === undefined ? batch.events : batch.events.map((event) => ({ ...event, trace })),
     atMs: Date.now(),
     reason: getCurrentReason() ?? batch.reason,
   };

@@ -110,7 +110,7 @@ function toRepositoryView(
     appliedCommit: commit,
     appliedTick: clock = 0,
     tick,
-  }: Omit<RepositoryRecord, 'ownsSince'>,
+  }: Omit<RepositoryRecord, 'ownsSince' | 'scopeTicks'>,
   incarnation: string,
 ): z.output<typeof zRepositoryView> {
   return {

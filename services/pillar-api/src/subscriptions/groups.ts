@@ -11,18 +11,3 @@ export function getDeliveryGroup(service: string): number {
 export function toGroupLease(deliveryLease: JobLeaseOptions, group: number): JobLeaseOptions {
   return { ...deliveryLease, name: `${deliveryLease.name}-${group}` };
 }
-
-/**
- * Up to 0.5.0, the holder of the delivery lease serves every subscriber. Later releases keep such a process out by
- * holding that lease together, under one name. None of them releases it, because the others may still be delivering.
- */
-export function toSharedLegacyLease(deliveryLease: JobLeaseOptions): JobLeaseOptions {
-  return {
-    ...deliveryLease,
-    holder: 'delivery-groups',
-    store: {
-      acquireLease: (...args) => deliveryLease.store.acquireLease(...args),
-      async releaseLease() {},
-    },
-  };
-}

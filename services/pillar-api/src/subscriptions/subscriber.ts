@@ -27,32 +27,15 @@ export type Subscriber = {
   rotation?: SecretRotation | undefined;
 };
 
-/**
- * Version 0.6.0 doesn't filter events by team, so after a rollback it reads this selection instead of the team's. It
- * matches no event, because root pillars belong to no collection.
- */
-const EMPTY_SELECTION = {
-  events: ['pillar.created'],
-  scope: { tgt_types: ['root'], collections: ['none'] },
-} satisfies Subscription;
-
 /** Returns undefined if the service has no subscription. */
 export function toSubscriber({
   id,
   subscription,
 }: Pick<OutsideServiceRecord, 'id' | 'subscription'>): Subscriber | undefined {
   if (subscription === undefined) return undefined;
-  const { teamWants, ...stored } = JSON.parse(subscription);
-  const subscriber: Subscriber = { service: id, ...stored, wants: teamWants ?? stored.wants };
-  const { wants, rotation } = subscriber;
-  if (rotation && wants.webhook) wants.webhook = wants.webhook.slice(0, wants.webhook.lastIndexOf('#'));
-  return subscriber;
+  return { service: id, ...JSON.parse(subscription) };
 }
 
-/**
- * The stored URL ends in the secret's salt. Up to 0.6.0, the secret depends on the URL alone, so after a rollback such a
- * release signs with the current secret instead of one that may have leaked.
- */
 export function serializeSubscriber({
   id,
   wants,
@@ -61,17 +44,7 @@ export function serializeSubscriber({
   replayUntilMs,
   rotation,
 }: Omit<Subscriber, 'service'>): string {
-  const webhook = wants.webhook && addSaltToUrl(wants.webhook, rotation?.salt);
-  const selection =
-    team === undefined
-      ? { wants: { ...wants, webhook } }
-      : { wants: { ...EMPTY_SELECTION, webhook }, team, teamWants: { ...wants, webhook } };
-  return JSON.stringify({ id, ...selection, start, replayUntilMs, rotation });
-}
-
-/** Appends a salt as a fragment, which requests leave out. */
-export function addSaltToUrl(url: string, salt: string | undefined): string {
-  return salt === undefined ? url : `${url}#${salt}`;
+  return JSON.stringify({ id, wants, team, start, replayUntilMs, rotation });
 }
 
 /**

@@ -9,17 +9,15 @@ const KEY = 'k'.repeat(32);
 const webhook = 'https://cmdb.example/events#top';
 const subscriber = { service: 'cmdb', id: 'one', wants: { events: ['pillar.*'], webhook } } as Subscriber;
 
-/** How releases up to 0.6.0 derive the secret from a stored subscription. */
-function deriveReleasedSecret(stored: string): Buffer {
-  const { id, wants } = JSON.parse(stored);
-  return createHmac('sha256', KEY).update(`webhook ${id} ${wants.webhook}`).digest();
-}
-
-test('earlier releases derive the same secret, whether or not it was rotated', () => {
-  for (const current of [subscriber, rotateWebhookSecret(subscriber, 0)]) {
-    const subscription = serializeSubscriber(current);
-    assert.deepEqual(deriveWebhookSecret(KEY, current), deriveReleasedSecret(subscription));
-    assert.deepEqual(toSubscriber({ id: 'cmdb', subscription })?.wants, subscriber.wants);
+test('the secret that a receiver holds never changes, whether or not it was rotated', () => {
+  for (const [rotation, text] of [
+    [undefined, 'webhook one https://cmdb.example/events#top'],
+    [{ salt: '5a17', previous: [] }, 'webhook one https://cmdb.example/events#top#5a17'],
+  ] satisfies [Subscriber['rotation'], string][]) {
+    const subscription = serializeSubscriber({ ...subscriber, rotation });
+    assert.deepEqual(JSON.parse(subscription).wants, subscriber.wants);
+    const stored = toSubscriber({ id: 'cmdb', subscription }) ?? assert.fail();
+    assert.deepEqual(deriveWebhookSecret(KEY, stored), createHmac('sha256', KEY).update(text).digest());
   }
 });
 

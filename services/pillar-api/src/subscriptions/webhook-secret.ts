@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { deriveExchangeSecret } from '@colonnade/bus';
 import { DAY_MS } from '@colonnade/contracts';
-import { addSaltToUrl, type PreviousSecret, type Subscriber } from './subscriber.ts';
+import type { PreviousSecret, Subscriber } from './subscriber.ts';
 
 /** After more rotations within a day, the oldest secrets stop signing early. */
 const MAX_PREVIOUS_SECRETS = 4;
@@ -20,7 +20,9 @@ export function listSigningSecrets(exchangeKey: string, subscriber: Subscriber, 
 }
 
 function deriveSaltedSecret(exchangeKey: string, { id, wants }: Subscriber, salt?: string): Buffer {
-  return deriveExchangeSecret(exchangeKey, `webhook ${id} ${addSaltToUrl(wants.webhook ?? '', salt)}`);
+  // Receivers hold the secrets, so this text must never change.
+  const suffix = salt === undefined ? '' : `#${salt}`;
+  return deriveExchangeSecret(exchangeKey, `webhook ${id} ${wants.webhook ?? ''}${suffix}`);
 }
 
 /** Lists the previous secrets that still sign requests, newest first. */

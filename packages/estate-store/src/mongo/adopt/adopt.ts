@@ -4,9 +4,10 @@ import type { Mutation } from '../../mutations/mutations.ts';
 import type { PillarRecord } from '../../records/pillars.ts';
 import { CHANGE_TICKS_KEPT } from '../../rules/clock.ts';
 import { assertNoClosedKids, getKid } from '../../rules/key-use.ts';
+import { notMigratedError } from '../../rules/schema-number.ts';
 import { openConnection } from '../connection.ts';
 import { fromPillar, type PillarDocument, type PillarVersionDocument } from '../documents.ts';
-import { migrate } from '../migrate.ts';
+import { hasOlderEstate, migrate } from '../migrate.ts';
 import { createRowStore } from '../rows.ts';
 import { packStoredValue } from '../stored-value.ts';
 import { createTransaction } from '../tick-transaction.ts';
@@ -42,6 +43,8 @@ const TARGETS_PER_BATCH = 100;
  */
 export async function adoptPillarDocuments(options: ConfirmedAdoptOptions): Promise<AdoptionReport> {
   await using connection = openConnection(options);
+  // Only pillar-api knows when it is safe to migrate.
+  if (await connection.use(() => hasOlderEstate(connection))) throw notMigratedError();
   const source = openAdoptionSource(connection, options, Date.now());
   const { plan, confirmed } = await connection.use(() => buildAdoptionPlan(connection, source));
   checkPlan(plan, options);

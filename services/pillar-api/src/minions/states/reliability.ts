@@ -40,12 +40,6 @@ export function createStateReliabilityMonitor({
   let unreported: { sinceMs: number; requestedMs?: number } | undefined;
 
   async function findGap(): Promise<UnknownStatesReason | undefined> {
-    const canStore = (await store.canStoreEvidence?.()) ?? true;
-    if (!canStore) {
-      // Ask for the missing reports as soon as they can get through.
-      unreported = undefined;
-      return { kind: 'role' };
-    }
     const incarnation = await recordNewMasters(store);
     const call = startCall(BUDGET_MS);
     const { running, is_due: isDue, last: lastId } = await bus.request(hooksGenerationProgress, {}, call);

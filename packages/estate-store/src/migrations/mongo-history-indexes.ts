@@ -1,6 +1,6 @@
 import { type Db, type Document, MongoNetworkTimeoutError, MongoServerError } from 'mongodb';
-import { INDEX, IS_RELOCATION } from './schema.ts';
-import { COLLECTION_NAME_BY_TABLE } from './table-names.ts';
+import { INDEX, IS_RELOCATION } from '../mongo/schema.ts';
+import { COLLECTION_NAME_BY_TABLE } from '../mongo/table-names.ts';
 
 type Index = { key: Document; partialFilterExpression?: Document };
 
