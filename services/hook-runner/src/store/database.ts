@@ -1,7 +1,7 @@
 import { closeSync, openSync } from 'node:fs';
 import { DatabaseSync, type SQLInputValue, type StatementSync } from 'node:sqlite';
 import { ColonnadeError } from '@colonnade/contracts';
-import { MIGRATIONS } from './schema.ts';
+import { migrate } from './migrations.ts';
 
 /** The runner's SQLite database. Every SQLite error is reported as `unavailable`. */
 export type Database = Disposable & {
@@ -34,7 +34,7 @@ export function openDatabase(file: string): Database {
     // An accepted policy may contain a value that is encrypted later, so overwrite freed pages.
     raw.exec('PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; PRAGMA secure_delete = ON');
     const database = wrapDatabase(raw);
-    migrate(raw, database);
+    database.transaction(() => migrate(raw));
     return database;
   });
 }
@@ -66,28 +66,6 @@ function wrapDatabase(raw: DatabaseSync): Database {
       }),
     [Symbol.dispose]: () => raw.close(),
   };
-}
-
-/**
- * This number must never change, because the previous release rejects a higher `user_version` and has to open the
- * database after a downgrade. Later migrations are purely additive, and the `migrated` table counts them.
- */
-const USER_VERSION = 6;
-
-function migrate(raw: DatabaseSync, database: Database): void {
-  database.transaction(() => {
-    const userVersion = database.get<{ user_version: number }>('PRAGMA user_version')?.user_version ?? 0;
-    if (userVersion > MIGRATIONS.length) {
-      throw new ColonnadeError('misconfigured', "hook-runner's database was written by a newer release");
-    }
-    raw.exec('CREATE TABLE IF NOT EXISTS migrated (count INTEGER PRIMARY KEY) STRICT');
-    const appliedCount = database.get<{ count: number | null }>(
-      'SELECT max(count) AS count FROM migrated',
-    )?.count;
-    for (const sql of MIGRATIONS.slice(appliedCount ?? userVersion)) raw.exec(sql);
-    database.run('INSERT OR IGNORE INTO migrated VALUES (?)', MIGRATIONS.length);
-    raw.exec(`PRAGMA user_version = ${USER_VERSION}`);
-  });
 }
 
 function translateErrors<T>(work: () => T): T {

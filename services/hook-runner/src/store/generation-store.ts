@@ -121,7 +121,7 @@ export type GenerationStore = {
   markPublished(id: string): void;
 };
 
-/** A list's digest has its own row in `refreshes`, because a new column would prevent a rollback to 0.5.0. */
+/** A list's digest has its own row in `refreshes`, next to the row of its outcome. */
 const getListKey = (generation: string) => `${generation}/list`;
 const hashMinionList = (minions: readonly string[]) => hash('sha256', minions.toSorted().join('\n'));
 

@@ -17,8 +17,8 @@ const COLUMNS: Readonly<Record<string, string>> = {
   reported: 'minion, digest',
 };
 /**
- * Newer columns, which are stored as named properties on a row's array of values. The previous release would reject a
- * longer array, but it ignores these properties.
+ * Columns that a row in the stream may lack. They are named properties on its array of values, and a runner ignores
+ * those that it doesn't know. Add any new column here.
  */
 const NAMED_COLUMNS: Readonly<Record<string, readonly string[]>> = {
   runs: ['event_id'],
@@ -210,7 +210,7 @@ async function mergeCopy(
 
 function insert(db: Database, { table, id, payload }: HistoryRow, onConflict: 'IGNORE' | 'REPLACE'): void {
   const row = deserialize(payload);
-  // After a downgrade, the previous release sends an empty row for a table that it does not know.
+  // The stream may hold a row without values.
   if (row[0] === undefined) return;
   const namedColumns = (NAMED_COLUMNS[table] ?? []).filter((column) => column in row);
   const values: SQLInputValue[] = [id, ...row, ...namedColumns.map((column) => row[column])];

@@ -16,8 +16,7 @@ export function createReplicaLineageStore(db: Database, write: FencedWrite, fenc
   };
   return {
     /**
-     * `folder` is empty for a replica. `hasLedAlone` means that the last runner here led without a lease, as earlier
-     * releases do.
+     * `folder` is empty for a replica. `hasLedAlone` means that the last runner here led without a lease.
      */
     read,
     /** Every runner increments the fence, but only those that use the lease record it here. */

@@ -6,12 +6,31 @@ import { deserialize } from 'node:v8';
 import { tempDir } from '@colonnade/test-support/temp';
 import { viewRuns } from '../views/history.ts';
 import type { HistoryRow } from './history-rows.ts';
+import { MIGRATIONS } from './migrations.ts';
 import { openRunStore } from './run-store.ts';
-import { MIGRATIONS } from './schema.ts';
 
 /** The first schema version that was released. */
 const FIRST_RELEASED_VERSION = 6;
 const TIMESTAMP = '2026-01-31T12:00:00.000Z';
+
+test("takes over 0.7.0's count and its volatile touches, and ends on a number that 0.7.0 refuses", async () => {
+  await using dir = await tempDir('schema');
+  const file = path.join(dir.path, 'hooks.sqlite');
+  using raw = new DatabaseSync(file);
+  for (const sql of MIGRATIONS.slice(0, 12)) raw.exec(sql);
+  raw.exec(`PRAGMA user_version = 6; CREATE TABLE migrated (count INTEGER PRIMARY KEY) STRICT;
+    INSERT INTO migrated VALUES (11), (12);
+    INSERT INTO touches (touched, rewrite, due_ms) VALUES ('{"kind":"all"}', 0, 1)`);
+  openRunStore(file)[Symbol.dispose]();
+  {
+    using store = openRunStore(file);
+    const pending = store.generations.readPending();
+    assert.deepEqual([pending?.touched, pending?.toRefresh], [[{ kind: 'all' }], []]);
+  }
+  assert.ok(Number(raw.prepare('PRAGMA user_version').get()?.user_version) > 12);
+  raw.exec(`PRAGMA user_version = ${MIGRATIONS.length + 1}`);
+  assert.throws(() => openRunStore(file), { code: 'misconfigured' });
+});
 
 test('opens a database from the first release without losing data', async () => {
   await using dir = await tempDir('schema');
@@ -38,12 +57,6 @@ test('opens a database from the first release without losing data', async () => 
   }
   openRunStore(file)[Symbol.dispose]();
   using store = openRunStore(file);
-  using raw = new DatabaseSync(file);
-  assert.equal(
-    raw.prepare('PRAGMA user_version').get()?.user_version,
-    FIRST_RELEASED_VERSION,
-    'the release opens it',
-  );
   const [run] = store.history(1);
   assert.deepEqual([run?.id, run?.status, run?.notRun], ['r', 'error', []]);
   assert.equal(run?.results[0]?.reason, 'exit code 1');

@@ -47,11 +47,8 @@ type Row = {
   tries: number;
   gone: number;
   due: number;
-  due_ms: number;
+  is_volatile: number;
 };
-
-/** Marks a volatile touch, because a new column would prevent a rollback. Earlier releases see a touch that is due. */
-const VOLATILE_DUE_MS = 1;
 
 /**
  * A retry further away than this is treated as due, so that setting the clock back cannot delay a minion indefinitely.
@@ -71,27 +68,27 @@ export function createTouchedTargetStore(db: Database, nowMs: () => number) {
       { cause, isVolatile, ...touched }: TouchedTarget,
       { rewrite = false, gone = false, tries = 0, delayMs }: TouchOptions = {},
     ): void {
-      const immediateMs = isVolatile ? VOLATILE_DUE_MS : 0;
-      const dueMs = delayMs === undefined ? immediateMs : Math.ceil(nowMs() + delayMs);
+      const dueMs = delayMs === undefined ? 0 : Math.ceil(nowMs() + delayMs);
       // A repeated touch replaces its earlier row, so the table doesn't grow while generations keep failing. The new
       // row sorts after those that a running generation has taken.
       if (delayMs === undefined) {
         db.run(
-          'DELETE FROM touches WHERE touched = ? AND rewrite = ? AND gone = ? AND tries = 0 AND due_ms = ?',
+          'DELETE FROM touches WHERE touched = ? AND rewrite = ? AND gone = ? AND tries = 0 AND due_ms = 0 AND is_volatile = ?',
           JSON.stringify(touched),
           rewrite ? 1 : 0,
           gone ? 1 : 0,
-          dueMs,
+          isVolatile ? 1 : 0,
         );
       }
       db.run(
-        'INSERT INTO touches (touched, rewrite, gone, tries, due_ms, cause) VALUES (?, ?, ?, ?, ?, ?)',
+        'INSERT INTO touches (touched, rewrite, gone, tries, due_ms, cause, is_volatile) VALUES (?, ?, ?, ?, ?, ?, ?)',
         JSON.stringify(touched),
         rewrite ? 1 : 0,
         gone ? 1 : 0,
         tries,
         dueMs,
         cause ?? null,
+        isVolatile ? 1 : 0,
       );
     },
     readPending(): PendingChanges | undefined {
@@ -148,7 +145,7 @@ function toPendingChanges(allRows: readonly Row[], atMs: number): PendingChanges
     const parsed = JSON.parse(touched) as AffectedTarget;
     return parsed.kind === 'minion' ? [{ master: parsed.master, id: parsed.id }] : [];
   };
-  const refreshRows = rows.filter(({ due_ms }) => due_ms !== VOLATILE_DUE_MS);
+  const refreshRows = rows.filter(({ is_volatile }) => is_volatile === 0);
   const failed = allRows.filter(({ tries }) => tries > 0);
   return {
     upTo: last.id,

@@ -1,3 +1,6 @@
+import type { DatabaseSync } from 'node:sqlite';
+import { ColonnadeError } from '@colonnade/contracts';
+
 /** Entry i migrates the database from version i to i + 1. Never change an entry after it is released. */
 export const MIGRATIONS: readonly string[] = [
   `
@@ -94,4 +97,29 @@ export const MIGRATIONS: readonly string[] = [
   `,
   // trace: the trace context from the event's headers, as JSON.
   'ALTER TABLE retries ADD COLUMN trace TEXT;',
+  // is_volatile: see TouchedTarget. Up to 0.7.0, a due time of 1 meant that.
+  `
+  DROP TABLE IF EXISTS migrated;
+  ALTER TABLE touches ADD COLUMN is_volatile INTEGER NOT NULL DEFAULT 0;
+  UPDATE touches SET is_volatile = 1, due_ms = 0 WHERE due_ms = 1;
+  `,
 ];
+
+/**
+ * Call this in a transaction.
+ * @throws ColonnadeError `misconfigured` if a newer release wrote the database
+ */
+export function migrate(db: DatabaseSync): void {
+  const version = readVersion(db);
+  if (version > MIGRATIONS.length)
+    throw new ColonnadeError('misconfigured', "hook-runner's database was written by a newer release");
+  for (const sql of MIGRATIONS.slice(version)) db.exec(sql);
+  db.exec(`PRAGMA user_version = ${MIGRATIONS.length}`);
+}
+
+/** Up to 0.7.0, `user_version` stayed at 6, and the table `migrated` had the real number. */
+function readVersion(db: DatabaseSync): number {
+  const isFrozen = db.prepare("SELECT 1 FROM sqlite_schema WHERE name = 'migrated'").get() !== undefined;
+  const sql = isFrozen ? 'SELECT max(count) AS user_version FROM migrated' : 'PRAGMA user_version';
+  return Number(db.prepare(sql).get()?.user_version);
+}
