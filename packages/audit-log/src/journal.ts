@@ -21,7 +21,7 @@ export type JournalRecord = {
   head: string;
 };
 
-/** Any other format is rejected. A journal from an older release must be moved away along with its logs. */
+/** Any other format is rejected. */
 export const JOURNAL_FORMAT = 'colonnade-audit-chain/2' as const;
 
 const zJournalHeader = z.strictObject({
@@ -121,8 +121,7 @@ export function parseLogRemovalChainHead(line: string): string | undefined {
 }
 
 /**
- * The audit ID of a removal record that vouches for the index of kept records. Both line formats include the ID, whereas
- * earlier releases wouldn't recognize the record if its URI had anything more.
+ * The audit ID of a removal record that vouches for the index of kept records. Both line formats include the ID.
  */
 export function buildKeptIndexAuditId(digest: string, lastRemovedSeq: number): string {
   return `gap-kept-${digest}-${lastRemovedSeq}`;

@@ -51,8 +51,6 @@ export type NewestEventsPage<T> = {
 type FileHeader = {
   /** Identifies the file in cursors. It is the hash of the header, so it survives renaming. */
   id: string;
-  /** The chain's head at the start of the file. An empty file shares it with the next file. */
-  head: string;
   /** Whether the file begins with the first record of the stream. */
   isStart: boolean;
 };
@@ -127,8 +125,7 @@ async function findPageStart(
   deadlineMs: number,
 ): Promise<JournalLocation | undefined> {
   const [, id, offset] = /^([0-9a-f]{64})\.(\d{1,15})$/u.exec(after ?? '') ?? [];
-  // Cursors from earlier releases identify the file by its head.
-  const cursorFile = files.findLast((file) => file.id === id || file.head === id);
+  const cursorFile = files.findLast((file) => file.id === id);
   if (cursorFile !== undefined) return { journal: cursorFile.journal, offset: Number(offset) };
   if (after !== undefined && position === undefined)
     throw new ColonnadeError(
@@ -162,5 +159,5 @@ async function readHeader(journal: string): Promise<FileHeader | undefined> {
   const line = await readFirstLine(journal);
   const header = tryParseHeader(line);
   if (line === undefined || header === undefined) return undefined;
-  return { id: hash('sha256', line.bytes, 'hex'), head: header.head, isStart: isStartOfStream(header) };
+  return { id: hash('sha256', line.bytes, 'hex'), isStart: isStartOfStream(header) };
 }

@@ -23,7 +23,7 @@ const GAP_KIND = 'g'.charCodeAt(0);
  * Finds the digest that the log last recorded for the index of kept records.
  * @param hasIndex if false, the search ends at the newest removal record, even if that has no digest
  * @returns an empty string if there must be no index, or undefined if the log can't tell, because the record was lost
- * or an earlier release removed it
+ * or removed
  */
 export async function findRecordedKeptDigest(
   logPath: string,

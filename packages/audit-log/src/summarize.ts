@@ -114,7 +114,7 @@ export function getEventOutcome(event: ParsedEvent): Pick<AuditEntry, 'outcome' 
   const { annotations } = event;
   const proposal = getStringField(annotations, PROPOSAL_ANNOTATION);
   const author = getStringField(annotations, PROPOSAL_AUTHOR_ANNOTATION);
-  // Records from before 0.4.0 have no result, but the status still tells a proposal from a write.
+  // If a record has no result, its status still tells a proposal from a write.
   const result =
     getStringField(annotations, RESULT_ANNOTATION) ||
     (proposal && getStatusCode(event) === 202 ? 'proposed' : '');

@@ -75,7 +75,7 @@ test('a shared replica set', { skip: await skipWithoutMongod() }, async (t) => {
 
   await t.test('keeps its ID in a restore, and a second run recognizes the estate', async () => {
     await saveEstate(site, dir.path);
-    await db.collection('colonnade_notes').deleteMany();
+    await db.collection<{ _id: string }>('colonnade_meta').deleteOne({ _id: 'installation' });
     assert.equal(await isEstateRestored(site, dir.path), false);
     // The restore has to wait for the lock of a run that was killed.
     const { matchedCount } = await db

@@ -63,8 +63,7 @@ export interface HistoryStore {
     options: { pids: readonly string[] | undefined; afterMs: number },
   ): Promise<{ clock: Clock; tick: number | undefined }>;
   /**
-   * Returns the past and current states of a minion, collection or master, oldest first. Earlier releases did not save
-   * previous states, so there can be gaps.
+   * Returns the past and current states of a minion, collection or master, oldest first. Old history can have gaps.
    * @param key an ID, or `master/id`
    */
   readStates<T extends keyof RecordsWithHistory>(
@@ -78,7 +77,7 @@ export interface HistoryStore {
   findMoves(key: string): Promise<readonly string[]>;
   /** Returns the reason for each tick that has one. */
   readReasons(ticks: readonly number[]): Promise<ReadonlyMap<number, string>>;
-  /** Whether a tick applied a repository's files. Releases before 0.4.0 did not record this. */
+  /** Whether a tick applied a repository's files. False if that was not recorded. */
   wasApplied(tick: number): Promise<boolean>;
   /**
    * Removes a small batch of versions that the retention policy does not keep, continuing after the given pid. The

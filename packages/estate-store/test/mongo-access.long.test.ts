@@ -5,12 +5,7 @@ import path from 'node:path';
 import { describe, test } from 'node:test';
 import { promisify } from 'node:util';
 import type { ColonnadeError } from '@colonnade/contracts';
-import {
-  buildApiRole,
-  buildMergerRole,
-  openMongoReader,
-  openMongoStore,
-} from '@colonnade/estate-store';
+import { buildApiRole, buildMergerRole, openMongoReader, openMongoStore } from '@colonnade/estate-store';
 import { createTestAuthority } from '@colonnade/test-support/certificates';
 import { startHealthApi } from '@colonnade/test-support/health';
 import { generateDatabaseName, skipWithoutMongod } from '@colonnade/test-support/mongo';

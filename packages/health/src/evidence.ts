@@ -110,7 +110,7 @@ export type MinionSample = { count: number; rows: readonly MinionStateRow[] };
  * configuration or MongoDB's role is still that of an earlier release.
  */
 export type UnknownStatesReason =
-  | { kind: 'absent' | 'failed' | 'role' }
+  | { kind: 'absent' | 'failed' }
   | { kind: 'overdue' | 'unreported'; forMs: number };
 
 export type ExportStoppedMinion = {

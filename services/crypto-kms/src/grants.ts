@@ -57,7 +57,7 @@ type Right = (typeof GRANT_KEY_RIGHTS)[number];
 
 /**
  * Any one of the listed rights is enough, although an action that decrypts secrets also needs `reveal`. `task.issue`
- * accepts `admin` because admin tokens that predate task identities lack the `task` right.
+ * accepts `admin` because a stored admin token may lack the `task` right.
  */
 const RIGHTS_BY_ACTION: Readonly<Record<GrantAction, readonly [Right, ...Right[]]>> = {
   reveal: ['reveal'],
@@ -180,7 +180,7 @@ async function verifySignature(holders: HolderLookup, grant: string, nowS: numbe
   });
   const claims = zGrantClaims.safeParse(payload);
   if (!claims.success || holder === undefined) throw invalidGrantError('has a wrong or missing claim');
-  // Older versions of pillar-api read the clock separately for `iat` and `exp`, so allow one extra second.
+  // A signer may read the clock separately for `iat` and `exp`, so allow one extra second.
   // `maxTokenAge` still applies.
   if ((payload.exp ?? 0) - (payload.iat ?? 0) > GRANT_LIFETIME_S + 1)
     throw invalidGrantError(`is valid for longer than ${GRANT_LIFETIME_S} s`);

@@ -1,5 +1,5 @@
-// Team roles are stored in `team-roles/<token id>.json`, which 0.6.0 never reads. It would reject another field in
-// `readers/` or `sign-ins/`, and take a `reveal` right without scopes to apply everywhere.
+// Team roles are stored in `team-roles/<token id>.json`, apart from the rights in `readers/` and `sign-ins/`, where a
+// `reveal` right without scopes applies everywhere.
 import { isDeepStrictEqual } from 'node:util';
 import { ColonnadeError, int, zTeamRole } from '@colonnade/contracts';
 import { type KmsStateStore, removeExpiredEntries } from '@colonnade/keyring';

@@ -120,7 +120,7 @@ test("no team role helps to get a task's identity", async () => {
   assert.equal(await reveal(await register('web', ['secret-reader']), secret), 'ok');
 });
 
-test('a token with other rights has both, and `readers/` has only what 0.6.0 may grant', async () => {
+test('a token with other rights has both, and `readers/` has only those', async () => {
   const reveal_scopes = [{ tgt_types: ['root' as const] }];
   const mixed = await register('web', ['secret-reader'], { rights: ['reveal'], reveal_scopes });
   const editor = await register('web', ['secret-reader'], { rights: ['task'] });
@@ -137,7 +137,7 @@ test('a token with other rights has both, and `readers/` has only what 0.6.0 may
   const getPath = (id: string) => path.join(kms.stateDir, 'readers', `${id}.json`);
   assert.doesNotMatch(await readFile(getPath(editor.id), 'utf8'), /team_roles|reveal/u);
   await assert.rejects(readFile(getPath(teamOnly.id)), { code: 'ENOENT' });
-  // This is all that 0.6.0 does when it deletes the token.
+  // An interrupted deletion leaves the team roles behind.
   await rm(getPath(mixed.id));
   assert.equal(await reveal(mixed, inMinion('web-1')), 'unauthorized');
 });
@@ -194,7 +194,7 @@ test("a team's editor cannot claim the ID of a master's token, and so cannot rev
   assert.deepEqual([await enroll(web, 'web-shop', jti), await revoke(web, jti)], ['forbidden', 'forbidden']);
 });
 
-test('an enrollment from 0.6.0, or one whose entry is lost, is judged by the service that its token names', async () => {
+test('an enrollment without an entry is judged by the service that its token names', async () => {
   const web = await register('web', ['editor']);
   const results = [];
   for (const [service, sid] of [

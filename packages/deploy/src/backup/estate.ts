@@ -96,7 +96,8 @@ export async function isEstateRestored(site: Installation, dir: string): Promise
   const summarize = ({ tables: { answers: _, ...tables } }: CopyReport) => JSON.stringify(tables);
   return (
     summarize(await copyFromBackup(dir, toSqliteLocation(expected.dir))) ===
-    summarize(await copyStore(getMongodbEstateLocation(site), toSqliteLocation(actual.dir)))
+      summarize(await copyStore(getMongodbEstateLocation(site), toSqliteLocation(actual.dir))) &&
+    (await readBackupInstallationId(expected.dir)) === (await readBackupInstallationId(actual.dir))
   );
 }
 

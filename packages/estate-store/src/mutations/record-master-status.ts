@@ -19,7 +19,7 @@ export type MasterStatusUpdate = {
 };
 
 const MAX_HOSTS = 32;
-/** A host repeats its setup every ten minutes, unless its module has been downgraded. */
+/** A host repeats its setup every ten minutes. */
 const SETUP_LIFETIME_MS = 1_800_000;
 
 /** Stores what the hosts of a master report, or that they have stopped. */

@@ -26,7 +26,7 @@ export type MinionEvidence = MasterStatusUpdate & {
   credentials?: readonly CredentialUsageUpdate[];
   /** See `estateRecordGenerationVerdicts`. */
   generation?: { id: string; verdicts: readonly MinionGenerationVerdict[]; end?: { follows?: string } };
-  /** Minions whose rows are removed if they are no longer registered. An earlier release leaves such rows behind. */
+  /** Minions whose rows are removed if they are no longer registered. */
   doubted?: readonly { master: string; id: string }[];
 };
 

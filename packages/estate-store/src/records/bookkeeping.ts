@@ -11,7 +11,7 @@ export type ChangeKey =
   | `scope:${string}`
   | 'collections'
   | `minion:${string}/${string}`
-  /** A registered minion's inventory. Releases up to 0.4.0 don't record this key. */
+  /** A registered minion's inventory. */
   | `inventory:${string}/${string}`
   | `master:${string}`
   | `task:${string}`;

@@ -35,7 +35,7 @@ export type MinionStateRow = {
   acceptedGeneration?: string;
   isRejected: boolean;
   rejectedGeneration?: string;
-  /** When this row was created. Rows from 0.5.0 lack it. */
+  /** When this row was created, if that is known. */
   knownAtMs?: number;
   /** JSON that says which hosts of its master have listed its Salt key. See `applySaltKeyReport`. */
   keys?: string;

@@ -13,7 +13,7 @@ export type RecordState<R> = {
   record: R;
   /** When and by whom this state was ended. Undefined for the current state. */
   end: { tick: number; by: string; atMs: number; isDeleted: boolean } | undefined;
-  /** For a deleted collection, the `holders` of its deletion. Releases up to 0.6.0 recorded none. */
+  /** For a deleted collection, the `holders` of its deletion, if they were recorded. */
   holders?: readonly string[];
 };
 

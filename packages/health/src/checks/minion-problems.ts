@@ -197,8 +197,6 @@ function checkUnknownMinionStates(gap: UnknownStatesReason | undefined): HealthF
 }
 
 function explainGap(gap: UnknownStatesReason | undefined): string | undefined {
-  if (gap?.kind === 'role')
-    return `pillar-api's MongoDB role doesn't cover colonnade_minion_states and colonnade_reports, so failed merges go unnoticed too. Run the commands that "node lib/provision.cjs mongo-roles DATABASE" prints, with updateRole instead of createRole. No restart is needed.`;
   if (gap?.kind === 'overdue')
     return `Changes have waited ${Math.round(gap.forMs / 1000)} s for a generation. Check hook-runner's log.`;
   if (gap?.kind === 'unreported' && gap.forMs > UNREPORTED_MS)

@@ -6,7 +6,7 @@ import { z } from 'zod';
 const GROUP = 'enrolled-services';
 const format = 'colonnade-enrolled-service/1';
 const zEntry = z.strictObject({ format: z.literal(format), service: z.string().min(1) });
-/** An enrollment from 0.6.0 or earlier has no entry, but its host key or unused token names the workload. */
+/** If an enrollment has no entry, its host key or unused token still names the workload. */
 const OLDER_GROUPS = ['host-keys', 'enrolments'];
 const zOlderEntry = z.object({ workload: zWorkload });
 

@@ -84,7 +84,8 @@ test("a team's plan reads only its own minions, even to move a collection", asyn
   const counted = countMinionReads(store);
   const { minions } = await readOwnedEstate(counted, {
     ...buildRepository('web', 'm1/web-*', '*/*.shop', 'm2/www'),
-    ownsSince: 0, scopeTicks: [],
+    ownsSince: 0,
+    scopeTicks: [],
   });
   assert.deepEqual(
     [...minions.keys()].filter((key) => !key.startsWith('m1/web-')),

@@ -91,7 +91,7 @@ export async function collectEvidence(sources: HealthSources, getOrCreate: GetOr
     tryRead('The store', store.readOutbox(1)),
     tryRead(
       'The store',
-      getOrCreate(createMasterSilenceTracker)(classifyMasterReportReception(survey ?? NO_SURVEY, gap))
+      getOrCreate(createMasterSilenceTracker)(classifyMasterReportReception(survey ?? NO_SURVEY))
         .then(getOrCreate(createPerMasterMinionCounter))
         .then((sizes) => readMinionStateSummary(store, sizes, gap)),
     ),

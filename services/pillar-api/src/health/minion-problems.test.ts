@@ -119,7 +119,6 @@ test('without reports no minion is current, and a lasting gap is a problem', asy
   assert.equal((await world.examine()).counts.current, 1);
   for (const [gap, problems] of [
     [{ kind: 'absent' }, []],
-    [{ kind: 'role' }, ['minion_states soon']],
     [{ kind: 'unreported', forMs: 1000 }, []],
     [{ kind: 'unreported', forMs: 61_000 }, ['minion_states soon']],
     [{ kind: 'overdue', forMs: 130_000 }, ['minion_states soon']],

@@ -7,7 +7,7 @@ test('reports get through only with a merger that can use Redis', () => {
   const services = [{ name: 'crypto-kms' }, { name: 'pillar-merger' }];
   const survey = (change = {}) =>
     ({ services, vitals: [{ service: 'pillar-merger' }], ...change }) as unknown as BusSnapshot;
-  assert.equal(classifyMasterReportReception(survey(), { kind: 'absent' }), 'yes');
+  assert.equal(classifyMasterReportReception(survey()), 'yes');
   for (const vitals of [[], [{ service: 'pillar-merger', bridge_fault: 'refused' }]])
-    assert.equal(classifyMasterReportReception(survey({ vitals }), undefined), 'no');
+    assert.equal(classifyMasterReportReception(survey({ vitals })), 'no');
 });

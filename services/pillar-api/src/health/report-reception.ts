@@ -1,15 +1,11 @@
 import type { BusSnapshot } from '@colonnade/bus';
-import type { UnknownStatesReason } from '@colonnade/health';
 import type { MasterReportReception } from '../minions/states/silence.ts';
 
 /** Works out whether a master's report would reach the store right now. */
-export function classifyMasterReportReception(
-  { services, vitals }: BusSnapshot,
-  gap: UnknownStatesReason | undefined,
-): MasterReportReception {
+export function classifyMasterReportReception({ services, vitals }: BusSnapshot): MasterReportReception {
   const hasBridge = vitals.some(
     (processVitals) => processVitals.service === 'pillar-merger' && processVitals.bridge_fault === undefined,
   );
   const canVerify = services.some(({ name }) => name === 'crypto-kms');
-  return hasBridge && canVerify && gap?.kind !== 'role' ? 'yes' : 'no';
+  return hasBridge && canVerify ? 'yes' : 'no';
 }
