@@ -3,6 +3,7 @@
 export * from './bridge/id-order.ts';
 export * from './clock-jumps.ts';
 export * from './errors.ts';
+export * from './events/trace-context.ts';
 export * from './health/replaced-files.ts';
 export * from './limits.ts';
 export * from './names.ts';

@@ -1,6 +1,7 @@
 // Up to 0.7.0, new data was stored where older releases wouldn't notice it. These conversions serve both stores, and
 // leave a row that is already converted as it is.
-import { type RepositoryScope, readTraceContext, type TraceContext } from '@colonnade/contracts';
+import type { RepositoryScope } from '@colonnade/contracts';
+import { readTraceContext, type TraceContext } from '@colonnade/contracts/basics';
 import type { Value } from '@colonnade/value';
 import type { RepositoryRecord } from '../records/records.ts';
 import { packValueAsText, unpackValueText } from '../records/value-text.ts';

@@ -51,7 +51,7 @@ export type AdoptionPlan = {
 const MAX_LISTED_REJECTIONS = 100;
 
 /**
- * Compares a Salt.Box 0.2.0 collection with the estate, without changing anything. The estate need not exist yet.
+ * Compares a Salt.Box collection with the estate, without changing anything. The estate need not exist yet.
  * @throws ColonnadeError `unavailable` | `misconfigured`
  */
 export async function planAdoption(options: AdoptOptions): Promise<AdoptionPlan> {
