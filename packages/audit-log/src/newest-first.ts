@@ -51,6 +51,8 @@ export type NewestEventsPage<T> = {
 type FileHeader = {
   /** Identifies the file in cursors. It is the hash of the header, so it survives renaming. */
   id: string;
+  /** The chain's head at the start of the file. An empty file shares it with the next file. */
+  head: string;
   /** Whether the file begins with the first record of the stream. */
   isStart: boolean;
 };
@@ -159,5 +161,5 @@ async function readHeader(journal: string): Promise<FileHeader | undefined> {
   const line = await readFirstLine(journal);
   const header = tryParseHeader(line);
   if (line === undefined || header === undefined) return undefined;
-  return { id: hash('sha256', line.bytes, 'hex'), isStart: isStartOfStream(header) };
+  return { id: hash('sha256', line.bytes, 'hex'), head: header.head, isStart: isStartOfStream(header) };
 }
