@@ -39,7 +39,8 @@ test('start refuses COMPATIBILITY before it creates its data folder', async () =
 });
 
 test("another program's COMPATIBILITY is left alone", async () => {
-  const { status, stderr } = await run('deploy files out', '{hook-runner: {COMPATIBILITY: strict}}');
+  const settings = '{hook-runner: {COMPATIBILITY: strict}}';
+  const { status, stderr } = await run('deploy files out', settings, { PATH: process.env.PATH });
   assert.equal(status, 0, stderr);
   assert.doesNotMatch(stderr, /COMPATIBILITY/u);
 });
