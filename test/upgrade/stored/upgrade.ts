@@ -8,6 +8,7 @@ import { createFaultyHost } from '@colonnade/test-support/faulty-host';
 import { findFreePort } from '@colonnade/test-support/free-port';
 import { buildStoreEnv, startTestMongo } from '@colonnade/test-support/mongo';
 import { startOidcIssuer } from '@colonnade/test-support/oidc/issuer';
+import { LAST_RELEASE, RELEASES } from '@colonnade/test-support/releases';
 import { tempDir } from '@colonnade/test-support/temp';
 import { buildPeopleConfig, signInAs } from '../../deploy/oidc-sign-in.ts';
 import type { AfterWrite, StoredFormat } from './format.ts';
@@ -84,11 +85,20 @@ export async function runUpgrade(t: TestContext, upgrade: Upgrade): Promise<void
   await clock.setClockAhead(hoursStopped * 3_600_000);
   const { HOST_NAME: _, ...laterDate } = clock.env;
   const settings = { ...options.settings, ...(hoursStopped > 0 && laterDate) };
-  await using site = await startSite('checkout', { ...options, settings });
-  for (const [route, answer] of answers)
-    await t.test(`GET ${route}`, async () =>
-      assert.partialDeepStrictEqual(await site.send(`GET ${route}`), answer),
+  {
+    await using site = await startSite('checkout', { ...options, settings });
+    for (const [route, answer] of answers)
+      await t.test(`GET ${route}`, async () =>
+        assert.partialDeepStrictEqual(await site.send(`GET ${route}`), answer),
+      );
+    for (const [name, steps] of [...written].reverse())
+      await t.test(name, () => ('check' in steps ? steps.check(site) : steps(site)));
+  }
+
+  if (RELEASES[release] === LAST_RELEASE)
+    await t.test(`${release} refuses the migrated store`, () =>
+      assert.rejects(async () => {
+        await using _site = await startSite('release', options);
+      }, /the estate has schema \d+, but this release supports only up to/u),
     );
-  for (const [name, steps] of [...written].reverse())
-    await t.test(name, () => ('check' in steps ? steps.check(site) : steps(site)));
 }
