@@ -8,7 +8,7 @@ import { requestPillar, requestPillarOnce } from '../request-pillar.ts';
 import type { StoredFormat } from './format.ts';
 import { isSince, LONG_WAIT, type Site } from './site.ts';
 
-const EXACT = '{"z":9223372036854775807,"a":1.0,"10":"Grüße"}';
+const FIELDS = ['"z":9223372036854775807', '"a":1.0', '"10":"Grüße"'];
 
 export const importRecords = (site: Site, records: string): Promise<string> =>
   site.shell(`cat > records.jsonl <<'END'\n${records}\nEND\ncolonnade import records.jsonl --yes`);
@@ -28,7 +28,7 @@ export const PILLARS: StoredFormat = {
 {"kind": "collection", "id": "prod", "name": "prod"}
 {"kind": "minion", "master": "east", "id": "web-1", "collections": ["web"]}
 {"kind": "minion", "master": "east", "id": "db-1", "collections": ["prod"]}
-{"kind": "pillar", "tgt_type": "root", "name": "exact", "value": ${EXACT}}
+{"kind": "pillar", "tgt_type": "root", "name": "exact", "value": {${FIELDS}}}
 {"kind": "pillar", "tgt_type": "minion", "master": "east", "minion_id": "web-1", "name": "rack", "value": 7}
 {"kind": "pillar", "tgt_type": "collection", "collection_id": "prod", "name": "db", "value": {"port": 5432}}`,
     );
@@ -52,7 +52,9 @@ printf second | colonnade pillar replace ${pin.pid}`);
       assert.partialDeepStrictEqual(await site.send(`GET /pillars/${pin.pid}/versions`), versions);
       assert.equal((await site.send(`POST /pillars/${pin.pid}/reveal`)).value, 'second');
       const exact = await site.shell('colonnade pillar get exact --base --json');
-      assert.ok(exact.replaceAll(/\s/gu, '').includes(EXACT), exact);
+      // 0.1 put keys that look like numbers first.
+      const fields = site.release === '0.1' ? [FIELDS[2], FIELDS[0], FIELDS[1]] : FIELDS;
+      assert.ok(exact.replaceAll(/\s/gu, '').includes(`{${fields}}`), exact);
       assert.match(await site.shell('colonnade key list'), /^pillars +1 .*^pillars +2 /msu);
       await site.send(`POST /pillars/${pin.pid}/restore`, { tick: pin.clock });
       await site.shell('colonnade pillar restore gone --collection web --yes');

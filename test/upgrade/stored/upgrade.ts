@@ -27,12 +27,20 @@ type Upgrade = {
   hoursStopped?: number;
 };
 
+/** These fields follow the traffic, so they can change without a write. */
+const LIVE_FIELD = /^(?:last_\w+_at|\w+_generation|\w+_since|state)$/u;
+
+const omitLiveFields = (answer: object): object =>
+  JSON.parse(JSON.stringify(answer), (key, value) => (LIVE_FIELD.test(key) ? undefined : value));
+
 async function prepareSite({ release, store, ...upgrade }: Upgrade, resources: AsyncDisposableStack) {
   const dir = resources.use(await tempDir('stored')).path;
   const mongo = store === 'MongoDB' ? resources.use(await startTestMongo()) : undefined;
   const settings = {
     GENERATION_DEBOUNCE_MS: '100',
     REQUEST_BUDGET_MS: '30000',
+    // Later versions of `start` name their own port as the issuer, which would void the tokens of 0.1.
+    ...(release === '0.1' && { KMS_IDENTITY_ISSUER: 'http://127.0.0.1' }),
     ...(mongo && buildStoreEnv(mongo, mongo.freshDatabase())),
     ...upgrade.settings,
   };
@@ -73,7 +81,7 @@ export async function runUpgrade(t: TestContext, upgrade: Upgrade): Promise<void
         async () => void written.set(name, await write(site, resources)),
       );
     for (const route of formats.flatMap(({ routes = [] }) => routes))
-      answers.set(route, await site.send(`GET ${route}`));
+      answers.set(route, omitLiveFields(await site.send(`GET ${route}`)));
     assert.equal(
       existsSync(site.resolvePath('.colonnade/data/estate/estate.sqlite')),
       upgrade.store === 'SQLite',
