@@ -103,9 +103,7 @@ function describeUpgrade(name: string, hostCount: number, addTests?: (getSite: (
       const { operator } = site;
       const readKey = () => operator.run('grep bridge_key secrets/masters/salt-east/colonnade.conf');
       const key = await readKey();
-      await old.run(
-        'colonnade pillar delete password --root; printf first | colonnade pillar create password --root --secret',
-      );
+      await old.run('printf first | colonnade pillar replace password --root');
       await operator.run('colonnade deploy apply; colonnade deploy master salt-east');
       assert.equal((await operator.run('ls -d before-* | wc -l')).trim(), '2');
       assert.equal(await readKey(), key);
