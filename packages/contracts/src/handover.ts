@@ -88,3 +88,13 @@ export function describeRemovedSetting(
     return undefined;
   return 'COMPATIBILITY is gone, so scripts that need it must change. Follow the step "Remove COMPATIBILITY" under 0.8.0 in CHANGELOG.md, then delete it from "settings" in colonnade.yaml, or from your environment and cli.env';
 }
+
+/**
+ * Translates the arguments that the previous release's manifests and CLI pass to the program in a pod.
+ * @returns undefined if the program only has to succeed
+ */
+export function translatePodStep([step = '', ...args]: readonly string[]): string[] | undefined {
+  if (step === 'can-provision') return undefined;
+  if (step === 'note') return ['record', JSON.stringify({ backupAt: args[0] })];
+  return [step === 'load-with-tails' ? 'load' : step, ...args];
+}

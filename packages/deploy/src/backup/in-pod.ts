@@ -1,5 +1,6 @@
 // The program that runs inside the pods for backup, restore and provisioning.
 import { appendFileSync, mkdirSync, statSync } from 'node:fs';
+import { translatePodStep } from '@colonnade/contracts/handover';
 import { poll } from '@colonnade/service-kit/retry';
 import { provisionReplicaSet } from '../apply.ts';
 import { listInstances, openInstallation } from '../installation.ts';
@@ -86,13 +87,3 @@ main(process.argv.slice(2)).catch((error: unknown) => {
   console.error(getErrorMessage(error));
   process.exitCode = 1;
 });
-
-/**
- * Translates the arguments that the previous release's manifests and CLI pass to the program in a pod.
- * @returns undefined if the program only has to succeed
- */
-function translatePodStep([step = '', ...args]: readonly string[]): string[] | undefined {
-  if (step === 'can-provision') return undefined;
-  if (step === 'note') return ['record', JSON.stringify({ backupAt: args[0] })];
-  return [step === 'load-with-tails' ? 'load' : step, ...args];
-}
