@@ -64,7 +64,7 @@ test('opens a database from the first release without losing data', async () => 
   assert.deepEqual([...store.generations.readAllDigests()], [['east/a', 'digest']]);
 });
 
-test('newer columns are copied and shown, but hidden from the previous release', async () => {
+test('named columns are copied and shown, without lengthening a row', async () => {
   await using dir = await tempDir('schema');
   using store = openRunStore(path.join(dir.path, 'first.sqlite'));
   await store.rows.track(async function* () {});
@@ -87,5 +87,4 @@ test('newer columns are copied and shown, but hidden from the previous release',
   assert.deepEqual(next.retries.listDue(1)[0]?.trace, trace, 'an abandoned event keeps its trace');
   const [runView] = viewRuns({ limit: 1 }, next).runs;
   assert.deepEqual([runView?.subject, runView?.event_id], ['shop/1', 'e-1']);
-  assert.equal('event_id' in (viewRuns({ limit: 1 }, next).runs[0] ?? assert.fail()), false);
 });

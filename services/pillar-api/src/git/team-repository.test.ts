@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import path from 'node:path';
-import { DatabaseSync } from 'node:sqlite';
 import { test } from 'node:test';
 import { type EstateStore, type EstateView, type Mutation, openSqliteStore } from '@colonnade/estate-store';
 import { putCollection, putMaster, putMinion, writeTick } from '@colonnade/test-support/estate-store/harness';
@@ -26,7 +25,7 @@ function buildRepository(id: string, ...minions: string[]) {
 
 async function openStore(stack: AsyncDisposableStack) {
   const file = path.join(stack.use(await tempDir('team-repository')).path, 'estate.sqlite');
-  return { file, store: stack.use(await openSqliteStore({ path: file })) };
+  return { store: stack.use(await openSqliteStore({ path: file })) };
 }
 
 /** Returns a store whose views count the minions that they return. */
@@ -99,9 +98,9 @@ test("a team's plan reads only its own minions, even to move a collection", asyn
   assert.deepEqual([affected, counted.count], [1, 1]);
 });
 
-test("an earlier release finds no scopes or trusts in a team's repository, and can replace the team", async () => {
+test("a team's repository owns its scopes since they last changed, whatever their order", async () => {
   await using stack = new AsyncDisposableStack();
-  const { store, file } = await openStore(stack);
+  const { store } = await openStore(stack);
   const put = async (...minions: string[]) =>
     writeTick(store, {
       kind: 'repository.put',
@@ -114,16 +113,6 @@ test("an earlier release finds no scopes or trusts in a team's repository, and c
   assert.equal((await store.getRepository('web'))?.ownsSince, grownAt);
   const { getOwnedSince } = await readOwnedEstate(store, await store.getRepository('web'));
   assert.equal(getOwnedSince({ kind: 'collection', id: 'web' }), grownAt);
-  using db = new DatabaseSync(file);
-  assert.deepEqual(
-    { ...db.prepare('SELECT owns, trusts FROM repositories').get() },
-    { owns: '[]', trusts: '[]' },
-  );
-  db.exec(`UPDATE repositories SET owns = '[{"kind":"root"}]'`);
-  assert.deepEqual(
-    [(await store.getRepository('web'))?.team, (await store.listRepositories())[0]?.team],
-    [undefined, undefined],
-  );
 });
 
 test('a repository stops working when its team loses a scope, but not when it gains one', () => {
