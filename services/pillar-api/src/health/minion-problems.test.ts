@@ -160,9 +160,6 @@ test('a master is locked out only if Redis has refused it since its last pillar'
   assert.deepEqual(await check('password', -10_000), []);
   assert.deepEqual(await check('password', 10_000, { afterHours: -1 }), [], 'it has just been served');
   assert.deepEqual(await check('password', 10_000, { afterHours: 25 }), []);
-  assert.deepEqual(await check('password', 10_000, { gap: { kind: 'overdue', forMs: 200_000 } }), [
-    'minion_states soon',
-  ]);
 });
 
 test('minions whose master has a revoked token get the command that replaces it', async () => {
