@@ -164,23 +164,33 @@ test("files can neither move a collection's secrets nor bring them back under an
   await addCollection('repo', 'db');
   await addCollection('repo-vendor', 'repo');
   await createToken(admin, 'repo-vendor', { role: 'secret-reader', collections: ['repo-vendor'] });
-  const { pid } = await addSecretCollection('repo-cache', 'repo', { outline: { a: { '!secret': 'old' } } });
+  await addSecretCollection('repo-cache', 'repo', { outline: { a: { '!secret': 'old' } } });
   const owns = [{ kind: 'collection', id: 'repo' }];
   const scope = { kind: 'collection', id: 'repo-cache' };
-  const apply = (seen: unknown) =>
+  const commit = '1'.repeat(40);
+  const apply = (seen: unknown, parent: string, pillars: object[], after?: string) =>
     sendRecords(
       editor,
       '/estate-files/apply',
-      { kind: 'head', records: 4, seen, repository: 'repo' },
+      {
+        kind: 'head',
+        records: 3 + pillars.length,
+        seen,
+        repository: 'repo',
+        commit: after ? '2'.repeat(40) : commit,
+        after,
+      },
       { kind: 'collection', id: 'repo', name: 'repo' },
       { kind: 'collection', id: 'repo-vendor', name: 'repo-vendor', parent: 'repo' },
-      { ...scope, name: scope.id, parent: 'repo-vendor' },
-      { kind: 'pillar', scope, name: 'key', form: { a: { '!secret': null } }, hidden: false },
+      { ...scope, name: scope.id, parent },
+      ...pillars,
     );
+  const key = { kind: 'pillar', scope, name: 'key', form: { a: { '!secret': null } }, hidden: false };
   const { clock } = await sendOk(admin, 'POST /repositories', { id: 'repo', owns });
-  assert.match((await apply(clock)).detail, REFUSAL);
+  assertRefused(await apply(clock, 'repo-vendor', [key]), 403, REFUSAL);
 
-  await remove(`/pillars/${pid}`);
+  assert.match((await apply(clock, 'repo', [])).detail, /"problems":\[\]/u);
   await remove('/collections/repo-cache');
-  assert.match((await apply((await addCollection('repo-cache', 'repo-vendor')).clock)).detail, REFUSAL);
+  const recreated = await addCollection('repo-cache', 'repo-vendor');
+  assertRefused(await apply(recreated.clock, 'repo-vendor', [key], commit), 403, REFUSAL);
 });
