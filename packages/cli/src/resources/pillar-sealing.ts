@@ -2,9 +2,7 @@ import { ColonnadeError } from '@colonnade/contracts';
 import type { Value } from '@colonnade/value';
 import {
   describeFieldPath,
-  formatFieldPath,
   listMarkers,
-  mapMarkers,
   markScalarsSecret,
   type PathStep,
   setField,
@@ -104,10 +102,16 @@ export const PILLAR_SEALING_COMMANDS = [
           .api()
           .call('POST /pillars/:pid/unseal', { ...buildConditionalRequest(pillar), body }));
       }
-      const outline = await (field === undefined && isWholeSecret(pillar)
-        ? decryptWhole(session, pillar, except, yes)
-        : decryptFields(session, pillar, parsePathOption(field ?? ''), except, yes));
-      await writeOutline(session, pillar, outline, { yes: true });
+      if (field === undefined && isWholeSecret(pillar))
+        return await writeOutline(session, pillar, await decryptWhole(session, pillar, except, yes), {
+          yes: true,
+        });
+      await confirmFields(pillar, parsePathOption(field ?? ''), except, yes);
+      const body = { field: field ?? '', except: [...input.options.except] };
+      const response = await session
+        .api()
+        .call('POST /pillars/:pid/unseal', { ...buildConditionalRequest(pillar), body });
+      await showResult(session, response, getPillarFields);
     },
   }),
 ];
@@ -141,14 +145,8 @@ async function decryptWhole(session: Session, pillar: Pillar, except: Keys[], ye
   );
 }
 
-/** Returns the outline with the secret fields at and below a path decrypted. No other fields are revealed. */
-async function decryptFields(
-  session: Session,
-  pillar: Pillar,
-  keys: Keys,
-  except: Keys[],
-  yes: boolean,
-): Promise<Value> {
+/** Asks before the secret fields at and below a path become plain. */
+async function confirmFields(pillar: Pillar, keys: Keys, except: Keys[], yes: boolean): Promise<void> {
   const outline = requirePillarOutline(pillar);
   const createSubtreeMatcher = (rootKeys: Keys) => {
     const steps = requireField(outline, rootKeys).path;
@@ -165,10 +163,4 @@ async function decryptFields(
       `${describeFieldPath(keys, pillar.name)} has no secret field to unseal; "colonnade pillar get" shows each as !sealed`,
     );
   await confirm(`show ${formatMarkerPaths(fields)} of ${pillar.name} ${TO_ALL_READERS}`, yes);
-  const plaintexts = new Map<string, Value>();
-  for (const field of fields.map(({ path }) => formatFieldPath(path))) {
-    const request = { params: { pid: pillar.pid }, query: { field: field || undefined } };
-    plaintexts.set(field, (await session.api().call('POST /pillars/:pid/reveal', request)).value);
-  }
-  return mapMarkers(outline, ({ path, marker }) => plaintexts.get(formatFieldPath(path)) ?? marker);
 }
