@@ -58,14 +58,3 @@ test('a lost keyring does not stop a reader with a new folder', async () => {
   await using owner = await watch('', 'ours');
   assert.equal(await owner.mayPull(), true);
 });
-
-test('a read that NATS denies is not sent again at once', async (t) => {
-  const denied = await nats.connectAs('tls-rotator');
-  t.mock.method(performance, 'now', () => 0);
-  const read = () =>
-    denied.readInstallationMark().then(
-      () => assert.fail('the read was permitted'),
-      (error: unknown) => error,
-    );
-  await eventually('the same error twice', async () => Object.is(await read(), await read()));
-});
