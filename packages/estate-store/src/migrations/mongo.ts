@@ -1,7 +1,7 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import type { CreateIndexesOptions, Db, IndexSpecification } from 'mongodb';
 import type { Tables } from '../mongo/connection.ts';
-import { INDEX_CONFLICT_MESSAGE, isUnauthorized } from '../mongo/errors.ts';
+import { INDEX_CONFLICT_MESSAGE } from '../mongo/errors.ts';
 import { BACKFILL_CHUNK, backfillKids, INDEX, type IndexKeys } from '../mongo/schema.ts';
 import { COLLECTION_NAME_BY_TABLE } from '../mongo/table-names.ts';
 import { getPillarMaster } from '../rules/pillar-target.ts';
@@ -94,7 +94,7 @@ export const MIGRATIONS: Readonly<Record<number, (db: Db) => Promise<void>>> = {
       'minion_states',
       'reports',
     ] as const)
-      await ensureAccessibleCollection(db, table);
+      await ensureCollection(db, table);
     await ensureIndex(db, { table: 'proposals', keys: INDEX.proposalState });
     for (const keys of [INDEX.minionState, INDEX.minionRejected, INDEX.minionRekeyed])
       await ensureIndex(db, { table: 'minion_states', keys });
@@ -108,19 +108,6 @@ export const MIGRATIONS: Readonly<Record<number, (db: Db) => Promise<void>>> = {
 
 /** The schema that this release reads and writes. */
 export const SCHEMA_VERSION = Math.max(...Object.keys(MIGRATIONS).map(Number));
-
-/** @throws ColonnadeError `misconfigured` if the user's role doesn't cover the collection */
-async function ensureAccessibleCollection(db: Db, table: keyof Tables): Promise<void> {
-  const name = COLLECTION_NAME_BY_TABLE[table];
-  try {
-    await ensureCollection(db, table);
-    await db.collection(name).findOne({ _id: '' as never });
-  } catch (error) {
-    if (!isUnauthorized(error)) throw error;
-    const advice = `run the commands that "node lib/provision.cjs mongo-roles ${db.databaseName}" prints, with updateRole instead of createRole`;
-    throw new ColonnadeError('misconfigured', `the MongoDB user lacks a privilege on ${name}: ${advice}`);
-  }
-}
 
 /** Backfills `of_master` on pillars written before the field existed. Skips unadopted pillars, which have no pid. */
 async function backfillMasters(db: Db): Promise<void> {

@@ -4,9 +4,11 @@ import { ColonnadeError } from '@colonnade/contracts';
 import { Long } from 'mongodb';
 import { EXPECTED_SERVICE_PREFIX } from '../metadata.ts';
 import { MIGRATIONS, SCHEMA_VERSION } from '../migrations/mongo.ts';
+import { RECORD_TABLES } from '../records/records.ts';
 import { INCARNATION_JUMP } from '../rules/clock.ts';
 import { assertSchemaSupported } from '../rules/schema-number.ts';
 import type { ClockDocument, Connection } from './connection.ts';
+import { isUnauthorized } from './errors.ts';
 import { acquireMigrationLock } from './migration-lock.ts';
 import { describeForeignPillarsUse } from './ownership.ts';
 import { INDEX } from './schema.ts';
@@ -26,10 +28,30 @@ export type MigrateOptions = {
  * @throws ColonnadeError `misconfigured` for a newer schema, another program's pillars or an unfinished copy
  */
 export async function migrate(connection: Connection, options: MigrateOptions): Promise<void> {
-  while ((await readSchemaVersion(connection, options)) < SCHEMA_VERSION) {
+  let version = await readSchemaVersion(connection, options);
+  await assertRoleCoversRecords(connection);
+  while (version < SCHEMA_VERSION) {
     await using lock = await acquireMigrationLock(connection);
     if (lock === undefined) await delay(LOCK_POLL_MS);
     else await runMigrations(connection, options);
+    version = await readSchemaVersion(connection, options);
+  }
+}
+
+/**
+ * Otherwise, a role that lacks a collection would fail only later, in the middle of a write or a migration.
+ * @throws ColonnadeError `misconfigured`
+ */
+async function assertRoleCoversRecords({ db, tables, limit }: Connection): Promise<void> {
+  for (const table of RECORD_TABLES) {
+    try {
+      await tables[table].findOne({ _id: '' }, limit);
+    } catch (error) {
+      if (!isUnauthorized(error)) throw error;
+      const name = tables[table].collectionName;
+      const advice = `run the commands that "node lib/provision.cjs mongo-roles ${db.databaseName}" prints, with updateRole instead of createRole`;
+      throw new ColonnadeError('misconfigured', `the MongoDB user lacks a privilege on ${name}: ${advice}`);
+    }
   }
 }
 
