@@ -161,7 +161,7 @@ test('a restore that gives nobody a secret needs no such right', async () => {
 });
 
 test("files can neither move a collection's secrets nor bring them back under another team", async () => {
-  await addCollection('repo', 'db');
+  await sendOk(admin, 'POST /collections', { id: 'repo', name: 'repo' });
   await addCollection('repo-vendor', 'repo');
   await createToken(admin, 'repo-vendor', { role: 'secret-reader', collections: ['repo-vendor'] });
   await addSecretCollection('repo-cache', 'repo', { outline: { a: { '!secret': 'old' } } });
