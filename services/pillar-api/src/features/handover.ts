@@ -15,6 +15,8 @@ import { toProblem } from '../http/problem.ts';
 
 /** A process that is busy, or is reconnecting to NATS, misses a listing or two. */
 const QUIET_MS = 5000;
+/** Time also passes while this process stalls, which can make it miss the replies to a listing. */
+const QUIET_LISTINGS = 4;
 const POLL = { timeoutMs: Number.POSITIVE_INFINITY, pause: 250 };
 const MIGRATING = `Colonnade is being upgraded to ${VERSION}, and is about to migrate its store. Try again in a moment`;
 
@@ -40,15 +42,18 @@ export async function waitForHandover(
   let reason = MIGRATING;
   stack.use(await startWaitingServer(config, () => reason));
   let quietSinceMs = performance.now();
+  let quietListings = 0;
   await poll({ ...POLL, signal }, async () => {
     const blocker = await describeBlocker(bus);
     if (blocker !== undefined) {
       if (blocker !== reason) logger.warn({ reason: blocker }, 'waiting to start');
       quietSinceMs = performance.now();
     }
+    quietListings = blocker === undefined ? quietListings + 1 : 0;
     reason = blocker ?? MIGRATING;
-    return performance.now() - quietSinceMs >= QUIET_MS;
+    return quietListings >= QUIET_LISTINGS && performance.now() - quietSinceMs >= QUIET_MS;
   });
+  signal?.throwIfAborted();
   return stack.move();
 }
 
