@@ -6,6 +6,7 @@ import path from 'node:path';
 import { parseArgs } from 'node:util';
 import manifest from '../package.json' with { type: 'json' };
 import { ensureBundle } from './bootstrap/bundle.mjs';
+import { renderPackedSaltPillar, SALT_PILLAR_FILE } from './salt-pillar.ts';
 
 const root = path.dirname(import.meta.dirname);
 const ARCHIVE = `dist/colonnade-${manifest.version}.tar.gz`;
@@ -18,6 +19,8 @@ const USAGE = `npm run release [-- [--archive FILE] [--runtimes] | --folder DIR 
   --check          write nothing, but list the test files that have not passed since the version
                    was raised, and fail if there are any. Also warn if npm has a newer Node.js`;
 
+const buildFiles = () => ({ [path.relative(root, SALT_PILLAR_FILE)]: renderPackedSaltPillar() });
+
 async function prepare() {
   const { program } = await ensureBundle();
   if (program.endsWith('.ts'))
@@ -27,7 +30,7 @@ async function prepare() {
 
 async function writeFolder(folder: string): Promise<void> {
   if (existsSync(folder)) throw new Error(`${folder} already exists: specify a new folder`);
-  (await prepare()).writeRelease(folder);
+  (await prepare()).writeRelease(folder, buildFiles());
 }
 
 async function writeArchive(file: string, withRuntimes = false): Promise<void> {
@@ -35,7 +38,7 @@ async function writeArchive(file: string, withRuntimes = false): Promise<void> {
   const tempDir = mkdtempSync(path.join(tmpdir(), 'colonnade-release-'));
   try {
     mkdirSync(path.dirname(file), { recursive: true });
-    packRelease(`${file}.partial`, tempDir);
+    packRelease(`${file}.partial`, tempDir, buildFiles());
     renameSync(`${file}.partial`, file);
   } finally {
     rmSync(tempDir, { recursive: true, force: true });

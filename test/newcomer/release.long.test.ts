@@ -10,6 +10,7 @@ import { Spec, Validation } from '@cyclonedx/cyclonedx-library';
 import manifest from '../../package.json' with { type: 'json' };
 import { readRelease } from '../../packages/deploy/src/hosts/release.ts';
 import { openInstallation } from '../../packages/deploy/src/installation.ts';
+import { renderPackedSaltPillar } from '../../scripts/salt-pillar.ts';
 
 const checkout = path.join(import.meta.dirname, '..', '..');
 const dir = await tempDir('release');
@@ -28,6 +29,11 @@ before(() => {
 test('sha256sum accepts the archive and its SBOM', () => {
   assert.match(run('sha256sum', '-c', 'SHA256SUMS'), /^r\.tar\.gz: \S+\nr\.cdx\.json: \S+\n$/u);
   assert.equal(read('r.cdx.json'), read('colonnade/lib/bom.cdx.json'));
+});
+
+test('the external pillar works as a single file, as in the npm package', () => {
+  const source = run('tar', '-xzOf', 'r.tar.gz', 'colonnade/infra/salt/colonnade_salt/pillar/colonnade.py');
+  assert.ok(source === renderPackedSaltPillar(), 'it lacks its copy of the library');
 });
 
 test('the SBOM is valid CycloneDX', async () => {

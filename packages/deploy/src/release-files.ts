@@ -3,6 +3,7 @@ import { cpSync, globSync, mkdirSync, readFileSync, statSync, writeFileSync } fr
 import path from 'node:path';
 import { getBundlePath, PACKAGE_ROOT, PROGRAMS, type ProgramName } from '@colonnade/service-kit/programs';
 import { runProgramOrThrowSync } from '@colonnade/service-kit/subprocess';
+import type { FileMap } from './text.ts';
 
 /** npm adds these to the list in package.json. */
 const ALWAYS_INCLUDED = ['package.json', 'README.md', 'LICENSE', 'scripts/colonnade.mjs'];
@@ -30,9 +31,13 @@ export function listPackageFilesWithoutDocs(): string[] {
   return listPackageFiles().filter((file) => !file.startsWith('docs/') && !file.endsWith('.md'));
 }
 
-/** Writes a release into a new folder. Each program can also be started by its source path, as in a checkout. */
-export function writeRelease(folder: string): void {
+/**
+ * Writes a release into a new folder. Each program can also be started by its source path, as in a checkout.
+ * @param builtFiles replace the package's files at the same paths
+ */
+export function writeRelease(folder: string, builtFiles: FileMap = {}): void {
   for (const file of listPackageFiles()) cpSync(path.join(PACKAGE_ROOT, file), path.join(folder, file));
+  for (const [file, text] of Object.entries(builtFiles)) writeFileSync(path.join(folder, file), text);
   for (const [name, source] of Object.entries(PROGRAMS)) {
     const bundle = path.relative(path.dirname(source), getBundlePath(name as ProgramName));
     mkdirSync(path.join(folder, path.dirname(source)), { recursive: true });
@@ -46,7 +51,7 @@ export function writeRelease(folder: string): void {
  * Writes a release as an archive with a top-level `colonnade` folder.
  * @param stagingDir an empty working folder
  */
-export function packRelease(archive: string, stagingDir: string): void {
-  writeRelease(path.join(stagingDir, 'colonnade'));
+export function packRelease(archive: string, stagingDir: string, builtFiles: FileMap = {}): void {
+  writeRelease(path.join(stagingDir, 'colonnade'), builtFiles);
   runProgramOrThrowSync('tar', ['-C', stagingDir, '-czf', archive, 'colonnade']);
 }
