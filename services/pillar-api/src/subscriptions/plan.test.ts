@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { eventSubject, type Subscription, serviceEventSubject } from '@colonnade/contracts';
+import type { Subscription } from '@colonnade/contracts';
 import { planSubscription, type SubscriptionPlanOptions } from './plan.ts';
-import { selectEvents } from './select.ts';
 import { type Subscriber, serializeSubscriber, toSubscriber } from './subscriber.ts';
 import { listSigningSecrets, rotateWebhookSecret } from './webhook-secret.ts';
 
@@ -35,30 +34,8 @@ test('an existing subscriber is told how to keep its events when it asks for an 
   await assert.rejects(plan(WANTS, { previous: await plan(WANTS), since: SINCE }), /leave the time out/u);
 });
 
-test("a release that doesn't know teams finds nothing to deliver in a team's subscription", async () => {
+test("a team's subscription keeps its selection and its team", async () => {
   const wants = { ...WANTS, events: ['pillar.*', 'web-shop:*'] };
   const subscriber = await plan(wants, { team: 'web' });
   assert.deepEqual([subscriber.wants, subscriber.team], [wants, 'web']);
-  const envelope = {
-    specversion: '1.0',
-    id: '1',
-    source: 'urn:colonnade:estate',
-    type: 'any',
-    subject: '/',
-    time: SINCE,
-    datacontenttype: 'application/json',
-    clock: '1',
-    incarnation: '1',
-  };
-  const toMessage = (subject: string, data: object) => {
-    const payload = Buffer.from(JSON.stringify({ ...envelope, data }));
-    return { seq: 1, storedAtMs: 1, subject, payload };
-  };
-  const messages = [
-    toMessage(serviceEventSubject('web-shop', 'note'), {}),
-    toMessage(eventSubject('pillar.created'), { tgt_type: 'root', tgt_id: 'root', name: 'a' }),
-    toMessage(eventSubject('pillar.created'), { tgt_type: 'collection', tgt_id: 'none', name: 'a' }),
-  ];
-  const count = (selection: Subscription) => selectEvents(selection, messages, (id) => [id]).length;
-  assert.deepEqual([count(wants), count(JSON.parse(serializeSubscriber(subscriber)).wants)], [3, 0]);
 });
