@@ -33,7 +33,6 @@ test('leaves anything that is not clearly valid to the schema', () => {
     ['"ok":true', '"ok":false'],
     ['"secrets":["b"]', '"secrets":[1]'],
     ['"secrets":["b"]', '"secrets":[],"more":1'],
-    ['"too_large"', '"no_such_code"'],
     ['"message":"x"', '"message":1'],
     ['"pillar":', '"pillars":'],
   ] as const) {
@@ -42,4 +41,14 @@ test('leaves anything that is not clearly valid to the schema', () => {
     assert.equal(mergerCompileCodec.readResponse(bytes), undefined, to);
     assert.throws(() => decode(mergerCompile.response, bytes), { code: 'bad_request' }, to);
   }
+});
+
+test('leaves an unknown error code to the schema, which reads it as internal', () => {
+  const validJson = Buffer.from(mergerCompileCodec.writeResponse(reply)).toString();
+  const bytes = Buffer.from(validJson.replace('"too_large"', '"no_such_code"'));
+  assert.equal(mergerCompileCodec.readResponse(bytes), undefined);
+  assert.deepEqual(decode(mergerCompile.response, bytes).items[1], {
+    ok: false,
+    error: { code: 'internal', message: 'x' },
+  });
 });
