@@ -104,10 +104,9 @@ export type FleetEvidence = {
 export type MinionSample = { count: number; rows: readonly MinionStateRow[] };
 
 /**
- * Why no minion can be called current or behind. `absent`:
- * hook-runner doesn't answer. `failed`: the last generation failed as a whole. `overdue`: changes are waiting for a
- * generation that doesn't come. `unreported`: a generation's report is missing. `nats` and `role`: NATS's
- * configuration or MongoDB's role is still that of an earlier release.
+ * Why no minion can be called current or behind. `absent`: hook-runner doesn't answer. `failed`: the last generation
+ * failed as a whole. `overdue`: changes are waiting for a generation that doesn't come. `unreported`: a generation's
+ * report is missing.
  */
 export type UnknownStatesReason =
   | { kind: 'absent' | 'failed' }

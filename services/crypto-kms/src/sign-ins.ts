@@ -25,10 +25,7 @@ const zSignIn = z.strictObject({
 });
 type SignIn = z.output<typeof zSignIn>;
 
-/**
- * Sign-ins are stored as `sign-ins/<token id>.json` rather than in `readers/`, where an older crypto-kms would reject
- * their extra fields.
- */
+/** Sign-ins are stored as `sign-ins/<token id>.json`, apart from the API tokens in `readers/`. */
 export type SignInRegistry = {
   /** Returns the holder of a sign-in, or undefined if there is none or it has been ended. */
   find(tokenId: string): Promise<GrantHolder | undefined>;

@@ -46,7 +46,7 @@ export function describeMaster(master: OperationResponse<'GET /masters/:id'>): R
       'unknown minions': master.on_unknown_minion,
     },
     blocks: Object.fromEntries(findings),
-    // Older versions of pillar-api send only the IDs.
+    // A team gets no details of the credentials.
     tables: [tokens ?? master.token_ids.map((id) => ({ TOKEN: id })), hostRows],
   };
 }

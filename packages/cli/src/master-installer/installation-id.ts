@@ -2,7 +2,7 @@ import type { TypedApiClient } from '@colonnade/api-client';
 import { ColonnadeError } from '@colonnade/contracts';
 import type { Session } from '../session.ts';
 
-/** Returns undefined for a server that doesn't tell, such as 0.6.0. An outage only warns, so that new tokens aren't lost. */
+/** Returns undefined if the server doesn't tell. An outage only warns, so that new tokens aren't lost. */
 export async function fetchInstallationId(
   api: TypedApiClient,
   { out }: Session,

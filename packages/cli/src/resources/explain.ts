@@ -120,9 +120,7 @@ export function formatExplanation(
 ): string[] {
   const { minion_id, master, pillarenv, clock, at, rule_collections: ruleCollections } = explanation;
   const matchingKeys = explanation.keys.filter(({ name }) => nameFilter === undefined || name === nameFilter);
-  // Older versions of pillar-api keep no membership history, so they send no `gaps`.
-  const currentInputs = explanation.gaps === undefined ? 'memberships and tasks' : 'tasks';
-  const clockText = at === undefined ? clock : `${at} (${currentInputs} of ${clock})`;
+  const clockText = at === undefined ? clock : `${at} (tasks of ${clock})`;
   const formatList = (items: readonly string[], separator: string, noun: string) =>
     showsLayers || items.length <= MAX_LISTED
       ? items.join(separator)

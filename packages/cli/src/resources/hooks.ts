@@ -164,9 +164,8 @@ function describeUnexpectedFiles(ignored: HookFolder['ignored']): string[] {
     .map(({ name, why }) => `${name} (${why})`);
 }
 
-/** Older versions of pillar-api send neither `not_run` nor `message`. */
-function formatResults({ results, not_run = [], fault }: ListResponseItem<'GET /hooks/runs'>): string {
-  const resultTexts = results.map(({ hook, status, reason, message = '', slow, duration_ms }) => {
+function formatResults({ results, not_run, fault }: ListResponseItem<'GET /hooks/runs'>): string {
+  const resultTexts = results.map(({ hook, status, reason, message, slow, duration_ms }) => {
     const slowSuffix = slow ? `, slow: ${duration_ms} ms` : '';
     if (status === 'ok') return `${hook}${slowSuffix}`;
     const lastLine = message.slice(message.lastIndexOf('\n') + 1);

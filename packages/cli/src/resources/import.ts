@@ -189,9 +189,7 @@ export async function showImportReport(
     describe === undefined ? `line ${line}` : `record ${describe(Number(line))}`;
   for (const { line, field, detail } of problemsBelowTable)
     out.note(`refused: ${formatLocation(line)}${field ? `, ${field}` : ''}: ${detail}`);
-  // Older versions of pillar-api send no warnings.
-  for (const { line, detail } of report.warnings ?? [])
-    out.note(`warning: ${formatLocation(line)}: ${detail}`);
+  for (const { line, detail } of report.warnings) out.note(`warning: ${formatLocation(line)}: ${detail}`);
   for (const [kind, { created, updated, unchanged }] of nonzeroCounts) {
     out.note(`${kind}: ${created} new, ${updated} changed, ${unchanged} unchanged`);
   }

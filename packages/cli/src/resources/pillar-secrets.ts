@@ -166,7 +166,7 @@ async function replaceWhole(session: Session, pillar: Pillar, options: ReplaceOp
     return await writeOutline(session, pillar, asSecretFields(session.out, content), options);
   }
   const isSealed = hasEncMarker(plainValue);
-  // Older versions of pillar-api lack this route.
+  // A secret whose type can't be read must still be replaceable.
   const typeResponse = isSealed
     ? undefined
     : await api.tryCall('GET /pillars/:pid/type', { params: request.params });

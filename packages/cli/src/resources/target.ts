@@ -136,7 +136,7 @@ export async function resolvePid(
   throw new NotFoundWithHint(`${reason}: ${deletionText}; ${advice}`);
 }
 
-/** Lists the deleted pillars with this name, most recent first. Older versions of pillar-api report none. */
+/** Lists the deleted pillars with this name, most recent first. A caller who may not list them gets none. */
 async function findDeleted(
   api: TypedApiClient,
   name: string,

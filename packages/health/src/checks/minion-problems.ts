@@ -67,11 +67,10 @@ export const MINION_STATES_PROBLEM = {
   kind: 'service',
   needs: ['store'],
   limits: { overdueMs: 120_000, unreportedMs: 60_000 },
-  when: "the states of minions are unknown, because pillar-merger, hook-runner, NATS's configuration or MongoDB's role is from an earlier release, changes have waited {overdueMs} for a generation to start, or hook-runner's reports have been missing for {unreportedMs}",
+  when: "the states of minions are unknown, because changes have waited {overdueMs} for a generation to start, or hook-runner's reports have been missing for {unreportedMs}",
   alert: 'MinionStatesAreUnknown',
   summary: 'The states of @ are unknown.',
-  remedy:
-    "Finish [the upgrade](../operate/upgrade.md), including NATS's configuration and MongoDB's role. If you aren't upgrading, read hook-runner's log.",
+  remedy: "Read hook-runner's log. Once the cause is fixed, run `colonnade generation run`.",
 } as const satisfies ProblemDefinition;
 
 export const unknownMinionStatesCheck: HealthCheck = {
