@@ -92,6 +92,19 @@ describe('work on a node', () => {
     assert.deepEqual(starting.steps, []);
   });
 
+  test('tells when it waits at a closed gate', async () => {
+    const reported: unknown[] = [];
+    const { job } = createJob(
+      () => buildFacts({ journal: { ...JOURNAL, parks: 0 }, processes: [{ id: 'p', ageMs: 60_000 }] }),
+      {
+        checkGates: async () => ({ gate: 'closed', gateReload: undefined }),
+        onPhase: async (_phase, _message, _facts, isGated) => void reported.push(isGated),
+      },
+    );
+    assert.deepEqual(await driveNode(job), { end: 'waiting', message: 'closed', isGated: true });
+    assert.deepEqual(reported, [true]);
+  });
+
   describe("while the cluster's API is down", () => {
     const isClusterReachable = async () => false;
     const buildAgingFacts = () =>

@@ -35,7 +35,7 @@ export type DriveNodeJob = {
   isClusterReachable: () => Promise<boolean>;
   pollMs: number;
   stop: AbortSignal;
-  onPhase: (phase: NodePhase, message: string, facts: NodeFacts) => Promise<void>;
+  onPhase: (phase: NodePhase, message: string, facts: NodeFacts, isGated?: boolean) => Promise<void>;
   onStep: (step: string, ms: number) => Promise<void>;
   onStepFailed: (step: string, error: ColonnadeError) => Promise<void>;
 };
@@ -44,7 +44,8 @@ type Gates = Pick<ApiServerStateAndGates, 'gate' | 'gateReload'>;
 
 export type DriveNodeResult =
   | { end: 'done' }
-  | { end: 'waiting'; message: string }
+  /** `isGated` is set if it waits for the reason that `checkGates` gave. */
+  | { end: 'waiting'; message: string; isGated?: true }
   /** No other node is touched until someone retries the rollout or the source changes. */
   | { end: 'stopped'; step: string; output: string; unfinished: boolean };
 
@@ -115,13 +116,19 @@ async function runStep(
     await job.onPhase('Waiting', message, facts);
     return { end: 'waiting', message };
   }
-  await job.onPhase(toNodePhase(action, facts.journal), describeAction(action, facts.journal), facts);
+  const isGated = action.do === 'wait' && action.isGated === true;
+  await job.onPhase(
+    toNodePhase(action, facts.journal),
+    describeAction(action, facts.journal),
+    facts,
+    isGated,
+  );
   if (action.do === 'nothing') return { end: 'done' };
   if (action.do === 'fail')
     return { end: 'stopped', step: action.step, output: action.reason, unfinished: hasUnfinishedWork(facts) };
   if (action.do === 'wait') {
     if (canLeaveNode(facts, action) || (isSuperseded(job, facts) && (await canHandOver(job, facts))))
-      return { end: 'waiting', message: action.reason };
+      return { end: 'waiting', message: action.reason, ...(isGated && { isGated }) };
     await pause(job.pollMs, job.stop);
     return undefined;
   }

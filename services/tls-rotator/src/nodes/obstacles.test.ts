@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { mockClocks } from '@colonnade/test-support/mock-clocks';
 import type { NodeInspection } from './inspect-nodes.ts';
-import { findRolloutObstacle } from './obstacles.ts';
+import { findRolloutObstacle, withDowntimeObstacle } from './obstacles.ts';
+import type { RolloutResult } from './plan-node.ts';
 
 test('a node needs an operator only if it stays down', (t) => {
   mockClocks(t);
@@ -13,4 +14,12 @@ test('a node needs an operator only if it stays down', (t) => {
       ?.reason;
   });
   assert.deepEqual(reasons, [undefined, undefined, 'NodeDown', undefined, undefined]);
+});
+
+test("a closed gate needs an operator only on a cluster's only node", () => {
+  const waiting = { state: 'working', message: 'cp-1: wait' } as RolloutResult;
+  const findObstacle = (nodes: number, isGated: boolean) =>
+    withDowntimeObstacle(waiting, nodes, isGated).obstacle;
+  assert.deepEqual(findObstacle(1, true), { reason: 'DowntimeNotAllowed', message: 'cp-1: wait' });
+  assert.deepEqual([findObstacle(1, false), findObstacle(3, true)], [undefined, undefined]);
 });

@@ -1,5 +1,4 @@
 import { findApiServerDownReason, hasUnfinishedWork } from '../rules/node-state-machine.ts';
-import { ONLY_NODE_MESSAGE } from '../rules/rollout.ts';
 import type { RotationRefusal } from '../spec.ts';
 import type { NodeInspection } from './inspect-nodes.ts';
 import type { RolloutResult } from './plan-node.ts';
@@ -40,10 +39,16 @@ export function withRolloutObstacle(
   result: RolloutResult,
   obstacle: RotationRefusal | undefined,
 ): RolloutResult {
-  const { state, message } = result;
-  if (state !== 'working') return result;
-  if (obstacle !== undefined) return { ...result, obstacle };
-  return message.endsWith(ONLY_NODE_MESSAGE)
-    ? { ...result, obstacle: { reason: 'DowntimeNotAllowed', message } }
+  return result.state === 'working' && obstacle !== undefined ? { ...result, obstacle } : result;
+}
+
+/** A cluster's only node has no others to wait for, so its gate stays closed until an operator allows downtime. */
+export function withDowntimeObstacle(
+  result: RolloutResult,
+  nodeCount: number,
+  isGated = false,
+): RolloutResult {
+  return isGated && nodeCount === 1
+    ? { ...result, obstacle: { reason: 'DowntimeNotAllowed', message: result.message } }
     : result;
 }

@@ -6,9 +6,9 @@ import { hasUnfinishedWork } from '../rules/node-state-machine.ts';
 import { findRestartBlocker, pickNextNode } from '../rules/rollout.ts';
 import type { Allowlist } from '../spec.ts';
 import type { Telemetry } from '../telemetry.ts';
-import { type DriveNodeJob, type DriveNodeResult, driveNode } from './drive-node.ts';
+import { type DriveNodeJob, driveNode } from './drive-node.ts';
 import { inspectNodes, type NodeInspection } from './inspect-nodes.ts';
-import { findRolloutObstacle, withRolloutObstacle } from './obstacles.ts';
+import { findRolloutObstacle, withDowntimeObstacle, withRolloutObstacle } from './obstacles.ts';
 import {
   buildDoneResult,
   computeStoppedRolloutKey,
@@ -155,13 +155,12 @@ async function rollNextNode(deps: RollerDeps, context: RolloutContext): Promise<
   const recheck = { requeueMs: RECHECK_POLLS * deps.pollMs };
   if (result.end === 'waiting' && reportedStop !== undefined)
     return { ...buildStoppedResult(reportedStop, statusRows, true), ...recheck };
-  if (result.end !== 'stopped')
-    return buildWaitingResult(
-      deps,
-      statusRows,
-      describeWait(inspection, result),
-      result.end === 'waiting' && hasUnfinishedWork(inspection.facts),
-    );
+  if (result.end === 'done') return buildWaitingResult(deps, statusRows, '', false);
+  if (result.end === 'waiting') {
+    const message = `${inspection.node.name}: ${inspection.obstacle?.message ?? result.message}`;
+    const waiting = buildWaitingResult(deps, statusRows, message, hasUnfinishedWork(inspection.facts));
+    return withDowntimeObstacle(waiting, inspections.length, result.isGated);
+  }
   const { step, output, unfinished } = result;
   const stop = { node: inspection.node.name, step, output };
   // Log it first, because the status cannot be written while the only API server is down.
@@ -176,10 +175,6 @@ async function rollNextNode(deps: RollerDeps, context: RolloutContext): Promise<
 
 /** An API server that failed with the old CA may still recover, so look again after this many polling intervals. */
 const RECHECK_POLLS = 30;
-
-function describeWait({ node, obstacle }: NodeInspection, result: DriveNodeResult): string {
-  return result.end === 'waiting' ? `${node.name}: ${obstacle?.message ?? result.message}` : '';
-}
 
 function buildWaitingResult(
   { pollMs }: RollerDeps,
@@ -259,7 +254,7 @@ function createDriveJob(
         gateReload: findRestartBlocker(name, views, true),
       };
     },
-    async onPhase(phase, phaseMessage, facts) {
+    async onPhase(phase, phaseMessage, facts, isGated) {
       const message = inspection.obstacle?.message ?? phaseMessage;
       // Don't report a failure as progress. It is reported at the end of the pass, and `stopped` must not be cleared
       // before then.
@@ -273,9 +268,13 @@ function createDriveJob(
       if (phase === 'RollingBack' && !isLogged)
         deps.telemetry.rollingBack({ node: name, reason: phaseMessage });
       isLogged ||= phase === 'RollingBack';
-      await context.onProgress(
-        buildWaitingResult(deps, statusRows, message === '' ? name : `${name}: ${message}`, true),
+      const waiting = buildWaitingResult(
+        deps,
+        statusRows,
+        message === '' ? name : `${name}: ${message}`,
+        true,
       );
+      await context.onProgress(withDowntimeObstacle(waiting, inspections.length, isGated));
     },
     async onStep(step, ms) {
       deps.telemetry.nodeStep({ node: name, step, ms: Math.round(ms) });

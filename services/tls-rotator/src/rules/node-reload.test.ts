@@ -123,7 +123,12 @@ describe('a node whose API server reloads the file', () => {
     assert.match(JSON.stringify(stop), /"do":"fail","step":"reload","reason":".*restartWithoutMetric/u);
     const plan = { ...PLAN, reload: { timeoutMs: 1, otherwiseRestart: true } };
     const waitAction = chooseNextAction(node.facts(), plan, { ...CONTEXT, loaded: undefined });
-    assert.deepEqual(waitAction, { do: 'wait', phase: 'Waiting', reason: 'it is the only node' });
+    assert.deepEqual(waitAction, {
+      do: 'wait',
+      phase: 'Waiting',
+      reason: 'it is the only node',
+      isGated: true,
+    });
     const beginAction = chooseNextAction(node.facts(), plan, {
       ...CONTEXT,
       gate: undefined,

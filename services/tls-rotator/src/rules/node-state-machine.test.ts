@@ -271,6 +271,7 @@ describe('a node', () => {
       do: 'wait',
       phase: 'Waiting',
       reason: gate,
+      isGated: true,
     });
     assert.equal(chooseNextAction(node.facts(), PLAN, { ready: false, gate: undefined }).do, 'wait');
     node.apply({

@@ -86,7 +86,7 @@ export type NodeAction =
   | { do: 'annotate'; journal: NodeJournal }
   /** Removes the restorer and retires the journal. `failure` is set if the rollout has to stop. */
   | { do: 'finish'; failure?: StepFailure }
-  | { do: 'wait'; phase: WaitPhase; reason: string }
+  | { do: 'wait'; phase: WaitPhase; reason: string; isGated?: true }
   | { do: 'fail'; step: string; reason: string; isRolledBack?: true };
 export type WaitPhase = 'Waiting' | 'Stopping' | 'Starting' | 'Reloading';
 
@@ -139,7 +139,7 @@ function chooseWithoutJournal(facts: NodeFacts, plan: NodePlan, context: ApiServ
   const problem = findSetupProblem(facts, apply);
   if (problem !== undefined) return failWithState(facts, 'look', problem);
   const gate = apply === 'reload' ? context.gateReload : context.gate;
-  if (gate !== undefined) return { do: 'wait', phase: 'Waiting', reason: gate };
+  if (gate !== undefined) return { do: 'wait', phase: 'Waiting', reason: gate, isGated: true };
   return { do: 'begin', journal: createJournal(facts, plan, { previous: getNodeCaHash(facts), apply }) };
 }
 
@@ -352,7 +352,7 @@ function chooseRestartAction(
   if (journal.parks >= MAX_PARKS) return { step: 'stop', output: 'the old API server did not exit' };
   // During a rollback the node is already broken, so taking it down harms no client.
   if (context.gate !== undefined && (journal.phase === 'forward' || context.ready))
-    return { do: 'wait', phase: 'Waiting', reason: context.gate };
+    return { do: 'wait', phase: 'Waiting', reason: context.gate, isGated: true };
   if (needsAnnotation(journal)) return { do: 'annotate', journal };
   if (!facts.armed) return { do: 'arm' };
   return { do: 'park', journal: { ...journal, parks: journal.parks + 1 } };

@@ -21,7 +21,7 @@ export function pickNextNode(nodes: readonly NodeRolloutState[]): NodeRolloutSta
   return nodes.find((node) => node.unfinished) ?? nodes.find((node) => !node.done && !node.unreachable);
 }
 
-export const ONLY_NODE_MESSAGE = 'it is the only node: its restart needs restart.allowDowntime';
+const ONLY_NODE_MESSAGE = 'it is the only node: its restart needs restart.allowDowntime';
 
 /**
  * Explains why a node's API server must not be stopped now. All other API servers have to be ready first.
