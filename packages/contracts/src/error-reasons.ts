@@ -46,6 +46,12 @@ export const ERROR_REASONS = {
   exchange_down: {},
   /** A message between services is larger than NATS's `max_payload`. Raise that setting. */
   over_max_payload: {},
+  /** Another program holds a lock on the SQLite store's file. */
+  store_locked: {},
+  /** The SQLite store's disk is full or failing, or its file may not be written. */
+  store_unwritable: {},
+  /** A reference names a grain that the minion's inventory lacks. */
+  missing_grain: {},
   /** A server lacks the user or the keys that a service needs, as it does until an installation is provisioned. */
   not_set_up: {},
   /** The store, the keyring, the streams or an inbox is lost, outdated or from another installation. `colonnade health` says which. */

@@ -132,6 +132,7 @@ function toFlowStates(
   if (failures !== undefined && atMs < failures.untilMs) {
     const { count, firstMs, lastMs, error } = failures;
     state.failures = { count, span_ms: Math.round(lastMs - firstMs), error: describeError(error) };
+    if (error instanceof ColonnadeError) state.failures.cause = error.reason ?? error.code;
   }
   if (oldest !== undefined) state.waiting_ms = Math.round(atMs - oldest.sinceMs);
   if (drops !== undefined && atMs < drops.untilMs)

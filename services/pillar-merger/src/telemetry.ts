@@ -64,7 +64,9 @@ function createRequestMetrics(metrics: Metrics) {
     const reason = error?.message ?? 'the master had stopped waiting';
     metrics
       .flow('merges', master)
-      .recordFailure(new ColonnadeError('unavailable', `${reason} (${code})`, { cause: error }));
+      .recordFailure(
+        new ColonnadeError(error?.code ?? 'unavailable', `${reason} (${code})`, { cause: error }),
+      );
   };
   return { requests, seconds, claimed, recordFailure };
 }

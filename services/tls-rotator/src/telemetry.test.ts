@@ -15,7 +15,11 @@ test('passes count as failing through their longest back-off, until one succeeds
     nowMs += 60_000;
   }
   assert.deepEqual(metrics.readFlows(), [
-    { name: 'rotations', about: 'web', failures: { count: 3, span_ms: 120_000, error: 'no access' } },
+    {
+      name: 'rotations',
+      about: 'web',
+      failures: { count: 3, span_ms: 120_000, error: 'no access', cause: 'forbidden' },
+    },
   ]);
   telemetry.passEnded('web');
   assert.deepEqual(metrics.readFlows(), []);

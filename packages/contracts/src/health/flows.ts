@@ -1,5 +1,7 @@
 import { z } from 'zod';
 import { int } from '../bus/codec.ts';
+import type { ErrorReason } from '../error-reasons.ts';
+import type { ErrorCode } from '../errors.ts';
 import type { PartName } from './parts.ts';
 
 /** How `health` describes a flow. In `label` and `advice`, `@` stands for the flow's subject, such as a master. */
@@ -11,8 +13,8 @@ export type FlowDefinition = {
   /** The things that can be dropped, in the singular. */
   item: string;
   advice: string;
-  /** More advice for particular causes, each with a pattern for the last error. */
-  remedies?: readonly (readonly [cause: RegExp, advice: string])[];
+  /** More advice, by the reason or code of the last error. */
+  remedies?: { readonly [Cause in ErrorReason | ErrorCode]?: string };
   /** The urgency of a problem under each rule. Anything not listed is `soon`. */
   urgent?: readonly FlowProblemKind[];
   /** How long an item may wait, if that differs from the limit of the `waiting` check. */
@@ -34,7 +36,7 @@ export const FLOWS = {
     label: 'Merges for the master @',
     item: 'request',
     advice: 'Its minions are not getting their pillars. Check the log of pillar-merger.',
-    remedies: [[/\(unauthorized\)/u, REPLACE_MASTER_TOKEN_ADVICE]],
+    remedies: { unauthorized: REPLACE_MASTER_TOKEN_ADVICE },
     urgent: ['failing'],
   },
   outcomes: {
@@ -55,13 +57,11 @@ export const FLOWS = {
     label: 'Writes to the store',
     item: 'write',
     advice: 'Nothing can be changed until they work again.',
-    remedies: [
-      [
-        /locked/u,
+    remedies: {
+      store_locked:
         'Run "fuser -v" on the file in STORE_PATH, and close the program that is not part of Colonnade.',
-      ],
-      [/full|read-only|denied|I\/O/u, "Check the free space and the permissions of the store's disk."],
-    ],
+      store_unwritable: "Check the free space and the permissions of the store's disk.",
+    },
     urgent: ['failing'],
   },
   job: { label: 'Background jobs', item: 'round', advice: SEE_LOG },
@@ -152,7 +152,15 @@ export const zFlowState = z.object({
   name: z.string(),
   about: z.string(),
   /** The current run of failures: how many there were, and the time between the first and the last. */
-  failures: z.object({ count: zAmount, span_ms: zAmount, error: z.string() }).optional(),
+  failures: z
+    .object({
+      count: zAmount,
+      span_ms: zAmount,
+      error: z.string(),
+      /** The last error's reason, or else its code. */
+      cause: z.string().optional(),
+    })
+    .optional(),
   /** The oldest item has waited at least this long. */
   waiting_ms: zAmount.optional(),
   /** The current run of drops, which ends after an hour without one. */

@@ -37,6 +37,6 @@ test('an error keeps its code, field and cause when passed between threads', () 
     { code: 'conflict', message: 'why', field: 'parentId', cause: undefined },
   );
   const diskFullError = unpackError(structuredClone(packError(sqliteError(13))));
-  assert.equal(diskFullError.code, 'unavailable');
+  assert.deepEqual([diskFullError.code, diskFullError.reason], ['unavailable', 'store_unwritable']);
   assert.equal((diskFullError.cause as Error).message, 'said by SQLite');
 });

@@ -21,6 +21,9 @@ const UNAVAILABLE_MESSAGES = new Map<number, string>([
   [26, 'the estate file is not a database'],
 ]);
 
+const LOCKED_CODES = [5, 6, 15];
+const UNWRITABLE_CODES = [3, 8, 10, 13, 23];
+
 export const CONSTRAINT_PRIMARYKEY = 1555;
 export const CONSTRAINT_UNIQUE = 2067;
 
@@ -31,7 +34,13 @@ export const CONSTRAINT_UNIQUE = 2067;
 export function toStoreError(error: unknown): ColonnadeError {
   if (error instanceof ColonnadeError) return error;
   const { code, message } = classify(error);
-  return new ColonnadeError(code, message, { cause: error });
+  return new ColonnadeError(code, message, { cause: error, ...findReason(error) });
+}
+
+function findReason(error: unknown): ReasonWithDetails | undefined {
+  const primaryCode = Number(readFields(error).errcode) & 0xff;
+  if (LOCKED_CODES.includes(primaryCode)) return { reason: 'store_locked' };
+  return UNWRITABLE_CODES.includes(primaryCode) ? { reason: 'store_unwritable' } : undefined;
 }
 
 /** @throws ColonnadeError in place of any error from `run` */

@@ -105,7 +105,7 @@ test('an old audit record is blamed on the reader that lacks it, with the last e
 });
 
 test('a revoked token gets its own advice, but only where it belongs to a master', () => {
-  const revoked = { ...failures, error: 'the token was revoked (unauthorized)' };
+  const revoked = { ...failures, error: 'the token was revoked', cause: 'unauthorized' };
   const getAdvice = (name: string) =>
     String(checkFlowStates([{ name, about: 'salt', failures: revoked }])[0]?.problem?.detail);
   assert.match(getAdvice('merges'), /colonnade master token create/u);

@@ -149,8 +149,10 @@ function buildFindings(
 ): HealthFinding[] {
   const [first] = flows;
   if (first === undefined) return [];
-  const { label, advice, remedies, urgent } = getFlowDefinition(first.name);
-  const remedy = remedies?.find(([cause]) => cause.test(reason))?.[1];
+  const { label, advice, remedies = {}, urgent } = getFlowDefinition(first.name);
+  // Drops have causes of their own.
+  const cause = rule === 'dropping' ? undefined : findLastFailures(flows)?.cause;
+  const remedy = Object.entries(remedies).find(([name]) => name === cause)?.[1];
   const fillInSubject = (text: string) => text.replaceAll('@', () => first.about);
   const subjects = label.includes('@') ? '' : formatNames(flows.map((flow) => flow.about));
   const hosts = formatNames(flows.map(({ host }) => host));
@@ -171,8 +173,12 @@ function findResponsiblePart({ name, about, service }: ObservedFlow): PartName |
   return part ?? (label.includes('@') ? undefined : (service as PartName));
 }
 
+function findLastFailures(flows: readonly ObservedFlow[]): FlowState['failures'] {
+  return flows.find(({ failures }) => failures)?.failures;
+}
+
 function describeLastError(flows: readonly ObservedFlow[]): string {
-  const error = flows.find(({ failures }) => failures)?.failures?.error;
+  const error = findLastFailures(flows)?.error;
   return error === undefined ? '' : `Last error: ${error.replace(/\.$/u, '')}.`;
 }
 

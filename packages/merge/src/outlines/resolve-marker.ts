@@ -29,7 +29,13 @@ import {
 import type { MergedOutlineNode, ResolverState } from './resolver-state.ts';
 import { buildGeneratedPlaceholder, buildSecretStandIn, isSecretStandIn } from './stand-ins.ts';
 import { describeStop, isStopActive } from './stops.ts';
-import { CHAIN_TOO_LONG_REASON, CYCLE_REASON, TOO_LARGE_REASON, Unresolvable } from './unresolvable.ts';
+import {
+  CHAIN_TOO_LONG_REASON,
+  CYCLE_REASON,
+  MissingGrain,
+  TOO_LARGE_REASON,
+  Unresolvable,
+} from './unresolvable.ts';
 
 /**
  * Limits the total size of the strings that are built before the final size is known. It allows the full
@@ -199,7 +205,7 @@ function resolveGrain(state: ResolverState, reference: PillarReference): Value {
   const { path = [], value = null } = findField(state.grains, reference.keys.slice(1)) ?? {};
   if (typeof value !== 'object' && path.every((step) => typeof step === 'string')) return value;
   if (state.options.assumeGrains) return placeholder();
-  throw new Unresolvable(
+  throw new MissingGrain(
     `the minion's inventory has no string, number or boolean at ${describeReference(reference)}`,
   );
 }

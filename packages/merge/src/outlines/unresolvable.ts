@@ -8,12 +8,14 @@ export type MarkerProblem = {
   reason: string;
   /** True if the minion's own value hasn't been generated yet. */
   lacksGenerated: boolean;
+  lacksGrain?: boolean;
 };
 
-export function toResolveError({ name, path, reason }: MarkerProblem): ColonnadeError {
+export function toResolveError({ name, path, reason, lacksGrain }: MarkerProblem): ColonnadeError {
   return new ColonnadeError(
     'value_invalid',
     isExportStopPillarName(name) ? reason : `${describeFieldPath(path, name)}: ${reason}`,
+    lacksGrain ? { reason: 'missing_grain' } : {},
   );
 }
 
@@ -26,6 +28,10 @@ export class Unresolvable {
     this.reason = reason;
     this.lacksGenerated = lacksGenerated;
   }
+}
+
+export class MissingGrain extends Unresolvable {
+  readonly lacksGrain = true;
 }
 
 export const CHAIN_TOO_LONG_REASON = `more than ${LIMITS.referenceChain} references are chained together`;

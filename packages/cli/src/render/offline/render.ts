@@ -111,7 +111,7 @@ function* compileAll(
         if (failures.length === 0) yield { id, ...compiled, status };
       } catch (error) {
         if (!(error instanceof ColonnadeError)) throw error;
-        const lacksGrains = grains === undefined && error.message.includes('colonnade:grains');
+        const lacksGrains = grains === undefined && error.reason === 'missing_grain';
         failures.push({
           id,
           why: `${error.message}${lacksGrains ? '; supply its grains with --grains' : ''}`,
