@@ -29,7 +29,7 @@ const timeout = 900_000;
 const RACES = /^http: (?:404|409|412) /u;
 const PAUSE = /^http: (?:503 unavailable|no answer)$/u;
 /** Longer than a new pillar-api waits after the last older process has gone. */
-const PAST_QUIET_PERIOD_MS = 8000;
+const PAST_QUIET_PERIOD_MS = 13_000;
 
 /** Adds the test of a rolling upgrade from a release to this checkout. */
 export function testRollingUpgrade(commit: string, store: StoreKind): void {

@@ -6,7 +6,7 @@ import { TASK_STATES_BUCKET, TASK_STATES_STREAM } from './pillars/task-states.ts
 
 export const LOST_DATA_PAGE = 'docs/operate/lost-data.md';
 
-/** One entry marks all the streams. It is in this bucket because every release ignores unknown keys there. */
+/** One entry marks all the streams. It has its own key in this bucket, which NATS's permissions name for each reader. */
 export const STREAMS_MARK_SUBJECT = `$KV.${TASK_STATES_BUCKET}.installation`;
 /** The request that reads this entry and no other. */
 export const READ_STREAMS_MARK_SUBJECT = `$JS.API.DIRECT.GET.${TASK_STATES_STREAM}.${STREAMS_MARK_SUBJECT}`;

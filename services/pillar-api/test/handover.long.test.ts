@@ -15,7 +15,7 @@ import { waitFor } from '@colonnade/test-support/wait-for';
 import { readPillarApiConfig } from '../src/config.ts';
 import { waitForHandover } from '../src/features/handover.ts';
 
-const PAST_QUIET_PERIOD_MS = 5500;
+const PAST_QUIET_PERIOD_MS = 10_500;
 
 /**
  * Starts NATS and a merger of each release, and makes a pillar-api wait in front of an unmigrated store.

@@ -52,3 +52,15 @@ export async function readInstallationId(rows: RowStore): Promise<string | undef
   const mark = (await readInstallationMark(rows)) ?? (await rows.get('notes', INSTALLATION_NOTE_ID))?.reason;
   return JSON.parse(mark ?? '{}').installation;
 }
+
+/** Like `readInstallationId`, for a file that may lack today's tables. */
+export function readInstallationIdFromFile(db: Db): string | undefined {
+  const select = (table: string, sql: string) =>
+    db.get('SELECT 1 FROM sqlite_schema WHERE name = ?', table) === undefined
+      ? undefined
+      : db.get<{ mark: string }>(sql, INSTALLATION_NOTE_ID)?.mark;
+  const mark =
+    select('metadata', 'SELECT value AS mark FROM metadata WHERE name = ?') ??
+    select('notes', 'SELECT reason AS mark FROM notes WHERE id = ?');
+  return JSON.parse(mark ?? '{}').installation;
+}

@@ -7,14 +7,15 @@ import { ColonnadeError, PROBLEM_MEDIA_TYPE } from '@colonnade/contracts';
 import { canRunBeside, compareVersions, UPGRADE_ORDER } from '@colonnade/contracts/handover';
 import { needsMigration } from '@colonnade/estate-store';
 import { getEstateLocation } from '@colonnade/estate-store/settings';
-import type { Logger } from '@colonnade/service-kit';
+import { createMetrics, type Logger } from '@colonnade/service-kit';
 import { poll } from '@colonnade/service-kit/retry';
 import { VERSION } from '@colonnade/service-kit/version';
 import type { PillarApiConfig } from '../config.ts';
 import { toProblem } from '../http/problem.ts';
+import { requireOwnStore } from '../installation/own-store.ts';
 
-/** A process that is busy, or is reconnecting to NATS, misses a listing or two. */
-const QUIET_MS = 5000;
+/** A process whose NATS server has fallen silent takes about eight seconds to reconnect to another. */
+const QUIET_MS = 10_000;
 /** Time also passes while this process stalls, which can make it miss the replies to a listing. */
 const QUIET_LISTINGS = 4;
 const POLL = { timeoutMs: Number.POSITIVE_INFINITY, pause: 250 };
@@ -37,8 +38,11 @@ export async function waitForHandover(
   signal: AbortSignal | undefined,
 ): Promise<AsyncDisposable> {
   await using stack = new AsyncDisposableStack();
-  if (!(await needsMigration(getEstateLocation(config)))) return stack.move();
-  await using bus = await connectService('pillar-api', config, logger);
+  const location = getEstateLocation(config);
+  if (!(await needsMigration(location))) return stack.move();
+  const metrics = createMetrics('pillar-api');
+  await using bus = await connectService('pillar-api', config, logger, metrics);
+  if (!config.storeRestored) await requireOwnStore(location, bus);
   let reason = MIGRATING;
   stack.use(await startWaitingServer(config, () => reason));
   let quietSinceMs = performance.now();
