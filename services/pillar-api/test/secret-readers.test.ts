@@ -142,6 +142,22 @@ test('the moves of one import are judged together', async () => {
   assert.equal((await sendRecords(admin, '/import', ...moves)).status, 200);
 });
 
+test('a parent that the same import creates counts where it will be', async () => {
+  // An import may create only collections that its caller will own.
+  for (const id of ['dock', 'quay']) await sendOk(editor, 'POST /collections', { id, name: id });
+  await createToken(admin, 'quay', { role: 'secret-reader', collections: ['quay'] });
+  await addSecretCollection('freight', 'dock');
+  const moveBelow = (id: string, parent_id: string) =>
+    sendRecords(
+      editor,
+      '/import',
+      { kind: 'collection', id, name: id, parent_id },
+      { kind: 'collection', id: 'freight', name: 'freight', parent_id: id },
+    );
+  assertRefused(await moveBelow('barge', 'quay'), 403, REFUSAL);
+  assert.equal((await moveBelow('barge', 'dock')).status, 200);
+});
+
 test("restoring into another team's collection with the same ID needs the right to reveal", async () => {
   const secret = await reuseId('cache', 'web');
   assertRefused(await restore(editor, secret), 403, REFUSAL);

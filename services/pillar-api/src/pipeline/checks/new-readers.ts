@@ -107,15 +107,17 @@ export async function authorizeNewReaders(
   }
 }
 
-/** Answers who may reveal a secret if the existing collections have these parents. */
+/** Answers who may reveal a secret if the collections have these parents. */
 function createTreeView(store: Store, parents: Parents) {
   const getBranch: BranchLookup = createBranchLookup(parents);
-  const readStates = (async (table: 'collections', id: string) =>
-    (await store.readStates(table, id)).map((state) =>
-      table === 'collections' && state.end === undefined
-        ? { ...state, record: { ...state.record, parentId: parents.get(id) } }
-        : state,
-    )) as Store['readStates'];
+  const readStates = (async (table: 'collections', id: string) => {
+    const states = await store.readStates(table, id);
+    if (table !== 'collections' || !parents.has(id)) return states;
+    // A collection that this change creates has no state yet, and is newer than every version.
+    const current = states.find(({ end }) => end === undefined)?.record ?? { tick: Number.MAX_SAFE_INTEGER };
+    const record = { ...current, parentId: parents.get(id) } as CollectionRecord;
+    return [...states.filter(({ end }) => end !== undefined), { record, end: undefined }];
+  }) as Store['readStates'];
   const locators = new Map<SecretReader, ReturnType<typeof createPastTargetLocator>>();
   async function locate(reader: SecretReader, secret: Secret): Promise<TargetPlace> {
     if (!('op' in secret)) return await locateTask(reader, secret);
