@@ -40,6 +40,12 @@ test('a secret is a string, a masked one is skipped, and a typo cannot make it p
   assert.equal(parseCsvRecords('target,name,value,secret\nroot,a,b,ja\nroot,a,b,,yes').problems.length, 2);
 });
 
+test('a row that says nothing about secrecy does not ask to make a secret plain', () => {
+  const parseSecrecy = (text: string) => parseCsvRecords(text).records.map(({ record }) => record.is_secret);
+  assert.deepEqual(parseSecrecy('target,name,value\nroot,a,b'), [undefined]);
+  assert.deepEqual(parseSecrecy('target,name,value,secret\nroot,a,b,\nroot,c,d,no'), [undefined, false]);
+});
+
 test('warns about a number that may be a spreadsheet date', () => {
   const rows = ['target,name,value,type', 'root,renewal,46380,', 'root,port,46380,', 'root,a,46380,json'];
   assert.deepEqual(

@@ -176,7 +176,8 @@ function toPillarRecord(
     ...parseTarget(target),
     name,
     value: parseCellValue(value, type.toLowerCase(), isSecret, warn),
-    is_secret: isSecret,
+    // Only an explicit "no" may put a plain value in place of a secret field.
+    ...(secret !== '' && { is_secret: isSecret }),
   };
 }
 
