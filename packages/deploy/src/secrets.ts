@@ -3,6 +3,7 @@ import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { createUserNkey, parseUserNkey, type UserNkey } from '@colonnade/bus';
 import { ColonnadeError } from '@colonnade/contracts';
+import { decodeTextFile } from '@colonnade/contracts/text-file';
 import { replaceFileSync } from '@colonnade/service-kit/replace-file';
 
 /** The `secrets` folder next to colonnade.yaml. Existing files are always used, so operators can supply their own. */
@@ -27,6 +28,9 @@ export const generateRootKey = (): string => randomBytes(32).toString('base64');
 
 /** A wrapped key is binary, so it is passed around as base64. */
 const isBinary = (name: string) => name.endsWith('.wrapped');
+
+/** Passwords, tokens and root keys have no dot in their names. PEM may have comments in any encoding. */
+const isPassword = (name: string) => !path.basename(name).includes('.');
 
 /** Ends the advice about a lost file. `deploy recover` reads from hosts, so it cannot help in Kubernetes. */
 export const formatRecoverHint = (kubernetes: string | undefined): string =>
@@ -59,7 +63,8 @@ export function openSecrets(dir: string, canCreate: boolean, kubernetes?: string
         `${getPath(name)} is too short for a root key: restore the complete file`,
       );
     // crypto-kms also accepts a root key as 32 raw bytes.
-    return name.endsWith('root-key') && bytes.length === 32 ? bytes.toString('base64') : String(bytes).trim();
+    if (name.endsWith('root-key') && bytes.length === 32) return bytes.toString('base64');
+    return (isPassword(name) ? decodeTextFile(bytes, getPath(name)) : String(bytes)).trim();
   };
   return {
     path: getPath,
