@@ -196,7 +196,7 @@ test("files can neither move a collection's secrets nor bring them back under an
         commit: after ? '2'.repeat(40) : commit,
         after,
       },
-      { kind: 'collection', id: 'repo', name: 'repo' },
+      { kind: 'collection', id: 'repo', name: 'repo', parent: 'db' },
       { kind: 'collection', id: 'repo-vendor', name: 'repo-vendor', parent: 'repo' },
       { ...scope, name: scope.id, parent },
       ...pillars,
