@@ -3,6 +3,7 @@ import { spawnSync } from 'node:child_process';
 import path from 'node:path';
 import process from 'node:process';
 import manifest from '../package.json' with { type: 'json' };
+import { RELEASES } from '../test/support/releases.ts';
 import { checkCycles } from './checks/cycles.ts';
 import { checkEstateWrites } from './checks/estate-writes.ts';
 import { checkGeneratedFiles } from './checks/generated-files.ts';
@@ -10,6 +11,7 @@ import { checkImports } from './checks/imports.ts';
 import { checkLinks } from './checks/links.ts';
 import { checkLoops } from './checks/loops.ts';
 import { checkMachinePaths } from './checks/machine-paths.ts';
+import { checkOldReleases } from './checks/old-releases.ts';
 import { checkOpenApi } from './checks/openapi.ts';
 import { checkPackedLines } from './checks/packed-lines.ts';
 import { checkPython } from './checks/python.ts';
@@ -22,6 +24,9 @@ import { REFERENCE_PAGES } from './reference/pages.ts';
 import { findVersionCopies } from './version-copies.ts';
 
 const root = path.dirname(import.meta.dirname);
+const earlierReleases = Object.keys(RELEASES).filter(
+  (release) => !manifest.version.startsWith(`${release}.`),
+);
 
 /** A check returns one line for each problem. */
 type Check = { name: string; run: () => Promise<string[]> | string[] };
@@ -65,6 +70,10 @@ const checks: Check[] = [
     run: async () => checkEstateWrites(root, await listTrackedFiles(root)),
   },
   { name: 'a script runs every test', run: async () => checkTestsRun(root, await listTrackedFiles(root)) },
+  {
+    name: 'only migrations and the handover name earlier releases',
+    run: async () => checkOldReleases(root, await listTrackedFiles(root), earlierReleases),
+  },
   { name: 'no packed lines', run: async () => checkPackedLines(root, await listTrackedFiles(root)) },
   { name: 'links between pages', run: async () => checkLinks(root, await listTrackedFiles(root)) },
   {

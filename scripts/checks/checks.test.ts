@@ -9,6 +9,7 @@ import { checkImports } from './imports.ts';
 import { checkLinks } from './links.ts';
 import { checkLoops } from './loops.ts';
 import { checkMachinePaths } from './machine-paths.ts';
+import { checkOldReleases } from './old-releases.ts';
 import { checkPackedLines } from './packed-lines.ts';
 import { checkReadmes } from './readmes.ts';
 
@@ -33,6 +34,30 @@ describe('checkCycles', () => {
       [row]: "import type { Item } from './list.ts';",
     };
     assert.deepEqual(await withFiles(files, checkCycles), [`${list} -> ${row} -> ${list}`]);
+  });
+});
+
+describe('checkOldReleases', () => {
+  it('finds our earlier versions outside migrations, the handover and tests', async () => {
+    const mention = '// Written by 0.5.0.';
+    const flagged = {
+      'services/a/src/a.ts': mention,
+      'packages/b/src/b.ts': '// pillar-api 0.1 rejects this field.',
+      'infra/salt/c.py': '# Releases up to 0.5 cut the label.',
+    };
+    const files = {
+      ...flagged,
+      'packages/b/src/migrations/one.ts': mention,
+      'packages/b/src/handover.ts': mention,
+      'packages/b/src/b.test.ts': mention,
+      'packages/b/src/numbers.ts':
+        "[0.5, '10.0.5.1', '0.5.1.2', 'other==0.5.0', 'up to 0.55', 'Salt.Box 0.5.0', '0.8.0']",
+    };
+    const problems = await withFiles(files, (root, names) => checkOldReleases(root, names, ['0.1', '0.5']));
+    assert.deepEqual(
+      problems.map((problem) => problem.split(':')[0]),
+      Object.keys(flagged),
+    );
   });
 });
 
