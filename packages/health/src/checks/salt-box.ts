@@ -50,7 +50,7 @@ export function checkExtraSaltBoxListeners(
   const subscribers = Math.min(...counts);
   if (subscribers <= mergers) return [];
   const title = 'Salt.Box may still be answering pillar requests';
-  const detail = `Its channel has ${subscribers} subscribers but only ${formatQuantity(mergers, 'merger')}, so minions can get Salt.Box's old pillars. Set the replicas of saltbox-core-faststream-redis to 0 in a Compose override, because a stopped container comes back after a reboot. A merger that is restarting, hung or older than 0.4.0 also counts as an extra subscriber.`;
+  const detail = `Its channel has ${subscribers} subscribers but only ${formatQuantity(mergers, 'merger')}, so minions can get Salt.Box's old pillars. Set the replicas of saltbox-core-faststream-redis to 0 in a Compose override, because a stopped container comes back after a reboot. A merger that is restarting or hung also counts as an extra subscriber.`;
   return [
     { check: SALT_BOX_PROBLEM.name, about: "Salt.Box's channel", problem: { urgency: 'now', title, detail } },
   ];
