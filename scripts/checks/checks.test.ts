@@ -44,6 +44,7 @@ describe('checkOldReleases', () => {
       'services/a/src/a.ts': mention,
       'packages/b/src/b.ts': '// pillar-api 0.1 rejects this field.',
       'infra/salt/c.py': '# Releases up to 0.5 cut the label.',
+      'scripts/d.sh': '# Anything older than 0.5 also counts.',
     };
     const files = {
       ...flagged,

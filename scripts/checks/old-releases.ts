@@ -5,7 +5,7 @@ const SOURCE = /^(?:infra|packages|scripts|services)\/.*\.(?:[cm]?js|tsx?|py|sh|
 const EXEMPT = /\/test\/|\.test\.\w+$|\bmigrations\b|\/handover\.ts$/u;
 /** Without one of these words before it, a number with only one dot is probably a fraction. */
 const BEFORE_VERSION =
-  'releases?|versions?|since|before|up to|Colonnade|CLI|module|audit-sink|crypto-kms|hook-runner|pillar-api|mergers?';
+  'releases?|versions?|since|before|up to|older than|Colonnade|CLI|module|audit-sink|crypto-kms|hook-runner|pillar-api|mergers?';
 
 /**
  * Finds source files that name an earlier release of Colonnade. Only migrations and the handover may know one.
