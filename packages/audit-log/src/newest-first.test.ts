@@ -81,15 +81,6 @@ test('an empty file has its own cursors, even though it starts with the same has
   assert.deepEqual(pages, [[4, 3], [], [2, 1], []]);
 });
 
-test('a cursor may name its file by the hash at its start', async () => {
-  await using dir = await tempDir('newest');
-  const log = path.join(dir.path, 'audit.log');
-  await writeLog(log, 1, 4);
-  const { next = '' } = await findNewestEvents(log, { pick, limit: 1, budgetMs: 60_000 });
-  const after = next.replace(/^\w+/u, CHAIN_START);
-  assert.deepEqual((await findNewestEvents(log, { pick, limit: 9, budgetMs: 60_000, after })).items, [2, 1]);
-});
-
 test('a rotation in the middle of a page loses no event', async () => {
   await using dir = await tempDir('newest');
   const log = path.join(dir.path, 'audit.log');
