@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Subscription } from '@colonnade/contracts';
 import { planSubscription, type SubscriptionPlanOptions } from './plan.ts';
-import { type Subscriber, serializeSubscriber, toSubscriber } from './subscriber.ts';
+import { type Subscriber, toSubscriber } from './subscriber.ts';
 import { listSigningSecrets, rotateWebhookSecret } from './webhook-secret.ts';
 
 const KEY = 'k'.repeat(32);
