@@ -35,7 +35,7 @@ const CONNECT_TIMEOUT_MS = 3000;
 const POOL_SIZE = 50;
 
 /** Writes must be durable on a majority. No URL option may weaken this. */
-export const WRITE_CONCERN = { w: 'majority', journal: true, wtimeoutMS: OPERATION_TIMEOUT_MS } as const;
+const WRITE_CONCERN = { w: 'majority', journal: true, wtimeoutMS: OPERATION_TIMEOUT_MS } as const;
 
 /** `ssl` is the old name of `tls`. */
 const ALLOWED_URL_OPTIONS: ReadonlySet<string> = new Set([

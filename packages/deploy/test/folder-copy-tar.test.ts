@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { buffer } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { pack } from 'tar-stream';
-import { packTar, unpackTar } from './tar.ts';
+import { packTar, unpackTar } from '../src/folder-copy/tar.ts';
 
 const FILES = [
   { name: 'colonnade.yaml', bytes: Buffer.from('hosts: []\n'), isExecutable: false },
