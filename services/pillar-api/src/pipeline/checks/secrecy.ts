@@ -1,15 +1,19 @@
 // An edit never makes a secret plain, because a password typed over a secret would be readable by every viewer.
 import { ColonnadeError, isWholeSecret, readOutline } from '@colonnade/contracts';
 import type { PillarDraft } from '@colonnade/estate-store';
-import type { Value } from '@colonnade/value';
+import type { Value, ValueObject } from '@colonnade/value';
 import {
+  canYieldSecret,
   describeFieldPath,
+  getMarkerContent,
   getMarkerTag,
   isMarker,
   isScalarTag,
+  listMarkerReferences,
   listMarkers,
   listSealedFields,
   type PathStep,
+  parseTextTemplate,
 } from '@colonnade/value/outline';
 import { createPreviousFieldLookup } from './secret-placement.ts';
 
@@ -48,6 +52,22 @@ function findPlainOverSecret(before: Value, after: Value): readonly PathStep[] |
   return search(after, []);
 }
 
+/** Readable parts are fine next to a secret, as in a URL with a password. So are references with nothing around them. */
 function isPlain(outline: Value): boolean {
-  return listMarkers(outline).every(({ tag }) => isScalarTag(tag));
+  const hasSecret = listMarkers(outline).some(({ tag, marker }) =>
+    tag === '!secret-text' ? listMarkerReferences(marker).length > 0 : canYieldSecret(marker),
+  );
+  return !hasSecret && hasLiteral(outline);
+}
+
+function hasLiteral(outline: Value): boolean {
+  if (typeof outline !== 'object' || outline === null) return true;
+  const tag = getMarkerTag(outline);
+  if (tag === '!text' || tag === '!secret-text') {
+    const pieces = parseTextTemplate(getMarkerContent(outline as ValueObject) as string);
+    return pieces.some((piece) => typeof piece === 'string');
+  }
+  if (tag !== undefined) return isScalarTag(tag);
+  const members = Object.values(outline) as Value[];
+  return members.length === 0 || members.some(hasLiteral);
 }
