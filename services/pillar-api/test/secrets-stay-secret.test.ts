@@ -22,6 +22,7 @@ before(async () => {
   world = await startApiWorld({ start: inProcess });
   admin = { url: world.api.url, token: world.adminToken };
   await sendOk(admin, 'PUT /review', { enabled: true });
+  await create({ name: 'other', value: 1 });
 });
 after(() => world[Symbol.asyncDispose]());
 
@@ -45,6 +46,14 @@ const EDITS: [string, object, unknown][] = [
   ['a field', { outline: { a: SECRET } }, { a: 'hunter2' }],
   ['a field, as a mapping', { outline: { a: SECRET } }, { a: { b: 'hunter2' } }],
   ['a field, as bytes', { outline: { a: SECRET } }, { a: { '!binary': 'aHVudGVyMg==' } }],
+  ['a field, as !text', { outline: { a: SECRET } }, { a: { '!text': 'hunter2' } }],
+  ['a whole secret, as !text', { value: 'old', is_secret: true }, { '!text': `hunter2\${other}` }],
+  [
+    'a field, as a !secret-text without a path',
+    { outline: { a: SECRET } },
+    { a: { '!secret-text': 'hunter2' } },
+  ],
+  ['a field, next to a !ref', { outline: { a: SECRET } }, { a: { b: 'hunter2', c: { '!ref': 'other' } } }],
   ['a generated password', { outline: { a: { '!generate': { type: 'password' } } } }, { a: 'hunter2' }],
   [
     'a field of a list item that also moves',
@@ -65,12 +74,45 @@ for (const [title, content, outline] of EDITS)
   });
 
 test('a secret can still be replaced, referred to, removed and unsealed', async () => {
-  await create({ name: 'other', value: 1 });
   const pillar = await create({ outline: { a: SECRET, b: SECRET, c: SECRET, port: 1 } });
   const outline = { a: { '!secret': 'new' }, b: { '!ref': 'other' }, port: 2 };
   assert.equal((await edit(pillar, outline)).status, 200);
   const unsealed = await sendOk(admin, `POST /pillars/${pillar.pid}/unseal`, { field: 'a' }, IF_MATCH_ANY);
   assert.deepEqual(unsealed.outline, { ...outline, a: 'new' });
+});
+
+test('a secret can become references alone, or a value that still holds a secret', async () => {
+  await create({ name: 'vault', outline: SECRET });
+  for (const a of [
+    { '!secret-ref': 'vault' },
+    { '!secret-text': `postgres://app:\${vault}@db` },
+    { '!text': `\${other}` },
+    { b: [{ '!ref': 'other' }] },
+    { user: 'app', password: { '!secret': 'new' } },
+    { user: 'app', password: { '!secret-ref': 'vault' } },
+  ])
+    assert.equal(
+      (await edit(await create({ outline: { a: SECRET } }), { a })).status,
+      200,
+      JSON.stringify(a),
+    );
+});
+
+test('a secret default becomes plain only with an explicit is_secret, or if it is removed first', async () => {
+  await sendOk(admin, 'POST /tasks/templates', { id: 'ship', name: 'ship', schema: true });
+  await sendOk(admin, 'POST /collections', { id: 'fleet', name: 'fleet' });
+  const save = (body: object) => sendAs(admin, 'PUT /tasks/template/ship/defaults', body);
+  const plain = { name: 'key', value: 'hunter2' };
+  const task = { tpl_id: 'ship', collections: ['fleet'], pillars: [plain] };
+  const refusal = /default key is secret.*is_secret/u;
+  for (const body of [{ pillars: [{ ...plain, is_secret: false }] }, { pillars: [plain], remove: ['key'] }]) {
+    assert.equal((await save({ pillars: [{ name: 'key', value: 'old', is_secret: true }] })).status, 200);
+    assertRefused(await save({ pillars: [plain] }), 409, refusal);
+    assertRefused(await sendAs(admin, 'POST /tasks', { ...task, save_as_defaults: true }), 409, refusal);
+    await sendOk(admin, 'POST /tasks', task);
+    assert.equal((await save(body)).status, 200);
+  }
+  assert.equal((await save({ pillars: [plain] })).status, 200);
 });
 
 test('a list can lose an item with a secret, although a plain item takes its position', async () => {

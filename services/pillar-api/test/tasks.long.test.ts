@@ -193,9 +193,10 @@ describe('templates and tasks over HTTP', () => {
     ).filter(({ name }) => name === 's');
     assert.notEqual(second?.pid, first?.pid);
     assert.equal(await reveal(second?.pid ?? ''), 'another one');
-    assert.deepEqual(await saveAndListValues({ pillars: [{ name: 's', value: 2 }], remove: ['a'] }), [
-      ['s', 2],
-    ]);
+    assert.deepEqual(
+      await saveAndListValues({ pillars: [{ name: 's', value: 2, is_secret: false }], remove: ['a'] }),
+      [['s', 2]],
+    );
     assertProblem(await put({ pillars: [secret, secret] }), 422, 'unprocessable', 'pillars');
     const nested = [{ name: 'a', value: { $enc: {} }, is_secret: true }];
     assertProblem(await put({ pillars: nested }), 422, 'value_invalid');

@@ -25,7 +25,7 @@ export async function readTemplateDefaults(
 /**
  * Builds the mutations that save these values as a user's defaults for a template. A secret is never updated in place,
  * so a default that is currently secret is deleted and recreated.
- * @throws ColonnadeError `forbidden` | `value_invalid` | `unprocessable` (too many) | any crypto-kms error
+ * @throws ColonnadeError `forbidden` | `conflict` | `value_invalid` | `unprocessable` (too many) | any crypto-kms error
  */
 export async function draftTemplateDefaults(
   deps: { store: Pick<EstateStore, 'listPillars'>; kms: KmsClient },
@@ -45,12 +45,19 @@ export async function draftTemplateDefaults(
     drop(pillar);
     defaultsByName.delete(name);
   }
-  for (const { name, value, is_secret: isSecret = false } of change.pillars) {
+  for (const { name, value, is_secret: statedSecrecy } of change.pillars) {
+    const isSecret = statedSecrecy ?? false;
     const context = { ...target, name };
     await requirePermissionOn(caller.principal, 'pillar:write', context);
     checkPlainValue(value);
     const storedValue = isSecret ? await sealForStore(deps.kms, caller, context, value) : value;
     const pillar = defaultsByName.get(name);
+    if (pillar?.isSecret && statedSecrecy === undefined)
+      throw new ColonnadeError(
+        'conflict',
+        `pillars: your default ${name} is secret. Set is_secret to true to keep it secret, or to false to make it plain`,
+        { field: 'pillars' },
+      );
     if (pillar !== undefined && !pillar.isSecret) {
       const { pid, tick: expectTick } = pillar;
       mutations.push({ kind: 'pillar.update', pid, expectTick, value: storedValue, isSecret });
