@@ -1,6 +1,9 @@
 // A secret gains readers only through someone who may reveal it, even if the pillar itself doesn't move.
 import assert from 'node:assert/strict';
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { after, before, test } from 'node:test';
+import { startOidcIssuer } from '@colonnade/test-support/oidc/issuer';
 import {
   type ApiUser,
   assertRefused,
@@ -12,10 +15,12 @@ import {
   sendOk,
 } from '@colonnade/test-support/pillar-api/review-requests';
 import { startTeamsWorld, type TeamsWorld } from '@colonnade/test-support/pillar-api/teams';
+import { tempDir } from '@colonnade/test-support/temp';
 import { inProcess } from './in-process.ts';
 
 const REFUSAL = /needs the permission secret:reveal.*new readers/u;
 
+const resources = new AsyncDisposableStack();
 let teams: TeamsWorld;
 let admin: ApiUser;
 /** Edits the whole estate, and reveals nothing. */
@@ -23,13 +28,18 @@ let editor: ApiUser;
 let web: ApiUser;
 
 before(async () => {
-  teams = await startTeamsWorld({ start: inProcess });
+  const issuer = resources.use(await startOidcIssuer('colonnade'));
+  const OIDC_ROLES_FILE = join(resources.use(await tempDir('readers')).path, 'roles.json');
+  const roles = [{ group: 'guests', role: 'secret-reader', collections: ['lobby'] }];
+  await writeFile(OIDC_ROLES_FILE, JSON.stringify(roles));
+  const env = { OIDC_ISSUER: issuer.url, OIDC_AUDIENCE: 'colonnade', OIDC_ROLES_FILE };
+  teams = resources.use(await startTeamsWorld({ start: inProcess, env }));
   ({ admin } = teams);
   await sendOk(admin, 'PUT /review', { enabled: true });
   editor = await createToken(admin, 'editor', 'editor');
   web = await teams.createMember('web');
 });
-after(() => teams[Symbol.asyncDispose]());
+after(() => resources.disposeAsync());
 
 const addCollection = (id: string, parent_id: string) =>
   sendOk(admin, 'POST /collections', { id, name: id, parent_id });
@@ -104,6 +114,18 @@ test('a scoped secret-reader counts as a new reader', async () => {
   await addCollection('vendor', 'db');
   await createToken(admin, 'vendor', { role: 'secret-reader', collections: ['vendor'] });
   assertRefused(await move(editor, 'scoped', 'vendor'), 403, REFUSAL);
+});
+
+test('a group of OIDC_ROLES_FILE counts as a new reader, also of a secret that is newer than the proposal', async () => {
+  for (const id of ['lobby', 'trunk', 'crate']) await addCollection(id, 'db');
+  const propose = (id: string) =>
+    sendOk(editor, `PATCH /collections/${id}?propose=true`, { parent_id: 'lobby' }, IF_MATCH_ANY);
+  const apply = ({ id }: JsonRow) => sendAs(editor, `POST /proposals/${id}/apply`);
+  const proposal = await propose('trunk');
+  await addPillar('trunk');
+  assertRefused(await move(editor, 'trunk', 'lobby'), 403, REFUSAL);
+  assertRefused(await apply(proposal), 403, REFUSAL);
+  assert.equal((await apply(await propose('crate'))).status, 200);
 });
 
 const SECRET_PLACES: Record<string, (id: string) => Promise<unknown>> = {
@@ -196,7 +218,7 @@ test("files can neither move a collection's secrets nor bring them back under an
         commit: after ? '2'.repeat(40) : commit,
         after,
       },
-      { kind: 'collection', id: 'repo', name: 'repo', parent: 'db' },
+      { kind: 'collection', id: 'repo', name: 'repo' },
       { kind: 'collection', id: 'repo-vendor', name: 'repo-vendor', parent: 'repo' },
       { ...scope, name: scope.id, parent },
       ...pillars,

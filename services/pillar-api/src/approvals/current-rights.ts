@@ -15,6 +15,7 @@ import { isRevoked } from '../auth/revocations.ts';
 import { catchForbiddenError, requirePermissionOn } from '../auth/rights.ts';
 import type { Estate } from '../estate/estate.ts';
 import { authorizeApplier } from '../git/repository-permissions.ts';
+import type { NewReadersDeps } from '../pipeline/checks/new-readers.ts';
 import { authorizeProposal } from '../pipeline/checks/permissions.ts';
 import type { SecretPlacementDeps } from '../pipeline/checks/secret-placement.ts';
 import { withApproverGroups } from './approver-groups.ts';
@@ -26,7 +27,11 @@ import type { Proposal } from './proposal.ts';
 import { findApplyRefusal, type Reviewer } from './rights.ts';
 import { findReviewableProtections } from './team-review.ts';
 
-type Deps = SecretPlacementDeps & { store: Estate['store']; signInSettings?: SignInSettings | undefined };
+type Deps = SecretPlacementDeps &
+  Pick<NewReadersDeps, 'listSignInRoles'> & {
+    store: Estate['store'];
+    signInSettings?: SignInSettings | undefined;
+  };
 type OptionalRefusal = ColonnadeError | undefined;
 
 /** `deleted` is an API token that is gone. `unknown` is a sign-in whose roles the proposal does not record. */

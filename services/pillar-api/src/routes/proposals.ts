@@ -55,6 +55,7 @@ import { maskPlan, maskProposal } from '../approvals/team-view.ts';
 import { readWrittenChanges } from '../approvals/written-changes.ts';
 import type { Principal } from '../auth/authenticate.ts';
 import { listCollectionHolders } from '../auth/collection-holders.ts';
+import { listSignInRoles } from '../auth/sign-in-roles.ts';
 import { viewPlanOutcome } from '../effects/coverage.ts';
 import { annotateAudit, getCurrentReason } from '../estate/audit-annotations.ts';
 import { createRequestlessActor } from '../estate/pipeline-types.ts';
@@ -94,6 +95,7 @@ export function proposalRoutes(deps: RouteDeps): readonly Route[] {
     references: deps.references,
     signInSettings,
     listCollectionHolders: (id: string) => listCollectionHolders(id, signInSettings, deps.oidc?.groupRoles),
+    listSignInRoles: () => listSignInRoles(signInSettings, deps.oidc?.groupRoles),
   });
   const plan = (proposal: Proposal, viewer?: Rights) =>
     enqueue(proposal.id, () =>

@@ -7,7 +7,6 @@ import {
   minionTarget,
   type Permission,
   parseSchemaId,
-  type SignInSettings,
 } from '@colonnade/contracts';
 import { getExplicitCollections, isEndState, type MinionRecord } from '@colonnade/estate-store';
 import type { Principal } from '../../auth/authenticate.ts';
@@ -21,7 +20,6 @@ import {
   requirePermissionOn,
   requireSaltControlNamePermission,
 } from '../../auth/rights.ts';
-import { listSignInRoles } from '../../auth/sign-in-roles.ts';
 import { withNewTasks } from '../../auth/task-places.ts';
 import {
   type ChangeEntryPoint,
@@ -211,7 +209,7 @@ function includeNewTasks(principal: Principal, records: readonly RecordChange[])
  * @throws ColonnadeError `forbidden`
  */
 export async function authorizeProposal(
-  deps: SecretPlacementDeps & Pick<NewReadersDeps, 'store'> & { signInSettings?: SignInSettings | undefined },
+  deps: SecretPlacementDeps & NewReadersDeps,
   principal: Principal,
   entryPoint: ChangeEntryPoint,
   { records, ruled, pillars, faults }: ChangeEvaluation,
@@ -228,8 +226,7 @@ export async function authorizeProposal(
   const byRule =
     entryPoint === 'git' && !principal.access.estateWide.has('minion:write') ? ruled.records : [];
   for (const record of [...records, ...byRule]) await authorizeRecordChange(deps, author, entryPoint, record);
-  const readerDeps = { store: deps.store, listSignInRoles: () => listSignInRoles(deps.signInSettings) };
-  await authorizeNewReaders(readerDeps, author, entryPoint, records);
+  await authorizeNewReaders(deps, author, entryPoint, records);
   const forcedProblem = isCheckEnforced(entryPoint, 'references') ? faults.find(isForcible) : undefined;
   if (forcedProblem !== undefined && !(await canForceBreakingChange(principal, pillars)))
     throw toForceDenial(forcedProblem).error;
