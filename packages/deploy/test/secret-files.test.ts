@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { tempDir } from '@colonnade/test-support/temp';
+import { findCopiedKeyFile } from '../src/folder-copy/unpack.ts';
 import { openSecrets } from '../src/secrets.ts';
 
 test('a password may be UTF-16 but not Latin-1, while a raw root key and PEM are left alone', async () => {
@@ -19,4 +20,14 @@ test('a password may be UTF-16 but not Latin-1, while a raw root key and PEM are
   assert.match(read('console.crt', latin1), /PEM$/u);
   const key = Buffer.alloc(32, 0xff);
   assert.equal(read('root-key', key), key.toString('base64'));
+});
+
+test('a copy of the folder gives the same root key if it was saved as UTF-16', () => {
+  const key = Buffer.alloc(32, 7).toString('base64');
+  const file = {
+    name: 'secrets/root-key',
+    bytes: Buffer.from(`\ufeff${key}\r\n`, 'utf16le'),
+    isExecutable: false,
+  };
+  assert.equal(findCopiedKeyFile([file], 'root-key'), key);
 });

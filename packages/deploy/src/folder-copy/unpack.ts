@@ -2,6 +2,7 @@
 import { existsSync, globSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { ColonnadeError, formatQuantity, formatShortList } from '@colonnade/contracts';
+import { decodeTextFile } from '@colonnade/contracts/text-file';
 import { type DecryptionContext, decryptBytes } from '../backup/decryption.ts';
 import { HOOKS_DIR_NAME } from '../config/operator-files.ts';
 import { isRootKeyFile, ROOT_KEY_NAMES } from '../root-key/keys.ts';
@@ -30,7 +31,8 @@ export async function decryptFolderCopy(
 /** Reads a root key or its ID from a copy, as `SecretsFolder.find` does from a folder. */
 export function findCopiedKeyFile(files: readonly ArchivedFile[], name: string): string | undefined {
   const bytes = files.find((file) => file.name === `secrets/${name}`)?.bytes;
-  return bytes?.length === 32 ? bytes.toString('base64') : bytes?.toString().trim();
+  if (bytes?.length === 32) return bytes.toString('base64');
+  return (bytes && name.endsWith('root-key') ? decodeTextFile(bytes, name) : bytes?.toString())?.trim();
 }
 
 /** The IDs of the current and the old root key, in that order. */

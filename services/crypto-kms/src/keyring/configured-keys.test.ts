@@ -29,6 +29,12 @@ describe('loads the same key from every supported form', () => {
     ['base64 in a file', async () => ({ file: await writeKeyFile(key.toString('base64')) })],
     ['base64 and a line end', async () => ({ file: await writeKeyFile(`${key.toString('base64')}\n`) })],
     ['base64 and CR LF', async () => ({ file: await writeKeyFile(`${key.toString('base64')}\r\n`) })],
+    ...(['utf8', 'utf16le'] as const).map((encoding): [string, () => Promise<{ file: string }>] => [
+      `base64 in ${encoding} with a byte order mark`,
+      async () => ({
+        file: await writeKeyFile(Buffer.from(`\ufeff${key.toString('base64')}\r\n`, encoding)),
+      }),
+    ]),
     ['the bytes themselves', async () => ({ file: await writeKeyFile(key) })],
     ['a file nobody may write', async () => ({ file: await writeKeyFile(key, 0o400) })],
   ];
@@ -38,6 +44,13 @@ describe('loads the same key from every supported form', () => {
       assert.equal(kek?.kid, kid);
       assert.deepEqual(kek?.key.export(), key);
     });
+  }
+});
+
+test('keeps raw bytes that begin like a byte order mark', async () => {
+  for (const mark of ['efbbbf', 'fffe', 'feff']) {
+    const raw = Buffer.from(mark.padEnd(64, '41'), 'hex');
+    assert.deepEqual(loadKek({ file: await writeKeyFile(raw), kid })?.key.export(), raw);
   }
 });
 

@@ -1,5 +1,6 @@
 import { createSecretKey, type KeyObject } from 'node:crypto';
 import { ColonnadeError, formatQuantity, PILLARS_KEY_NAME } from '@colonnade/contracts';
+import { decodeTextFile } from '@colonnade/contracts/text-file';
 import type { KmsStateStore } from '@colonnade/keyring';
 import {
   createFixedKeys,
@@ -127,7 +128,7 @@ function loadKey(source: KeySource, names: KeyNames): KeyObject | undefined {
 function readKeyFile(path: string, name: string): Buffer | undefined {
   const bytes = readPrivateFile(path, name);
   try {
-    if (bytes.length !== KEY_BYTES) return decodeBase64(bytes.toString('latin1').replace(/\r?\n$/u, ''));
+    if (bytes.length !== KEY_BYTES) return decodeKeyText(bytes);
     // 32 base64 characters encode only 24 bytes, so using them as raw bytes would give a key with just 192 bits of
     // entropy.
     if (/^[A-Za-z0-9+/=]{32}$/u.test(bytes.toString('latin1'))) {
@@ -138,6 +139,16 @@ function readKeyFile(path: string, name: string): Buffer | undefined {
     return Buffer.from(bytes);
   } finally {
     bytes.fill(0);
+  }
+}
+
+/** Decodes a key file that holds base64. Returns undefined for any other content. */
+export function decodeKeyText(bytes: Buffer): Buffer | undefined {
+  try {
+    return decodeBase64(decodeTextFile(bytes, 'the key').replace(/\r?\n$/u, ''));
+  } catch {
+    // The advice to save it as UTF-8 would be wrong for a raw key of the wrong length.
+    return undefined;
   }
 }
 

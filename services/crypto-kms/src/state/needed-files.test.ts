@@ -77,6 +77,21 @@ test('a configured KEK file is needed even if there is a keyring', async () => {
   assert.deepEqual(listProblems(), ['is missing']);
 });
 
+test('a key file may be saved in another encoding, but not with another key', async () => {
+  await using dir = await tempDir('needed');
+  const kekFile = path.join(dir.path, 'kek');
+  const save = (content: Buffer) => writeFileSync(kekFile, content, { mode: 0o600 });
+  const key = randomBytes(32);
+  save(Buffer.from(`\ufeff${key.toString('base64')}\r\n`, 'utf16le'));
+  const list = trackInMemoryFileCopies(() => listKeyFiles({ kekFile, rootKeyFile: undefined, kid: 'k' }));
+  const listProblems = () => list().flatMap((file) => file.findProblem() ?? []);
+  assert.deepEqual(listProblems(), []);
+  save(key);
+  assert.deepEqual(listProblems(), []);
+  save(randomBytes(32));
+  assert.equal(listProblems().length, 1);
+});
+
 test('folders that were empty are written back too', async () => {
   await using dir = await tempDir('needed');
   const { state, listFiles } = openStateFolderWithCopies(dir.path, makeRoot());

@@ -9,7 +9,7 @@ import {
   trackInMemoryFileCopies,
 } from '@colonnade/service-kit/restart';
 import type { KmsConfig } from '../config.ts';
-import { loadKek } from '../keyring/configured-keys.ts';
+import { decodeKeyText, loadKek } from '../keyring/configured-keys.ts';
 import { USED_GRANTS_FOLDER } from '../spent-tokens.ts';
 import { trackRemovedEntries } from './removed-entries.ts';
 
@@ -23,9 +23,7 @@ export function listKeyFiles({
     if (file === undefined) return [];
     const check = (_: Buffer, previous: Buffer) => {
       const key = loadKek({ file, kid })?.key.export();
-      return key?.equals(previous) || key?.equals(Buffer.from(String(previous), 'base64'))
-        ? undefined
-        : REPLACED_FILE_FAULTS.key;
+      return key?.equals(decodeKeyText(previous) ?? previous) ? undefined : REPLACED_FILE_FAULTS.key;
     };
     return { path: file, isIrreplaceable: true, check };
   });
