@@ -2,10 +2,12 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { PREVIOUS_RELEASE } from '@colonnade/contracts/handover';
+import { createRecoveryKey } from '@colonnade/test-support/protectors';
 import { LAST_RELEASE } from '@colonnade/test-support/releases';
 import { VERSION } from '../../packages/service-kit/src/version.ts';
 import type { SimulatedHost } from './hosts.ts';
-import { type Site, skipWithoutSite, startSite } from './site.ts';
+import { type Site, startSite } from './site.ts';
+import { formatTimeAfter, readJournal, skipWithoutTimers } from './timers.ts';
 import { runWithTraffic, WRITE_EVENT_HOOK } from './traffic.ts';
 import { assertFailedBackupChangesNothing, type DeployedRelease, deployRelease } from './upgrade.ts';
 
@@ -20,7 +22,13 @@ kill -KILL $!; wait`;
 const READ_CONTENTS = `{ colonnade pillar reveal kept --root; colonnade history kept --root --json
 colonnade master list --json; } | sed 's/"etag":"[^,}]*//g'`;
 
-const skip = await skipWithoutSite();
+/** An upgrade may stay unfinished for days, during which the previous release's jobs are the only ones. */
+async function assertNotifyStillRuns(host: SimulatedHost): Promise<void> {
+  await host.sh('systemctl start colonnade-notify');
+  assert.doesNotMatch(await readJournal(host, 'notify'), /Skipped/u);
+}
+
+const skip = await skipWithoutTimers();
 
 function describeUpgrade(name: string, hostCount: number, addTests?: (getSite: () => Site) => void): void {
   describe(name, { skip, timeout: 2_700_000 }, () => {
@@ -33,12 +41,13 @@ function describeUpgrade(name: string, hostCount: number, addTests?: (getSite: (
       site = await startSite(addTests ? 4 : 3);
       hosts = site.hosts.all.slice(0, hostCount);
       await site.operator.run(WRITE_EVENT_HOOK);
-      old = await deployRelease(
-        LAST_RELEASE,
-        site,
-        hosts,
-        hostCount > 1 ? { instances: { 'hook-runner': 2 } } : {},
-      );
+      if (hostCount > 1) {
+        old = await deployRelease(LAST_RELEASE, site, hosts, { instances: { 'hook-runner': 2 } });
+      } else {
+        const to = [await createRecoveryKey(site.operator.resolvePath('recovery'))];
+        const jobs = { backup: { at: formatTimeAfter(12 * 60), to }, notify: 'cat >/dev/null' };
+        old = await deployRelease(LAST_RELEASE, site, hosts, jobs, '--recovery-key recovery');
+      }
       await old.run('printf kept | colonnade pillar create kept --root --secret');
       contents = await old.run(READ_CONTENTS);
     });
@@ -57,6 +66,7 @@ function describeUpgrade(name: string, hostCount: number, addTests?: (getSite: (
       const { operator } = site;
       async function upgrade(): Promise<void> {
         await operator.run(INTERRUPTED_APPLY);
+        if (hostCount === 1) await assertNotifyStillRuns(site.hosts.all[0]);
         const backup = (await operator.run('ls -d before-*')).trim();
         const output = await operator.run('colonnade deploy apply 2>&1');
         t.diagnostic(output);

@@ -19,6 +19,7 @@ export async function deployRelease(
   site: Site,
   hosts: readonly SimulatedHost[],
   overrides: object = {},
+  applyOptions = '',
 ) {
   const { operator } = site;
   const dir = await installRelease(commit);
@@ -40,7 +41,7 @@ ${script}`);
     return stdout;
   }
   await run(`'${process.execPath}' '${dir}/scripts/release.ts' --archive old.tar.gz
-colonnade deploy apply; . ./cli.env; colonnade deploy master salt-east
+colonnade deploy apply ${applyOptions}; . ./cli.env; colonnade deploy master salt-east
 printf t0 | colonnade pillar create password --root --secret`);
   /** The versions of the running services, according to their folders. */
   async function listRunningVersions(): Promise<string[]> {

@@ -29,6 +29,9 @@ export const HANDOVER_SERVICE_METADATA: Readonly<Record<string, string>> = Objec
   ),
 );
 
+/** The previous release's backup and notify jobs skip their runs on a host whose marker lacks this line. */
+export const HANDOVER_MARKER_LINE = 'with jobs';
+
 /** The fields of an audit entry that the previous pillar-api expects only if it has sent the flag. */
 const AUDIT_FIELDS_BY_FLAG: Readonly<Record<string, readonly string[]>> = {
   with_revealed: ['revealed'],

@@ -1,4 +1,5 @@
 import { ColonnadeError } from '@colonnade/contracts';
+import { HANDOVER_MARKER_LINE } from '@colonnade/contracts/handover';
 import { createBridgeKeyOnFirstInstall } from '../bridge-keys.ts';
 import { buildInstanceFiles } from '../config/files.ts';
 import { filterReachable, type Installation, listHostsRunningPart, listInstances } from '../installation.ts';
@@ -112,7 +113,7 @@ export const writeMissingInstallationMarkers = (site: Installation): Promise<voi
   writeMarkers(site, `[ -e ${INSTALLATION_MARKER_FILE} ] || { ${WRITE_MARKER_SCRIPT}; }`);
 
 async function writeMarkers(site: Installation, script: string): Promise<void> {
-  const text = `${getRootKeyId(site)}\n${describeLayout(site)}${VERSION_SEPARATOR}${site.version}\n`;
+  const text = `${getRootKeyId(site)}\n${describeLayout(site)}${VERSION_SEPARATOR}${site.version}\n${HANDOVER_MARKER_LINE}\n`;
   await Promise.all(filterReachable(site, site.hosts).map((host) => runOnHost(site, host, script, text)));
 }
 
