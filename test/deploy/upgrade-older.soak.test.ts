@@ -25,7 +25,7 @@ test('apply stops a host of release 0.3, backs it up, upgrades it and starts it'
   assert.deepEqual(await old.listRunningVersions(), [VERSION]);
   await site.waitForSaltPassword('t0');
 
-  await old.run('colonnade backup restore before-* --replace');
+  await old.run('colonnade backup restore before-* --replace --yes');
   assert.deepEqual(await old.listRunningVersions(), ['0.3.0']);
   assert.match(await old.run('colonnade pillar reveal password --root'), /t0/u);
 });

@@ -100,7 +100,7 @@ function describeUpgrade(name: string, hostCount: number, addTests?: (getSite: (
     });
 
     test('the previous CLI restores the backup, which brings its release back', async () => {
-      const output = await old.run('colonnade backup restore before-* --replace 2>&1');
+      const output = await old.run('colonnade backup restore before-* --replace --yes 2>&1');
       assert.doesNotMatch(output, /lost-data\.md|made the backup/u);
       assert.deepEqual(await old.listRunningVersions(), [PREVIOUS_RELEASE]);
       assert.equal(await old.run(READ_CONTENTS), contents);
