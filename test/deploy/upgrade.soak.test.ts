@@ -72,7 +72,7 @@ function describeUpgrade(name: string, hostCount: number, addTests?: (getSite: (
         t.diagnostic(output);
         // No retry, because `apply` returns only once the API serves.
         await operator.run('colonnade pillar create afterwards --root --value 1');
-        assert.match(output, new RegExp(`${backup} --replace" with the CLI of ${PREVIOUS_RELEASE}`, 'u'));
+        assert.match(output, new RegExp(`${backup}' --replace" with the CLI of ${PREVIOUS_RELEASE}`, 'u'));
         assert.doesNotMatch(output, /backing up|stopping all|restarted (mongodb|redis|sentinel)/u);
         assert.equal((await operator.run('ls -d before-*')).trim(), backup);
       }
