@@ -98,6 +98,16 @@ test('an upgrade refuses a new root key, and services that it cannot restart', a
   assert.throws(() => plan(record, { installed, running: [api, api] }), /still run on c\.example/u);
 });
 
+test('an upgrade refuses to replace a protected root key', async (t) => {
+  const { site } = await openSite(t, { root_key: { recovery: [`age1${'q'.repeat(58)}`], tpm: true } });
+  const evidence = { records: [appliedBy(PREVIOUS_RELEASE)], installed: [], replaced: [], running: [] };
+  const plan = () => planUpgrade({ ...site, recoveryKey: 'recovery.txt' }, evidence);
+  writePrivateFile(site.secrets.path('old-root-key.age'), '');
+  assert.throws(plan, /cannot change the root key too/u);
+  writePrivateFile(site.secrets.path('root-key.age'), '');
+  assert.equal(plan()?.from, PREVIOUS_RELEASE);
+});
+
 test('a newer release is refused, and the backup is named as the way back', async (t) => {
   for (const config of [{}, COMPOSE]) {
     const { site } = await openSite(t, config);
