@@ -13,6 +13,7 @@ const report = {
   diff: [],
   diff_more: false,
   problems: [],
+  warnings: [],
 };
 const counts = { minions: { created: 1, updated: 0, unchanged: 0 } };
 const DRY_RUN: StubResponses = {
