@@ -222,7 +222,7 @@ describe("an estate's MongoDB database", { skip: await skipWithoutMongo() }, () 
     let killed: Promise<unknown> | undefined;
     const reads: string[] = [];
     const onCommand = ({ commandName, command }: CommandStartedEvent) => {
-      if (commandName !== 'find' || command.find !== 'colonnade_collections' || !command.lsid) return;
+      if (commandName !== 'find' || command.find !== 'colonnade_collections' || !command.txnNumber) return;
       reads.push(command.filter._id);
       killed ??= db.command({ killSessions: [command.lsid] });
     };
