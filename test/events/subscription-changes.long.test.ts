@@ -120,10 +120,11 @@ test('a subscription without a webhook has no secret to rotate', async () => {
   assert.match(stderr, /poller has no webhook/u);
 });
 
-test("changing a service's types warns only a client that asks, because released CLIs print every field", async () => {
+test("changing a service's types warns of a subscription that it leaves without events", async () => {
   await admin('POST /services', { id: 'farm', types: [{ type: 'a' }], subscription: { events: ['farm:a'] } });
   const { status, warnings } = await admin('PUT /services/farm', { types: [] }, IF_EXISTS);
-  assert.deepEqual([status, warnings], [200, undefined]);
+  assert.deepEqual([status, warnings.length], [200, 1]);
+  assert.match(warnings[0], /^farm subscribes to farm:a, but after this change no service can publish/u);
 });
 
 test('a new subscription can start from an earlier time, and an existing one cannot', async () => {

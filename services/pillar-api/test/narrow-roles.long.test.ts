@@ -158,9 +158,10 @@ test('a revocation counts the sign-ins, names the remaining tokens and warns abo
   assert.match(await runOnTerminal(admin, 'revocation create --user temp'), /and ended 1 sign-in\n/u);
 });
 
-test('a revocation has no new field unless the client asks, because released CLIs print every one', async () => {
+test('a revocation warns of a name that nobody has', async () => {
   const { sign_ins_ended, warnings } = await sendOk(admin, 'POST /revocations', { sub: 'nobody' });
-  assert.deepEqual([sign_ins_ended, warnings], [undefined, undefined]);
+  assert.equal(sign_ins_ended, 0);
+  assert.match(String(warnings), /^no sign-in or token names the user nobody/u);
 });
 
 test("a demoted person's earlier sign-in ends, even if they have no role left", async () => {

@@ -148,8 +148,11 @@ describe('a mapping that hides another', () => {
 });
 
 describe('a doubtful rule', () => {
+  /** Leaves out the reminder that only a preview gives, for every rule on grains. */
   const preview = async (rule: object) =>
-    listDetails((await sendOk(editor, 'POST /collections/ruled/rule/preview', { rule })).warnings).join('\n');
+    listDetails((await sendOk(editor, 'POST /collections/ruled/rule/preview', { rule })).warnings)
+      .filter((detail) => !detail.startsWith('a host could join'))
+      .join('\n');
 
   test('compares text with a number, or tests a field that no inventory has', async () => {
     const cpus = 'properties.grains.cpus';
