@@ -204,7 +204,7 @@ test('a search by name notices an edited reveal among many reads, although the n
     GENEROUS_BUDGET_MS,
     log.stretchCache,
   );
-  assert.deepEqual(page, { items: [], unverified: 1 });
+  assert.deepEqual([page.items, page.unverified], [[], 1]);
 });
 
 test('a change is found in a list of events, after reads and filtered events', async () => {

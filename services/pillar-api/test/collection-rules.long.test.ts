@@ -83,6 +83,9 @@ describe('collections with a rule', () => {
       count: ids.length,
       minions: ids.map((id) => `m1/${id}`),
     });
+    const warnings = [
+      'a host could join debian by changing its own grains. The rule tests os.name, which hosts report themselves. To limit who can join, add conditions on master and minion_id',
+    ];
     await setRule('debian', DEBIAN);
     await register('mute-1', ['debian']);
     const otherRule = {
@@ -95,11 +98,13 @@ describe('collections with a rule', () => {
       matching: toMinionSummary('db-1', 'mute-1'),
       joining: toMinionSummary('db-1'),
       leaving: toMinionSummary('web-1'),
+      warnings,
     });
     assert.deepEqual(toPlainBody(await preview(DEBIAN)), {
       matching: toMinionSummary('web-1'),
       joining: toMinionSummary(),
       leaving: toMinionSummary(),
+      warnings,
     });
     assert.deepEqual(toPlainBody(await preview(null)), {
       matching: toMinionSummary(),
