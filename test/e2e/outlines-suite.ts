@@ -307,14 +307,12 @@ export function testOutlines(getEnv: () => Promise<Record<string, string>>): voi
     assert.deepEqual((await fetchPillar()).lives, { ...expected, port: 3 });
     const replaced = await callBulkRoute('/import?replace_secrets=true', buildRecord('!secret other-text'));
     assert.doesNotMatch(replaced.text, /other-text/u);
-    const quoted = await callBulkRoute(
-      '/import?dry_run=true&replace_secrets=true',
-      buildRecord('{"!secret": x}'),
-    );
-    assert.match(quoted.text, /is an ordinary key in YAML/u);
+    const dryRunImport = (text: string) => callBulkRoute('/import?replace_secrets=true&dry_run=true', text);
+    const quoted = buildRecord('{"!secret": x}');
+    assert.match((await dryRunImport(quoted)).text, /lives:key is secret, and an edit can't make it plain/u);
+    assert.match((await dryRunImport(quoted.replace('lives', 'other'))).text, /is an ordinary key in YAML/u);
     // A secret may have the same value as a field that stays plain, but not as one that the import would have to purge.
     const likePort = buildRecord("!secret '3'");
-    const dryRunImport = (text: string) => callBulkRoute('/import?replace_secrets=true&dry_run=true', text);
     assert.match((await dryRunImport(likePort)).text, /"acceptable":true/u);
     assert.match(
       (await dryRunImport(likePort.replace('port: 3', 'port: 4'))).text,
