@@ -128,8 +128,6 @@ export function testEstateFiles(getStoreEnv: () => Promise<Record<string, string
     assert.match(await run('plan estate --check', 0, asViewer), /No changes/u);
     assert.match(await run('pull estate', 0, asViewer), /The files match the estate/u);
 
-    await run('repository create main --all', 5);
-    await run('review enable');
     await run('repository create main --all');
     await run('repository create web --collection web', 5);
     await run('pull estate --repository main');

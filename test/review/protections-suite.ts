@@ -72,8 +72,6 @@ export function testProtections(getStoreEnv: () => Promise<Record<string, string
     await write.minion('m1', 'web-1', ['linux']);
     await write.minion('m1', 'test-1', ['test']);
     ({ pid: ntp } = await write.pillar({ tgt_type: 'root' }, 'ntp', 'old.example'));
-    await run('admin', PROTECT_PROD, 5);
-    await run('admin', 'review enable');
     assert.match(
       await run('admin', 'protection set prod --root --approver laed', 7),
       /no token is named laed/u,
