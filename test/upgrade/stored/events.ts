@@ -1,4 +1,4 @@
-// What outside services and masters keep in the streams and the exchange.
+// The data that outside services and masters keep in the streams and the exchange.
 import assert from 'node:assert/strict';
 import { randomBytes, randomUUID } from 'node:crypto';
 import { once } from 'node:events';

@@ -1,4 +1,4 @@
-// What a master's host reports to the server, and what its Salt module keeps on disk.
+// The reports of a master's host, and the files of its Salt module.
 import assert from 'node:assert/strict';
 import { rm, symlink } from 'node:fs/promises';
 import { derivePublicBridgeKey } from '@colonnade/contracts';

@@ -1,4 +1,4 @@
-// What the services remember about themselves and their work.
+// The data that the services keep about themselves and their work.
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { writeFile } from 'node:fs/promises';

@@ -1,4 +1,4 @@
-// What teams add to tokens, subscriptions, protections, repositories and deleted collections.
+// The fields that teams add to tokens, subscriptions, protections, repositories and deleted collections.
 import assert from 'node:assert/strict';
 import { importRecords } from './estate.ts';
 import { createService, receiveEvents, waitForBacklog } from './events.ts';
