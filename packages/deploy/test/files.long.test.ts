@@ -379,7 +379,7 @@ test('in Kubernetes, instances sets replicas and the minimum of an autoscaler', 
   const secrets = parseAllDocuments(read('secrets.yaml')).map((document) => document.toJS());
   const readSecretFile = (name: string, file: string) =>
     String(Buffer.from(secrets.find(({ metadata }) => metadata.name.startsWith(name)).data[file], 'base64'));
-  assert.match(readSecretFile('crypto-kms', '3.start'), /^exec node/mu);
+  assert.match(readSecretFile('crypto-kms', '0.start'), /^exec node/mu);
   assert.match(readSecretFile('hook-runner', '0.start'), /HOOKS_FAILOVER=standby/u);
   assert.deepEqual(
     (await createSite(t, readSecretFile('operator', 'colonnade.yaml'))).config.instances,
