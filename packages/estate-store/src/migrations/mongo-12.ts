@@ -43,8 +43,10 @@ async function moveMetadata(db: Db): Promise<void> {
     open(db, 'meta').updateOne({ _id }, { $setOnInsert: { value } }, { upsert: true });
   const notes = open(db, 'notes');
   const note = await notes.findOne({ _id: INSTALLATION_NOTE_ID });
-  if (note !== null) await save('installation', note.reason);
-  await notes.deleteOne({ _id: INSTALLATION_NOTE_ID }).catch(ignoreUnauthorized);
+  if (note !== null) {
+    await save('installation', note.reason);
+    await notes.deleteOne({ _id: INSTALLATION_NOTE_ID }).catch(ignoreUnauthorized);
+  }
 
   const leases = open(db, 'leases');
   for (const { _id, holder, expires_at } of await leases.find({}, BY_ID).toArray()) {
