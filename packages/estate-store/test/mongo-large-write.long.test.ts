@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { openMongoStore } from '@colonnade/estate-store';
 import { skipWithoutMongod } from '@colonnade/test-support/mongo';
 import { startReplicaSet } from '@colonnade/test-support/replica-set';
+import { SCHEMA_VERSION } from '../src/migrations/mongo.ts';
 import { openConnection } from '../src/mongo/connection.ts';
 import { createWriteQueue, type WriteJob } from '../src/mongo/write-queue.ts';
 
@@ -14,7 +15,7 @@ test('reports a write that is too large or too slow for MongoDB as too large, an
   const options = { url: replicaSet.url, database: 'large', operationTimeoutMs: 60_000 };
   const migrations: number[] = [];
   await using store = await openMongoStore({ ...options, onMigrate: (schema) => migrations.push(schema) });
-  assert.deepEqual(migrations, [7]);
+  assert.deepEqual(migrations, [SCHEMA_VERSION]);
   await using connection = openConnection(options);
   await using disposables = new AsyncDisposableStack();
   const queue = createWriteQueue(connection, { changeTicksKept: 10, writeTimeoutMs: 60_000 });
