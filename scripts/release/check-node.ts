@@ -1,10 +1,9 @@
 import { execFile } from 'node:child_process';
 import process from 'node:process';
 import { promisify } from 'node:util';
+import { compareVersions } from '../../packages/contracts/src/text/versions.ts';
 import { tempDir } from '../../test/support/temp.ts';
 import { NODE_PACKAGES, type NodePackage } from '../bootstrap/node-packages.mjs';
-
-const compareVersions = (a: string, b: string) => a.localeCompare(b, 'en', { numeric: true });
 
 /** Returns a warning for each pinned Node.js that has a newer release in its major version, or that couldn't be checked. */
 export async function checkNodePins(

@@ -18,7 +18,7 @@ const INTERRUPTED_APPLY = `'${process.execPath}' colonnade.cjs deploy apply >fir
 until grep -qs 'restarted audit-sink' first.log; do kill -0 $! || { cat first.log; exit 1; }; sleep 0.2; done
 kill -KILL $!; wait`;
 
-/** What the backup holds, apart from the secret that the traffic changes. A restore renews the ETags. */
+/** Reads the backup's contents, apart from the secret that the traffic changes. A restore renews the ETags. */
 const READ_CONTENTS = `{ colonnade pillar reveal kept --root; colonnade history kept --root --json
 colonnade master list --json; } | sed 's/"etag":"[^,}]*//g'`;
 

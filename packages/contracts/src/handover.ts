@@ -3,8 +3,6 @@
 import type { Value } from '@colonnade/value';
 import { compareVersions } from './text/versions.ts';
 
-export { compareVersions };
-
 export const PREVIOUS_RELEASE = '0.7.0';
 
 /** Whether a process of this version may keep running while the others are upgraded. */

@@ -1,6 +1,7 @@
 // `deploy files` cannot see what runs, so it goes by the files that it wrote last time.
 import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
+import { compareVersions } from '@colonnade/contracts/versions';
 import { GATEWAY_NAME, listGatewayEndpoints } from './config/gateway.ts';
 import { type Installation, listHostsRunningPart } from './installation.ts';
 import { PARTS, SERVER_PROGRAMS, type ServerPart } from './parts.ts';
@@ -13,7 +14,6 @@ import {
   listDefaultImageParts,
   parseImage,
 } from './server-versions.ts';
-import { compareVersions } from './text.ts';
 
 /**
  * Returns the installation with each image from the files in `dir` that is newer than its default. The notes name those

@@ -1,9 +1,7 @@
 import { createHash } from 'node:crypto';
 import path from 'node:path';
-import { compareVersions } from '@colonnade/contracts/handover';
+import { compareVersions } from '@colonnade/contracts/versions';
 import { stringify } from 'yaml';
-
-export { compareVersions };
 
 /** File contents, keyed by name. */
 export type FileMap = Readonly<Record<string, string>>;

@@ -13,6 +13,7 @@ export {
   openEstateReader,
   openEstateStore,
   parseEstateLocation,
+  readStoreInstallationId,
 } from './location.ts';
 export { createEstateDateStore, createExpectedServiceStore, type MetadataStore } from './metadata.ts';
 export type { MongoAccessReport } from './mongo/inspect.ts';
@@ -20,7 +21,6 @@ export {
   inspectMongoAccess,
   openMongoReader,
   openMongoStore,
-  readMongoInstallationId,
 } from './mongo/on-demand.ts';
 export { buildClientOptions as assertValidMongoOptions } from './mongo/options.ts';
 export { buildApiRole, buildMergerRole, type CreateRoleCommand } from './mongo/roles.ts';
@@ -74,6 +74,6 @@ export {
 } from './rules/protection.ts';
 export { listApprovalExemptUsers } from './rules/trust.ts';
 export { CLAIM_ALL, LINK_CLAIM_PREFIX, type WriteBasis } from './rules/write-conflict-claims.ts';
-export { openSqliteSource, readSqliteInstallationId } from './sqlite/archive.ts';
+export { openSqliteSource } from './sqlite/archive.ts';
 export { openSqliteReader, openSqliteStore, type SqliteStoreOptions } from './sqlite/store.ts';
 export { findSqliteVersionProblem } from './sqlite/version.ts';

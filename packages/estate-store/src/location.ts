@@ -1,6 +1,12 @@
-import { needsMongoMigration, openMongoReader, openMongoStore } from './mongo/on-demand.ts';
+import {
+  needsMongoMigration,
+  openMongoReader,
+  openMongoStore,
+  readMongoInstallationId,
+} from './mongo/on-demand.ts';
 import type { MongoOptions } from './mongo/options.ts';
 import type { EstateReader, EstateStore } from './port.ts';
+import { readSqliteInstallationId } from './sqlite/archive.ts';
 import { needsSqliteMigration } from './sqlite/migrate.ts';
 import { openSqliteReader, openSqliteStore } from './sqlite/store.ts';
 
@@ -36,6 +42,16 @@ function parseSqlitePath(text: string): string {
  */
 export async function needsMigration(location: EstateLocation): Promise<boolean> {
   return location.kind === 'sqlite' ? needsSqliteMigration(location.path) : needsMongoMigration(location);
+}
+
+/**
+ * Reads the ID of the installation that an existing estate belongs to, migrated or not. Changes nothing.
+ * @throws ColonnadeError `unavailable` | `misconfigured`
+ */
+export function readStoreInstallationId(location: EstateLocation): Promise<string | undefined> {
+  return location.kind === 'sqlite'
+    ? readSqliteInstallationId(location.path)
+    : readMongoInstallationId(location);
 }
 
 /**

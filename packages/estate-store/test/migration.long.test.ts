@@ -15,8 +15,7 @@ import {
   openEstateReader,
   openEstateStore,
   parseProposedWrite,
-  readMongoInstallationId,
-  readSqliteInstallationId,
+  readStoreInstallationId,
   snapshotStore,
 } from '../src/index.ts';
 
@@ -145,9 +144,6 @@ async function readSchema(location: EstateLocation): Promise<number> {
   return Number(db.prepare('SELECT schema_version FROM meta').get()?.schema_version);
 }
 
-const readInstallationId = (location: EstateLocation) =>
-  location.kind === 'sqlite' ? readSqliteInstallationId(location.path) : readMongoInstallationId(location);
-
 async function assertMigratesWhole(location: EstateLocation, { isCopy = false } = {}): Promise<void> {
   await using store = await openEstateStore(location);
   assert.ok((await readSchema(location)) > OPENED_BEFORE[location.kind]);
@@ -192,14 +188,14 @@ for (const kind of ['sqlite', 'mongodb'] as const) {
         const before = await reader.snapshot(query);
         assert.equal(before.scopes.get('base')?.length, 1);
         assert.deepEqual(
-          [await needsMigration(location), await readInstallationId(location)],
+          [await needsMigration(location), await readStoreInstallationId(location)],
           [true, 'ours'],
         );
         assert.equal(await readSchema(location), getOldSchema(kind));
         await assertMigratesWhole(location);
         assert.deepEqual(await reader.snapshot(query), before);
         assert.deepEqual(
-          [await needsMigration(location), await readInstallationId(location)],
+          [await needsMigration(location), await readStoreInstallationId(location)],
           [false, 'ours'],
         );
         const copy = newLocation(kind);

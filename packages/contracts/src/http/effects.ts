@@ -70,7 +70,7 @@ const zEffectCollectionCoverage = z.strictObject({
 });
 export type EffectCollectionCoverage = z.output<typeof zEffectCollectionCoverage>;
 
-/** What a plan would lead to, besides its changes and effects. */
+/** A plan's consequences, besides its changes and effects. */
 export const zPlanOutcome = z.strictObject({
   /** One entry for each row of `effects.changes`, in the same order. */
   coverage: z.array(zEffectCollectionCoverage),

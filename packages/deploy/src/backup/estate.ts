@@ -8,7 +8,7 @@ import {
   type EstateLocation,
   type ListRowsToResend,
   openSqliteSource,
-  readSqliteInstallationId,
+  readStoreInstallationId,
   snapshotStore,
   TargetLockedError,
 } from '@colonnade/estate-store';
@@ -67,7 +67,7 @@ async function saveStore(
 
 /** Reads which installation a backup is from. The ID survives a restore and a change of the root key. */
 export function readBackupInstallationId(dir: string): Promise<string | undefined> {
-  return readSqliteInstallationId(toSqliteLocation(dir).path);
+  return readStoreInstallationId(toSqliteLocation(dir));
 }
 
 /** Copies the estate of a backup into the empty store. */

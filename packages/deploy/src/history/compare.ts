@@ -1,9 +1,9 @@
 // Compares the operator's folder with what the hosts remember.
 import { formatShortList } from '@colonnade/contracts';
+import { compareVersions } from '@colonnade/contracts/versions';
 import { extractDottedNumber } from '../hosts/survey.ts';
 import type { Installation } from '../installation.ts';
 import { STATE_ROOT } from '../parts.ts';
-import { compareVersions } from '../text.ts';
 import { readKnownRevisionIds, wasDeployed } from './folder-record.ts';
 import { getNewestHistory, type HostRecord } from './host-records.ts';
 import { listUndoneChanges, SALT_FILE } from './revisions.ts';

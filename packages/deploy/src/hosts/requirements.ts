@@ -1,4 +1,6 @@
 // Compares a host with the requirements of the parts that it will run.
+
+import { compareVersions } from '@colonnade/contracts/versions';
 import { getImage, type HostFacts, type Installation, listPartsOnHost } from '../installation.ts';
 import { describeUnboundedKernelCheck, UNBOUNDED_KERNEL_CHECK } from '../mongodb-kernels.ts';
 import { isService, MIN_CLUSTER_NATS_VERSION, SERVER_PROGRAMS } from '../parts.ts';
@@ -10,7 +12,7 @@ import {
   SHIPPED_PROGRAMS_ROOT,
   toArchitecture,
 } from '../shipped/pins.ts';
-import { compareVersions, isVersionAtLeast } from '../text.ts';
+import { isVersionAtLeast } from '../text.ts';
 import { buildInstallCommands } from './install-commands.ts';
 import { inspectInstalledImages } from './installed-images.ts';
 import { adviseOnFirewall, findOccupiedPorts } from './ports.ts';

@@ -6,7 +6,7 @@ import {
   type CreateRoleCommand,
   inspectMongoAccess,
   type MongoAccessReport,
-  readMongoInstallationId,
+  readStoreInstallationId,
 } from '@colonnade/estate-store';
 import {
   EXTERNAL_MONGODB_CA_FILE,
@@ -211,7 +211,8 @@ export async function assertExternalDatabaseMatchesHosts(
 }
 
 const readDatabaseOwner = (site: Installation) =>
-  readMongoInstallationId({
+  readStoreInstallationId({
+    kind: 'mongodb',
     ...getExternalMongodbLocation(site, 'admin'),
     selectTimeoutMs: site.timeoutMs ?? TIMEOUT_MS,
   });

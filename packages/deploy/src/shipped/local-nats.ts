@@ -2,11 +2,11 @@
 import { existsSync, globSync } from 'node:fs';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
+import { compareVersions } from '@colonnade/contracts/versions';
 import { findOnPath } from '@colonnade/embedded/servers';
 import { hasChecksum, hashAndVerify } from '../checksums.ts';
 import type { Installation } from '../installation.ts';
 import { readOutput, startTar } from '../program.ts';
-import { compareVersions } from '../text.ts';
 import { getCacheDir } from './build.ts';
 import { ARCHITECTURES, getProgramFolder, getRuntimeArchiveName, SHIPPED_PROGRAMS_ROOT } from './pins.ts';
 

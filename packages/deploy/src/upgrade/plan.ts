@@ -2,7 +2,8 @@
 import { hostname } from 'node:os';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
-import { canRunBeside, compareVersions } from '@colonnade/contracts/handover';
+import { canRunBeside } from '@colonnade/contracts/handover';
+import { compareVersions } from '@colonnade/contracts/versions';
 import { compareWithCli, isNewerThanCli } from '../history/compare.ts';
 import { getNewestHistory, type HostRecord, listInstalledVersions } from '../history/host-records.ts';
 import type { InstalledInstance } from '../hosts/installed.ts';

@@ -1,4 +1,4 @@
-// What works on an estate of 0.7.0 before pillar-api has migrated it. pillar-merger serves from it, because it is
+// Reads and copies an estate of 0.7.0 before pillar-api has migrated it. pillar-merger serves from it, because it is
 // upgraded first. A copy keeps its format, because the backup before an upgrade is the way back to 0.7.0.
 // The next release replaces this file, with the numbers of this one.
 import { readInstallationMark } from '../mutations/installation-mark.ts';
@@ -17,7 +17,7 @@ const SQLITE_SHAPE_SCHEMA = 15;
 
 type StoreKind = keyof typeof UNMIGRATED_SCHEMA;
 
-/** What a copy must know to have the same format in either kind of store. */
+/** Gives a copy the same format in either kind of store. */
 export type UnmigratedFormat = { hasReviews: boolean };
 
 /** @throws ColonnadeError `unavailable` for a schema that is older still, or a migration that has not finished */

@@ -1,10 +1,6 @@
 import type { Bus } from '@colonnade/bus';
 import { ColonnadeError, kmsDescribeInstallation, LOST_DATA_PAGE, startCall } from '@colonnade/contracts';
-import {
-  type EstateLocation,
-  readMongoInstallationId,
-  readSqliteInstallationId,
-} from '@colonnade/estate-store';
+import { type EstateLocation, readStoreInstallationId } from '@colonnade/estate-store';
 
 const KMS_TIMEOUT_MS = 10_000;
 
@@ -14,9 +10,7 @@ const KMS_TIMEOUT_MS = 10_000;
  * @throws ColonnadeError `misconfigured`, or a retryable one if NATS or crypto-kms doesn't answer
  */
 export async function requireOwnStore(location: EstateLocation, bus: Bus): Promise<void> {
-  const id = await (location.kind === 'sqlite'
-    ? readSqliteInstallationId(location.path)
-    : readMongoInstallationId(location));
+  const id = await readStoreInstallationId(location);
   if (id === undefined || id === (await bus.readInstallationMark())?.installation) return;
   const keyring = await bus.request(kmsDescribeInstallation, {}, startCall(KMS_TIMEOUT_MS));
   if (id === keyring.installation) return;

@@ -1,4 +1,4 @@
-// Who may reveal a secret depends on the tree above its collection, and on which collection has that ID. A change can
+// A secret's readers depend on the tree above its collection, and on which collection has that ID. A change can
 // therefore give it new readers without moving its pillar, and then needs the same right as moving the pillar does.
 import {
   type BranchLookup,

@@ -1,4 +1,4 @@
-// Whoever creates a collection chooses its parent, and so its readers. An ID that somebody else expects is reserved.
+// A collection's creator chooses its parent, and so its readers. An ID that somebody else expects is therefore reserved.
 import {
   ColonnadeError,
   LOOKUP_COLLECTION_SUFFIX,

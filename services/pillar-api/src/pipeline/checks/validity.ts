@@ -22,7 +22,7 @@ export const validityCheck: ChangeCheck = {
       } catch (cause) {
         if (subject.proposal === undefined || !(cause instanceof ColonnadeError) || cause.retryable)
           throw cause;
-        // What is valid, such as the pillar's technique, has changed since it was proposed.
+        // A constraint, such as the pillar's technique, has changed since it was proposed.
         const detail = `the proposed pillar ${pillar.after?.name} is invalid: ${cause.message}`;
         const advice = 'Close the proposal, and propose again';
         return [{ detail, error: new ColonnadeError(cause.code, `${detail}. ${advice}`, { cause }) }];
