@@ -469,7 +469,6 @@ describe('collections, memberships and tokens in the console', { skip: browserSk
   test('a protection holds a change to a collection as a proposal', async () => {
     await addUser(world, { sub: 'lead', roles: ['viewer'] });
     await signInAs('author', { roles: ['editor'] }, 'collections/web-shop');
-    await callAsAdmin(world, 'PUT', '/review', { enabled: true });
     await callAsAdmin(
       world,
       'PUT',

@@ -42,7 +42,6 @@ export function testProposals(getContext: () => { world: TestStack; tab: Console
       pids.set('size', (await write.pillar({ ...PROD, collection_id: 'bench' }, 'size', 'old')).pid);
       for (const [sub, roles] of Object.entries(USERS))
         tokens.set(sub, (await addUser(world, { sub, ...roles })).token);
-      await callApi('PUT', '/review', { enabled: true });
       await callApi('POST', '/repositories', { id: 'main', owns: [{ kind: 'collection', id: 'lab' }] });
       const protection = { collection: 'prod', approvers: ['lead'], on_call: ['night'] };
       await callApi('PUT', '/protections/prod.eu', protection, { 'if-none-match': '*' });

@@ -124,7 +124,6 @@ describe('the System screen', { skip: browserSkipReason, timeout: 900_000 }, () 
   });
 
   test('a proposal that needs no approval waits for its author', async () => {
-    await system.admin('PUT /review', { enabled: true });
     const pillar = { tgt_type: 'root', name: 'optional', value: 1 };
     const headers = { 'colonnade-reason': 'Tomorrow' };
     assert.equal((await system.admin('POST /pillars?propose=true', pillar, headers)).status, 202);

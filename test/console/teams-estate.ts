@@ -84,7 +84,6 @@ export async function startTeamsEstate() {
     return (await sendOk(admin, 'GET /services/web-billing/subscription')).dead_letters === 1;
   });
 
-  await sendOk(admin, 'PUT /review', { enabled: true });
   for (const [team, collection] of [
     ['web', 'web-prod'],
     ['db', 'db'],

@@ -481,7 +481,6 @@ export function testOutlines(getEnv: () => Promise<Record<string, string>>): voi
     await sendGrains({ site: 'lon', hw: { cpus: 4 } });
     await waitUntilServed('lon-lb');
 
-    await world.api.call('PUT', '/review', { enabled: true });
     await world.api.call('POST', '/tokens', { sub: 'lead', roles: ['admin'] });
     const protection = { collection: 'sites', approvers: ['lead'] };
     await world.api.call('PUT', '/protections/sites', protection, { 'if-none-match': '*' });

@@ -405,7 +405,6 @@ export function definePillarAccessTests(prepareEnv?: () => Promise<Record<string
   });
 
   test("a repository's CI is listed for the secrets that it could route", async () => {
-    await sendOk(admin, 'PUT /review', { enabled: true });
     const trust = (ci: string) => [{ ci, may: 'apply', allow: [] }];
     await sendOk(admin, 'POST /repositories', { id: 'web', team: 'web', trusts: trust('web-ci') });
     const owns = [{ kind: 'collection', id: 'db' }];

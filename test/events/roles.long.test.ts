@@ -25,7 +25,6 @@ const isUndelivered = async () => (await admin('GET /health')).text.includes('No
 
 test('a burst of events with schemas gets neither them nor a pillar write refused', async () => {
   const hosts = await Promise.all([1, 2, 3, 4, 5].map((i) => register(`burst${i}`, { types })));
-  await admin('PUT /review', { enabled: true });
   const saved = await admin('PUT /schemas/root:sums', { schema }, { 'if-none-match': '*' });
   assert.equal(saved.status, 201, saved.text);
   const burst = hosts.flatMap((host) =>

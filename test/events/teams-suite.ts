@@ -339,7 +339,6 @@ export function defineTeamServiceTests(createStoreEnv: () => Promise<Record<stri
   });
 
   test("a team's subscription gets the events of its own proposals, and one with only a scope gets none", async () => {
-    await ok(admin, 'PUT /review', { enabled: true });
     const events = ['proposal.*', 'pillar.*'];
     const host = await client.register('web-review', {});
     assert.equal((await subscribe(web, 'web-review', { events })).warnings, undefined);

@@ -7,7 +7,6 @@ import { createFaultyHost } from '@colonnade/test-support/faulty-host';
 import { createHealthClient } from '@colonnade/test-support/health';
 import {
   IF_ABSENT,
-  IF_MATCH_ANY,
   type JsonRow,
   propose,
   sendAs,
@@ -35,7 +34,6 @@ await world.addMaster('lab');
 await createEstateWriter(world.api).collection('web');
 await createEstateWriter(world.api).minion('lab', 'web-1', ['web']);
 await sendOk(admin, 'POST /tasks/templates', { id: 'deploy', name: 'Deploy', schema: { type: 'object' } });
-await sendOk(admin, 'PUT /review', { enabled: true }, IF_MATCH_ANY);
 
 const waitUntilPasses = (description: string, assertion: () => Promise<unknown>) =>
   waitFor(description, () => assertion().then(() => true), { limitMs: 60_000, everyMs: 250 });

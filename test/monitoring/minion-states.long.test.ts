@@ -187,7 +187,6 @@ test('a held inventory fails its minion, with the cause, until its next request 
   await sendOk(sender, 'POST /inventories', buildInventory('Debian'));
   await createToken(admin, 'lead', 'viewer');
   const viewer = await createToken(admin, 'viewer', 'viewer');
-  await sendOk(admin, 'PUT /review', { enabled: true }, IF_MATCH_ANY);
   await sendOk(admin, 'PUT /protections/prod', { collection: 'web', approvers: ['lead'] }, IF_ABSENT);
   await refreshUntilCurrent('db-1', 'db-7', 'web-1', 'web-2');
 

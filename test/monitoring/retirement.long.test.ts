@@ -47,7 +47,6 @@ await estate.collection('prod');
 for (const id of ALL_MINIONS) await estate.minion('lab', id, id === 'protected' ? ['prod'] : []);
 await estate.pillar({ tgt_type: 'minion', minion_id: 'owner', master: 'lab' }, 'own', 1n);
 await createToken(admin, 'lead', 'viewer');
-await sendOk(admin, 'PUT /review', { enabled: true }, IF_MATCH_ANY);
 await sendOk(admin, 'PUT /protections/prod', { collection: 'prod', approvers: ['lead'] }, IF_ABSENT);
 const hook = path.join(stack.hooksDir, 'node-pre-deletion', '10-veto');
 await mkdir(path.dirname(hook), { recursive: true });

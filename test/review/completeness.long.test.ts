@@ -119,7 +119,6 @@ test('the CLI, Markdown and the console show or count all that a protected minio
   await write.pillar({ tgt_type: 'collection', collection_id: 'tills' }, 'drawer', 'w1000w');
   for (const [host, collections] of [...members, ['spare', []] as const])
     await write.minion('m', host, [...collections]);
-  await world.api.call('PUT', '/review', fromPlain({ enabled: true }));
   await run('protection set prod --collection prod --approver lead'.split(' '));
   const tab = await openTab(browser, api.url);
   await tab.signIn(lead, 'proposals');

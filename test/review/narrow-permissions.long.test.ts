@@ -18,7 +18,6 @@ before(async () => {
   write = createEstateWriter(world.api);
   east = world.bridge(await world.addMaster('east'));
   west = world.bridge(await world.addMaster('west'));
-  await callOk('PUT /review', { enabled: true });
   await addUser('lead', { roles: ['viewer'] });
 });
 after(() => world[Symbol.asyncDispose]());

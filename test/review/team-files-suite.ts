@@ -78,7 +78,6 @@ export function testTeamFiles(getStoreEnv: () => Promise<Record<string, string>>
   after(() => resources.disposeAsync());
 
   async function createEstate(): Promise<void> {
-    await asAdmin('PUT /review', { enabled: true });
     await asAdmin('POST /masters', { id: 'm1', envs: ['prod', 'stage'] });
     for (const [id, parent_id] of [
       ['linux'],

@@ -17,7 +17,6 @@ test('on MongoDB, a killed apply leaves all or nothing, with its commit', {
     env: { STORE_PATH: '', ...buildStoreEnv(mongo, mongo.freshDatabase()) },
   });
   const { admin } = world;
-  await admin.call('PUT', '/review', { enabled: true });
   const repository = { id: 'main', owns: [{ kind: 'root' }] };
   const seen = Number(toPlainBody(await sendPlain(admin, 'POST', '/repositories', repository)).clock);
   const scope = { kind: 'env', id: 'base' };

@@ -38,7 +38,6 @@ async function signIn(sub: string, ...groups: string[]): Promise<ApiUser> {
 const protect = (id: string, collection: string, ...approver_groups: string[]) =>
   sendAs(admin, `PUT /protections/${id}`, { collection, approvers: [], approver_groups }, IF_ABSENT);
 
-await sendOk(admin, 'PUT /review', { enabled: true });
 const tool = await teams.createMember('web');
 const saved = await protect('prod', 'web', 'web');
 const dev = await signIn('dev', 'web');

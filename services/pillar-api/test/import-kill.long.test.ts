@@ -186,7 +186,6 @@ test(`a killed apply of ${FILE_PILLARS} pillars leaves all or nothing, with its 
     first: getFirstIndex(round),
     values: String(round),
   });
-  await world.admin.call('PUT', '/review', { enabled: true });
   const repository = { id: 'main', owns: [{ kind: 'env', id: 'dev' }] };
   const seen = Number(toPlainBody(await sendPlain(world.admin, 'POST', '/repositories', repository)).clock);
   const finish = async (round: number) => {

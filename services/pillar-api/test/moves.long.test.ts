@@ -24,7 +24,6 @@ before(async () => {
   admin = { ...(await world.createToken(['admin'])), url: world.api.url };
   editor = await createToken(admin, 'editor', 'editor');
   reader = await createToken(admin, 'reader', 'secret-reader');
-  await sendOk(admin, 'PUT /review', { enabled: true });
   await sendOk(admin, 'POST /pillars', { tgt_type: 'root', name: 'mail', value: 'hunter2', is_secret: true });
 });
 after(() => world[Symbol.asyncDispose]());

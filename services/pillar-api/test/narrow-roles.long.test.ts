@@ -12,7 +12,6 @@ import {
   assertRefused,
   createToken,
   IF_ABSENT,
-  IF_MATCH_ANY,
   propose,
   sendAs,
   sendOk,
@@ -60,7 +59,6 @@ const runOnTerminal = async (user: ApiUser, line: string) =>
   (await runAsOnTerminal(line.split(' '), toContext(user))).output;
 const isSignedIn = async (user: ApiUser) => (await sendAs(user, 'GET /whoami')).status === 200;
 
-await sendOk(admin, 'PUT /review', { enabled: true }, IF_MATCH_ANY);
 for (const [id, parent_id] of [['linux'], ['web', 'linux'], ['shop', 'web'], ['empty'], ['prod']])
   await sendOk(admin, 'POST /collections', { id, name: id, ...(parent_id && { parent_id }) });
 await sendOk(admin, 'POST /masters', { id: 'm1' });

@@ -45,7 +45,6 @@ export function definePeopleTests(getStoreEnv: () => Promise<Record<string, stri
       await startApiWorld({ env: { ...(await getStoreEnv()), DENIALS_PER_MINUTE: '1000' } }),
     );
     root = { token: world.adminToken, url: world.api.url };
-    await sendOk(root, 'PUT /review', { enabled: true }, IF_MATCH_ANY);
     await sendOk(root, 'POST /collections', { id: 'free', name: 'free' });
     lead = await createToken(root, 'lead', 'viewer');
     deputy = await createToken(root, 'deputy', 'viewer');
@@ -273,7 +272,6 @@ export function definePeopleTests(getStoreEnv: () => Promise<Record<string, stri
       const env = { ...(await getStoreEnv()), ...bearer, SIGN_IN_FILE, DENIALS_PER_MINUTE: '1000' };
       const oidcWorld = resources.use(await startApiWorld({ env, kmsEnv: { SIGN_IN_FILE } }));
       admin = { token: oidcWorld.adminToken, url: oidcWorld.api.url };
-      await sendOk(admin, 'PUT /review', { enabled: true }, IF_MATCH_ANY);
       await protect('prod', { approvers: ['ann', 'bob', 'cy'].map(toEmail) }, admin);
     });
 

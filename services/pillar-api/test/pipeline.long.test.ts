@@ -32,7 +32,6 @@ before(async () => {
   hookRuns = await serveFakeHooks(world);
   editor = await world.createClient(['editor']);
   for (const id of ['east', 'west']) expectOk(await send('POST', '/masters', { id }));
-  expectOk(await send('PUT', '/review', { enabled: true }));
   expectOk(await send('POST', '/authorities', { name: 'ca', hosts: ['east/*.example'] }));
   await world.createToken(['admin'], 'lead');
 });

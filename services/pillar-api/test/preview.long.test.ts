@@ -38,7 +38,6 @@ describe("a preview's request to a merger", () => {
 
   before(async () => {
     world = await startApiWorld({ start: inProcess });
-    await sendPlain(world.admin, 'PUT', '/review', { enabled: true });
     await sendPlain(world.admin, 'POST', '/masters', { id: 'm1' });
     await sendPlain(world.admin, 'POST', '/pillars', {
       ...root,

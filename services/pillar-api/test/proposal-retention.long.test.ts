@@ -18,7 +18,6 @@ test('HISTORY_KEEP_DAYS removes the proposals that ended before it', async () =>
     assert.ok(response.status < 300, `${url}: ${JSON.stringify(toPlainBody(response))}`);
     return toPlainBody(response);
   }
-  await sendOk('PUT', '/review', { enabled: true }, { 'if-match': '*' });
   const openProposal = await sendOk('POST', '/pillars?propose=true', {
     tgt_type: 'root',
     name: 'motd',

@@ -27,7 +27,6 @@ export function defineProposalTests(getStoreEnv: () => Promise<Record<string, st
     editor = await world.createClient(['editor'], 'editor');
     lead = await world.createClient(['viewer'], 'lead');
     await sendOk('POST /masters', { id: 'east' }, {}, world.admin);
-    await sendOk('PUT /review', { enabled: true }, IF_MATCH_ANY, world.admin);
   });
   after(() => world?.[Symbol.asyncDispose]());
 

@@ -61,7 +61,6 @@ describe('under a protection, no operation changes what a minion gets without a 
       String((await call('POST', '/tokens', { sub, roles: [role] })).token);
     // The editor has the admin's name, because some examples build on what their user saved earlier.
     tokens = { editor: await createToken(admin, 'editor'), approver: await createToken('lead', 'admin') };
-    await call('PUT', '/review', { enabled: true });
     await call('PUT', '/protections/all', PROTECTION, { 'if-none-match': '*' });
   });
   after(() => resources.disposeAsync());

@@ -36,7 +36,6 @@ async function raceForTargets(world: ApiWorld, otherUrl: string): Promise<void> 
   const clients = [world.admin, createApiClient(otherUrl, world.adminToken)] as const;
   const create = (client: ApiClient, pillar: object) =>
     sendPlain(client, 'POST', '/pillars', { tgt_type: 'root', ...pillar });
-  expectOk(await sendPlain(world.admin, 'PUT', '/review', { enabled: true }));
   for (let round = 0; round < 6; round++) {
     const [firstClient, secondClient] = round % 2 === 0 ? clients : [clients[1], clients[0]];
     const db = `db${round}`;

@@ -34,7 +34,6 @@ before(async () => {
   admin = await createUser('admin', 'ann');
   lead = await createUser('viewer', 'lead');
   masterToken = Object((await sendOk(admin, 'POST /masters', { id: 'edge' })).token).token;
-  await sendOk(admin, 'PUT /review', { enabled: true });
 });
 after(() => world[Symbol.asyncDispose]());
 

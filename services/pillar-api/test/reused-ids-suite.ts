@@ -25,7 +25,6 @@ export function defineReusedIdTests(prepareEnv?: () => Promise<Record<string, st
   before(async () => {
     world = await startApiWorld({ env: { ...(await prepareEnv?.()), DENIALS_PER_MINUTE: '1000' } });
     admin = { url: world.api.url, token: world.adminToken };
-    await sendOk(admin, 'PUT /review', { enabled: true });
     await createCollection('linux');
     for (const id of ['db', 'vendor']) await createCollection(id, 'linux');
     db = await createMember('db');

@@ -35,7 +35,6 @@ before(async () => {
   const env = { OIDC_ISSUER: issuer.url, OIDC_AUDIENCE: 'colonnade', OIDC_ROLES_FILE };
   teams = resources.use(await startTeamsWorld({ start: inProcess, env }));
   ({ admin } = teams);
-  await sendOk(admin, 'PUT /review', { enabled: true });
   editor = await createToken(admin, 'editor', 'editor');
   web = await teams.createMember('web');
 });

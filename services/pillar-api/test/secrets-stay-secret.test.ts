@@ -21,7 +21,6 @@ let admin: ApiUser;
 before(async () => {
   world = await startApiWorld({ start: inProcess });
   admin = { url: world.api.url, token: world.adminToken };
-  await sendOk(admin, 'PUT /review', { enabled: true });
   await create({ name: 'other', value: 1 });
 });
 after(() => world[Symbol.asyncDispose]());

@@ -68,7 +68,6 @@ export function defineTeamApprovalTests(prepareEnv?: () => Promise<Record<string
   before(async () => {
     teams = await startTeamsWorld({ env: await prepareEnv?.() });
     ({ admin } = teams);
-    await sendOk(admin, 'PUT /review', { enabled: true });
     for (const [id, parent_id] of [
       ['web-prod', 'web'],
       ['web-shared', 'web'],

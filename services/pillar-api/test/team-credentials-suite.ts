@@ -177,7 +177,6 @@ export function defineTeamCredentialTests(
     const lead = await signIn('bob', 'web', 'web-leads');
     await signIn('bob', 'web');
     assert.deepEqual([await isLive(member), await isLive(lead)], [true, true]);
-    await sendOk(admin, 'PUT /review', { enabled: true });
     await sendOk(admin, 'POST /collections', { id: 'web-prod', name: 'web-prod', parent_id: 'web' });
     const protection = { collection: 'web-prod', approvers: [], approver_groups: ['web-leads'] };
     await sendOk(admin, 'PUT /protections/prod', protection, IF_ABSENT);

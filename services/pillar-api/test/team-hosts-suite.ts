@@ -208,7 +208,6 @@ export function defineTeamHostTests(prepareEnv?: () => Promise<Record<string, st
     for (const parent of ['db', 'monitoring', null]) assert.equal((await move('web-b', parent)).status, 403);
     await createToken(admin, 'bot', { role: 'editor', collections: ['bot-cache'] });
     await ok(addCollection(admin, 'site'));
-    await sendOk(admin, 'PUT /review', { enabled: true });
     await sendOk(admin, 'POST /repositories', { id: 'site', owns: [{ kind: 'collection', id: 'site' }] });
     await ok(remove(admin, '/collections/site'));
     for (const id of ['db-next', 'planned', 'web-shared', 'bot-cache', 'site', 'm2.secrets', 'm1.00-stops'])
@@ -439,7 +438,6 @@ export function defineTeamHostTests(prepareEnv?: () => Promise<Record<string, st
       for (let level = 3; level <= LIMITS.collectionDepth; level += 1)
         await ok(addCollection(web, `web-${level}`, level === 3 ? 'web' : `web-${level - 1}`));
       await sendOk(web, 'POST /pillars', { ...inCollection('web'), name: 'size', value: 1, hidden: true });
-      await sendOk(admin, 'PUT /review', { enabled: true });
       await sendOk(admin, 'PUT /schemas/root:size', { schema: { type: 'number' } }, IF_ABSENT);
       for (const sub of ['ann', 'bob']) await sendOk(admin, 'POST /tokens', { sub, roles: ['viewer'] });
       await ok(addCollection(admin, 'pci'));

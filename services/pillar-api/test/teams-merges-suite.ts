@@ -67,7 +67,6 @@ export function defineTeamMergeTests(prepareEnv?: () => Promise<Record<string, s
     resources.use(await startMerger(teams.world, env));
     ({ admin } = teams);
     web = await teams.createMember('web');
-    await sendOk(admin, 'PUT /review', { enabled: true });
     for (const id of ['web-own', 'web-mixed', 'web-lent']) await createCollection(id, 'web');
     await addMinion('web-1', ['web-own', 'monitoring']);
     await addMinion('web-2', ['web-own']);

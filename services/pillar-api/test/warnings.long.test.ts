@@ -24,7 +24,6 @@ const world = resources.use(await startApiWorld({ env: { SIGN_IN_FILE, REQUEST_B
 const admin: ApiUser = { url: world.api.url, token: world.adminToken };
 const editor = await createToken(admin, 'editor', 'editor');
 
-await sendOk(admin, 'PUT /review', { enabled: true });
 await sendOk(admin, 'POST /masters', { id: 'east' });
 for (const id of ['linux', 'db', 'lab', 'ruled']) await sendOk(admin, 'POST /collections', { id, name: id });
 for (const id of ['db-1', 'db-2']) {

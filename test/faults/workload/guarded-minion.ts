@@ -79,7 +79,6 @@ export async function createGuardedMinion(
 
 /** The protection exists only during its fault, because it also holds the operators' writes to `base`. */
 async function prepareProtection(api: ApiClient): Promise<Obstacle> {
-  await callPlain(api, 'PUT /review', { enabled: true });
   const { token, id } = await callPlain(api, 'POST /tokens', { sub: 'approver', roles: ['viewer'] });
   return {
     async raise() {

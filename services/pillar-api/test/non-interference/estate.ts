@@ -107,7 +107,6 @@ export async function startTwinEstate(hiddenPart: HiddenPart, storeEnv: Record<s
   const [, firstEventId = ''] = /^id: (.+)$/mu.exec(await changes.text()) ?? [];
   handles.set('incarnation', firstEventId.split('.')[0]);
   handles.set('platform', platform.url);
-  await sendOk(admin, 'PUT /review', { enabled: true });
   const subscription = { events: ['pillar.*', 'minion.*', 'collection.*', 'task.*', 'proposal.*'] };
   await sendOk(members.member, 'POST /services', { id: 'web-listener', types: [], subscription });
   await sendOk(admin, 'POST /tasks/templates', { id: 'deploy', name: 'Deploy', schema: { type: 'object' } });
