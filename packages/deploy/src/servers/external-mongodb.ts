@@ -212,7 +212,6 @@ export async function assertExternalDatabaseMatchesHosts(
 
 const readDatabaseOwner = (site: Installation) =>
   readStoreInstallationId({
-    kind: 'mongodb',
     ...getExternalMongodbLocation(site, 'admin'),
     selectTimeoutMs: site.timeoutMs ?? TIMEOUT_MS,
   });
