@@ -1,6 +1,4 @@
 import assert from 'node:assert/strict';
-import { mkdir, writeFile } from 'node:fs/promises';
-import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { LIMITS } from '@colonnade/contracts';
 import {
@@ -51,30 +49,6 @@ describe('history commands', () => {
       (JSON.parse(secondRun.stdout) as typeof report).delete.length,
       0,
       'what is as it was is no change',
-    );
-  });
-
-  test('warns that "*" in a pillar tree also reaches the minions of other masters', async () => {
-    const tree = path.join(cli.dir, 'tree');
-    await mkdir(tree);
-    await writeFile(path.join(tree, 'top.sls'), "base:\n  '*':\n    - all\n");
-    await writeFile(path.join(tree, 'all.sls'), 'from_tree: 1\n');
-    const withWarning = await cli.pipe(['import', '--salt-tree', tree, '--master', 'salt', '--dry-run']);
-    assert.equal(withWarning.code, 0, withWarning.stderr);
-    assert.match(withWarning.stderr, /other masters \(west/u);
-    const collectionArgs = ['--collection', '*=shop', '--dry-run'];
-    const withoutWarning = await cli.pipe([
-      'import',
-      '--salt-tree',
-      tree,
-      '--master',
-      'salt',
-      ...collectionArgs,
-    ]);
-    assert.deepEqual(
-      [withoutWarning.code, withoutWarning.stderr.includes('other masters')],
-      [0, false],
-      withoutWarning.stderr,
     );
   });
 });

@@ -20,6 +20,7 @@ const DRY_RUN: StubResponses = {
   'POST /import?format=json&dry_run=true': { body: { ...report, counts } },
   'POST /import?format=yaml&dry_run=true': { body: { ...report, counts } },
   'GET /masters?limit=2': { body: { items: [] } },
+  'POST /pillars/search': { body: { items: [], next_cursor: null } },
 };
 
 let dir: string;

@@ -7,7 +7,6 @@ import {
   type ConversionResult,
   convertMinionFiles,
   convertSaltTree,
-  type StoredCollection,
   toJsonLines,
 } from '@colonnade/estate-files';
 import { fromPlain, stringifyOrdered } from '@colonnade/value';
@@ -17,6 +16,12 @@ import { inferFileFormat, readTextFile } from '../terminal/input.ts';
 import { parseCsvRecords } from './csv-records.ts';
 import { promptToMarkSecrets } from './likely-secrets.ts';
 import { assertRecordCountWithinLimit, type ImportSource, openRecordFile } from './record-file.ts';
+import {
+  getStarCollectionId,
+  isForAllMinions,
+  limitStarToMaster,
+  type OwnedCollection,
+} from './star-target.ts';
 
 export type ImportOptions = {
   format: string | undefined;
@@ -27,6 +32,7 @@ export type ImportOptions = {
   secret: readonly string[];
   yes: boolean;
   'dry-run': boolean;
+  'replace-secrets': boolean;
 };
 
 /** The number of records in each chunk of the upload. */
@@ -64,9 +70,8 @@ export async function openImportSource(
   const conversionOptions = { master, collections: collection, secrets: secret };
   const converted = await (tree === undefined
     ? readMinionFiles(minions ?? '', conversionOptions)
-    : readSaltTree(session, tree, conversionOptions));
+    : readSaltTree(session, tree, conversionOptions, options['replace-secrets']));
   const { records, problems, notes } = converted;
-  if (tree !== undefined) notes.push(...(await buildBaseScopeNotes(session, master, records)));
   if (!session.json || problems.length > 0) await printDiagnostics(session, converted);
   else for (const note of notes) session.out.note(formatDiagnostic(note));
   if (problems.length > 0) return undefined;
@@ -105,20 +110,6 @@ async function openCsv(
   const lines: string[] = [];
   for (const { line, record } of records) lines[line - 1] = stringifyOrdered(record);
   return { format: 'json', open: async () => Readable.from([Buffer.from(`${lines.join('\n')}\n`)]) };
-}
-
-/** Warns that `'*'` in a master's tree means only that master's minions, whereas base applies to every master. */
-async function buildBaseScopeNotes(
-  session: Session,
-  master: string,
-  records: readonly BulkRecord[],
-): Promise<{ file: string; reason: string }[]> {
-  if (!records.some((record) => record.kind === 'pillar' && record.tgt_type === 'root')) return [];
-  const { items } = await session.api().call('GET /masters', { query: { limit: '2' } });
-  const otherMaster = items.find(({ id }) => id !== master)?.id;
-  if (otherMaster === undefined) return [];
-  const reason = `"*" is imported into base, which also applies to the minions of other masters (${otherMaster} …); to limit it to ${master}, name a collection (--collection '*=ID')`;
-  return [{ file: 'top.sls', reason }];
 }
 
 type Diagnostics = {
@@ -164,6 +155,7 @@ async function readSaltTree(
   session: Session,
   folder: string,
   { master, collections, secrets }: ConversionOptions,
+  replaceSecrets: boolean,
 ): Promise<ConversionResult> {
   // Salt itself accepts only a lowercase .sls extension.
   const { files, skipped } = await readFolder(folder, /\.sls$/u);
@@ -173,18 +165,27 @@ async function readSaltTree(
       throw usageError(`--collection: ${text} is not TARGET=ID`);
     return [text.slice(0, separatorIndex), text.slice(separatorIndex + 1)];
   });
-  const stored = await readCollections(session, new Set(targetMappings.map(([, id]) => id)));
+  const mapped = await readCollections(session, new Set(targetMappings.map(([, id]) => id)));
+  const stored = mapped.map(({ owner: _owner, ...collection }) => collection);
   const options = { master, secrets, stored, collections: Object.fromEntries(targetMappings) };
-  return requireSecretGlobsMatch(withSkipped(convertSaltTree(files, options), skipped, '.sls'), secrets);
+  const converted = requireSecretGlobsMatch(
+    withSkipped(convertSaltTree(files, options), skipped, '.sls'),
+    secrets,
+  );
+  if (converted.problems.length > 0 || !converted.records.some(isForAllMinions)) return converted;
+  const [starCollection] = await readCollections(session, [getStarCollectionId(master)]);
+  return await limitStarToMaster(session, converted, { master, stored: starCollection, replaceSecrets });
 }
 
 /** Skips missing collections, because the import will refuse their pillars anyway. */
-async function readCollections(session: Session, ids: Iterable<string>): Promise<StoredCollection[]> {
-  const collections: StoredCollection[] = [];
+async function readCollections(session: Session, ids: Iterable<string>): Promise<OwnedCollection[]> {
+  const collections: OwnedCollection[] = [];
   for (const id of ids) {
     try {
-      const { name, parent_id, rule } = await session.api().call('GET /collections/:id', { params: { id } });
-      collections.push({ id, name, parent_id, rule });
+      const { name, parent_id, rule, owner } = await session
+        .api()
+        .call('GET /collections/:id', { params: { id } });
+      collections.push({ id, name, parent_id, rule, owner });
     } catch (error) {
       if (!(error instanceof ColonnadeError && error.code === 'not_found')) throw error;
     }
