@@ -64,7 +64,7 @@ test("fails above 80 % of a stream that refuses messages when full, with health'
 
 test('warns about swap, unless it is in memory', () => {
   const zram = 'Filename Type Size Used Priority\n/dev/zram0 partition 8388604 0 100';
-  assert.deepEqual(evaluateSwapExposure(zram), { ok: true, detail: 'none on disk' });
+  assert.deepEqual(evaluateSwapExposure(zram), { ok: true, detail: 'none on disk that containers can use' });
   const { ok, warning, detail } = evaluateSwapExposure(
     `${zram}\n/dev/sda2 partition 1024 0 -2\n/swapfile file 1024 0 -3`,
   );

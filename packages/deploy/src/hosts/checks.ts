@@ -61,7 +61,9 @@ export async function checkFilePermissions(site: Installation, host: string): Pr
   throw new Error(`others can read ${exposedPaths.replaceAll('\n', ', ')}: run "colonnade deploy apply"`);
 }
 
-/** systemd units forbid swap, but Docker can do that only for a container with a memory limit. */
+/** Prints /proc/swaps, unless Docker enforces the containers' limit on swap, which takes cgroup v2. */
+const LIST_USABLE_SWAP_SCRIPT = `[ "$(docker info --format '{{.CgroupVersion}} {{.SwapLimit}}' 2>/dev/null)" = '2 true' ] || [ ! -e /proc/swaps ] || cat /proc/swaps`;
+
 export async function checkSecretsExposedToSwap(site: Installation, host: string): Promise<DoctorFinding[]> {
   if (!site.config.image) return [];
   const check = `swap on ${host}`;
@@ -69,7 +71,7 @@ export async function checkSecretsExposedToSwap(site: Installation, host: string
     return [
       {
         check,
-        ...evaluateSwapExposure(await runOnHost(site, host, '[ ! -e /proc/swaps ] || cat /proc/swaps')),
+        ...evaluateSwapExposure(await runOnHost(site, host, LIST_USABLE_SWAP_SCRIPT)),
       },
     ];
   } catch (error) {
@@ -80,7 +82,7 @@ export async function checkSecretsExposedToSwap(site: Installation, host: string
 /** @param swaps the contents of /proc/swaps. zram devices do not count, because they are in memory */
 export function evaluateSwapExposure(swaps: string): Omit<DoctorFinding, 'check'> {
   const onDisk = swaps.match(/^\/(?!dev\/zram)\S+/gmu);
-  if (onDisk === null) return { ok: true, detail: 'none on disk' };
-  const detail = `containers can swap decrypted secrets to ${onDisk.join(', ')}: turn swap off, unless it is encrypted`;
+  if (onDisk === null) return { ok: true, detail: 'none on disk that containers can use' };
+  const detail = `containers can swap decrypted secrets to ${onDisk.join(', ')}: use cgroup v2, or turn swap off, unless it is encrypted`;
   return { ok: true, warning: true, detail };
 }

@@ -20,6 +20,8 @@ export const COMPOSE_FILE = `${CONFIG_ROOT}/compose.yaml`;
 const COMPOSE = `docker compose -f ${COMPOSE_FILE}`;
 const TRIAL_FILE = `${TRIAL_RUN_DIR}/compose.yaml`;
 const TRIAL_COMPOSE = `docker compose -f ${TRIAL_FILE}`;
+/** Docker limits swap only together with memory, so this is more than any host has. */
+const MEMORY_LIMIT = '65536g';
 
 /** Finds the container by its labels, because Compose refuses a service that its file no longer has. */
 export function buildFindContainersScript(name: string): string {
@@ -63,6 +65,9 @@ export function createComposeRuntime(site: Installation, host: string): HostRunt
     ...(shouldStopWithSigkill(site, part) && { stop_signal: 'SIGKILL' }),
     stop_grace_period: '40s',
     ulimits: { core: 0, nofile: site.config.open_files ?? 65_536 },
+    // Equal limits leave no room for swap, which would hold decrypted secrets.
+    mem_limit: MEMORY_LIMIT,
+    memswap_limit: MEMORY_LIMIT,
     logging: { driver: 'local' },
     tmpfs: ['/tmp'],
     volumes: [
