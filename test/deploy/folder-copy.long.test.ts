@@ -252,7 +252,10 @@ describe("the copy of the operator's folder", { skip: skipWithoutPrograms('age')
     await second.sh('cp secrets/root-key secrets/root-key.0123abcd.new');
     await second.assertRefused(RESTORE, /the folder lacked secrets\/ca\.key[\s\S]*missing\.tar\.gz/u);
     assert.equal(await second.sh(LIST_FILES), await first.sh(LIST_FILES));
-    assert.equal(await second.sh('ls -A | xargs'), 'colonnade.yaml files hooks.d secrets');
+    assert.equal(
+      await second.sh('LC_ALL=C ls -A | xargs'),
+      '.gitignore colonnade.yaml files hooks.d secrets',
+    );
 
     const third = openFolder('third');
     third.writeConfig({ ...config, backup: undefined });

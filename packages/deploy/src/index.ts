@@ -30,6 +30,7 @@ export { addMaster, buildModuleOptions } from './masters.ts';
 export { openConfigMapStateStore } from './notify/config-map.ts';
 export { openFileStateStore } from './notify/state.ts';
 export { runWatcher } from './notify/watcher.ts';
+export { keepOperatorFilesOutOfGit } from './operator-git-ignore.ts';
 export { buildConfirmationPrompt, listDeploymentChanges, planDeployment } from './plan.ts';
 export { recoverFilesFromHosts } from './recover.ts';
 export { warnAboutRehearsal } from './rehearsal.ts';

@@ -4,6 +4,7 @@ import path from 'node:path';
 import { createUserNkey, parseUserNkey, type UserNkey } from '@colonnade/bus';
 import { ColonnadeError } from '@colonnade/contracts';
 import { decodeTextFile } from '@colonnade/contracts/text-file';
+import { keepFolderOutOfGit } from '@colonnade/service-kit/git-ignore';
 import { replaceFileSync } from '@colonnade/service-kit/replace-file';
 
 /** The `secrets` folder next to colonnade.yaml. Existing files are always used, so operators can supply their own. */
@@ -44,7 +45,8 @@ export function openSecrets(dir: string, canCreate: boolean, kubernetes?: string
   const getPath = (name: string) => path.join(dir, name);
   const has = (name: string) => existsSync(getPath(name));
   const put = (name: string, text: string) => {
-    writePrivateFile(getPath('.gitignore'), '*\n');
+    mkdirSync(dir, { recursive: true, mode: 0o700 });
+    keepFolderOutOfGit(dir);
     writePrivateFile(getPath(name), isBinary(name) ? Buffer.from(text, 'base64') : `${text.trim()}\n`);
   };
   const get = (name: string, create = () => randomBytes(32).toString('hex')) => {

@@ -1,5 +1,6 @@
 import { writeFile } from 'node:fs/promises';
 import { createBridgeKey, derivePublicBridgeKey } from '@colonnade/contracts';
+import { keepFileOutOfGit } from '@colonnade/service-kit/git-ignore';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
 import { readPrivateFile } from './profiles.ts';
@@ -18,6 +19,7 @@ export const bridgeKeyCommand = defineCommand({
       await writeFile(file, `${privateKey}\n`, { mode: 0o600, flag: 'wx' }).catch((error: Error) => {
         throw usageError(`${file} cannot be written: ${error.message}`);
       });
+      keepFileOutOfGit(file);
       out.note(`the new private key is in ${file}`);
     }
     const publicKey = derivePublicBridgeKey(privateKey, file);

@@ -1,6 +1,7 @@
 import { mkdir, readdir } from 'node:fs/promises';
 import path from 'node:path';
 import { BUS_USERS, type BusUser } from '@colonnade/contracts';
+import { keepFileOutOfGit } from '@colonnade/service-kit/git-ignore';
 import { replaceFile } from '@colonnade/service-kit/replace-file';
 import { fromPlain } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
@@ -65,6 +66,7 @@ async function ensureCredentials(user: BusUser, dir: string, regenerate: boolean
     return { user, file, publicKey: parseUserNkey(existingSeed).publicKey, made: false };
   const { seed, publicKey } = createUserNkey();
   await replaceFile(file, `${seed}\n`, { mode: 0o600 });
+  keepFileOutOfGit(file);
   return { user, file, publicKey, made: true };
 }
 

@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
+import { keepFileOutOfGit } from '@colonnade/service-kit/git-ignore';
 import { replaceFile } from '@colonnade/service-kit/replace-file';
 import { defineCommand } from '../command.ts';
 import { getAllFields, showResult } from '../terminal/results.ts';
@@ -23,6 +24,7 @@ export const busExchangeCommand = defineCommand({
     const existingKey = readPrivateFile(files.key_file, 'the exchange key')?.replace(/\r?\n$/u, '');
     const key = existingKey ?? randomBytes(32).toString('base64url');
     if (existingKey === undefined) await replaceFile(files.key_file, `${key}\n`, { mode: 0o600 });
+    keepFileOutOfGit(files.key_file);
     await replaceFile(files.accounts_file, renderExchangeAccounts(key), { mode: 0o644 });
     await showResult(session, files, getAllFields);
   },

@@ -34,8 +34,8 @@ const BACKUP_ARGUMENT = {
   dir: { help: 'a folder written by "backup create", or the .tar.age file of a scheduled backup' },
 } as const;
 const MANUAL_MASTER_NOTES = [
-  'Copy the folder to /etc/salt/colonnade on the master, and its colonnade.conf to /etc/salt/master.d.',
-  'That file turns off any ext_pillar and engines in /etc/salt/master. To keep them, use --installer FILE instead.',
+  'Copy the folder to /etc/salt/colonnade on the master, and configure Salt with its options.yaml (docs/reference/salt-master.md).',
+  'For a script that does all of this, add --installer FILE.',
 ];
 
 export const DEPLOY_COMMANDS = [
@@ -218,7 +218,7 @@ export const DEPLOY_COMMANDS = [
     path: 'deploy master',
     summary: 'register a Salt master, add its user to every Redis, and write its files',
     details:
-      'If the master is already registered, this creates only the missing files, and its existing credentials stay valid. A new master is sealed if secrets/bridge-key exists. A master that already has a colonnade.conf in "secrets" stays sealed or plain, as it was. With --installer, it also creates a token for inventories, and renews tokens that are near expiry.',
+      'If the master is already registered, this creates only the missing files, and its existing credentials stay valid. A new master is sealed if secrets/bridge-key exists. A master that already has an options.yaml in "secrets" stays sealed or plain, as it was. With --installer, it also creates a token for inventories, and renews tokens that are near expiry.',
     args: { id: { help: 'logical master: A–Z a–z 0–9 . _ -' } },
     options: { ...FILE_OPTION, ...INSTALLER_OPTION },
     examples: [
@@ -497,6 +497,7 @@ type DeploymentOptions = {
   file?: string | undefined;
   'recovery-key'?: string | undefined;
   production?: boolean;
+  'dry-run'?: boolean;
 };
 
 const getConfigFile = (options: DeploymentOptions): string => options.file ?? 'colonnade.yaml';
@@ -546,6 +547,11 @@ async function openDeployment(session: Session, options: DeploymentOptions, { cr
     ...buildCallerContext(session, options),
     createSecrets,
   });
+  if ((createSecrets || site.recoveryKey !== undefined) && !options['dry-run']) {
+    deploy.keepOperatorFilesOutOfGit(site);
+    // A folder that was empty may have credentials by then.
+    session.finalizers.push(async () => deploy.keepOperatorFilesOutOfGit(site));
+  }
   session.finalizers.push(deploy.watchFolder(site));
   const { 'tls-rotator': _notDeployed, ...knownSettings } = deploy.SETTING_NAMES;
   if (createSecrets) warnAboutTypos(site.config.settings, knownSettings, out.note);

@@ -4,6 +4,7 @@ import { homedir } from 'node:os';
 import path from 'node:path';
 import { decode, int } from '@colonnade/contracts';
 import { decodeTextFile } from '@colonnade/contracts/text-file';
+import { keepFileOutOfGit } from '@colonnade/service-kit/git-ignore';
 import { replaceFile } from '@colonnade/service-kit/replace-file';
 import { fromPlain, stringifyCanonical } from '@colonnade/value';
 import { z } from 'zod';
@@ -56,6 +57,7 @@ export function readProfiles(env: NodeJS.ProcessEnv): Profiles {
 export async function writeProfiles(env: NodeJS.ProcessEnv, profiles: Profiles): Promise<string> {
   const file = getProfilesPath(env);
   await mkdir(path.dirname(file), { recursive: true, mode: 0o700 });
+  keepFileOutOfGit(file);
   await replaceFile(file, `${stringifyCanonical(fromPlain(JSON.parse(JSON.stringify(profiles))))}\n`, {
     mode: 0o600,
   });

@@ -1,6 +1,7 @@
 import { mkdir, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
+import { keepFileOutOfGit } from '@colonnade/service-kit/git-ignore';
 import type { ValueObject } from '@colonnade/value';
 import { usageErrorWithoutHelp } from '../errors.ts';
 import type { Session } from '../session.ts';
@@ -14,6 +15,7 @@ export async function saveCredentials(dir: string, files: Readonly<Record<string
   await mkdir(dir, { recursive: true, mode: 0o700 });
   for (const [name, text] of Object.entries(files)) {
     await writeFile(path.join(dir, name), `${text}\n`, { mode: 0o600, flag: 'wx' });
+    keepFileOutOfGit(path.join(dir, name));
   }
 }
 

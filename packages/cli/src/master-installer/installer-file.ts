@@ -3,6 +3,7 @@ import { constants, existsSync, readdirSync, readFileSync } from 'node:fs';
 import { access, readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
+import { keepFileOutOfGit } from '@colonnade/service-kit/git-ignore';
 import { requireFullPackage } from '@colonnade/service-kit/programs';
 import { replaceFile } from '@colonnade/service-kit/replace-file';
 import { createFileErrorHandler, usageError, usageErrorWithoutHelp } from '../errors.ts';
@@ -64,6 +65,7 @@ export async function writeInstaller(
   const payload = gzipSync(JSON.stringify({ module, connection })).toString('base64');
   const text = `${header}# The rest of this file contains credentials.\n${payload.replace(/.{1,76}/gu, '#:$&\n')}`;
   await replaceFile(file, text, { mode: 0o600 }).catch(createFileErrorHandler(file, 'cannot be written'));
+  keepFileOutOfGit(file);
   for (const warning of connection.inventory_warnings) out.note(`warning: ${warning}`);
 }
 

@@ -1,5 +1,6 @@
 import { writeFile } from 'node:fs/promises';
 import { ColonnadeError, hasEncMarker } from '@colonnade/contracts';
+import { keepFileOutOfGit } from '@colonnade/service-kit/git-ignore';
 import {
   describeValueShape,
   describeValueType,
@@ -131,6 +132,7 @@ export const PILLAR_SECRET_COMMANDS = [
       await writeFile(file, secret, { mode: 0o600, flag: 'wx' }).catch(
         createFileErrorHandler(file, 'cannot be created'),
       );
+      keepFileOutOfGit(file);
     },
   }),
 ];

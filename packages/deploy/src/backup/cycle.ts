@@ -6,6 +6,7 @@ import path from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { ColonnadeError, formatQuantity } from '@colonnade/contracts';
 import { acquireFileLock, type FileLock } from '@colonnade/service-kit/file-lock';
+import { addGitIgnorePatterns, GITIGNORE_FILE } from '@colonnade/service-kit/git-ignore';
 import { syncFolder } from '@colonnade/service-kit/replace-file';
 import { CLUSTER_FILE, FOLDER_COPY_FILE } from '../folder-copy/names.ts';
 import { addFolderCopyToBackup } from '../folder-copy/store.ts';
@@ -14,7 +15,6 @@ import { getJobStateDir } from '../jobs/job.ts';
 import { startTar } from '../program.ts';
 import { isRehearsal } from '../rehearsal.ts';
 import { loadRootKeys } from '../root-key/keys.ts';
-import { writePrivateFile } from '../secrets.ts';
 import { findLocalNatsServer } from '../shipped/local-nats.ts';
 import { computeDigest } from '../text.ts';
 import { type LostDataHandler, recordLastBackup, writeBackup } from './create.ts';
@@ -31,7 +31,7 @@ import {
   readLedger,
   writeLedger,
 } from './ledger.ts';
-import { type BackupManifest, GITIGNORE_FILE, MANIFEST_FILE } from './manifest.ts';
+import { type BackupManifest, MANIFEST_FILE } from './manifest.ts';
 import { type BackupConfig, listBackupRecipients } from './schema.ts';
 import { sendBackup } from './send.ts';
 import { withRunStatus } from './status.ts';
@@ -42,9 +42,9 @@ const DRAFT_FILE = '.partial';
 /** The newest backup that may lack messages. The ledger doesn't list it, so it never displaces a proven one. */
 const INCOMPLETE_FILE = 'colonnade-incomplete.tar.age';
 /** Names only our own files, because the folder may have others. */
-const GITIGNORE = ['colonnade-*.tar.age', GITIGNORE_FILE, LEDGER_FILE, LOCK_FILE, DRAFT_FILE]
-  .map((name) => `/${name}\n`)
-  .join('');
+const IGNORED_PATTERNS = ['colonnade-*.tar.age', GITIGNORE_FILE, LEDGER_FILE, LOCK_FILE, DRAFT_FILE].map(
+  (name) => `/${name}`,
+);
 
 export type BackupCycleDeps = {
   /** Fills a new folder with a backup and the encrypted copy of the operator's folder. */
@@ -133,8 +133,7 @@ async function runSteps(
   reportHeldBackups(site, dir, earlier);
   const disks = [dir, path.dirname(workspace.dir)];
   requireFreeSpace(disks, earlier.at(-1)?.bytes ?? 0);
-  if (!existsSync(path.join(dir, GITIGNORE_FILE)))
-    writePrivateFile(path.join(dir, GITIGNORE_FILE), GITIGNORE);
+  addGitIgnorePatterns(dir, IGNORED_PATTERNS);
   const plainDir = path.join(workspace.dir, 'backup');
   let lostData: string | undefined;
   // The hold is stored at once, because a backup of lost data may well fail its drill.

@@ -1,14 +1,13 @@
 import { open, readdir, readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
+import { GITIGNORE_FILE, keepFolderOutOfGit } from '@colonnade/service-kit/git-ignore';
 import { z } from 'zod';
 import { hashFile } from '../hash-file.ts';
 import { writePrivateFile } from '../secrets.ts';
 import { getErrorMessage } from '../text.ts';
 
 export const MANIFEST_FILE = 'backup.json';
-/** Keeps a backup out of git. The manifest lists no hidden files. */
-export const GITIGNORE_FILE = '.gitignore';
 export const ESTATE_FILE = 'estate.db';
 /** The file in `secrets` that records the time of the last backup. */
 export const LAST_BACKUP_FILE = 'last-backup';
@@ -27,6 +26,8 @@ const zBackupManifest = z.object({
   /** A digest that identifies the root key needed to decrypt the backup. */
   root_key: z.string(),
   streams: z.array(zName),
+  /** Set if the secrets had `SEALED_ONLY_FILE`. A scheduled backup has that file in its copy of the folder instead. */
+  sealed_only: z.boolean().optional(),
   /** Set if the data came from `colonnade start`. */
   trial: z
     .object({ root_key_file: z.string(), admin_token_id: zName.optional(), has_sample: z.boolean() })
@@ -48,7 +49,7 @@ export async function writeManifest(
     await file.sync();
     manifest.files[name] = await hashFile(path.join(dir, name));
   }
-  writePrivateFile(path.join(dir, GITIGNORE_FILE), '*\n');
+  keepFolderOutOfGit(dir);
   writePrivateFile(path.join(dir, MANIFEST_FILE), `${JSON.stringify(manifest, null, 2)}\n`);
   return manifest;
 }

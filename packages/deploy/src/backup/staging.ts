@@ -1,10 +1,11 @@
 // Fills a backup's folder all at once, so that a run that fails or is killed never blocks the next one.
-import { existsSync, mkdirSync, readdirSync, renameSync, rmdirSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, renameSync, rmdirSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
 import { acquireFileLock } from '@colonnade/service-kit/file-lock';
+import { GITIGNORE_FILE, keepFolderOutOfGit } from '@colonnade/service-kit/git-ignore';
 import { syncFolder } from '@colonnade/service-kit/replace-file';
-import { type BackupManifest, GITIGNORE_FILE, MANIFEST_FILE, readManifest } from './manifest.ts';
+import { type BackupManifest, MANIFEST_FILE, readManifest } from './manifest.ts';
 
 const STAGING_DIR = '.colonnade-unfinished';
 
@@ -33,7 +34,7 @@ export async function withStagingFolder(
   try {
     await removeUnfinishedFiles(dir, filesDir);
     if (!isEmpty()) throw refuse('is not empty');
-    writeFileSync(path.join(stagingDir, GITIGNORE_FILE), '*\n', { mode: 0o600 });
+    keepFolderOutOfGit(stagingDir);
     mkdirSync(filesDir, { mode: 0o700 });
     const manifest = await write(filesDir);
     if (!isEmpty()) throw refuse('got other files during the backup');
