@@ -47,7 +47,7 @@ printf first | colonnade pillar create password --root --secret`);
     username: masterRedisUser(MASTER),
     password: await readSecret(`masters/${MASTER}/redis-password`),
     token: await readSecret(`masters/${MASTER}/token`),
-    bridgeKey: /bridge_key: "?([^"\s]+)/u.exec(await readSecret(`masters/${MASTER}/colonnade.conf`))?.[1],
+    bridgeKey: /bridge_key: "?([^"\s]+)/u.exec(await readSecret(`masters/${MASTER}/options.yaml`))?.[1],
   };
 
   async function callApi(route: string, body?: string, headers: object = {}) {

@@ -120,6 +120,6 @@ ${kubectl} -n default apply -f -`);
   });
 
   await kube.stopApiserver(1000);
-  await first.sh('rm secrets/masters/east/colonnade.conf');
+  await first.sh('rm secrets/masters/east/options.yaml');
   assert.match(await first.run('deploy master east'), /was not updated.*kubectl.*apply DIR\/secrets\.yaml/u);
 });

@@ -73,8 +73,11 @@ export async function compileInSalt(
 /** Builds Salt's configuration from the files that `colonnade deploy master` wrote. */
 export async function readMasterConfig({ resolvePath }: Operator, master: string): Promise<object> {
   const files = resolvePath(`secrets/masters/${master}`);
-  const config = parse(
-    (await readFile(path.join(files, 'colonnade.conf'), 'utf8')).replaceAll('/etc/salt/colonnade', files),
+  // The upgrade tests also read the folders of the last release, which wrote a whole configuration.
+  const text = await readFile(path.join(files, 'options.yaml'), 'utf8').catch(() =>
+    readFile(path.join(files, 'colonnade.conf'), 'utf8'),
   );
+  const { colonnade, ext_pillar = [{ colonnade }] } = parse(text.replaceAll('/etc/salt/colonnade', files));
+  const config = { ext_pillar, engines: [{ colonnade: {} }] };
   return { ...config, id: master, module_dirs: [path.join(checkout, 'infra/salt/colonnade_salt')] };
 }

@@ -72,7 +72,7 @@ describe('an installation on three hosts', { skip: await skipWithoutSite(), time
     await a.sh('/opt/colonnade/bin/colonnade audit tail --lines 1 --once');
     await runExample('deploy master salt-east');
     // With this key set, every pillar below travels encrypted, even after the Redis failover.
-    await operator.run('grep -F "bridge_key: " secrets/masters/salt-east/colonnade.conf');
+    await operator.run('grep -F "bridge_key: " secrets/masters/salt-east/options.yaml');
     await operator.run('printf first | colonnade pillar create password --root --secret');
     await site.waitForSaltPassword('first');
     const report = await site.retryCommand('colonnade doctor');

@@ -111,7 +111,7 @@ function describeUpgrade(name: string, hostCount: number, addTests?: (getSite: (
 
     test('a second upgrade takes a new backup, and the master keeps its bridge key', async () => {
       const { operator } = site;
-      const readKey = () => operator.run('grep bridge_key secrets/masters/salt-east/colonnade.conf');
+      const readKey = () => operator.run("grep -rho 'bridge_key.*' secrets/masters/salt-east");
       const key = await readKey();
       await old.run('printf first | colonnade pillar replace password --root');
       await operator.run('colonnade deploy apply; colonnade deploy master salt-east');

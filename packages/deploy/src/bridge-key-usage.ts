@@ -13,6 +13,7 @@ import type { DoctorFinding } from './doctor-finding.ts';
 import type { InstalledInstance } from './hosts/installed.ts';
 import type { Installation } from './installation.ts';
 import { signInAsDoctor } from './key-sign-ins.ts';
+import { findMasterOptionsFile } from './migrations.ts';
 import { callApi, findApiUrl } from './servers/http.ts';
 import { getErrorMessage } from './text.ts';
 
@@ -101,10 +102,10 @@ export async function listMastersLosingKey(
   ].sort();
 }
 
-/** A recovered folder has no colonnade.conf, so such a master is assumed to be sealed. */
+/** A recovered folder has no master's options, so such a master is assumed to be sealed. */
 function listSealedMasters({ secrets }: Installation): string[] {
   return listMasterIds(secrets).filter((id) => {
-    const conf = secrets.find(`masters/${id}/colonnade.conf`);
+    const conf = secrets.find(findMasterOptionsFile(secrets, id));
     return conf === undefined || hasBridgeKeySetting(conf);
   });
 }

@@ -21,6 +21,7 @@ import {
   listHostsRunningPart,
   listInstances,
 } from './installation.ts';
+import { findMasterOptionsFile, getFormerMasterOptionsFile } from './migrations.ts';
 import { retryWithProgress } from './retry.ts';
 import { formatRecoverHint } from './secrets.ts';
 import { callApi, fetchAllPages, findApiUrl } from './servers/http.ts';
@@ -49,11 +50,15 @@ export async function addMaster(site: Installation, id: string): Promise<string>
   secrets.put(`masters/${id}/ca.crt`, secrets.get('ca.crt'));
   warnIfSaltRejectsCa(site);
   // After a restore into an empty folder, this also switches formerly plain masters to the sealed bridge.
-  if (bridgeKey !== undefined && !secrets.has(`masters/${id}/colonnade.conf`))
+  if (bridgeKey !== undefined && !secrets.has(findMasterOptionsFile(secrets, id)))
     site.print(
       `${id} uses the sealed bridge, so it needs this release's Salt module: earlier ones reject bridge_key`,
     );
-  secrets.put(`masters/${id}/colonnade.conf`, renderSaltConfig(site, id));
+  secrets.put(
+    `masters/${id}/options.yaml`,
+    toYaml({ colonnade: buildModuleOptions(site, id, MASTER_CONFIG_DIR) }),
+  );
+  secrets.remove(getFormerMasterOptionsFile(id));
   if (site.config.kubernetes) {
     site.print(
       'Redis gets the user the next time you run "colonnade deploy files" and "kubectl apply", within about two minutes',
@@ -146,7 +151,7 @@ export function adviseOnRestoredMasters(
   return masters.flatMap(({ id, tokenIds }) => {
     const instruction = `Run "colonnade deploy master ${id}".`;
     if (!site.secrets.has(`masters/${id}/users.acl`))
-      return `The master ${id} gets no pillars yet. ${instruction} On the master, replace token, redis-password and ca.crt in ${MASTER_CONFIG_DIR}, copy the options from the new colonnade.conf, and restart salt-master. Or add --installer FILE, and run that file there (docs/salt/salt-master.md#update-the-connection).`;
+      return `The master ${id} gets no pillars yet. ${instruction} On the master, replace token, redis-password and ca.crt in ${MASTER_CONFIG_DIR}, copy the options from the new options.yaml, and restart salt-master. Or add --installer FILE, and run that file there (docs/salt/salt-master.md#update-the-connection).`;
     if (hasRegisteredToken(site, id, tokenIds)) return [];
     return `The backup does not recognize the token in ${site.secrets.path(`masters/${id}`)}, so the master ${id} may get no pillars. ${instruction} On the master, replace ${MASTER_CONFIG_DIR}/token.`;
   });
@@ -171,13 +176,13 @@ export async function assertNoMasterLockedOut(
 }
 
 /**
- * Returns the bridge key for a sealed master. An existing colonnade.conf decides whether the master is sealed or plain.
+ * Returns the bridge key for a sealed master. Its existing options.yaml decides whether the master is sealed or plain.
  * Without that file, it is sealed if the installation has a key.
  * @throws ColonnadeError `misconfigured` rather than turning a sealed master into a plain one
  */
 export function findMasterBridgeKey({ secrets, config }: Installation, master: string): string | undefined {
   const publicKey = findPublicBridgeKey(secrets);
-  const existingConf = secrets.find(`masters/${master}/colonnade.conf`);
+  const existingConf = secrets.find(findMasterOptionsFile(secrets, master));
   if (existingConf === undefined) return publicKey;
   if (!hasBridgeKeySetting(existingConf)) return undefined;
   if (publicKey !== undefined) return publicKey;
@@ -207,9 +212,4 @@ export function buildModuleOptions(site: Installation, master: string, dir: stri
     ...(bridgeKey !== undefined && { bridge_key: bridgeKey }),
     tls: { ca: `${dir}/ca.crt`, server_name: REDIS_SENTINEL_SERVICE_NAME },
   };
-}
-
-function renderSaltConfig(site: Installation, master: string): string {
-  const colonnade = buildModuleOptions(site, master, MASTER_CONFIG_DIR);
-  return toYaml({ ext_pillar: [{ colonnade }], engines: [{ colonnade: {} }] });
 }

@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import type { Installation } from './installation.ts';
+import type { SecretsFolder } from './secrets.ts';
 
 /** Up to 0.6.0, only the file that `apply` wrote last showed that the services had run. */
 export const wasDeployedWithoutRecord = ({ dir }: Installation): boolean =>
@@ -10,3 +11,12 @@ export const wasDeployedWithoutRecord = ({ dir }: Installation): boolean =>
 /** Up to 0.5.0, Kubernetes had one size, which shows in the key of a second MongoDB member. */
 export const findUnrecordedServerLayout = ({ secrets, config }: Installation): string | undefined =>
   secrets.has(`mongodb-mongodb-1.mongodb.${config.kubernetes}.svc.key`) ? 'standard' : undefined;
+
+/** Up to 0.7.0, `deploy master` wrote a master's options as a whole Salt configuration. */
+export const getFormerMasterOptionsFile = (id: string): string => `masters/${id}/colonnade.conf`;
+
+/** Returns the name of the file with a master's options, which may not exist. */
+export function findMasterOptionsFile(secrets: SecretsFolder, id: string): string {
+  const current = `masters/${id}/options.yaml`;
+  return [current, getFormerMasterOptionsFile(id)].find(secrets.has) ?? current;
+}

@@ -20,8 +20,10 @@ function find(site: Installation, kind: string, name: string) {
 async function addWest(site: Installation) {
   for (const file of ['token', 'redis-password', 'users.acl'])
     site.secrets.put(`masters/west/${file}`, 'user master-west');
+  site.secrets.put('masters/west/colonnade.conf', 'master: west');
   await addMaster(site, 'west');
-  return parse(site.secrets.get('masters/west/colonnade.conf')).ext_pillar[0].colonnade;
+  assert.equal(site.secrets.has('masters/west/colonnade.conf'), false);
+  return parse(site.secrets.get('masters/west/options.yaml')).colonnade;
 }
 
 describe('access from outside a Kubernetes cluster', () => {
