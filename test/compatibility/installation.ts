@@ -10,8 +10,16 @@ import { startAsUser } from '../newcomer/start-as-user.ts';
 import type { Shell } from './shell.ts';
 
 export const LONG_WAIT = { limitMs: 120_000, everyMs: 250 };
-/** One hook runs at a time, so that minions are always listed in the same order. */
-const SETTINGS = { HOOKS_CONCURRENCY: '1', GENERATION_DEBOUNCE_MS: '100', REQUEST_BUDGET_MS: '30000' };
+/**
+ * One hook runs at a time, so that minions are always listed in the same order. The scenarios' masters are plain, which a
+ * new installation refuses by default.
+ */
+const SETTINGS = {
+  BRIDGE_REQUIRE_SEALED: 'false',
+  HOOKS_CONCURRENCY: '1',
+  GENERATION_DEBOUNCE_MS: '100',
+  REQUEST_BUDGET_MS: '30000',
+};
 const SILENT_LOGGER = { info() {}, warn() {}, error() {} };
 
 export type Installation = Shell & {

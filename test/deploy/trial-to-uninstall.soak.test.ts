@@ -70,7 +70,7 @@ describe('a trial that becomes production', { skip, timeout: 1_800_000 }, () => 
     const output = await operator.run(`${/mkdir .*/u.exec(created)}
 colonnade backup restore backup --recovery-key recovery 2>&1`);
     assert.match(output, /took from the backup: hooks\.d\/pillar-changed\/10-note\n/u);
-    assert.match(output, /The master salt-east gets no pillars yet.*sample estate/su);
+    assert.match(output, /Dropped .*sample estate.*master salt-east.*Dropped the trial's admin token/su);
     await assertReveals();
     const history = JSON.parse(await operator.run('colonnade history password --root --json'));
     assert.equal(history.items.length, 2);
@@ -80,10 +80,8 @@ colonnade backup restore backup --recovery-key recovery 2>&1`);
     assert.match(await operator.run('colonnade subscription list'), /deployer .* inbox +1 /u);
     await operator.run("colonnade events publish done '{}' --key-file laptop/deployer/key");
     const useTrialToken = `export COLONNADE_TOKEN_FILE=${TRIAL_DATA}/secrets/admin-token; colonnade whoami`;
-    await operator.run(useTrialToken);
-    await operator.run(`${/colonnade token delete \w+/u.exec(output)} --yes`);
     await operator.assertRefused(useTrialToken, /unknown, deleted or expired/u);
-    await operator.run('colonnade deploy master salt-east; colonnade deploy master salt-west');
+    await operator.run('colonnade deploy master salt-east');
     await assertSaltGetsSecret();
     assert.deepEqual(JSON.parse((await operator.attempt('colonnade health --json')).stdout).problems, []);
   });

@@ -157,7 +157,7 @@ async function startJob() {
   return job;
 }
 
-test("the watcher's token reads only the health report, and is audited like any other", {
+test("the watcher's token reads only the health report and the metrics, and is audited like any other", {
   skip,
 }, async () => {
   const job = await startJob();
@@ -165,9 +165,11 @@ test("the watcher's token reads only the health report, and is audited like any 
   assert.equal(countHeartbeats(), 4);
   const watcher = createApiClient(stack.api.url, token);
   assert.equal((await watcher.send('GET', '/health')).status, 200);
+  const metrics = await fetch(`${stack.api.url}/metrics`, { headers: { authorization: `Bearer ${token}` } });
+  assert.match(await metrics.text(), /^colonnade_/mu);
   assert.equal((await createApiClient(stack.api.url, `${token}x`).send('GET', '/health')).status, 401);
   assert.equal((await watcher.send('DELETE', '/health/services/tls-rotator')).status, 401);
-  for (const route of ['/pillars', '/tokens', '/metrics', '/whoami'])
+  for (const route of ['/pillars', '/tokens', '/whoami'])
     assert.equal((await watcher.send('GET', route)).status, 401, route);
   await waitFor('the last denial', async () => (await readFile(stack.auditLog, 'utf8')).includes('/whoami'));
   await waitFor('its record', async () =>

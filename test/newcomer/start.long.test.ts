@@ -6,6 +6,7 @@ import { randomBytes } from 'node:crypto';
 import { copyFile, mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, test } from 'node:test';
+import { derivePublicBridgeKey } from '@colonnade/contracts';
 import { connectBridge } from '@colonnade/embedded';
 import { getCliPath } from '@colonnade/test-support/bundles';
 import { findFreePort } from '@colonnade/test-support/free-port';
@@ -30,11 +31,19 @@ async function waitUntilMasterIsServed(): Promise<void> {
     password: await read('mine/redis-password'),
     token: await read('mine/token'),
   };
-  const requestPillar = async () => {
-    await using bridge = connectBridge({ host: '127.0.0.1', port: redisPort, master: 'mine', ...login });
-    return (await bridge.requestPillar({ minionId: 'web-1', pillarenv: 'auto' })).ok;
+  const requestPillar = async (bridgeKey?: string) => {
+    await using bridge = connectBridge({
+      host: '127.0.0.1',
+      port: redisPort,
+      master: 'mine',
+      bridgeKey,
+      ...login,
+    });
+    return await bridge.requestPillar({ minionId: 'web-1', pillarenv: 'auto' });
   };
-  await waitFor('an answer to the master', requestPillar, LONG_WAIT);
+  const key = derivePublicBridgeKey(await read('.colonnade/data/secrets/bridge-key'), 'bridge-key');
+  await waitFor('an answer to the master', async () => (await requestPillar(key)).ok, LONG_WAIT);
+  assert.partialDeepStrictEqual(await requestPillar(), { ok: false, error: { code: 'forbidden' } });
 }
 
 test('an invalid option is named in the error', () => {

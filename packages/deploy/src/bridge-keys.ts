@@ -1,5 +1,6 @@
 // Manages the sealed bridge's keys in `secrets`. An installation without a key has only plain masters.
-import { createBridgeKey, derivePublicBridgeKey } from '@colonnade/contracts';
+import { derivePublicBridgeKey, requiresSealedBridge, SEALED_ONLY_FILE } from '@colonnade/contracts';
+import type { Installation } from './installation.ts';
 import { getConfigDir } from './parts.ts';
 import type { SecretsFolder } from './secrets.ts';
 import type { FileMap } from './text.ts';
@@ -8,14 +9,16 @@ export const BRIDGE_KEY_FILE = 'bridge-key';
 /** During a rotation, the mergers also answer masters that still use the old key. */
 export const OLD_BRIDGE_KEY_FILE = 'old-bridge-key';
 
-/**
- * Creates the bridge key for a new installation. Call this before creating any other secret. An upgraded installation
- * gets no key, because its masters may have modules that reject `bridge_key`.
- */
-export function createBridgeKeyOnFirstInstall(secrets: SecretsFolder): void {
-  // Check two files, because `--renew` may have removed one of them.
-  const isNew = !secrets.has('redis-merger') && !secrets.has('provisioner.nk');
-  if (isNew) secrets.get(BRIDGE_KEY_FILE, createBridgeKey);
+export function refusesPlainRequests({ config: { settings }, secrets }: Installation): boolean {
+  return requiresSealedBridge(
+    { ...settings.all, ...settings['pillar-merger'] },
+    secrets.has(SEALED_ONLY_FILE),
+  );
+}
+
+/** The mergers get a copy, so that `deploy recover` finds it. */
+export function getSealedOnlyFile(secrets: SecretsFolder): FileMap {
+  return secrets.has(SEALED_ONLY_FILE) ? { [SEALED_ONLY_FILE]: secrets.get(SEALED_ONLY_FILE) } : {};
 }
 
 /**
@@ -27,7 +30,7 @@ export function findPublicBridgeKey(secrets: SecretsFolder): string | undefined 
   return key === undefined ? undefined : derivePublicBridgeKey(key, secrets.path(BRIDGE_KEY_FILE));
 }
 
-/** Whether a master's colonnade.conf sets `bridge_key` outside a comment. */
+/** Whether a master's options set `bridge_key` outside a comment. */
 export const hasBridgeKeySetting = (conf: string): boolean => /^[^#\n]*\bbridge_key\b/mu.test(conf);
 
 export function getBridgeKeyFiles(secrets: SecretsFolder): FileMap {

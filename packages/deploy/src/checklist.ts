@@ -1,5 +1,6 @@
 // The checklist for production, which `doctor` prints as advice. A test compares it with docs/operate/install.md.
 import { formatShortList } from '@colonnade/contracts';
+import { refusesPlainRequests } from './bridge-keys.ts';
 import {
   getInstancePort,
   getPublicHostname,
@@ -130,8 +131,8 @@ export const CHECKLIST: readonly ChecklistItem[] = [
   },
   {
     title: 'The bridge accepts only encrypted requests',
-    check: ({ config: { settings } }) => [
-      { ...settings.all, ...settings['pillar-merger'] }.BRIDGE_REQUIRE_SEALED !== 'true' &&
+    check: (site) => [
+      !refusesPlainRequests(site) &&
         advise(
           'The mergers accept plain requests, which Redis can read. Seal any master that the check "sealed bridge" names, then set BRIDGE_REQUIRE_SEALED (docs/salt/sealed-bridge.md#turn-it-on).',
         ),

@@ -13,6 +13,7 @@ import {
 } from './credentials.ts';
 import type { InstalledInstance } from './hosts/installed.ts';
 import { type Installation, isBootstrapTokenRetired, listPartsOnHost } from './installation.ts';
+import { findMasterOptionsFile } from './migrations.ts';
 import { findKeyId, hasRootKey, isRootKeyFile, isRotationRequested } from './root-key/keys.ts';
 
 /** Each list contains the names of files in `secrets`. */
@@ -37,7 +38,6 @@ export function listInstalledCredentials(
     .flatMap((instance) => extractCredentials(instance, instance.files))
     .filter(({ name }) => site.config.console_url || !isConsoleCertificateFile(name))
     .filter(({ name }) => site.config.exchange || name !== 'exchange-key')
-    .filter(({ name }) => site.config.notify || name !== 'health-token')
     .filter(({ name }) => name !== (isBootstrapTokenRetired(site) ? 'admin-token' : DOCTOR_KEY_FILE));
 }
 
@@ -95,9 +95,12 @@ export function compareSecrets(
         ),
       ),
       ...listMasterIds(secrets).flatMap((id) =>
-        ['token', 'redis-password', 'ca.crt', 'colonnade.conf'].flatMap((file) =>
+        [
+          ...['token', 'redis-password', 'ca.crt'].map((file) => `masters/${id}/${file}`),
+          findMasterOptionsFile(secrets, id),
+        ].flatMap((name) =>
           buildNoteIfMissing(
-            `masters/${id}/${file}`,
+            name,
             `the master keeps using its own copy. "colonnade deploy master ${id}" writes a new one`,
           ),
         ),

@@ -1,6 +1,6 @@
 // Traces the files of an installed process back to the files in `secrets` that they came from.
 import { parseUserNkey } from '@colonnade/bus';
-import { DOCTOR_RULE_NAME } from '@colonnade/contracts';
+import { DOCTOR_RULE_NAME, SEALED_ONLY_FILE } from '@colonnade/contracts';
 import { derivePublicKey } from '@colonnade/identity';
 import { BRIDGE_KEY_FILE, OLD_BRIDGE_KEY_FILE } from './bridge-keys.ts';
 import { EXTERNAL_MONGODB_CA_FILE } from './config/external-mongodb.ts';
@@ -45,6 +45,7 @@ const SECRET_FILES_BY_SERVICE: Readonly<Record<Service, Readonly<Record<string, 
     'store-password': 'mongodb-pillar-merger',
     [BRIDGE_KEY_FILE]: BRIDGE_KEY_FILE,
     [OLD_BRIDGE_KEY_FILE]: OLD_BRIDGE_KEY_FILE,
+    [SEALED_ONLY_FILE]: SEALED_ONLY_FILE,
   },
 };
 

@@ -5,6 +5,7 @@ import { isCaCertificateFile, listPreviousCas, retirePreviousCas } from './ca-ro
 import { renewCa } from './certificates.ts';
 import { isConsoleCertificateFile } from './console-certificate.ts';
 import { isCaFile } from './credentials.ts';
+import { HEALTH_TOKEN_FILE } from './first-install.ts';
 import { isRootKeyFile } from './root-key/keys.ts';
 import type { SecretsFolder } from './secrets.ts';
 
@@ -35,8 +36,8 @@ export function requireRenewableSecrets(
       if (renewed.includes(key)) throw createRefusal(`renew ${key} first, in a run of its own`);
       if (!secrets.has(key)) throw createRefusal(`${key} is not there, so no certificate can be issued`);
     }
-    // Allowed even if unused, because an installation has no admin token once it is retired.
-    if (name === 'admin-token') continue;
+    // Allowed even if unused, because an installation has no admin token once it is retired, and may lack the other.
+    if (name === 'admin-token' || name === HEALTH_TOKEN_FILE) continue;
     const routePrefix = /^(?:exchange-)?route(?=-)/u.exec(name)?.[0];
     const signer = routePrefix === undefined ? 'ca.key' : `${routePrefix}s-ca.key`;
     if (/\.(?:key|crt)$/u.test(name) && !isCaFile(name) && !secrets.has(signer) && !renewed.includes(signer))
@@ -56,5 +57,7 @@ export function renewSecrets(secrets: SecretsFolder, names: readonly string[]): 
     // The bridge key is optional, so nothing else would recreate it.
     else if (name === BRIDGE_KEY_FILE) secrets.put(name, createBridgeKey());
     else for (const file of [name, name.replace(/\.key$/u, '.crt')]) secrets.remove(file);
+    // The same goes for this token.
+    if (name === HEALTH_TOKEN_FILE) secrets.get(name);
   }
 }

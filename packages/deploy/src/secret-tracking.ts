@@ -1,8 +1,9 @@
 // `deploy files` cannot ask an installation which secrets it uses, so the `secrets` folder keeps a list of them.
 import { existsSync, globSync } from 'node:fs';
-import { ColonnadeError, createBridgeKey } from '@colonnade/contracts';
+import { ColonnadeError, createBridgeKey, SEALED_ONLY_FILE, SEALED_ONLY_TEXT } from '@colonnade/contracts';
 import { BRIDGE_KEY_FILE } from './bridge-keys.ts';
 import { isCaFile } from './credentials.ts';
+import { HEALTH_TOKEN_FILE } from './first-install.ts';
 import type { Installation } from './installation.ts';
 import { renewSecrets, requireRenewableSecrets } from './renew.ts';
 import { findKeyId, hasRootKey, isRotationRequested } from './root-key/keys.ts';
@@ -46,12 +47,15 @@ export function withLostSecretGuard<T>(site: Installation, renewed: readonly str
   const { secrets, print } = site;
   const listSecrets = () => globSync('*', { cwd: secrets.path('') });
   const used = secrets.find(USED_SECRETS_FILE)?.split('\n');
+  // Without this file, the mergers would start to accept plain requests.
+  if (used?.includes(SEALED_ONLY_FILE)) secrets.get(SEALED_ONLY_FILE, () => SEALED_ONLY_TEXT);
   const before = listSecrets();
   requireRenewableSecrets(secrets, renewed, [...before, ...(used ?? [])]);
   const lost = (used ?? []).filter((name) => !before.includes(name) && !renewed.includes(name));
   renewSecrets(secrets, renewed);
-  // Otherwise `generate` would continue without this optional file, and cut off every sealed master.
+  // Otherwise `generate` would continue without these optional files, and cut off sealed masters or Prometheus.
   if (lost.includes(BRIDGE_KEY_FILE)) secrets.get(BRIDGE_KEY_FILE, createBridgeKey);
+  if (lost.includes(HEALTH_TOKEN_FILE)) secrets.get(HEALTH_TOKEN_FILE);
   const result = generate();
   const created = listSecrets().filter((name) => !before.includes(name));
   const replaced = created.filter(

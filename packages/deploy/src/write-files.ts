@@ -1,9 +1,9 @@
 import { existsSync, globSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
-import { createBridgeKeyOnFirstInstall } from './bridge-keys.ts';
 import { buildInstanceFiles } from './config/files.ts';
 import { checkConsoleCertificate } from './console-certificate.ts';
+import { createFirstInstallSecrets } from './first-install.ts';
 import { getHostRuntime } from './hosts/install.ts';
 import { CODE_ROOT } from './hosts/release.ts';
 import { type Installation, listInstances } from './installation.ts';
@@ -71,7 +71,7 @@ export function writeDeploymentFiles(
     );
   const upgrade = isNew ? { site, notes: [] } : keepNewerPreviousImages(site, dir);
   const files = withLostSecretGuard(site, renewed, () => {
-    createBridgeKeyOnFirstInstall(site.secrets);
+    createFirstInstallSecrets(site.secrets);
     // No configuration file uses this password, but `deploy provision` does.
     if (site.hosts.length > 1) site.secrets.get('mongodb-admin');
     return Object.entries(

@@ -6,10 +6,10 @@ import path from 'node:path';
 import { after, test } from 'node:test';
 import { createUserNkey } from '@colonnade/bus';
 import { tempDir } from '@colonnade/test-support/temp';
-import { createBridgeKeyOnFirstInstall } from '../src/bridge-keys.ts';
 import { compareSecrets, listInstalledCredentials } from '../src/compare-secrets.ts';
 import { buildInstanceFiles } from '../src/config/files.ts';
 import { extractCredentials } from '../src/credentials.ts';
+import { createFirstInstallSecrets } from '../src/first-install.ts';
 import { type InstalledInstance, listDroppedHosts } from '../src/hosts/installed.ts';
 import { listInstances, openInstallation } from '../src/installation.ts';
 import { renewSecrets, requireRenewableSecrets } from '../src/renew.ts';
@@ -30,7 +30,7 @@ function open(hosts: string) {
 
 const site = open('a.example, b.example, c.example, d.example');
 const { secrets } = site;
-createBridgeKeyOnFirstInstall(secrets);
+createFirstInstallSecrets(secrets);
 secrets.get('mongodb-admin');
 const installed: InstalledInstance[] = listInstances(site).map((instance) => ({
   ...instance,

@@ -544,7 +544,7 @@ test('a new master is sealed if there is a key, and an existing one stays sealed
   const site = await createSite(t, ONE_HOST);
   const { secrets } = site;
   secrets.put('masters/plain/colonnade.conf', 'master: plain\n# bridge_key: later');
-  secrets.put('masters/sealed/colonnade.conf', 'master: sealed\nbridge_key: earlier');
+  secrets.put('masters/sealed/options.yaml', 'master: sealed\nbridge_key: earlier');
   assert.equal(findMasterBridgeKey(site, 'new'), undefined);
   assert.throws(() => findMasterBridgeKey(site, 'sealed'), /is sealed, and .*bridge-key is missing/u);
   const publicKey = derivePublicBridgeKey(secrets.get('bridge-key', createBridgeKey), 'the key');

@@ -3,6 +3,7 @@ import { globSync, readdirSync, readFileSync, statSync, writeFileSync } from 'no
 import path from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { tempDir } from '@colonnade/test-support/temp';
+import { parse } from 'yaml';
 import { compareSecrets, listInstalledCredentials } from '../src/compare-secrets.ts';
 import { runOnHost } from '../src/hosts/shell.ts';
 import { openInstallation, writeDeploymentFiles } from '../src/index.ts';
@@ -86,21 +87,36 @@ test('each job gets only its own secrets and files, and no copy of the root key'
   );
 });
 
-test("pillar-api knows the watcher's token only while there is a watcher", async (t) => {
+test('pillar-api knows the health token in a new installation, and in an earlier one once it needs it', async (t) => {
   const folder = await createFolder(t);
-  folder.write('hosts: [a]');
-  assert.doesNotMatch(folder.read('a/etc/colonnade/*/start'), /HEALTH_TOKEN/u);
-  const site = folder.write('hosts: [a]\nnotify: cat');
+  const readToken = () => folder.read('a/etc/colonnade/pillar-api/health-token');
+  const site = folder.write('hosts: [a]');
   assert.match(folder.read('a/etc/colonnade/pillar-api/start'), /HEALTH_TOKEN_FILE=\S+\/health-token$/mu);
-  const token = folder.read('a/etc/colonnade/pillar-api/health-token');
-  assert.equal(folder.openJob('a', 'notify').secrets.get('health-token'), token);
+  const token = readToken();
+  assert.equal(site.secrets.get('health-token'), token);
   const installed = [
     { part: 'pillar-api', host: 'a', files: { 'health-token': token }, started: '' },
   ] as const;
   site.secrets.remove('health-token');
   assert.deepEqual(compareSecrets(site, listInstalledCredentials(site, installed)).lost, ['health-token']);
-  assert.deepEqual(listInstalledCredentials(folder.write('hosts: [a]'), installed), []);
+  assert.throws(() => folder.write('hosts: [a]'), /are missing in .*: health-token\./u);
+  site.secrets.remove('.used');
+  folder.write('hosts: [a]');
   assert.doesNotMatch(folder.read('a/etc/colonnade/*/start'), /HEALTH_TOKEN/u);
+  writeDeploymentFiles(site, folder.out, ['health-token']);
+  assert.equal(readToken(), site.secrets.find('health-token'));
+  for (const name of ['health-token', '.used']) site.secrets.remove(name);
+  folder.write('hosts: [a]\nnotify: cat');
+  assert.equal(folder.openJob('a', 'notify').secrets.get('health-token'), readToken());
+});
+
+test("Compose's containers have no room for swap", async (t) => {
+  const folder = await createFolder(t);
+  folder.write('hosts: [a]\nimage: colonnade');
+  const { services } = parse(folder.read('a/etc/colonnade/compose.yaml'));
+  assert.ok('crypto-kms' in services);
+  for (const { mem_limit, memswap_limit } of Object.values<Record<string, string>>(services))
+    assert.ok(mem_limit !== undefined && memswap_limit === mem_limit);
 });
 
 test('a job runs scripts on its own host only, and refuses a root key that is not the one it knows', async (t) => {
@@ -151,7 +167,7 @@ test('hosts that run containers get no timers, and the operator is told what to 
   assert.match(folder.notes.join('\n'), /"colonnade backup run".*\n.*"colonnade deploy notify"/u);
 });
 
-test("the jobs add only the watcher's token to the parts, and removing their keys removes their files", async (t) => {
+test('the jobs add nothing to the parts, and removing their keys removes their files', async (t) => {
   const folder = await createFolder(t);
   const settings = JOBS.slice(JOBS.indexOf('settings'));
   folder.write(`hosts: [a]\n${settings}`);
@@ -159,9 +175,7 @@ test("the jobs add only the watcher's token to the parts, and removing their key
   const parts = folder.read('a/etc/colonnade/*/*');
   folder.write(`hosts: [a]\n${JOBS}`);
   assert.equal(folder.list('**/*.timer').length, 2);
-  const token = folder.read('a/etc/colonnade/pillar-api/health-token');
-  const additions = new RegExp(`^(?:${token}|export HEALTH_TOKEN_FILE=.*)\\n`, 'gmu');
-  assert.equal(folder.read('a/etc/colonnade/*/*').replace(additions, ''), parts);
+  assert.equal(folder.read('a/etc/colonnade/*/*'), parts);
   folder.write(`hosts: [a]\n${settings}`);
   assert.deepEqual(folder.list('**'), names);
 });

@@ -8,9 +8,9 @@ import { type TestContext, test } from 'node:test';
 import { skipWithoutPrograms } from '@colonnade/test-support/programs';
 import { tempDir } from '@colonnade/test-support/temp';
 import { restoreOperatorFiles } from '../src/backup/operator-files.ts';
-import { createBridgeKeyOnFirstInstall } from '../src/bridge-keys.ts';
 import { compareSecrets, listInstalledCredentials } from '../src/compare-secrets.ts';
 import { buildInstanceFiles } from '../src/config/files.ts';
+import { createFirstInstallSecrets } from '../src/first-install.ts';
 import { computeDesiredInstanceState } from '../src/hosts/install.ts';
 import type { InstalledInstance } from '../src/hosts/installed.ts';
 import { listInstances, openInstallation } from '../src/installation.ts';
@@ -56,7 +56,7 @@ async function install(t: TestContext) {
     print: (text) => messages.push(text),
     createSecrets: true,
   });
-  createBridgeKeyOnFirstInstall(site.secrets);
+  createFirstInstallSecrets(site.secrets);
   site.secrets.put('oidc-client-secret', 'from-the-issuer');
   const installed: InstalledInstance[] = listInstances(site).map((instance) => ({
     ...instance,

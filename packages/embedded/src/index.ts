@@ -8,6 +8,7 @@ export {
 export { createConsoleSignInLink } from './console-link.ts';
 export { keepRunning } from './keep-running.ts';
 export { lockFolder } from './lock-folder.ts';
+export { sampleCollections, sampleMasters, sampleMinions, samplePillars } from './sample/estate.ts';
 export {
   createMasterRedisUser,
   loadSample,

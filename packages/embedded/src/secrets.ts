@@ -9,6 +9,8 @@ import {
   ColonnadeError,
   createBridgeKey,
   derivePublicBridgeKey,
+  SEALED_ONLY_FILE,
+  SEALED_ONLY_TEXT,
 } from '@colonnade/contracts';
 import { replaceFile } from '@colonnade/service-kit/replace-file';
 
@@ -55,7 +57,10 @@ export async function loadSecrets(dir: string, keyring?: string): Promise<Instal
     return { file, text: (await readFile(file, 'utf8')).trimEnd() };
   };
   // Only a new folder gets a key, because the masters of an existing one are set up without it.
-  const hasBridgeKey = existsSync(path.join(dir, 'bridge-key')) || !existsSync(path.join(dir, 'admin-token'));
+  const isNew = !existsSync(path.join(dir, 'admin-token'));
+  const hasBridgeKey = isNew || existsSync(path.join(dir, 'bridge-key'));
+  // A folder whose token was deleted, or that a restore is filling, has a keyring.
+  if (isNew && !hasKeyring) await ensureSecret(SEALED_ONLY_FILE, () => SEALED_ONLY_TEXT);
   const bridge = hasBridgeKey ? await ensureSecret('bridge-key', createBridgeKey) : undefined;
   const generateNkeySeed = () => createUserNkey().seed;
   const bus = await Promise.all(

@@ -3,8 +3,15 @@ import { mkdir, mkdtemp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { createApiClient } from '@colonnade/api-client';
-import { ColonnadeError, encodeTree, zExplainResponse } from '@colonnade/contracts';
+import {
+  ColonnadeError,
+  encodeTree,
+  requiresSealedBridge,
+  SEALED_ONLY_FILE,
+  zExplainResponse,
+} from '@colonnade/contracts';
 import { describeRemovedSetting } from '@colonnade/contracts/handover';
+import { keepFolderOutOfGit } from '@colonnade/service-kit/git-ignore';
 import { PACKAGE_ROOT } from '@colonnade/service-kit/programs';
 import { stringifyOrdered } from '@colonnade/value';
 import { connectBridge } from './bridge-client.ts';
@@ -96,6 +103,7 @@ export async function start(options: StartOptions): Promise<void> {
           AUDIT_WEBHOOK_CONFIG_FILE: _webhook,
           ...settings
         } = getForwardedSettings(name, env);
+        if (name === 'pillar-merger') return { ...buildSealDefault(dir, settings), ...settings };
         return name === 'pillar-api' ? { ...settings, REDIS_USERS_DIR: redisUsersDir } : settings;
       },
     }),
@@ -136,6 +144,13 @@ export async function start(options: StartOptions): Promise<void> {
   stopped.abort();
 }
 
+function buildSealDefault(dir: string, settings: Record<string, string>): Record<string, string> {
+  const isSealedOnly = [SEALED_ONLY_FILE, 'bridge-key'].every((name) =>
+    existsSync(path.join(dir, 'secrets', name)),
+  );
+  return { BRIDGE_REQUIRE_SEALED: String(requiresSealedBridge(settings, isSealedOnly)) };
+}
+
 async function prepareFolder(options: StartOptions, cleanup: AsyncDisposableStack): Promise<string> {
   if (options.once && options.data === undefined) {
     const dir = await mkdtemp(path.join(tmpdir(), 'colonnade-'));
@@ -144,6 +159,7 @@ async function prepareFolder(options: StartOptions, cleanup: AsyncDisposableStac
   }
   const dir = path.resolve(options.data ?? path.join('.colonnade', 'data'));
   cleanup.use(await lockFolder(dir));
+  keepFolderOutOfGit(dir);
   return dir;
 }
 

@@ -61,7 +61,7 @@ export const settings = {
     help: 'File (0600) with the first admin token. To add another admin, put a new token in this file and in the one that crypto-kms reads',
   }),
   healthTokenFile: optionalSetting('HEALTH_TOKEN_FILE', filePath, {
-    help: 'For `notify` in colonnade.yaml: file (0600) with a random token that can read only `GET /health`',
+    help: 'For Prometheus and `notify`: file (0600) with a random token that can read only `GET /metrics` and `GET /health`',
   }),
   consoleCodeFile: optionalSetting('CONSOLE_CODE_FILE', filePath, {
     help: 'For `colonnade start`: file (0600) with a one-time code that signs the first admin in to the console from this host',

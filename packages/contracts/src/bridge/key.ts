@@ -31,3 +31,21 @@ export function derivePublicBridgeKey(privateKey: string, file: string): string 
   const publicKey = createPublicKey(createPrivateKey({ key: der, format: 'der', type: 'pkcs8' }));
   return publicKey.export({ format: 'der', type: 'spki' }).subarray(-KEY_BYTES).toString('base64');
 }
+
+/** A file in an installation's secrets. It is created with the installation, so an upgrade or a restore never adds it. */
+export const SEALED_ONLY_FILE = 'sealed-only';
+export const SEALED_ONLY_TEXT =
+  'The mergers refuse plain requests, unless BRIDGE_REQUIRE_SEALED says otherwise.';
+
+/**
+ * Whether the mergers must refuse plain requests. Salt.Box's channel can't be sealed.
+ * @param settings the operator's settings for the mergers
+ * @param isSealedOnly whether the installation has `SEALED_ONLY_FILE`
+ */
+export function requiresSealedBridge(
+  settings: Readonly<Record<string, string | undefined>>,
+  isSealedOnly: boolean,
+): boolean {
+  if (settings.BRIDGE_REQUIRE_SEALED) return settings.BRIDGE_REQUIRE_SEALED === 'true';
+  return isSealedOnly && !settings.SALT_BOX_REDIS_URL;
+}

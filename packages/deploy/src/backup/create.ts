@@ -1,5 +1,5 @@
 import path from 'node:path';
-import { ColonnadeError } from '@colonnade/contracts';
+import { ColonnadeError, SEALED_ONLY_FILE } from '@colonnade/contracts';
 import { downloadState } from '../hosts/pack.ts';
 import { recordUnreachableHosts } from '../hosts/unreachable-hosts.ts';
 import { filterReachable, type Installation, listInstances } from '../installation.ts';
@@ -62,6 +62,7 @@ export async function writeBackup(
     const metadata = {
       created_at: await saveSnapshot(site, source, filesDir),
       streams: await listSavedStreams(filesDir),
+      ...(site.secrets.has(SEALED_ONLY_FILE) && { sealed_only: true }),
     };
     saveEncryptedRootKeys(site, filesDir);
     return await writeManifest(filesDir, { version: site.version, root_key: rootKey, ...metadata });

@@ -4,7 +4,7 @@ import { createReadStream } from 'node:fs';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
 import { type RunningProgram, startProgram } from '@colonnade/service-kit/subprocess';
-import { createBridgeKeyOnFirstInstall } from '../bridge-keys.ts';
+import { createFirstInstallSecrets } from '../first-install.ts';
 import { getStateDir, type Installation, listHostsRunningPart, withEventsWorkload } from '../installation.ts';
 import { type Part, SCRATCH_DIR, SERVICES, THIRD_PARTY_SERVERS, toPart } from '../parts.ts';
 import { readOutput, saveOutput, startTar } from '../program.ts';
@@ -31,6 +31,7 @@ import { computeRestoreId, RESTORE_MARK_KEY, RESUME_NOTICE } from './restore-mar
 import { saveServers } from './servers.ts';
 import type { BackupSource } from './source.ts';
 import { getTailFile, measureTail } from './stream-tail.ts';
+import { discardTrialToken } from './trial-cleanup.ts';
 
 /** The estate and streams are staged in this folder inside the pod. */
 const STAGING_DIR = `${SCRATCH_DIR}/backup`;
@@ -145,7 +146,8 @@ export async function restoreInCluster(
     );
   }
   if (mark?.phase === 'loading') await setAsidePartialRestore(site, claims);
-  createBridgeKeyOnFirstInstall(site.secrets);
+  discardTrialToken(site, manifest);
+  createFirstInstallSecrets(site.secrets, manifest.sealed_only === true);
   protectRootKeys(site);
   await restoreOperatorFiles(site, dir);
   recordServerLayout(site);

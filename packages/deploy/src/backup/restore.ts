@@ -47,6 +47,7 @@ import { computeRestoreId, RESTORE_MARK_KEY, RESUME_NOTICE } from './restore-mar
 import { requireRootKey } from './root-keys.ts';
 import { isSubscriberInboxStream, restoreStreams } from './streams.ts';
 import { adviseOnRestoredTrial } from './trial-advice.ts';
+import { cleanUpTrialBackup, discardTrialToken } from './trial-cleanup.ts';
 import type { TestRestoreResult } from './trial-restore.ts';
 import { deleteProtectorFiles, isDroppingRootKeyProtection, writePlainRootKeys } from './unprotect.ts';
 
@@ -97,9 +98,10 @@ export async function restoreBackup(
   if (!options.verify) await verifyFiles(dir, manifest);
   const testResult = options.verify && (await verifyByTestRestore(originalSite, dir, manifest));
   const site = unprotects ? await writePlainRootKeys(originalSite, options.confirm) : originalSite;
+  await using cleaned = await cleanUpTrialBackup(site, dir, manifest);
   await (site.config.kubernetes
-    ? restoreInCluster(site, dir, manifest, options.verify)
-    : restoreOnHosts(site, dir, manifest, { ...options, unprotects }));
+    ? restoreInCluster(site, cleaned.dir, manifest, options.verify)
+    : restoreOnHosts(site, cleaned.dir, manifest, { ...options, unprotects }));
   if (unprotects) deleteProtectorFiles(site);
   for (const warning of describeMissingFolders(site, listFoldersToRestore(site, manifest)))
     site.print(warning);
@@ -107,7 +109,8 @@ export async function restoreBackup(
   for (const notice of deleteRetiredAdminToken(site)) site.print(notice);
   if (isBootstrapTokenRetired(site))
     site.print('Sign in with "colonnade login", or with the root key: "colonnade deploy login".');
-  for (const step of adviseOnRestoredMasters(site, await readBackupMasters(dir))) site.print(step);
+  for (const note of cleaned.notes) site.print(note);
+  for (const step of adviseOnRestoredMasters(site, await readBackupMasters(cleaned.dir))) site.print(step);
   for (const step of adviseOnRestoredTrial(site, manifest)) site.print(step);
   warnAboutOldCa(site);
   recordProduction(site);
@@ -146,7 +149,8 @@ async function restoreOnHosts(
   const installed = replace || isLoaded ? await readInstalledInstances(site) : [];
   if (!unprotects) assertBootstrapTokenStaysRetired(site, installed);
   await installProgramsOrPullImages(site, release);
-  createMissingSecrets(site);
+  discardTrialToken(site, manifest);
+  createMissingSecrets(site, manifest.sealed_only === true);
   await restoreOperatorFiles(site, dir);
   await verifyRootKeysOnHosts(
     site,

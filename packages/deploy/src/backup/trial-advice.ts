@@ -20,14 +20,8 @@ export function adviseOnTrialRootKey({ trial }: BackupManifest, hasOwnKey = fals
 /** Returns the steps that remain after a restore, or none for an ordinary backup. */
 export function adviseOnRestoredTrial(site: Installation, { trial }: BackupManifest): string[] {
   if (trial === undefined) return [];
-  const { admin_token_id: tokenId, has_sample: hasSample } = trial;
-  const isTokenValid =
-    tokenId !== undefined && site.secrets.find('admin-token')?.startsWith(`col_${tokenId}_`) === false;
   return [
-    isTokenValid &&
-      `The trial's admin token was printed at every start, and it works here too. Delete it: colonnade token delete ${tokenId}`,
-    hasSample &&
-      'The trial began with the sample estate. Delete what is left of its masters and pillars before you connect real minions.',
+    "Dropped the trial's admin token, because every start printed it.",
     hasRootKey(site, 'old-root-key') && 'Move secrets/old-root-key* to a safe place, and apply.',
     `This was the backup of a trial, so finish with the steps in ${TRIAL_PAGE}#afterward.`,
   ].filter((step) => step !== false);

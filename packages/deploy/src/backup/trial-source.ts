@@ -5,7 +5,7 @@ import { existsSync, globSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { cp, mkdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { connectBus, createUserNkey } from '@colonnade/bus';
-import { ColonnadeError, LIMITS, parseApiTokenId } from '@colonnade/contracts';
+import { ColonnadeError, LIMITS, parseApiTokenId, SEALED_ONLY_FILE } from '@colonnade/contracts';
 import { decodeTextFile } from '@colonnade/contracts/text-file';
 import { lockFolder } from '@colonnade/embedded';
 import { findNatsServer, startNats } from '@colonnade/embedded/servers';
@@ -57,6 +57,7 @@ export async function createTrialBackup(caller: Caller, data: string, dir: strin
       created_at,
       root_key: computeDigest(trial.rootKey),
       streams: await listSavedStreams(filesDir),
+      ...(secrets.has(SEALED_ONLY_FILE) && { sealed_only: true }),
       trial: {
         root_key_file: secrets.path(ROOT_KEY_FILE),
         admin_token_id: parseApiTokenId(secrets.find('admin-token') ?? ''),

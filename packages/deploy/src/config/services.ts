@@ -1,7 +1,14 @@
 import { ColonnadeError, shellQuote } from '@colonnade/contracts';
 import { getBundlePath } from '@colonnade/service-kit/programs';
-import { buildBridgeKeySettings, getBridgeKeyFiles } from '../bridge-keys.ts';
+import {
+  BRIDGE_KEY_FILE,
+  buildBridgeKeySettings,
+  getBridgeKeyFiles,
+  getSealedOnlyFile,
+  refusesPlainRequests,
+} from '../bridge-keys.ts';
 import { ensureCaCertificate } from '../certificates.ts';
+import { HEALTH_TOKEN_FILE } from '../first-install.ts';
 import {
   getStateDir,
   hasEventsWorkload,
@@ -71,13 +78,19 @@ export function buildServiceFiles(
     );
   const defaults: Settings =
     service === 'pillar-api' ? { TRUSTED_PROXIES: '127.0.0.1' } : { OPS_HOST: '0.0.0.0' };
-  const settings: Settings = { ...defaults, ...fixedSettings, ...operatorSettings };
+  const isSealed =
+    service === 'pillar-merger' && site.secrets.has(BRIDGE_KEY_FILE) && refusesPlainRequests(site);
+  const sealDefault: Settings = isSealed ? { BRIDGE_REQUIRE_SEALED: 'true' } : {};
+  const settings: Settings = { ...defaults, ...fixedSettings, ...sealDefault, ...operatorSettings };
   const hooks = service === 'hook-runner' ? buildHookInstaller(site) : undefined;
   const files = {
     ...readOperatorFiles(site, service),
     ...hooks?.files,
     ...(service === 'crypto-kms' && getProtectedKeyFiles(site)),
-    ...(service === 'pillar-merger' && getBridgeKeyFiles(site.secrets)),
+    ...(service === 'pillar-merger' && {
+      ...getBridgeKeyFiles(site.secrets),
+      ...getSealedOnlyFile(site.secrets),
+    }),
   };
   const lines = Object.entries(settings).map(([name, value]) => {
     if (isOverriddenPerProcess(site, service, name)) return `export ${name}=\${${name}:-${value}}\n`;
@@ -137,7 +150,9 @@ function buildServiceSettings(site: Installation, service: Service, isFirst: boo
         ...buildBridgeKeySettings(secrets, service),
         ...(hasEventsWorkload(site) && { API_ROLE: 'api' }),
         ...(site.config.exchange && buildExchangeSettings(site)),
-        ...(site.config.notify && { HEALTH_TOKEN_FILE: { text: secrets.get('health-token') } }),
+        ...((site.config.notify || secrets.has(HEALTH_TOKEN_FILE)) && {
+          HEALTH_TOKEN_FILE: { text: secrets.get(HEALTH_TOKEN_FILE) },
+        }),
         ...(site.config.kubernetes && { HTTP_HOST: '0.0.0.0' }),
         ...buildBootstrapSettings(site),
       };

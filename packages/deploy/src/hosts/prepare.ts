@@ -1,7 +1,7 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import { HANDOVER_MARKER_LINE } from '@colonnade/contracts/handover';
-import { createBridgeKeyOnFirstInstall } from '../bridge-keys.ts';
 import { buildInstanceFiles } from '../config/files.ts';
+import { createFirstInstallSecrets } from '../first-install.ts';
 import { filterReachable, type Installation, listHostsRunningPart, listInstances } from '../installation.ts';
 import { CONFIG_ROOT, DEFAULT_PORTS, STATE_ROOT } from '../parts.ts';
 import { getRootKeyId, hasRootKey, isRotationRequested, listRootKeyIds } from '../root-key/keys.ts';
@@ -72,8 +72,8 @@ export async function runPreflightChecks(
 }
 
 /** Creates the missing secrets, before any part changes. @throws ColonnadeError `misconfigured` */
-export function createMissingSecrets(site: Installation): void {
-  createBridgeKeyOnFirstInstall(site.secrets);
+export function createMissingSecrets(site: Installation, isSealedOnly = true): void {
+  createFirstInstallSecrets(site.secrets, isSealedOnly);
   protectRootKeys(site);
   for (const instance of listInstances(site)) buildInstanceFiles(site, instance);
   // No configuration file uses this password, but provisioning does.

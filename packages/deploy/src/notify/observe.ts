@@ -4,12 +4,12 @@ import { connect } from 'node:net';
 import type { HealthProblem, HealthReport } from '@colonnade/contracts';
 import { retry } from '@colonnade/service-kit/retry';
 import { ensureCaCertificate } from '../certificates.ts';
+import { HEALTH_TOKEN_FILE } from '../first-install.ts';
 import { type Installation, listHostsRunningPart } from '../installation.ts';
 import type { Part } from '../parts.ts';
 import { callApi, findDirectApiUrl } from '../servers/http.ts';
 import { type FileMap, getErrorMessage } from '../text.ts';
 
-const HEALTH_TOKEN_FILE = 'health-token';
 const CONNECT_TIMEOUT_MS = 3000;
 /** Network policies may take this long to admit a new pod, and every check in Kubernetes runs in one. */
 const NEW_POD_TIMEOUT_MS = 10_000;

@@ -4,18 +4,20 @@ import type { FastifyRequest } from 'fastify';
 import { computeRights, type Principal } from './authenticate.ts';
 import type { CallerAccess } from './caller-access.ts';
 
+const WATCHED_PATHS = ['/health', '/metrics'];
+
 const hash = (text: string): Buffer => createHash('sha256').update(text).digest();
 
 /**
- * Recognizes the job behind `notify`, on `GET /health` only. It needs neither the store nor crypto-kms, so that it can
- * report their outages. As an auditor, it sees every problem, including other users' expiring tokens.
+ * Recognizes `notify` and Prometheus, on their two routes only. Their token needs neither the store nor crypto-kms, so
+ * that they can report those outages. As an auditor, it sees every problem, including other users' expiring tokens.
  */
 export function findWatcher(
   { method, routeOptions, headers }: FastifyRequest,
   healthToken: string,
   tree: CallerAccess['tree'],
 ): Principal | undefined {
-  if (method !== 'GET' || routeOptions.url !== '/health') return undefined;
+  if (method !== 'GET' || !WATCHED_PATHS.includes(routeOptions.url ?? '')) return undefined;
   if (!timingSafeEqual(hash(headers.authorization ?? ''), hash(`Bearer ${healthToken}`))) return undefined;
   const watcher: Principal = {
     sub: 'system:watcher',

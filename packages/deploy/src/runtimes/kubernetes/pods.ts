@@ -1,4 +1,5 @@
 import { readdirSync } from 'node:fs';
+import { SEALED_ONLY_FILE } from '@colonnade/contracts';
 import { shellQuote } from '@colonnade/contracts/shell-quote';
 import { getBundlePath } from '@colonnade/service-kit/programs';
 import { LAST_BACKUP_FILE, LAST_PROVEN_BACKUP_FILE } from '../../backup/manifest.ts';
@@ -214,6 +215,7 @@ export function listCommandPodSecretFiles(site: Installation): string[] {
     ...OPERATOR_SECRETS,
     isBootstrapTokenRetired(site) ? DOCTOR_KEY_FILE : 'admin-token',
     ...(config.exchange ? ['exchange-key'] : []),
+    ...[SEALED_ONLY_FILE].filter(secrets.has),
     ...readdirSync(secrets.path('')).filter(isInUse),
   ];
 }
