@@ -9,6 +9,7 @@ import type { AuditTelemetry } from '../event/telemetry.ts';
 import { type ChangedObject, recordChangedObjects } from './changed-objects.ts';
 import { describeRequest, type RequestDescription } from './describe-request.ts';
 import { maskBodies } from './masked-bodies.ts';
+import { maskSearchText } from './masked-query.ts';
 import {
   type AuditMode,
   chooseAuditMode,
@@ -197,7 +198,7 @@ function toAuditRequest(
   return {
     verb,
     // Use the original URL, because the service may have rewritten it.
-    requestURI: request.originalUrl,
+    requestURI: maskSearchText(request.originalUrl),
     user: options.getUser(request),
     sourceIPs: getSourceIPs(request),
     auditID: getAuditState(request).auditID,
