@@ -19,4 +19,14 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
       },
     ],
   },
+  {
+    reason: 'The page stores an API key readable in order to seal it, which now takes `--not-secret`.',
+    tests: [
+      {
+        file: 'test/e2e/docs-examples.long.test.ts',
+        name: 'pillars/secrets.md',
+        error: /api_key looks like a secret/u,
+      },
+    ],
+  },
 ];

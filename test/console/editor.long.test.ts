@@ -323,6 +323,36 @@ describe("the console's editor", { skip: browserSkipReason, timeout: 600_000 }, 
     assert.deepEqual(await reveal('login'), { user: 'anna' });
   });
 
+  test('a likely password is saved only once it is marked, and a lookup secret is always encrypted', async () => {
+    const question = tab.page.getByRole('dialog', { name: 'This looks like a secret' });
+    await startNewPillar('smtp');
+    await field().fill('password: hunter-plain');
+    await tab.button(/^Save for/u).click();
+    await question.getByText('smtp:password looks like a secret').waitFor();
+    assert.deepEqual(await findAccessibilityProblems(tab.page), []);
+    assert.equal(await tab.button('Save it readable').isEnabled(), false);
+    await question.getByRole('button', { name: 'Cancel' }).click();
+    await tab.page.locator('.editor').getByText('write !secret before the value').waitFor();
+    assert.equal(await fetchKey('smtp'), undefined);
+    await tab.button(/^Save for/u).click();
+    await question.getByLabel('It is not a secret').check();
+    await tab.button('Save it readable').click();
+    await waitUntilClosed();
+    assert.equal(await fetchValue('smtp'), '{"password":"hunter-plain"}');
+
+    const name = 'colonnade_secret/smtp';
+    await postOutline(SHOPS, name, { '!secret': 'old' }, true);
+    await tab.goTo(`pillars/${await fetchPid(name)}`);
+    await tab.button('Change').click();
+    await field().fill('hunter-typed');
+    await save();
+    assert.equal(await reveal(name), 'hunter-typed');
+    assert.doesNotMatch(
+      stringifyOrdered(await callApi('GET', `/pillars/${await fetchPid(name)}`)),
+      /hunter/u,
+    );
+  });
+
   test('when a pillar is sealed, its draft stays in memory and is not saved over the secret', async () => {
     const mine = await write.pillar(SHOPS, 'mine', 'a');
     const theirs = await write.pillar(SHOPS, 'theirs', 'a');

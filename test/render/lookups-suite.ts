@@ -88,31 +88,15 @@ export async function testLookupSecrets(
     assert.fail(`no example of ${start}`);
   let served: Record<string, object> = {};
 
-  await t.test(
-    'a script still creates a visible pillar with the prefix, until there is a lookup secret',
-    async () => {
-      const line = 'pillar create colonnade_secret/old --base';
-      assert.match(await run(line, { stdin: 'x' }), /warning: .*is not hidden.*--secret --hidden/u);
-      await run('pillar delete colonnade_secret/old --base --yes');
-      assert.equal((await runOnTerminal(`${line} --value x`)).match(/is not hidden/gu)?.length, 1);
-      await run('pillar delete colonnade_secret/old --base --yes');
-      const { stdout, stderr } = await cli.pipe(`${line} --value x --json`.split(' '));
-      assert.match(stderr, /is not hidden/u);
-      const pillar = JSON.parse(stdout);
-      assert.deepEqual([pillar.value, pillar.hidden], ['x', undefined]);
-      assert.doesNotMatch(await run('pillar delete colonnade_secret/old --base --yes'), /warning/u);
-    },
-  );
-
-  await t.test('a script still creates plain hidden pillars with the prefix', async () => {
-    for (const args of ['inline --value 5', 'piped']) {
-      const line = `pillar create colonnade_secret/${args} --base --hidden --json`;
+  await t.test("a script's first pillar with the prefix is hidden and encrypted", async () => {
+    for (const args of ['inline --value 5', 'hidden --value 5 --hidden', 'piped']) {
+      const line = `pillar create colonnade_secret/${args} --base --json`;
       const { code, stdout, stderr } = await cli.pipe(line.split(' '), { stdin: '5' });
       assert.equal(code, 0, stderr);
-      assert.equal(JSON.parse(stdout).outline, 5);
-      assert.match(stderr, /warning: .*is not encrypted/u);
+      const { outline, hidden } = JSON.parse(stdout);
+      assert.deepEqual([Object.keys(outline), hidden], [['!sealed'], true]);
+      await run(`pillar delete colonnade_secret/${args.split(' ')[0]} --base --yes`);
     }
-    for (const name of ['inline', 'piped']) await run(`pillar delete colonnade_secret/${name} --base --yes`);
   });
 
   await t.test(
@@ -147,10 +131,6 @@ export async function testLookupSecrets(
         await run(`pillar replace db ${SCOPE}`, { stdin: 'x', expected: 3 }),
         /did you mean "colonnade_secret\/db"/u,
       );
-      assert.match(
-        await run(`pillar create colonnade_secret/x ${SCOPE} --value y`, { expected: 2 }),
-        /command line/u,
-      );
     },
   );
 
@@ -163,25 +143,21 @@ export async function testLookupSecrets(
     );
   });
 
-  await t.test('an unencrypted secret gets a warning, and so does undoing its creation', async () => {
+  await t.test("undoing a secret's creation gets a warning", async () => {
     const pillar = 'colonnade_secret/plain --collection spare';
     const { clock } = JSON.parse(await run('collection create spare --json'));
-    assert.match(
-      await runOnTerminal(`pillar create ${pillar} --hidden --value 5`),
-      /warning: .*not encrypted/u,
-    );
+    await run(`pillar create ${pillar}`, { stdin: '5' });
     for (const line of [`pillar undo ${pillar}`, `scope restore collection:spare --at ${clock}`])
       assert.match(await runOnTerminal(line, 'no\n'), /may look up plain,.*nothing was done/su);
-    await run(`pillar set ${pillar} --value 6`);
+    await run(`pillar replace ${pillar}`, { stdin: '6' });
     assert.doesNotMatch(await run(`pillar undo ${pillar} --yes`), /may look up/u);
   });
 
   await t.test("restoring a scope warns before it takes back a secret's name", async () => {
-    const { clock } = JSON.parse(
-      await run('pillar create draft --collection spare --hidden --value 5 --json'),
-    );
+    await run('pillar create draft --collection spare --hidden --secret', { stdin: '5' });
+    const { clock } = JSON.parse(await run('pillar get draft --collection spare --json'));
     const restore = () => runOnTerminal(`scope restore collection:spare --at ${clock}`, 'no\n');
-    await run('pillar set colonnade_secret/plain --collection spare --value 7');
+    await run('pillar replace colonnade_secret/plain --collection spare', { stdin: '7' });
     assert.doesNotMatch(await restore(), /may look up/u);
     await run('pillar rename draft colonnade_secret/pin --collection spare');
     assert.match(await restore(), /may look up pin, and.*nothing was done/su);

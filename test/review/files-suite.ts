@@ -212,9 +212,9 @@ export function testEstateFiles(getStoreEnv: () => Promise<Record<string, string
         /password: !secret/u,
         `password: ${SECRET}`,
         2,
-        /web\.yaml:5: nginx:password replaces a secret with a plain value/u,
+        /web\.yaml:5: collection web: nginx:password: it replaces a secret with a plain value/u,
       ],
-      [/cookie: !generate\n.*/u, 'cookie: typed-over', 7, /web\.yaml:\d+: nginx:cookie replaces a secret/u],
+      [/cookie: !generate\n.*/u, 'cookie: typed-over', 7, /nginx:cookie would be dropped/u],
       ['user: www', 'user: !ref nobody:name', 7, /would break references/u],
       ['cookie:', 'session:', 7, /nginx:cookie would be dropped/u],
     ] as const) {
@@ -229,11 +229,11 @@ export function testEstateFiles(getStoreEnv: () => Promise<Record<string, string
     edit(WEB, /$/u, `  db_url: ${url}\n`);
     assert.match(await run('plan estate', 2), /db_url looks like a secret.*!generate.*not_secret/u);
     undo();
-    await run(`pillar create db_url --collection web --value ${url}`);
+    await run(`pillar create db_url --collection web --value ${url} --not-secret`);
     assert.match(await run('pull estate'), /warning: db_url looks like a secret.*pillar seal/u);
     edit(WEB, 'user: www', 'user: !ref db_url');
     const markdown = await run('plan estate --format markdown');
-    assert.match(markdown, /nginx:user +\(not shown.*db_url looks like a secret/su);
+    assert.match(markdown, /nginx:user +\(not shown/u);
     assert.doesNotMatch(markdown, /hunter2/u);
     edit(WEB, 'hunter2', 'hunter3');
     await run('plan estate', 2);
@@ -242,7 +242,7 @@ export function testEstateFiles(getStoreEnv: () => Promise<Record<string, string
     commit('Take the URL over');
     await run('apply estate');
 
-    await run(`pillar set db_url --collection web --value ${url}2`);
+    await run(`pillar set db_url --collection web --value ${url}2 --not-secret`);
     assert.match(await run('plan estate --check', 8), /drift: .*db_url .*colonnade pull/u);
     await run('pull estate');
     await run('pillar seal db_url --collection web --yes');

@@ -37,10 +37,21 @@ before(async () => {
   await write.collection('web');
   await write.minion('m1', 'web-1', ['web']);
   await write.minion('m1', 'db-1', []);
-  await write.pillar(WEB, 'colonnade_secret/visible', 'as in 0.6.0');
+  // Only an export can still bring a visible pillar with the prefix.
+  await createLookupSecret(world.api, 'visible', { '!secret': 'as in 0.6.0' }, WEB);
+  const exported = await (await world.api.stream('GET', '/export?format=json')).text();
+  await sendImport(exported.replace('"hidden":true', '"hidden":false'));
   password = await createLookupSecret(world.api, 'db/password', { '!secret': 'first' }, WEB);
 });
 after(() => resources.disposeAsync());
+
+async function sendImport(body: string): Promise<string> {
+  const headers = {
+    authorization: `Bearer ${world.stack.secrets.adminToken}`,
+    'content-type': 'application/x-ndjson',
+  };
+  return await (await fetch(`${world.stack.api.url}/import`, { method: 'POST', headers, body })).text();
+}
 
 /** Returns the reply's pillar, or else its error as text. */
 async function ask(fields: Partial<BridgeRequest>): Promise<unknown> {
@@ -99,21 +110,11 @@ test('a merge has no lookup secret unless it refers to one, and a visible pillar
   await world.api.call('POST', '/pillars', { ...WEB, name: 'app', outline });
   assert.deepEqual(await ask({}), { ...visible, app: 'first' });
   await assertRefused({ secret: 'visible' }, /^unknown_secret/u);
-  await assert.rejects(write.pillar(WEB, 'colonnade_secret/new', 'text', true), /is not hidden/u);
 });
 
-test('an import takes a hidden secret without a warning, and refuses a visible one', async () => {
-  const send = (record: object) =>
-    fetch(`${world.stack.api.url}/import`, {
-      method: 'POST',
-      headers: {
-        authorization: `Bearer ${world.stack.secrets.adminToken}`,
-        'content-type': 'application/x-ndjson',
-      },
-      body: JSON.stringify({ kind: 'pillar', ...WEB, name: 'colonnade_secret/imported', ...record }),
-    }).then((response) => response.text());
-  assert.match(await send({ value: 'text' }), /is not hidden.*nothing was imported/u);
-  assert.doesNotMatch(await send({ outline: { '!secret': 'text' }, hidden: true }), /detail/u);
+test('an import makes a plain value with the prefix a lookup secret, without a warning', async () => {
+  const record = { kind: 'pillar', ...WEB, name: 'colonnade_secret/imported', value: 'text' };
+  assert.doesNotMatch(await sendImport(JSON.stringify(record)), /detail/u);
   assert.deepEqual(await ask({ secret: 'imported' }), { 'colonnade_secret/imported': 'text' });
 });
 

@@ -61,6 +61,7 @@ export function createSession(
     url: string | undefined;
     reason?: string | undefined;
     review?: ProtectedWriteMode | undefined;
+    notSecret?: readonly string[] | undefined;
   },
   emergencies: string[] = [],
   outcomes: Value[] = [],
@@ -88,7 +89,7 @@ export function createSession(
       if (api !== undefined) return api;
       const { url, token, caFile, fallbackUrls } = resolveApiSettings(env, selection);
       trustCaFile(caFile);
-      const { reason, review } = options;
+      const { reason, review, notSecret } = options;
       const onEmergency = (id: string) => emergencies.push(id);
       const onOutcome = isHumanReadable ? (outcome: Value) => outcomes.push(outcome) : undefined;
       api = createTypedApiClient(url, token, {
@@ -98,6 +99,7 @@ export function createSession(
         trace: readTraceFromEnv(env),
         reason,
         review,
+        notSecret,
         onEmergency,
         onOutcome,
         onFiltered() {

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { AUDIT_KUBE_STEPS } from '@colonnade/test-support/cli/audit-kube-steps';
 import { splitWords } from '@colonnade/test-support/cli/shell';
+import { listCommandApiOperations } from '../src/command.ts';
 import { DEPLOY_COMMANDS } from '../src/host/deploy.ts';
 import { loadCommands } from '../src/index.ts';
 import { GLOBAL_OPTIONS, parseCommandLine } from '../src/terminal/command-line.ts';
@@ -104,6 +105,18 @@ describe('the command table', () => {
         message.endsWith(`; did you mean ${hint}?`),
       );
     }
+  });
+
+  test('every command that sends a new plain value asks for the guess', () => {
+    const writes =
+      /^(?:POST \/(?:pillars|tasks|import)|PUT \/pillars\/:pid(?:\/outline)?|PUT .*\/defaults)$/u;
+    const unguessed = COMMANDS.filter(
+      (command) =>
+        listCommandApiOperations(command).some((name) => writes.test(name)) &&
+        !('not-secret' in command.options),
+    );
+    // Rules and techniques hold no values of their own.
+    assert.deepEqual(unguessed.map(({ path }) => path.join(' ')).sort(), ['rule set', 'technique reload']);
   });
 
   test('no option takes a secret', () => {

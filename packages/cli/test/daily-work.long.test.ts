@@ -148,7 +148,13 @@ describe("an operator's daily work", () => {
       7,
       'target;name;value\n\ncollection:none;db_password;x',
     );
-    assert.match(output, /may hold secrets.*: db_password\.[\s\S]*line 3/u);
+    assert.match(output, /line 3/u);
+  });
+
+  test('the audit log shows a search without its text', async () => {
+    await run('minion list --search leaked-text');
+    await waitForAuditRecord(/\/minions\?[^"]*search=\*{7}/u);
+    assert.doesNotMatch(await readFile(stack.stack.auditLog, 'utf8'), /leaked-text/u);
   });
 
   test('completes names, and suggests the right one after a typo', async () => {
@@ -186,17 +192,34 @@ describe("an operator's daily work", () => {
     assert.match(output, /web-2 of east[\s\S]*motd:z +"\\u00fc"/u);
   });
 
-  test('an import asks about each likely secret', async () => {
+  test('a likely secret is refused until it is marked as secret or not secret', async () => {
+    const create = 'pillar create db_password --root --value Xk39fjq02LmZ';
+    const refusal = await run(create, 7);
+    assert.match(refusal, /db_password looks like a secret.* --secret.* --not-secret/u);
+    assert.doesNotMatch(refusal, /Xk39/u);
+    await run(`${create} --not-secret`);
+    assert.match(await run('pillar set db_password --root --value other', 7), /--not-secret/u);
+    await run('pillar set db_password --root --field= --secret', 0, 'other');
+    await run('pillar delete db_password --root --yes');
+
+    await writePrivateFile(cli.dir, 'any.json', '{}');
+    await run('template create ship --schema any.json');
+    await writePrivateFile(cli.dir, 'values.yaml', 'token: hunter2');
+    assert.match(await run('template defaults ship --values values.yaml', 7), /--secrets.*--not-secret/u);
+    await run('template defaults ship --secrets values.yaml');
+    assert.match(
+      await run('template defaults ship --values values.yaml --not-secret', 5),
+      /token is secret/u,
+    );
+    await run('template delete ship --yes');
+
     await writePrivateFile(cli.dir, 'cache-1.yaml', 'cache_password: hunter2\nmap_key: size');
-    const keystrokes = [
-      { expect: 'cache_password may hold', send: 'yes\r' },
-      { expect: 'map_key may hold', send: 'no\r' },
-      { expect: 'make these changes', send: 'yes\r' },
-    ];
-    const { output } = await cli.terminal(['import', '--minion-yaml', 'cache-1.yaml', '--master', 'east'], {
-      keystrokes,
-    });
-    assert.doesNotMatch(output, /hunter2/u);
+    const load = 'import --minion-yaml cache-1.yaml --master east --yes';
+    const { code, stdout, stderr } = await cli.pipe(load.split(' '));
+    assert.equal(code, 7);
+    assert.match(stdout, /cache_password looks like a secret.*map_key looks like a secret/su);
+    assert.doesNotMatch(stdout + stderr, /hunter2/u);
+    await run(`${load} --secret cache_password --not-secret map_*`);
     const list = await run('pillar list --minion cache-1 --master east');
     for (const row of [/cache_password +yes/u, /map_key +no/u]) assert.match(list, row);
   });
@@ -227,7 +250,7 @@ describe("an operator's daily work", () => {
         await run(line, 0, text);
         assert.equal(await run(`pillar reveal ${name} --root`), text, line);
       }
-      await run(`pillar create plain_${name} --root --value-file ${name}`);
+      await run(`pillar create plain_${name} --root --value-file ${name} --not-secret`);
       assert.equal(JSON.parse(await run(`pillar get plain_${name} --root --value-only`)), text);
     }
   });

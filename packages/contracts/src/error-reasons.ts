@@ -36,6 +36,8 @@ export const ERROR_REASONS = {
   only_inventories: {},
   /** The operation only applies to secrets, and the pillar is a plain value. */
   not_secret: {},
+  /** A new plain value looks like a secret. Send it as a secret, or list its path in `Colonnade-Not-Secret`. */
+  likely_secret: { summary },
   /** The minion may not use the requested pillarenv, whatever the caller's role. */
   foreign_pillarenv: {},
   /** The service is not allowed to publish events of this type. */

@@ -1,4 +1,4 @@
-// No edit turns a secret into a plain value. Only `unseal` does.
+// A secret is never stored readable by accident: not by an edit, not unmarked, and not under `colonnade_secret/`.
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { after, before, test } from 'node:test';
@@ -14,6 +14,7 @@ import {
 import { inProcess } from './in-process.ts';
 
 const SECRET = { '!secret': 'old' };
+const GUESS = { 'colonnade-guess-secrets': 'true' };
 const REFUSAL = /is secret, and an edit can't make it plain.*!secret/u;
 
 let world: ApiWorld;
@@ -30,17 +31,18 @@ const create = (content: object) =>
 const edit = ({ pid }: JsonRow, outline: unknown, query = '') =>
   sendAs(admin, `PUT /pillars/${pid}/outline${query}`, { outline }, IF_MATCH_ANY);
 
-async function sendRecords(path: string, ...records: object[]): Promise<string> {
+const sendRecords = (path: string, ...records: object[]) => sendRecordsWith({}, path, records);
+
+async function sendRecordsWith(headers: object, path: string, records: object[]): Promise<string> {
   const response = await fetch(new URL(path, admin.url), {
     method: 'POST',
-    headers: { authorization: `Bearer ${admin.token}`, 'content-type': 'application/x-ndjson' },
+    headers: { authorization: `Bearer ${admin.token}`, 'content-type': 'application/x-ndjson', ...headers },
     body: records.map((record) => JSON.stringify(record)).join('\n'),
   });
   return await response.text();
 }
 
 const EDITS: [string, object, unknown][] = [
-  ['a lookup secret', { name: 'colonnade_secret/mail', outline: SECRET, hidden: true }, 'hunter2'],
   ['a whole secret', { value: 'old', is_secret: true }, 'hunter2'],
   ['a field', { outline: { a: SECRET } }, { a: 'hunter2' }],
   ['a field, as a mapping', { outline: { a: SECRET } }, { a: { b: 'hunter2' } }],
@@ -132,21 +134,213 @@ test('an import makes a secret field plain only with an explicit is_secret', asy
   const { pid, name } = await create({ outline: { a: SECRET } });
   const record = { kind: 'pillar', tgt_type: 'root', name, value: { a: 'hunter2' } };
   assert.match(await sendRecords('/import?replace_secrets=true', record), REFUSAL);
-  await sendRecords('/import?replace_secrets=true', { ...record, is_secret: false });
+  const marked = { ...record, is_secret: false };
+  assert.match(await sendRecordsWith(GUESS, '/import?replace_secrets=true', [marked]), REFUSAL);
+  await sendRecords('/import?replace_secrets=true', marked);
   assert.deepEqual((await sendOk(admin, `GET /pillars/${pid}`)).value, { a: 'hunter2' });
 });
 
-test('files can still replace a secret field, since their values are in git', async () => {
-  await sendOk(admin, 'POST /collections', { id: 'git', name: 'git' });
-  const scope = { kind: 'collection', id: 'git' };
-  await create({ tgt_type: 'collection', collection_id: 'git', name: 'db', outline: { a: SECRET } });
-  const { clock } = await sendOk(admin, 'POST /repositories', { id: 'git', owns: [scope] });
-  const plan = (form: object) =>
-    sendRecords(
+/** Gives a collection its own repository, and returns a function that lists the problems of a plan with these pillars. */
+async function startPlanning(id: string) {
+  const scope = { kind: 'collection', id };
+  const { clock } = await sendOk(admin, 'POST /repositories', { id, owns: [scope] });
+  return async (pillars: object[], settings: object = {}): Promise<string> => {
+    const answer = await sendRecords(
       '/estate-files/plan',
-      { kind: 'head', records: 2, seen: clock, repository: 'git' },
-      { ...scope, name: 'git' },
-      { kind: 'pillar', scope, name: 'db', form, hidden: false },
+      { kind: 'head', records: pillars.length + 1, seen: clock, repository: id, ...settings },
+      { ...scope, name: id },
+      ...pillars.map((pillar) => ({ kind: 'pillar', scope, hidden: false, ...pillar })),
     );
-  assert.deepEqual(JSON.parse(await plan({ a: false })).problems, []);
+    const { problems } = JSON.parse(answer) as { problems: { code: string; detail: string }[] };
+    if (problems.length > 0) assert.doesNotMatch(answer, /hunter2/u);
+    return problems.map(({ code, detail }) => `${code} ${detail}`).join('\n');
+  };
+}
+
+async function addCollection(id: string) {
+  await sendOk(admin, 'POST /collections', { id, name: id });
+  return { tgt_type: 'collection', collection_id: id };
+}
+
+test('files cannot make a secret field plain, but can switch it off or revert to what it replaced', async () => {
+  const pillar = await create({ ...(await addCollection('git')), name: 'db', value: { a: 'earlier' } });
+  assert.equal((await edit(pillar, { a: SECRET })).status, 200);
+  const plan = await startPlanning('git');
+  for (const settings of [{}, { not_secret: ['db:a'] }])
+    assert.match(
+      await plan([{ name: 'db', form: { a: 'hunter2' } }], settings),
+      /^invalid .*db:a: it replaces a secret.*unseal/u,
+    );
+  for (const a of [false, 'earlier']) assert.equal(await plan([{ name: 'db', form: { a } }]), '');
+});
+
+test('a plan refuses a new likely secret, unless not_secret lists it', async () => {
+  const stored = await create({ ...(await addCollection('guess')), name: 'db', value: { token: 'kept' } });
+  const plan = await startPlanning('guess');
+  const files = [{ name: 'db', form: { token: 'kept', password: 'hunter2' } }];
+  assert.match(
+    await plan(files, { not_secret: [] }),
+    /^invalid .*db:password looks like a secret.*!generate.*not_secret/u,
+  );
+  assert.equal(await plan(files, { not_secret: ['db:password'] }), '');
+  assert.equal(await plan(files), '');
+  await sendOk(admin, `POST /pillars/${stored.pid}/seal`, undefined, IF_MATCH_ANY);
+  assert.match(await plan(files, { not_secret: [] }), /^drift .*colonnade pull/u);
+});
+
+test('a write that asks for the guess is refused until its likely secret is marked', async () => {
+  const { pid } = await create({ name: 'app', value: { port: 1 } });
+  const target = await addCollection('asked');
+  await sendOk(admin, 'POST /tasks/templates', { id: 'ask', name: 'ask', schema: true });
+  const app = { name: 'app', value: { password: 'hunter2' } };
+  const writes: [string, object][] = [
+    ['POST /pillars', { ...target, ...app }],
+    [`PUT /pillars/${pid}`, { value: app.value }],
+    [`PUT /pillars/${pid}/outline`, { outline: { password: 'hunter2!', pin: SECRET } }],
+    ['PUT /tasks/template/ask/defaults', { pillars: [app] }],
+    ['POST /tasks', { tpl_id: 'ask', collections: ['asked'], pillars: [app] }],
+  ];
+  for (const [request, body] of writes) {
+    const headers = { ...(request.startsWith('PUT /pillars') && IF_MATCH_ANY), ...GUESS };
+    const response = await sendAs(admin, request, body, { ...headers, 'colonnade-not-secret': 'app%3Aport' });
+    assertRefused(response, 422, /app:password looks like a secret.*To encrypt it.*--not-secret/u);
+    assert.doesNotMatch(JSON.stringify(response), /hunter2/u);
+    await sendOk(admin, request, body, { ...headers, 'colonnade-not-secret': 'other, app%3Apass*' });
+  }
+  await sendOk(
+    admin,
+    'POST /tasks',
+    { tpl_id: 'ask', collections: ['asked'], pillars: [], from_defaults: ['app'] },
+    GUESS,
+  );
+  await sendOk(admin, 'POST /pillars', { ...target, ...app, name: 'sealed', is_secret: true }, GUESS);
+  const proposal = await sendAs(admin, 'POST /pillars?propose=true', { ...target, ...app, name: 'b' }, GUESS);
+  assertRefused(proposal, 422, /b:password looks like a secret/u);
+  assert.equal(
+    (await sendAs(admin, 'POST /pillars', { ...target, ...app }, { 'colonnade-guess-secrets': 'yes' }))
+      .status,
+    400,
+  );
+});
+
+test('the guess refuses nothing that is already stored, restored, unsealed or sent without it', async () => {
+  const { pid, clock } = await create({ value: { port: 1, tokens: ['a', 'b'] } });
+  const send = (request: string, body?: object) =>
+    sendOk(admin, request, body, { ...IF_MATCH_ANY, ...GUESS });
+  await send(`PUT /pillars/${pid}`, { value: { port: 2, tokens: ['b', 'a'] } });
+  await send(`PUT /pillars/${pid}`, { value: { port: 3 } });
+  await send(`POST /pillars/${pid}/restore`, { tick: clock });
+  await send(`POST /pillars/${pid}/rename`, { name: 'renamed_password' });
+  const secret = await create({ name: 'shown_password', value: 'hunter2', is_secret: true });
+  await send(`POST /pillars/${secret.pid}/unseal`);
+});
+
+test('an import that asks for the guess takes is_secret and an export as answers', async () => {
+  const buildRecord = (name: string) => ({
+    kind: 'pillar',
+    tgt_type: 'root',
+    name,
+    value: { password: 'hunter2' },
+  });
+  const send = (...records: object[]) => sendRecordsWith(GUESS, '/import?dry_run=true', records);
+  const refusal = await send(buildRecord('one'));
+  assert.match(refusal, /one:password looks like a secret.*is_secret: true.*--not-secret/u);
+  assert.doesNotMatch(refusal, /hunter2/u);
+  const [head = {}] = await readExport();
+  for (const records of [
+    [
+      { ...buildRecord('one'), is_secret: false },
+      { ...buildRecord('two'), is_secret: true },
+    ],
+    [head, buildRecord('one'), { ...head, records: 1 }],
+  ])
+    assert.match(await send(...records), /"acceptable":true/u);
+  assert.match(await sendRecords('/import?dry_run=true', buildRecord('one')), /"acceptable":true/u);
+});
+
+async function readExport(): Promise<JsonRow[]> {
+  const headers = { authorization: `Bearer ${admin.token}` };
+  const text = await (await fetch(new URL('/export?format=json', admin.url), { headers })).text();
+  return text
+    .trim()
+    .split('\n')
+    .map((line) => JSON.parse(line));
+}
+
+async function assertLookupSecret(name: string, value: unknown): Promise<JsonRow> {
+  const [pillar = assert.fail(name)] = (await sendOk(admin, 'POST /pillars/search', { name }))
+    .items as JsonRow[];
+  assert.equal(pillar.hidden, true);
+  assert.doesNotMatch(JSON.stringify(await sendOk(admin, `GET /pillars/${pillar.pid}/versions`)), /hunter/u);
+  assert.deepEqual((await sendOk(admin, `POST /pillars/${pillar.pid}/reveal`)).value, value);
+  return pillar;
+}
+
+test('a value for a name under colonnade_secret/ is hidden and encrypted, however it is sent', async () => {
+  const value = { user: 'hunter1', pins: [7, 'hunter2'] };
+  const contents = [
+    { value },
+    { value, is_secret: true },
+    { value, is_secret: false },
+    { value, hidden: true },
+    { outline: value, hidden: false },
+  ];
+  for (const [index, content] of contents.entries()) {
+    const name = `colonnade_secret/sent/${index}`;
+    await create({ name, ...content });
+    assert.equal((await edit(await assertLookupSecret(name, value), 'hunter3')).status, 200);
+    await assertLookupSecret(name, 'hunter3');
+    await sendRecords('/import', { kind: 'pillar', tgt_type: 'root', name: `${name}/imported`, ...content });
+    await assertLookupSecret(`${name}/imported`, value);
+  }
+});
+
+test('a lookup secret cannot be unsealed or unhidden, and nothing readable takes such a name', async () => {
+  const name = 'colonnade_secret/kept';
+  const { pid } = await create({ name, value: 'hunter2' });
+  const send = (request: string, body: object) => sendAs(admin, request, body, IF_MATCH_ANY);
+  for (const query of ['', '?propose=true'])
+    assertRefused(await send(`POST /pillars/${pid}/unseal${query}`, { field: '' }), 422, /not encrypted/u);
+  assertRefused(
+    await send(`PUT /pillars/${pid}/outline`, { outline: SECRET, hidden: false }),
+    422,
+    /not hidden/u,
+  );
+  await assertLookupSecret(name, 'hunter2');
+
+  const rename = async (content: object) =>
+    send(`POST /pillars/${(await create(content)).pid}/rename`, { name: `${name}2` });
+  for (const content of [{ value: 1 }, { value: 1, is_secret: true }, { outline: SECRET }])
+    assertRefused(await rename(content), 422, /not hidden.*pillar create/u);
+  assertRefused(await rename({ value: 1, hidden: true }), 422, /not encrypted.*pillar seal/u);
+  assert.equal((await rename({ outline: SECRET, hidden: true })).status, 200);
+
+  const text = { tgt_type: 'root', name: `${name}3`, outline: { '!text': 'hunter2' } };
+  assertRefused(await sendAs(admin, 'POST /pillars', text), 422, /not encrypted/u);
+  await sendOk(admin, 'POST /tasks/templates', { id: 'look', name: 'look', schema: true });
+  const defaults = { pillars: [{ name, value: 'hunter2' }] };
+  assertRefused(
+    await sendAs(admin, 'PUT /tasks/template/look/defaults', defaults),
+    422,
+    /A task can't have one/u,
+  );
+
+  await addCollection('looked');
+  const plan = await startPlanning('looked');
+  const generated = { name, form: { '!generate': { type: 'password' } } };
+  assert.match(await plan([{ name, form: 'hunter2', hidden: true }]), /not encrypted.*!generate/u);
+  assert.match(await plan([generated]), /not hidden.*under "hidden"/u);
+  assert.equal(await plan([{ ...generated, hidden: true }]), '');
+});
+
+test('an export and a restore bring back a visible pillar with the prefix, but an edit must hide it', async () => {
+  const name = 'colonnade_secret/older';
+  const pillar = await create({ name, value: { a: 'hunter1' } });
+  const record = (await readExport()).find((exported) => exported.name === name) ?? assert.fail();
+  assert.match(await sendRecords('/import', { ...record, hidden: false }), /"warnings":.*is not hidden/u);
+  const { clock } = await sendOk(admin, `GET /pillars/${pillar.pid}`);
+  assertRefused(await edit(pillar, SECRET), 422, /Make it hidden/u);
+  await sendRecords('/import', { ...record, outline: { ...(record.outline as object), b: 'hunter2' } });
+  await assertLookupSecret(name, { a: 'hunter1', b: 'hunter2' });
+  await sendOk(admin, `POST /pillars/${pillar.pid}/restore`, { tick: clock }, IF_MATCH_ANY);
 });

@@ -40,6 +40,8 @@ describe('masking secrets in API bodies', () => {
       value: MASK,
     });
     assert.deepEqual(maskPlainBody(zPillarCreate, create), create);
+    const lookup = { ...create, name: 'colonnade_secret/db' };
+    assert.deepEqual(maskPlainBody(zPillarCreate, lookup), { ...lookup, value: MASK });
   });
 
   test('masks a refused update, which may have been meant for a secret', () => {
@@ -187,6 +189,7 @@ test('masks hook output, search terms and previewed values', () => {
     said: MASK,
   });
   assert.deepEqual(maskPlainBody(zPillarSearch, { name: 'n', value: 'hunter2' }), { name: 'n', value: MASK });
+  assert.deepEqual(maskPlainBody(zPillarSearch, { name_prefix: 'hunter2' }), { name_prefix: MASK });
   const buildKey = (change: object) => ({
     name: 'n',
     is_secret: false,

@@ -17,7 +17,6 @@ import {
   buildInvalidFilesPlan,
   type CheckedEstateFolder,
   checkEstateFolder,
-  checkSuspectedSecrets,
   fetchAppliedCommit,
   planOrApplyFiles,
   requireHeadDescendsFrom,
@@ -67,18 +66,14 @@ const planCommand = defineCommand({
     ['plan estate --check', 'run nightly to find manual changes'],
   ],
   async run(session, { args: { folder }, options }) {
-    const parsedFiles = checkEstateFolder(folder, readWorkingTree(folder));
-    if (parsedFiles.problems.length > 0) return await showRefusal(session, parsedFiles, options);
-    const after = await fetchAppliedCommit(session, parsedFiles);
+    const files = checkEstateFolder(folder, readWorkingTree(folder));
+    if (files.problems.length > 0) return await showRefusal(session, files, options);
+    const after = await fetchAppliedCommit(session, files);
     await requireHeadDescendsFrom(folder, after, options.after);
-    const files = await checkSuspectedSecrets(session, parsedFiles);
-    if (files.problems.length > 0) {
-      const code = await showRefusal(session, files, options);
-      return options.check && files.hasDrifted ? EXIT.differs : code;
-    }
     const plan = await planOrApplyFiles(session, files, { after, check: options.check });
     const code = await showPlan(session, plan, files, options);
-    const findingCount = countChanges(plan) + (plan.misfits?.length ?? 0);
+    const drifts = plan.problems.filter((problem) => problem.code === 'drift');
+    const findingCount = countChanges(plan) + drifts.length + (plan.misfits?.length ?? 0);
     return options.check && code !== EXIT.usage && findingCount > 0 ? EXIT.differs : code;
   },
 });
@@ -100,18 +95,18 @@ const applyCommand = defineCommand({
     assertValidDigest(options.confirm, 'plan');
     const { commit, subject } = await readHead(folder);
     const session = baseSession.withReason(subjectToReason(subject));
-    const parsedFiles = checkEstateFolder(
+    const files = checkEstateFolder(
       folder,
       await readFolderAtCommit(folder, commit),
       `the commit ${commit.slice(0, 12)} of ${folder}`,
     );
-    if (parsedFiles.problems.length > 0) return await showRefusal(session, parsedFiles, options);
-    if (parsedFiles.settings?.repository === undefined)
+    if (files.problems.length > 0) return await showRefusal(session, files, options);
+    if (files.settings?.repository === undefined)
       throw usageErrorWithoutHelp(
         `${SETTINGS_FILE} names no repository; create one with "colonnade repository create", and pull with --repository`,
       );
     await warnAboutUncommittedEdits(session, folder);
-    const after = await fetchAppliedCommit(session, parsedFiles);
+    const after = await fetchAppliedCommit(session, files);
     if (
       options.after === undefined &&
       after !== undefined &&
@@ -120,8 +115,6 @@ const applyCommand = defineCommand({
     )
       return await printOutdatedNotice(session, after);
     await requireHeadDescendsFrom(folder, after, options.after);
-    const files = await checkSuspectedSecrets(session, parsedFiles);
-    if (files.problems.length > 0) return await showRefusal(session, files, options);
 
     const plan = await planOrApplyFiles(session, files, { commit, after });
     if (plan.problems.length > 0) return await showPlan(session, plan, files, options);

@@ -5,7 +5,6 @@ import {
   BULK_MEDIA_TYPES,
   ColonnadeError,
   decodeTree,
-  type EstateFileRecord,
   encodeOrdered,
   type FilesHeader,
   LIMITS,
@@ -14,40 +13,19 @@ import {
   zEstateFileRecord,
   zPlan,
 } from '@colonnade/contracts';
-import {
-  type EstateFolder,
-  type FileProblem,
-  readEstateFolder,
-  SETTINGS_FILE,
-} from '@colonnade/estate-files';
+import { type EstateFolder, readEstateFolder, SETTINGS_FILE } from '@colonnade/estate-files';
 import { parsePath } from '@colonnade/value/outline';
 import { usageErrorWithoutHelp } from '../errors.ts';
 import type { Session } from '../session.ts';
 import { createProgress } from '../terminal/output.ts';
-import { downloadEstateRecords } from './download.ts';
 import type { FolderTexts } from './folder.ts';
 import { isAncestor, readHead } from './git.ts';
 import { filterRelevantNotes } from './notes.ts';
 import type { PlanWithFileLocations } from './plan-view.ts';
-import {
-  createSuspectInRecordsPredicate,
-  describeDriftedSuspect,
-  describeNewSuspect,
-  describePlainValueReplacingSecret,
-  describeStoredSuspect,
-  findSuspectedSecrets,
-  replacesSecret,
-  type SuspectedSecret,
-  withExportedNotSecretPaths,
-} from './suspected-secrets.ts';
-import { listSecretToPlainNotes, listSecretToPlainProblems } from './unsealed.ts';
+import { withExportedNotSecretPaths } from './suspected-secrets.ts';
 
 /** A folder's files after all the checks that can run without a server. */
-export type CheckedEstateFolder = EstateFolder & {
-  folder: string;
-  /** Set if the problems may be due to changes made by hand, rather than to the files. */
-  hasDrifted?: boolean;
-};
+export type CheckedEstateFolder = EstateFolder & { folder: string };
 
 const MAX_PROBLEMS_SHOWN = 100;
 const LINES_PER_CHUNK = 500;
@@ -96,55 +74,11 @@ function findEstateInside(folder: string): string | undefined {
     .find((inner) => existsSync(path.join(inner, SETTINGS_FILE)));
 }
 
-/**
- * Adds a problem for each new or changed plain value that looks like a secret, and a note for each one that is already
- * stored. The comparison is made here, so that a new value never leaves this machine.
- */
-export async function checkSuspectedSecrets(
-  session: Session,
-  files: CheckedEstateFolder,
-): Promise<CheckedEstateFolder> {
-  const { records, settings, notes } = files;
-  const suspects = records.flatMap(({ record, file, findLine }) =>
-    findSuspectedSecrets(record, settings).map((suspect) => ({ suspect, record, file, line: findLine })),
-  );
-  if (suspects.length === 0) return files;
-  const stored = await downloadEstateRecords(session, settings?.repository, settings?.seen);
-  const isStored = createSuspectInRecordsPredicate(stored.records);
-  const report = (
-    alreadyStored: boolean,
-    describe: (suspect: SuspectedSecret, record: EstateFileRecord) => string,
-  ): FileProblem[] => {
-    const matches = suspects.filter(({ suspect }) => isStored(suspect) === alreadyStored);
-    const byLocation = new Map(matches.map((match) => [`${match.file} ${match.suspect.path}`, match]));
-    return Array.from(byLocation.values(), ({ suspect, record, file, line }) => ({
-      file,
-      line: line(suspect.field),
-      reason: describe(suspect, record),
-    }));
-  };
-  const describeRefused = (suspect: SuspectedSecret, record: EstateFileRecord) =>
-    replacesSecret(stored.records, record, suspect)
-      ? describePlainValueReplacingSecret(suspect)
-      : describeNewSuspect(suspect);
-  const hasDrifted = stored.head.drifted === true && settings?.seen !== undefined;
-  return {
-    ...files,
-    problems: report(false, hasDrifted ? describeDriftedSuspect : describeRefused),
-    notes: [...notes, ...report(true, describeStoredSuspect)],
-    hasDrifted,
-  };
-}
-
 /** Presents the errors in invalid files as a plan, without contacting the server. */
-export function buildInvalidFilesPlan({
-  folder,
-  problems,
-  hasDrifted,
-}: CheckedEstateFolder): PlanWithFileLocations {
+export function buildInvalidFilesPlan({ folder, problems }: CheckedEstateFolder): PlanWithFileLocations {
   return {
     problems: problems.slice(0, MAX_PROBLEMS_SHOWN).map(({ file, line, reason }) => ({
-      code: hasDrifted ? 'drift' : 'invalid',
+      code: 'invalid',
       file: path.join(folder, file),
       line,
       detail: reason,
@@ -217,23 +151,14 @@ export async function planOrApplyFiles(
   const notes = filterRelevantNotes(files, plan).map(
     ({ file, line, reason }) => `${path.join(files.folder, file)}:${line}: ${reason}`,
   );
-  const unsealed =
-    apply === undefined ? listSecretToPlainProblems(plan, files).slice(0, MAX_PROBLEMS_SHOWN) : [];
-  return {
-    ...plan,
-    problems: [...unsealed, ...problems],
-    notes: [
-      ...plan.notes,
-      ...[...listSecretToPlainNotes(plan, files), ...notes].slice(0, MAX_PROBLEMS_SHOWN),
-    ],
-  };
+  return { ...plan, problems, notes: [...plan.notes, ...notes.slice(0, MAX_PROBLEMS_SHOWN)] };
 }
 
 function* encodeRecordLines(
   { settings = {}, records }: CheckedEstateFolder,
   commits: Pick<FilesHeader, 'commit' | 'after'>,
 ): Generator<Buffer> {
-  const { repository, seen = 0, max_deletions, drop_generated, moved } = settings;
+  const { repository, seen = 0, max_deletions, drop_generated, not_secret, moved } = settings;
   const head = {
     kind: 'head',
     records: records.length,
@@ -241,6 +166,7 @@ function* encodeRecordLines(
     seen,
     max_deletions,
     drop_generated: drop_generated ?? [],
+    not_secret: not_secret ?? [],
     moved: moved?.length ? moved : undefined,
     ...commits,
   } as const;

@@ -1,21 +1,17 @@
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { type EstateFileRecord, SECRET_MASK } from '@colonnade/contracts';
 import { readEstateFolder } from '@colonnade/estate-files';
 import { fromPlain } from '@colonnade/value';
 import { createMarker } from '@colonnade/value/outline';
-import { looksSecret } from '../host/secret-guess.ts';
 import { createSuspectedSecretRowPredicate } from './conceal.ts';
 import { formatPlanMarkdown } from './plan-markdown.ts';
 import { buildPlanView } from './plan-view.ts';
 import {
   createSuspectInRecordsPredicate,
   findSuspectedSecrets,
-  replacesSecret,
   withExportedNotSecretPaths,
 } from './suspected-secrets.ts';
-import { listSecretToPlainNotes, listSecretToPlainProblems } from './unsealed.ts';
 
 const pillar = (name: string, value: object) =>
   ({ kind: 'pillar', name, form: fromPlain(value) }) as EstateFileRecord;
@@ -24,14 +20,6 @@ const findSuspectPaths = (name: string, value: object, not_secret: string[] = []
     path,
     secretKeyPath,
   ]);
-
-test('the CLI guesses the same secrets as the Salt export', () => {
-  const file = new URL('../../../../infra/salt/test/secret-guesses.json', import.meta.url);
-  const guesses: Record<string, [string, string][]> = JSON.parse(readFileSync(file, 'utf8'));
-  for (const [kind, fields] of Object.entries(guesses))
-    for (const [path, text] of fields)
-      assert.equal(looksSecret(path.split(':'), text), kind === 'secret', `${path} ${text}`);
-});
 
 test('accepts the values that the export leaves unencrypted', () => {
   const proxy = {
@@ -137,7 +125,7 @@ const buildShopFiles = (db: string) => ({
   folder: 'estate',
 });
 
-test('a plain value that replaces a secret is refused and left out of Markdown, whatever its key', () => {
+test('a plain value that replaces a secret is left out of Markdown, whatever its key', () => {
   const change = { op: 'update', kind: 'pillar', scope: 'collection shop', secret: true } as const;
   const effect = { count: 1, minions: ['m/a'], new_minion: false };
   const plan = {
@@ -158,62 +146,8 @@ test('a plain value that replaces a secret is refused and left out of Markdown, 
     },
   };
   const files = buildShopFiles('root: hunter-1');
-  const problems = listSecretToPlainProblems(plan, files);
-  assert.deepEqual(
-    problems.map(({ code, file, line }) => [code, file, line]),
-    [['generated', 'estate/collections/shop.yaml', 4]],
-  );
   const shouldConceal = createSuspectedSecretRowPredicate(plan, files);
-  const markdown = formatPlanMarkdown(buildPlanView({ ...plan, problems }, { values: true, shouldConceal }));
-  assert.match(markdown, /db:root replaces a secret with a plain value.*git's history/u);
+  const markdown = formatPlanMarkdown(buildPlanView(plan, { values: true, shouldConceal }));
   assert.match(markdown, /override .*\(no longer encrypted\)/u);
   assert.doesNotMatch(markdown, /hunter/u);
-  assert.deepEqual(listSecretToPlainProblems(plan, { ...files, settings: { not_secret: ['db:root'] } }), []);
-  const droppingFiles = { ...files, settings: { drop_generated: ['db:root'] } };
-  assert.deepEqual(listSecretToPlainProblems(plan, droppingFiles), []);
-  assert.deepEqual(listSecretToPlainNotes(plan, files), []);
-  for (const allowingFiles of [droppingFiles, { ...files, settings: { not_secret: ['db:root'] } }])
-    assert.match(
-      listSecretToPlainNotes(plan, allowingFiles).join(),
-      /^db:root in collection shop .* will be stored unencrypted/u,
-    );
-  const allowedView = buildPlanView(plan, {
-    values: true,
-    shouldConceal: createSuspectedSecretRowPredicate(plan, droppingFiles),
-  });
-  assert.doesNotMatch(formatPlanMarkdown(allowedView), /hunter/u);
-  assert.deepEqual(
-    listSecretToPlainProblems({ ...plan, problems: [{ code: 'drift', detail: 'sealed' }] }, files),
-    [],
-  );
-});
-
-test('a stored secret can be made public with a warning, unless the new value looks random', () => {
-  const checkReplacement = (after: string) => {
-    const before = createMarker('!secret', null);
-    const change = { op: 'update', kind: 'pillar', scope: 'collection shop', secret: true } as const;
-    const plan = { problems: [], changes: [{ ...change, path: 'db:login', before, after }] };
-    const files = buildShopFiles(`login: ${after}`);
-    return [listSecretToPlainProblems(plan, files).length, listSecretToPlainNotes(plan, files).length];
-  };
-  assert.deepEqual(checkReplacement('shop'), [0, 1]);
-  assert.deepEqual(checkReplacement('live_Hq7nD4sYc1Jf6XeA'), [1, 0]);
-  assert.deepEqual(checkReplacement('live_7f3a9c2e5b8d1f4a6c0e'), [1, 0]);
-});
-
-test('a suspect has the line of its field, and is compared with the stored secret at its path', () => {
-  const { record, findLine } = buildShopFiles('password: hunter').records.at(-1) ?? assert.fail();
-  const suspect = findSuspectedSecrets(record, undefined)[0] ?? assert.fail();
-  const replaces = (db: string) =>
-    replacesSecret(
-      buildShopFiles(db).records.map((entry) => entry.record),
-      record,
-      suspect,
-    );
-  assert.equal(findLine(suspect.field), 4);
-  assert.deepEqual(['password: !secret', 'password: old', 'other: !secret'].map(replaces), [
-    true,
-    false,
-    false,
-  ]);
 });

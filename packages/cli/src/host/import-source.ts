@@ -14,7 +14,6 @@ import { createFileErrorHandler, usageError } from '../errors.ts';
 import type { Session } from '../session.ts';
 import { inferFileFormat, readTextFile } from '../terminal/input.ts';
 import { parseCsvRecords } from './csv-records.ts';
-import { promptToMarkSecrets } from './likely-secrets.ts';
 import { assertRecordCountWithinLimit, type ImportSource, openRecordFile } from './record-file.ts';
 import {
   getStarCollectionId,
@@ -30,8 +29,6 @@ export type ImportOptions = {
   master: string | undefined;
   collection: readonly string[];
   secret: readonly string[];
-  yes: boolean;
-  'dry-run': boolean;
   'replace-secrets': boolean;
 };
 
@@ -59,7 +56,7 @@ export async function openImportSource(
     if (/\.(?:xlsx?|ods)$/iu.test(file))
       throw usageError(`${file} is a workbook; save its sheet as "CSV UTF-8"`);
     if (options.format === undefined ? /\.[ct]sv$/iu.test(file) : options.format === 'csv')
-      return await openCsv(session, file, options);
+      return await openCsv(session, file);
     const format = options.format ?? (inferFileFormat(file) === 'json' ? 'json' : 'yaml');
     return await openRecordFile(session.out, file, format as ImportSource['format']);
   }
@@ -76,7 +73,6 @@ export async function openImportSource(
   else for (const note of notes) session.out.note(formatDiagnostic(note));
   if (problems.length > 0) return undefined;
   assertRecordCountWithinLimit(tree ?? minions ?? '', records.length);
-  await promptToMarkSecrets(session.out, records, options, 'name them with --secret');
   return {
     format: 'json',
     open: async () => Readable.from(encodeChunks(records)),
@@ -85,11 +81,7 @@ export async function openImportSource(
 }
 
 /** Keeps each record on its original line, so that the API's error messages give the right line number. */
-async function openCsv(
-  session: Session,
-  file: string,
-  options: ImportOptions,
-): Promise<ImportSource | undefined> {
+async function openCsv(session: Session, file: string): Promise<ImportSource | undefined> {
   const { records, problems, notes } = parseCsvRecords(await readTextFile(file));
   for (const { line, reason } of notes) session.out.note(`${file}:${line}: ${reason}`);
   if (problems.length > 0) {
@@ -101,12 +93,6 @@ async function openCsv(
   }
   if (records.length === 0) throw usageError(`${file} contains no records`);
   assertRecordCountWithinLimit(file, records.length);
-  await promptToMarkSecrets(
-    session.out,
-    records.map(({ record }) => record),
-    options,
-    'put yes in a "secret" column',
-  );
   const lines: string[] = [];
   for (const { line, record } of records) lines[line - 1] = stringifyOrdered(record);
   return { format: 'json', open: async () => Readable.from([Buffer.from(`${lines.join('\n')}\n`)]) };

@@ -3,6 +3,7 @@ import { ColonnadeError } from '@colonnade/contracts';
 import type { Value, ValueObject } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
+import { NOT_SECRET_OPTION } from '../not-secret.ts';
 import { requireTarget, resolvePid, TARGET_OPTIONS, type TargetOptions } from '../resources/target.ts';
 import type { Session } from '../session.ts';
 import { readDocument } from '../terminal/input.ts';
@@ -27,6 +28,7 @@ export const RULE_COMMANDS = [
     options: {
       ...TARGET_OPTIONS,
       parameters: { value: 'FILE', help: 'its parameters in YAML or JSON; use "-" for stdin' },
+      ...NOT_SECRET_OPTION,
       name: { value: 'TEXT', help: 'name, which determines the order of directives in a rule' },
       priority: { value: 'N', help: 'from 0 (highest) to 10 (lowest) (default: 5)' },
     },

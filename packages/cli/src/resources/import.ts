@@ -24,7 +24,7 @@ export const importCommand = defineCommand({
   path: 'import',
   summary: 'preview and import records from YAML, JSON or CSV, all or nothing',
   details:
-    'Lists the changes and asks before writing. If the file or one of its records changes in the meantime, nothing is written. Standard input can be read only once, so it requires --dry-run or --yes. If any record is refused, nothing is imported and the exit code is 7. You can also import a Salt pillar tree or plain per-minion YAML files; their pillars are stored unencrypted unless they match --secret. A tree that uses Jinja is not rendered.',
+    'Lists the changes and asks before writing. If the file or one of its records changes in the meantime, nothing is written. Standard input can be read only once, so it requires --dry-run or --yes. If any record is refused, nothing is imported and the exit code is 7. You can also import a Salt pillar tree or plain per-minion YAML files; --secret encrypts their pillars. A tree that uses Jinja is not rendered. A new plain value that looks like a secret is refused until you mark it as secret or as not secret.',
   args: { file: { help: 'records in the export format; use "-" for stdin', optional: true } },
   options: {
     format: {
@@ -47,6 +47,11 @@ export const importCommand = defineCommand({
       value: 'GLOB',
       repeat: true,
       help: 'with --salt-tree or --minion-yaml: encrypt the pillars whose names match; repeatable',
+    },
+    'not-secret': {
+      value: 'GLOB',
+      repeat: true,
+      help: 'store the values at these paths readable, even if they look like secrets; repeatable',
     },
     'dry-run': { help: 'only show what would change and what is refused' },
     effects: { help: 'also show what changes for the minions, and which references break' },

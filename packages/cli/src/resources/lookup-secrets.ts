@@ -1,5 +1,5 @@
 // Adapts the commands for pillars and collections to the secrets that a pillar tree looks up.
-import type { OperationResponse, TypedApiClient } from '@colonnade/api-client';
+import type { OperationResponse } from '@colonnade/api-client';
 import {
   describeLookupRisk,
   describeRecentLookups,
@@ -12,7 +12,6 @@ import {
   type ScopeRestorePreview,
 } from '@colonnade/api-client/lookups';
 import { getLookupName, getRolePermissions, LOOKUP_PILLAR_PREFIX } from '@colonnade/contracts';
-import { canYieldSecret } from '@colonnade/value/outline';
 import { describePillar } from '../descriptions/pillars.ts';
 import { searchPillars } from '../search-pillars.ts';
 import type { Session } from '../session.ts';
@@ -26,43 +25,12 @@ type CreateOptions = ContentOptions & { hidden: boolean };
 
 const MAX_LOOKUPS_SHOWN = 20;
 
-/**
- * Adds --hidden and --secret for a new lookup secret, so that forgetting them can't expose it. The prefix was an
- * ordinary name before lookups existed, so a script keeps that meaning until the estate has its first encrypted one.
- */
-export async function withLookupDefaults(
-  session: Session,
-  name: string,
-  options: CreateOptions,
-): Promise<CreateOptions> {
-  if (getLookupName(name) === undefined) return options;
-  // A value on the command line is never a secret. pillar-api warns that it isn't encrypted.
-  if (options.hidden && options.value !== undefined) return options;
-  const contentOptions = listContentOptions(options);
-  const isPrompted = canAsk() && contentOptions.every((option) => option === 'secret' || option === 'as');
-  if (isPrompted || (await hasEncryptedLookupSecrets(session.api()))) {
-    const isMarker = contentOptions.some((option) => option in MARKER_OPTIONS);
-    return { ...options, hidden: true, secret: options.secret || !isMarker };
-  }
-  return options;
-}
-
-/** For a script, which doesn't request the description of a write that carries pillar-api's own warning. */
-export function warnIfExposedLookupSecret({ out, isHumanReadable }: Session, pillar: Pillar): void {
-  if (isHumanReadable || getLookupName(pillar.name) === undefined) return;
-  if (pillar.hidden && canYieldSecret(pillar.outline ?? null)) return;
-  const exposure = pillar.hidden
-    ? 'is not encrypted'
-    : 'is not hidden, so every minion in its scope receives it';
-  out.note(
-    `warning: ${pillar.name} ${exposure}. If it is a secret for colonnade.secret, delete it, and create it again with --secret --hidden, or with --generate and --hidden`,
+/** pillar-api encrypts every lookup secret, so its value is read as with --secret: without an echo, and as it is typed. */
+export function withLookupInput(name: string, options: CreateOptions): CreateOptions {
+  const isInline = listContentOptions(options).some(
+    (option) => option === 'value' || option in MARKER_OPTIONS,
   );
-}
-
-async function hasEncryptedLookupSecrets(api: TypedApiClient): Promise<boolean> {
-  for await (const pillar of searchPillars(api, { name_prefix: LOOKUP_PILLAR_PREFIX }))
-    if (isLookupPillar(pillar) && canYieldSecret(pillar.outline ?? null)) return true;
-  return false;
+  return getLookupName(name) === undefined || isInline ? options : { ...options, hidden: true, secret: true };
 }
 
 export async function describePillarWithLookups(

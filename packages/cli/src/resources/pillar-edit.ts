@@ -25,6 +25,7 @@ import {
 import { createTwoFilesPatch } from 'diff';
 import { defineCommand } from '../command.ts';
 import { usageErrorWithoutHelp } from '../errors.ts';
+import { NOT_SECRET_OPTION } from '../not-secret.ts';
 import type { Session } from '../session.ts';
 import { escapeText } from '../terminal/escape.ts';
 import { warnAboutOutlineRespellings } from '../terminal/input.ts';
@@ -40,7 +41,7 @@ export const pillarEditCommand = defineCommand({
   details:
     'Opens the value as YAML in a private temporary file. A secret field appears as !sealed ID and moves with its list item. To add one, write an empty !secret, and the command prompts for its value. If someone else changes the pillar in the meantime, nothing is overwritten: the command shows their change and keeps your edits.',
   args: PILLAR_ARGUMENT,
-  options: { ...TARGET_OPTIONS, ...YES_OPTION },
+  options: { ...TARGET_OPTIONS, ...NOT_SECRET_OPTION, ...YES_OPTION },
   examples: [
     ['pillar edit vhosts --collection shop', 'with $VISUAL or $EDITOR'],
     ['EDITOR="code --wait" colonnade pillar edit motd --base', 'with a graphical editor'],

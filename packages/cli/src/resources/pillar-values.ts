@@ -13,6 +13,7 @@ import {
 import { defineApiCommand, IF_MATCH_OPTION } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
+import { NOT_SECRET_OPTION } from '../not-secret.ts';
 import { escapeLine } from '../terminal/escape.ts';
 import {
   INLINE_VALUE_OPTION,
@@ -22,11 +23,7 @@ import {
 } from '../terminal/input.ts';
 import { YES_OPTION } from '../terminal/prompt.ts';
 import { getPillarFields, isWholeSecret, type Pillar, showResult } from '../terminal/results.ts';
-import {
-  describePillarWithLookups,
-  warnIfExposedLookupSecret,
-  withLookupDefaults,
-} from './lookup-secrets.ts';
+import { describePillarWithLookups, withLookupInput } from './lookup-secrets.ts';
 import {
   asSecretFields,
   buildNewPillarContent,
@@ -56,11 +53,12 @@ const HIDDEN_OPTION = { hidden: { help: 'minions get the pillar only through ref
 export const PILLAR_VALUE_COMMANDS = [
   defineApiCommand('pillar create', {
     summary: 'create a pillar, plain or secret',
-    details: `${VALUE_INPUT_HELP} ${TAG_DETAILS} A hidden pillar named colonnade_secret/NAME is a secret that a pillar tree can look up. Once the estate has one, such a name implies --hidden and --secret.`,
+    details: `${VALUE_INPUT_HELP} ${TAG_DETAILS} A value that looks like a password needs --secret or --not-secret. A pillar named colonnade_secret/NAME is a secret that a pillar tree can look up, and is always hidden and encrypted.`,
     args: { name: { help: 'the key under which minions receive it' } },
     options: {
       ...TARGET_OPTIONS,
       secret: { help: 'encrypt the value before it is stored' },
+      ...NOT_SECRET_OPTION,
       ...INLINE_VALUE_OPTION,
       ...VALUE_FILE_OPTIONS,
       ...MARKER_OPTIONS,
@@ -81,9 +79,9 @@ export const PILLAR_VALUE_COMMANDS = [
       ['pillar create greeting --base --ref motd', 'a reference to each minion’s motd'],
     ],
     calls: 'POST /pillars',
-    async body({ args: { name }, options: givenOptions }, out, session) {
+    async body({ args: { name }, options: givenOptions }, out) {
       const target = requireTarget(givenOptions);
-      const options = await withLookupDefaults(session, name, givenOptions);
+      const options = withLookupInput(name, givenOptions);
       warnIfConfusableName(out, name);
       const content = await readPillarContent(out, options, !options.secret);
       return { ...target, name, ...(await buildNewPillarContent(out, content, options)) };
@@ -94,10 +92,11 @@ export const PILLAR_VALUE_COMMANDS = [
         session.out.note(`the secret is saved: ${describeValueShape(value)}`);
       printSecretFieldNotes(session.out, outline, null);
       warnAboutLongLivedCertificates(session.out, pillar);
-      warnIfExposedLookupSecret(session, pillar);
       if (!session.isHumanReadable || !isLookupPillar(pillar)) return;
       await session.out.line('Paste this after its key in a pillar file:');
-      await session.out.line(`  ${escapeLine(formatLookupExpression(pillar.name, outline))}`);
+      await session.out.line(
+        `  ${escapeLine(formatLookupExpression(pillar.name, outline ?? pillar.outline))}`,
+      );
     },
   }),
   defineApiCommand('pillar get', {
@@ -134,6 +133,7 @@ export const PILLAR_VALUE_COMMANDS = [
       ...TARGET_OPTIONS,
       ...FIELD_OPTION,
       secret: { help: 'with --field: encrypt the field' },
+      ...NOT_SECRET_OPTION,
       ...INLINE_VALUE_OPTION,
       ...VALUE_FILE_OPTIONS,
       ...MARKER_OPTIONS,

@@ -29,6 +29,7 @@ import {
 } from '@colonnade/value/outline';
 import type { OptionSpec } from '../command.ts';
 import { createFileErrorHandler, usageError } from '../errors.ts';
+import { NOT_SECRET_OPTION } from '../not-secret.ts';
 import { readPrivateFile } from '../host/profiles.ts';
 import type { Output } from './output.ts';
 import { ask, askHiddenTwice, canAsk } from './prompt.ts';
@@ -36,7 +37,7 @@ import { checkUnparsedYamlTags } from './tags-in-text.ts';
 
 const FORMATS = { json: asJson, yaml: asOutlineYaml, text: asText };
 type FormatName = keyof typeof FORMATS | 'binary';
-type NamedValue = { name: string; value: Value; is_secret: boolean };
+type NamedValue = { name: string; value: Value; is_secret?: true };
 type NoteWriter = Pick<Output, 'note'>;
 
 /** The options for reading a value that are safe for secrets, because they keep it off the command line. */
@@ -228,6 +229,7 @@ export const NAMED_VALUES_OPTIONS = {
     help: 'plain values, as a YAML or JSON mapping of names to values; "-" for standard input',
   },
   secrets: { value: 'FILE', help: 'secret values in the same format, from a file with mode 0600' },
+  ...NOT_SECRET_OPTION,
 } as const;
 
 /** @throws ColonnadeError `misconfigured` | `value_invalid` with the error's location */
@@ -245,7 +247,10 @@ export async function readNamedValues(
       throw new ColonnadeError('value_invalid', `${file} must hold a mapping of names to values`);
     warnAboutRespellings(out, describeSource(file), findings, is_secret);
     for (const name of Object.keys(document)) warnIfConfusableName(out, name);
-    return Object.entries(document).map(([name, value]) => ({ name, value, is_secret }));
+    // `is_secret: false` would make a secret default plain.
+    return Object.entries(document).map(
+      ([name, value]): NamedValue => ({ name, value, ...(is_secret && { is_secret }) }),
+    );
   };
   const plain = values === undefined ? [] : parseRows(values, await readDocumentText(values), false);
   if (secrets === undefined) return plain;

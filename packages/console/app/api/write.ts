@@ -18,6 +18,8 @@ export type WritePrompt = {
   held?: { protections: string[]; canOverride: boolean };
   /** The message with which a schema refused the write. Only an emergency can still save it. */
   schemaViolation?: string;
+  /** Names the plain values that look like secrets. An answer means that they are not. */
+  likelySecrets?: string;
   /** The initial text of the reason field. */
   reason: string;
   /** Calling this without a decision cancels the write. */
@@ -47,7 +49,11 @@ const OPERATIONS_WITH_WARNINGS: readonly OperationName[] = [
   'PUT /pillars/:pid/outline',
 ];
 const WARNINGS_HEADER = { prefer: 'outcome; affected=omit' };
+const GUESS_HEADER = { 'colonnade-guess-secrets': 'true' };
 const warnings: string[] = [];
+
+export const ENCRYPTION_ADVICE =
+  'To encrypt it, choose “Secret” for a new pillar, or write !secret before the value in YAML';
 
 /** Returns the warnings about the writes since the last call. */
 export function takeWarnings(): string[] {
@@ -78,16 +84,32 @@ export async function submitWrite<N extends OperationName>(
     lastFailedWrite = { attempt, reason: suggestedReason };
     return decision;
   };
-  const send = async ({ mode, reason }: WritePromptAnswer) => {
+  let isMarkedPlain = false;
+  const sendOnce = async ({ mode, reason }: WritePromptAnswer) => {
     const query = { ...(request.query as object), ...(mode !== 'write' && { [mode]: 'true' }) };
     const headers = withReasonHeader(reason, {
       ...request.headers,
-      ...(OPERATIONS_WITH_WARNINGS.includes(name) && WARNINGS_HEADER),
+      ...(OPERATIONS_WITH_WARNINGS.includes(name) && {
+        ...WARNINGS_HEADER,
+        ...(!isMarkedPlain && GUESS_HEADER),
+      }),
     });
     const response = await callApi(name, { ...request, query, headers } as OperationRequest<N>);
     warnings.push(...((response as { outcome?: WriteOutcome } | undefined)?.outcome?.warnings ?? []));
     lastFailedWrite = undefined;
     return response;
+  };
+  const send = async (answer: WritePromptAnswer): Promise<ApiResponse<N>> => {
+    try {
+      return await sendOnce(answer);
+    } catch (error) {
+      const likelySecrets = getErrorDetails(error, 'likely_secret')?.summary;
+      if (likelySecrets === undefined) throw error;
+      const prompt = { target, repository: undefined, likelySecrets, reason: answer.reason };
+      await showPrompt(prompt, new Error(`${likelySecrets}. ${ENCRYPTION_ADVICE}`));
+      isMarkedPlain = true;
+      return await sendOnce(answer);
+    }
   };
   // A failed lookup must never stop someone from fixing a value.
   const repository = await findOwningRepository(target.pillarenv).catch(() => undefined);

@@ -63,8 +63,7 @@ export function CreatePillarForm({
   // Compare a saved draft with the value it started from, or it would undo changes that others have made since.
   const task = draft.task as CreatePillarTask;
   const { name, pillarenv, entry, choices = DEFAULT_CHOICES } = draft;
-  // An override of a visible pillar stays an ordinary one, whatever its name.
-  const isLookup = getLookupName(name) !== undefined && (task.name === undefined || task.hidden === true);
+  const isLookup = getLookupName(name) !== undefined;
   const hidden = draft.hidden || isLookup;
   const initialValue = useMemo(() => getInitialValue(task), []);
   const isSecret = choices.sort === 'secret';

@@ -1,6 +1,12 @@
+import { isLookupPillar } from '@colonnade/api-client/lookups';
 import type { PillarView } from '@colonnade/contracts';
 import { describeValueShape, formatName, type Value } from '@colonnade/value/json';
-import { outlineToValue, stripGeneratedState, valueToOutline } from '@colonnade/value/outline';
+import {
+  markScalarsSecret,
+  outlineToValue,
+  stripGeneratedState,
+  valueToOutline,
+} from '@colonnade/value/outline';
 import { useMemo, useState } from 'preact/hooks';
 import { callApi, isApiErrorWithStatus } from '../api/client.ts';
 import { useLoad } from '../api/load.ts';
@@ -71,6 +77,7 @@ function Form({
   const deletion = useDeletedNotice(task.pid, isDeleted);
   const { entry, base = initialPillar } = draft;
   const isSecret = isWholeSecret(base);
+  const isLookup = isLookupPillar(pillar);
   const stored = getContent(pillar);
   const parsed = useMemo(() => parseEditorContent(entry, isSecret), [entry]);
   const hasValue = parsed.value !== undefined && !(isSecret && parsed.isEmpty);
@@ -116,7 +123,7 @@ function Form({
     update({ preview: { minion, change } });
     closeEditor();
   };
-  const offersPreview = minion !== undefined && !isSecret;
+  const offersPreview = minion !== undefined && !isSecret && !isLookup;
   const keepAction = conflicts.length > 0 ? 'Keep their other changes' : 'Keep both';
   const conflictAction = merged && !overwrites ? keepAction : 'Overwrite with mine';
   return (
@@ -167,7 +174,8 @@ function Form({
           {isChanged && !isSecret && <ValueDiff before={toDiffSide(stored)} after={toDiffSide(desired)} />}
           {offersPreview && sealsField && <p class="faint">A draft with a new secret has no preview.</p>}
           {!isSecret && <MarkerHint draft={draft} />}
-          {!isSecret && <HidePillarCheckbox draft={draft} update={update} />}
+          {isLookup && <p>This is a lookup secret, so every value that you type is encrypted.</p>}
+          {!isSecret && !isLookup && <HidePillarCheckbox draft={draft} update={update} />}
         </>
       }
     >
@@ -176,7 +184,12 @@ function Form({
         isSecret={isSecret}
         diagnostics={[
           ...getTextDiagnostics(entry, parsed, isSecret),
-          ...(isChanged && !isSecret ? getLostSecretWarnings(stored.outline, desired.outline) : []),
+          ...(isChanged && !isSecret
+            ? getLostSecretWarnings(
+                stored.outline,
+                isLookup ? markScalarsSecret(desired.outline) : desired.outline,
+              )
+            : []),
         ]}
         initialValue={getContent(base).outline}
         pillarenv={pillar.pillarenv}
@@ -203,7 +216,7 @@ function createDraft(task: EditPillarTask, pillar: PillarView): Draft {
   const { outline, hidden } = getContent(pillar);
   const { name, pillarenv } = pillar;
   // Anything typed into a pillar with secret fields could be a new secret.
-  const isSecret = isWholeSecret(pillar) || hasSecretFields(outline);
+  const isSecret = isWholeSecret(pillar) || isLookupPillar(pillar) || hasSecretFields(outline);
   const entry = toEditorContent(isWholeSecret(pillar) ? '' : outline);
   return { task, name, pillarenv, entry, hidden, isSecret, base: pillar };
 }

@@ -1,7 +1,13 @@
 import { pluralize } from '@colonnade/contracts/plural';
 import { escapeInvisible, formatName } from '@colonnade/value/json';
-import { useEffect, useLayoutEffect, useRef } from 'preact/hooks';
-import { type WritePrompt, type WritePromptAnswer, type WriteTarget, writePrompts } from '../api/write.ts';
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import {
+  ENCRYPTION_ADVICE,
+  type WritePrompt,
+  type WritePromptAnswer,
+  type WriteTarget,
+  writePrompts,
+} from '../api/write.ts';
 import { ConfirmForm } from '../components/confirm.tsx';
 import { Button } from '../components/controls.tsx';
 import { useReasonField } from '../components/reason.tsx';
@@ -21,7 +27,48 @@ export function WritePromptDialog() {
     },
     [],
   );
-  return prompt ? <Dialog key={prompt} prompt={prompt} /> : null;
+  if (prompt === undefined) return null;
+  const Question = prompt.likelySecrets === undefined ? Dialog : LikelySecretDialog;
+  return <Question key={prompt} prompt={prompt} />;
+}
+
+/** Saving takes a checkbox, so that pressing Enter once too often doesn't store a password. */
+function LikelySecretDialog({ prompt }: { prompt: WritePrompt }) {
+  const title = 'This looks like a secret';
+  const dialog = useRef<HTMLDialogElement>(null);
+  const [isPlain, setIsPlain] = useState(false);
+  useLayoutEffect(() => dialog.current?.showModal(), []);
+  const finish = (answer?: WritePromptAnswer) => {
+    dialog.current?.close();
+    writePrompts.value = writePrompts.value.filter((other) => other !== prompt);
+    prompt.settle(answer);
+  };
+  return (
+    <dialog
+      ref={dialog}
+      class="question"
+      aria-label={title}
+      aria-describedby="asked"
+      onCancel={() => finish()}
+    >
+      <ConfirmForm
+        title={title}
+        action="Save it readable"
+        onConfirm={isPlain ? async () => finish({ mode: 'write', reason: prompt.reason }) : undefined}
+        asksReason={false}
+        onCancel={() => finish()}
+      >
+        <div id="asked">
+          <p class="alarm">{prompt.likelySecrets}.</p>
+          <p>{ENCRYPTION_ADVICE}. Cancel takes you back to your draft.</p>
+        </div>
+        <label class="check">
+          <input type="checkbox" checked={isPlain} onChange={() => setIsPlain(!isPlain)} />
+          It is not a secret
+        </label>
+      </ConfirmForm>
+    </dialog>
+  );
 }
 
 function Dialog({ prompt }: { prompt: WritePrompt }) {

@@ -4,6 +4,7 @@ import { zErrorDetails } from '../error-reasons.ts';
 import { ERROR_CODES } from '../errors.ts';
 import { documentedAs } from '../json-schema.ts';
 import { LIMITS } from '../limits.ts';
+import { getLookupName } from '../pillars/lookup-names.ts';
 
 /** Decides whether a field's value must never be shown or recorded. */
 export type FieldRedactionRule = {
@@ -38,9 +39,11 @@ export function secretIfRefusedOrMarked(
   return !accepted || secretIfMarked(parent);
 }
 
-/** Treats a pillar's value as secret if the pillar has `is_secret` set. */
+/** Treats a pillar's value as secret if the pillar has `is_secret` set, or if its name makes it a lookup secret. */
 export function secretIfMarked(parent: Readonly<Record<string, unknown>>): boolean {
-  return parent.is_secret === true;
+  return (
+    parent.is_secret === true || (typeof parent.name === 'string' && getLookupName(parent.name) !== undefined)
+  );
 }
 
 /** Media type of every error (RFC 9457). */

@@ -34,6 +34,8 @@ export const zFilesHeader = z.strictObject({
   max_deletions: int().optional(),
   /** The paths of generated values that may be dropped or regenerated. */
   drop_generated: z.array(z.string()).optional(),
+  /** If present, a new plain value that looks like a secret is refused, unless one of these globs covers its path. */
+  not_secret: z.array(z.string()).optional(),
   /** Renamed or moved collections, pillars and secret fields. */
   moved: zMovedEntries.optional(),
 });

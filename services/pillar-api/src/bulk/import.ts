@@ -25,6 +25,7 @@ import { listMinionFacingPillars } from '../pipeline/records.ts';
 import type { SchemaEngine } from '../schemas/schema-engine.ts';
 import type { ExchangeGateway } from '../subscriptions/exchange.ts';
 import type { Telemetry } from '../telemetry.ts';
+import { withImpliedSecrecy } from './implied-secrecy.ts';
 import { createMergeWarningCollector } from './merge-warnings.ts';
 import { getRecordIdentity, planRecord, withLineNumber } from './plan.ts';
 import { createImportLookup, type PlannedRecordWithLine, toRecordChange } from './planned-record.ts';
@@ -211,19 +212,25 @@ async function* planRecords(
     refuse(line, error);
   };
   let line = 1;
+  let isExport = false;
+  /** Whether the current record needs no guess, because it is part of an export or has `is_secret`. */
+  let isMarked = false;
   async function* readAll() {
     for await (const group of readRecordGroups(stream, format, zBulkRecord)) {
       const records = group.flatMap((entry) => ('record' in entry ? [entry.record] : []));
       const prefetched = await prefetchRecords(store, lookup, records, principal.sub);
-      const checkContext = { door: 'import', actor, principal, findPillar: prefetched.findPillar } as const;
-      const check = async (record: RecordChange) =>
+      const check = async (record: RecordChange) => {
+        const recordActor = isMarked ? { ...actor, notSecret: undefined } : actor;
+        const context = {
+          door: 'import',
+          actor: recordActor,
+          principal,
+          findPillar: prefetched.findPillar,
+        } as const;
         warn(
-          (await checkRecord(checkContext, record)).map(({ detail }) => ({
-            line,
-            detail,
-            isAboutSecret: false,
-          })),
+          (await checkRecord(context, record)).map(({ detail }) => ({ line, detail, isAboutSecret: false })),
         );
+      };
       const planning = {
         principal,
         store: { ...store, ...prefetched },
@@ -241,12 +248,17 @@ async function* planRecords(
       const record = 'fault' in entry ? entry.fault : entry.record;
       if (!(record instanceof ColonnadeError) && record.kind === 'estate') {
         truncationCheck.mark(record);
+        isExport = record.records === undefined;
         onWholeExport?.();
         continue;
       }
       truncationCheck.count();
       if (record instanceof ColonnadeError) throw record;
-      const planned = await planRecord(planning, record);
+      isMarked = isExport || (record.kind === 'pillar' && record.is_secret !== undefined);
+      const planned = await planRecord(
+        planning,
+        record.kind === 'pillar' ? await withImpliedSecrecy(planning, actor, record) : record,
+      );
       const identity = getRecordIdentity(planned);
       if (seen.has(identity))
         throw new ColonnadeError('unprocessable', 'this record appears twice in the file');

@@ -51,6 +51,8 @@ export type Actor = {
   /** Whether the proposal only holds new secrets for a repository's files. */
   isForGit?: boolean | undefined;
   force: boolean;
+  /** Set if likely secrets are to be refused: the globs of the paths that are marked as not secret. */
+  notSecret?: readonly string[] | undefined;
   /**
    * Missing if no user asked for the change. `isReviewable` means that the operation accepts `propose` and `emergency`.
    */

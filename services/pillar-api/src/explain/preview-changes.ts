@@ -21,6 +21,7 @@ import {
 } from '@colonnade/value/outline';
 import { createFieldError } from '../estate/field-error.ts';
 import { resolveTarget } from '../estate/target.ts';
+import { toLookupSecretContent } from '../secrets/lookup-secret.ts';
 import { checkPlainValue } from '../secrets/pillar-value.ts';
 
 type Lookup = Parameters<typeof resolveTarget>[0];
@@ -104,9 +105,10 @@ async function resolveChange(
     if (value !== undefined) throw createFieldError('value', 'must be left out for a deletion');
     return { ...baseChange, is_secret: stored.isSecret, value: undefined };
   }
-  if (change.outline !== undefined || change.hidden === true) {
-    const sentOutline = change.outline === undefined ? valueToOutline(value ?? null) : change.outline;
-    const hidden = change.hidden ?? readOutline(stored?.value ?? null)?.hidden ?? false;
+  const content = toLookupSecretContent(name, stored, change) ?? change;
+  if (content.outline !== undefined || content.hidden === true) {
+    const sentOutline = content.outline === undefined ? valueToOutline(value ?? null) : content.outline;
+    const hidden = content.hidden ?? readOutline(stored?.value ?? null)?.hidden ?? false;
     assertValidOutline(sentOutline);
     const plain = hidden ? undefined : outlineToValue(sentOutline);
     if (plain !== undefined)

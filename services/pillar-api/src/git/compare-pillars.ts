@@ -1,5 +1,6 @@
 import { formatQuantity, isWholeSecret } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
+import { assertValidOutline } from '@colonnade/merge';
 import { type Value, valuesEqualWithKeyOrder } from '@colonnade/value';
 import { createMarker, describeFieldPath, getMarkerTag, mapMarkers } from '@colonnade/value/outline';
 import { planRecord } from '../bulk/plan.ts';
@@ -21,6 +22,7 @@ import { findDrift } from './drift.ts';
 import { type FileRecordByKind, isPathInsideList, toImportTarget, toPillarFileForm } from './file-form.ts';
 import { toScopedPillarKey } from './owned-estate.ts';
 import { createOwnershipCheck } from './ownership.ts';
+import { createPlainValueCheck, RefusedPlainValue } from './plain-values.ts';
 import type { RecordWithLine } from './read-files.ts';
 import { getFieldAt, matchesStoredMarker } from './secret-markers.ts';
 import { findSecretOrigins, type PillarPlanRequest } from './secret-origins.ts';
@@ -35,6 +37,7 @@ export async function comparePillars(
 ) {
   const { estate, moves, planning } = comparison;
   const isOwned = createOwnershipCheck(estate.owns, tree.values());
+  const checkPlainValues = createPlainValueCheck(comparison, store);
   const pillarsWithoutFile = new Map(estate.pillars);
   for (const { line, record } of files) {
     const { scope, name, hidden } = record;
@@ -53,6 +56,8 @@ export async function comparePillars(
       const subject = { scope, pillar: { name, pillarenv: target.pillarenv } };
       const request = { file: { ...record, form }, address: { ...target, name }, existing };
       try {
+        assertValidOutline(form);
+        await checkPlainValues(request);
         const plan = await planPillar(comparison, request, moved !== undefined);
         if (plan.planned.change === undefined) return;
         const sides = {
@@ -69,11 +74,12 @@ export async function comparePillars(
           movedFrom: moved?.scope,
         });
       } catch (error) {
-        if (!(error instanceof MissingSecret) || moved) throw error;
+        const isPlain = error instanceof RefusedPlainValue;
+        if (!(isPlain || error instanceof MissingSecret) || moved) throw error;
         const drift = await findDrift(store, estate, comparison.baseline, [subject]).next();
-        if (drift.done || (existing === undefined && !drift.value.wasMoved)) throw error;
+        if (drift.done || (existing === undefined && !drift.value.wasMoved && !isPlain)) throw error;
         const { detail, wasMoved } = drift.value;
-        const advice = wasMoved ? '. Run "colonnade pull" first' : '';
+        const advice = wasMoved || isPlain ? '. Run "colonnade pull" first' : '';
         comparison.problems.push({ code: 'drift', line, detail: detail + advice });
       }
     });
@@ -133,7 +139,7 @@ async function planPillar(
   if (isMoved || origins.some(({ op }) => op !== 'keep'))
     return { ...(await planPillarFromSecretOrigins(comparison, request, origins)), origins };
   const record = { kind: 'pillar', ...toImportTarget(scope), name, outline: form, hidden } as const;
-  // A file may put a plain value in a secret's place: the value is in git anyway, and estate.yaml must allow it.
+  // plain-values.ts has checked the plain values that take the place of secrets.
   return { planned: await planRecord(comparison.planning, { ...record, is_secret: false }), origins };
 }
 

@@ -1,15 +1,22 @@
-import { type CallContext, ColonnadeError, type Operation } from '@colonnade/contracts';
+import {
+  type CallContext,
+  ColonnadeError,
+  GUESS_SECRETS_HEADER,
+  NOT_SECRET_HEADER,
+  type Operation,
+} from '@colonnade/contracts';
+import type { FastifyRequest } from 'fastify';
 import type { Principal } from '../auth/authenticate.ts';
 import { getCurrentReason } from '../estate/audit-annotations.ts';
 import type { Actor } from '../estate/pipeline-types.ts';
 
 /**
  * Describes the caller as the author of the request's changes.
- * @throws ColonnadeError `unprocessable`
+ * @throws ColonnadeError `unprocessable` | `bad_request`
  */
 export function readActor(
   operation: Operation,
-  query: unknown,
+  { query, headers }: Pick<FastifyRequest, 'query' | 'headers'>,
   principal: Principal,
   call: CallContext,
 ): Actor {
@@ -20,6 +27,7 @@ export function readActor(
     way: mode,
     isForGit: mode === 'propose' && (query as { propose: string }).propose === 'git',
     force: isForced({ query }),
+    notSecret: readNotSecretGlobs(headers),
     request: { principal, call, isReviewable },
   };
 }
@@ -30,6 +38,19 @@ export function readActor(
  */
 export function isForced({ query }: { query: unknown }): boolean {
   return (query as { force?: unknown } | null | undefined)?.force === 'true';
+}
+
+function readNotSecretGlobs(headers: FastifyRequest['headers']): string[] | undefined {
+  const guess = headers[GUESS_SECRETS_HEADER] ?? 'false';
+  if (guess === 'false') return undefined;
+  if (guess !== 'true')
+    throw new ColonnadeError('bad_request', 'Colonnade-Guess-Secrets must be true or false');
+  const globs = String(headers[NOT_SECRET_HEADER] ?? '').split(',');
+  try {
+    return globs.map((glob) => decodeURIComponent(glob.trim())).filter((glob) => glob !== '');
+  } catch (cause) {
+    throw new ColonnadeError('bad_request', 'Colonnade-Not-Secret must be percent-encoded', { cause });
+  }
 }
 
 function readWriteMode(query: unknown): Actor['way'] {

@@ -150,6 +150,25 @@ function describePermissions({ permission, scope, floor, idempotency }: Operatio
   return `Needs the permission \`${permission}\`${SCOPES[scope]}.${auditNote}${idempotencyNote}`;
 }
 
+const OPERATIONS_WITH_NEW_VALUES: readonly string[] = [
+  'POST /pillars',
+  'PUT /pillars/:pid',
+  'PUT /pillars/:pid/outline',
+  'POST /tasks',
+  'PUT /tasks/template/:tpl_id/defaults',
+  'POST /import',
+];
+const GUESS_HEADERS = [
+  buildHeaderParameter(
+    'Colonnade-Guess-Secrets',
+    '`true` refuses a new plain value that looks like a secret.',
+  ),
+  buildHeaderParameter(
+    'Colonnade-Not-Secret',
+    'The paths that `Colonnade-Guess-Secrets` accepts, as percent-encoded globs, separated by commas.',
+  ),
+];
+
 function buildParameters(operation: Operation): Json[] {
   const { path, query, idempotency, answers, example = {} } = operation;
   const inPath = [...path.matchAll(/:(\w+)/gu)].map(([, name = '']) => ({
@@ -180,6 +199,7 @@ function buildParameters(operation: Operation): Json[] {
           'The reason for this request, percent-encoded. It is kept in the history and the audit log.',
         )
       : [],
+    OPERATIONS_WITH_NEW_VALUES.includes(operation.name) ? GUESS_HEADERS : [],
     idempotency === 'kept'
       ? buildHeaderParameter(
           'Idempotency-Key',

@@ -61,12 +61,12 @@ export const ENTRY_POINT_RULES: Readonly<Record<ChangeEntryPoint, EntryPointRule
   },
   rule: { changes: "setting or removing a collection's rule", except: { ...REPORT, references: 'warn' } },
   inventory: { changes: 'an inventory', except: REPORT, passesHarmless: true },
-  minion: { changes: 'moving, renaming or deleting a minion', except: REPORT },
+  minion: { changes: 'moving, renaming or deleting a minion', except: { ...REPORT, lookupStorage: 'skip' } },
   task: { changes: 'tasks, templates and their defaults', except: SKIP, saltNames: 'written' },
   // A rotated value has the same shape as the old one.
   rotation: {
     changes: 'rotating a generated value or a CA',
-    except: SKIP,
+    except: { ...SKIP, lookupStorage: 'skip' },
     saltNames: 'all',
   },
   settings: {
@@ -75,7 +75,13 @@ export const ENTRY_POINT_RULES: Readonly<Record<ChangeEntryPoint, EntryPointRule
   },
   automatic: {
     changes: "a master's first registration of a minion, generated values that are missing or due, retention",
-    except: { ...SKIP, validity: 'skip', recipeLimit: 'skip', certificateNames: 'skip' },
+    except: {
+      ...SKIP,
+      validity: 'skip',
+      lookupStorage: 'skip',
+      recipeLimit: 'skip',
+      certificateNames: 'skip',
+    },
     isAutomatic: true,
   },
 };

@@ -39,6 +39,7 @@ import { toCreatePreconditionError } from '../http/etag.ts';
 import { type ChangeDraft, createRecordHandlers } from '../http/record-handlers.ts';
 import { type HandlerInput, implement, type Route } from '../http/route.ts';
 import { assertSecretsStaySecret } from '../pipeline/checks/secrecy.ts';
+import { toLookupSecretContent } from '../secrets/lookup-secret.ts';
 import { findSecretFieldType, revealField } from '../secrets/outlines/reveal.ts';
 import { prepareOutline } from '../secrets/outlines/write.ts';
 import { checkPlainValue } from '../secrets/pillar-value.ts';
@@ -99,15 +100,11 @@ export function pillarRoutes({ estate, kms, idempotency }: RouteDeps): readonly 
       'PUT /pillars/:pid/outline',
       pillars.change(async (pillar, input) => {
         assertValidOutline(input.body.outline);
-        assertSecretsStaySecret(pillar, input.body.outline);
-        const { value, isSecret, purgesHistory } = await prepareOutline(
-          kms,
-          input,
-          pillar,
-          pillar,
-          input.body,
-        );
-        return withValue(pillar, value, isSecret, purgesHistory);
+        const content = toLookupSecretContent(pillar.name, pillar, input.body) ?? input.body;
+        assertSecretsStaySecret(pillar, content.outline);
+        const { value, isSecret, purgesHistory } = await prepareOutline(kms, input, pillar, pillar, content);
+        // The history is purged only for a caller who marked the secrets, and so could be warned.
+        return withValue(pillar, value, isSecret, purgesHistory && content.outline === input.body.outline);
       }),
     ),
     implement('GET /pillars/:pid', pillars.get),
@@ -166,7 +163,7 @@ async function draftPillar(
   const context = { ...target, name: body.name };
   await requirePermissionOn(input.principal, 'pillar:write', context);
   await requireListedEnv(estate.store, body.env);
-  const content = readContent(body);
+  const content = toLookupSecretContent(body.name, undefined, body) ?? readContent(body);
   if ('outline' in content) {
     const { value, isSecret } = await prepareOutline(kms, input, context, undefined, content);
     return { pid: randomUUID(), ...context, value, isSecret };
@@ -343,7 +340,11 @@ export function secretRoutes(deps: RouteDeps): readonly Route[] {
           mutations: [{ kind: 'pillar.update', pid, expectTick: tick, value, isSecret: true, deferred }],
         };
       });
-      return unseal({ ...input, permission: 'pillar:write' });
+      return unseal({
+        ...input,
+        actor: { ...input.actor, notSecret: undefined },
+        permission: 'pillar:write',
+      });
     }),
     // Replaces a secret in one step, with a new DEK and the same pid. Salt.Box has no such route, and its PUT, like
     // ours, refuses to change a secret.

@@ -1,6 +1,7 @@
 import { ColonnadeError, type ScopeTarget } from '@colonnade/contracts';
 import { isEndState } from '@colonnade/estate-store';
 import { fromPlain, toPlain } from '@colonnade/value';
+import { formatReference } from '@colonnade/value/outline';
 import {
   createPermissionFilter,
   requirePermissionOn,
@@ -42,6 +43,8 @@ export function taskRoutes({ estate, kms, schemas, idempotency, identities }: Ro
       for (const name of [...body.pillars.map((pillar) => pillar.name), ...(body.from_defaults ?? [])]) {
         requireSaltControlNamePermission(principal, name);
       }
+      // A plain default was accepted when it was saved.
+      const savedPaths = (body.from_defaults ?? []).map((name) => formatReference(name));
       const { replayed, view } = await idempotency.once(
         input,
         'POST /tasks',
@@ -54,7 +57,7 @@ export function taskRoutes({ estate, kms, schemas, idempotency, identities }: Ro
           const result = await estate
             .submit({
               door: 'task',
-              actor: input.actor,
+              actor: { ...input.actor, notSecret: input.actor.notSecret?.concat(savedPaths) },
               mutations,
               events,
               idempotency: buildReplayRow(replayData),

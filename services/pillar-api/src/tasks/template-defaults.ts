@@ -55,7 +55,7 @@ export async function draftTemplateDefaults(
     if (pillar?.isSecret && statedSecrecy === undefined)
       throw new ColonnadeError(
         'conflict',
-        `pillars: your default ${name} is secret. Set is_secret to true to keep it secret, or to false to make it plain`,
+        `pillars: your default ${name} is secret. To keep it secret, set is_secret to true, or use --secrets. To make it plain, remove it first`,
         { field: 'pillars' },
       );
     if (pillar !== undefined && !pillar.isSecret) {

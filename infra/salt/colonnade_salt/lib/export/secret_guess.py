@@ -1,7 +1,7 @@
 """
 Guesses from its keys and its text whether a value is a secret.
 
-``packages/cli/src/host/secret-guess.ts`` makes the same guess for ``pull`` and ``plan``. Both are tested against
+``packages/contracts/src/pillars/secret-guess.ts`` makes the same guess for pillar-api. Both are tested against
 ``infra/salt/test/secret-guesses.json``.
 """
 

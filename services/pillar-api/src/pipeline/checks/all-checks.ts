@@ -1,6 +1,8 @@
 import { protectedCertificateNameCheck } from './certificate-names.ts';
 import type { ChangeCheck } from './check.ts';
 import { referenceCheck, schemaCheck } from './effects.ts';
+import { likelySecretCheck } from './likely-secrets.ts';
+import { lookupStorageCheck } from './lookup-storage.ts';
 import { lookupCheck } from './lookups.ts';
 import { newReadersCheck } from './new-readers.ts';
 import { orchestrationCheck } from './orchestrations.ts';
@@ -16,6 +18,8 @@ export const CHANGE_CHECKS: readonly ChangeCheck[] = [
   permissionCheck,
   newReadersCheck,
   validityCheck,
+  lookupStorageCheck,
+  likelySecretCheck,
   valueOutlivingMinionCheck,
   referenceCheck,
   schemaCheck,

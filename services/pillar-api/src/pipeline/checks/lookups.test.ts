@@ -25,14 +25,6 @@ async function check(record: object, rows: object[] = [], serve = 'live', door =
   return findings.map(({ error, detail }) => `${error ? 'refused' : 'warning'}: ${detail}`).join('\n');
 }
 
-test('a visible name with the prefix is refused only if it is new and the estate uses lookups', async () => {
-  assert.match(await check({ after: visible }), /^warning: .* is not hidden/u);
-  assert.match(await check({ after: visible }, [secret]), /^refused/u);
-  assert.match(await check({ before: secret, after: visible }, [secret]), /^refused/u);
-  assert.match(await check({ after: visible, isRestored: true }, [secret]), /^warning/u);
-  assert.equal(await check({ before: visible, after: visible }, [secret]), '');
-});
-
 test('a collection of lookup secrets refuses its first visible pillar', async () => {
   const stray = { ...visible, name: 'smtp/password', tgtType: 'collection', tgtId: 'north.secrets' };
   const hidden = { ...stray, ...secret, name: 'other' };
@@ -48,11 +40,10 @@ test('a collection of lookup secrets refuses its first visible pillar', async ()
     assert.equal(await check({ after }, [secret]), '');
 });
 
-test('a secret that is unencrypted or cannot be looked up gets a warning', async () => {
+test('a secret that cannot be looked up gets a warning', async () => {
   const master = { kind: 'master', after: { serve: 'generation' } };
   assert.equal(await check({ after: secret }), '');
   assert.equal(await check(master), '');
-  assert.match(await check({ after: hide('text') }), /^warning: .* not encrypted/u);
   assert.match(await check({ after: secret }, [], 'generation'), /^warning: .* serve: generation/u);
   assert.match(await check(master, [secret]), /^warning: .* serve: generation/u);
 });

@@ -1,4 +1,3 @@
-// An estate that doesn't use lookups may have ordinary pillars with these names, so it only gets warnings.
 import { setImmediate } from 'node:timers/promises';
 import {
   ColonnadeError,
@@ -8,7 +7,6 @@ import {
   readOutline,
 } from '@colonnade/contracts';
 import type { PillarDraft } from '@colonnade/estate-store';
-import { canYieldSecret } from '@colonnade/value/outline';
 import { iterateRows } from '../../estate/estate.ts';
 import {
   filterChangesByKind,
@@ -23,12 +21,11 @@ type Store = ChangeCheckDeps['store'];
 export const lookupCheck: ChangeCheck = {
   name: 'lookups',
   finds:
-    'a pillar named `colonnade_secret/…` that is visible or unencrypted, or that cannot be looked up, and the first visible pillar in `MASTER.secrets`',
+    'a pillar named `colonnade_secret/…` that cannot be looked up, and the first visible pillar in `MASTER.secrets`',
   reads: 'minions',
   async run({ store }, { door, records }) {
     const pillars = filterChangesByKind(records, 'pillar');
     return [
-      ...(await checkVisibility(store, pillars)),
       ...(await checkSecretCollections(store, pillars, door === 'import')),
       ...pillars.flatMap(({ after }) => (after && isLookupSecret(after) ? checkContent(after) : [])),
       ...(await checkMasters(store, records)),
@@ -40,22 +37,6 @@ function isNewLookupSecret({ kind, before, after }: RecordChange): boolean {
   return (
     kind === 'pillar' && after !== undefined && isLookupSecret(after) && !(before && isLookupSecret(before))
   );
-}
-
-async function checkVisibility(
-  store: Store,
-  pillars: readonly PillarRecordChange[],
-): Promise<ChangeFinding[]> {
-  const newlyVisible = pillars.flatMap(({ before, after, isRestored }) => {
-    if (after === undefined || getLookupName(after.name) === undefined || isLookupSecret(after)) return [];
-    return before?.name === after.name && !isLookupSecret(before) ? [] : { ...after, isRestored };
-  });
-  const usesLookups = newlyVisible.length > 0 && (await hasLookupSecrets(store));
-  return newlyVisible.map(({ pillarenv, name, isRestored }) => {
-    const detail = `${name} is not hidden, so it reaches every minion in its scope, and colonnade.secret cannot look it up. Make it hidden, or use a name that doesn't begin with ${LOOKUP_PILLAR_PREFIX}`;
-    if (!usesLookups || isRestored) return { pillarenv, name, detail };
-    return { pillarenv, name, detail, error: new ColonnadeError('unprocessable', detail) };
-  });
 }
 
 /** Catches a forgotten or misspelled prefix in `MASTER.secrets`, which contains all of a master's minions. */
@@ -97,7 +78,7 @@ function isHidden({ isSecret, value }: Pick<PillarDraft, 'isSecret' | 'value'>):
 }
 
 function checkContent(secret: PillarDraft): ChangeFinding[] {
-  const { pillarenv, name, value } = secret;
+  const { pillarenv, name } = secret;
   if (listPerMinionRecipes(secret).length > 0)
     return [
       {
@@ -106,8 +87,7 @@ function checkContent(secret: PillarDraft): ChangeFinding[] {
         detail: `${name} has a recipe with per: minion, so looking it up will fail. Deliver it as an ordinary pillar`,
       },
     ];
-  if (canYieldSecret(readOutline(value)?.value ?? null)) return [];
-  return [{ pillarenv, name, detail: `${name} is hidden, but not encrypted. Mark its value with !secret` }];
+  return [];
 }
 
 async function checkMasters(store: Store, records: readonly RecordChange[]): Promise<ChangeFinding[]> {

@@ -25,7 +25,7 @@ export function assertSecretsStaySecret(stored: PillarDraft | undefined, outline
   if (!stored?.isSecret) return;
   const path = isWholeSecret(stored)
     ? isPlain(outline) && []
-    : findPlainOverSecret(readOutline(stored.value)?.value ?? null, outline);
+    : listPlainOverSecrets(readOutline(stored.value)?.value ?? null, outline)[0]?.path;
   if (!path) return;
   const option = path.length === 0 ? '' : ' --field';
   throw new ColonnadeError(
@@ -34,20 +34,20 @@ export function assertSecretsStaySecret(stored: PillarDraft | undefined, outline
   );
 }
 
-function findPlainOverSecret(before: Value, after: Value): readonly PathStep[] | undefined {
+type Field = { path: readonly PathStep[]; value: Value };
+
+export function listPlainOverSecrets(before: Value, after: Value): Field[] {
   const findPrevious = createPreviousFieldLookup(before, after);
   const keptIds = new Set(listSealedFields(after).map(({ id }) => id));
-  const search = (value: Value, path: readonly PathStep[]): readonly PathStep[] | undefined => {
+  const search = (value: Value, path: readonly PathStep[]): Field[] => {
     const previous = findPrevious({ path });
     const tag = getMarkerTag(previous);
     // A secret that moves to another field is not replaced. secret-placement.ts checks that.
-    if (tag === '!sealed' && listSealedFields(previous ?? null).every(({ id }) => keptIds.has(id))) return;
-    if (tag === '!sealed' || tag === '!generate') return isPlain(value) ? path : undefined;
-    if (previous === undefined || typeof value !== 'object' || value === null || isMarker(value)) return;
-    for (const [step, member] of Array.isArray(value) ? value.entries() : Object.entries(value)) {
-      const found = search(member as Value, [...path, step]);
-      if (found !== undefined) return found;
-    }
+    if (tag === '!sealed' && listSealedFields(previous ?? null).every(({ id }) => keptIds.has(id))) return [];
+    if (tag === '!sealed' || tag === '!generate') return isPlain(value) ? [{ path, value }] : [];
+    if (previous === undefined || typeof value !== 'object' || value === null || isMarker(value)) return [];
+    const members: [PathStep, Value][] = Array.isArray(value) ? [...value.entries()] : Object.entries(value);
+    return members.flatMap(([step, member]) => search(member, [...path, step]));
   };
   return search(after, []);
 }

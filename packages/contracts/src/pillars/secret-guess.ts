@@ -63,11 +63,6 @@ export function looksSecret(keys: readonly string[], text: string): boolean {
   return hasHint && RANDOM.test(text);
 }
 
-/** Whether text has a part that looks like a generated password or key, as in `live_7f3a9c2e5b8d1f4a`. */
-export function looksRandom(text: string): boolean {
-  return [text, ...text.split(/[\s_.:-]/u)].some((part) => RANDOM.test(part));
-}
-
 function hasEmbeddedSecret(text: string): boolean {
   const candidates = Array.from(
     text.matchAll(EMBEDDED_SECRET),

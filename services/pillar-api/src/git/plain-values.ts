@@ -1,0 +1,79 @@
+// Refuses the plain values in a file that take the place of a secret, or that look like one.
+import { findLikelySecrets, type ReadableScalar, readOutline } from '@colonnade/contracts';
+import type { PillarRecord } from '@colonnade/estate-store';
+import { type Value, valuesEqual } from '@colonnade/value';
+import { mapMarkers } from '@colonnade/value/outline';
+import type { Estate } from '../estate/estate.ts';
+import { describeLikelySecrets, findNewLikelySecrets } from '../pipeline/checks/likely-secrets.ts';
+import { listPlainOverSecrets } from '../pipeline/checks/secrecy.ts';
+import { getScalarKey, toReadableOutline } from '../secrets/readable.ts';
+import { type ComparisonContext, FieldError } from './comparison.ts';
+import { getFieldAt } from './secret-markers.ts';
+import type { PillarPlanRequest } from './secret-origins.ts';
+
+const MAX_VERSIONS = 200;
+const GIT_HISTORY_ADVICE = "If you have committed it, it stays in git's history, so use a new value";
+
+/** The file may be right, and the pillar may have been changed or sealed by hand. */
+export class RefusedPlainValue extends FieldError {}
+
+/** The check throws RefusedPlainValue, so that the plan has no row that would show the value. */
+export function createPlainValueCheck({ estate, head }: ComparisonContext, store: Estate['store']) {
+  // A value that is stored in one scope may be moved or copied to another.
+  const storedKeysByName = new Map<string, Set<string>>();
+  let pillarsByName: Map<string, PillarRecord[]> | undefined;
+  const isStoredAnywhere = (name: string, scalar: ReadableScalar) => {
+    pillarsByName ??= Map.groupBy(
+      estate.pillars.values().map(({ pillar }) => pillar),
+      (pillar) => pillar.name,
+    );
+    const storedKeys =
+      storedKeysByName.get(name) ??
+      new Set(
+        pillarsByName
+          .get(name)
+          ?.flatMap((pillar) => findLikelySecrets([name], toReadableOutline(pillar)).map(getScalarKey)),
+      );
+    storedKeysByName.set(name, storedKeys);
+    return storedKeys.has(getScalarKey(scalar));
+  };
+  return async ({ file: { name, form }, existing }: PillarPlanRequest): Promise<void> => {
+    if (existing !== undefined) await assertKeepsSecrets(store, existing, form);
+    if (head.not_secret === undefined) return;
+    const suspects = findNewLikelySecrets(name, form, existing, head.not_secret).filter(
+      (scalar) => !isStoredAnywhere(name, scalar),
+    );
+    const [first] = suspects;
+    if (first === undefined) return;
+    throw new RefusedPlainValue(
+      first.exactSteps,
+      `${describeLikelySecrets(name, suspects)}. ${GIT_HISTORY_ADVICE}. Write !generate, or store a secret with "colonnade pillar create --secret" or "colonnade pillar set --field FIELD --secret", and then pull. If it is not a secret, list its path under not_secret in estate.yaml`,
+    );
+  };
+}
+
+async function assertKeepsSecrets(store: Estate['store'], stored: PillarRecord, form: Value): Promise<void> {
+  // `drop_generated` guards the generated values.
+  const before = mapMarkers(readOutline(stored.value)?.value ?? null, ({ tag, marker }) =>
+    tag === '!generate' ? null : marker,
+  );
+  const replacements = listPlainOverSecrets(before, form).filter(
+    ({ value }) => value !== null && value !== '' && typeof value !== 'boolean',
+  );
+  if (replacements.length === 0) return;
+  // A revert may bring back the plain value that the secret replaced.
+  const versions = await store.listVersions(stored.pid, {
+    after: undefined,
+    limit: MAX_VERSIONS,
+    newestFirst: true,
+  });
+  const pastOutlines = versions.filter(({ purged }) => !purged).map(toReadableOutline);
+  const refused = replacements.find(
+    ({ path, value }) => !pastOutlines.some((past) => valuesEqual(getFieldAt(past, path) ?? null, value)),
+  );
+  if (refused === undefined) return;
+  throw new RefusedPlainValue(
+    refused.path,
+    `it replaces a secret with a plain value. ${GIT_HISTORY_ADVICE}. Put its !secret marker back, and change the secret with "colonnade pillar replace --field". To make it plain, use "colonnade pillar unseal --field" and pull, or remove it in an earlier apply`,
+  );
+}

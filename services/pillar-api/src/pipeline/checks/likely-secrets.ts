@@ -1,0 +1,79 @@
+import {
+  ColonnadeError,
+  findLikelySecrets,
+  isListedAsNotSecret,
+  type ReadableScalar,
+} from '@colonnade/contracts';
+import { formatShortList } from '@colonnade/contracts/short-list';
+import type { PillarDraft } from '@colonnade/estate-store';
+import { getDefinitionKind, looksLikeDefinition } from '@colonnade/policies';
+import type { Value } from '@colonnade/value';
+import { describeFieldPath } from '@colonnade/value/outline';
+import { type ChangeEntryPoint, filterChangesByKind } from '../../estate/pipeline-types.ts';
+import { omitStoredScalars, toReadableOutline } from '../../secrets/readable.ts';
+import type { ChangeCheck, ChangeFinding } from './check.ts';
+
+const MAX_PATHS_LISTED = 10;
+
+export const likelySecretCheck: ChangeCheck = {
+  name: 'likelySecrets',
+  finds: 'a new plain value that looks like a secret, if the client asks for this check',
+  reads: 'records',
+  async run(_, { door, actor: { notSecret }, proposal, records }) {
+    if (notSecret === undefined || proposal !== undefined) return [];
+    return filterChangesByKind(records, 'pillar').flatMap((change): ChangeFinding[] => {
+      const { before, after, isRestored, isCopied } = change;
+      if (after === undefined || isRestored || isCopied) return [];
+      const suspects = findNewLikelySecrets(after.name, toReadableOutline(after), before, notSecret);
+      if (suspects.length === 0) return [];
+      const summary = describeLikelySecrets(after.name, suspects);
+      const message = `${summary}. ${advise(door, before, after, suspects)}`;
+      const error = new ColonnadeError('unprocessable', message, {
+        reason: 'likely_secret',
+        details: { summary },
+      });
+      return [{ detail: summary, error }];
+    });
+  },
+};
+
+/** Lists the likely secrets that the pillar doesn't already hold, and that no glob in `notSecret` covers. */
+export function findNewLikelySecrets(
+  name: string,
+  outline: Value,
+  stored: PillarDraft | undefined,
+  notSecret: readonly string[],
+): ReadableScalar[] {
+  // A policy's name and a technique's schema only describe secrets, but a directive's parameters could hold one.
+  const suspects = looksLikeDefinition(name, outline)
+    ? findLikelySecrets([], getDefinitionKind(name) === 'directive' ? outline : null)
+    : findLikelySecrets([name], outline);
+  return omitStoredScalars(suspects, stored).filter(
+    (scalar) => !isListedAsNotSecret(notSecret, name, scalar),
+  );
+}
+
+export function describeLikelySecrets(name: string, suspects: readonly ReadableScalar[]): string {
+  const paths = [...new Set(suspects.map(({ steps }) => describeFieldPath(steps, name)))];
+  const verb = paths.length === 1 ? 'looks like a secret' : 'look like secrets';
+  return `${formatShortList(paths, MAX_PATHS_LISTED)} ${verb}, and would be stored readable`;
+}
+
+function advise(
+  door: ChangeEntryPoint,
+  before: PillarDraft | undefined,
+  after: PillarDraft,
+  suspects: readonly ReadableScalar[],
+): string {
+  const keepPlain = `If it is not a secret, add --not-secret${door === 'import' ? ' with its path' : ''}`;
+  if (looksLikeDefinition(after.name, after.value))
+    return `A directive can't hold a secret, so pass the name of a secret pillar instead. ${keepPlain}`;
+  if (door === 'task') return `To encrypt it, move it to the file for --secrets. ${keepPlain}`;
+  if (door === 'import')
+    return `To encrypt it, set is_secret: true (yes in a CSV's secret column), write !secret before it, or name a tree's pillar with --secret. ${keepPlain}`;
+  if (suspects.some(({ steps }) => steps.length > 0))
+    return `To encrypt it, mark it with !secret in YAML, or ${before ? 'use "colonnade pillar set --field PATH --secret"' : 'add --secret'}. ${keepPlain}`;
+  return before === undefined
+    ? `To encrypt it, add --secret, and enter the value at the prompt or on standard input. ${keepPlain}`
+    : `To encrypt it, use "colonnade pillar set --field '' --secret". ${keepPlain}`;
+}

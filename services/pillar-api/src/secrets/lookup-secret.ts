@@ -1,0 +1,48 @@
+// A value that is sent for a name under `colonnade_secret/` is hidden and encrypted, however the client marked it.
+// pipeline/checks/lookup-storage.ts refuses every write that this can't convert.
+import {
+  getLookupName,
+  hasEncMarker,
+  listReadableScalars,
+  type ReadableScalar,
+  readOutline,
+} from '@colonnade/contracts';
+import { assertValidOutline } from '@colonnade/merge';
+import type { Value } from '@colonnade/value';
+import { markScalarsSecret, valueToOutline } from '@colonnade/value/outline';
+import { omitStoredScalars } from './readable.ts';
+
+type SentContent = { value?: Value | undefined; outline?: Value | undefined; hidden?: boolean | undefined };
+
+/**
+ * Returns the content to store, or undefined to take it as it was sent. A stored pillar that is visible is hidden only
+ * on request, because its minions would lose it.
+ * @throws ColonnadeError `value_invalid`
+ */
+export function toLookupSecretContent(
+  name: string,
+  stored: { value?: Value } | undefined,
+  { value, outline, hidden }: SentContent,
+): { outline: Value; hidden: true } | undefined {
+  if (getLookupName(name) === undefined || (value === undefined) === (outline === undefined))
+    return undefined;
+  if (value !== undefined && hasEncMarker(value)) return undefined;
+  const storedValue = stored?.value ?? null;
+  const wasHidden = readOutline(storedValue)?.hidden === true;
+  if (stored !== undefined && !(hidden ?? wasHidden)) return undefined;
+  const sent = outline === undefined ? valueToOutline(value ?? null) : outline;
+  assertValidOutline(sent);
+  const hasPlainValues = listNewPlainValues(sent, wasHidden ? storedValue : undefined).length > 0;
+  return { outline: hasPlainValues ? markScalarsSecret(sent) : sent, hidden: true };
+}
+
+/**
+ * Lists the values that an outline would add to a lookup secret unencrypted. The text around a reference stays readable.
+ * @param storedSecret the stored value, if the pillar is already a lookup secret
+ */
+export function listNewPlainValues(outline: Value, storedSecret: Value | undefined): ReadableScalar[] {
+  return omitStoredScalars(
+    listReadableScalars(outline).filter(({ hasReferences }) => !hasReferences),
+    storedSecret === undefined ? undefined : { value: storedSecret, isSecret: true },
+  );
+}
