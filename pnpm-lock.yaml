@@ -442,6 +442,9 @@ importers:
       '@colonnade/keyring':
         specifier: workspace:*
         version: link:../keyring
+      '@colonnade/merge':
+        specifier: workspace:*
+        version: link:../merge
       '@colonnade/service-kit':
         specifier: workspace:*
         version: link:../service-kit

@@ -153,12 +153,10 @@ describe('collections, memberships and tokens in the console', { skip: browserSk
     await tab.goTo('collections/debian');
     await activate('Membership rule…');
     await tab.waitForText('Enter a pattern for minion_id');
-    await field('Field').selectOption('os.service_pack');
-    await enter('Pattern', 'Deb*');
-    await tab.waitForText(
-      'Warning: the rule of debian tests os.service_pack, but no inventory has this field',
-    );
+    await enter('Pattern', '10.1.0.0/22');
+    await tab.waitForText('Warning: in the rule of debian, the pattern for minion_id looks like a subnet');
     await field('Field').selectOption('os.name');
+    await enter('Pattern', 'Deb*');
     await tab.waitForText(`Saving adds 2 minions: ${MASTER}/db-2, ${MASTER}/web-1`);
     assert.deepEqual(await fetchMembers(), []);
     await activate('Save');

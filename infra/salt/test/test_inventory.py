@@ -50,6 +50,12 @@ class Inventories(ModuleCase):
         self.assertEqual((facts["os"], facts["roles"], facts["ips"]), ({"name": "Debian"}, ["web"], ["192.0.2.7"]))
         self.assertEqual(facts["properties"], {"grains": {"os": "Debian", "roles": "web", "site": "dmz"}})
 
+    def test_a_chosen_grain_that_the_minion_lacks_is_named(self):
+        siteless = {name: value for name, value in GRAINS.items() if name != "site"}
+        for grains, absent in (({**siteless, "site": "dmz"}, []), (siteless, ["site"])):
+            self.ask(grains)
+            self.assertEqual(self.send.call_args.args[2]["absent_grains"], absent)
+
     def test_a_stale_inventory_is_sent_again(self):
         for ask in (self.ask, self.ask_over_ssh):
             ask()

@@ -8,6 +8,7 @@ export * from './health/replaced-files.ts';
 export * from './limits.ts';
 export * from './names.ts';
 export * from './pillars/enc.ts';
+export * from './pillars/inventory-grains.ts';
 export * from './pillars/pillarenv.ts';
 export * from './pillars/secret-order.ts';
 export * from './pillars/stored-outline.ts';

@@ -54,6 +54,8 @@ export const ERROR_REASONS = {
   store_unwritable: {},
   /** A reference names a grain that the minion's inventory lacks. */
   missing_grain: {},
+  /** A rule matches a minion only because its inventory says nothing about a grain. */
+  unknown_grain: {},
   /** A server lacks the user or the keys that a service needs, as it does until an installation is provisioned. */
   not_set_up: {},
   /** The store, the keyring, the streams or an inbox is lost, outdated or from another installation. `colonnade health` says which. */

@@ -99,3 +99,12 @@ export function translatePodStep([step = '', ...args]: readonly string[]): strin
   if (step === 'note') return ['record', JSON.stringify({ backupAt: args[0] })];
   return [step === 'load-with-tails' ? 'load' : step, ...args];
 }
+
+/**
+ * The previous release's API doesn't show a master's `inventory_grains`. Its inventories reveal those that some minion
+ * has, and this finding of a host's setup names the rest.
+ */
+export function listGrainsThatNoMinionHas({ code, message }: { code: string; message: string }): string[] {
+  if (code !== 'unknown_grain') return [];
+  return /inventory_grains: (.*)\. Check/u.exec(message)?.[1]?.split(', ') ?? [];
+}

@@ -54,6 +54,7 @@ import { warnIfSaltRejectsCa } from './strict-ca.ts';
 import { createTempDir } from './temp-dir.ts';
 import type { FileMap } from './text.ts';
 import { checkBootstrapTokenRetirement, listRetiredAdminTokenFiles } from './token-retirement.ts';
+import { assertReadyForUpgrade } from './upgrade/checks.ts';
 import {
   assertNoDowngrade,
   findRunningServices,
@@ -153,6 +154,7 @@ export async function planDeployment(
   const replaced = [...new Set([...changed, ...renewed])];
   const running = await findRunningServices(site, records);
   const upgrade = planUpgrade(site, { records, installed, replaced, running });
+  await assertReadyForUpgrade(site, upgrade);
   warnAboutOldCa(site);
   warnIfSaltRejectsCa(site);
   await warnAboutPlacement(site, installed);

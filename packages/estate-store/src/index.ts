@@ -16,6 +16,7 @@ export {
   readStoreInstallationId,
 } from './location.ts';
 export { createEstateDateStore, createExpectedServiceStore, type MetadataStore } from './metadata.ts';
+export { createAbsentGrainMigration } from './migrations/absent-grains.ts';
 export type { MongoAccessReport } from './mongo/inspect.ts';
 export {
   inspectMongoAccess,

@@ -56,6 +56,8 @@ export type EstateSnapshot = {
   tasks: ReadonlyMap<string, TaskRecord | undefined>;
   /** Present only if the query asks for inventories. */
   inventories?: ReadonlyMap<string, InventoryRecord | undefined>;
+  /** Set until pillar-api has migrated the store. A migration changes rows without advancing the clock. */
+  isUnmigrated?: true;
 };
 
 export type PillarFilter = {

@@ -5,6 +5,7 @@ import { after, describe, test } from 'node:test';
 import * as h from '@colonnade/test-support/estate-store/harness';
 import { skipWithoutMongo, startTestMongo } from '@colonnade/test-support/mongo';
 import { tempDir } from '@colonnade/test-support/temp';
+import { fromPlain, valuesEqual } from '@colonnade/value';
 import { Long, MongoClient } from 'mongodb';
 import {
   copyStore,
@@ -185,7 +186,8 @@ for (const kind of ['sqlite', 'mongodb'] as const) {
         await createOldEstate(location, hasReviews);
         await using reader = await openEstateReader(location);
         const query = { since: undefined, scopes: ['base'], collections: true, masters: ['m1'], minions: [] };
-        const before = await reader.snapshot(query);
+        const { isUnmigrated, ...before } = await reader.snapshot(query);
+        assert.equal(isUnmigrated, true);
         assert.equal(before.scopes.get('base')?.length, 1);
         assert.deepEqual(
           [await needsMigration(location), await readStoreInstallationId(location)],
@@ -223,6 +225,44 @@ for (const kind of ['sqlite', 'mongodb'] as const) {
     });
   }
 }
+
+for (const kind of ['sqlite', 'mongodb'] as const)
+  test(`in ${kind}, a master's inventories learn which grains it sends`, {
+    skip: kind === 'mongodb' && skip,
+  }, async () => {
+    const fromMaster = (grains: Record<string, string>) => ({
+      agent_type: 'salt',
+      os: {},
+      ips: [],
+      roles: [],
+      properties: { grains },
+    });
+    const inventories = [
+      ['east', 'full', fromMaster({ os: 'Debian', site: 'dmz', rack: '4' }), ['zone']],
+      ['east', 'bare', fromMaster({}), ['rack', 'site', 'zone']],
+      ['east', 'cmdb', { properties: { grains: { owner: 'ann' } } }, undefined],
+      ['west', 'bare', fromMaster({}), undefined],
+    ] as const;
+    const location = newLocation(kind);
+    {
+      await using store = await openEstateStore(location);
+      const { clock } = await store.write(h.batch([h.putMaster('east'), h.putMaster('west')]));
+      for (const [master, id, facts] of inventories) {
+        const record = { master, id, facts: fromPlain(facts) };
+        await store.write(h.batch([{ kind: 'inventory.put', expect: 'absent', record }]));
+      }
+      const setup = { module_version: '0.7.0', inventory_grains: ['rack', 'zone'], findings: [] };
+      const status = { master: 'east', host: 'a', setup };
+      await store.recordMinionEvidence({ clock, nowMs: 1, outcomes: [], status });
+    }
+    if (location.kind === 'sqlite') fillOldFile(location.path, 10);
+    else await fillOldDatabase(location.database, 7);
+    await using store = await openEstateStore(location);
+    for (const [master, id, facts, absent] of inventories) {
+      const expected = fromPlain({ ...facts, ...(absent && { absent_grains: absent }) });
+      assert.ok(valuesEqual((await store.getInventory(master, id))?.facts ?? null, expected), id);
+    }
+  });
 
 test('an interrupted migration of MongoDB can be run again', { skip }, async () => {
   const location = await createOldEstate(newDatabase(), true);

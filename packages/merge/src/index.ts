@@ -33,7 +33,14 @@ export {
 } from './rules/evaluate.ts';
 export { assumeChosenFields, isInventoryField, listRuleFields } from './rules/forgeable.ts';
 export { createRuleMatcher } from './rules/matcher.ts';
-export { isBuiltFromGrains, withStoredProperties } from './rules/properties.ts';
+export { withStoredProperties } from './rules/properties.ts';
+export {
+  assertMembershipsDecided,
+  canMatchMissingGrain,
+  describeUndecidedMembership,
+  findUndecidedMemberships,
+  type UndecidedMembership,
+} from './rules/unknown-grains.ts';
 export { AUTO_ENV, BASE_ENV, resolveScopes } from './scopes.ts';
 export { parseEnvTarget } from './target.ts';
 export { type CollectionTree, createCollectionTree, withAncestors } from './tree.ts';

@@ -1,4 +1,4 @@
-import { ColonnadeError, clipText } from '@colonnade/contracts';
+import { ColonnadeError, clipText, type InventoryFacts } from '@colonnade/contracts';
 import type {
   InventoryRecord,
   MasterRecord,
@@ -8,6 +8,7 @@ import type {
 } from '@colonnade/contracts/records';
 import { findForbiddenEnv, type PillarenvPolicy } from './entitlement.ts';
 import { type MergedRecords, mergeScopes } from './merge-scopes.ts';
+import { assertMembershipsDecided } from './rules/unknown-grains.ts';
 import { resolveScopes } from './scopes.ts';
 import { type CollectionTree, withAncestors } from './tree.ts';
 
@@ -21,6 +22,8 @@ export type EstateLookup = {
   tree(): CollectionTree;
   /** The pillars of one pillarenv. */
   scope(pillarenv: string): readonly PillarRecord[];
+  /** True until the store is migrated. Its inventories don't name their absent grains yet. */
+  isUnmigrated?(): boolean;
 };
 
 type PlanRequest = {
@@ -45,7 +48,8 @@ export type MergePlan =
 
 /**
  * Validates a request and finds the records that make up the minion's pillar. Secrets stay encrypted.
- * @throws ColonnadeError `unknown_master`, `unauthorized` (the token is no longer valid), `forbidden`, `bad_request`
+ * @throws ColonnadeError `unknown_master`, `unauthorized` (the token is no longer valid), `forbidden`, `bad_request`,
+ * `value_invalid` (a membership depends on an unknown grain)
  */
 export function planMerge(
   view: EstateLookup,
@@ -67,6 +71,8 @@ export function planMerge(
       reason: 'foreign_pillarenv',
     });
   }
+  const readFacts = () => view.inventory(minion.master, minion.id)?.facts as InventoryFacts | undefined;
+  if (!view.isUnmigrated?.()) assertMembershipsDecided(minion, tree, readFacts);
   const collections = withAncestors(minion.collections, tree);
   return { kind: 'merged', envs, scopes, merged: mergeScopes(scopes, view.scope), collections };
 }

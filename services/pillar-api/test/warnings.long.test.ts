@@ -153,7 +153,7 @@ describe('a doubtful rule', () => {
       .filter((detail) => !detail.startsWith('a host could join'))
       .join('\n');
 
-  test('compares text with a number, or tests a field that no inventory has', async () => {
+  test('compares text with a number', async () => {
     const cpus = 'properties.grains.cpus';
     const rack = 'properties.grains.rack';
     assert.match(await preview({ field: 'os.version', op: 'ne', value: 12 }), /os.version, which is text/u);
@@ -162,7 +162,6 @@ describe('a doubtful rule', () => {
       /rack, which is text.*in quotes$/u,
     );
     assert.match(await preview({ field: cpus, op: 'eq', value: '2' }), /cpus, which is a number, with text/u);
-    assert.match(await preview({ field: 'hostname', op: 'absent' }), /no inventory has this field/u);
     const validRules = [
       { field: 'os.version', op: 'ge', value: 12 },
       { field: 'os.version', op: 'in', values: [12, '12'] },
@@ -184,12 +183,12 @@ describe('a doubtful rule', () => {
   });
 
   test('gets the same warning at every entry point, but only while its condition is new', async () => {
-    const rule = { not: { field: 'properties.grains.num_cpus', op: 'eq', value: 2 } };
+    const rule = { not: { field: 'properties.grains.rack', op: 'eq', value: 4 } };
     const warning = await preview(rule);
-    assert.match(warning, /^the rule of ruled tests properties.grains.num_cpus, but no .*inventory_grains/u);
+    assert.match(warning, /^the rule of ruled compares properties.grains.rack, which is text/u);
     const collection = { kind: 'collection', id: 'ruled', name: 'ruled', rule };
     const inventory = { kind: 'inventory', master: 'east', minion_id: 'new' };
-    const facts = { properties: { grains: { num_cpus: 4 } } };
+    const facts = { properties: { grains: { rack: 4 } } };
     assert.deepEqual(await fetchImportWarnings(collection), [warning]);
     assert.deepEqual(await fetchImportWarnings(collection, { ...inventory, facts }), []);
     const edit = (records: JsonRow[]) =>

@@ -3,9 +3,12 @@
 import {
   ColonnadeError,
   decodeTree,
+  getFactGrains,
   type InventoryFacts,
+  isBuiltFromGrains,
   listRuleConditions,
   type RequestGrains,
+  withAbsentGrains,
   zCollectionRule,
   zRequestGrains,
 } from '@colonnade/contracts';
@@ -16,14 +19,13 @@ import {
   createRuleMatcher,
   dropUnreferencedHiddenKeys,
   type EstateLookup,
-  isBuiltFromGrains,
   limitRuleMemberships,
   type MergedRecords,
   type MergePlan,
   toLayeredPillarKeys,
   withStoredProperties,
 } from '@colonnade/merge';
-import { isMapping, parseValue, type Value, type ValueObject, valuesEqual } from '@colonnade/value';
+import { parseValue, type Value, valuesEqual } from '@colonnade/value';
 import type { CachedView } from './estate-view.ts';
 import { hasGrainReferences, readReferencedGrains } from './read-grains.ts';
 
@@ -31,20 +33,42 @@ type Request = { master: string; minionId: string; grains?: string | undefined }
 type Rules = { testsFacts: boolean; findMatches(candidate: CandidateMinion): string[] };
 
 /**
- * @param merged the pillar for the stored inventory
- * @param plan plans the same request on another view
- * @throws ColonnadeError `precondition_failed` if the request's grains are known to give other values
+ * Returns the plan for the stored inventory.
+ * @param plan plans the request on a view
+ * @throws ColonnadeError `precondition_failed` if the request's grains are known to give another result, or whatever
+ * `plan` throws
  */
-export function assertPillarMatchesGrains(
+export function planAndCompareGrains<Plan extends MergePlan>(
   view: CachedView,
   request: Request,
-  merged: MergedRecords,
-  plan: (view: EstateLookup) => MergePlan,
+  plan: (view: EstateLookup) => Plan,
+): Plan {
+  if (request.grains === undefined) return plan(view);
+  const planIfDecided = (lookup: EstateLookup) => {
+    try {
+      return plan(lookup);
+    } catch (error) {
+      if (error instanceof ColonnadeError && error.reason === 'unknown_grain') return undefined;
+      throw error;
+    }
+  };
+  const storedPlan = planIfDecided(view);
+  assertPlanMatchesGrains(view, { ...request, grains: request.grains }, storedPlan, planIfDecided);
+  // Without a plan, this throws the error that names the unknown grain.
+  return storedPlan ?? plan(view);
+}
+
+/** An undefined plan stands for a failure that is caused by an unknown grain, which the request may supply. */
+function assertPlanMatchesGrains(
+  view: CachedView,
+  request: Request & { grains: string },
+  storedPlan: MergePlan | undefined,
+  plan: (view: EstateLookup) => MergePlan | undefined,
 ): void {
-  if (request.grains === undefined) return;
+  if (storedPlan?.kind === 'unknown_minion') return;
   const { master, minionId: id } = request;
   const rules = getRules(view.tree());
-  if (!rules.testsFacts && !hasGrainReferences(merged)) return;
+  if (!rules.testsFacts && storedPlan && !hasGrainReferences(storedPlan.merged)) return;
   const minion = view.minion(master, id);
   const sent = parseGrains(request.grains);
   const stored = view.inventory(master, id)?.facts as InventoryFacts | undefined;
@@ -52,14 +76,15 @@ export function assertPillarMatchesGrains(
   // Another program's inventory needn't agree with the grains.
   if (stored !== undefined && !sent.is_sender && !isBuiltFromGrains(stored)) return;
 
-  const facts = sent.is_sender ? withStoredProperties(sent.facts, stored) : overlayFacts(sent, stored);
+  const facts = sent.is_sender
+    ? withAbsentGrains(withStoredProperties(sent.facts, stored), sent.names)
+    : withAbsentGrains(overlayFacts(sent, stored), [...sent.names, ...(stored?.absent_grains ?? [])]);
   const isKnown = (field: string) => sent.is_sender || stored !== undefined || coversField(sent, field);
   const supposedView = withInventory(view, minion, facts, rules.findMatches({ master, id, facts, isKnown }));
-  const supposed = plan(supposedView);
-  const isSame =
-    supposed.kind === 'merged' &&
-    valuesEqual(listInputs(view, request, merged), listInputs(supposedView, request, supposed.merged));
-  if (!isSame) throw createMismatchError(sent, stored);
+  const describe = (lookup: EstateLookup, result: MergePlan | undefined) =>
+    result?.kind === 'merged' ? listInputs(lookup, request, result.merged) : null;
+  if (!valuesEqual(describe(view, storedPlan), describe(supposedView, plan(supposedView))))
+    throw createMismatchError(sent, stored);
 }
 
 function createMismatchError(
@@ -87,14 +112,9 @@ function parseGrains(text: string): RequestGrains | undefined {
 
 /** Keeps whatever the request says nothing about. */
 function overlayFacts({ facts, names }: RequestGrains, stored: InventoryFacts | undefined): InventoryFacts {
-  const unlisted = Object.entries(getGrains(stored)).filter(([name]) => !names.includes(name));
-  const grains = { ...Object.fromEntries(unlisted), ...getGrains(facts) };
+  const unlisted = Object.entries(getFactGrains(stored)).filter(([name]) => !names.includes(name));
+  const grains = { ...Object.fromEntries(unlisted), ...getFactGrains(facts) };
   return withStoredProperties({ ...stored, ...facts, properties: { grains } }, stored);
-}
-
-function getGrains(facts: InventoryFacts | undefined): ValueObject {
-  const grains = isMapping(facts?.properties) ? facts.properties.grains : undefined;
-  return isMapping(grains) ? grains : {};
 }
 
 function coversField({ facts, names }: RequestGrains, field: string): boolean {

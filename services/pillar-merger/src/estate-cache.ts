@@ -87,9 +87,12 @@ function createPieceCache(options: EstateCacheOptions) {
   const pieces = createByteLru<EstatePieceKey, EstatePiece>(options.maxBytes);
   const inventories = new Set<EstatePieceKey>();
   let clock: Clock | undefined;
+  let isUnmigrated: true | undefined;
 
   const apply = (snapshot: EstateSnapshot): boolean => {
-    const cleared = isClockReset(clock, snapshot) || snapshot.changed === 'all';
+    const cleared =
+      isClockReset(clock, snapshot) || snapshot.changed === 'all' || snapshot.isUnmigrated !== isUnmigrated;
+    ({ isUnmigrated } = snapshot);
     if (cleared) pieces.clear();
     else
       for (const key of (snapshot.changed as readonly ChangeKey[]).flatMap(listInvalidatedPieces))

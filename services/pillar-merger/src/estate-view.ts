@@ -2,7 +2,6 @@ import { minionEnv } from '@colonnade/contracts';
 import {
   type ChangeKey,
   type Clock,
-  type CollectionRecord,
   digestInventory,
   type EstateSnapshot,
   type EstateSnapshotQuery,
@@ -30,7 +29,7 @@ export type CachedView = EstateLookup & {
 
 export type EstatePiece =
   | { kind: 'scope'; records: readonly PillarRecord[] }
-  | { kind: 'collections'; tree: CollectionTree }
+  | { kind: 'collections'; tree: CollectionTree; isUnmigrated: boolean }
   | { kind: 'master'; record: MasterRecord | undefined }
   | { kind: 'minion'; record: MinionRecord | undefined }
   | { kind: 'inventory'; record: InventoryRecord | undefined }
@@ -128,6 +127,10 @@ function createCachedView(getPiece: (key: EstatePieceKey) => EstatePiece | undef
       const piece = getPiece(COLLECTIONS_KEY);
       return piece?.kind === 'collections' ? piece.tree : EMPTY_TREE;
     },
+    isUnmigrated: () => {
+      const piece = getPiece(COLLECTIONS_KEY);
+      return piece?.kind === 'collections' && piece.isUnmigrated;
+    },
     scope: (pillarenv) => {
       const piece = getPiece(scopeKey(pillarenv));
       return piece?.kind === 'scope' ? piece.records : NO_RECORDS;
@@ -204,7 +207,7 @@ export function splitSnapshot(
     ...minions,
     ...tasks,
     ...buildInventoryPieces(keys, snapshot),
-    ...buildCollectionsPiece(snapshot.collections),
+    ...buildCollectionsPiece(snapshot),
   ];
 }
 
@@ -226,9 +229,14 @@ function buildInventoryPieces(
   return [...fullInventories, ...digests];
 }
 
-function buildCollectionsPiece(records: readonly CollectionRecord[] | undefined): readonly LoadedPiece[] {
+function buildCollectionsPiece(snapshot: EstateSnapshot): readonly LoadedPiece[] {
+  const records = snapshot.collections;
   if (records === undefined) return [];
-  const piece: EstatePiece = { kind: 'collections', tree: createCollectionTree(records) };
+  const piece: EstatePiece = {
+    kind: 'collections',
+    tree: createCollectionTree(records),
+    isUnmigrated: snapshot.isUnmigrated === true,
+  };
   return [{ key: COLLECTIONS_KEY, piece, bytes: ENTRY_BYTES * (4 + 8 * records.length) }];
 }
 

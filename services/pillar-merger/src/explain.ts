@@ -151,6 +151,8 @@ function createOverlayView(
   return {
     ...view,
     minion: (master, id) => overrideMemberships(view.minion(master, id), collections),
+    // Hypothetical memberships don't come from rules, and today's inventory says nothing about the past.
+    ...((collections ?? past) && { inventory: () => undefined }),
     scope: (pillarenv) => (byScope.get(pillarenv) ?? []).reduce(applyChange, scope(pillarenv)),
   };
 }

@@ -20,7 +20,7 @@ import {
 import type { Value, ValueObject } from '@colonnade/value';
 import type { z } from 'zod';
 import type { BundledSecretDecryptor } from './bundles/open.ts';
-import { assertPillarMatchesGrains } from './compare-grains.ts';
+import { planAndCompareGrains } from './compare-grains.ts';
 import { decryptSecrets, listSecretRecords, type RequestDecryption } from './decrypt-secrets.ts';
 import type { EstateCache } from './estate-cache.ts';
 import { type CachedView, estimateMergeBytes } from './estate-view.ts';
@@ -180,9 +180,8 @@ async function planOrRegister(
           ? planPillar(lookup, { ...request, tokenId }, deps.policy)
           : planLookup(lookup, { ...request, tokenId }, deps.policy, secrets);
       const assumedView = withAssumedMinion(view, request, assumedCollections);
-      const plan = planOn(assumedView);
+      const plan = planAndCompareGrains(assumedView, request, planOn);
       if (plan.kind !== 'merged') return plan;
-      assertPillarMatchesGrains(assumedView, request, plan.merged, planOn);
       if (secrets !== undefined) assertLookupPossible(view, request.master, plan);
       const fromGeneration = shouldServeGeneration(view, request, plan.scopes);
       const grains = fromGeneration ? undefined : readReferencedGrains(view, request, plan.merged);

@@ -76,7 +76,10 @@ describe('a pillar follows the grains of its request', { skip, timeout: 900_000 
     assert.equal((await host.connect('mute', 'rome'))._errors, undefined);
     assert.deepEqual((await host.connect('mute', 'ber'))._errors, REFUSED);
 
-    await sendInventory('mute', { properties: { grains: { site: 'ams' } } });
+    const facts = { properties: { grains: { site: 'ams' } } };
+    await sendInventory('mute', facts);
+    assert.deepEqual((await host.connect('mute', 'ber'))._errors, ['COLONNADE_BAD_REQUEST']);
+    await sendInventory('mute', { ...facts, absent_grains: ['unlisted'] });
     assert.equal((await host.connect('mute', 'ber')).vpn, getSiteSecret('ams'));
   });
 
@@ -131,6 +134,27 @@ describe('a pillar follows the grains of its request', { skip, timeout: 900_000 
     }
     await sendInventory('racked', facts, asCmdb);
     assert.deepEqual(await readFacts('racked'), facts);
+  });
+
+  test("an inventory names its absent grains, or else the master's report does", async () => {
+    const { credentials } = servers;
+    const { addMaster, api } = world;
+    servers.credentials = await addMaster('m2');
+    await using host = await startHost('bare', { colonnade: { inventory_grains: ['site', 'zone'] } });
+    servers.credentials = credentials;
+    const read = async () =>
+      ((await api.call('GET', '/masters/m2/minions/bare/inventory')).value as ValueObject)
+        .facts as ValueObject;
+    await waitFor('a pillar', async () => !(await host.connect('bare', 'oslo'))._errors, LONG_WAIT);
+    const { absent_grains: absent, ...facts } = await read();
+    assert.deepEqual(absent, ['zone']);
+    const replace = async (fields: ValueObject) => {
+      await api.call('POST', '/inventories', { ...fields, master: 'm2', minion_id: 'bare' });
+      return (await read()).absent_grains;
+    };
+    assert.equal(await replace({ ...facts, absent_grains: [] }), undefined);
+    assert.deepEqual(await waitFor('the report', () => replace(facts), LONG_WAIT), ['zone']);
+    assert.equal(await replace({ hostname: 'from-a-cmdb' }), undefined);
   });
 
   /** A write must still arrive. A loop would refresh the minion along with each write for another one. */

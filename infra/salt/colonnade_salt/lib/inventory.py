@@ -59,6 +59,8 @@ def facts_of(grains, options):
         "agent_type": "salt",
         "roles": [role for role in roles if _LINE.match(role) and "," not in role][:MAX_ITEMS],
         "properties": {"grains": json.loads(json.dumps(chosen, default=str))},
+        # Without this list, a rule could not tell a grain that the minion lacks from one that is never sent.
+        "absent_grains": [name for name in options.get("inventory_grains", ()) if name not in grains],
     }
 
 

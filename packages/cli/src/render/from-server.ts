@@ -1,7 +1,7 @@
 import type { TypedApiClient } from '@colonnade/api-client';
 import { ColonnadeError, formatQuantity, getRolePermissions } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
-import { needsDecryption } from '@colonnade/merge';
+import { assertMembershipsDecided, findUndecidedMemberships, needsDecryption } from '@colonnade/merge';
 import { fromPlain, type Value } from '@colonnade/value';
 import { EXIT, NotFoundWithHint, usageError, usageErrorWithoutHelp } from '../errors.ts';
 import { listMastersWithMinion } from '../find-master.ts';
@@ -66,7 +66,14 @@ export async function renderFromServer(session: Session, options: Options): Prom
     if (estate.hasLookups)
       lookupSource = {
         master: master.id,
-        minions: minions.map((minion) => ({ ...minion, grains: estate.grains.get(minion.id) })),
+        minions: minions.map((minion) => {
+          const { id } = minion;
+          const undecided = findUndecidedMemberships(minion, estate.tree, () => estate.facts.get(id));
+          const collections = minion.collections.filter((collectionId) =>
+            undecided.every(({ collection }) => collection !== collectionId),
+          );
+          return { ...minion, collections, grains: estate.grains.get(id) };
+        }),
         // The minions that --minion leaves out would pass for new ones, and miss their overrides.
         servesNewMinions: options.minion.length === 0 && master.on_unknown_minion === 'register',
         envs: options.env,
@@ -79,6 +86,7 @@ export async function renderFromServer(session: Session, options: Options): Prom
       progress.update(`Rendered ${index} of ${formatQuantity(minions.length, 'minion')}`);
       const { id } = minion;
       try {
+        assertMembershipsDecided(minion, estate.tree, () => estate.facts.get(id));
         const { keys, build } = prepareMinionMerge(minion, options.env, estate.tree, getScopePillars);
         for (const record of keys.flatMap(({ layers }) => layers).filter(needsDecryption))
           await decrypt(record);

@@ -1,8 +1,19 @@
 import type { ListResponseItem, TypedApiClient } from '@colonnade/api-client';
-import { type CollectionRule, isLookupSecret, joinOutline, LIMITS } from '@colonnade/contracts';
+import {
+  type CollectionRule,
+  type InventoryFacts,
+  isLookupSecret,
+  joinOutline,
+  LIMITS,
+} from '@colonnade/contracts';
 import { joinMemberships, type PillarRecord } from '@colonnade/estate-store';
-import { createCollectionTree, getInventoryGrains, listPillarGrainPaths } from '@colonnade/merge';
-import type { Value } from '@colonnade/value';
+import {
+  canMatchMissingGrain,
+  createCollectionTree,
+  getInventoryGrains,
+  listPillarGrainPaths,
+} from '@colonnade/merge';
+import { stringifyCanonical, type Value } from '@colonnade/value';
 import { isGeneratedPillarName } from '@colonnade/value/outline';
 import { searchPillars } from '../search-pillars.ts';
 
@@ -11,18 +22,19 @@ export async function readServerEstate(api: TypedApiClient, master: string) {
   const collections = await api.readAll('GET /collections', {});
   const minions = await api.readAll('GET /minions', { master });
   const pillars = await readPillars(api);
-  const usesGrains = pillars.some((pillar) => listPillarGrainPaths(pillar).length > 0);
+  const records = collections.map(({ id, name, parent_id, owner, rule }) => ({
+    id,
+    name,
+    parentId: parent_id ?? undefined,
+    owner,
+    ...(rule !== undefined && { rule: stringifyCanonical(rule as Value) }),
+    tick: 0,
+  }));
+  const usesGrains =
+    records.some(canMatchMissingGrain) || pillars.some((pillar) => listPillarGrainPaths(pillar).length > 0);
   const inventories = usesGrains ? await api.readAll('GET /inventories', { master }) : [];
   return {
-    tree: createCollectionTree(
-      collections.map(({ id, name, parent_id, owner }) => ({
-        id,
-        name,
-        parentId: parent_id ?? undefined,
-        owner,
-        tick: 0,
-      })),
-    ),
+    tree: createCollectionTree(records),
     minions: minions.map(({ id, collections, rule_collections = [] }) => ({
       master,
       id,
@@ -33,6 +45,7 @@ export async function readServerEstate(api: TypedApiClient, master: string) {
     ),
     hasLookups: pillars.some(isLookupSecret),
     scopes: Map.groupBy(pillars, ({ pillarenv }) => pillarenv),
+    facts: new Map(inventories.map(({ minion_id, facts }) => [minion_id, facts as InventoryFacts])),
     grains: new Map(
       inventories.map(({ minion_id, facts }) => [minion_id, getInventoryGrains({ facts: facts as Value })]),
     ),

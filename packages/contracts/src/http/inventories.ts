@@ -37,6 +37,8 @@ export const zInventoryFacts = z.strictObject({
   agent_type: singleLineSchema('agent_type').optional(),
   roles: zRoles.optional(),
   properties: zValue.optional(),
+  /** The grains that the sender looked for, but that the minion doesn't have. */
+  absent_grains: z.array(singleLineSchema('a grain')).optional(),
 });
 export type InventoryFacts = z.infer<typeof zInventoryFacts>;
 

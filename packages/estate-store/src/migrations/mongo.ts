@@ -6,6 +6,7 @@ import { BACKFILL_CHUNK, backfillKids, INDEX, type IndexKeys } from '../mongo/sc
 import { COLLECTION_NAME_BY_TABLE } from '../mongo/table-names.ts';
 import { getPillarMaster } from '../rules/pillar-target.ts';
 import { moveHiddenData } from './mongo-12.ts';
+import { addAbsentGrains } from './mongo-absent-grains.ts';
 import { addHistoryIndexes } from './mongo-history-indexes.ts';
 
 /** How long the record of an unclosed writer session is kept. A running writer keeps renewing its record. */
@@ -104,6 +105,7 @@ export const MIGRATIONS: Readonly<Record<number, (db: Db) => Promise<void>>> = {
     await addHistoryIndexes(db);
   },
   12: moveHiddenData,
+  13: addAbsentGrains,
 };
 
 /** The schema that this release reads and writes. */

@@ -1,6 +1,7 @@
 import type { Db } from '../sqlite/connection.ts';
 import { listMissingParts } from './sqlite-14.ts';
 import { moveHiddenData } from './sqlite-16.ts';
+import { addAbsentGrains } from './sqlite-absent-grains.ts';
 
 /** Each entry leads to the schema of its number. Never change a released entry; add a new one instead. */
 export const MIGRATIONS: Readonly<Record<number, string | ((db: Db) => void)>> = {
@@ -281,6 +282,7 @@ export const MIGRATIONS: Readonly<Record<number, string | ((db: Db) => void)>> =
   ALTER TABLE outbox ADD COLUMN trace TEXT;
   `,
   16: moveHiddenData,
+  17: addAbsentGrains,
 };
 
 /** The schema that this release reads and writes. */

@@ -9,7 +9,7 @@ import { INSTALLATION_NOTE_ID } from './hidden-data.ts';
 import { runMigrations } from './sqlite.ts';
 import { listMissingParts } from './sqlite-14.ts';
 
-/** 0.7.0's schema numbers. No later migration changes a table that pillar-merger reads. */
+/** 0.7.0's schema numbers. No later migration changes the shape of a table that pillar-merger reads. */
 export const UNMIGRATED_SCHEMA = { sqlite: 10, mongodb: 7 } as const;
 const REVIEWS_OFFSET = 2;
 /** The last SQLite migration that changes the shape of tables, and moves no data. */

@@ -55,6 +55,7 @@ function toClock(raw: unknown): MongoClockState {
     linkedTick: toNumber(document.linked_tick ?? 0),
     closedKids: document.closed_kids ?? [],
     schemaVersion: document.schema_version,
+    isUnmigrated: document.schema_version < SCHEMA_VERSION,
   };
 }
 

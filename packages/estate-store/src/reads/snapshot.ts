@@ -19,7 +19,13 @@ export function buildClockOnlySnapshot(
   if (changed === undefined) return undefined;
   const { incarnation, tick } = clock;
   const emptyRows = { scopes: new Map(), masters: new Map(), minions: new Map(), tasks: new Map() };
-  return { clock: { incarnation, tick }, changed, collections: undefined, ...emptyRows };
+  return {
+    clock: { incarnation, tick },
+    changed,
+    collections: undefined,
+    ...emptyRows,
+    ...toMigrationField(clock),
+  };
 }
 
 /** Reads one snapshot. The queries run in sequence, because a transaction or session cannot run two at once. */
@@ -40,7 +46,12 @@ export async function readSnapshot(
     ...(query.inventories?.length
       ? { inventories: await rows.getAll('inventories', query.inventories) }
       : {}),
+    ...toMigrationField(clock),
   };
+}
+
+function toMigrationField({ isUnmigrated }: ClockState): Pick<EstateSnapshot, 'isUnmigrated'> {
+  return isUnmigrated ? { isUnmigrated } : {};
 }
 
 export async function readChangedKeys(

@@ -2,7 +2,7 @@ import { ColonnadeError } from '@colonnade/contracts/basics';
 import type { Clock } from '../records/bookkeeping.ts';
 
 /** The clock as a transaction sees it. Changes at or before `changesFloor` are no longer stored. */
-export type ClockState = Clock & { changesFloor: number };
+export type ClockState = Clock & { changesFloor: number; isUnmigrated?: boolean };
 
 /**
  * How far the clock jumps for a new incarnation. A backup is behind the estate that it was taken from, so without the

@@ -158,5 +158,6 @@ export function readClock(db: Db): ClockState {
   );
   if (row === undefined) throw new ColonnadeError('unavailable', 'the estate has no clock');
   assertSchemaSupported(row.schema_version, SCHEMA_VERSION);
-  return { incarnation: row.incarnation, tick: row.tick, changesFloor: row.changes_floor };
+  const isUnmigrated = row.schema_version < SCHEMA_VERSION;
+  return { incarnation: row.incarnation, tick: row.tick, changesFloor: row.changes_floor, isUnmigrated };
 }

@@ -36,8 +36,8 @@ export function limitRuleMemberships(
   return matchedIds.filter((id) => !explicitIds.includes(id)).slice(0, freeSlots);
 }
 
-/** Evaluates a rule. Returns undefined if the result depends on an inventory that the minion has not sent. */
-function evaluateRule(rule: CollectionRule, candidate: CandidateMinion): boolean | undefined {
+/** Evaluates a rule. Returns undefined if the result depends on an unknown field, such as any in a missing inventory. */
+export function evaluateRule(rule: CollectionRule, candidate: CandidateMinion): boolean | undefined {
   if ('all' in rule) return evaluateGroup(rule.all, false, candidate);
   if ('any' in rule) return evaluateGroup(rule.any, true, candidate);
   if ('not' in rule) {

@@ -1,12 +1,6 @@
 import type { InventoryFacts } from '@colonnade/contracts';
 import { isMapping, orderedKeys, toOrderedObject, type Value, type ValueObject } from '@colonnade/value';
 
-/** Whether an inventory has every field that the Salt module always sends. Others come from other programs. */
-export function isBuiltFromGrains({ agent_type, os, ips, roles, properties }: InventoryFacts): boolean {
-  const hasGrains = isMapping(properties) && isMapping(properties.grains);
-  return hasGrains && agent_type === 'salt' && [os, ips, roles].every((field) => field !== undefined);
-}
-
 /** Adds the stored top-level properties that the new facts don't have. */
 export function withStoredProperties(
   facts: InventoryFacts,

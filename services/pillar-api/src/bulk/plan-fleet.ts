@@ -1,10 +1,11 @@
-import { encodeTree, zInventoryFacts } from '@colonnade/contracts';
+import { encodeTree, type InventoryFacts, zInventoryFacts } from '@colonnade/contracts';
 import { getExplicitCollections, requireAllFields } from '@colonnade/estate-store';
 import { fromPlain, parseValue, type Value, type ValueObject } from '@colonnade/value';
 import { requirePermission } from '../auth/rights.ts';
 import { buildInventoryEvent } from '../estate/estate-events.ts';
 import { createFieldError } from '../estate/field-error.ts';
 import { toServeField } from '../estate/view-fields.ts';
+import { completeAbsentGrains } from '../minions/absent-grains.ts';
 import { serializeRule } from '../minions/membership/rule.ts';
 import { checkEventTypeSchemas, toStoredEventTypes } from '../service-events/event-types.ts';
 import { findKeptTeam } from '../subscriptions/plan.ts';
@@ -130,7 +131,8 @@ export async function planInventory(
   const { master, minion_id: id, facts: sentFacts } = input;
   if ((await lookup.getMaster(master)) === undefined) throw createUnknownMasterError();
   const existing = await lookup.getInventory(master, id);
-  const facts = encodeTree(zInventoryFacts, sentFacts);
+  const completed = completeAbsentGrains(sentFacts, existing?.facts as InventoryFacts | undefined);
+  const facts = encodeTree(zInventoryFacts, completed);
   const values = existing === undefined ? { after: facts } : { before: existing.facts, after: facts };
   const planned = { kind: 'inventory', key: `${master}/${id}`, stored: existing, ...values } as const;
   if (isUnchanged(planned)) return { ...planned, change: undefined };

@@ -1,7 +1,12 @@
 // Counts how often each grain changes its minion's pillar, so that `health` can name the cause of a refresh loop.
-import { type InventoryFacts, listRuleConditions, type Vitals } from '@colonnade/contracts';
+import {
+  type InventoryFacts,
+  isBuiltFromGrains,
+  listRuleConditions,
+  type Vitals,
+} from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
-import { getInventoryFact, isBuiltFromGrains } from '@colonnade/merge';
+import { getInventoryFact } from '@colonnade/merge';
 import { valuesEqual } from '@colonnade/value';
 import { type ChangeEvaluation, filterChangesByKind } from '../estate/pipeline-types.ts';
 import { parseRule } from './membership/rule.ts';

@@ -24,6 +24,7 @@ import { addGeneratedValueDeletions } from './pillar-deletions.ts';
 import { buildRecordChanges } from './records.ts';
 import { readRuleBasis } from './rule-basis.ts';
 import { deletesCollection } from './stage.ts';
+import { announceUndecidedMemberships } from './undecided-memberships.ts';
 
 export type EvaluateDeps = MinionComparisonDeps & ChangeCheckDeps;
 
@@ -69,6 +70,7 @@ export async function checkRecords(deps: EvaluateDeps, change: ChangeRequest): P
   const unchecked = { ...completed, records: streamedRecords ? [] : records, effects: undefined };
   const results = await runChangeChecks(deps, 'records', buildCheckSubject(store, change, unchecked));
   const grains = await addGrainChangeEffects(deps, completed.mutations);
+  const undecidedEvents = await announceUndecidedMemberships(store, completed);
   return {
     ...completed,
     ...results,
@@ -76,7 +78,7 @@ export async function checkRecords(deps: EvaluateDeps, change: ChangeRequest): P
     records,
     pillars: filterChangesByKind(records, 'pillar'),
     // If a minion's memberships also change, a later event lists the new ones.
-    events: [...grains.events, ...(isComplete ? [] : deriveEvents({ records }))],
+    events: [...grains.events, ...undecidedEvents, ...(isComplete ? [] : deriveEvents({ records }))],
     basis: mergeWriteBases(
       grains.basis,
       pinsMembers && completed.matchedAt === undefined ? undefined : ruleBasis,

@@ -4,6 +4,7 @@ import {
   decodeTree,
   encodeTree,
   type InventoryFacts,
+  isBuiltFromGrains,
   LIMITS,
   toIsoTime,
   UNCHANGED_INVENTORY_ANNOTATION,
@@ -12,7 +13,7 @@ import {
   type zInventoryView,
 } from '@colonnade/contracts';
 import { digestInventory, type InventoryRecord } from '@colonnade/estate-store';
-import { isBuiltFromGrains, withStoredProperties } from '@colonnade/merge';
+import { withStoredProperties } from '@colonnade/merge';
 import { createRateLimiter } from '@colonnade/service-kit/rate-limiter';
 import { valuesEqual } from '@colonnade/value';
 import type { z } from 'zod';
@@ -25,6 +26,7 @@ import { hasPreference } from '../http/prefer.ts';
 import { createRecordHandlers } from '../http/record-handlers.ts';
 import type { OnRefused } from '../http/refusal.ts';
 import { type HandlerInput, implement, type Route } from '../http/route.ts';
+import { completeAbsentGrains, readReportedGrains } from '../minions/absent-grains.ts';
 import { draftInventoryDeletion } from '../minions/delete-inventory.ts';
 import { readOwnPage, seesOnlyTeamMinions } from '../minions/own-pages.ts';
 import { recordRefusedInventory } from '../minions/states/record.ts';
@@ -94,13 +96,17 @@ async function receiveInventory(estate: Estate, input: InventoryInput) {
   recordAuditSummary(`minion: ${master}/${id}`);
   await requireInventorySender(principal, master, id);
   const keepsProperties = shouldKeepProperties(input);
+  const needsReport = facts.absent_grains === undefined && isBuiltFromGrains(facts);
+  const reportedGrains = needsReport ? await readReportedGrains(estate, master) : undefined;
   const sent = { master, id, facts: encodeTree(zInventoryFacts, facts) };
   let result = { record: sent, isNew: true, isSame: false, accepted: false };
   const { clock, atMs } = await estate.submit(async () => {
     const before = await estate.store.getInventory(master, id);
     const accepted = (await estate.store.getMinion(master, id)) !== undefined;
-    const kept = keepsProperties ? (before?.facts as InventoryFacts | undefined) : undefined;
-    const record = { ...sent, facts: encodeTree(zInventoryFacts, withStoredProperties(facts, kept)) };
+    const stored = before?.facts as InventoryFacts | undefined;
+    const kept = keepsProperties ? stored : undefined;
+    const completed = completeAbsentGrains(withStoredProperties(facts, kept), stored, reportedGrains);
+    const record = { ...sent, facts: encodeTree(zInventoryFacts, completed) };
     const isSame = before !== undefined && valuesEqual(before.facts, record.facts);
     if (query.only_new === 'true' && accepted && !isSame)
       throw new ColonnadeError('already_exists', 'the minion is registered, so only_new keeps its inventory');

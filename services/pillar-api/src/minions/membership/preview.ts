@@ -1,6 +1,8 @@
 // Previews changes to memberships, by reading the pipeline's outcome.
 import type { CollectionRule, Rights, RulePreview } from '@colonnade/contracts';
 import { getExplicitCollections, type MinionRecord } from '@colonnade/estate-store';
+import { describeUndecidedMembership, findUndecidedMemberships } from '@colonnade/merge';
+import { indexCollections } from '../../estate/collection-index.ts';
 import type { Estate } from '../../estate/estate.ts';
 import { filterChangesByKind } from '../../estate/pipeline-types.ts';
 import { previewWithWarnings } from '../../estate/preview-warnings.ts';
@@ -77,5 +79,10 @@ export async function previewMemberships(
       record.collections.join() !== explicitCollections.join())
   )
     warnings.push(...((await warnIfOutsideExportedCollections(estate.store, record)).warnings ?? []));
-  return { minion: filterChangesByKind(outcome.records, 'minion')[0]?.after as MinionRecord, warnings };
+  const [change] = filterChangesByKind(outcome.records, 'minion');
+  const minion = change?.after as MinionRecord;
+  const { collections } = indexCollections(await estate.store.listCollections());
+  for (const membership of findUndecidedMemberships(minion, collections, () => change?.facts))
+    warnings.push(`its pillar would fail: ${describeUndecidedMembership(membership, 'this minion')}`);
+  return { minion, warnings };
 }

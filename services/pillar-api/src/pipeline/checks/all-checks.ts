@@ -11,6 +11,7 @@ import { permissionCheck } from './permissions.ts';
 import { recipeLimitCheck, unsignableCertificateCheck } from './recipes.ts';
 import { renamedScopeCheck } from './renamed-scopes.ts';
 import { ruleFieldCheck } from './rule-fields.ts';
+import { unknownGrainCheck } from './unknown-grains.ts';
 import { validityCheck } from './validity.ts';
 
 /** Every check, in order. If several refuse a change, the caller gets the error of the first. */
@@ -26,6 +27,7 @@ export const CHANGE_CHECKS: readonly ChangeCheck[] = [
   recipeLimitCheck,
   unsignableCertificateCheck,
   protectedCertificateNameCheck,
+  unknownGrainCheck,
   ruleFieldCheck,
   renamedScopeCheck,
   orchestrationCheck,

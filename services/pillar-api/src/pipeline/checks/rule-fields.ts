@@ -6,14 +6,13 @@ import {
 } from '@colonnade/contracts';
 import { parseValue, stringifyCanonical, type Value } from '@colonnade/value';
 import { filterChangesByKind } from '../../estate/pipeline-types.ts';
-import { findRuleWarnings } from '../../minions/membership/rule-warnings.ts';
+import { findTypeMismatches } from '../../minions/membership/type-mismatches.ts';
 import type { ChangeCheck } from './check.ts';
 
 /** Changing a rule reads every inventory anyway, so this check may too. */
 export const ruleFieldCheck: ChangeCheck = {
   name: 'ruleFields',
-  finds:
-    'a rule that tests a field that no inventory has, compares text with a number, or has a subnet for a pattern',
+  finds: 'a rule that compares text with a number, or has a subnet for a pattern',
   reads: 'minions',
   async run({ store }, { records, mutations, bulk, proposal, signal }) {
     const changed = filterChangesByKind(records, 'collection').filter(
@@ -37,7 +36,7 @@ export const ruleFieldCheck: ChangeCheck = {
     const subnetWarnings = (bulk && !proposal ? [] : rules).flatMap(({ id, conditions }) =>
       getSubnetPatternWarnings({ all: conditions }).map((warning) => `in the rule of ${id}, ${warning}`),
     );
-    return [...subnetWarnings, ...(await findRuleWarnings(store, rules, incomingFacts, signal))].map(
+    return [...subnetWarnings, ...(await findTypeMismatches(store, rules, incomingFacts, signal))].map(
       (detail) => ({ detail }),
     );
   },

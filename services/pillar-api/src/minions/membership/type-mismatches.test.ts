@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { findRuleWarnings } from './rule-warnings.ts';
+import { findTypeMismatches } from './type-mismatches.ts';
 
 test('the search for a field stops reading inventories when its time is up', async () => {
   const controller = new AbortController();
@@ -10,8 +10,8 @@ test('the search for a field stops reading inventories when its time is up', asy
     controller.abort();
     return { rows: [], next: pages < 3 ? 'more' : undefined };
   };
-  const rules = [{ id: 'web', conditions: [{ field: 'hostname', op: 'exists' }] }] as const;
-  await assert.rejects(findRuleWarnings({ listInventories }, rules, [], controller.signal), {
+  const rules = [{ id: 'web', conditions: [{ field: 'properties.rack', op: 'exists' }] }] as const;
+  await assert.rejects(findTypeMismatches({ listInventories }, rules, [], controller.signal), {
     name: 'AbortError',
   });
   assert.equal(pages, 1);

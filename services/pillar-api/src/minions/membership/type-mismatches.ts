@@ -1,4 +1,4 @@
-// Finds conditions that are valid, but that no inventory can satisfy in the way that their author meant.
+// Finds conditions that compare text with a number, which are valid but never equal.
 import { setImmediate } from 'node:timers/promises';
 import type { InventoryFacts, RuleCondition, RuleValue } from '@colonnade/contracts';
 import { getInventoryFact } from '@colonnade/merge';
@@ -9,11 +9,10 @@ type ValueKind = 'text' | 'a number' | 'other';
 type RuleConditions = { id: string; conditions: readonly RuleCondition[] };
 
 /**
- * Warns about fields that no inventory has, and about text that is compared with a number. It stops reading inventories
- * as soon as they have cleared every condition.
+ * Returns a warning for each mismatch. It stops reading inventories as soon as they have cleared every condition.
  * @param incomingFacts the facts of inventories that are not stored yet
  */
-export async function findRuleWarnings(
+export async function findTypeMismatches(
   store: Pick<Estate['store'], 'listInventories'>,
   rules: readonly RuleConditions[],
   incomingFacts: readonly Value[],
@@ -24,8 +23,7 @@ export async function findRuleWarnings(
     ({ field }) => field,
   );
   const kinds = new Map<string, Set<ValueKind>>();
-  const unresolvedFields = new Set(byField.keys()).difference(new Set(['minion_id', 'master']));
-  let hasInventories = false;
+  const unresolvedFields = new Set(byField.keys().filter(isProperty));
   async function* readFacts() {
     yield* incomingFacts;
     // Yield before each page, or the signal's timer could not fire while SQLite is being read.
@@ -36,7 +34,6 @@ export async function findRuleWarnings(
     for await (const { facts } of rows) yield facts;
   }
   for await (const facts of unresolvedFields.size === 0 ? [] : readFacts()) {
-    hasInventories = true;
     for (const field of unresolvedFields) {
       const fact = getInventoryFact(field, facts as InventoryFacts);
       if (fact === undefined || fact === null) continue;
@@ -45,7 +42,7 @@ export async function findRuleWarnings(
         ...(Array.isArray(fact) ? fact : [fact]).map(classifyValue),
       ]);
       kinds.set(field, fieldKinds);
-      if (!isProperty(field) || !byField.get(field)?.some((condition) => findMismatch(condition, fieldKinds)))
+      if (!byField.get(field)?.some((condition) => findMismatch(condition, fieldKinds)))
         unresolvedFields.delete(field);
     }
     if (unresolvedFields.size === 0) break;
@@ -53,9 +50,7 @@ export async function findRuleWarnings(
   const describe = (condition: RuleCondition): string[] => {
     const { field } = condition;
     const kind = findMismatch(condition, isProperty(field) ? kinds.get(field) : new Set(['text']));
-    if (kind !== undefined) return [describeMismatch(field, kind)];
-    // Rules are often written before the first minion reports.
-    return hasInventories && unresolvedFields.has(field) && !kinds.has(field) ? [describeAbsence(field)] : [];
+    return kind === undefined ? [] : [describeMismatch(field, kind)];
   };
   return rules.flatMap(({ id, conditions }) =>
     [...new Set(conditions.flatMap(describe))].map((warning) => `the rule of ${id} ${warning}`),
@@ -92,11 +87,4 @@ function describeMismatch(field: string, kind: ValueKind): string {
   const other = kind === 'text' ? 'a number' : 'text';
   const advice = kind === 'text' ? 'Put the number in quotes' : 'Write a number without quotes';
   return `compares ${field}, which is ${kind}, with ${other}, so the two are never equal. ${advice}`;
-}
-
-function describeAbsence(field: string): string {
-  const advice = field.startsWith('properties.grains.')
-    ? "Check the name, and that the masters' inventory_grains list it"
-    : 'Check the name';
-  return `tests ${field}, but no inventory has this field, so the test gives the same result for every minion. ${advice}`;
 }

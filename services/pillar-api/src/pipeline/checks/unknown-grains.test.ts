@@ -1,0 +1,135 @@
+import assert from 'node:assert/strict';
+import { Readable } from 'node:stream';
+import { type TestContext, test } from 'node:test';
+import { startCall } from '@colonnade/contracts';
+import { type Mutation, openSqliteStore } from '@colonnade/estate-store';
+import { tempDir } from '@colonnade/test-support/temp';
+import { fromPlain } from '@colonnade/value';
+import { computeRights, type Principal } from '../../auth/authenticate.ts';
+import { importEstate } from '../../bulk/import.ts';
+import { createReferenceCache } from '../../effects/reference-cache.ts';
+import { createRequestlessActor } from '../../estate/pipeline-types.ts';
+import { readClockAndChangedKeys } from '../../estate/read-snapshot.ts';
+import { type FilesPlanDeps, type FilesPlanOptions, planFiles } from '../../git/plan.ts';
+import { previewMemberships, previewRule } from '../../minions/membership/preview.ts';
+import { createEstate } from '../submit.ts';
+
+const NOT_DMZ = { not: { field: 'properties.grains.site', op: 'eq', value: 'dmz' } } as const;
+const REFUSAL = /pillars would fail: the rule of safe matches m\/web only because the grain site is unknown/u;
+const actor = createRequestlessActor('ann');
+const { signal } = new AbortController();
+
+const toCollection = (rule?: object) => ({ kind: 'collection', id: 'safe', name: 'safe', rule });
+const toMinion = (id: string, collections: string[] = []) => ({
+  kind: 'minion',
+  master: 'm',
+  id,
+  collections,
+});
+const toInventory = (id: string, facts: object) => ({ kind: 'inventory', master: 'm', minion_id: id, facts });
+const FLEET = [
+  { kind: 'master', id: 'm' },
+  ...['web', 'siteless', 'dmz', 'mute'].map((id) => toMinion(id)),
+  toInventory('web', { hostname: 'web' }),
+  toInventory('siteless', { absent_grains: ['site'] }),
+  toInventory('dmz', { properties: { grains: { site: 'dmz' } } }),
+];
+
+async function openEstate(t: TestContext, records: readonly object[]) {
+  const resources = new AsyncDisposableStack();
+  t.after(() => resources.disposeAsync());
+  const path = `${resources.use(await tempDir('unknown-grains')).path}/estate.sqlite`;
+  const store = resources.use(await openSqliteStore({ path }));
+  const estateDeps = {
+    store,
+    references: createReferenceCache(store),
+    newCall: () => startCall(60_000),
+    listSignInRoles: () => [],
+    createGate: () => (attempt: { commit(clearance: object): unknown }) => attempt.commit({}),
+    onWritten() {},
+    onInventoryWritten() {},
+  };
+  const estate = createEstate(estateDeps as unknown as Parameters<typeof createEstate>[0]);
+  const deps = { ...estateDeps, estate } as unknown as FilesPlanDeps;
+  const principal = {
+    sub: 'ann',
+    ...computeRights({ roles: ['admin'], scopedRoles: [] }, store),
+  } as Principal;
+  const importRecords = (...rows: readonly object[]) => {
+    const stream = Readable.from([Buffer.from(rows.map((row) => `${JSON.stringify(row)}\n`).join(''))]);
+    const flags = { dryRun: false, replaceSecrets: false, showsEffects: false, confirm: undefined };
+    return importEstate(deps, { stream, format: 'json', principal, actor, signal, ...flags });
+  };
+  const setRule = (rule: object, fields = {}) => {
+    const mutation: Mutation = {
+      kind: 'collection.rule',
+      id: 'safe',
+      expect: undefined,
+      rule: JSON.stringify(rule),
+    };
+    return estate.submit({ door: 'rule', actor, mutations: [mutation], ...fields });
+  };
+  await importRecords(...records);
+  return { store, estate, deps, principal, importRecords, setRule };
+}
+
+test('every route refuses a rule that would fail a registered minion', async (t) => {
+  const { store, estate, deps, principal, importRecords, setRule } = await openEstate(t, [
+    ...FLEET,
+    toCollection(),
+  ]);
+  for (const fields of [{}, { proposal: {} }, { actor: { ...actor, force: true } }])
+    await assert.rejects(setRule(NOT_DMZ, fields), { reason: 'unknown_grain', message: REFUSAL });
+  await assert.rejects(importRecords(toCollection(NOT_DMZ)), REFUSAL);
+  assert.match(String((await previewRule(estate, 'ann', 'safe', NOT_DMZ)).warnings), REFUSAL);
+  const seen = (await readClockAndChangedKeys(store)).clock.tick;
+  const head = { kind: 'head', records: 1, seen, max_deletions: 100 };
+  const request = { head, records: [{ line: 2, record: toCollection(NOT_DMZ) }], principal, actor, signal };
+  const { report } = await planFiles(deps, request as unknown as FilesPlanOptions);
+  assert.match(report.problems.map(({ detail }) => detail).join(), REFUSAL);
+  assert.equal((await store.getCollection('safe'))?.rule, undefined);
+});
+
+test('a rule is accepted if the unknown grain adds nobody, or the same import supplies it', async (t) => {
+  const { store, importRecords, setRule } = await openEstate(t, [...FLEET, toCollection()]);
+  const isWeb = { field: 'minion_id', op: 'eq', value: 'web' };
+  for (const rule of [NOT_DMZ.not, { all: [NOT_DMZ, { not: isWeb }] }, { any: [NOT_DMZ, isWeb] }])
+    await setRule(rule);
+  await importRecords(toCollection(NOT_DMZ), toMinion('web', ['safe']));
+  await importRecords({ ...toCollection(), rule: null }, toMinion('web'));
+  await importRecords(toCollection(NOT_DMZ), toInventory('web', { absent_grains: ['site'] }));
+  assert.deepEqual((await store.getMinion('m', 'web'))?.byRule, ['safe']);
+});
+
+test('an estate with a failing minion can be imported again, and its rule can be fixed in steps', async (t) => {
+  const records = [...FLEET, toCollection(NOT_DMZ)];
+  const { estate, importRecords, setRule } = await openEstate(t, records);
+  await importRecords(...records);
+  await setRule({ all: [NOT_DMZ, { field: 'master', op: 'eq', value: 'm' }] });
+  const notInZone = { field: 'properties.grains.zone', op: 'absent' };
+  await assert.rejects(
+    setRule({ all: [NOT_DMZ, notInZone] }),
+    /m\/web only because the grains site, zone are/u,
+  );
+
+  const preview = async (collections: string[]) =>
+    String(
+      (await previewMemberships(estate, 'ann', { master: 'm', minion_id: 'web' }, collections)).warnings,
+    );
+  assert.match(await preview([]), /its pillar would fail: the rule of safe/u);
+  assert.equal(await preview(['safe']), '');
+});
+
+test('an inventory that ends or causes a failure refreshes its minion', async (t) => {
+  const { estate } = await openEstate(t, [...FLEET, toCollection(NOT_DMZ)]);
+  const listEvents = async (facts: object) => {
+    const record = { master: 'm', id: 'web', facts: fromPlain(facts) };
+    const mutations: Mutation[] = [{ kind: 'inventory.put', expect: undefined, record }];
+    const { events } = await estate.submit({ door: 'inventory', actor, mutations });
+    return events.map(({ type }) => type).join();
+  };
+  assert.equal(await listEvents({ hostname: 'other' }), '');
+  assert.equal(await listEvents({ absent_grains: ['site'] }), 'minion.updated');
+  assert.equal(await listEvents({ properties: { grains: { site: 'ber' } } }), '');
+  assert.equal(await listEvents({}), 'minion.updated');
+});
