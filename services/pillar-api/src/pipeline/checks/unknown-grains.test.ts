@@ -109,7 +109,7 @@ test('an estate with a failing minion can be imported again, and its rule can be
   const notInZone = { field: 'properties.grains.zone', op: 'absent' };
   await assert.rejects(
     setRule({ all: [NOT_DMZ, notInZone] }),
-    /m\/web only because the grains site, zone are/u,
+    /because the grain zone is unknown/u,
   );
 
   const preview = async (collections: string[]) =>
@@ -121,11 +121,12 @@ test('an estate with a failing minion can be imported again, and its rule can be
 });
 
 test('an inventory that ends or causes a failure refreshes its minion', async (t) => {
-  const { estate } = await openEstate(t, [...FLEET, toCollection(NOT_DMZ)]);
+  const { store, estate } = await openEstate(t, [...FLEET, toCollection(NOT_DMZ)]);
   const listEvents = async (facts: object) => {
     const record = { master: 'm', id: 'web', facts: fromPlain(facts) };
     const mutations: Mutation[] = [{ kind: 'inventory.put', expect: undefined, record }];
-    const { events } = await estate.submit({ door: 'inventory', actor, mutations });
+    const { clock } = await estate.submit({ door: 'inventory', actor, mutations });
+    const events = (await store.readOutbox(100)).filter(({ tick }) => tick === clock.tick);
     return events.map(({ type }) => type).join();
   };
   assert.equal(await listEvents({ hostname: 'other' }), '');
