@@ -106,7 +106,7 @@ export const MINION_COMMANDS = [
   defineApiCommand('inventory send', {
     summary: 'store the inventory of a minion; an unknown minion becomes pending',
     details:
-      'The inventory is YAML or JSON with any of hostname, os (name, version, service_pack, string), ips, agent_type, roles and properties. It replaces the previous inventory and updates the minion’s rule-based memberships.',
+      'The inventory is YAML or JSON with any of hostname, os (name, version, service_pack, string), ips, agent_type, roles, properties and absent_grains. It replaces the previous inventory and updates the minion’s rule-based memberships.',
     args,
     options: { file: { value: 'FILE', required: true, help: 'the inventory; use "-" for stdin' } },
     examples: [['inventory send salt-east shop-1.example --file inventory.yaml', 'from a file']],

@@ -91,6 +91,8 @@ export const INVENTORY_OPERATIONS = [
       only_new:
         'With `true`, the request fails with `already_exists` if it would add or change the inventory of a registered minion.',
       properties: 'Any other JSON data. Do not include secrets.',
+      absent_grains:
+        "Grains that the minion doesn't have. Rules treat any other grain that `properties.grains` lacks as unknown.",
       minion_id: 'The reporting minion.',
       roles: "The minion's roles. A role cannot contain a comma.",
     },
