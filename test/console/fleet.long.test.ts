@@ -156,7 +156,7 @@ describe('collections, memberships and tokens in the console', { skip: browserSk
     await enter('Pattern', '10.1.0.0/22');
     await tab.waitForText('Warning: in the rule of debian, the pattern for minion_id looks like a subnet');
     await field('Field').selectOption('os.name');
-    await enter('Pattern', 'Deb*');
+    await field('Pattern').fill('Deb*');
     await tab.waitForText(`Saving adds 2 minions: ${MASTER}/db-2, ${MASTER}/web-1`);
     assert.deepEqual(await fetchMembers(), []);
     await activate('Save');

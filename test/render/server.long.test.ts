@@ -109,20 +109,19 @@ test('rendering from the server', { skip: await findSaltSkipReason(), timeout: 6
     },
   );
 
-  await run('pillar delete word --base --yes');
-  await testLookupSecrets(t, world, cli, keyring.env);
-
   await t.test('a minion that a rule adds only through an unknown grain gets an error', async () => {
-    await world.addMaster('south');
     await write.collection('inside');
-    const isSouth = { field: 'master', op: 'eq', value: 'south' };
-    const rule = { all: [isSouth, { field: 'properties.grains.dmz', op: 'absent' }] };
+    const isOurs = { field: 'minion_id', op: 'glob', pattern: '*known' };
+    const rule = { all: [isOurs, { field: 'properties.grains.dmz', op: 'absent' }] };
     await world.api.call('PUT', '/collections/inside/rule', rule, { 'if-match': '*' });
     for (const [minion_id, absent_grains] of Object.entries({ known: ['dmz'], unknown: [] })) {
-      await world.api.call('POST', '/inventories', { master: 'south', minion_id, absent_grains });
-      await write.minion('south', minion_id, []);
+      await world.api.call('POST', '/inventories', { master: 'west', minion_id, absent_grains });
+      await write.minion('west', minion_id, []);
     }
-    const { stderr } = await run('render --out south --gpg master --master south', 8);
+    const { stderr } = await run('render --out west --gpg master --master west', 8);
     assert.match(stderr, /^unknown: the rule of inside .* grain dmz is unknown.*1 of 2 minions/msu);
   });
+
+  await run('pillar delete word --base --yes');
+  await testLookupSecrets(t, world, cli, keyring.env);
 });
