@@ -6,13 +6,18 @@ import {
   describeKeyringMismatch,
   type Endpoint,
   hasSameKey,
-  kmsCreateAuthority,
+  kmsChangeSecretFields,
+  kmsDeleteGrantKey,
   kmsDescribeInstallation,
-  kmsDestroyKey,
+  kmsEnroll,
+  kmsIssueTaskToken,
+  kmsPermitTaskTokenDelivery,
   kmsRecordStore,
-  kmsRotateAuthority,
-  kmsRotateKey,
-  kmsSetMinVersion,
+  kmsRegisterGrantKey,
+  kmsResealMovedSecrets,
+  kmsRevokeIdentity,
+  kmsRewrap,
+  kmsSeal,
   LOST_DATA_PAGE,
   STREAMS_MARK_SUBJECT,
   TASK_STATES_STREAM,
@@ -27,13 +32,22 @@ const FILE = 'installation.json';
 const FORMAT = 'colonnade-installation/1';
 const zInstallationFile = z.object({ format: z.literal(FORMAT), id: z.string() });
 
-/** These would change only a stand-in for the real state, so the right key is not enough for them. */
-const KEY_CHANGES: ReadonlySet<Endpoint> = new Set<Endpoint>([
-  kmsRotateKey,
-  kmsSetMinVersion,
-  kmsDestroyKey,
-  kmsCreateAuthority,
-  kmsRotateAuthority,
+/** These only encrypt, so the right key is enough. Any other request would change a stand-in for the real state. */
+const NEEDS_ONLY_KEY: ReadonlySet<Endpoint> = new Set<Endpoint>([
+  kmsChangeSecretFields,
+  kmsResealMovedSecrets,
+  kmsRewrap,
+  kmsSeal,
+]);
+
+/** These never use the KEK, so a wrong KEK file doesn't matter to them while the state is the real one. */
+const NEEDS_ONLY_STATE: ReadonlySet<Endpoint> = new Set<Endpoint>([
+  kmsDeleteGrantKey,
+  kmsEnroll,
+  kmsIssueTaskToken,
+  kmsPermitTaskTokenDelivery,
+  kmsRegisterGrantKey,
+  kmsRevokeIdentity,
 ]);
 
 type Deps = {
@@ -64,11 +78,12 @@ export async function openInstallation({ shared, mac, keys, keyring, fixedKid }:
 
   async function requireKeyring(expectation: string, endpoint: Endpoint): Promise<void> {
     const expected = decode(zExpectedKeyring, Buffer.from(expectation, 'base64url'));
+    if (NEEDS_ONLY_STATE.has(endpoint) && keyring === undefined && expected.installation === id) return;
     const findMismatch = () => describeKeyringMismatch(expected, describe(listKids()));
     // Another replica may have just created the key.
     if (findMismatch() !== undefined) await keyring?.refresh();
     const mismatch = findMismatch();
-    if (mismatch !== undefined && !KEY_CHANGES.has(endpoint) && hasSameKey(expected, describe(listKids())))
+    if (mismatch !== undefined && NEEDS_ONLY_KEY.has(endpoint) && hasSameKey(expected, describe(listKids())))
       return;
     // Without any key, the routes have a more helpful error.
     if (mismatch !== undefined && listKids().length > 0)

@@ -8,14 +8,104 @@ import {
   estateGetIncarnation,
   eventSubject,
   type HealthReport,
+  OPERATIONS,
   startCall,
   TASK_STATES_STREAM,
 } from '@colonnade/contracts';
-import { createApiClient } from '@colonnade/embedded';
+import { type ApiClient, createApiClient } from '@colonnade/embedded';
 import { eventually } from '@colonnade/test-support/eventually';
 import { createHealthClient } from '@colonnade/test-support/health';
 import { sendPlain, startApiWorld, toPlainBody } from '@colonnade/test-support/pillar-api/harness';
 import { soakTest } from '@colonnade/test-support/soak-test';
+import { inProcess } from './in-process.ts';
+
+const MISMATCH = 'installation_mismatch';
+
+/** @returns the reason for a refusal, or else the status */
+async function attempt(client: ApiClient, method: string, url: string, body?: unknown) {
+  const response = await sendPlain(client, method, url, body, method === 'DELETE' ? { 'if-match': '*' } : {});
+  return (response.status >= 400 && toPlainBody(response).reason) || response.status;
+}
+
+test('a lost store refuses every write but the import of a whole export', async () => {
+  await using world = await startApiWorld({ start: inProcess });
+  const pillar = { tgt_type: 'root', name: 'motd', value: 'hello' };
+  assert.equal(await attempt(world.admin, 'POST', '/pillars', pillar), 201);
+  await eventually(
+    'the ID',
+    async () => toPlainBody(await world.admin.call('GET', '/health')).installation_id,
+  );
+  const exported = await (await world.admin.stream('GET', '/export?format=json')).text();
+  const { url } = await world.startApi({ STORE_PATH: path.join(world.dir, 'new.sqlite') });
+  const admin = createApiClient(url, world.adminToken);
+  const headers = { authorization: `Bearer ${world.adminToken}`, 'content-type': 'application/x-ndjson' };
+  const send = async (route: string, body: string) =>
+    (await fetch(new URL(route, url), { method: 'POST', headers, body })).text();
+  const readClock = async () => (await admin.stream('GET', '/changes?once=true')).text();
+  const clock = await readClock();
+
+  assert.equal(await attempt(admin, 'POST', '/pillars', pillar), MISMATCH);
+  assert.match(
+    await send('/import', JSON.stringify({ kind: 'pillar', ...pillar })),
+    /installation_mismatch/u,
+  );
+  assert.match(await send('/estate-files/apply', '{}'), /installation_mismatch/u);
+  const unguarded: string[] = [];
+  for (const { name, method, path: route, accepts } of OPERATIONS) {
+    if (method === 'GET' || accepts !== undefined) continue;
+    const outcome = await attempt(admin, method, route.replaceAll(/:\w+/gu, 'x'));
+    // An admin may not call a workload's operations.
+    if (outcome !== MISMATCH && !/^(?:needs_right|403)$/u.test(String(outcome))) unguarded.push(name);
+  }
+  assert.deepEqual(
+    unguarded.filter(
+      (name) => !/sign-in|preview|plan|reveal|list|search|webhook-secret$|identity\/token/u.test(name),
+    ),
+    [],
+  );
+  assert.equal(await attempt(admin, 'POST', '/pillars/search', {}), 200);
+  assert.equal(await readClock(), clock);
+
+  assert.match(await send('/import', exported), /"dry_run":false/u);
+  assert.equal(await attempt(admin, 'POST', '/pillars', { ...pillar, name: 'later' }), 201);
+});
+
+test('a stand-in keyring takes no credentials, even if it has the right KEK', async () => {
+  await using world = await startApiWorld();
+  const { admin, kms } = world;
+  const createToken = (role: string) => attempt(admin, 'POST', '/tokens', { sub: role, roles: [role] });
+  const reader = await world.createToken(['secret-reader']);
+  await admin.call('POST', '/services', { id: 'shop', types: [] });
+  await admin.call('POST', '/services/shop/enrolments', {});
+  await eventually('the ID', async () => toPlainBody(await admin.call('GET', '/health')).installation_id);
+  const folder = path.join(world.dir, 'kms');
+  await kms.kill('SIGTERM');
+  await rename(folder, `${folder}-away`);
+  await kms.restart();
+
+  const changeCredentials = async () => [
+    await createToken('secret-reader'),
+    await attempt(admin, 'DELETE', `/tokens/${reader.id}`),
+    await attempt(admin, 'DELETE', '/services/shop'),
+    await attempt(admin, 'POST', '/masters', { id: 'east' }),
+  ];
+  assert.deepEqual(await changeCredentials(), [MISMATCH, MISMATCH, MISMATCH, MISMATCH]);
+  assert.equal(await createToken('viewer'), 201, "crypto-kms never learns of a viewer's token");
+  assert.equal(await attempt(admin, 'POST', '/collections', { id: 'web', name: 'Web' }), 201);
+  const { origin } = new URL(world.api.url);
+  const signIn = await admin.call('POST', '/console/cookie', undefined, {
+    origin,
+    'colonnade-console': origin,
+  });
+  const [, token = ''] = /=([^;]+)/u.exec(signIn.headers.get('set-cookie') ?? '') ?? [];
+  assert.equal(await attempt(createApiClient(origin, token), 'DELETE', '/sign-in'), 204);
+
+  await kms.kill('SIGTERM');
+  await rm(folder, { recursive: true });
+  await rename(`${folder}-away`, folder);
+  await kms.restart();
+  assert.deepEqual(await changeCredentials(), [201, 204, 204, 201]);
+});
 
 test('an import replaces a lost store, and START_OVER a lost keyring', async () => {
   await using world = await startApiWorld();

@@ -52,6 +52,8 @@ export type EstateImportOptions = {
   showsEffects: boolean;
   /** Called when the file turns out to be the export of a whole estate. */
   onWholeExport?: () => void;
+  /** Called before each batch is stored, and refuses the import by throwing. */
+  beforeWrite?: () => Promise<void>;
   /** Aborts the import, unless it is already committing. */
   signal: AbortSignal;
 };
@@ -122,7 +124,10 @@ export async function importEstate(
         }
         shelf.add(unneeded);
         reporter.warn(await findSecretTypeChanges(kms, steps, newCall()));
-        if (!dryRun) await staging.add(steps);
+        if (!dryRun) {
+          await options.beforeWrite?.();
+          await staging.add(steps);
+        }
         // Yield so that a closed connection is noticed.
         await setImmediate();
         signal.throwIfAborted();

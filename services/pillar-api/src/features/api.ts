@@ -1,6 +1,7 @@
 import { createTotalsBusRoute } from '../estate/totals.ts';
 import { createGenerateValuesBusRoute } from '../generated-values/generate-route.ts';
 import { createIdempotentRequestRunner } from '../http/idempotency.ts';
+import { guardRoute } from '../installation/guard-routes.ts';
 import { guardBusRoute } from '../installation/guards.ts';
 import { createIncarnationBusRoute } from '../installation/incarnation-route.ts';
 import { createAffectedMinionsBusRoute } from '../minions/list-affected.ts';
@@ -26,7 +27,7 @@ export function addApiFeature(base: BaseContext, eventsFeature: EventsFeature) {
     ...addMaintenanceFeature(base, estate),
     ...addHealthFeature(base, estate, eventsFeature),
     idempotency: createIdempotentRequestRunner(base.store, base.kms),
-  });
+  }).map((route) => guardRoute(route, base.installation));
   return { ...estate, routes, busRoutes: listBusRoutes(base, estate) };
 }
 

@@ -14,9 +14,11 @@ const DELETING_JOBS: readonly JobName[] = [
   'deleteOldTokens',
   'deleteOldPendingMinions',
 ];
+const WRITING_JOBS: readonly JobName[] = ['generateValues', 'repairMemberships', 'rewrapValues'];
 
 function isJobPaused(name: JobName, fault: InstallationFault | undefined): boolean {
   if (fault === undefined || fault.has_same_key) return false;
+  if (fault.place === 'store' && WRITING_JOBS.includes(name)) return true;
   return DELETING_JOBS.includes(name) || (fault.place !== 'keyring' && STREAM_JOBS.includes(name));
 }
 

@@ -142,10 +142,12 @@ export async function removeSignInsFromKms(
   kms: KmsClient,
   principal: Principal,
   signIns: readonly ApiTokenRecord[],
-  call: CallContext,
+  requestCall: CallContext,
 ): Promise<void> {
   // A bearer token from OIDC_ISSUER cannot sign grants.
   if (principal.tokenId === undefined) return;
+  // A sign-in can begin with any keyring, so it can also end with any.
+  const call = { ...requestCall, expectedKeyring: '' };
   const others = signIns.filter(({ id }) => id !== principal.signIn?.id);
   await Promise.all(others.map(({ id }) => kms.deleteReader(principal, id, call)));
   // The caller's own sign-in comes last, because it signs the grants.

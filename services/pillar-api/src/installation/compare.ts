@@ -1,6 +1,8 @@
 import { createHash } from 'node:crypto';
 import {
+  ColonnadeError,
   describeKeyringMismatch,
+  type ErrorCode,
   hasSameKey,
   type InstallationFault,
   type KeyringIdentity,
@@ -24,13 +26,13 @@ export type Marks = {
 const PLACES = {
   store: {
     title: 'The store is empty or belongs to another installation',
-    effect: 'New secrets are refused, and nothing is delivered or deleted',
+    effect: 'Writes are refused, and nothing is delivered or deleted',
     advice:
       'Check STORE_URL and its volume, put the real store back, and restart pillar-api and pillar-merger',
   },
   keyring: {
     title: 'The keyring is lost, outdated or belongs to another installation',
-    effect: 'New secrets are refused',
+    effect: 'New secrets and changes to keys and credentials are refused',
     advice:
       'Check KMS_STATE_DIR and its volume (also that of NATS if KMS_STATE is "stream"), put the real keyring back, and restart crypto-kms',
   },
@@ -42,7 +44,7 @@ const PLACES = {
   },
 };
 
-const SAME_KEY_EFFECT = 'Secrets still work, but keys and CAs cannot change';
+const SAME_KEY_EFFECT = 'Secrets still work, but keys, CAs and credentials cannot change';
 
 type Mismatch = { place: keyof typeof PLACES; cause: string };
 
@@ -117,4 +119,8 @@ export function describeFault(
     ...(isKeySafe && { has_same_key: true }),
     detail: `${isKeySafe ? SAME_KEY_EFFECT : effect}, because ${cause}. ${advice}.${startOver} See ${LOST_DATA_PAGE}.`,
   };
+}
+
+export function toRefusal(code: ErrorCode, { detail }: InstallationFault): ColonnadeError {
+  return new ColonnadeError(code, detail, { reason: 'installation_mismatch' });
 }

@@ -4,43 +4,55 @@ import {
   type CallContext,
   ColonnadeError,
   type Endpoint,
-  type ErrorCode,
   encode,
   type InstallationFault,
-  kmsChangeSecretFields,
-  kmsCreateAuthority,
-  kmsCreateEnrollment,
-  kmsDestroyKey,
-  kmsIssueMasterToken,
-  kmsResealMovedSecrets,
+  kmsCheckDecryptable,
+  kmsDecryptForWorkload,
+  kmsDeliverTaskToken,
+  kmsGetSecretValueTypes,
+  kmsHasBootstrapToken,
+  kmsJwks,
+  kmsListAuthorities,
+  kmsListKeys,
+  kmsMac,
+  kmsRenewWorkloadToken,
   kmsRevealSecret,
-  kmsRewrap,
-  kmsRotateAuthority,
   kmsRotateKey,
-  kmsSeal,
-  kmsSetMinVersion,
+  kmsSignIn,
+  kmsSignInWithHostKey,
+  kmsTradeTokenForSignIn,
+  kmsVerifySuppliedCiphertext,
   zExpectedKeyring,
 } from '@colonnade/contracts';
+import { toRefusal } from './compare.ts';
 import type { InstallationMonitor } from './monitor.ts';
 
-/** The requests whose results would be useless or harmful once the real data is back. */
-const NEEDS_OWN_KEYRING: ReadonlySet<Endpoint> = new Set<Endpoint>([
-  kmsSeal,
-  kmsChangeSecretFields,
-  kmsResealMovedSecrets,
-  kmsRewrap,
-  kmsRotateKey,
-  kmsSetMinVersion,
-  kmsDestroyKey,
-  kmsCreateAuthority,
-  kmsRotateAuthority,
-  kmsIssueMasterToken,
-  kmsCreateEnrollment,
+/**
+ * Every other request to crypto-kms needs the store's own keyring, or its result would be useless or harmful once the
+ * real data is back.
+ */
+const WORKS_WITH_ANY_KEYRING: ReadonlySet<Endpoint> = new Set<Endpoint>([
+  // These only read.
+  kmsCheckDecryptable,
+  kmsDecryptForWorkload,
+  kmsGetSecretValueTypes,
+  kmsHasBootstrapToken,
+  kmsJwks,
+  kmsListAuthorities,
+  kmsListKeys,
+  kmsMac,
+  kmsRevealSecret,
+  kmsVerifySuppliedCiphertext,
+  // These trade a credential that the keyring accepts for a short-lived one, and an operator needs to sign in to recover.
+  kmsDeliverTaskToken,
+  kmsRenewWorkloadToken,
+  kmsSignIn,
+  kmsSignInWithHostKey,
+  kmsTradeTokenForSignIn,
 ]);
 
-function toRefusal(code: ErrorCode, { detail }: InstallationFault): ColonnadeError {
-  return new ColonnadeError(code, detail, { reason: 'installation_mismatch' });
-}
+const needsOwnKeyring = (endpoint: Endpoint): boolean =>
+  endpoint.server === 'crypto-kms' && !WORKS_WITH_ANY_KEYRING.has(endpoint);
 
 /** Returns a bus that uses neither a foreign keyring nor foreign streams. */
 export function guardBus(bus: Bus, monitor: InstallationMonitor): Bus {
@@ -54,7 +66,7 @@ export function guardBus(bus: Bus, monitor: InstallationMonitor): Bus {
   return {
     ...bus,
     async request(endpoint, message, call) {
-      const isGuarded = NEEDS_OWN_KEYRING.has(endpoint) && call.expectedKeyring === undefined;
+      const isGuarded = needsOwnKeyring(endpoint) && call.expectedKeyring === undefined;
       try {
         const reply = await bus.request(
           endpoint,

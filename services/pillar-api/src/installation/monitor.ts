@@ -5,6 +5,7 @@ import {
   kmsDescribeInstallation,
 } from '@colonnade/contracts';
 import { coalesceCalls } from '@colonnade/service-kit/scheduling';
+import { toRefusal } from './compare.ts';
 import { type InstallationDeps, type InstallationState, reconcileMarks } from './reconcile.ts';
 import { readOrCreateMark, type StoreMark, swapMark } from './store-mark.ts';
 
@@ -52,8 +53,16 @@ export function createInstallationMonitor(deps: Omit<InstallationDeps, 'describe
     checkedConnection = connection;
   });
 
+  /** @throws ColonnadeError `conflict` if the store is lost or foreign */
+  async function requireWritableStore(): Promise<void> {
+    // Another process may have just imported into the store.
+    if (state.fault?.place === 'store') await check();
+    if (state.fault?.place === 'store') throw toRefusal('conflict', state.fault);
+  }
+
   return {
     check,
+    requireWritableStore,
     describeKeyring,
     getFault: () => state.fault,
     getStoreMark: () => state.store,
@@ -66,13 +75,16 @@ export function createInstallationMonitor(deps: Omit<InstallationDeps, 'describe
       if (bus.isConnected() && bus.getConnectionId() !== checkedConnection) await checkNewConnection();
       return state.fault?.place === 'keyring' ? undefined : state.fault;
     },
-    /** The import of a whole export may encrypt for a new store, which then becomes this installation's. */
+    /** The import of a whole export may write to a new store, which then becomes this installation's. */
     watchImport(requestCall: CallContext) {
       const call = { ...requestCall };
       return {
         call,
         onWholeExport(): void {
           if (state.store?.wasEmpty && state.store.installation === undefined) call.expectedKeyring = '';
+        },
+        async beforeWrite(): Promise<void> {
+          if (call.expectedKeyring === undefined) await requireWritableStore();
         },
         async onImported(): Promise<void> {
           if (call.expectedKeyring === undefined) return;

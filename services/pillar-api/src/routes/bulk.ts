@@ -49,6 +49,7 @@ export function bulkRoutes(deps: RouteDeps): readonly Route[] {
             confirm: query.confirm,
             signal: body.disconnectSignal,
             onWholeExport: newStore.onWholeExport,
+            beforeWrite: newStore.beforeWrite,
             showsEffects: query.effects === 'true',
             dryRun: query.dry_run === 'true',
             replaceSecrets: query.replace_secrets === 'true',
