@@ -44,6 +44,10 @@ echo 'settings: {hook-runner: {LOG_LEVEL: debug}}' >>colonnade.yaml`);
     const stale = `${DRY_RUN} --file stale/colonnade.yaml`;
     assert.match(await operator.run(stale), /out of date.*LOG_LEVEL.*20-new/u);
     await decline(/this would undo changes/u, '--file', 'stale/colonnade.yaml');
+    await operator.assertRefused(
+      'colonnade deploy apply --file stale/colonnade.yaml',
+      /would undo changes.*add --yes/u,
+    );
     assert.doesNotMatch(await operator.run(`cp -a colonnade.yaml hooks.d stale; ${stale}`), ALARM);
   });
 
@@ -58,12 +62,13 @@ echo 'settings: {hook-runner: {LOG_LEVEL: debug}}' >>colonnade.yaml`);
       .finally(() => host.sh(`mv ${unit}.saved ${unit}`));
   });
 
-  test('asks before it replaces a lost host with an empty estate, and warns a script', async () => {
+  test('gives a lost host an empty estate only once the data has been given up', async () => {
     await host.destroy();
     await host.boot();
-    await decline(/this would replace the lost data/u);
+    await operator.assertRefused('colonnade deploy apply --yes', /deployed before.*backup restore/u);
     await host.sh('[ ! -e /etc/colonnade ]');
-    assert.match(await operator.run('colonnade deploy apply 2>&1'), /deployed before.*backup restore/u);
+    await operator.assertRefused('colonnade deploy uninstall --delete-data', /give up the lost data.*--yes/u);
+    await operator.run('colonnade deploy uninstall --delete-data --yes; colonnade deploy apply');
     await operator.run('printf foreign | colonnade pillar create password --root --secret');
   });
 

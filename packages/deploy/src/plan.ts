@@ -10,7 +10,7 @@ import { keepKnownAddresses } from './config/hosts-file.ts';
 import { readOperatorFiles } from './config/operator-files.ts';
 import { checkConsoleCertificate } from './console-certificate.ts';
 import { requireProofForHostKeys, requireRecoveryKeyProof } from './folder-copy/proof.ts';
-import { compareWithHosts } from './history/compare.ts';
+import { assertDataNotLost, compareWithHosts } from './history/compare.ts';
 import { type HostRecord, readHostRecords } from './history/host-records.ts';
 import { assertAuditLogHostsNotSwapped } from './hosts/audit-roles.ts';
 import { assertNewRunnersCanTakeOver } from './hosts/hooks.ts';
@@ -69,7 +69,7 @@ export type DeploymentPlan = {
   jobs: readonly InstalledJob[];
   records: readonly HostRecord[];
   upgrade: Upgrade | undefined;
-  /** Effects that an operator confirms on a terminal. A script gets only their warnings. */
+  /** Effects that the operator has been warned of, and must confirm. */
   doubtfulEffects: readonly string[];
   /** The files in `secrets` to regenerate. */
   renewed: readonly string[];
@@ -122,6 +122,7 @@ export async function planDeployment(
   assertMoveTargetsReachable(site, installed);
   const hasData = records.some((record) => record.hasData);
   await assertExternalDatabaseMatchesHosts(site, installed, renewed, hasData);
+  assertDataNotLost(site, records);
   keepKnownAddresses(site, installed);
   assertAuditLogHostsNotSwapped(site, installed);
   await assertNewRunnersCanTakeOver(site, installed);
@@ -173,7 +174,7 @@ export async function planDeployment(
     records,
     upgrade,
     doubtfulEffects: [
-      ...findings.flatMap(({ effect }) => effect ?? []),
+      ...findings.map(({ effect }) => effect),
       ...warnAboutRehearsal(site),
       ...warnAboutUninstalledData(site, records),
     ],
@@ -228,11 +229,9 @@ async function listInterruptedServers(site: Installation, plan: DeploymentPlan):
   return THIRD_PARTY_SERVERS.filter((part) => restarts.some(({ what }) => what === part));
 }
 
-/**
- * Returns what the operator must confirm, or undefined if the plan replaces no credential and loses no host, log,
- * master or majority.
- */
+/** Returns what the operator must confirm, or undefined if the plan puts nothing at risk. */
 export function buildConfirmationPrompt({
+  doubtfulEffects,
   replaced,
   droppedHosts,
   abandonedLogs,
@@ -240,7 +239,7 @@ export function buildConfirmationPrompt({
   mastersLosingKey,
   interruptedServers,
 }: DeploymentPlan): string | undefined {
-  const steps: string[] = [];
+  const steps = [...doubtfulEffects];
   if (replaced.length > 0)
     steps.push(`replace ${replaced.join(', ')} on the hosts, which can interrupt the installation`);
   if (droppedHosts.length > 0) steps.push(`stop ${droppedHosts.join(', ')} and delete Colonnade there`);

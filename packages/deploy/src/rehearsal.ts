@@ -74,7 +74,7 @@ export function recordProduction(site: Installation): void {
 
 /**
  * Prints that this is a rehearsal, if it is one, and which of production's addresses it uses.
- * @returns the effects that an operator at a terminal should confirm, each of which completes "this would"
+ * @returns the effects to confirm, each of which completes "this would"
  */
 export function warnAboutRehearsal(site: Installation): string[] {
   const production = readProduction(site);

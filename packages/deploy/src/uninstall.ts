@@ -4,6 +4,7 @@ import { compareSecrets, listInstalledCredentials } from './compare-secrets.ts';
 import { TPM_DIR } from './config/root-key.ts';
 import type { InstalledCredential } from './credentials.ts';
 import { FOLDER_COPY_FILE, FOLDER_COPY_RECORD_FILE } from './folder-copy/names.ts';
+import { recordDataDeleted, wasDeployed } from './history/folder-record.ts';
 import { HISTORY_FILE } from './history/host-records.ts';
 import { buildStopAllScript, STARTED_DIGESTS_DIR } from './hosts/install.ts';
 import { listDroppedHosts, readInstalledInstances } from './hosts/installed.ts';
@@ -63,7 +64,10 @@ export async function uninstall(originalSite: Installation, options: UninstallOp
     site.print(
       `warning: ${host} belongs to this installation, but stays as it is unless you list it in "hosts"`,
     );
+  const givesUpData = deleteData && wasDeployed(site);
   if (hosts.length > 0) await options.confirm(describeEffect(hosts, deleteData));
+  else if (givesUpData)
+    await options.confirm('this would give up the lost data, so that "deploy apply" creates an empty estate');
   await using _lock = await lockHosts({ ...site, hosts });
   const notes: string[] = [];
   for (const host of hosts) {
@@ -77,6 +81,7 @@ export async function uninstall(originalSite: Installation, options: UninstallOp
       'unavailable',
       `${host} is unreachable (${reason}), so it was not uninstalled. Run this command again when it is back`,
     );
+  if (givesUpData) recordDataDeleted(site);
   if (hosts.length === 0) return notes;
   if (site.config.mongodb !== undefined) notes.push('The estate is still in your own MongoDB.');
   return [

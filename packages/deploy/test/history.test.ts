@@ -5,7 +5,7 @@ import { type TestContext, test } from 'node:test';
 import { tempDir } from '@colonnade/test-support/temp';
 import { provision } from '../src/apply.ts';
 import { requireRootKey } from '../src/backup/root-keys.ts';
-import { compareWithHosts } from '../src/history/compare.ts';
+import { assertDataNotLost, compareWithHosts } from '../src/history/compare.ts';
 import { recordDeployed, recordLatestRevision } from '../src/history/folder-record.ts';
 import {
   type HostRecord,
@@ -17,6 +17,7 @@ import { appendRevision, parseRevisions, type Revision } from '../src/history/re
 import { type Installation, openInstallation } from '../src/installation.ts';
 import { adviseOnSafeCopy } from '../src/root-key/advice.ts';
 import { generateRootKey, writePrivateFile } from '../src/secrets.ts';
+import { uninstall } from '../src/uninstall.ts';
 
 const EMPTY: HostRecord = {
   host: 'a',
@@ -26,6 +27,7 @@ const EMPTY: HostRecord = {
   revisions: [],
   restore: undefined,
 };
+const LOST = /nothing was changed: .*backup restore.*uninstall --delete-data/u;
 const DEBUG = { settings: { all: { LOG_LEVEL: 'debug' } } };
 
 async function createFolder(t: TestContext) {
@@ -47,21 +49,52 @@ function apply(site: Installation, previous: readonly Revision[] = []): Revision
 /** Compares with a cluster whose first host was replaced. */
 const compare = (site: Installation, record: Partial<HostRecord>): string =>
   compareWithHosts(site, [EMPTY, { ...EMPTY, hasData: true, ...record }], [])
-    .map(({ warning, effect }) => `${effect ? 'asks' : 'warns'}: ${warning}`)
+    .map(({ warning }) => warning)
     .join('\n');
+
+function useSsh(t: TestContext, site: Installation, script: string): void {
+  writePrivateFile(path.join(site.dir, 'bin/ssh'), script, 0o700);
+  const { PATH } = process.env;
+  process.env.PATH = `${site.dir}/bin:${PATH}`;
+  t.after(() => {
+    process.env.PATH = PATH;
+  });
+}
 
 test('empty hosts mean lost data only if the folder has been deployed', async (t) => {
   const site = (await createFolder(t))();
   writePrivateFile(path.join(site.dir, 'cli.env'), '');
-  assert.equal(compare(site, EMPTY), '', 'starting over without the secrets');
+  const check = (record: Partial<HostRecord> = {}) =>
+    assertDataNotLost(site, [EMPTY, { ...EMPTY, ...record }]);
+  assert.doesNotThrow(check, 'starting over without the secrets');
+  assert.throws(() => check({ hasServices: true }), LOST, 'a host remembers its services');
   site.secrets.rootKey();
-  assert.match(compare(site, EMPTY), /^asks: .*backup restore/u, 'a folder without the record');
+  assert.throws(check, LOST, 'a folder without the record');
   recordDeployed(site, false);
-  assert.equal(compare(site, EMPTY), '', 'an interrupted first apply');
+  assert.doesNotThrow(check, 'an interrupted first apply');
   recordDeployed(site, true);
   rmSync(path.join(site.dir, 'cli.env'));
-  assert.match(compare(site, EMPTY), /^asks/u, 'a safe copy');
-  assert.equal(compare(site, {}), '', 'another host has the data');
+  assert.throws(check, LOST, 'a safe copy');
+  assert.doesNotThrow(() => check({ hasData: true }), 'another host has the data');
+});
+
+test('a confirmed uninstall that deletes the data allows one empty estate', async (t) => {
+  const site = (await createFolder(t))();
+  // An empty host has nothing to print.
+  useSsh(t, site, '#!/bin/sh');
+  site.secrets.rootKey();
+  site.secrets.put('masters/east/token', 'token');
+  const check = () => assertDataNotLost(site, [EMPTY]);
+  const decline = (effect: string) => Promise.reject(new Error(effect));
+  await uninstall(site, { deleteData: false, confirm: decline });
+  await assert.rejects(uninstall(site, { deleteData: true, confirm: decline }), /give up the lost data/u);
+  assert.throws(check, LOST);
+  await uninstall(site, { deleteData: true, async confirm() {} });
+  assert.doesNotThrow(check);
+  recordDeployed(site, false);
+  assert.doesNotThrow(check, 'an interrupted apply');
+  recordDeployed(site, true);
+  assert.throws(check, LOST, 'a later loss');
 });
 
 test("a folder is stale only if it would undo another folder's changes", async (t) => {
@@ -72,7 +105,7 @@ test("a folder is stale only if it would undo another folder's changes", async (
   const revisions = apply(theirs(DEBUG), apply(mine()));
   assert.match(
     compare(mine({ exchange: true }), { revisions }),
-    /^asks: .*changes to settings\.all\.LOG_LEVEL(,| and) hooks\.d\/event\/hook\. /u,
+    /changes to settings\.all\.LOG_LEVEL(,| and) hooks\.d\/event\/hook\. /u,
   );
   assert.equal(compare(theirs(), { revisions }), '', 'taking back their own change');
   const checkout = await createFolder(t);
@@ -105,12 +138,7 @@ test('a leftover mark never gives up data that the services have used', async (t
   const ssh = `#!/bin/sh
 shift $(($# - 2))
 sh -c "$(printf %s "$2" | sed -E "s#sudo -n##; s#([ >])/(etc|var)/#\\1$PWD/$1/\\2/#g")"`;
-  writePrivateFile(path.join(site.dir, 'bin/ssh'), ssh, 0o700);
-  const { PATH } = process.env;
-  process.env.PATH = `${site.dir}/bin:${PATH}`;
-  t.after(() => {
-    process.env.PATH = PATH;
-  });
+  useSsh(t, site, ssh);
   const listAfterWriting = async (host: string, file: string, text = '') => {
     writePrivateFile(path.join(site.dir, host, 'etc/colonnade/started', file), text);
     return listPartlyRestoredHosts(await readHostRecords(site));

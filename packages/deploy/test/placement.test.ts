@@ -57,6 +57,7 @@ const formatFolders = (folders: readonly StateFolder[]) =>
 
 test('apply asks before it cuts off a master, abandons an audit log or interrupts a majority', () => {
   const harmless = {
+    doubtfulEffects: [],
     replaced: [],
     droppedHosts: [],
     abandonedLogs: [],
@@ -67,6 +68,7 @@ test('apply asks before it cuts off a master, abandons an audit log or interrupt
   const getPrompt = (changes: Partial<DeploymentPlan>) =>
     buildConfirmationPrompt({ ...harmless, ...changes } as DeploymentPlan);
   assert.equal(getPrompt({}), undefined);
+  assert.equal(getPrompt({ doubtfulEffects: ['undo changes'] }), 'undo changes');
   assert.match(String(getPrompt({ mastersLosingTrust: ['east', 'west'] })), /east, west cannot check/u);
   assert.match(
     String(getPrompt({ mastersLosingKey: ['east'] })),

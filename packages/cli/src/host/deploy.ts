@@ -44,7 +44,7 @@ export const DEPLOY_COMMANDS = [
     group: 'install or upgrade Colonnade on the hosts in colonnade.yaml',
     summary: 'install, reconfigure or upgrade Colonnade on the hosts in colonnade.yaml',
     details:
-      'Connects over SSH, as root or with sudo. Unless you set "release" or "image", it installs the same version as this CLI. It also installs Node.js and nats-server on hosts that lack them, and prints the commands for any other missing program. The first run creates secrets and certificates in a "secrets" folder next to colonnade.yaml. Before an upgrade, it takes a backup into a new folder next to colonnade.yaml, and it refuses hosts that have a newer release. It restarts only what changed, one process at a time, and stops if one does not become ready. Cluster hosts that are down are skipped. It asks before it replaces a credential, drops a host or a bridge key that may be in use, moves an audit log, restarts a server while another is down, or gives Redis a certificate that a master cannot verify. It warns if the hosts have lost their data or this folder is out of date, and on a terminal it asks first. It is always safe to run again. With --recovery-key, it protects the root key as configured in "root_key" and deletes the unprotected copies. With "backup", the first run needs it too, to prove that it decrypts the backups. Later runs need the recovery key only for a new host, TPM or HSM, or if no proven key is left in backup.to.',
+      'Connects over SSH, as root or with sudo. Unless you set "release" or "image", it installs the same version as this CLI. It also installs Node.js and nats-server on hosts that lack them, and prints the commands for any other missing program. The first run creates secrets and certificates in a "secrets" folder next to colonnade.yaml. Before an upgrade, it takes a backup into a new folder next to colonnade.yaml, and it refuses hosts that have a newer release. It restarts only what changed, one process at a time, and stops if one does not become ready. Cluster hosts that are down are skipped. It asks before it replaces a credential, drops a host or a bridge key that may be in use, moves an audit log, restarts a server while another is down, or gives Redis a certificate that a master cannot verify. It also asks if this folder is out of date. If the hosts have lost their data, it refuses even with --yes. It is always safe to run again. With --recovery-key, it protects the root key as configured in "root_key" and deletes the unprotected copies. With "backup", the first run needs it too, to prove that it decrypts the backups. Later runs need the recovery key only for a new host, TPM or HSM, or if no proven key is left in backup.to.',
     options: {
       ...FILE_OPTION,
       ...RECOVERY_KEY_OPTION,
@@ -417,6 +417,7 @@ export const DEPLOY_COMMANDS = [
           if (folder && !site.config.root_key && !site.config.backup && !site.secrets.has('root-key.age'))
             site.recoveryKey = undefined;
           await deploy.detectOtherCluster(site, dir);
+          // A script's restore continues, because it may be replacing a production that is gone.
           for (const effect of deploy.warnAboutRehearsal(site))
             if (canAsk()) await confirmEffect(`this would ${effect}`, options.yes);
           if (options.replace && site.hosts.length > 0)
@@ -476,10 +477,8 @@ async function applyDeployment(
   yes: boolean,
 ): Promise<void> {
   const plan = await deploy.planDeployment(site, filesToRenew);
-  const effects = [...(canAsk() ? plan.doubtfulEffects : []), deploy.buildConfirmationPrompt(plan)].filter(
-    Boolean,
-  );
-  if (effects.length > 0) await confirmEffect(`this would ${effects.join(', and ')}`, yes);
+  const effects = deploy.buildConfirmationPrompt(plan);
+  if (effects !== undefined) await confirmEffect(`this would ${effects}`, yes);
   const steps = await deploy.applyPlan(site, plan);
   await printResult(session, 'Colonnade is deployed', {
     url: deploy.getReachableApiUrl(site),

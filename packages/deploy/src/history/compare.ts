@@ -1,5 +1,5 @@
 // Compares the operator's folder with what the hosts remember.
-import { formatShortList } from '@colonnade/contracts';
+import { ColonnadeError, formatShortList } from '@colonnade/contracts';
 import { compareVersions } from '@colonnade/contracts/versions';
 import { extractDottedNumber } from '../hosts/survey.ts';
 import type { Installation } from '../installation.ts';
@@ -8,8 +8,8 @@ import { readKnownRevisionIds, wasDeployed } from './folder-record.ts';
 import { getNewestHistory, type HostRecord } from './host-records.ts';
 import { listUndoneChanges, SALT_FILE } from './revisions.ts';
 
-/** `effect` completes "this would", and is set if an operator at a terminal should confirm it. */
-export type HistoryFinding = { warning: string; effect?: string };
+/** `effect` completes "this would", and must be confirmed. */
+export type HistoryFinding = { warning: string; effect: string };
 
 /** Negative for an earlier release than this CLI's. A prerelease counts as its release. */
 export const compareWithCli = (site: Installation, version: string): number =>
@@ -24,22 +24,19 @@ export function compareWithHosts(
   records: readonly HostRecord[],
   changedSecrets: readonly string[],
 ): HistoryFinding[] {
-  return [
-    ...checkLostData(site, records),
-    // With another salt, no digest matches. Replacing that file needs a confirmation anyway.
-    ...(changedSecrets.includes(SALT_FILE) ? [] : checkStaleFolder(site, records)),
-  ];
+  // With another salt, no digest matches. Replacing that file needs a confirmation anyway.
+  return changedSecrets.includes(SALT_FILE) ? [] : checkStaleFolder(site, records);
 }
 
-function checkLostData(site: Installation, records: readonly HostRecord[]): HistoryFinding[] {
-  if (records.some(({ hasData }) => hasData) || !wasDeployed(site)) return [];
+/** @throws ColonnadeError `misconfigured` if the services have run, and no host has their data */
+export function assertDataNotLost(site: Installation, records: readonly HostRecord[]): void {
+  if (records.some(({ hasData }) => hasData)) return;
+  if (!wasDeployed(site) && !records.some(({ hasServices }) => hasServices)) return;
   const hosts = records.map(({ host }) => host).join(', ');
-  return [
-    {
-      warning: `this folder has been deployed before, but there is no data in ${STATE_ROOT} on ${hosts}. Applying creates an empty estate, which can give minions empty pillars. To get your data back, mount its volume, or run "colonnade backup restore DIR --replace"`,
-      effect: 'replace the lost data with an empty estate',
-    },
-  ];
+  throw new ColonnadeError(
+    'misconfigured',
+    `nothing was changed: this installation has been deployed before, but there is no data in ${STATE_ROOT} on ${hosts}. To get your data back, mount its volume, or run "colonnade backup restore DIR --replace". To start over with an empty estate instead, run "colonnade deploy uninstall --delete-data" first`,
+  );
 }
 
 function checkStaleFolder(site: Installation, records: readonly HostRecord[]): HistoryFinding[] {

@@ -6,7 +6,10 @@ import { hasRootKey, ROOT_KEY_NAMES } from '../root-key/keys.ts';
 import { MAX_REVISIONS, type Revision } from './revisions.ts';
 
 const REVISIONS_FILE = '.revisions';
-/** Holds `no` from the start of the first `apply`, and `yes` once the services have run. */
+/**
+ * Holds `no` from the start of the first `apply`, and `yes` once the services have run. From the moment that the
+ * operator deletes the data until the services run again, it holds `deleted`.
+ */
 const DEPLOYED_FILE = '.deployed';
 
 export const readKnownRevisionIds = ({ secrets }: Installation): string[] =>
@@ -17,17 +20,24 @@ export function recordLatestRevision(site: Installation, revisions: readonly Rev
   writeFolderRecord(site, REVISIONS_FILE, [...ids].slice(-MAX_REVISIONS).join('\n'));
 }
 
-/** Whether an installation has run with these secrets. */
+/** Whether an installation has run with these secrets, and its data wasn't deleted on purpose. */
 export function wasDeployed(site: Installation): boolean {
   const { secrets } = site;
   if (!ROOT_KEY_NAMES.some((name) => hasRootKey(site, name))) return false;
-  if ([LAST_BACKUP_FILE, 'masters'].some(secrets.has)) return true;
   const record = secrets.find(DEPLOYED_FILE);
+  if (record === 'deleted') return false;
+  if ([LAST_BACKUP_FILE, 'masters'].some(secrets.has)) return true;
   return record === undefined ? wasDeployedWithoutRecord(site) : record === 'yes';
 }
 
-export const recordDeployed = (site: Installation, isDeployed: boolean): void =>
-  writeFolderRecord(site, DEPLOYED_FILE, isDeployed ? 'yes' : 'no');
+export function recordDeployed(site: Installation, isDeployed: boolean): void {
+  if (isDeployed || site.secrets.find(DEPLOYED_FILE) !== 'deleted')
+    writeFolderRecord(site, DEPLOYED_FILE, isDeployed ? 'yes' : 'no');
+}
+
+/** Lets the next `apply` create an empty estate. */
+export const recordDataDeleted = (site: Installation): void =>
+  writeFolderRecord(site, DEPLOYED_FILE, 'deleted');
 
 export function writeFolderRecord({ secrets }: Installation, file: string, text: string): void {
   try {
