@@ -93,7 +93,7 @@ test('a membership that resolves its references gets no warning', async () => {
 test('a membership, a rule or a parent that breaks a reference is saved with a warning', async () => {
   const warning = /this breaks references: url.*web-2/u;
   const added = await run('minion add east web-2 --collection shop');
-  const removed = await run('minion remove east web-2 --collection shop');
+  const removed = await run('minion remove east web-2 --collection shop --yes');
   assert.match(added.stderr, warning);
   assert.doesNotMatch(removed.stderr, /breaks/u);
 
@@ -104,13 +104,13 @@ test('a membership, a rule or a parent that breaks a reference is saved with a w
   assert.match(String((value as { warnings?: string[] }).warnings), warning);
 
   const copied = await run('minion add east web-2 --like web-1');
-  await run('minion remove east web-2 --collection shop');
+  await run('minion remove east web-2 --collection shop --yes');
   assert.match(copied.stderr, warning);
 
   await run('collection create eu');
   await run('minion add east web-2 --collection eu');
   const moved = await run('collection set eu --parent shop');
-  await run('minion remove east web-2 --collection eu');
+  await run('minion remove east web-2 --collection eu --yes');
   assert.match(moved.stderr, warning);
 });
 
@@ -137,7 +137,7 @@ test('the warning names no pillar or minion to a scoped editor', async () => {
     assert.match(stderr, /this breaks references: one or more in other pillars\. For details, ask/u);
     assert.doesNotMatch(stderr, /url|port|web-2/u);
   } finally {
-    await run('minion remove east web-2 --collection us');
+    await run('minion remove east web-2 --collection us --yes');
   }
 });
 

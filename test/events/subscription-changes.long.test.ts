@@ -189,8 +189,13 @@ test('a change that leaves a pattern without a type warns, whichever way it is m
   });
   const listPatterns = (output: string) =>
     Array.from(output.matchAll(/baker subscribes to (\S+), but/gu), ([, pattern]) => pattern);
-  assert.deepEqual(listPatterns((await runCli('service set mill --type a --type b --type c')).stderr), []);
-  assert.deepEqual(listPatterns((await runCli('service set mill --type b --type c')).stderr), ['mill:a']);
+  assert.deepEqual(
+    listPatterns((await runCli('service set mill --type a --type b --type c --yes')).stderr),
+    [],
+  );
+  assert.deepEqual(listPatterns((await runCli('service set mill --type b --type c --yes')).stderr), [
+    'mill:a',
+  ]);
   const imported = await admin(
     'POST /import?format=json',
     '{"kind":"service","id":"mill","types":[{"type":"c"}]}',

@@ -63,6 +63,8 @@ type ApiCommand<
   ) => OperationBody<Name> | Promise<OperationBody<Name>>;
   /** Describes the action that the user must confirm. `id` is the last path parameter. */
   confirmation?: (args: ParsedArguments<A>, id: string, options: ParsedOptions<O>) => string;
+  /** Completes the body with the current record's settings that the command line leaves out. */
+  keep?: (before: Partial<EtagRecord<Name>>, input: Input, body: OperationBody<Name>) => OperationBody<Name>;
   /**
    * Describes a side effect that the command's name doesn't suggest. `before` is the current record, or empty if there
    * is none.
@@ -117,7 +119,7 @@ export function defineApiCommand<
   const O extends Record<string, OptionSpec> = Record<never, never>,
   Name extends OperationName = OperationName,
 >(path: string, command: ApiCommand<A, O, Name>): Command {
-  const { args, options, calls, findId, body, confirmation, effect, warning, allowMissing, ...rest } =
+  const { args, options, calls, findId, body, confirmation, keep, effect, warning, allowMissing, ...rest } =
     command;
   const {
     idField = 'id',
@@ -149,7 +151,7 @@ export function defineApiCommand<
     async run(session, untypedInput) {
       const input = untypedInput as { args: ParsedArguments<A>; options: ParsedOptions<O> };
       const { limit, 'if-match': etag, yes, save, ...filters } = untypedInput.options as ImpliedOptions;
-      const requestBody = await body?.(input, session.out, session);
+      const givenBody = (await body?.(input, session.out, session)) as OperationBody<Name>;
       const api = session.api();
       const ids = (
         findId === undefined ? Object.values(untypedInput.args) : [await findId(api, input)]
@@ -175,29 +177,22 @@ export function defineApiCommand<
       const question = confirmation?.(input.args, id, input.options);
       const warnsFirst = warning !== undefined && canAsk();
       if (question !== undefined && !warnsFirst) await confirm(question, yes === true);
-      const needsRecord = etag === undefined || effect !== undefined || warnsFirst;
+      const needsRecord = etag === undefined || (keep ?? effect) !== undefined || warnsFirst;
       const before = needsRecord ? await fetchEtagRecord(api, calls, params, allowMissing) : undefined;
       const risk = before && (await warning?.(session, before, input));
       if (risk !== undefined) session.out.note(`warning: ${risk}`);
       if (question !== undefined && warnsFirst) await confirm(question, yes === true);
       const headers =
         ifMatch === undefined && etag === undefined ? {} : buildConditionalHeaders(etag ?? before?.etag);
-      const confirmSideEffect = () =>
-        confirmLoss(
-          session.out,
-          effect?.(before ?? {}, input, requestBody as OperationBody<Name>),
-          yes === true,
-        );
-      if (canAsk()) await confirmSideEffect();
+      const requestBody = keep?.(before ?? {}, input, givenBody) ?? givenBody;
+      await confirmLoss(session, effect?.(before ?? {}, input, requestBody), yes === true);
       const call = async () => {
         const response = await api.call(calls, { params, query: requestQuery, body: requestBody, headers });
-        // Without a terminal, warn only after the request succeeds, because nothing is lost if it is refused.
-        if (!canAsk()) await confirmSideEffect();
         return (response ?? { [idField]: id }) as OperationResponse<Name> & ValueObject;
       };
       if (createsToken) return await createAndShowToken(session, save, call);
       const response = await call();
-      return await (print?.(session, response, input, requestBody as OperationBody<Name>) ??
+      return await (print?.(session, response, input, requestBody) ??
         showResult(session, response, fields ?? getAllFields, describe));
     },
   };

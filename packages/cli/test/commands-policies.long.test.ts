@@ -49,9 +49,10 @@ describe('commands for policies', () => {
     assert.match(await sh('colonnade directive create site b --root', 3), /use b\/1/);
   });
 
-  test('warns when a rule loses a directive', async () => {
+  test('a rule loses a directive only with --yes', async () => {
     const set = 'colonnade rule set two --root --directive a';
-    assert.match(await sh(`${set} --directive b; ${set}`), /warning: rule\/two loses b /);
+    assert.match(await sh(`${set} --directive b; ${set}`, 2), /rule\/two loses b /);
+    await sh(`${set} --yes`);
   });
 
   test('a pre-hook can refuse, and the commit holds only the technique', async () => {

@@ -111,7 +111,11 @@ describe("an operator's daily work", () => {
     assert.match(await run('minion add east db-1 wbe-2 --collection shop', 3), /did you mean web-2\?/u);
     assert.match(await run('minion add east db-1 --collection shop --dry-run'), /east +db-1 +- +shop\n/u);
     await run('minion add * web-? --collection shop');
-    await run('minion remove east - --collection shop', 0, '\ufeffweb-1\r\n\r\n# no member\r\nweb-$(x)\r\n');
+    await run(
+      'minion remove east - --collection shop --yes',
+      0,
+      '\ufeffweb-1\r\n\r\n# no member\r\nweb-$(x)\r\n',
+    );
     assert.match(
       await run('minion list --collection shop --csv'),
       /^MASTER,ID,.*\neast,web-2,shop,.*\nwest,web-1,shop,.*\n$/u,
@@ -127,7 +131,7 @@ describe("an operator's daily work", () => {
       await run('minion list east --collection shop --csv'),
       /db-1,shop.*web-2,shop.*web-7,shop/su,
     );
-    await run('minion remove east db-1 --collection shop');
+    await run('minion remove east db-1 --collection shop --yes');
     await run('minion delete east web-7 --yes');
   });
 
@@ -270,7 +274,7 @@ describe("an operator's daily work", () => {
     assert.match(await runForStderr('pillar replace token --root --as json', '""'), /text, 0 characters/u);
   });
 
-  test('a secret keeps its type, or the change is reported', async () => {
+  test('a secret keeps its type, unless the change is confirmed', async () => {
     const replace = 'pillar replace db --root';
     assert.match(
       await runForStderr('pillar create db --root --secret --as json', '{"a":1}'),
@@ -286,8 +290,12 @@ describe("an operator's daily work", () => {
     assert.doesNotMatch(broken, /Xy12/u);
     assert.match(await run(replace, 7, '[1]'), /text that looks like a list; .* --as json/u);
     assert.match(
-      await runForStderr(replace, 'password\n'),
-      /^warning: the secret will change from a mapping to text\n.*: text, 8 characters; it was a mapping\n$/u,
+      await run(replace, 2, 'password\n'),
+      /the secret will change from a mapping to text\. .*--yes/u,
+    );
+    assert.match(
+      await runForStderr(`${replace} --yes`, 'password\n'),
+      /: text, 8 characters; it was a mapping\n$/u,
     );
     await writePrivateFile(
       cli.dir,

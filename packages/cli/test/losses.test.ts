@@ -50,7 +50,7 @@ before(async () => {
 });
 after(() => rm(dir, { recursive: true, force: true }));
 
-/** Commands that remove something although their names don't suggest it, with their expected warnings. */
+/** Commands that remove something although their names don't suggest it, with what they must say. */
 const LOSSES: readonly [line: string, says: RegExp][] = [
   ['minion set salt web-1 --collection linux', /web-1 loses shop \(collections: linux, shop -> linux\)/u],
   ['minion set salt web-1', /web-1 loses linux, shop \(collections: linux, shop -> none\)/u],
@@ -68,28 +68,27 @@ const LOSSES: readonly [line: string, says: RegExp][] = [
 ];
 
 for (const [line, expected] of LOSSES) {
-  test(`${line}: a script is warned, and a person is asked`, async () => {
+  test(`${line}: a script is refused, and a person is asked`, async () => {
     const args = line.split(' ').map((word) => (word === 'rule.yaml' ? path.join(dir, word) : word));
     const script = await runWithStub(args, RESPONSES);
-    assert.equal(script.error, undefined);
-    assert.match(script.notes, /^warning: /u);
-    assert.match(script.notes, expected);
-    assert.equal(script.changes.length, 1);
+    assert.match(String(script.error), /nothing was changed.*add --yes/u);
+    assert.match(String(script.error), expected);
+    assert.deepEqual(script.changes, []);
     const refused = await runWithStub(args, RESPONSES, 'no\n');
     assert.match(String(refused.error), /not confirmed; nothing was done/u);
     assert.deepEqual(refused.changes, []);
     const confirmed = await runWithStub(args, RESPONSES, 'yes\n');
     assert.equal(confirmed.error, undefined);
-    assert.deepEqual(confirmed.changes, script.changes);
+    assert.equal(confirmed.changes.length, 1);
     const withYes = await runWithStub([...args, '--yes'], RESPONSES);
-    assert.deepEqual([withYes.error, withYes.changes], [undefined, script.changes]);
+    assert.deepEqual([withYes.error, withYes.changes], [undefined, confirmed.changes]);
     assert.match(withYes.notes, /^(?:the secret is saved: .*\n)?$/u);
   });
 }
 
-test('warns instead of asking once input has ended', async () => {
+test('refuses instead of asking once input has ended', async () => {
   const args = ['pillar', 'replace', '0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a12', '--value-file', '-'];
-  assert.match((await runWithStub(args, RESPONSES, '[1]')).notes, /^warning: /u);
+  assert.match(String((await runWithStub(args, RESPONSES, '[1]')).error), /add --yes/u);
 });
 
 test('technique write asks before it deletes a file', { skip }, async () => {
@@ -104,7 +103,8 @@ test('technique write asks before it deletes a file', { skip }, async () => {
   assert.equal((await write('no\n')).error, undefined);
   await writeFile(path.join(target, 'notes'), '');
   assert.match(String((await write('no\n')).error), /not confirmed/u);
-  assert.match((await write()).notes, /^warning: techniques\/c\/motd\/1 loses notes /u);
+  assert.match(String((await write()).error), /techniques\/c\/motd\/1 loses notes .*add --yes/u);
+  assert.equal((await write('yes\n')).error, undefined);
   assert.deepEqual(await readdir(target), await readdir(source));
 });
 
@@ -124,7 +124,7 @@ test('minion add and minion remove leave the other collections as they are', asy
   const run = async (line: string) => await runWithStub(line.split(' '), RESPONSES);
   const added = await run('minion add salt web-1 --collection new --collection linux');
   assert.deepEqual(added.changes, [`PUT ${MINION} {"collections":["linux","shop","new"]}`]);
-  const removed = await run('minion remove salt web-1 --collection linux');
+  const removed = await run('minion remove salt web-1 --collection linux --yes');
   assert.deepEqual(removed.changes, [`PUT ${MINION} {"collections":["shop"]}`]);
   const unknown = await run('minion remove salt web-1 --collection linux --collection web');
   assert.match(String(unknown.error), /web-1 was never added to web; it was added to: linux, shop/u);
@@ -191,8 +191,11 @@ test("setting or previewing a rule prints the server's warnings", async () => {
     'PUT /collections/debian/rule': { body },
     'POST /collections/debian/rule/preview': { body },
   };
-  for (const verb of ['set', 'preview']) {
-    const { notes } = await runWithStub(['collection', 'rule', verb, 'debian', '--file', file], responses);
-    assert.match(notes, /warning: never equal/u, verb);
+  for (const words of [['set', '--yes'], ['preview']]) {
+    const { notes } = await runWithStub(
+      ['collection', 'rule', ...words, 'debian', '--file', file],
+      responses,
+    );
+    assert.match(notes, /warning: never equal/u, words[0]);
   }
 });

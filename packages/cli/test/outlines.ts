@@ -101,10 +101,8 @@ export function testOutlines(cli: () => TestCli): void {
   test('a field of a plain pillar is set, sealed and unsealed', async () => {
     await create('nginx', '{workers: 4, "!odd": 1, auth: {pin: 12, on_call: [ann]}}');
     assert.match(await run('pillar set nginx --field workers --value 24'), /is_secret +false/u);
-    assert.match(
-      await run('pillar seal nginx --field auth'),
-      /warning: the plain values in the history of nginx will be permanently removed/u,
-    );
+    await assertRefused('pillar seal nginx --field auth', 2, /history of nginx will be permanently removed/u);
+    await run('pillar seal nginx --field auth --yes');
     assert.doesNotMatch(await run('history nginx'), /ann/u);
     await run('pillar unseal nginx --field auth --yes');
     const expectedJson = '{"workers":24,"!odd":1,"auth":{"pin":12,"on_call":["ann"]}}\n';
@@ -233,10 +231,8 @@ export function testOutlines(cli: () => TestCli): void {
     await run('pillar create bare --hidden --value 1');
     await create('wide', `{note: ${'x'.repeat(80)}, pin: !secret {value: 1}}`);
     assert.match(await run('pillar replace wide --field pin', { stdin: '1234' }), /is saved: number/u);
-    assert.match(
-      await run('pillar replace wide --field pin', { stdin: 'abc' }),
-      /will change from a number to text/u,
-    );
+    await assertRefused('pillar replace wide --field pin', 2, /will change from a number to text/u, 'abc');
+    await run('pillar replace wide --field pin --yes', { stdin: 'abc' });
     assert.match(
       await run('pillar set wide --field pin --secret --yes', { stdin: '1234' }),
       /looks like a number.*--as json/u,

@@ -49,16 +49,16 @@ test('the file extension decides how a secret is parsed, as for a plain pillar',
       assert.equal(extractValue(changes), MAPPING, `${file} ${secretFlags}`);
     }
   }
-  assert.equal(extractValue((await replace('a.json')).changes), MAPPING);
+  assert.equal(extractValue((await replace('a.json', '--yes')).changes), MAPPING);
   assert.equal(extractValue((await replace('a.json', '--as', 'text')).changes), JSON.stringify(MAPPING));
-  assert.equal(extractValue((await replace('a.key')).changes), JSON.stringify(MAPPING));
+  assert.equal(extractValue((await replace('a.key', '--yes')).changes), JSON.stringify(MAPPING));
 });
 
-test('replace warns about a likely type change when pillar-api does not report the old type', async () => {
-  assert.match((await replace('a.yaml')).notes, /^warning: .*new value is a mapping, .*--as text\)\n/u);
+test('replace refuses a likely type change when pillar-api does not report the old type', async () => {
+  assert.match(String((await replace('a.yaml')).error), /new value is a mapping, .*--as text\)\. .*--yes/u);
   assert.match(
-    (await replace('a.key')).notes,
-    /^warning: .* looks like JSON; if the old value was a mapping, use --as json\)\n/mu,
+    String((await replace('a.key')).error),
+    / looks like JSON; if the old value was a mapping, use --as json\)\. .*--yes/u,
   );
   assert.match(
     (await replace('b.key')).notes,

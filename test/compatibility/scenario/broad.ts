@@ -35,7 +35,7 @@ const PILLARS = [
   ),
   writeStep('pillar undo ntp --base --yes'),
   writeStep('pillar rename ntp time --base'),
-  writeStep('pillar seal time --base'),
+  writeStep('pillar seal time --base --yes'),
   writeStep('pillar unseal time --base --yes'),
   writeStep('pillar delete time --base --yes'),
   ...readAsTextAndJson('pillar deleted', 'retention show'),
@@ -54,7 +54,7 @@ const FLEET = [
   ),
   readStep('minion add east bare --collection web --dry-run'),
   writeStep('minion add east bare --collection web'),
-  writeStep('minion remove east bare --collection web'),
+  writeStep('minion remove east bare --collection web --yes'),
   ...readAsTextAndJson(
     'master list',
     'master get east',

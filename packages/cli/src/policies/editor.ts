@@ -51,7 +51,8 @@ export const TECHNIQUE_EDITOR_COMMANDS = [
       const action = existsSync(target) ? 'modify' : 'create';
       if (action === 'modify') {
         const effect = describeListChange([folder, 'files'], listFolder(target), listFolder(source));
-        await confirmLoss(session.out, effect, options.yes);
+        // The files are replaced at once, even if loading them is only proposed.
+        await confirmLoss({ ...session, review: undefined }, effect, options.yes);
       }
       editTechniqueWithHooks(session, { action, repository, folder, source }, () => {
         if (source === target) return;

@@ -75,10 +75,12 @@ export const RULE_COMMANDS = [
     async run(session, { args: { id }, options }) {
       const { name, directive, collection: collections } = options;
       const fields = omitUndefined({ name, directives: directive.length > 0 ? [...directive] : undefined });
+      // Confirm every target's losses first, so that a refusal leaves all of them unchanged.
+      const writes: (() => Promise<Pillar>)[] = [];
+      for (const collection of collections.length > 0 ? new Set(collections) : [undefined])
+        writes.push(await prepareRuleWrite(session, `rule/${id}`, { ...options, collection }, fields));
       const items: Pillar[] = [];
-      for (const collection of collections.length > 0 ? collections : [undefined]) {
-        items.push(await putRule(session, `rule/${id}`, { ...options, collection }, fields));
-      }
+      for (const write of writes) items.push(await write());
       await warnAboutUnknownDirectives(session, directive);
       if (await printWriteSummary(session, { items })) return;
       await (session.json ? session.out.json({ items }) : showTable(session, items, PILLAR_COLUMNS));
@@ -98,12 +100,12 @@ async function fetchDefaultName(api: TypedApiClient, technique: string): Promise
   throw new ColonnadeError('not_found', `the technique ${technique} is not loaded: ${advice}`);
 }
 
-async function putRule(
+async function prepareRuleWrite(
   session: Session,
   name: string,
   options: TargetOptions & { yes: boolean },
   fields: ValueObject,
-): Promise<Pillar> {
+): Promise<() => Promise<Pillar>> {
   const api = session.api();
   const target = requireTarget(options);
   const pid = await resolvePid(api, { args: { pillar: name }, options }).catch((error) => {
@@ -112,7 +114,7 @@ async function putRule(
   });
   if (pid === undefined) {
     if (fields.directives === undefined) throw usageError('a new rule needs --directive');
-    return await api.call('POST /pillars', { body: { ...target, name, value: fields } });
+    return () => api.call('POST /pillars', { body: { ...target, name, value: fields } });
   }
   const current = await api.call('GET /pillars/:pid', { params: { pid } });
   const before = asMapping(current.value);
@@ -120,15 +122,16 @@ async function putRule(
   const getDirectiveIds = ({ directives }: ValueObject) =>
     Array.isArray(directives) ? directives.map(String) : [];
   await confirmLoss(
-    session.out,
+    session,
     describeListChange([name, 'directives'], getDirectiveIds(before), getDirectiveIds(value)),
     options.yes,
   );
-  return await api.call('PUT /pillars/:pid', {
-    params: { pid },
-    body: { value },
-    headers: { 'if-match': current.etag },
-  });
+  return () =>
+    api.call('PUT /pillars/:pid', {
+      params: { pid },
+      body: { value },
+      headers: { 'if-match': current.etag },
+    });
 }
 
 async function warnAboutUnknownDirectives(session: Session, directives: readonly string[]): Promise<void> {

@@ -1,7 +1,8 @@
-import { stringifyCanonical } from '@colonnade/value';
+import type { OperationBody } from '@colonnade/api-client';
 import { defineApiCommand } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { describeEventDeliveryStatus, describeSubscription } from '../descriptions/services.ts';
+import { usageError } from '../errors.ts';
 import type { Session } from '../session.ts';
 import { describeListChange } from '../terminal/losses.ts';
 import {
@@ -35,6 +36,20 @@ function printSecret(session: Session, response: { secret: string }): Promise<vo
   return session.out.isTerminal || session.json || session.csv
     ? showResult(session, response, getAllFields)
     : session.out.line(response.secret);
+}
+
+/** Lists a subscription's settings as they are written on the command line. */
+function listSettings({ events, webhook, scope }: OperationBody<'PUT /services/:id/subscription'>): string[] {
+  const options = {
+    webhook,
+    collection: scope?.collections,
+    'name-prefix': scope?.name_prefixes,
+    'target-type': scope?.tgt_types,
+  };
+  const words = Object.entries(options).flatMap(([name, values = []]) =>
+    [values].flat().map((value) => `--${name} ${value}`),
+  );
+  return [...events, ...words];
 }
 
 export const EVENT_COMMANDS = [
@@ -95,7 +110,7 @@ export const EVENT_COMMANDS = [
     group: 'choose which events one of your services receives',
     summary: 'set which events a service receives',
     details:
-      'Replaces the patterns, the scope and the webhook. Events already in the inbox are kept, and a paused webhook is resumed. A new URL gets a new secret.',
+      'Replaces the patterns. Each option that you give replaces its earlier values, and one that you omit is unchanged. Events already in the inbox are kept, and a paused webhook is resumed. A new URL gets a new secret.',
     args: {
       ...args,
       pattern: { help: "TYPE for Colonnade's events, or SERVICE:TYPE; a type can end in *", repeat: true },
@@ -117,6 +132,8 @@ export const EVENT_COMMANDS = [
         repeat: true,
         help: 'scope: only root, collection, minion, task or task_tpl',
       },
+      'clear-scope': { help: 'remove the scope, apart from the options that you give with this one' },
+      'clear-webhook': { help: 'stop pushing the events, so that the service pulls them' },
     },
     examples: [
       [
@@ -131,15 +148,20 @@ export const EVENT_COMMANDS = [
     calls: 'PUT /services/:id/subscription',
     query: ({ options: { since } }) => ({ since: parseTimeOption('since', since, Date.now()) }),
     print: showResultWithWarnings,
-    effect({ subscription }, { args: { service } }, body) {
-      const listSettings = ({ events, webhook, scope }: typeof body) =>
-        [...events, webhook, scope]
-          .filter((setting) => setting !== undefined)
-          .map((setting) => (typeof setting === 'string' ? setting : stringifyCanonical(setting)));
-      if (!subscription) return undefined;
-      return describeListChange([service, 'settings'], listSettings(subscription), listSettings(body));
+    keep({ subscription }, { options }, { events, webhook, scope }) {
+      const keptScope = options['clear-scope'] ? undefined : subscription?.scope;
+      return {
+        events,
+        webhook: webhook ?? (options['clear-webhook'] ? undefined : subscription?.webhook),
+        scope: keptScope === undefined ? scope : { ...keptScope, ...scope },
+      };
     },
+    effect: ({ subscription }, { args: { service } }, body) =>
+      subscription &&
+      describeListChange([service, 'settings'], listSettings(subscription), listSettings(body)),
     body({ args: { pattern }, options }) {
+      if (options['clear-webhook'] && options.webhook !== undefined)
+        throw usageError('use either --webhook or --clear-webhook, not both');
       const scope = omitUndefined({
         collections: toOptionalList(options.collection),
         name_prefixes: toOptionalList(options['name-prefix']),

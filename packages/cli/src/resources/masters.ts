@@ -180,7 +180,7 @@ export const MASTER_COMMANDS = [
         async (before) => {
           const envs = env.length > 0 || otherOptions['clear-envs'] ? [...env] : before.envs;
           const effect = describeListChange([id, 'environments'], before.envs, envs);
-          await confirmLoss(session.out, effect, yes);
+          await confirmLoss(session, effect, yes);
           return {
             serve: otherOptions.serve,
             envs,

@@ -78,8 +78,8 @@ export const MEMBERSHIP_COMMANDS = [
     args: ARGS,
     options: OPTIONS,
     examples: [
-      ['minion remove salt-east shop-1.example --collection shop', 'one minion'],
-      [`minion remove salt-east 'shop-*' --collection shop --yes`, 'many, without asking'],
+      ['minion remove salt-east shop-1.example --collection shop --yes', 'one minion, without asking'],
+      [`minion remove salt-east 'shop-*' --collection shop --yes`, 'all that match'],
     ],
     calls: ['PUT /masters/:master/minions/:id'],
     run: (session, input) => changeMemberships(session, input, 'remove'),
@@ -116,11 +116,7 @@ function changeMemberships(session: Session, input: MembershipInput, action: Act
           `${id} was never added to ${unjoinedCollection}; it was added to: ${formatValue(before)}`,
         );
       const collections = applyAction(action, before, options.collection);
-      await confirmLoss(
-        session.out,
-        describeListChange([id, 'collections'], before, collections),
-        options.yes,
-      );
+      await confirmLoss(session, describeListChange([id, 'collections'], before, collections), options.yes);
       return { collections };
     },
   );
@@ -159,7 +155,7 @@ async function changeMany(
   if (!dryRun && changes.length > 0) {
     if (action === 'remove')
       await confirmLoss(
-        out,
+        session,
         {
           text: `${count} ${pluralize(changes.length, 'loses', 'lose')} ${collection.join(', ')}`,
           isLoss: true,
@@ -192,7 +188,7 @@ async function findLiftingCollectionsByMinion(
   return liftingCollections;
 }
 
-/** Existing scripts pass no --yes, so this asks only on a terminal, and only after an export with stops. */
+/** Nothing is lost, so this asks only on a terminal, and only after an export with stops. */
 async function confirmSecrets(session: Session, changes: readonly MembershipChange[], isConfirmed: boolean) {
   const joinedCollections = changes.flatMap(({ before, after }) =>
     after.filter((id) => !before.includes(id)),

@@ -237,7 +237,7 @@ export const MINION_COMMANDS = [
   defineApiCommand('minion set', {
     summary: 'register a minion, or set its collections',
     details:
-      '--collection replaces all of the minion’s collections, and later collections win. If the minion would lose a collection, the command asks first on a terminal and prints a warning in a script. Use "minion add" or "minion remove" to leave its other collections unchanged.',
+      '--collection replaces all of the minion’s collections, and later collections win. If the minion would lose a collection, the command asks first, and a script needs --yes. Use "minion add" or "minion remove" to leave its other collections unchanged.',
     args,
     options: {
       collection: {
@@ -249,7 +249,7 @@ export const MINION_COMMANDS = [
     },
     examples: [
       ['minion set salt-east shop-1.example --collection linux --collection shop', 'in two collections'],
-      ['minion set salt-east shop-1.example', 'in no collection'],
+      ['minion set salt-east shop-1.example --yes', 'in no collection, without asking'],
     ],
     calls: 'PUT /masters/:master/minions/:id',
     allowMissing: true,

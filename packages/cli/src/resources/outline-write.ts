@@ -89,7 +89,7 @@ export async function writeOutline(
   const losses = describeDroppedSecrets(before, desired);
   if (losses.length > 0) await confirm(`drop ${losses.join(', and ')}`, yes);
   const outline = stripGeneratedState(await askForSecrets(desired, before));
-  if (sealsPlainValue(before, outline)) await confirmLoss(out, describeHistoryLoss(pillar.name), yes);
+  if (sealsPlainValue(before, outline)) await confirmLoss(session, describeHistoryLoss(pillar.name), yes);
   const value = pillar.is_secret || hidden ? undefined : outlineToValue(outline);
   const request = buildConditionalRequest(pillar);
   const updatedPillar = await (value === undefined

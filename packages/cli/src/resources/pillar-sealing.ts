@@ -12,7 +12,7 @@ import { IF_MATCH_OPTION } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import type { Session } from '../session.ts';
 import { ACCEPT_LOSS_OPTION, confirmLoss } from '../terminal/losses.ts';
-import { canAsk, confirm, YES_OPTION } from '../terminal/prompt.ts';
+import { confirm, YES_OPTION } from '../terminal/prompt.ts';
 import { getPillarFields, isWholeSecret, type Pillar, showResult } from '../terminal/results.ts';
 import { FIELD_OPTION, parsePathOption } from './outline-input.ts';
 import { formatMarkerPaths } from './outline-losses.ts';
@@ -39,8 +39,8 @@ export const PILLAR_SEALING_COMMANDS = [
     args: PILLAR_ARGUMENT,
     options: { ...TARGET_OPTIONS, ...FIELD_OPTION, ...IF_MATCH_OPTION, ...ACCEPT_LOSS_OPTION },
     examples: [
-      ['pillar seal db_password --collection shop', 'by name and target'],
-      ['pillar seal postgres --collection shop --field user', 'one field; the others stay readable'],
+      ['pillar seal db_password --collection shop --yes', 'by name and target'],
+      ['pillar seal postgres --collection shop --field user --yes', 'one field; the others stay readable'],
     ],
     calls: 'POST /pillars/:pid/seal',
     async run(session, input) {
@@ -54,12 +54,8 @@ export const PILLAR_SEALING_COMMANDS = [
           { yes },
         );
       if (pillar.outline !== undefined) throw fieldRequiredError(pillar, 'seal');
-      const confirmHistoryLoss = () =>
-        confirmLoss(session.out, pillar.is_secret ? undefined : describeHistoryLoss(input.args.pillar), yes);
-      if (canAsk()) await confirmHistoryLoss();
+      if (!pillar.is_secret) await confirmLoss(session, describeHistoryLoss(input.args.pillar), yes);
       const response = await session.api().call('POST /pillars/:pid/seal', buildConditionalRequest(pillar));
-      // Without a terminal, warn only after the request succeeds, because nothing is lost if it is refused.
-      if (!canAsk()) await confirmHistoryLoss();
       await showResult(session, response, getPillarFields);
     },
   }),

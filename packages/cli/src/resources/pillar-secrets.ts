@@ -176,7 +176,7 @@ async function replaceWhole(session: Session, pillar: Pillar, options: ReplaceOp
   const value = coerceToOldType(session.out, plainValue, oldType, options);
   rejectIfJsonAsText(value, oldType, options);
   const text = isSealed ? undefined : describeTypeChange(value, oldType, options);
-  if (text !== undefined) await confirmLoss(session.out, { text, isLoss: true }, options.yes);
+  if (text !== undefined) await confirmLoss(session, { text, isLoss: true }, options.yes);
   const response = await api.call('POST /pillars/:pid/replace', { ...request, body: { value } });
   await showResult(session, response, getPillarFields);
   const oldTypeSuffix =
@@ -205,7 +205,7 @@ async function replaceField(
       'a secret field holds a single string, number, boolean or binary value, so nothing was stored; to store the input unparsed, use --as text',
     );
   const text = type && describeTypeChange(value, type, options);
-  if (text !== undefined) await confirmLoss(session.out, { text, isLoss: true }, options.yes);
+  if (text !== undefined) await confirmLoss(session, { text, isLoss: true }, options.yes);
   await writeOutline(session, pillar, setField(before, keys, secret), options);
   if (type === undefined) warnAboutStringField(session.out, content, options);
 }

@@ -1,25 +1,33 @@
 import type { OptionSpec } from '../command.ts';
-import type { Output } from './output.ts';
+import { usageErrorWithoutHelp } from '../errors.ts';
+import type { Session } from '../session.ts';
 import { canAsk, confirm } from './prompt.ts';
 
 /** A change that the command's name doesn't suggest. */
 export type SideEffect = { text: string; isLoss: boolean };
 
 export const ACCEPT_LOSS_OPTION = {
-  yes: { short: 'y', help: 'do not ask or warn before something is removed' },
+  yes: { short: 'y', help: 'do not ask before something is lost; required for that without a terminal' },
 } satisfies Record<string, OptionSpec>;
 
 /**
- * Reports a side effect, and asks for confirmation if something would be lost. Without a terminal it only warns,
- * because these commands have never required --yes.
- * @throws ColonnadeError `misconfigured` if the user declines
+ * Reports a side effect, and requires confirmation if something would be lost. A script needs none for a proposal,
+ * which changes nothing yet.
+ * @throws ColonnadeError `misconfigured` if the user declines, or can't be asked
  */
-export async function confirmLoss(out: Output, effect: SideEffect | undefined, yes: boolean): Promise<void> {
+export async function confirmLoss(
+  { out, review }: Pick<Session, 'out' | 'review'>,
+  effect: SideEffect | undefined,
+  yes: boolean,
+): Promise<void> {
   if (effect === undefined) return;
   const { text, isLoss } = effect;
-  if (isLoss && !yes && canAsk()) return await confirm(text, false);
-  if (isLoss && !yes) out.note(`warning: ${text}`);
-  else if (canAsk()) out.note(text);
+  const needsConfirmation = isLoss && !yes;
+  if (canAsk()) return needsConfirmation ? await confirm(text, false) : out.note(text);
+  if (needsConfirmation && review !== 'propose' && review !== 'git')
+    throw usageErrorWithoutHelp(
+      `nothing was changed, because you must confirm that ${text}. Without a terminal, add --yes`,
+    );
 }
 
 /**

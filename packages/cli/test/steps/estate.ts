@@ -197,7 +197,13 @@ export const ESTATE_STEPS: readonly CliStep[] = [
   {
     command: 'minion remove',
     keystrokes: YES,
-    args: (context) => [context.uniqueName('salt'), 'web-1', '--collection', context.uniqueName('shop')],
+    args: (context) => [
+      context.uniqueName('salt'),
+      'web-1',
+      '--collection',
+      context.uniqueName('shop'),
+      ...yesIfPiped(context),
+    ],
     output: /is in \w+-east\n/,
   },
   {
@@ -207,7 +213,7 @@ export const ESTATE_STEPS: readonly CliStep[] = [
   },
   {
     command: 'minion set',
-    args: (context) => [context.uniqueName('salt'), 'web-1'],
+    args: (context) => [context.uniqueName('salt'), 'web-1', ...yesIfPiped(context)],
     keystrokes: YES,
     output: /is in no collection\n/,
   },

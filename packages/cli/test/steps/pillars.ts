@@ -118,7 +118,7 @@ export const PILLAR_STEPS: readonly CliStep[] = [
   },
   {
     command: 'pillar seal',
-    args: (context) => [context.uniqueName('key'), '--collection', 'shop'],
+    args: (context) => [context.uniqueName('key'), '--collection', 'shop', ...yesIfPiped(context)],
     keystrokes: YES,
     output: /-key is now a secret in shop/,
   },

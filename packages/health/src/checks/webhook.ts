@@ -11,7 +11,7 @@ export const WEBHOOK_PROBLEM = {
   alert: 'WebhookFails',
   summary: 'The webhook of @ is not receiving events.',
   remedy:
-    "Run `colonnade subscription get SERVICE` to see why. Fix the receiver, or add its origin to pillar-api's `WEBHOOK_ORIGINS`. Waiting events are then sent within minutes. A pause ends within an hour, or when you repeat your `colonnade subscription set` command. Repeat all of it, because it replaces the patterns, the scope and the webhook.",
+    "Run `colonnade subscription get SERVICE` to see why. Fix the receiver, or add its origin to pillar-api's `WEBHOOK_ORIGINS`. Waiting events are then sent within minutes. A pause ends within an hour, or when you repeat your `colonnade subscription set` command.",
 } as const satisfies ProblemDefinition;
 
 export type WebhookStatus = {
