@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { DatabaseSync } from 'node:sqlite';
 import { test } from 'node:test';
 import { needsMigration } from '@colonnade/estate-store';
 import { findFreePort } from '@colonnade/test-support/free-port';
@@ -18,14 +19,25 @@ test("another installation's store is migrated only on purpose", { skip, timeout
     await waitForInstallationId(() => site.send('GET /health'));
   }
   const store = { kind: 'sqlite', path: `${production.path}/.colonnade/data/estate/estate.sqlite` } as const;
-  const startTrial = async (settings: Record<string, string> = {}) => {
-    const all = { STORE_URL: `sqlite://${store.path}`, ...settings };
-    await using _site = await startSite('checkout', { ...options, dir: trial.path, settings: all });
+  const startTrial = (settings: Record<string, string>) =>
+    startSite('checkout', { ...options, dir: trial.path, settings });
+  {
+    await using site = await startTrial({});
+    await waitForInstallationId(() => site.send('GET /health'));
+  }
+  const STORE_URL = `sqlite://${store.path}`;
+  const assertRefused = async (message: RegExp) => {
+    await assert.rejects(async () => (await startTrial({ STORE_URL }))[Symbol.asyncDispose](), message);
+    assert.equal(await needsMigration(store), true);
   };
-  await assert.rejects(startTrial(), /the store was not migrated, because it belongs to the installation/u);
-  assert.equal(await needsMigration(store), true);
+  await assertRefused(/the store was not migrated, because it belongs to the installation/u);
+  {
+    // Stores of 0.6.0 and earlier have no ID.
+    using db = new DatabaseSync(store.path);
+    db.exec("DELETE FROM notes WHERE id = 'installation'");
+  }
+  await assertRefused(/the store was not migrated, because it belongs to an older installation/u);
 
-  // The keyring still isn't the store's, which `start` may report by failing.
-  await startTrial({ STORE_RESTORED: 'true' }).catch(() => {});
+  await using _site = await startTrial({ STORE_URL, STORE_RESTORED: 'true' });
   assert.equal(await needsMigration(store), false);
 });

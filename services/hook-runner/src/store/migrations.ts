@@ -112,7 +112,10 @@ export const MIGRATIONS: readonly string[] = [
 export function migrate(db: DatabaseSync): void {
   const version = readVersion(db);
   if (version > MIGRATIONS.length)
-    throw new ColonnadeError('misconfigured', "hook-runner's database was written by a newer release");
+    throw new ColonnadeError(
+      'misconfigured',
+      "hook-runner's database was written by a newer release. Run that release, or restore HOOKS_STATE_DIR from the backup before the upgrade",
+    );
   for (const sql of MIGRATIONS.slice(version)) db.exec(sql);
   db.exec(`PRAGMA user_version = ${MIGRATIONS.length}`);
 }

@@ -11,11 +11,13 @@ const KMS_TIMEOUT_MS = 10_000;
  */
 export async function requireOwnStore(location: EstateLocation, bus: Bus): Promise<void> {
   const id = await readStoreInstallationId(location);
-  if (id === undefined || id === (await bus.readInstallationMark())?.installation) return;
+  if (id === (await bus.readInstallationMark())?.installation) return;
   const keyring = await bus.request(kmsDescribeInstallation, {}, startCall(KMS_TIMEOUT_MS));
-  if (id === keyring.installation) return;
+  // A store from before installations had IDs can't be the one that this keyring has already seen.
+  if (id === undefined ? !keyring.has_store : id === keyring.installation) return;
+  const owner = id === undefined ? 'an older installation' : `the installation ${id}`;
   throw new ColonnadeError(
     'misconfigured',
-    `the store was not migrated, because it belongs to the installation ${id}, but the keyring belongs to ${keyring.installation}. Check STORE_URL. If no other installation uses this store, start pillar-api once with STORE_RESTORED=true. See ${LOST_DATA_PAGE}`,
+    `the store was not migrated, because it belongs to ${owner}, but the keyring belongs to ${keyring.installation}. Check STORE_URL. If no other installation uses this store, start pillar-api once with STORE_RESTORED=true. See ${LOST_DATA_PAGE}`,
   );
 }
