@@ -27,3 +27,19 @@ test('--root and --to-root mean the same as --base and --to-base', async () => {
     assert.deepEqual(await parseOptions(line.replace('base', 'root')), options, line);
   }
 });
+
+test('an option that takes one value refuses a second, without repeating either', async () => {
+  for (const { path, options } of COMMANDS) {
+    const option = Object.entries(options).find(([, { value, repeat }]) => value && !repeat);
+    const name = option?.[0] ?? 'url';
+    const [first = 'first', second = 'second'] = option?.[1].choices ?? [];
+    const line = `${path.join(' ')} --${name} ${first} --${name} ${second}`;
+    await assert.rejects(
+      parseOptions(line),
+      { message: `--${name} was given more than once, but takes only one value` },
+      line,
+    );
+  }
+  assert.equal((await parseOptions('audit list --user ann --user ann'))?.user, 'ann');
+  await assert.rejects(parseOptions('audit list --kind nothing'), /Allowed choices/u);
+});

@@ -266,6 +266,14 @@ function toCommanderOption(name: string, spec: OptionSpec): Option {
       }
       return [...(before ?? []), text];
     });
+  } else if (spec.value !== undefined) {
+    const checkChoice = option.parseArg;
+    option.argParser((text: string, before: string | undefined) => {
+      // Commander would keep only the last value. Neither is quoted, because they may be secrets.
+      if (before !== undefined && before !== text)
+        throw usageError(`--${name} was given more than once, but takes only one value`);
+      return checkChoice?.(text, text) ?? text;
+    });
   }
   return option;
 }
