@@ -239,6 +239,15 @@ describe("the copy of the operator's folder", { skip: skipWithoutPrograms('age')
       );
     await stale.sh('test ! -e again');
     await stale.run('deploy files again --recovery-key ../key');
+
+    // A key that both folders still share doesn't bring the removed one back.
+    current.writeConfig({ ...KUBERNETES, backup: { to: [other, key] } });
+    for (const flags of ['', ' --recovery-key ../other'])
+      await current.assertRefused(
+        `deploy files out${flags}`,
+        /backups to age1\w+ again, but that key was removed/u,
+      );
+    await current.run('deploy files out --recovery-key ../key');
   });
 
   test('a restore brings the folder back, can be repeated, and overwrites nothing', async (t) => {

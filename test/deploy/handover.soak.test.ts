@@ -97,7 +97,10 @@ printf first | colonnade pillar create password --root --secret`,
       /nothing was changed: the backups are encrypted to age1\w+, .*\/bob at /u,
     );
     await runBackupJob(production);
-    assert.match(await run('ann', `colonnade deploy apply ${WITH_KEY}`), /was not updated.*secrets\/note/u);
+    assert.match(
+      await run('ann', `colonnade deploy apply --yes ${WITH_KEY}`),
+      /was not updated.*secrets\/note/u,
+    );
     await assert.rejects(runBackupJob(production), /no single key could restore/u);
   });
 

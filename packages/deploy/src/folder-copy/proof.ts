@@ -17,9 +17,12 @@ export const hasProvenRecipient = (site: Installation): boolean =>
   listSufficientRecipients(site.config).some((recipient) => readProvenRecipients(site).includes(recipient));
 
 /** An age file doesn't tell which recipient a key matched, so this tries them one at a time. */
-async function findMatchingRecipient(site: Installation): Promise<string | undefined> {
+async function findMatchingRecipient(
+  site: Installation,
+  recipients = listSufficientRecipients(site.config),
+): Promise<string | undefined> {
   const probe = Buffer.from('colonnade');
-  for (const recipient of listSufficientRecipients(site.config)) {
+  for (const recipient of recipients) {
     try {
       const encrypted = await encryptBytes(probe, [recipient]);
       if (probe.equals(await decryptBytes(site, encrypted, 'a test file'))) return recipient;
@@ -65,19 +68,28 @@ export async function requireProofForHostKeys(site: Installation): Promise<void>
 
 /**
  * Another operator may have replaced a key that this folder once proved, perhaps because it leaked.
- * @throws ColonnadeError `misconfigured` if the installation's copy has none of this folder's keys, and none is shown now
+ * @throws ColonnadeError `misconfigured` if the installation's copy has none of this folder's keys, and none is shown
+ * now, or if this folder would bring back a removed key that isn't shown
  */
 export async function requireProofForOtherKeys(
   site: Installation,
   copy: FolderCopy | undefined,
 ): Promise<void> {
-  if (copy === undefined || sharesRecipient(site, copy)) return;
-  if (site.recoveryKey !== undefined && (await findMatchingRecipient(site)) !== undefined) return;
-  const { recipients, saved_from, saved_at } = copy.record;
-  throw new ColonnadeError(
-    'misconfigured',
-    `nothing was changed: the backups are encrypted to ${recipients.join(', ')}, as applied from ${saved_from} at ${saved_at}. Update colonnade.yaml from there, or add --recovery-key FILE to switch to this folder's keys`,
-  );
+  if (copy === undefined) return;
+  const { recipients, removed_recipients: removed = [], saved_from, saved_at } = copy.record;
+  const isShown = async (keys?: string[]) =>
+    site.recoveryKey !== undefined && (await findMatchingRecipient(site, keys)) !== undefined;
+  if (!sharesRecipient(site, copy) && !(await isShown()))
+    throw new ColonnadeError(
+      'misconfigured',
+      `nothing was changed: the backups are encrypted to ${recipients.join(', ')}, as applied from ${saved_from} at ${saved_at}. Update colonnade.yaml from there, or add --recovery-key FILE to switch to this folder's keys`,
+    );
+  for (const key of listBackupRecipients(site.config))
+    if (removed.includes(key) && !(await isShown([key])))
+      throw new ColonnadeError(
+        'misconfigured',
+        `nothing was changed: colonnade.yaml would encrypt the backups to ${key} again, but that key was removed. Update the file from ${saved_from}, or add --recovery-key FILE with that key to bring it back`,
+      );
 }
 
 /** @throws any error from `requireRecoveryKeyProof` */

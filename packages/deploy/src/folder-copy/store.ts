@@ -23,6 +23,8 @@ const zCopyRecord = z.looseObject({
   saved_from: z.string(),
   root_keys: z.array(z.string()),
   recipients: z.array(z.string()),
+  /** The recipients that an earlier copy had, and this one lacks. */
+  removed_recipients: z.array(z.string()).optional(),
   digest: z.string(),
   /** A salted digest of each file. */
   files: z.record(z.string(), z.string()),

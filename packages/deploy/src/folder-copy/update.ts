@@ -232,9 +232,15 @@ async function createCopy(
       saved_from: `${hostname()}:${site.dir}`,
       root_keys: listRootKeyIds(site),
       recipients,
+      removed_recipients: listRemovedRecipients(previous, recipients),
       digest,
       files,
     },
     encrypted: await encryptBytes(isTooLarge ? gzipSync(tar) : tar, recipients),
   };
+}
+
+function listRemovedRecipients(previous: FolderCopy | undefined, current: readonly string[]): string[] {
+  const { recipients = [], removed_recipients: removed = [] } = previous?.record ?? {};
+  return [...removed, ...recipients].filter((recipient) => !current.includes(recipient));
 }
