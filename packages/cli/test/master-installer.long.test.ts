@@ -5,7 +5,6 @@ import { after, test } from 'node:test';
 import { rootCertificates } from 'node:tls';
 import { createTypedApiClient } from '@colonnade/api-client';
 import { createBundledCli, getStackEnv } from '@colonnade/test-support/cli/harness';
-import { runAsOnTerminal } from '@colonnade/test-support/cli/in-process';
 import { startTestStack } from '@colonnade/test-support/stack';
 import { tempDir } from '@colonnade/test-support/temp';
 import { BUNDLED_MODULE_DIR } from '../src/host/salt-module.ts';
@@ -105,17 +104,16 @@ test("a rerun prints the whole ACL line, and takes the CLI's current CA unless t
   assert.match(stderr, /from the earlier far: api_url, api_ca, host\./u);
 });
 
-test("a deleted master's inventory token is named, and a new master with its ID gets another", async () => {
+test("a deleted master's inventory token is deleted too, and a new master with its ID gets another", async () => {
   await create('brief --installer brief');
-  const advice = new RegExp(`colonnade\\s+token\\s+delete\\s+${(await listTokens('brief'))[0]?.id}`, 'u');
-  for (const line of ['master delete brief --yes', 'master create brief'])
-    assert.match((await runAsOnTerminal(line.split(' '), { env: cli.env, cwd: cli.dir })).output, advice);
+  const [first] = await listTokens('brief');
   assert.partialDeepStrictEqual(await cli.pipe(['master', 'delete', 'brief', '--yes']), {
     code: 0,
     stderr: '',
   });
-  assert.match((await create('brief --installer brief')).stderr, advice);
-  assert.equal((await listTokens('brief')).length, 2);
+  await create('brief --installer brief');
+  const tokens = await listTokens('brief');
+  assert.deepEqual([tokens.length, tokens[0]?.id === first?.id], [1, false]);
 });
 
 test('more tokens for an existing master are announced', async () => {

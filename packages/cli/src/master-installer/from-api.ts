@@ -14,7 +14,6 @@ import {
   prepareInstallerFile,
   writeInstaller,
 } from './installer-file.ts';
-import { warnAboutLeftoverTokens } from './leftover-tokens.ts';
 import { addLocalRedisPassword, findLocalStart, type LocalStart, readLocalBridgeKey } from './local-start.ts';
 import { readOptionsFile } from './options-file.ts';
 import { addTokens } from './tokens.ts';
@@ -48,7 +47,6 @@ export async function createMasterWithInstaller(
     const { token, bridge } = await api.call('POST /masters', { body });
     Object.assign(files, { token: token.token, 'redis-password': bridge.redis_password });
     delete files['inventory-token'];
-    await warnAboutLeftoverTokens(session, id);
     options.bridge_key = bridge.bridge_key ?? options.bridge_key;
   } else {
     assertSameSettings(existing, body);

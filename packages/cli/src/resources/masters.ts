@@ -11,7 +11,6 @@ import {
 } from '../host/token-files.ts';
 import { createMasterWithInstaller } from '../master-installer/from-api.ts';
 import { INSTALLER_OPTION } from '../master-installer/installer-file.ts';
-import { warnAboutLeftoverTokens } from '../master-installer/leftover-tokens.ts';
 import { ACCEPT_LOSS_OPTION, confirmLoss, describeListChange } from '../terminal/losses.ts';
 import { parseOptionalSeconds } from '../terminal/option-values.ts';
 import { getAllFields, showResult } from '../terminal/results.ts';
@@ -95,8 +94,7 @@ export const MASTER_COMMANDS = [
           'users.acl': `user ${user} ${rules}`,
         });
       }
-      if (await printWriteSummary(session, master, formatCredentialLines(created, save)))
-        return await warnAboutLeftoverTokens(session, id);
+      if (await printWriteSummary(session, master, formatCredentialLines(created, save))) return;
       if (save !== undefined) {
         session.out.note(`token, redis-password and users.acl are in the folder ${save}`);
         return await showResult(session, { ...master, redis_user: user, ...bridgeKeyField }, getAllFields);
@@ -121,10 +119,7 @@ export const MASTER_COMMANDS = [
     examples: [['master delete salt-west --yes', 'without asking']],
     confirmation: ({ id }) => `delete master ${id}`,
     calls: 'DELETE /masters/:id',
-    async print(session, _response, { args: { id } }) {
-      await showResult(session, { id }, getAllFields);
-      if (session.isHumanReadable) await warnAboutLeftoverTokens(session, id);
-    },
+    print: (session, _response, { args: { id } }) => showResult(session, { id }, getAllFields),
   }),
   defineApiCommand('master enrol', {
     summary: 'create a one-time token that a master’s host exchanges for an identity',
