@@ -163,6 +163,10 @@ describeUpgrade('three hosts installed by the previous release', 3, (getSite) =>
     );
     await operator.run('! cmp -s old-token secrets/admin-token');
     await site.retryCommand('colonnade pillar reveal password --root');
+    await assert.rejects(
+      operator.run('COLONNADE_TOKEN_FILE=old-token colonnade whoami'),
+      /unknown, deleted or expired/u,
+    );
     await site.waitForSaltPassword('first');
   });
 

@@ -135,16 +135,21 @@ test('after a restart the master still works, no sample is loaded, and a new boo
     async () => record.test(await read('.colonnade/data/audit/audit.log')),
     LONG_WAIT,
   );
-  await installation.shell(`export COLONNADE_TOKEN_FILE=first-token; colonnade token delete ${id} --yes`);
+  await assert.rejects(
+    installation.shell('export COLONNADE_TOKEN_FILE=first-token; colonnade whoami'),
+    /unknown, deleted or expired/u,
+  );
+  await installation.shell('colonnade token create owner --role admin --save owner');
+  await installation.shell(`export COLONNADE_TOKEN_FILE=owner/token; colonnade token delete ${id} --yes`);
 });
 
 test('a deleted bootstrap token stays deleted, and secrets decrypt without the KEK file', async () => {
   await rm(resolvePath('.colonnade/data/secrets/pillars-kek'));
   await using installation = await start();
-  const reveal = 'export COLONNADE_TOKEN_FILE=first-token; colonnade pillar reveal pin --base';
+  const reveal = 'export COLONNADE_TOKEN_FILE=owner/token; colonnade pillar reveal pin --base';
   assert.match(await installation.shell(reveal), /^kept/u);
   await installation.shell(
-    'export COLONNADE_TOKEN_FILE=first-token; colonnade token create later --role viewer',
+    'export COLONNADE_TOKEN_FILE=owner/token; colonnade token create later --role viewer',
   );
   await assert.rejects(installation.shell('colonnade whoami'), /unknown, deleted or expired/u);
 });

@@ -169,9 +169,6 @@ export async function applyPlan(site: Installation, plan: DeploymentPlan): Promi
           'The old root key can still decrypt the state of crypto-kms. Move secrets/old-root-key* to a safe place, and apply again.',
         ]
       : []),
-    ...(replaced.includes('admin-token') && installed.some(({ files }) => 'bootstrap-token' in files)
-      ? ['The old admin token stays valid. Find it with "colonnade token list", and delete it.']
-      : []),
     ...(replaced.some((name) => /^ca\./u.test(name)) && !plan.renewed.includes('ca.crt')
       ? [
           'The CA has changed. Run "colonnade deploy master ID" for each master, and give it the new ca.crt. Other clients need that file too, at the latest when the certificates are renewed.',

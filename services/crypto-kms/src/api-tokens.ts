@@ -60,6 +60,8 @@ export type TokenRegistry = {
   removeExpired(beforeMs: number): Promise<void>;
   /** Permanently deletes every bootstrap token. */
   retireBootstrap(): Promise<void>;
+  /** Permanently deletes the earlier bootstrap tokens, provided that the registry has never seen this one. */
+  replaceBootstrap(tokenId: string): Promise<void>;
 };
 
 /** @throws ColonnadeError `misconfigured` if a registry file is corrupt; nothing is modified */
@@ -72,6 +74,16 @@ export async function openTokenRegistry(state: KmsStateStore): Promise<TokenRegi
     if (!zTokenId.safeParse(tokenId).success) return undefined;
     await state.refresh();
     return await state.read(getFilePath(tokenId), zRegisteredToken);
+  };
+  const retire = async (isRetired: (token: TokenEntry) => boolean) => {
+    await state.refresh();
+    for (const name of state.list(dir)) {
+      const existing = await state.read(path.join(dir, name), zRegisteredToken);
+      if (existing === undefined || !isRetired(existing) || existing.expires_at_ms === 0) continue;
+      // Replace the key too, so that no later start can revive the token, whatever its settings or release.
+      const tombstone = { deleted: true, expires_at_ms: 0, grant_key_hex: randomBytes(32).toString('hex') };
+      await state.replace(getFilePath(existing.token_id), zRegisteredToken, { ...existing, ...tombstone });
+    }
   };
   return {
     async find(tokenId) {
@@ -112,22 +124,17 @@ export async function openTokenRegistry(state: KmsStateStore): Promise<TokenRegi
         origin === 'api' && !deleted && expiresAtMs !== null && expiresAtMs < beforeMs;
       await removeExpiredEntries(state, dir, zRegisteredToken, isOld);
     },
-    async retireBootstrap() {
-      await state.refresh();
-      for (const name of state.list(dir)) {
-        const existing = await state.read(path.join(dir, name), zRegisteredToken);
-        if (existing?.sub !== BOOTSTRAP_SUB || existing.expires_at_ms === 0) continue;
-        // Replace the key too, so that no later start can revive the token, whatever its settings or release.
-        const tombstone = { deleted: true, expires_at_ms: 0, grant_key_hex: randomBytes(32).toString('hex') };
-        await state.replace(getFilePath(existing.token_id), zRegisteredToken, { ...existing, ...tombstone });
-      }
+    retireBootstrap: () => retire(({ sub }) => sub === BOOTSTRAP_SUB),
+    async replaceBootstrap(tokenId) {
+      if ((await read(tokenId)) === undefined)
+        await retire(({ origin, token_id: id }) => origin === 'bootstrap' && id !== tokenId);
     },
   };
 }
 
 /**
  * Registers the API token in BOOTSTRAP_TOKEN_FILE, which is the first token with reveal and admin rights. As in
- * pillar-api, a deleted bootstrap token stays deleted as long as there is another admin.
+ * pillar-api, a new token replaces the earlier ones, and a deleted one stays deleted as long as there is another admin.
  * @returns the token's public ID, and whether it is now registered
  * @throws ColonnadeError `misconfigured` if other users can read the file, it contains no API token, or the ID belongs
  * to another token
@@ -151,6 +158,8 @@ export async function registerBootstrapToken(
     expires_at_ms: null,
     origin: 'bootstrap' as const,
   };
+  // This comes first, because the next start wouldn't repeat it once the token is registered.
+  await tokenRegistry.replaceBootstrap(tokenId);
   const revive = !(await tokenRegistry.hasAdmin(Date.now()));
   try {
     await tokenRegistry.put(entry, revive);

@@ -210,20 +210,35 @@ describe('readers', () => {
 });
 
 test('a deleted bootstrap token stays deleted after a restart, but a new one is registered', async () => {
+  await using isolatedKms = await prepareKms();
   const second = makeApiToken();
-  const file = path.join(kms.dir, 'second-token');
+  const file = path.join(isolatedKms.dir, 'second-token');
   await writeFile(file, second.token, { mode: 0o600 });
-  const start = () => kms.start({ BOOTSTRAP_TOKEN_FILE: file });
+  const start = () => isolatedKms.start({ BOOTSTRAP_TOKEN_FILE: file });
+  await using _first = await isolatedKms.start();
+  const isolatedApi = await isolatedKms.bus.connectAs('pillar-api');
+  const holder = { token: second.token, sub: BOOTSTRAP_SUB };
   const use = async () => {
-    const request = { master: 'm1', lifetime_s: 60 };
-    const holder = { token: second.token, sub: BOOTSTRAP_SUB };
-    return api.request(kmsIssueMasterToken, await withGrant(holder, kmsIssueMasterToken, request), call());
+    const request = await withGrant(holder, kmsIssueMasterToken, { master: 'm1', lifetime_s: 60 });
+    return isolatedApi.request(kmsIssueMasterToken, request, call());
   };
   await assertRejectsWithCode(use(), 'unauthorized');
   await (await start())[Symbol.asyncDispose]();
   await use();
-  const request = await kms.withAdminGrant(kmsDeleteGrantKey, { token_id: second.id });
-  assert.equal((await api.request(kmsDeleteGrantKey, request, call())).deleted, true);
+  const otherAdmin = {
+    token_id: makeApiToken().id,
+    sub: 'ann',
+    rights: ['admin' as const],
+    grant_key_hex: 'ab'.repeat(32),
+    expires_at_ms: null,
+  };
+  await isolatedApi.request(
+    kmsRegisterGrantKey,
+    await withGrant(holder, kmsRegisterGrantKey, otherAdmin),
+    call(),
+  );
+  const request = await withGrant(holder, kmsDeleteGrantKey, { token_id: second.id });
+  assert.equal((await isolatedApi.request(kmsDeleteGrantKey, request, call())).deleted, true);
   await (await start())[Symbol.asyncDispose]();
   await assertRejectsWithCode(use(), 'unauthorized');
 });

@@ -129,6 +129,14 @@ export async function readBackupMasters(dir: string): Promise<{ id: string; toke
   return (await Array.fromAsync(source.readRows('masters'))).flat();
 }
 
+/** Whether the backup knows this token as a bootstrap token that was replaced or retired. */
+export async function isTokenRetiredInBackup(dir: string, tokenId: string): Promise<boolean> {
+  await using copy = await createWritableCopy(dir);
+  await using source = await openSqliteSource(toSqliteLocation(copy.dir).path);
+  const tokens = (await Array.fromAsync(source.readRows('tokens'))).flat();
+  return tokens.some(({ id, hash }) => id === tokenId && hash === '');
+}
+
 async function copyFromBackup(dir: string, target: EstateLocation): Promise<CopyReport> {
   await using copy = await createWritableCopy(dir);
   return await copyStore(toSqliteLocation(copy.dir), target);

@@ -37,6 +37,7 @@ import { cleanUpRootKeys, verifyRootKeysOnHosts } from '../root-key/hosts.ts';
 import { LOST_PROTECTOR_ADVICE } from '../root-key/protect.ts';
 import { hasEstate, requireEmptyDatabase } from '../servers/external-mongodb.ts';
 import { assertBootstrapTokenStaysRetired, deleteRetiredAdminToken } from '../token-retirement.ts';
+import { renewReplacedAdminToken } from './admin-token.ts';
 import { recordProvenBackup, verifyByTestRestore } from './drill.ts';
 import { isEstateRestored, readBackupMasters, restoreEstate } from './estate.ts';
 import { describeMissingFolders, listFoldersToRestore } from './folders.ts';
@@ -99,6 +100,7 @@ export async function restoreBackup(
   const testResult = options.verify && (await verifyByTestRestore(originalSite, dir, manifest));
   const site = unprotects ? await writePlainRootKeys(originalSite, options.confirm) : originalSite;
   await using cleaned = await cleanUpTrialBackup(site, dir, manifest);
+  await renewReplacedAdminToken(site, dir);
   await (site.config.kubernetes
     ? restoreInCluster(site, cleaned.dir, manifest, options.verify)
     : restoreOnHosts(site, cleaned.dir, manifest, { ...options, unprotects }));

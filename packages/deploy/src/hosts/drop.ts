@@ -34,13 +34,10 @@ export async function dropHost(
     const passwordAdvice = site.config.mongodb
       ? ' Change the MongoDB passwords of pillar-api and pillar-merger.'
       : '';
-    const tokenAdvice = renewals.includes('--renew admin-token')
-      ? ' Then delete the old admin token with "colonnade token delete".'
-      : '';
     const keyAdvice = wasNatsClusterMember(host, installed)
       ? 'If it ran crypto-kms, change the root key too.'
       : 'If "instances" put other services there, renew their SERVICE.nk too, and for crypto-kms change the root key.';
-    return `${host} was not wiped, and may still be running (${getErrorMessage(error)}). Unless its disk was destroyed, run "colonnade deploy apply ${renewals.join(' ')}".${tokenAdvice}${passwordAdvice} ${keyAdvice} Its certificates stay valid until they expire.`;
+    return `${host} was not wiped, and may still be running (${getErrorMessage(error)}). Unless its disk was destroyed, run "colonnade deploy apply ${renewals.join(' ')}".${passwordAdvice} ${keyAdvice} Its certificates stay valid until they expire.`;
   } finally {
     for (const owner of [...THIRD_PARTY_SERVERS, 'proxy', 'route', 'exchange-route'])
       for (const extension of ['crt', 'key']) site.secrets.remove(`${owner}-${host}.${extension}`);

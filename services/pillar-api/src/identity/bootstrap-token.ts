@@ -7,7 +7,12 @@ import { hashToken, isLiveAdmin } from '../auth/api-token.ts';
 import type { InstallationMonitor } from '../installation/monitor.ts';
 import type { KmsClient } from '../kms/kms.ts';
 import type { Telemetry } from '../telemetry.ts';
-import { isRetiredBootstrapToken } from './retired-token.ts';
+import {
+  auditRetiredTokens,
+  buildRetiredRecord,
+  isFromBootstrapFile,
+  isRetiredBootstrapToken,
+} from './retired-token.ts';
 
 type Deps = {
   store: Pick<EstateStore, 'getToken' | 'listTokens' | 'write'>;
@@ -35,7 +40,7 @@ export async function registerFirstAdmin(deps: Deps): Promise<void> {
 }
 
 /**
- * Registers a new token alongside the existing admins, for example after a restore when the old token is lost.
+ * Registers a new token in place of the earlier bootstrap tokens, after a renewal or a restore. Other admins stay.
  * crypto-kms must have read the token from its own file too. Because crypto-kms remembers deletions, a token that an
  * admin deleted stays deleted.
  * @returns false if crypto-kms does not know the token yet, since it may restart later than this process
@@ -60,7 +65,11 @@ export async function registerNewAdmin(
   });
   // Write the audit record first, so that no admin is ever created without one.
   await span.complete({ code: 201 });
-  await register(deps, bootstrapToken);
+  const replacedIds = (await deps.store.listTokens())
+    .filter((token) => isFromBootstrapFile(token) && token.id !== bootstrapToken.id)
+    .map(({ id }) => id);
+  await register(deps, bootstrapToken, replacedIds);
+  await auditRetiredTokens(deps.auditor, replacedIds);
   return true;
 }
 
@@ -86,6 +95,7 @@ function findToken(file: string): ReturnType<typeof readToken> | undefined {
 async function register(
   { store, telemetry }: Deps,
   { id, token }: ReturnType<typeof readToken>,
+  replacedIds: readonly string[] = [],
 ): Promise<void> {
   const nowMs = Date.now();
   const record = {
@@ -98,7 +108,13 @@ async function register(
     expiresAtMs: undefined,
     lastUsedAtMs: undefined,
   } as const;
-  const mutations = [{ kind: 'token.put', expect: 'absent', record }] as const;
+  const mutations = [
+    { kind: 'token.put', expect: 'absent', record } as const,
+    ...replacedIds.map(
+      (oldId) =>
+        ({ kind: 'token.put', expect: undefined, record: buildRetiredRecord(oldId, nowMs) }) as const,
+    ),
+  ];
   try {
     await store.write({ mutations, events: [], by: BOOTSTRAP_SUB, atMs: nowMs });
     telemetry.bootstrapped({ tokenId: id });

@@ -3,7 +3,7 @@
 import type { Auditor } from '@colonnade/audit';
 import { BOOTSTRAP_SUB, ColonnadeError } from '@colonnade/contracts';
 import type { ApiTokenRecord, EstateStore } from '@colonnade/estate-store';
-import { isSignIn } from '../auth/api-token.ts';
+import { isSignIn, type TokenDraft } from '../auth/api-token.ts';
 import { isRevocation } from '../auth/revocations.ts';
 
 /**
@@ -18,6 +18,15 @@ const isBootstrapToken = (token: ApiTokenRecord) =>
 export const isRetiredBootstrapToken = (token: ApiTokenRecord): boolean =>
   isBootstrapToken(token) && token.hash === '';
 
+export function buildRetiredRecord(id: string, atMs: number): TokenDraft {
+  const times = { createdAtMs: atMs, expiresAtMs: atMs, lastUsedAtMs: undefined };
+  return { id, hash: '', sub: BOOTSTRAP_SUB, roles: [], scopedRoles: [], ...times };
+}
+
+/** Whether the token came from BOOTSTRAP_TOKEN_FILE. One that an admin created under the same name has `makers`. */
+export const isFromBootstrapFile = (token: ApiTokenRecord): boolean =>
+  isBootstrapToken(token) && token.hash !== '' && token.makers === undefined;
+
 /**
  * Removes the hash and roles from every bootstrap token, including any that a restore brought back.
  * @returns the IDs of the newly retired tokens
@@ -29,10 +38,8 @@ export async function retireBootstrapTokens(
   const tokens = (await store.listTokens()).filter(isBootstrapToken);
   const put = (id: string, expect: 'absent' | undefined) => {
     const atMs = Date.now();
-    const times = { createdAtMs: atMs, expiresAtMs: atMs, lastUsedAtMs: undefined };
-    const record = { id, hash: '', sub: BOOTSTRAP_SUB, roles: [], scopedRoles: [], ...times };
     return store.write({
-      mutations: [{ kind: 'token.put', expect, record }],
+      mutations: [{ kind: 'token.put', expect, record: buildRetiredRecord(id, atMs) }],
       events: [],
       by: 'pillar-api',
       atMs,

@@ -1,0 +1,15 @@
+import { parseApiTokenId } from '@colonnade/contracts';
+import { type Installation, isBootstrapTokenRetired } from '../installation.ts';
+import { isTokenRetiredInBackup } from './estate.ts';
+
+/** A copy of `secrets` may be older than the backup. Its admin token would then lock the operator out of the restore. */
+export async function renewReplacedAdminToken(site: Installation, dir: string): Promise<void> {
+  const { secrets } = site;
+  const id = isBootstrapTokenRetired(site) ? undefined : parseApiTokenId(secrets.find('admin-token') ?? '');
+  if (id === undefined || !(await isTokenRetiredInBackup(dir, id))) return;
+  secrets.remove('admin-token');
+  secrets.adminToken();
+  site.print(
+    `${secrets.path('admin-token')} has a new token, because its old one was revoked before the backup`,
+  );
+}
