@@ -1,6 +1,6 @@
 // A search by name also finds the records that a renamed pillar left under its other names.
 import { buildPillarObjectRef } from '@colonnade/audit';
-import { parseEnv } from '@colonnade/contracts';
+import { LOOKUP_PILLAR_PREFIX, parseEnv } from '@colonnade/contracts';
 import type { ParsedEvent } from './parse-message.ts';
 import { getEventCluster, getPillarId } from './summarize.ts';
 
@@ -19,9 +19,13 @@ export type PillarAliases = {
 type NameSpan = { name: string; namespace: string | undefined; startMs: number; endMs: number };
 
 /** Finds the pillars that were renamed to or from a name. `renames` must be in the order of the log. */
-export function buildPillarAliases(name: string, renames: readonly Rename[]): PillarAliases {
+export function buildPillarAliases(name: string, renames: readonly Rename[], anyCase = false): PillarAliases {
+  const fold = (text: string) => (anyCase ? text.toLowerCase() : text);
+  const names = [name, `${LOOKUP_PILLAR_PREFIX}${name}`].map(fold);
   const histories = [...Map.groupBy(renames, ({ pid }) => pid)].filter(([, history]) =>
-    history.some(({ from, to }) => from.name !== to.name && (from.name === name || to.name === name)),
+    history.some(
+      ({ from, to }) => from.name !== to.name && [from, to].some((end) => names.includes(fold(end.name))),
+    ),
   );
   const pids = new Set(histories.map(([pid]) => pid));
   const spans = histories.flatMap(([, history]) => listNameSpans(history));
@@ -30,8 +34,9 @@ export function buildPillarAliases(name: string, renames: readonly Rename[]): Pi
     matches(event) {
       const pid = getPillarId(event);
       if (pid !== '') return pids.has(pid);
-      // crypto-kms doesn't know IDs, so its record of a reveal has only the name that the pillar had at the time.
       const object = (event.objectRef ?? {}) as Record<string, unknown>;
+      if (object.subresource === 'secret') return typeof object.uid === 'string' && pids.has(object.uid);
+      // crypto-kms doesn't know IDs, so its record of a reveal has only the name that the pillar had at the time.
       if (object.resource !== 'pillars' || getEventCluster(event).cluster) return false;
       const atMs = Date.parse(String(event.stageTimestamp));
       return spans.some(

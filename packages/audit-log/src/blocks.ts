@@ -49,6 +49,8 @@ type Block<T> = {
   start: number;
   /** When the last record was stored, or 0. */
   newestNs: bigint;
+  /** Where the last record's line ends in the log, or 0. */
+  logEnd: number;
   skippedOldest: string;
   /** Returns the lines that the search has to examine, oldest first. */
   readLines(): Promise<ExaminedLine<T>[]>;
@@ -94,9 +96,11 @@ export async function* readBlocksBackward<T>(
       readAllFrom = start;
       continue;
     }
+    const last = skipped?.last ?? findLastEntry(block)?.record;
     yield {
       start,
-      newestNs: (skipped?.last ?? findLastEntry(block)?.record)?.storedAtNs ?? 0n,
+      newestNs: last?.storedAtNs ?? 0n,
+      logEnd: last?.end ?? 0,
       skippedOldest: skipped?.oldest ?? '',
       readLines: async () => lines ?? readAllLines(file, block, search),
     };

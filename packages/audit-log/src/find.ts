@@ -6,6 +6,7 @@ import type { JournalRecord } from './journal.ts';
 import { listSearchableSegments, readLogLayout } from './kept-index.ts';
 import { isSegmentOlderThan, readLatestTimesCache } from './latest-times.ts';
 import { hasNeedle } from './needles.ts';
+import { findNewestEvents } from './newest-first.ts';
 import { findSkippableOldLines } from './old-lines.ts';
 import { type ParsedEvent, parseAuditEvent } from './parse-message.ts';
 import { type AuditLogQuery, buildQueryNeedles, createEventMatcher, parseOptionalTime } from './query.ts';
@@ -38,9 +39,7 @@ export async function* findEvents(
   { range, writtenSinceMs, onSkipped = () => {} }: FindEventsOptions = {},
 ): AsyncGenerator<{ file: string; line: string; event: ParsedEvent }> {
   const sinceMs = parseOptionalTime(query.since);
-  const aliases = query.name ? await findRenamedPillars(logPath, query.name, { sinceMs }) : undefined;
-  const matches = createEventMatcher(query, aliases);
-  const needles = buildQueryNeedles(query, aliases);
+  const { matches, needles } = await prepareSearch(logPath, query);
   const isWanted = (record: JournalRecord, bytes: Buffer) =>
     (range === undefined || isInRange(record, range)) && (needles === undefined || hasNeedle(bytes, needles));
   const parts = await listSearchableSegments(logPath);
@@ -70,6 +69,29 @@ export async function* findEvents(
       throw new ColonnadeError('not_found', message, { cause: error });
     }
   }
+}
+
+/**
+ * Whether any event matches. This is faster than `findEvents`, because it verifies only the lines that may match.
+ * @throws the same errors as `findNewestEvents`
+ */
+export async function hasMatchingEvent(logPath: string, query: AuditLogQuery): Promise<boolean> {
+  const { matches, needles } = await prepareSearch(logPath, query);
+  const { items } = await findNewestEvents(logPath, {
+    pick: (event) => matches(event) || undefined,
+    needles,
+    limit: 1,
+    sinceMs: parseOptionalTime(query.since),
+    budgetMs: Number.POSITIVE_INFINITY,
+  });
+  return items.length > 0;
+}
+
+async function prepareSearch(logPath: string, query: AuditLogQuery) {
+  const { name, since, anyCase } = query;
+  const sinceMs = parseOptionalTime(since);
+  const aliases = name ? await findRenamedPillars(logPath, name, { sinceMs, anyCase }) : undefined;
+  return { matches: createEventMatcher(query, aliases), needles: buildQueryNeedles(query, aliases) };
 }
 
 /** If the active file has been rotated since it was listed, returns it under its new name, and the files after it. */

@@ -14,7 +14,7 @@ export {
   readRawLines,
 } from './files.ts';
 export { applyLevelFilter, createPolicyFilter, type EventLevelFilter, toAuditAttributes } from './filter.ts';
-export { type FindEventsOptions, findEvents } from './find.ts';
+export { type FindEventsOptions, findEvents, hasMatchingEvent } from './find.ts';
 export { type FollowOptions, followLog } from './follow.ts';
 export {
   buildKeptIndexAuditId,
@@ -81,6 +81,7 @@ export {
   isRoutineEvent,
   summarizeEvent,
 } from './summarize.ts';
+export type { TimeMarkCache } from './time-marks.ts';
 export type { ChainPoint, ChainViolation, LogVerificationResult, SequenceAndTime } from './verification.ts';
 export type { SequenceRange, SkippedLines } from './verified-lines.ts';
 export { compareWithJournal, findMissingSequences, readVerifiedLines } from './verified-lines.ts';

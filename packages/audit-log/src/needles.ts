@@ -1,7 +1,7 @@
 // Looking for bytes is about fifty times as fast as parsing a line, so a search first rules out the lines that can't match.
 
 /** A line can match a search only if it contains one of these, or a `\u` escape for one of their characters. */
-export type Needles = readonly Buffer[];
+export type Needles = { texts: readonly Buffer[]; anyCase: boolean };
 
 const ASCII_ESCAPE = Buffer.from('\\u00');
 /** JSON has other escapes for these characters, and URIs encode the characters that the second pattern matches. */
@@ -17,6 +17,7 @@ const MAX_PROBE_BYTES = 7;
 /** A shorter probe would match too often. */
 const MIN_PROBE_BYTES = 3;
 const NEWLINE = 0x0a;
+const LOWERCASE_BIT = 0x20;
 
 /** Returns text that appears in every JSON spelling of this string, unless the spelling has a `\u` escape. */
 export function getStringNeedle(text: string): string {
@@ -37,18 +38,25 @@ function pickLongestPart(text: string, separator: RegExp, opening: string): stri
 }
 
 /** Returns undefined if these alternatives can't rule out lines cheaply. */
-export function buildNeedles(alternatives: readonly string[]): Needles | undefined {
+export function buildNeedles(alternatives: readonly string[], anyCase = false): Needles | undefined {
   if (alternatives.length > MAX_NEEDLES || alternatives.some(({ length }) => length < 2)) return undefined;
-  return alternatives.map((text) => Buffer.from(text, 'latin1'));
+  const texts = new Set(alternatives.map((text) => (anyCase ? text.toLowerCase() : text)));
+  return { texts: Array.from(texts, (text) => Buffer.from(text, 'latin1')), anyCase };
+}
+
+/** Every Latin-1 character has a lowercase form of one byte, so offsets stay the same. */
+function foldCase(bytes: Buffer, { anyCase }: Needles): Buffer {
+  return anyCase ? Buffer.from(bytes.toString('latin1').toLowerCase(), 'latin1') : bytes;
 }
 
 /** Returns the offset of a needle in each line that has one, in ascending order. A line may appear once per needle. */
-export function findNeedles(bytes: Buffer, needles: Needles): number[] {
+export function findNeedles(lines: Buffer, needles: Needles): number[] {
+  const bytes = foldCase(lines, needles);
   const counts = new Uint16Array(256);
   for (let i = Math.min(bytes.length, SAMPLE_BYTES) - 1; i >= 0; i -= 1)
     (counts[bytes[i] as number] as number) += 1;
   const offsets: number[] = [];
-  for (const needle of needles) {
+  for (const needle of needles.texts) {
     // Start from the needle's rarest byte. Most needles begin with a quote, which is the most common one.
     const starts = needle.subarray(0, Math.max(1, needle.length - MIN_PROBE_BYTES + 1));
     const frequencies = Array.from(starts, (byte) => counts[byte] as number);
@@ -70,11 +78,12 @@ export function findNeedles(bytes: Buffer, needles: Needles): number[] {
 }
 
 /** Ignores the escapes of other characters, because Kubernetes escapes every `&` in a URI. */
-function findEscape(bytes: Buffer, needles: Needles, from: number): number {
+function findEscape(bytes: Buffer, { texts, anyCase }: Needles, from: number): number {
   for (let at = bytes.indexOf(ASCII_ESCAPE, from); at >= 0; at = bytes.indexOf(ASCII_ESCAPE, at + 1)) {
     const digits = at + ASCII_ESCAPE.length;
     const code = Number.parseInt(bytes.toString('latin1', digits, digits + 2), 16);
-    if (needles.some((needle) => needle.includes(code))) return at;
+    if (texts.some((text) => text.includes(code) || (anyCase && text.includes(code | LOWERCASE_BIT))))
+      return at;
   }
   return -1;
 }
@@ -85,5 +94,6 @@ function hasNeedleAt(bytes: Buffer, needle: Buffer, offset: number): boolean {
 }
 
 export function hasNeedle(line: Buffer, needles: Needles): boolean {
-  return needles.some((needle) => line.includes(needle)) || findEscape(line, needles, 0) >= 0;
+  const bytes = foldCase(line, needles);
+  return needles.texts.some((text) => bytes.includes(text)) || findEscape(bytes, needles, 0) >= 0;
 }

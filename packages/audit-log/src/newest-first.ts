@@ -16,6 +16,7 @@ import {
   type JournalLocation,
 } from './position.ts';
 import { pickEarlierTimestamp } from './routine-stretches.ts';
+import { createRecentOffsetFinder, type TimeMarkCache } from './time-marks.ts';
 
 const CATCH_UP_POLL_MS = 50;
 
@@ -26,8 +27,9 @@ export type NewestEventsSearch<T> = BlockSearch<T> & {
   /** Where to continue if `after` is missing or does not name a file of this log. */
   position?: AuditPosition | undefined;
   withPosition?: boolean | undefined;
-  /** The search stops at records older than this time, in epoch milliseconds. */
+  /** The search skips the parts of the log that are older than this time, in epoch milliseconds. */
   sinceMs?: number | undefined;
+  timeCache?: TimeMarkCache | undefined;
   /** The time budget. Once it is used up, the search does not start another block. */
   budgetMs: number;
   /** Returns an empty page, whose cursor points to where this page would have begun. */
@@ -56,7 +58,7 @@ type FileHeader = {
   /** Whether the file begins with the first record of the stream. */
   isStart: boolean;
 };
-type LogFile = FileHeader & { log: string; journal: string };
+type LogFile = FileHeader & { name: string; log: string; journal: string };
 type Listing = readonly (LogSegment & { log: string })[];
 
 /**
@@ -71,7 +73,7 @@ export async function findNewestEvents<T>(
   const deadlineMs = performance.now() + search.budgetMs;
   for (;;) {
     const listing = await listSearchableSegments(logPath);
-    const page = readPage(listing, search, deadlineMs);
+    const page = readPage(logPath, listing, search, deadlineMs);
     await Promise.allSettled([page]);
     // Files are read by name, so a rotation may have cut the page short or made it fail. In that case, read it again.
     if (isDeepStrictEqual(listing, await listSearchableSegments(logPath))) return page;
@@ -79,6 +81,7 @@ export async function findNewestEvents<T>(
 }
 
 async function readPage<T>(
+  logPath: string,
   listing: Listing,
   search: NewestEventsSearch<T>,
   deadlineMs: number,
@@ -98,11 +101,19 @@ async function readPage<T>(
     ...(await buildPositionField({ journal, offset })),
   });
   const count = files.findIndex(({ journal }) => journal === pageStart?.journal) + 1;
+  // Set once the search has come to records that were stored too early.
+  let findRecentOffset: Awaited<ReturnType<typeof createRecentOffsetFinder>> | undefined;
   for (const file of files.slice(0, count).reverse()) {
     const end = file.journal === pageStart?.journal ? pageStart.offset : Number.POSITIVE_INFINITY;
     if (search.isPostponed) return stopAt(file, Math.min(end, (await stat(file.journal)).size));
-    for await (const { start, newestNs, skippedOldest, readLines } of readBlocksBackward(file, end, search)) {
-      if (newestNs > 0n && Number(newestNs / 1_000_000n) < sinceMs - CLOCK_SKEW_MS) return page;
+    let recentOffset = await findRecentOffset?.(file);
+    const blocks = recentOffset === Number.POSITIVE_INFINITY ? [] : readBlocksBackward(file, end, search);
+    for await (const { start, newestNs, logEnd, skippedOldest, readLines } of blocks) {
+      if (newestNs > 0n && Number(newestNs / 1_000_000n) < sinceMs - CLOCK_SKEW_MS) {
+        findRecentOffset ??= await createRecentOffsetFinder(logPath, sinceMs, search.timeCache);
+        recentOffset ??= await findRecentOffset(file);
+        if (logEnd <= recentOffset) break;
+      }
       page.oldest = pickEarlierTimestamp(page.oldest, skippedOldest);
       for (const { from, line } of (await readLines()).reverse()) {
         if (line === undefined) page.unverified += 1;
@@ -112,9 +123,10 @@ async function readPage<T>(
       }
       if (performance.now() > deadlineMs) return stopAt(file, start);
     }
+    if (findRecentOffset && file !== files[0] && performance.now() > deadlineMs) return stopAt(file, 0);
   }
   const [first] = files;
-  if (!search.withPosition || first?.isStart) return page;
+  if (!search.withPosition || first?.isStart || findRecentOffset) return page;
   if (first === undefined || pageStart === undefined)
     return { ...page, position: search.position ?? NEWEST_POSITION };
   return { ...page, ...(await buildPositionField({ journal: first.journal, offset: 0 })) };
@@ -150,9 +162,9 @@ async function findPageStart(
 /** The files that have a journal, oldest first. */
 async function readHeaders(listing: Listing): Promise<LogFile[]> {
   const files: LogFile[] = [];
-  for (const { log, journal } of listing) {
+  for (const { name, log, journal } of listing) {
     const header = journal === undefined ? undefined : await readHeader(journal);
-    if (journal !== undefined && header !== undefined) files.push({ ...header, log, journal });
+    if (journal !== undefined && header !== undefined) files.push({ ...header, name, log, journal });
   }
   return files;
 }

@@ -45,16 +45,17 @@ export async function findSkippableOldLines(
 /** Returns an offset in the first line whose timestamp is wanted or unusually spelled, or infinity if there is none. */
 export async function findOffsetByTimestamp(
   log: string,
-  isWanted: (timeMs: number) => boolean,
+  isWanted: (timeMs: number, offset: number) => boolean,
+  from = 0,
 ): Promise<number> {
-  let offset = 0;
+  let offset = from;
   let partial = '';
-  for await (const chunk of readChunks(log)) {
+  for await (const chunk of readChunks(log, from)) {
     const end = chunk.lastIndexOf(NEWLINE) + 1;
     if (end > 0) {
       const lines = partial + chunk.toString('latin1', 0, end);
       for (const { 1: time, index } of lines.matchAll(TIMESTAMP))
-        if (time === undefined || isWanted(Date.parse(time))) return offset + index;
+        if (time === undefined || isWanted(Date.parse(time), offset + index)) return offset + index;
       offset += lines.length;
       partial = '';
     }

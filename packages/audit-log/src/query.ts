@@ -1,12 +1,19 @@
 import {
   CLUSTER_ANNOTATION,
+  ENVIRONMENT_ANNOTATION,
+  getLookupName,
+  LOOKUP_ANNOTATION,
+  LOOKUP_PILLAR_PREFIX,
+  MINION_ANNOTATION,
   PARENT_REQUEST_ANNOTATION,
   SIGN_IN_ID_ANNOTATION,
   TOKEN_ID_ANNOTATION,
 } from '@colonnade/contracts';
 import type { PillarAliases } from './aliases.ts';
+import { expandResource, expandVerb } from './filter-words.ts';
 import { buildNeedles, getSegmentNeedle, getStringNeedle, type Needles } from './needles.ts';
 import type { ParsedEvent } from './parse-message.ts';
+import { getCreatedId } from './summarize.ts';
 
 /** Search criteria. An omitted field matches everything. Times are RFC 3339 and inclusive. */
 export type AuditLogQuery = {
@@ -25,7 +32,11 @@ export type AuditLogQuery = {
   cluster?: string;
   since?: string;
   until?: string;
+  /** Ignores letter case in `user`, `namespace`, `name` and `cluster`, which is slower. */
+  anyCase?: boolean | undefined;
 };
+
+type Fields = Readonly<Record<string, unknown>>;
 
 /** @param aliases the pillars that match `query.name`, whatever a record calls them */
 export function createEventMatcher(
@@ -34,49 +45,74 @@ export function createEventMatcher(
 ): (event: ParsedEvent) => boolean {
   const since = parseOptionalTime(query.since);
   const until = parseOptionalTime(query.until);
-  const { auditID, user, tokenId, verb, resource, namespace, name, cluster } = query;
+  const { auditID, user, tokenId, verb, resource, namespace, name, cluster, anyCase } = query;
   // A client may have chosen an ID with the prefix.
   const auditIDs: unknown[] = auditID === undefined ? [] : [auditID, stripUrnPrefix(auditID)];
+  const verbs: unknown[] = verb === undefined ? [] : expandVerb(verb);
+  const resources: unknown[] = resource === undefined ? [] : expandResource(resource);
+  const isSame = (stored: unknown, text: string) =>
+    anyCase && typeof stored === 'string' ? stored.toLowerCase() === text.toLowerCase() : stored === text;
+  const hasNamespace = (object: Fields, annotations: Fields, text: string) =>
+    isSame(object.namespace, text) ||
+    isSame(object.namespace, `collection:${text}`) ||
+    isSame(annotations[MINION_ANNOTATION], text) ||
+    (object.namespace === 'root' && isSame(annotations[ENVIRONMENT_ANNOTATION] ?? 'base', text));
+  const hasName = (event: ParsedEvent, object: Fields, annotations: Fields, text: string) =>
+    isSame(object.name || getCreatedId(event), text) ||
+    isSame(object.name, `${LOOKUP_PILLAR_PREFIX}${text}`) ||
+    isSame(annotations[LOOKUP_ANNOTATION], getLookupName(text) ?? text) ||
+    (object.resource === 'minions' && isSame(joinFields(object.namespace, object.name), text));
   return (event) => {
-    const object = (event.objectRef ?? {}) as Record<string, unknown>;
-    const annotations = (event.annotations ?? {}) as Record<string, unknown>;
+    const object = (event.objectRef ?? {}) as Fields;
+    const annotations = (event.annotations ?? {}) as Fields;
     const users = [event.user, event.impersonatedUser] as ({ username?: unknown } | undefined)[];
     const time = Date.parse(String(event.stageTimestamp));
     return (
       (auditID === undefined ||
         auditIDs.includes(event.auditID) ||
         auditIDs.includes(annotations[PARENT_REQUEST_ANNOTATION])) &&
-      (user === undefined || users.some((candidate) => candidate?.username === user)) &&
+      (user === undefined || users.some((candidate) => isSame(candidate?.username, user))) &&
       (tokenId === undefined || hasTokenId(event, tokenId)) &&
-      (verb === undefined || event.verb === verb) &&
+      (verb === undefined ||
+        verbs.includes(event.verb) ||
+        // An action such as `approve` is a subresource. Each reveal already has a record with that verb.
+        (object.subresource !== 'reveal' && verbs.includes(object.subresource))) &&
       (resource === undefined ||
-        object.resource === resource ||
-        (typeof object.subresource === 'string' &&
-          `${object.resource}/${object.subresource}` === resource)) &&
-      (namespace === undefined || object.namespace === namespace) &&
-      (name === undefined || object.name === name || aliases?.matches(event) === true) &&
-      (cluster === undefined || annotations[CLUSTER_ANNOTATION] === cluster) &&
+        resources.includes(object.resource) ||
+        resources.includes(joinFields(object.resource, object.subresource))) &&
+      (namespace === undefined || hasNamespace(object, annotations, namespace)) &&
+      (name === undefined || hasName(event, object, annotations, name) || aliases?.matches(event) === true) &&
+      (cluster === undefined || isSame(annotations[CLUSTER_ANNOTATION], cluster)) &&
       (since === undefined || time >= since) &&
       (until === undefined || time <= until)
     );
   };
 }
 
+function joinFields(first: unknown, second: unknown): string | undefined {
+  return typeof first === 'string' && typeof second === 'string' ? `${first}/${second}` : undefined;
+}
+
 /** Returns the needles for the criterion that usually matches the fewest lines, or undefined if none helps. */
 export function buildQueryNeedles(
-  { auditID, tokenId, uid, name, user, cluster, namespace, resource, verb }: AuditLogQuery & { uid?: string },
+  query: AuditLogQuery & { uid?: string },
   aliases?: PillarAliases,
 ): Needles | undefined {
+  const { auditID, tokenId, uid, name, user, cluster, namespace, resource, verb, anyCase } = query;
   const criteria = [
     auditID && [getSegmentNeedle(stripUrnPrefix(auditID))],
     tokenId && [getSegmentNeedle(tokenId)],
     uid && [getSegmentNeedle(uid)],
-    name && [name, ...(aliases?.texts ?? [])].map(getSegmentNeedle),
+    name && [getLookupName(name) ?? name, ...(aliases?.texts ?? [])].map(getSegmentNeedle),
     user && [getStringNeedle(user)],
-    resource && [getSegmentNeedle(resource.slice(resource.lastIndexOf('/') + 1))],
-    ...[namespace, cluster, verb].map((text) => text && [getStringNeedle(text)]),
+    resource &&
+      expandResource(resource).map((text) => getSegmentNeedle(text.slice(text.lastIndexOf('/') + 1))),
+    namespace &&
+      (namespace.toLowerCase() === 'base' ? [namespace, 'root'] : [namespace]).map(getSegmentNeedle),
+    cluster && [getStringNeedle(cluster)],
+    verb && expandVerb(verb).map(getStringNeedle),
   ];
-  return criteria.map((texts) => (texts ? buildNeedles(texts) : undefined)).find(Boolean);
+  return criteria.map((texts) => (texts ? buildNeedles(texts, anyCase) : undefined)).find(Boolean);
 }
 
 function hasTokenId({ annotations, user }: ParsedEvent, id: string): boolean {

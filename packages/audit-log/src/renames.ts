@@ -25,6 +25,7 @@ export type RenameCache = {
 export type RenameSearch = {
   /** Ignores earlier renames, in epoch milliseconds. */
   sinceMs?: number | undefined;
+  anyCase?: boolean | undefined;
   cache?: RenameCache | undefined;
   /** On the `performance` clock. The search gives up after the first file that it finishes reading later than this. */
   deadlineMs?: number | undefined;
@@ -50,7 +51,7 @@ const NEWLINE = 0x0a;
 export async function findRenamedPillars(
   logPath: string,
   name: string,
-  { sinceMs = 0, cache, deadlineMs = Number.POSITIVE_INFINITY }: RenameSearch = {},
+  { sinceMs = 0, anyCase, cache, deadlineMs = Number.POSITIVE_INFINITY }: RenameSearch = {},
 ): Promise<PillarAliases | undefined> {
   const found: Rename[] = [];
   const segments = await listSearchableSegments(logPath);
@@ -63,7 +64,7 @@ export async function findRenamedPillars(
     for (const rename of renames) if (rename.atMs >= sinceMs) found.push(rename);
     if (isNew && log !== segments.at(-1)?.log && performance.now() > deadlineMs) return undefined;
   }
-  return buildPillarAliases(name, found);
+  return buildPillarAliases(name, found, anyCase);
 }
 
 async function readRenames(

@@ -72,7 +72,7 @@ export function summarizeEvent(event: ParsedEvent): AuditEntry {
 }
 
 /** The ID of a newly created object appears only in the response's location. */
-function getCreatedId({ annotations }: ParsedEvent): string {
+export function getCreatedId({ annotations }: ParsedEvent): string {
   return unescapePath(getStringField(annotations, 'colonnade/location').split('/').at(-1) ?? '');
 }
 

@@ -21,6 +21,7 @@ import {
   type StretchCache,
   selectRecurringStretches,
   summarizeEvent,
+  type TimeMarkCache,
 } from '@colonnade/audit-log';
 import { type Bus, type BusRoute, createBusRoute } from '@colonnade/bus';
 import {
@@ -47,6 +48,8 @@ type SearchResponse = ReturnType<typeof auditSearch.response.parse>;
 const MAX_STRETCHES = 80_000;
 /** Several times the number of files that a log keeps by default. */
 const MAX_RENAME_FILES = 10_000;
+/** About 10 MB, or 12 GB of log. Rotated files need none once `audit.log.times` has them. */
+const MAX_TIME_MARKS = 200_000;
 
 /** Creates the cache of log ranges that hold only routine records. The writer and the searches share it. */
 export function createStretchCache(): StretchCache {
@@ -63,6 +66,10 @@ export function createSearchBusRoute(
 ): BusRoute {
   const readState = () => bus.readConsumerState(logCopy ? auditCopyConsumer : auditFileConsumer);
   const renameCache: RenameCache = new LRUCache({ max: MAX_RENAME_FILES });
+  const timeCache: TimeMarkCache = new LRUCache<string, NonNullable<ReturnType<TimeMarkCache['get']>>>({
+    maxSize: MAX_TIME_MARKS,
+    sizeCalculation: ({ marks }) => marks.length + 1,
+  });
   return createBusRoute(logCopy ? auditSearchLogCopy : auditSearch, async (request, call) => {
     if (logPath === '-' || logFormat !== 'json') {
       const requirement = 'audit-sink must write to a file (AUDIT_LOG_PATH) with AUDIT_LOG_FORMAT=json';
@@ -79,6 +86,7 @@ export function createSearchBusRoute(
       Math.min(LIMITS.auditSearchMs, remainingMs(call) / 2),
       stretchCache,
       renameCache,
+      timeCache,
     );
     const start = await readLogCoverage(logPath, sinceMs);
     return {
@@ -94,6 +102,7 @@ export function createSearchBusRoute(
  * Returns one page of search results.
  * @param stretchCache the cache of routine stretches. Without it, the search reads every record
  * @param renameCache without it, every page of a search by name looks for renames, however long that takes
+ * @param timeCache without it, every search with `since` reads the timestamps of the active file
  * @throws the same errors as `findNewestEvents`
  */
 export async function searchLog(
@@ -102,6 +111,7 @@ export async function searchLog(
   budgetMs: number,
   stretchCache?: StretchCache,
   renameCache?: RenameCache,
+  timeCache?: TimeMarkCache,
 ): Promise<SearchResponse> {
   const deadlineMs = performance.now() + budgetMs;
   const {
@@ -113,6 +123,7 @@ export async function searchLog(
     name,
     uid,
     omit_routine: omitsRecurring,
+    any_case: anyCase,
     ...query
   } = request;
   const sinceMs = query.since === undefined ? undefined : Date.parse(query.since);
@@ -122,15 +133,15 @@ export async function searchLog(
       ? undefined
       : await findRenamedPillars(logPath, name, {
           sinceMs,
+          anyCase,
           ...(renameCache && { cache: renameCache, deadlineMs }),
         });
-  const matches = createEventMatcher({ ...query, auditID, tokenId });
+  const matches = createEventMatcher({ ...query, auditID, tokenId, name, anyCase }, aliases);
   const pick = (event: ParsedEvent) => {
     if (!isFinalEvent(event) || !matches(event)) return undefined;
     const entry = summarizeEvent(event);
     const isWanted = kind === 'notable' ? entry.kind !== 'read' : (kind ?? entry.kind) === entry.kind;
     if (!isWanted || (uid ?? entry.uid) !== entry.uid) return undefined;
-    if ((name ?? entry.name) !== entry.name && !aliases?.matches(event)) return undefined;
     if (omitsRecurring && isRecurringWrite(event)) return undefined;
     return {
       ...entry,
@@ -147,9 +158,10 @@ export async function searchLog(
     pick,
     limit,
     sinceMs,
+    timeCache,
     budgetMs: deadlineMs - performance.now(),
     withPosition: true,
-    needles: buildQueryNeedles({ ...query, auditID, tokenId, name, uid }, aliases),
+    needles: buildQueryNeedles({ ...query, auditID, tokenId, name, uid, anyCase }, aliases),
     ...(stretchCache && selectStretches(request, stretchCache)),
     // The next request continues to look for renames.
     isPostponed: name !== undefined && aliases === undefined,

@@ -6,6 +6,7 @@ import { type AuditLogQuery, createEventMatcher, findEvents, type SkippedLines }
 import { getCaseCount } from '@colonnade/test-support/generated-cases';
 import { fc } from '@colonnade/test-support/property';
 import { cacheLatestTimesPerFile } from '../src/file/prune.ts';
+import { searchLog } from '../src/search.ts';
 import { type EventKind, openSearchableLog, type SearchableLog, seqToTimestamp } from './searchable-log.ts';
 
 const buildReads = (count: number) => Array<EventKind>(count).fill('read');
@@ -134,4 +135,45 @@ test('a cache with wrong times cannot hide the records that were stored since', 
   await edit(log.names.times, (text) => text.replace(/:[\d.]+\}/u, ':1.0}'));
   assert.match(await readFile(log.names.times, 'utf8'), /:1\.0\}/u);
   assert.equal((await find(log, { since: seqToTimestamp(100) })).found[0]?.event.auditID, '100');
+});
+
+test('a search from the newest record finds what was stored before and during a wrong date', async () => {
+  await using log = await openSearchableLog();
+  const wrongDate = '2020-01-01T00:00:00Z';
+  const since = seqToTimestamp(190);
+  const timeCache = new Map();
+  const assertComplete = async (count: number) => {
+    const expected = (await find(log, { since })).found.map(({ event }) => event.auditID).reverse();
+    assert.equal(expected.length, count);
+    for (const budgetMs of [0, 60_000]) {
+      const ids: string[] = [];
+      let after: string | undefined;
+      do {
+        const page = await searchLog(
+          log.file,
+          { since, limit: 5, after },
+          budgetMs,
+          undefined,
+          undefined,
+          timeCache,
+        );
+        ids.push(...page.items.map(({ audit_id }) => audit_id));
+        after = page.next;
+      } while (after !== undefined);
+      assert.deepEqual(ids, expected);
+    }
+  };
+  await log.write(buildReads(100));
+  await assertComplete(0);
+  await log.write(buildReads(100));
+  await log.write(['imported', 'change', 'imported'], undefined, wrongDate);
+  await assertComplete(12);
+  for (const count of [13, 14]) {
+    await log.rotate();
+    await log.write(['imported'], undefined, wrongDate);
+    await log.rotate();
+    await log.write(['change']);
+    await assertComplete(count);
+    await cacheTimes(log);
+  }
 });

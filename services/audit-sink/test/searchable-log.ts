@@ -48,11 +48,15 @@ function buildEvent(seq: number, kind: EventKind): object {
   };
 }
 
-function buildDelivery(seq: number, kinds: EventKind | EventKind[]): Delivery {
+function buildDelivery(
+  seq: number,
+  kinds: EventKind | EventKind[],
+  storedAt = seqToTimestamp(seq),
+): Delivery {
   const message = Array.isArray(kinds)
     ? { kind: 'EventList', apiVersion: 'audit.k8s.io/v1', items: kinds.map((kind) => buildEvent(seq, kind)) }
     : buildEvent(seq, kinds);
-  const storedAtNs = BigInt(Date.parse(seqToTimestamp(seq))) * 1_000_000n;
+  const storedAtNs = BigInt(Date.parse(storedAt)) * 1_000_000n;
   return { seq, storedAtNs, payload: Buffer.from(JSON.stringify(message)) } as Partial<Delivery> as Delivery;
 }
 
@@ -84,9 +88,9 @@ export async function openSearchableLog() {
     stretchCache,
     lastSeq: () => writer.getPoint().seq,
     /** Writes one batch. A nested array becomes a single message. */
-    async write(kinds: readonly (EventKind | EventKind[])[], filter?: EventLevelFilter) {
+    async write(kinds: readonly (EventKind | EventKind[])[], filter?: EventLevelFilter, storedAt?: string) {
       const point = writer.getPoint();
-      const batch = kinds.map((kind, i) => buildDelivery(point.seq + 1 + i, kind));
+      const batch = kinds.map((kind, i) => buildDelivery(point.seq + 1 + i, kind, storedAt));
       await writer.append(planBatch(batch, point, { format: 'json', filter }).entries);
     },
     async rotate() {

@@ -3,16 +3,24 @@ import {
   createEventMatcher,
   findEvents,
   followLog,
+  hasMatchingEvent,
   listReadableLogSegments,
   type ParsedEvent,
   parseAuditEvent,
   readLogCoverage,
   type SkippedLines,
 } from '@colonnade/audit-log';
-import { describeAuditCoverage, isApiTokenId, parseApiTokenId } from '@colonnade/contracts';
+import {
+  type AuditFilterName,
+  describeAuditCoverage,
+  explainEmptyAuditSearch,
+  isApiTokenId,
+  OTHER_CASE_NOTE,
+  parseApiTokenId,
+} from '@colonnade/contracts';
 import { defineCommand, type OptionSpec } from '../command.ts';
 import { EXIT, usageError } from '../errors.ts';
-import { parseTimeOption, TIME_RANGE_OPTIONS } from '../terminal/option-values.ts';
+import { parseTimeRange, TIME_RANGE_OPTIONS } from '../terminal/option-values.ts';
 import { createProgress } from '../terminal/output.ts';
 import {
   isWrite,
@@ -28,8 +36,12 @@ export const QUERY_OPTIONS = {
   'token-id': { value: 'ID', help: 'only requests with this token, as "token list" shows its ID' },
   verb: { value: 'VERB', help: 'only this verb, such as create or reveal' },
   resource: { value: 'NAME', help: 'only this kind of object, such as pillars or pillars/reveal' },
-  namespace: { value: 'NAME', help: 'only this namespace: a target type or collection' },
-  name: { value: 'NAME', orArgument: true, help: 'only the object with this name' },
+  namespace: { value: 'NAME', help: 'only this namespace: base, a collection, a master or a target type' },
+  name: {
+    value: 'NAME',
+    orArgument: true,
+    help: 'only the object with this name, including a secret’s lookups',
+  },
   cluster: { value: 'NAME', help: 'only records from this Kubernetes cluster' },
   'audit-id': { value: 'ID', help: 'only the request with this Audit-ID' },
   ...TIME_RANGE_OPTIONS,
@@ -78,7 +90,26 @@ export const auditFindCommand = defineCommand({
       logPath,
       query.since === undefined ? 0 : Date.parse(query.since),
     );
-    const records = findEvents(logPath, query, { onSkipped });
+    let emptyNote: string | undefined;
+    async function* findInAnyCase() {
+      let isEmpty = true;
+      for await (const record of findEvents(logPath, query, { onSkipped })) {
+        isEmpty = false;
+        yield record;
+      }
+      // Skipped lines have been reported, and may be the reason.
+      if (!isEmpty || hasSkipped) return;
+      const { note, mayBeOtherCase } = await explainEmptySearch(logPath, query);
+      const anyCaseQuery = { ...query, anyCase: true };
+      if (!mayBeOtherCase) emptyNote = note;
+      else if (!(await hasMatchingEvent(logPath, anyCaseQuery)))
+        emptyNote = (await explainEmptySearch(logPath, anyCaseQuery)).note;
+      else {
+        out.note(OTHER_CASE_NOTE);
+        yield* findEvents(logPath, anyCaseQuery);
+      }
+    }
+    const records = findInAnyCase();
     const isTable = !json && (out.isTerminal || csv || options.table || options.writes);
     const table = out.table(isHumanReadable ? TERMINAL_AUDIT_COLUMNS : PIPED_AUDIT_COLUMNS);
     const rows: ParsedEvent[] = [];
@@ -97,7 +128,7 @@ export const auditFindCommand = defineCommand({
       // Print the rows found so far, even if a damaged file stopped the search.
       if (rows.length > 0) await table.add(rows);
     }
-    if (isTable && matchCount === 0) out.note('no record matches');
+    if (matchCount === 0) out.note(emptyNote ?? 'no record matches');
     if (query.tokenId !== undefined && matchCount === 0) out.note(WHOLE_TOKEN_ID_NOTE);
     const coverageNote = describeAuditCoverage(coverage);
     if (coverageNote !== undefined) out.note(`warning: ${coverageNote}.`);
@@ -122,7 +153,7 @@ export const auditTailCommand = defineCommand({
   async run({ out, env, json, signal }, { options }) {
     const last = options.lines ?? '10';
     if (!/^\d{1,6}$/u.test(last)) throw usageError(`--lines: "${last}" is not a number`);
-    const matches = createEventMatcher(parseAuditQuery(options, Date.now()));
+    const matches = createEventMatcher({ ...parseAuditQuery(options, Date.now()), anyCase: true });
     const parseIfMatching = (line: string) => {
       const result = parseAuditEvent(Buffer.from(line));
       return result.ok && matches(result.event) ? result.event : undefined;
@@ -148,16 +179,29 @@ export const auditTailCommand = defineCommand({
   },
 });
 
+function explainEmptySearch(logPath: string, query: AuditLogQuery) {
+  const { since, until, anyCase, tokenId, auditID } = query;
+  const search: Parameters<typeof explainEmptyAuditSearch>[0] = {
+    ...query,
+    token_id: tokenId,
+    audit_id: auditID,
+  };
+  const fieldsByFilter: Partial<Record<AuditFilterName, string>> = {
+    token_id: 'tokenId',
+    audit_id: 'auditID',
+  };
+  return explainEmptyAuditSearch(search, (filter) =>
+    hasMatchingEvent(logPath, { since, until, anyCase, [fieldsByFilter[filter] ?? filter]: search[filter] }),
+  );
+}
+
 type QueryOptions = { [K in keyof typeof QUERY_OPTIONS]?: string | undefined };
 
 /** @throws ColonnadeError `misconfigured` for an invalid time */
 export function parseAuditQuery(options: QueryOptions, nowMs: number): AuditLogQuery {
   const { user, verb, resource, namespace, name, 'audit-id': auditID } = options;
   const tokenId = parseTokenIdOption(options['token-id']);
-  const since = parseTimeOption('since', options.since, nowMs);
-  const until = parseTimeOption('until', options.until, nowMs);
-  if (since !== undefined && until !== undefined && Date.parse(since) > Date.parse(until))
-    throw usageError('--since must not be later than --until');
+  const { since, until } = parseTimeRange(options, nowMs);
   const query = {
     user,
     tokenId,

@@ -16,7 +16,7 @@ import { defineCommand } from '../command.ts';
 import { EXIT } from '../errors.ts';
 import { parseTokenIdOption, QUERY_OPTIONS, WHOLE_TOKEN_ID_NOTE } from '../host/audit-log.ts';
 import type { Session } from '../session.ts';
-import { parseTimeOption, TIME_RANGE_OPTIONS } from '../terminal/option-values.ts';
+import { parseTimeRange, TIME_RANGE_OPTIONS } from '../terminal/option-values.ts';
 import {
   formatTarget,
   formatValue,
@@ -92,6 +92,7 @@ export const AUDIT_HEALTH_IMPACT_COMMANDS = [
       let unverified = 0;
       let hasMatch = false;
       let coverage: string | undefined;
+      let filterNote: string | undefined;
       const read = async ({ limit, cursor }: { limit: number; cursor: string | undefined }) => {
         const page = await session
           .api()
@@ -99,6 +100,7 @@ export const AUDIT_HEALTH_IMPACT_COMMANDS = [
         hasMatch ||= page.items.length > 0;
         unverified += Number(page.unverified);
         coverage = describeAuditCoverage(page);
+        filterNote ??= page.filter_note;
         if (page.complete_until !== undefined)
           session.out.note(
             `warning: the audit log is behind, so requests after ${page.complete_until} may be missing. Run "colonnade health".`,
@@ -115,6 +117,7 @@ export const AUDIT_HEALTH_IMPACT_COMMANDS = [
         read,
         session.isHumanReadable ? AUDIT_SENTENCE_COLUMNS : AUDIT_COLUMNS,
       );
+      if (filterNote !== undefined) session.out.note(filterNote);
       if (filter.token_id !== undefined && !hasMatch) session.out.note(WHOLE_TOKEN_ID_NOTE);
       if (coverage !== undefined) session.out.note(`warning: ${coverage}.`);
       if (unverified === 0) return EXIT.ok;
@@ -274,13 +277,6 @@ function listNextSteps({ problems }: OperationResponse<'GET /health'>): string[]
     ...[...events].map((event) => `to see the hook's runs: colonnade hooks history --event ${event}`),
     'see docs/operate/monitoring.md for what health checks, and docs/operate/troubleshooting.md for remedies',
   ];
-}
-
-function parseTimeRange({ since, until }: Record<'since' | 'until', string | undefined>) {
-  return {
-    since: parseTimeOption('since', since, Date.now()),
-    until: parseTimeOption('until', until, Date.now()),
-  };
 }
 
 function formatValueCell(version: PillarVersionResponse | undefined): string {

@@ -51,6 +51,18 @@ export const TIME_RANGE_OPTIONS = {
   until: { value: 'TIME', help: 'not after this time' },
 } as const;
 
+/** @throws ColonnadeError `misconfigured` for an invalid time, or a range that ends before it begins */
+export function parseTimeRange(
+  options: Partial<Record<'since' | 'until', string | undefined>>,
+  nowMs = Date.now(),
+) {
+  const since = parseTimeOption('since', options.since, nowMs);
+  const until = parseTimeOption('until', options.until, nowMs);
+  if (since !== undefined && until !== undefined && Date.parse(since) > Date.parse(until))
+    throw usageError('--since must not be later than --until');
+  return { since, until };
+}
+
 /** @throws ColonnadeError `misconfigured` */
 export function parseIntegerOption(option: string, text: string, min = 1, max?: number): number {
   const value = /^\d{1,9}$/u.test(text) ? Number(text) : Number.NaN;

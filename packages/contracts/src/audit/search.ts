@@ -85,6 +85,8 @@ export const auditSearch = defineEndpoint({
     limit: int({ min: 1, max: LIMITS.pageRows }),
     after: z.string().max(1024).optional(),
     omit_routine: z.boolean().optional(),
+    /** Ignores letter case in `user`, `namespace`, `name` and `cluster`. */
+    any_case: z.boolean().optional(),
   }),
   response: z.strictObject({
     items: z.array(

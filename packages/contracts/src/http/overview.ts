@@ -109,7 +109,7 @@ export type HealthReport = z.infer<typeof zHealthReport>;
 export const OVERVIEW_OPERATIONS = [
   defineOperation('GET /audit', {
     summary:
-      'Searches the audit log for completed requests, newest first, without their bodies. A short or empty page can still have a `next_cursor`. If the log is behind, the first page has `complete_until`, after which records may be missing. It has `missing_files` if log files were moved or deleted. If the period begins before the full log does, the last page has `complete_since`, and also `kept_since` if changes and reveals go back further',
+      'Searches the audit log for completed requests, newest first, without their bodies. A short or empty page can still have a `next_cursor`. If the log is behind, the first page has `complete_until`, after which records may be missing. It has `missing_files` if log files were moved or deleted. If the period begins before the full log does, the last page has `complete_since`, and also `kept_since` if changes and reveals go back further. If nothing matches, `filter_note` on the last page says which filter is the cause',
     permission: 'audit:read',
     scope: 'estate',
     team: 'never',
@@ -122,14 +122,16 @@ export const OVERVIEW_OPERATIONS = [
       complete_since: zTime.optional(),
       kept_since: zTime.optional(),
       searched_back_to: zTime.optional(),
+      /** Says which filter matched nothing, or that the results match only in another letter case. */
+      filter_note: z.string().optional(),
     }),
     fields: {
       user: 'Only requests by this user.',
       token_id: 'Only requests with this API token or sign-in, by its ID, including those that were refused.',
       verb: 'Only this verb, such as `update`.',
       resource: 'Only this kind of object, such as `pillars` or `pillars/reveal`.',
-      namespace: 'Only objects in this namespace, such as `collection:web`.',
-      name: "Only objects with this name. A pillar's records from before and after a rename are included.",
+      namespace: 'Only objects in this namespace, such as `base`, `web` or `collection:web`.',
+      name: "Only objects with this name. A pillar's records from before and after a rename are included, and so are a secret's lookups.",
       uid: "Only objects with this UID. With `resource=minions/secret`, a secret's pid finds its lookups.",
       cluster: 'Only records from this Kubernetes cluster.',
       audit_id: 'Only the request with this Audit-ID, which may begin with `urn:uuid:`.',

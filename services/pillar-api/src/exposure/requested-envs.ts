@@ -45,8 +45,9 @@ export async function readRequestedEnvs(
     const search = { ...filter, limit: LIMITS.pageRows, ...(after && { after }) };
     try {
       const page = await searchAudit(bus, search, withNewDeadline(remainingMs(call) * 0.8, call));
-      for (const { resource, uid, status, pillarenv = '' } of page.items) {
-        if (status !== 200) continue;
+      for (const { resource, name, uid, status, pillarenv = '' } of page.items) {
+        // The name also finds other minions' lookups of a secret that is named after this one.
+        if (status !== 200 || name !== key.id) continue;
         if (resource === 'minions/secret') result.lookedUpPids.add(uid);
         else if (resource !== 'minions/pillar') continue;
         for (const env of pillarenv.split(',')) result.envs.add(env.trim());

@@ -1,5 +1,5 @@
-import { type AuditEntry, LIMITS, zTime } from '@colonnade/contracts';
-import { searchAudit } from '../audit/search.ts';
+import { type AuditEntry, ColonnadeError, LIMITS, zTime } from '@colonnade/contracts';
+import { searchAuditWithNote } from '../audit/explained-search.ts';
 import { createPermissionFilter, withoutScopes } from '../auth/rights.ts';
 import { listReferrers } from '../effects/referrers.ts';
 import { explainCurrentPillar } from '../explain/explain.ts';
@@ -24,6 +24,7 @@ export function overviewRoutes({ estate, bus, examine, installation }: RouteDeps
     implement(
       'GET /audit',
       async ({ query: { limit: rawLimit, cursor, notes, routine, ...filter }, call }) => {
+        checkTimeRange(filter);
         const { after, limit } = parsePageOptions({ limit: rawLimit, cursor });
         const request = {
           ...filter,
@@ -31,7 +32,7 @@ export function overviewRoutes({ estate, bus, examine, installation }: RouteDeps
           ...(after === undefined ? {} : { after }),
           ...(routine === 'omit' && { omit_routine: true }),
         };
-        const { next, oldest, items, ...page } = await searchAudit(bus, request, call);
+        const { next, oldest, items, ...page } = await searchAuditWithNote(bus, request, call);
         const reached = new Date(oldest ?? Number.NaN);
         const progress = notes === 'show' &&
           next !== undefined &&
@@ -69,6 +70,7 @@ export function overviewRoutes({ estate, bus, examine, installation }: RouteDeps
         query,
         call,
       } = input;
+      checkTimeRange(query);
       const { store } = estate;
       const request = { master, minion_id: id, pillarenv: 'auto', omit_values: true };
       const guard = await createExplainGuard(store, principal, request);
@@ -97,9 +99,18 @@ function toAuditEntry(
     revealed: _revealed,
     pillarenv: _pillarenv,
     ...entry
-  }: Awaited<ReturnType<typeof searchAudit>>['items'][number],
+  }: Awaited<ReturnType<typeof searchAuditWithNote>>['items'][number],
   showsNotes: boolean,
 ): AuditEntry {
   const { notes: _notes, outcome: _outcome, facts: _facts, cluster: _cluster, ...briefEntry } = entry;
   return showsNotes ? entry : briefEntry;
+}
+
+/** @throws ColonnadeError `unprocessable`, because an empty list would suggest that nothing happened */
+function checkTimeRange({
+  since = '',
+  until = '',
+}: Partial<Record<'since' | 'until', string | undefined>>): void {
+  if (Date.parse(since) > Date.parse(until))
+    throw new ColonnadeError('unprocessable', 'since: must not be later than until', { field: 'since' });
 }

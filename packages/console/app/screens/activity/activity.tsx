@@ -40,7 +40,7 @@ const AUDIT_VIEWS = {
 export function ActivityScreen() {
   const { show, user, token_id, name, cluster, since, until } = route.value.query;
   const filter = { show, user, token_id, name, cluster, since, until };
-  const { loaded, progress, stop, coverageNote } = useActivitySearch(filter);
+  const { loaded, progress, stop, coverageNote, filterNote } = useActivitySearch(filter);
   const newCount = useNewEntryCount(filter, loaded.isStale ? undefined : loaded.data);
   const hasFilters = show !== 'hooks' && show !== 'generations';
   const isFiltered = Boolean(user || token_id || name || cluster || since || until);
@@ -91,6 +91,9 @@ export function ActivityScreen() {
                 />
               )}
             </Await>
+          )}
+          {filterNote && isFiltered && !progress && !loaded.isStale && (
+            <p class="none">Note: {filterNote}.</p>
           )}
           {coverageNote && !progress && !loaded.isStale && (
             <p class="none" role="note">

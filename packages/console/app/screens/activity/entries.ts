@@ -39,6 +39,8 @@ export type ActivityPage = {
   searchedBackTo?: string | undefined;
   /** Says how far back the audit log goes, if the period begins before that. */
   coverageNote?: string | undefined;
+  /** Says which filter matched nothing, or that letter case was ignored. */
+  filterNote?: string | undefined;
 };
 
 /**
@@ -73,6 +75,7 @@ export async function readActivityEntries(
     ...page,
     searchedBackTo: auditPage.searched_back_to,
     coverageNote: describeAuditCoverage(auditPage, formatDateTime),
+    filterNote: auditPage.filter_note,
     items: [...buildWarningEntries(auditPage, at, cursor), ...page.items],
   };
 }

@@ -1,6 +1,6 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { usePages } from '../../api/load.ts';
-import { type EntryFilter, searchActivityEntries } from './entries.ts';
+import { type ActivityPage, type EntryFilter, searchActivityEntries } from './entries.ts';
 
 type SearchProgress = { searchedBackTo: string | undefined };
 
@@ -10,7 +10,7 @@ type SearchProgress = { searchedBackTo: string | undefined };
  */
 export function useActivitySearch(filter: EntryFilter) {
   const [progress, setProgress] = useState<SearchProgress>();
-  const [coverageNote, setCoverageNote] = useState<string>();
+  const [notes, setNotes] = useState<Pick<ActivityPage, 'coverageNote' | 'filterNote'>>({});
   const currentSearch = useRef({ isStopped: false });
   const stop = () => {
     currentSearch.current.isStopped = true;
@@ -27,11 +27,11 @@ export function useActivitySearch(filter: EntryFilter) {
           setProgress((previous) => ({ searchedBackTo: searchedBackTo ?? previous?.searchedBackTo }));
         return !search.isStopped;
       });
-      if (currentSearch.current === search) setCoverageNote(page.coverageNote);
+      if (currentSearch.current === search) setNotes(page);
       return page;
     } finally {
       if (currentSearch.current === search) setProgress(undefined);
     }
   }, Object.values(filter));
-  return { loaded, progress, stop, coverageNote };
+  return { loaded, progress, stop, coverageNote: notes.coverageNote, filterNote: notes.filterNote };
 }
