@@ -1,4 +1,7 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { after, before, test } from 'node:test';
 import { type ApiClient, createApiClient } from '@colonnade/embedded';
 import { runInProcess } from '@colonnade/test-support/cli/in-process';
@@ -8,11 +11,19 @@ import { fromPlain, toPlain } from '@colonnade/value';
 
 type Created = { id: string; pid: string; token: string; instance: string; identity: { token: string } };
 
+const receiver = createServer((_, response) => response.end());
+let webhook: string;
 let world: TestStack;
 before(async () => {
-  world = await startTestStack({ env: { REQUEST_BUDGET_MS: '30000' } });
+  await once(receiver.listen(0, '127.0.0.1'), 'listening');
+  webhook = `http://127.0.0.1:${(receiver.address() as AddressInfo).port}`;
+  world = await startTestStack({
+    exchangePort: 0,
+    env: { REQUEST_BUDGET_MS: '30000', WEBHOOK_ORIGINS: webhook },
+  });
 });
 after(() => world[Symbol.asyncDispose]());
+after(() => receiver[Symbol.asyncDispose]());
 
 const connect = (token: string) => createApiClient(world.stack.api.url, token);
 
@@ -110,4 +121,78 @@ test('the request ID of an error finds its record, and so does an ID that a clie
   assert.equal((await search('--audit-id', instance)).length, 1);
   await post('/collections', { id: 'chosen', name: 'chosen' }, world.api, { 'audit-id': 'urn:uuid:chosen' });
   assert.deepEqual(await search('--audit-id', 'urn:uuid:chosen'), ['bootstrap-admin 201 chosen']);
+});
+
+test('a search accepts the words that the CLI prints, in any letter case', async () => {
+  const asUser = async (sub: string) => connect((await post('/tokens', { sub, roles: ['editor'] })).token);
+  await post('/collections', { id: 'shop', name: 'shop' });
+  await post('/pillars', { tgt_type: 'root', name: 'motd', value: 'a' }, await asUser('eve'));
+  await post('/pillars', { tgt_type: 'root', env: 'stage', name: 'motd', value: 'a' }, await asUser('Eve'));
+  await post(
+    '/pillars',
+    { tgt_type: 'collection', tgt_id: 'shop', name: 'motd', value: 'b' },
+    await asUser('Max'),
+  );
+  for (const [filter, users] of Object.entries({
+    '--namespace base': ['eve'],
+    '--namespace stage': ['Eve'],
+    '--namespace root': ['eve', 'Eve'],
+    '--namespace shop': ['Max'],
+    '--namespace SHOP --verb Created --resource Pillar': ['Max'],
+    '--user max': ['Max'],
+    '--user eve': ['eve'],
+    '--user EVE': ['eve', 'Eve'],
+  }))
+    assert.deepEqual(
+      await search('--name', 'motd', ...filter.split(' ')),
+      users.map((user) => `${user} 201 motd`),
+      filter,
+    );
+});
+
+test('an empty search says which filter matched nothing, and an impossible one is refused', async () => {
+  for (const command of ['list', 'find']) {
+    const run = (filter: string) => colonnade('audit', command, ...filter.split(' '));
+    assert.match((await run('--user nobody --name motd')).stderr, /^no record has this user$/mu);
+    assert.match(
+      (await run('--user MAX --name nothing --since 1h')).stderr,
+      /^no record in this period has this name$/mu,
+    );
+    assert.match((await run('--user eve --verb delete')).stderr, /each filter matches some records/u);
+    assert.match((await run('--user max')).stderr, /letter case was ignored/u);
+    assert.equal((await run('--user eve')).stderr, '');
+    for (const filter of ['--user eve --user Max', '--since 1h --until 2h'])
+      assert.equal((await run(filter)).code, 2, filter);
+  }
+  for (const query of ['user=eve&user=Max', 'since=2026-01-02T00:00:00Z&until=2026-01-01T00:00:00Z'])
+    assert.equal((await world.api.send('GET', `/audit?${query}`)).status, 422, query);
+});
+
+test('a revocation and exposure name what the user set up, for as long as it works', async () => {
+  const leaver = connect((await post('/tokens', { sub: 'leaver', roles: ['admin'] })).token);
+  await post('/services', { id: 'billing', types: [] }, leaver);
+  const key = await post('/services/billing/enrolments', {}, leaver);
+  const revokedKey = await post('/services/billing/enrolments', {}, leaver);
+  await world.api.call('DELETE', `/services/billing/enrolments/${revokedKey.id}`);
+  await post('/services/billing/enrolments', {});
+  const subscription = { events: ['pillar.*'], webhook };
+  await post('/services', { id: 'relay', types: [], subscription }, leaver);
+  await post('/masters', { id: 'm2' }, leaver);
+  await post('/masters/m2/tokens', {}, leaver);
+  await post('/repositories', { id: 'main', owns: [{ kind: 'collection', id: 'shop' }] }, leaver);
+  await search('--user', 'leaver');
+  for (const command of ['revocation create', 'exposure']) {
+    const { stderr } = await colonnade(...command.split(' '), '--user', 'leaver');
+    assert.deepEqual(
+      stderr.match(/(?<=run: colonnade ).*/gu)?.map((line) => line.replace(/(?<=delete m2) .*/u, '')),
+      [
+        'subscription get relay',
+        `service unenrol billing ${key.id}`,
+        'master token delete m2',
+        'master get m2',
+        'repository get main',
+      ],
+      stderr,
+    );
+  }
 });

@@ -1,8 +1,10 @@
 // Tests which records each deletion removes, and which it must keep.
 import assert from 'node:assert/strict';
+import { writeFile } from 'node:fs/promises';
+import path from 'node:path';
 import { after, before, test } from 'node:test';
 import type { Bus } from '@colonnade/bus';
-import { kmsRenewWorkloadToken, startCall } from '@colonnade/contracts';
+import { kmsDeleteGrantKey, kmsRenewWorkloadToken, startCall } from '@colonnade/contracts';
 import { createApiClient } from '@colonnade/embedded';
 import {
   type ApiWorld,
@@ -11,7 +13,9 @@ import {
   startApiWorld,
   toPlainBody,
 } from '@colonnade/test-support/pillar-api/harness';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { fromPlain } from '@colonnade/value';
+import { createGrantSigner } from '../src/auth/authenticate.ts';
 import { inProcess } from './in-process.ts';
 
 let world: ApiWorld;
@@ -34,6 +38,9 @@ const remove = (url: string, client = world.admin) =>
 /** Asks crypto-kms directly, because pillar-api's own check would hide a missing revocation. */
 const renewInKms = ({ token }: { token: string }) =>
   apiBus.request(kmsRenewWorkloadToken, { token }, startCall(30_000));
+
+const fetchStatus = async ({ token }: Record<string, unknown>) =>
+  (await createClient(token).send('GET', '/masters')).status;
 
 async function enrollHost(ownerUrl: string) {
   const { id, token } = await post(`${ownerUrl}/enrolments`);
@@ -61,6 +68,46 @@ for (const { kind, credentials, fields } of [
     await assert.doesNotReject(renewInKms(otherHost));
   });
 }
+
+test("deleting a master ends its inventory tokens permanently, and nobody else's", async () => {
+  for (const id of ['gone', 'stays']) await post('/masters', { id });
+  const own = await post('/tokens', { sub: 'inventories', inventories_of: 'gone' });
+  const other = await post('/tokens', { sub: 'inventories', inventories_of: 'stays' });
+  const shared = await post('/tokens', { sub: 'inventories', roles: ['editor'] });
+  assert.equal((await remove('/masters/gone')).status, 204);
+  assert.equal(await fetchStatus(own), 401);
+  await post('/masters', { id: 'gone' });
+  const successor = await post('/tokens', { sub: 'inventories', inventories_of: 'gone' });
+  // An inventory token that works is still not allowed to read.
+  assert.deepEqual(await Promise.all([own, other, shared, successor].map(fetchStatus)), [401, 403, 200, 403]);
+});
+
+test('revoking a user deletes their own tokens, but not those of programs or of a later namesake', async () => {
+  const ann = await world.createToken(['admin'], 'ann');
+  const named = await world.createToken(['admin'], 'token/ann');
+  const program = await post('/tokens', { sub: 'backup', roles: ['viewer'] }, createClient(named.token));
+  const similar = await world.createToken(['viewer'], 'anna');
+  assertProblem(
+    await sendPlain(createClient(ann.token), 'POST', '/revocations', { sub: 'ann' }),
+    409,
+    'conflict',
+  );
+  assert.deepEqual((await post('/revocations', { sub: 'ann@example.com' })).api_tokens_deleted, []);
+  assert.deepEqual(await Promise.all([ann, named].map(fetchStatus)), [200, 200]);
+
+  const listIds = (tokens: unknown) => (tokens as { id: string }[]).map(({ id }) => id);
+  const { api_tokens, api_tokens_deleted } = await post('/revocations', { sub: 'ann' });
+  assert.deepEqual([listIds(api_tokens_deleted), listIds(api_tokens)], [[ann.id, named.id], [program.id]]);
+  assert.deepEqual(listIds((await post('/revocations', { sub: 'ann' })).api_tokens), [program.id]);
+  const namesake = await world.createToken(['viewer'], 'ann');
+  const statuses = await Promise.all([ann, named, program, similar, namesake].map(fetchStatus));
+  assert.deepEqual(statuses, [401, 401, 200, 200, 200]);
+  const sign = createGrantSigner({ token: ann.token, tokenId: ann.id, sub: 'ann' });
+  const request = await sign(kmsDeleteGrantKey, { token_id: similar.id });
+  await assert.rejects(apiBus.request(kmsDeleteGrantKey, request, startCall(30_000)), {
+    code: 'unauthorized',
+  });
+});
 
 test('a master that cannot be deleted because it has minions keeps its credentials', async () => {
   await post('/masters', { id: 'busy' });
@@ -116,4 +163,39 @@ test('deleting a subscription that does not exist leaves the service unchanged',
   const { etag } = await post('/services', { id: 'quiet', types: [] });
   assertProblem(await remove('/services/quiet/subscription'), 404, 'not_found');
   assert.equal((await world.admin.call('GET', '/services/quiet')).headers.get('etag'), etag);
+});
+
+test('a new bootstrap token ends the old one, even if a process starts with the old file again', async () => {
+  const starts: Parameters<typeof inProcess>[0][] = [];
+  const running = new AsyncDisposableStack();
+  await using site = await startApiWorld({
+    async start(options) {
+      starts.push(options);
+      const service = running.use(await inProcess(options));
+      return Object.create(service, { [Symbol.asyncDispose]: { value: () => running.disposeAsync() } });
+    },
+  });
+  const namesake = await site.createToken(['admin'], 'bootstrap-admin');
+  await running.disposeAsync();
+  const renewed = `col_renewed0_${'a'.repeat(43)}`;
+  const bus = await site.bus.connectAs('pillar-api');
+  for (const token of [renewed, site.adminToken]) {
+    await writeFile(path.join(site.dir, 'bootstrap-token'), token);
+    await using services = new AsyncDisposableStack();
+    let url = '';
+    for (const options of starts) url = services.use(await inProcess(options)).url;
+    const createToken = (admin: string) =>
+      sendPlain(createApiClient(url, admin), 'POST', '/tokens', { sub: 'x', roles: ['admin'] });
+    await waitFor('the new token', async () => (await createToken(renewed)).status === 201, {
+      limitMs: 60_000,
+    });
+    assertProblem(await createToken(site.adminToken), 401, 'unauthorized');
+    assert.equal((await createToken(namesake.token)).status, 201);
+    const [, tokenId = ''] = site.adminToken.split('_');
+    const sign = createGrantSigner({ token: site.adminToken, tokenId, sub: 'bootstrap-admin' });
+    const request = await sign(kmsDeleteGrantKey, { token_id: namesake.id });
+    await assert.rejects(bus.request(kmsDeleteGrantKey, request, startCall(30_000)), {
+      code: 'unauthorized',
+    });
+  }
 });

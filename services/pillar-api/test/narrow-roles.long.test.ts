@@ -137,20 +137,21 @@ test('a scoped role can ask for the protections and the repository above its col
   assert.equal((await sendOk(dev, 'GET /collections/shop')).safeguards, undefined);
 });
 
-test('a revocation counts the sign-ins, names the remaining tokens and warns about an unknown name', async () => {
+test("a revocation counts the sign-ins, deletes the user's token and warns about an unknown name", async () => {
   const leaver = await signIn('contractor', 'web');
   const tool = await createToken(admin, 'token/contractor', 'viewer');
   for (const name of ['Contractor', 'contractor@example.com']) {
     const { code, stderr } = await pipe(admin, `revocation create --user ${name}`);
     assert.equal(code, 0);
     assert.match(stderr, /^warning: no sign-in.*did you mean contractor\?$/mu);
-    assert.doesNotMatch(stderr, /audit/u, 'no audit-sink is running, so the log was not searched');
+    assert.match(stderr, /^Not all of the user's service keys/mu, 'no audit-sink is running');
   }
   assert.ok(await isSignedIn(leaver));
-  const stillWorks = new RegExp(`${tool.id} of token/contractor still works`, 'u');
+  assert.ok(await isSignedIn(tool));
   const { stdout, stderr } = await pipe(admin, 'revocation create --user contractor');
   assert.deepEqual(stdout.match(/^\w+/gmu), ['ends_at', 'id', 'jti', 'revoked_at', 'sub']);
-  assert.match(stderr, stillWorks);
+  assert.match(stderr, new RegExp(`Deleted the API token ${tool.id} of token/contractor`, 'u'));
+  assert.equal(await isSignedIn(tool), false);
   assert.doesNotMatch(stderr, /warning/u);
   await signIn('temp', 'web');
   assert.match(await runOnTerminal(admin, 'revocation create --user temp'), /and ended 1 sign-in\n/u);

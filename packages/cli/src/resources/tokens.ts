@@ -16,10 +16,10 @@ export const TOKEN_COMMANDS = [
     fields: ({ limits, rates }) => [...getAllFields(rates), ...getAllFields(limits)],
   }),
   defineApiCommand('revocation create', {
-    group: 'revoke a user’s sign-ins and OpenID Connect tokens',
-    summary: 'revoke one OpenID Connect token, or all that a user has been issued so far',
+    group: 'end a user’s access, or revoke an OpenID Connect token',
+    summary: 'revoke all of a user’s sign-ins and tokens, or one OpenID Connect token',
     details:
-      'This also closes their open proposals and drops their approvals. The user’s API tokens keep working, because programs may depend on them: the command lists them and, on a terminal, offers to delete each one.',
+      'This deletes the API tokens named NAME or token/NAME, closes the user’s open proposals and drops their approvals. Whatever they set up for programs keeps working, such as service keys and tokens under other names. The command lists all of that and, on a terminal, offers to delete each token.',
     options: {
       user: { value: 'NAME', help: 'revoke this user’s sign-ins and every token issued to them so far' },
       jti: { value: 'ID', help: 'revoke the token with this ID (not the token itself)' },
@@ -34,9 +34,19 @@ export const TOKEN_COMMANDS = [
       return { sub: user, jti };
     },
     async print(session, response) {
-      const { api_tokens: _, sign_ins_ended: __, ...revocation } = response;
+      const {
+        api_tokens = [],
+        api_tokens_deleted = [],
+        left_behind = [],
+        sign_ins_ended: _,
+        ...revocation
+      } = response;
       await showResult(session, response, printWarnings(session, revocation));
-      if (!session.json) await offerDeletion(session, response.api_tokens ?? []);
+      if (session.json) return;
+      for (const { id, sub } of api_tokens_deleted)
+        session.out.note(`Deleted the API token ${id} of ${sub}.`);
+      for (const sentence of left_behind) session.out.note(sentence);
+      await offerDeletion(session, api_tokens);
     },
   }),
   defineApiCommand('revocation delete', {
@@ -150,7 +160,7 @@ export const TOKEN_COMMANDS = [
   }),
 ];
 
-/** Lists a revoked user's API tokens. They may run production, so each is deleted only if the user agrees. */
+/** Lists the API tokens that a revoked user created for others. They may run production, so each is deleted only if the user agrees. */
 async function offerDeletion(
   session: Session,
   tokens: readonly ListResponseItem<'GET /tokens'>[],

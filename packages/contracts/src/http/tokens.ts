@@ -165,7 +165,7 @@ export const zTokenPage = pageSchema(zTokenView);
 
 const zJti = z.string().min(1, 'jti is empty').max(512, 'jti is too long');
 
-/** `POST /revocations`. Revokes one token, or all the tokens that the issuer has given a user so far. */
+/** `POST /revocations`. Revokes one token from the issuer, or all the tokens that a user has so far. */
 export const zRevocationCreate = z
   .strictObject({
     sub: z.string().min(1, 'sub is empty').max(1024, 'sub is too long').optional(),
@@ -186,8 +186,12 @@ export const zRevocationView = z.strictObject({
   ends_at: zTime,
 });
 const zRevocationCreated = zRevocationView.extend({
-  /** The valid API tokens that are named after the user or that the user created. They keep working until deleted. */
+  /** The user's own API tokens that were still valid. */
+  api_tokens_deleted: z.array(zTokenView).optional(),
+  /** The valid API tokens that the user created under other names, or that may be a namesake's. They keep working. */
   api_tokens: z.array(zTokenView).optional(),
+  /** Sentences that name the service keys, webhooks, masters and repositories that the user set up. */
+  left_behind: z.array(z.string()).optional(),
   /** The number of the user's sign-ins that were still valid. */
   sign_ins_ended: int().optional(),
   warnings: zWarnings,
@@ -250,9 +254,9 @@ export const TOKEN_OPERATIONS = [
     status: 201,
     fields: {
       jti: 'Revoke this one token.',
-      sub: "Revoke all of this user's current tokens, end their sign-ins, and void their proposals and approvals. Required unless `jti` is given.",
+      sub: "Revoke this user's current bearer tokens, delete their API tokens, end their sign-ins, and void their proposals and approvals. Required unless `jti` is given.",
     },
-    example: { body: { sub: 'ann' }, keep: { revocation_token: 'id' } },
+    example: { body: { sub: 'eve' }, keep: { revocation_token: 'id' } },
   }),
   defineOperation('GET /revocations', {
     summary: 'Lists revocations',

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ApiTokenRecord } from '@colonnade/estate-store';
 import type { Principal } from './authenticate.ts';
-import { findPersonCredentials, isFromIssuer, resolvePerson } from './person.ts';
+import { findPersonCredentials, isFromIssuer, listOwnApiTokens, resolvePerson } from './person.ts';
 
 function buildToken(sub: string, tick: number, fields: Partial<ApiTokenRecord> = {}): ApiTokenRecord {
   return {
@@ -42,4 +42,14 @@ test("a person's sign-ins follow their account through a rename, but not to anot
   const renamed = buildToken('anna', 2, { identity });
   const stranger = buildToken('bob', 3, { identity: { ...identity, issuer: 'https://other.example' } });
   assert.deepEqual(findPersonCredentials('ann', [ann, renamed, stranger]).signIns, [ann, renamed]);
+});
+
+test("a token that is named after part of an address is the person's own, unless it may be a namesake's", () => {
+  const signIn = (sub: string, tick: number) =>
+    buildToken(sub, tick, { identity: { kind: 'person', issuer: 'https://id.example', subject: `${tick}` } });
+  const named = buildToken('token/ann', 2);
+  const listOwn = (...tokens: ApiTokenRecord[]) =>
+    listOwnApiTokens(findPersonCredentials('ann@a.example', tokens), tokens, true);
+  assert.deepEqual(listOwn(signIn('ann@a.example', 1), named), [named]);
+  assert.deepEqual(listOwn(signIn('ann@a.example', 1), named, signIn('ann@b.example', 3)), []);
 });

@@ -153,11 +153,34 @@ export function findPersonCredentials(
     const holder = getTokenHolder(token);
     if (
       owns(holder) ||
-      isTokenNamedAfter(token.sub, names) ||
-      holder.tokens.some(({ id, sub }) => names.has(sub) || apiTokens.has(id))
+      holder.tokens.some(
+        ({ id, sub }) => names.has(sub) || isTokenNamedAfter(sub, names) || apiTokens.has(id),
+      )
     )
       apiTokens.set(token.id, token);
   }
   const signIns = credentials.filter((token) => isSignIn(token) && owns(getTokenHolder(token)));
   return { names, identities, signIns, apiTokens: [...apiTokens.values()], owns };
+}
+
+/**
+ * Picks the API tokens that are a person's own, as opposed to those that they created under other names.
+ * @param isKnown whether anyone goes by the name, without which `token/ann` is only a guess for `ann@example.com`
+ */
+export function listOwnApiTokens(
+  { names, apiTokens, owns }: PersonCredentials,
+  tokens: readonly ApiTokenRecord[],
+  isKnown: boolean,
+): ApiTokenRecord[] {
+  const otherNames = new Set(
+    tokens
+      .flatMap((token) => getTokenHolder(token).tokens.filter(isFromIssuer))
+      .flatMap(({ sub }) => (names.has(sub) ? [] : sub)),
+  );
+  return apiTokens.filter((token) => {
+    const { sub } = token;
+    if ([...names].some((name) => sub === name || sub === `${API_TOKEN_NAME_PREFIX}${name}`)) return true;
+    if (!isKnown || !isTokenNamedAfter(sub, names)) return false;
+    return owns(getTokenHolder(token)) || !isTokenNamedAfter(sub, otherNames);
+  });
 }

@@ -9,6 +9,9 @@ export const USER_SEARCH_STAGES = [
   'pillars',
   'deleted',
   'proposals',
+  'services',
+  'masters',
+  'repositories',
   'records',
 ] as const;
 

@@ -5,6 +5,7 @@ import { searchAudit } from '../audit/search.ts';
 import { findPersonCredentials, isTokenNamedAfter } from '../auth/person.ts';
 import { readOpenProposals } from '../estate/stored-proposals.ts';
 import { isMinionGeneratedPillar } from '../generated-values/slots.ts';
+import { describeLeftBehind, LEFT_BEHIND_FILTER, type LeftBehindStore } from './left-behind.ts';
 import { createMovedFieldFinder, type MovedFieldFinder } from './moved-fields.ts';
 import {
   findKnownSecretsInProposal,
@@ -29,6 +30,7 @@ import {
 
 type Deps = {
   store: ProposalStore &
+    LeftBehindStore &
     Pick<EstateStore, 'listPillars' | 'listDeleted' | 'listOutlines' | 'listTokens' | 'filterEverOutlined'>;
   bus: Pick<Bus, 'request'>;
   call: CallContext;
@@ -65,6 +67,9 @@ const STAGE_READERS: Record<UserExposureCursor['stage'], Stage> = {
   pillars: readHistories,
   deleted: readDeleted,
   proposals: readProposals,
+  services: readLeftBehind,
+  masters: readLeftBehind,
+  repositories: readLeftBehind,
   records: warnIfUnknown,
 };
 
@@ -237,6 +242,14 @@ async function readProposals({ store, user, names, position, results }: Search):
     );
 }
 
+/** Each of these stages is named after the resource that it searches for. */
+async function readLeftBehind(search: Search): Promise<string | undefined> {
+  const { store, names, position, results } = search;
+  const page = await readAudit(search, { ...LEFT_BEHIND_FILTER, resource: position.stage });
+  results.limits.push(...(await describeLeftBehind(store, page?.items ?? [], names)));
+  return page?.next;
+}
+
 /** A misspelled name must not look like a user who knows nothing. */
 async function warnIfUnknown(search: Search): Promise<string | undefined> {
   const { user, tokens, position, results } = search;
@@ -264,7 +277,7 @@ async function readAudit(
     return page;
   } catch (error) {
     if (!(error instanceof ColonnadeError && ['conflict', 'not_found'].includes(error.code))) throw error;
-    results.limits.push(`Revealed secrets could not be listed: ${error.message}.`);
+    results.limits.push(`Revealed secrets could not be listed, nor what the user set up: ${error.message}.`);
     return undefined;
   }
 }

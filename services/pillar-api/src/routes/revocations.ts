@@ -1,21 +1,26 @@
 import { type CallContext, ColonnadeError, missingRecordErrorOptions } from '@colonnade/contracts';
 import type { ApiTokenRecord } from '@colonnade/estate-store';
-import { toUserName } from '@colonnade/identity';
+import { isKnownToKms, toUserName } from '@colonnade/identity';
 import { withdrawProposals } from '../approvals/withdraw.ts';
 import { findAuditedUsers } from '../audit/known-users.ts';
-import { isTokenLive, type TokenDraft } from '../auth/api-token.ts';
-import { findPersonCredentials, type PersonCredentials } from '../auth/person.ts';
+import { expireToken, isTokenLive, type TokenDraft } from '../auth/api-token.ts';
+import type { Principal } from '../auth/authenticate.ts';
+import { findPersonCredentials, listOwnApiTokens, type PersonCredentials } from '../auth/person.ts';
 import { buildRevocationRecord, isRevocation, type RevocationTarget } from '../auth/revocations.ts';
 import { suggestUserName } from '../auth/similar-users.ts';
+import { recordAuditSummary } from '../estate/audit-annotations.ts';
 import type { BookkeepingMutation, Estate } from '../estate/estate.ts';
 import { readOpenProposals } from '../estate/stored-proposals.ts';
+import { findLeftBehind } from '../exposure/left-behind.ts';
 import { encodeCursor, parsePageOptions, slicePage } from '../http/pagination.ts';
 import { implement, type Route } from '../http/route.ts';
-import { buildExpiredTokenDeletions, endSignIns } from '../identity/sign-ins.ts';
+import { buildAdminGuard } from '../identity/admin-guard.ts';
+import { isRetiredBootstrapToken } from '../identity/retired-token.ts';
+import { buildExpiredTokenDeletions, removeSignInsFromKms } from '../identity/sign-ins.ts';
 import type { RouteDeps } from './deps.ts';
 import { toRevocationView, toTokenView } from './views.ts';
 
-/** Routes that revoke OpenID Connect tokens before they expire and end a user's sign-ins. */
+/** Routes that revoke OpenID Connect tokens before they expire, and end a user's sign-ins and API tokens. */
 export function revocationRoutes({
   estate,
   bus,
@@ -27,7 +32,8 @@ export function revocationRoutes({
 }: RouteDeps): readonly Route[] {
   return [
     implement('POST /revocations', async ({ principal, body, call }) => {
-      if (oidc === undefined && signInSettings === undefined) {
+      const { sub, jti = '' } = body;
+      if (sub === undefined && oidc === undefined && signInSettings === undefined) {
         throw new ColonnadeError(
           'conflict',
           'no issuer is configured, so there is nothing to revoke; delete API tokens instead',
@@ -37,9 +43,16 @@ export function revocationRoutes({
       const buildRecord = (target: RevocationTarget) =>
         buildRevocationRecord(target, nowMs, config.oidcMaxTokenAgeS);
       const tokens = await estate.store.listTokens();
-      const { sub, jti = '' } = body;
       const person = sub === undefined ? undefined : await findPerson(estate, sub, tokens);
       const record = buildRecord(sub === undefined ? { jti } : { sub: toUserName(sub) });
+      const isKnown = person !== undefined && (await isKnownUser(bus, record.sub, person, call));
+      const signIns = person?.signIns ?? [];
+      const ownTokens = (person ? listOwnApiTokens(person, tokens, isKnown) : []).filter(
+        (token) => !isRetiredBootstrapToken(token),
+      );
+      const ownIds = new Set(ownTokens.map(({ id }) => id));
+      const isLive = (token: ApiTokenRecord) => isTokenLive(token, nowMs);
+      if (person) recordAuditSummary([`user: ${record.sub}`, ...ownIds].join(', token: '));
       // Bearer tokens are matched by name, which may differ from the name that their holder signs in with.
       const aliases =
         oidc === undefined ? [] : [...(person?.names ?? [])].filter((name) => name !== record.sub);
@@ -47,30 +60,54 @@ export function revocationRoutes({
       const otherRevocations = tokens.filter(
         (token) => isRevocation(token) && !records.some(({ id }) => id === token.id),
       );
+      const adminGuard = await buildAdminGuard(
+        { estate, signInSettings },
+        principal,
+        ownTokens.filter(isLive),
+      ).catch((cause: unknown) => {
+        if (!(cause instanceof ColonnadeError)) throw cause;
+        const message = `nothing was revoked, because ${record.sub} has an admin token, and ${cause.message}`;
+        throw new ColonnadeError(cause.code, message, { cause });
+      });
+      // Everything ends in the store first, so that it is refused even while crypto-kms is down.
       await withdrawProposals(
         estate,
         {
           by: principal.sub,
           reason: `its author${person === undefined ? "'s token" : ''} was revoked`,
-          isAffected: person?.owns ?? ((holder) => holder.jti === jti),
+          isAffected: (holder) =>
+            person ? person.owns(holder) || ownIds.has(holder.tokens[0].id) : holder.jti === jti,
         },
         [
+          ...adminGuard,
           ...records.map((revocation) => toPutMutation(revocation, tokens)),
+          ...[...signIns, ...ownTokens].map(
+            (token) => ({ kind: 'token.put', expect: undefined, record: expireToken(token) }) as const,
+          ),
           ...buildExpiredTokenDeletions(otherRevocations, dateGuard.trustedNowMs() ?? 0),
         ],
       );
-      await endSignIns({ estate, kms }, principal, person?.signIns ?? [], call);
-      const api_tokens = person?.apiTokens.filter((token) => isTokenLive(token, nowMs)).map(toTokenView);
-      const view = { ...toRevocationView(record), api_tokens };
+      await deleteEndedTokens({ estate, kms }, principal, ownTokens, call);
+      await removeSignInsFromKms(kms, principal, signIns, call);
+      const view = toRevocationView(record);
       const location = `/revocations/${record.id}`;
-      const sign_ins_ended = person?.signIns.filter((token) => isTokenLive(token, nowMs)).length;
+      if (person === undefined) return { body: view, location };
+      const names = new Set([...person.names, ...person.apiTokens.map((token) => token.sub)]);
+      const outcome = {
+        sign_ins_ended: signIns.filter(isLive).length,
+        api_tokens_deleted: ownTokens.filter(isLive).map(toTokenView),
+        api_tokens: person.apiTokens
+          .filter((token) => isLive(token) && !ownIds.has(token.id))
+          .map(toTokenView),
+        left_behind: await findLeftBehind({ store: estate.store, bus, call }, names),
+      };
       const warnings =
-        person === undefined || (await isKnownUser(bus, record.sub, person, call))
+        isKnown || ownTokens.length > 0
           ? undefined
           : [
               `no sign-in or token names the user ${sub}, so the name can't be checked; ${suggestUserName(record.sub, tokens)}`,
             ];
-      return { body: { ...view, sign_ins_ended, warnings }, location };
+      return { body: { ...view, ...outcome, warnings }, location };
     }),
     implement('GET /revocations', async ({ query }) => {
       const revocations = (await estate.store.listTokens()).filter(isRevocation);
@@ -90,6 +127,21 @@ export function revocationRoutes({
       return {};
     }),
   ];
+}
+
+/** Removes API tokens that have ended. A record stays until crypto-kms has forgotten it, so the call can be retried. */
+async function deleteEndedTokens(
+  { estate, kms }: Pick<RouteDeps, 'estate' | 'kms'>,
+  principal: Principal,
+  tokens: readonly ApiTokenRecord[],
+  call: CallContext,
+): Promise<void> {
+  // A bearer token from OIDC_ISSUER cannot sign grants.
+  const removable = tokens.filter((token) => principal.tokenId !== undefined || !isKnownToKms(token));
+  if (removable.length === 0) return;
+  await Promise.all(removable.filter(isKnownToKms).map(({ id }) => kms.deleteReader(principal, id, call)));
+  const mutations = removable.map(({ id }) => ({ kind: 'token.delete', id, expect: undefined }) as const);
+  await estate.write({ by: principal.sub, mutations, events: [] });
 }
 
 async function isKnownUser(

@@ -22,7 +22,6 @@ import {
   deriveGrantKeyHex,
   expireToken,
   generateToken,
-  isLiveAdmin,
   isSignIn,
   isTokenLive,
   type TokenDraft,
@@ -31,9 +30,10 @@ import type { Principal } from '../auth/authenticate.ts';
 import { buildCreatorChain } from '../auth/person.ts';
 import { isRevocation } from '../auth/revocations.ts';
 import { recordAuditSummary } from '../estate/audit-annotations.ts';
-import type { BookkeepingMutation, Estate } from '../estate/estate.ts';
+import type { BookkeepingMutation } from '../estate/estate.ts';
 import { encodeCursor, parsePageOptions, slicePage } from '../http/pagination.ts';
 import { implement, type Route } from '../http/route.ts';
+import { buildAdminGuard } from '../identity/admin-guard.ts';
 import { isRetiredBootstrapToken } from '../identity/retired-token.ts';
 import { removeSignInsFromKms } from '../identity/sign-ins.ts';
 import type { RouteDeps } from './deps.ts';
@@ -178,11 +178,8 @@ async function deleteToken(
   let expect = token.tick;
   if (token.roles.includes('admin')) {
     const expireMutation = { kind: 'token.put', expect, record: expireToken(token) } as const;
-    const needsAnyAdmin = principal.identity !== undefined && !signInSettings?.retire_bootstrap_token;
-    const adminGuard = needsAnyAdmin
-      ? await buildAnyAdminGuard(estate, token)
-      : buildCallerAdminGuard(principal, token);
-    expect = (await write([adminGuard, expireMutation])).clock.tick;
+    const adminGuard = await buildAdminGuard({ estate, signInSettings }, principal, [token]);
+    expect = (await write([...adminGuard, expireMutation])).clock.tick;
   }
   if (isKnownToKms(token)) await kms.deleteReader(principal, token.id, call);
   await withdrawProposals(estate, buildWithdrawal(principal, token), [
@@ -196,33 +193,4 @@ function buildWithdrawal({ sub }: Principal, { id }: ApiTokenRecord): Withdrawal
     reason: "its author's token was deleted",
     isAffected: ({ tokens: [ownToken] }) => ownToken.id === id,
   };
-}
-
-/**
- * Ensures that the caller's own admin token survives a deletion, because only an admin can create another. Other admin
- * tokens don't count: the response that contained one may have been lost, so nobody may have it.
- */
-function buildCallerAdminGuard(principal: Principal, token: ApiTokenRecord): BookkeepingMutation {
-  if (principal.tokenId === undefined) {
-    throw new ColonnadeError(
-      'forbidden',
-      'an admin token can be deleted only by a caller with another admin token',
-    );
-  }
-  if (token.id === principal.tokenId) {
-    const advice = 'create another admin token and use it to delete this one';
-    throw new ColonnadeError('conflict', `an admin token cannot delete itself: ${advice}`);
-  }
-  return { kind: 'token.requireAdmin', id: principal.tokenId };
-}
-
-/**
- * Ensures that some admin token remains when the caller is a signed-in admin, who has no permanent token. Otherwise the
- * next start would bring back the bootstrap token.
- */
-async function buildAnyAdminGuard(estate: Estate, token: ApiTokenRecord): Promise<BookkeepingMutation> {
-  const tokens = await estate.store.listTokens();
-  const other = tokens.find((candidate) => candidate.id !== token.id && isLiveAdmin(candidate, Date.now()));
-  if (other !== undefined) return { kind: 'token.requireAdmin', id: other.id };
-  throw new ColonnadeError('conflict', 'this is the last admin API token: create another one first');
 }
