@@ -18,5 +18,6 @@ test('reports a pin whose date is missing, mistyped or in the future', () => {
 test('every pin has a date, however old', () => {
   const warnings = checkPinDates(Date.parse('2999-01-01'));
   assert.match(warnings.join('\n'), /^registry\.k8s\.io\/kubectl:v\S+ was/mu);
+  assert.equal(warnings.filter((warning) => warning.startsWith('salt==')).length, 3);
   for (const warning of warnings) assert.match(warning, /was last checked/u);
 });

@@ -1,4 +1,5 @@
-import { readFileSync } from 'node:fs';
+import { globSync, readFileSync } from 'node:fs';
+import path from 'node:path';
 import { DAY_MS } from '../../packages/contracts/src/time.ts';
 import { SERVER_PROGRAMS } from '../../packages/deploy/src/parts.ts';
 import { NATS_MODULE } from '../../packages/embedded/src/servers/find-nats.ts';
@@ -17,14 +18,20 @@ const PIN_CHECKS: Readonly<Record<string, PinCheck>> = {
   // 2.15.4 exists, but needs Go 1.27. The image follows the version that we compile and test.
   'nats-server 2.15.3': { date: '2027-01-02', source: "the Go module's versions" },
   'nats:2.15.3-alpine': { date: '2027-01-02', source: "the Go module's versions" },
+  // The export and the pillar cache depend on Salt's internals, which change even in patch releases.
+  'salt==3006.30': { date: '2027-01-05', source: 'PyPI' },
+  'salt==3007.17': { date: '2027-01-05', source: 'PyPI' },
+  'salt==3008.7': { date: '2027-01-05', source: 'PyPI' },
 };
 
 const DOCKERFILE = readFileSync(new URL('../../Dockerfile', import.meta.url), 'utf8');
+const SALT_REQUIREMENTS = globSync(path.join(import.meta.dirname, '../../test/salt/requirements-*.txt'));
 
 const PINS = [
   ...(DOCKERFILE.match(/(?<=--from=)\S+:\S+/gu) ?? []),
   ...new Set(Object.values(SERVER_PROGRAMS).map(({ image }) => image)),
   `nats-server ${NATS_MODULE.version}`,
+  ...SALT_REQUIREMENTS.flatMap((file) => readFileSync(file, 'utf8').match(/^salt==\S+/gmu) ?? []),
 ];
 
 /** Returns a warning for each pinned program that nobody has checked lately. */

@@ -89,6 +89,8 @@ export async function ensureVenv(
   const python = await findPython(salt === undefined ? preferredVersion : getBundledPython(salt));
   // Some of the pinned dependencies of Salt need Python 3.11, so let pip choose older ones.
   const requirements = salt !== undefined && python.version.startsWith('3.10.') ? [salt] : pins;
+  // Salt's pins are complete, and its newest patch can ask for a certifi that a mirror doesn't have yet.
+  const flags = salt !== undefined && requirements === pins ? ['--no-deps'] : [];
   const identity = JSON.stringify([python.version, [...requirements].sort()]);
   const hash = createHash('sha256').update(identity).digest('hex').slice(0, 16);
   const cache = getToolsCacheDir(process.env);
@@ -96,7 +98,7 @@ export async function ensureVenv(
   await mkdir(cache, { recursive: true });
   while (!existsSync(link)) {
     await withLock(`${link}.lock`, async () => {
-      if (!existsSync(link)) await build(link, python.command, requirements);
+      if (!existsSync(link)) await build(link, python.command, [...flags, ...requirements]);
     });
   }
   return path.join(await realpath(link), 'bin', 'python');
