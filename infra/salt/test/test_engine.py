@@ -185,7 +185,7 @@ class Engine(ModuleCase):
         self.module._retry(opts, retries)
         self.assertEqual(self.calls, ["turn"])
 
-    def test_a_retry_keeps_the_cached_pillar_that_its_probe_saw(self):
+    def test_a_retry_lets_salt_clean_its_pillar_cache(self):
         salt = mock.MagicMock()
         run = salt.client.get_local_client().__enter__().cmd_iter_no_block
         with mock.patch.dict("sys.modules", {"salt": salt, "salt.client": salt.client}):
@@ -193,7 +193,7 @@ class Engine(ModuleCase):
                 for function in ("pillar.ls", "saltutil.refresh_pillar"):
                     self.module._run_job({"pillar_cache": is_cached}, ["web-1"], function)
         sent = [call.kwargs.get("kwarg") for call in run.call_args_list]
-        self.assertEqual(sent, [None, {"wait": True}, None, {"wait": True, "clean_cache": False}])
+        self.assertEqual(sent, [None, {"wait": True}, None, {"wait": True}])
 
     def test_wrong_options_are_told_and_end_nothing(self):
         class Ended(Exception):

@@ -227,9 +227,6 @@ def _run_job(opts: dict, minions: list[str], function: str) -> dict[str, object]
 
     # Waiting for the pillars keeps the next batch from piling up on the master.
     kwarg = {"wait": True} if function == FUNCTION else None
-    if kwarg and opts.get("pillar_cache"):
-        # The probe has cleared the entry, and any pillar that it left there is known to be whole.
-        kwarg["clean_cache"] = False
     results, deadline = {}, time.monotonic() + JOB_LIMIT_S
     with salt.client.get_local_client(mopts=opts) as client:
         for returned in client.cmd_iter_no_block(minions, function, tgt_type="list", kwarg=kwarg):
