@@ -5,15 +5,13 @@ import importlib.util
 import os
 import pathlib
 import re
-import subprocess
-import sys
 import tempfile
 
+from colonnade_salt.installer.redis_copy import copy_redis
 from colonnade_salt.lib.errors import misconfigured
 from colonnade_salt.lib.library_copy import remove_library_copy
 
 _SOURCE_DIR = pathlib.Path(__file__).parents[1]
-_REDIS_REQUIREMENT = "redis>=4.5,<9"
 # Our files, including those that this version lacks. packages/cli/src/host/salt-module.ts has the same rule.
 _OWN_FILE = re.compile(r"^(lib|installer|vendor)/|(^|/)colonnade\w*\.(py|sls)$")
 
@@ -35,9 +33,10 @@ def build_module(installed: Tree, wheels: list[str]) -> Tree:
     module = {name: data for name, data in _read_tree(_SOURCE_DIR).items() if not name.startswith("vendor/")}
     module["pillar/colonnade.py"] = remove_library_copy(module["pillar/colonnade.py"])
     vendored = {name: data for name, data in installed.items() if name.startswith("vendor/")}
-    has_fallback = not wheels and importlib.util.find_spec("redis") is not None
-    if wheels or not (vendored or (has_fallback and module == installed)):
-        vendored = _fetch_redis(wheels, has_fallback)
+    if wheels or "vendor/redis/__init__.py" not in vendored:
+        with tempfile.TemporaryDirectory(prefix="colonnade-") as folder:
+            copy = _read_tree(copy_redis(pathlib.Path(folder), wheels))
+        vendored = {f"vendor/{name}": data for name, data in copy.items()}
     return {**module, **vendored}
 
 
@@ -60,22 +59,3 @@ def write_tree(folder: pathlib.Path, tree: Tree) -> None:
 def _read_tree(folder: pathlib.Path) -> Tree:
     files = (file for file in folder.rglob("*") if file.is_file() and file.parent.name != "__pycache__")
     return {str(file.relative_to(folder)): file.read_bytes() for file in files}
-
-
-def _fetch_redis(wheels: list[str], has_fallback: bool) -> Tree:
-    sources = ["--no-index", *map(os.path.abspath, wheels)] if wheels else ["--retries=1"]
-    with tempfile.TemporaryDirectory(prefix="colonnade-") as folder:
-        flags = ["--quiet", "--no-input", "--no-compile", "--no-cache-dir", "--disable-pip-version-check"]
-        command = [sys.executable, "-m", "pip", "install", *flags, "--only-binary=:all:", f"--target={folder}/vendor"]
-        result = subprocess.run([*command, *sources, _REDIS_REQUIREMENT], cwd=folder, capture_output=True, text=True)
-        if result.returncode == 0:
-            return _read_tree(pathlib.Path(folder))
-    if has_fallback:
-        print("advice: The module uses Salt's redis package, which an upgrade of Salt can remove. See --wheel.")
-        return {}
-    reason = "".join(result.stderr.strip().splitlines()[-1:])
-    packages = f"'{_REDIS_REQUIREMENT}'" + (" async-timeout" if sys.version_info[:3] < (3, 11, 3) else "")
-    raise misconfigured(
-        f"Salt's pip could not install the redis package: {reason}\n"
-        f'If this master is offline, run "pip download {packages}" elsewhere, and pass each file with --wheel.'
-    )
