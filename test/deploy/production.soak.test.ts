@@ -17,7 +17,7 @@ import { type CommandOutput, type CommandRunner, runPageExamples } from '@colonn
 import { waitFor } from '@colonnade/test-support/wait-for';
 import { type SimulatedHost, startHosts } from './hosts.ts';
 import { checkout } from './operator.ts';
-import { startSaltOnHost, writeHostFile } from './salt-host.ts';
+import { startSaltOnHost } from './salt-host.ts';
 import { LONG_WAIT } from './site.ts';
 import { skipWithoutTimers } from './timers.ts';
 
@@ -75,9 +75,6 @@ describe('the path from a Salt master to production', { skip, timeout: 2_400_000
     const steps = block.includes('sh join-') ? [{ expect: 'Apply', send: 'y\n' }] : [];
     const result = await runInTerminal(['ssh', '-t', `root@${master.address}`, block], { ...context, steps });
     assert.equal(result.missed, 0, result.output);
-    if (block.includes('/srv/salt'))
-      for (const { name, text } of pageFiles.filter((file) => path.isAbsolute(file.name)))
-        await writeHostFile(master, name, text);
     return result;
   }
 
@@ -85,7 +82,7 @@ describe('the path from a Salt master to production', { skip, timeout: 2_400_000
     const result = await (block.includes(ON_MASTER) ? runOnMaster : runInSession)(fillIn(block));
     if (block.includes('age-keygen')) {
       placeholders['age1…'] = String(/age1\w+/u.exec(result.output));
-      for (const { name, text } of pageFiles.filter((file) => !path.isAbsolute(file.name))) {
+      for (const { name, text } of pageFiles) {
         await mkdir(path.join(context.cwd, path.dirname(name)), { recursive: true });
         await writeFile(path.join(context.cwd, name), fillIn(text));
       }
@@ -159,6 +156,7 @@ describe('the path from a Salt master to production', { skip, timeout: 2_400_000
       'https://watchdog.example': receiver,
     };
     await startSaltOnHost(master, ssh, SALT_FILES);
+    await master.sh('chown salt /srv/pillar/db.sls; chmod 600 /srv/pillar/db.sls');
     await waitForPillar(PILLAR).catch(async (error) => {
       assert.fail(`${error}\n${await master.sh('journalctl --no-pager -n 50')}`);
     });
@@ -167,10 +165,10 @@ describe('the path from a Salt master to production', { skip, timeout: 2_400_000
 
   test('the page has as many commands and files as it says', () => {
     const blocks = [...page.matchAll(/^```sh\n(.*?)^```$/gmsu)].map(([, block]) => block).join('');
-    assert.match(page, /fourteen commands, three new files/u);
-    assert.equal(blocks.match(/^[^#\n]/gmu)?.length, 14);
+    assert.match(page, /thirteen commands, three new files/u);
+    assert.equal(blocks.match(/^[^#\n]/gmu)?.length, 13);
     assert.doesNotMatch(blocks, /[;|&]/u, 'each line is one command');
-    assert.equal(pageFiles.filter(({ name }) => !path.isAbsolute(name)).length, 3);
+    assert.equal(pageFiles.length, 3);
   });
 
   test('every command succeeds, and doctor names the risks that the page lists', async () => {
@@ -178,18 +176,18 @@ describe('the path from a Salt master to production', { skip, timeout: 2_400_000
     const report = await run('colonnade doctor');
     for (const risk of [/root key is a plain file/u, /bootstrap token/u, /metrics/u])
       assert.match(report, risk);
-    // The master's last report may be older than the guard.
     assert.doesNotMatch(
       report,
-      /^(?:WARN|advice: (?!The root key|The bootstrap|Salt's minion_data_cache|States can run))/mu,
+      /^(?:WARN|advice: (?!The root key|The bootstrap|Salt's minion_data_cache))/mu,
     );
   });
 
   test('the minion has the same pillar, but the tree has no secret', async () => {
     const lookup = String(/(?<=^\+) +password: .*/mu.exec(page));
     assert.equal(await master.sh('grep -rh password /srv/pillar'), `${lookup}\n`);
+    assert.equal(await master.sh("stat -c '%U %a' /srv/pillar/db.sls"), 'salt 600\n');
     await waitForPillar(PILLAR);
-    assert.match(await applyStates(), /the pillar came from Colonnade/u);
+    assert.match(await applyStates(), /^Failed: +0$/mu);
     assert.equal(await master.sh('cat /etc/app.conf'), 'hunter2\n');
   });
 
@@ -232,7 +230,7 @@ describe('the path from a Salt master to production', { skip, timeout: 2_400_000
   test('without the host, Salt runs no state', async () => {
     await host.destroy();
     await rm(context.cwd, { recursive: true });
-    assert.match(await applyStates(), /COLONNADE_/u);
+    assert.match(await applyStates(), /COLONNADE_(?!PILLAR)/u);
     await master.sh('[ ! -e /etc/app.conf ]');
   });
 

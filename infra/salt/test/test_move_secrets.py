@@ -77,13 +77,18 @@ class MoveSecrets(unittest.TestCase):
     def git(self, *args, folder=""):
         subprocess.run(["git", *args], cwd=self.root / folder, check=True, capture_output=True)
 
+    def follow(self, instruction):
+        folder, command = instruction.removeprefix("in ").split(", run: ")
+        subprocess.run(command, shell=True, cwd=folder, check=True, capture_output=True)
+
     def assert_moves(self, text, expected):
-        """Apply the patch with git, compare the renderings, and return the patched text."""
+        """Apply the patch as the report says, compare the renderings, and return the patched text."""
         self.assertEqual(self.find({"my app.sls": text}), expected)
         self.assertEqual(self.finder.not_moved, {})
         self.assertTrue(self.files[0].is_template or keeps_values(self.files[0], self.secrets, decrypt))
-        self.write_patches()
-        self.git("apply", self.patch)
+        (self.root / "my app.sls").chmod(0o600)
+        self.follow(*self.write_patches())
+        self.assertEqual((self.root / "my app.sls").stat().st_mode & 0o777, 0o600)
         patched = (self.root / "my app.sls").read_bytes().decode()
         for site in ("ams", "ber", "new"):
             self.assertEqual(render(patched, expected, site), render(text, {}, site))
@@ -238,9 +243,11 @@ class MoveSecrets(unittest.TestCase):
         self.find({"a/sub/x.sls": "token: x\n", "b/y.sls": "psk: y\n"}, (("base", "a/sub"), ("base", "b")))
         for folder in ("a", "b"):
             self.git("init", folder=folder)
-        self.assertEqual(len(self.write_patches()), 2)
+        (self.root / "b/y.sls").chmod(0o600)
+        _, second = self.write_patches()
         self.git("apply", self.patch, folder="a/sub")
-        self.git("apply", f"{self.patch}.2", folder="b")
+        self.follow(second)
+        self.assertEqual((self.root / "b/y.sls").stat().st_mode & 0o777, 0o600)
         self.assertEqual(self.find({}), {})
 
     def test_a_patch_never_replaces_another_file(self):

@@ -149,7 +149,14 @@ colonnade pillar move colonnade_secret/api_token --collection salt-north.secrets
       });
 
     test('without the gpg key, the patched tree serves the minion and a new kind of host', async () => {
-      await master.shell(`cd ${tree}; chown -R root .; git apply ../../var/patch`);
+      if (source === 'git_pillar')
+        await master.shell(`cd ${tree}; chown -R root .; git apply ../../var/patch`);
+      else {
+        await master.shell(`chown nobody ${tree}/db.sls; chmod 600 ${tree}/db.sls`);
+        const command = await readGuideCommand('patch -d');
+        await master.shell(command.replace('/srv/pillar', tree).replace(/<.*/u, '<var/patch'));
+        assert.equal((await master.shell(`stat -c '%U %a' ${tree}/db.sls`)).stdout, 'nobody 600\n');
+      }
       await publishTree();
       await master.shell(REMOVE_GPG_KEY);
       await waitForPillar('pillar.items', WEB_PILLAR);

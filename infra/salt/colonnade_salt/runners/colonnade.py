@@ -78,7 +78,7 @@ def move_secrets(
     for the other arguments.
 
     patch
-        Where to write the patch for ``git apply``. It contains the old values, so it gets mode 0600.
+        Where to write the patch. It contains the old values, so it gets mode 0600.
 
     CLI Example:
 

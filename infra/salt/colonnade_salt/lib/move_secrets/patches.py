@@ -11,6 +11,8 @@ from ..files import describe_fault
 from .tree_files import TreeFile
 
 _HEADER = "Look secrets up in Colonnade. This patch contains their old values, so keep it private.\n\n"
+# Unlike git, patch keeps a file's owner and mode. The options keep old values out of .orig and .rej files.
+_PATCH_COMMAND = "patch -p1 --no-backup-if-mismatch -r -"
 
 
 def require_patch_path(path: str) -> None:
@@ -38,8 +40,10 @@ def write_patches(path: str, texts: dict[TreeFile, str], cache_dir: str) -> list
         diffs = (_format_diff(file, texts[file], base, repository is not None) for file in files)
         _write_private_file(target, _HEADER + "".join(diffs))
         if pathlib.Path(base).is_relative_to(os.path.realpath(cache_dir)):
-            base = f"your clone of the git_pillar repository that has {files[0].name} for {files[0].env}"
-        instructions.append(f"in {base}, run: git apply {target}")
+            clone = f"your clone of the git_pillar repository that has {files[0].name} for {files[0].env}"
+            instructions.append(f"in {clone}, run: git apply {target}")
+        else:
+            instructions.append(f"in {base}, run: {_PATCH_COMMAND} <{target}")
     return instructions
 
 
