@@ -692,7 +692,7 @@ cron: {job: run Of-{{ grains.id }}-Secret7, licence: --with Lic-4f8a-Nn21, note:
         self.assertRegex(report["problems"][0], "the name contains a secret")
         self.assertNotIn("hq7nd4s", str(report).lower())
 
-    def test_calls_are_named_and_run_only_for_real_minions(self):
+    def test_files_that_call_other_systems_stay_in_salt_and_calls_run_only_for_real_minions(self):
         module = """
 def lease(*words):
     with open(__file__ + ".log", "a") as log:
@@ -701,8 +701,9 @@ def lease(*words):
 """
         lease = "{{ salt['store.lease'](grains.area, grains.id, grains.fqdn) }}"
         files = {
-            "top.sls": "base: {'*': [db, keyed, mine, net], 'db*': [unused]}",
+            "top.sls": "base: {'*': [db, digest, keyed, mine, net], 'db*': [unused]}",
             "db.sls": f"db_password: {lease}",
+            "digest.sls": "digest: {{ salt['random.hash']('a') }}",
             "keyed.sls": f"{{% set own = {{'web-1': 1, 'web-2': 1}}[grains.id] + 0 %}}keyed: {lease}",
             "mine.sls": "peers: {{ grains.area }}{{ salt['saltutil.runner']('test.arg', arg=[1]) | length }}",
             "net.sls": "ip: {{ salt['grains.get']('net:ip') }}",
@@ -715,14 +716,25 @@ def lease(*words):
         report = self.moved(master)
         calls = (master.folder / "pillars" / "modules" / "store.py.log").read_text().splitlines()
         self.assertEqual(set(calls), {"north web-1 a.example", "south web-2 b.example"})
+        self.assertEqual(list(master.pillar_of("web-1")), ["digest", "ip"])
+        self.assertEqual(report["kept"]["peers"], "stays in mine, because mine calls another system")
+        self.assertEqual(sorted(report["kept"]), ["db_password", "keyed", "peers"])
+        self.assertEqual(report["frozen"], ["digest.sls", "net.sls", "unused.sls"])
+        self.assertRegex(master.compare()["summary"], "^All 2 minions")
         frozen = "and Colonnade keeps only today's answers; if they can change, add keep="
-        for warning in (
-            f"db calls store.lease, {frozen}db_password",
-            f"mine calls saltutil.runner, {frozen}peers",
-        ):
-            self.assertIn(warning, report["warnings"])
+        self.assertIn(f"digest calls random.hash, {frozen}digest", report["warnings"])
         self.assertEqual(unproved_of(report)["net.sls"], "1: needs net in inventory_grains")
         self.assertEqual(report["collections"]["sls.unused"], "minions: 0; pillars: colonnade_stop/unused")
+
+    def test_a_file_that_starts_to_use_the_mine_loses_its_earlier_copy_and_stops_no_new_host(self):
+        files = {"top.sls": "base: {'*': [motd, cluster]}", "motd.sls": "motd: hi", "cluster.sls": "peers: 1"}
+        master = Master(SETTINGS, files, {"web1": NORTH, "web2": SOUTH})
+        self.moved(master)
+        master.write({"cluster.sls": "peers: {{ salt['mine.get']('*', 'network.ip_addrs') | length }}"})
+        self.assertRegex(str(master.compare()["problems"]), "peers differs")
+        self.assertRegex(master.export()["problems"][0], "^peers: these stay in Salt.*restructure=True")
+        self.assertEqual(self.moved(master, restructure=True)["not_proved"], [])
+        self.assertEqual(master.add("web3", NORTH), {"motd": "hi"})
 
     def test_sigterm_ends_the_export_and_its_workers(self):
         module = (

@@ -36,7 +36,9 @@ def compare(
             if has_stopped := error.code not in _OF_ONE_MINION:
                 break
             continue
-        wanted = estate.pillars[minion]
+        # A live pillar stays in Salt, so it is compared only if Colonnade would override it.
+        left = estate.live.keys() - pillar.keys()
+        wanted = {name: text for name, text in estate.pillars[minion].items() if name not in left}
         given = {name: text_of(to_outline(value)) for name, value in pillar.items() if not matches_any(name, keep)}
         for name, how in differing_names(wanted, given):
             paths = differing_texts(wanted.get(name), given.get(name))

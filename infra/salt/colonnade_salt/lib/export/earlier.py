@@ -13,6 +13,7 @@ from .plan import MERGE_TITLE
 from .stops import TITLES
 from .stored import Stored, list_all, read_stored, scope_of
 from .values import keys_of
+from .wording import some_of
 
 
 class Earlier:
@@ -23,10 +24,11 @@ class Earlier:
     per target. Raises ``ApiError``.
     """
 
-    def __init__(self, options, token, pillars_of_files, restructure):
+    def __init__(self, options, token, pillars_of_files, restructure, live_names):
         self._options, self._token, self._restructure = options, token, restructure
         self._master = master = options["master"]
-        self._given = {name for pillar in pillars_of_files.values() for name in pillar} | {MERGE_OPTIONS}
+        self._given = {name for pillar in pillars_of_files.values() for name in pillar} | {MERGE_OPTIONS, *live_names}
+        self._live_names = live_names
         of_target = re.compile(rf"{re.escape(master)}\.(?!0+-)\d\d+-")
         prefixes = tuple(f"{master}.{kind}." for kind in ("sls", "same", "order", "own", "00-stop", "stop"))
         found = {one["id"]: one for one in list_all(options, token, "/collections")}
@@ -140,7 +142,11 @@ class Earlier:
         """Report the pillars that minions would lose. They may have been added by hand, or their file removed."""
         advice = "move it to a collection of your own, bring its file back, or drop it with restructure=True"
         lost = () if self._restructure else self._lost(plan)
-        return [f"minions would lose {one}, which the files do not give: {advice}" for one in lost]
+        problems = [f"minions would lose {one}, which the files do not give: {advice}" for one in lost]
+        if not self._restructure and (copies := {name for name, _ in self._stale(plan) if name in self._live_names}):
+            reason = "these stay in Salt because their files call other systems, but earlier copies would override them"
+            problems.append(f"{some_of(copies)}: {reason}: delete the copies with restructure=True")
+        return problems
 
     def finish(self, plan, pillars, known):
         """Unseal and delete the pillars that restructuring requires, which an import cannot do. Raises ``ApiError``."""
@@ -184,10 +190,11 @@ class Earlier:
     def _stale(self, plan):
         """List the obsolete pillars that would still reach a minion, except those set on it by hand."""
         found = ((name, *place) for name, places in self._leaving(plan).items() for place in places)
+        of_any_minion = {MERGE_OPTIONS, *self._live_names}
         return [
             (name, stored)
             for name, (kind, scope), stored in found
-            if (name in (MERGE_OPTIONS, *self._of_files[scope]) if kind == "minion" else scope in plan.collections)
+            if (name in (*of_any_minion, *self._of_files[scope]) if kind == "minion" else scope in plan.collections)
         ]
 
 

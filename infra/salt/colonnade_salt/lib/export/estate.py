@@ -43,6 +43,8 @@ class Estate:
     kept_in: dict = dataclasses.field(default_factory=dict)
     # The label of a file -> the functions that it calls, and the names that it gives.
     calls: dict = dataclasses.field(default_factory=dict)
+    # The names that stay in Salt because of their calls -> the labels of the files that make them.
+    live: dict = dataclasses.field(default_factory=dict)
     # Reason -> the minions that cannot be exported for it.
     errors: dict = dataclasses.field(default_factory=dict)
 

@@ -52,6 +52,8 @@ class Layer:
     # For an unproved file that keeps its rule: today's values of its grains, and why it is not proved.
     followed: Combinations = None
     unproved: tuple = None
+    # All of its pillars stay in Salt, which also serves them to new minions.
+    stays_in_salt: bool = False
 
     @property
     def name(self) -> str:

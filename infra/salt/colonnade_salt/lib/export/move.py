@@ -4,6 +4,7 @@ import dataclasses
 import itertools
 import json
 import os
+import re
 import sys
 import time
 
@@ -27,6 +28,7 @@ from .earlier import Earlier
 from .estate import Estate
 from .facts import grains_used
 from .layers import add_proof, doubt_long_stops, find_layers, follow_top, task_of
+from .live_pillars import find_live_pillars, mark_live_files
 from .lookups import check_lookups
 from .markers import ORDER_INFIX
 from .master_id import add_master, is_stopped, with_secrets_of
@@ -121,11 +123,17 @@ def export_estate(opts, token_file, **arguments):
     sources = Sources(opts)
     if not sources.environments:
         return failed("Nothing was imported.", [_NO_FILES])
-    estate = _render(opts, sources, choices)
+    estate, given_keep = _render(opts, sources, choices), choices.keep
+    if not estate.errors and (live := find_live_pillars(estate)):
+        choices.keep = [*given_keep, *(re.sub(r"[*?[]", r"[\g<0>]", name) for name in sorted(live))]
+        estate = _render(opts, sources, choices)
+        estate.live = live
     if not estate.errors and not any(estate.pillars.values()):
         advice = "check pillar_roots or git_pillar, top.sls, pillarenv= and keep="
+        if estate.live:
+            advice = f"{some_of(estate.live)} must stay in Salt, because their files call other systems"
         return failed("Nothing was imported.", [f"the files give no minion a pillar: {advice}"])
-    earlier = Earlier(options, token, estate.pillars, choices.restructure)
+    earlier = Earlier(options, token, estate.pillars, choices.restructure, estate.live)
     choices.partial = earlier.is_partial if choices.partial is None else choices.partial
     estate.samples = _samples_of(estate, options) if earlier.names.has_stops else {}
     layers, top_proof = ([], None) if estate.errors else _prove(opts, sources, estate, choices, sent_grains(options))
@@ -205,13 +213,13 @@ def export_estate(opts, token_file, **arguments):
     if problems:
         report.update(failed("Nothing was imported. Fix the problems that are listed above.", problems))
     elif not choices.apply:
-        warnings.extend(_find_strangers(estate, bridge, choices.keep, earlier.had_stops))
+        warnings.extend(_find_strangers(estate, bridge, given_keep, earlier.had_stops))
         report["summary"] = "This is a preview. To import, run it again with apply=True."
     else:
         say("importing")
         send(records, confirm=preview["confirm"])
         earlier.finish(plan, pillars.values(), secrecy.known)
-        report.update(_compare(opts, estate, bridge, choices.keep), records=_counts(preview, is_done=True))
+        report.update(_compare(opts, estate, bridge, given_keep), records=_counts(preview, is_done=True))
         report["summary"] = f"Imported. {report['summary']}"
     return secrecy.known.masked(for_terminal(report) if is_brief else report)
 
@@ -227,6 +235,7 @@ def compare_estate(opts, **arguments):
     if estate.errors:
         report = failed("Nothing was compared.", listed(estate.errors))
     else:
+        estate.live = find_live_pillars(estate)
         report = _compare(opts, estate, bridge, choices.keep)
     return _secrecy_of(estate, choices).known.masked(report) if "problems" in report else report
 
@@ -278,6 +287,7 @@ def _prove(opts, sources, estate, choices, sent):
         return [], None
     for layer, proof in zip(layers, proofs, strict=True):
         add_proof(layer, proof, estate, strategy)
+    mark_live_files(layers, estate)
     rule_own_files(layers, estate, strategy)
     doubt_merges(layers, estate, strategy)
     return layers, top_proof
@@ -433,6 +443,8 @@ def _report(plan, preview, estate):
         return f"minions: {len(one.members)}; pillars: {', '.join(one.pillars or one.stops)}"
 
     kept = {name: f"stays in {some_of(files)}" for name, files in estate.kept_in.items()}
+    for name in estate.live.keys() & kept.keys():
+        kept[name] += f", because {some_of(estate.live[name])} calls another system"
     return {
         "collections": {one.id: line(one) for _, one in sorted(plan.collections.items())},
         "records": _counts(preview, is_done=False),

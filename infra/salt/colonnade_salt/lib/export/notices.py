@@ -17,7 +17,8 @@ def find_unproved(layers: list[Layer], top_proof: dict) -> list[dict]:
         found = [("top.sls", top_proof["env"], "top", *top_proof["doubt"])]
     else:
         found = [("top.sls", top_proof["env"], "top", *top_proof["unproved"])] if "unproved" in top_proof else []
-        found += [(one.name, *one.file, *why) for one in layers if (why := one.doubt or one.unproved)]
+        moving = (one for one in layers if not one.stays_in_salt)
+        found += [(one.name, *one.file, *why) for one in moving if (why := one.doubt or one.unproved)]
     return [dict(zip(("file", "env", "sls", "line", "reason"), entry, strict=True)) for entry in found]
 
 
@@ -25,7 +26,7 @@ def list_frozen(layers: list[Layer], top_proof: dict) -> list[str]:
     """The files whose members keep today's values when their grains change."""
     if "doubt" in top_proof:
         return ["top.sls"]
-    return [one.name for one in layers if one.doubt or one.is_frozen]
+    return [one.name for one in layers if (one.doubt or one.is_frozen) and not one.stays_in_salt]
 
 
 def find_null_placeholders(pillars: Iterable[Pillar]) -> dict[str, list[str]]:
@@ -98,7 +99,10 @@ def find_frozen(estate: Estate, plan: Plan, is_brief: bool) -> dict[str, Iterabl
     """Map a warning for each file that calls functions to its pillars. On a terminal, one warning covers them all."""
     found = {}
     exported = {name for one in plan.collections.values() for name in one.pillars}.union(*plan.own.values())
+    live_files = set().union(*estate.live.values())
     for label, (functions, names) in sorted(estate.calls.items()):
+        if label in live_files:
+            continue
         who = "templates call functions" if is_brief else f"{label} calls {', '.join(sorted(functions))}"
         text = f"{who}, and Colonnade keeps only today's answers"
         if names:

@@ -60,6 +60,8 @@ class Stops:
         else:
             self._stop_top(top_proof["failures"])
         for layer in () if "doubt" in top_proof else layers:
+            if layer.stays_in_salt:
+                continue
             if layer.doubt:
                 self._stop_frozen(layer, layers, keep)
             elif layer.followed:
