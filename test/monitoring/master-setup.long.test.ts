@@ -70,7 +70,7 @@ test("a master's page has its module's version and the advice, which stays out o
   const pipedBefore = await runPiped('master get lab');
   await run('a');
   const page = await runInteractive('master get lab');
-  for (const text of [/a@\S+ \d+\.\d+\.\d+/u, /list colonnade\.guard/u, /minion_data_cache keeps/u])
+  for (const text of [/a@\S+ \d+\.\d+\.\d+/u, /ext_pillar lacks the guard/u, /minion_data_cache keeps/u])
     assert.match(page, text);
   assert.equal(await runPiped('master get lab'), pipedBefore);
   assert.doesNotMatch(await fetchHealthText(), /master lab|guard|cache/u);
@@ -81,7 +81,7 @@ test("doctor's checklist has that advice too", async (t) => {
   const caller = { version: '1', signal: t.signal, print() {}, createSecrets: false };
   const site = { ...openInstallation(getPath('colonnade.yaml'), caller), apiToken: admin.token };
   const text = evaluateChecklist(site, await fetchMasterSetups(site, admin.url)).join('\n');
-  assert.match(text, /^advice: .* lab \(a@\S+\)\. .*colonnade\.guard/mu);
+  assert.match(text, /^advice: .* lab \(a@\S+\)\. .*adds the guard/mu);
   assert.match(text, /^advice: Salt's minion_data_cache .* lab \(a@/mu);
 });
 

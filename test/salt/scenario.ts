@@ -262,7 +262,6 @@ export async function checkGuard(scenario: SaltScenario): Promise<void> {
   } finally {
     await restore();
   }
-  // This is how the README tells administrators to test the guard.
   const guardTest = await scenario.saltCall('state.apply', 'pillar={"colonnade": {"bridge": "no"}}');
   assert.match(guardTest.text, /the pillar did not come from Colonnade/);
   await checkApply(scenario, scenario.saltCall);

@@ -10,6 +10,7 @@ import pwd
 import signal
 from unittest import mock
 
+import salt.pillar
 from test_layouts import ConfigCase
 
 from colonnade_salt.installer import install, module_files
@@ -19,8 +20,10 @@ from colonnade_salt.installer.rehearsal import run_probe
 from colonnade_salt.installer.remove import remove
 from colonnade_salt.installer.terminal import Choices
 from colonnade_salt.installer.transaction import Transaction
+from colonnade_salt.lib.config_files import list_names
 from colonnade_salt.lib.errors import ColonnadeError
 from colonnade_salt.lib.request_checks import CheckResult
+from colonnade_salt.lib.setup_checks import Finding
 
 MODULE = {"join": b"", "pillar/colonnade.py": b"", "lib/options.py": b""}
 OPTIONS = {"master": "north", "password_file": "./redis-password", "tls": {"ca": "./ca.crt"}, "bridge_key": "new"}
@@ -52,6 +55,10 @@ class Installer(ConfigCase):
         with contextlib.redirect_stdout(io.StringIO()) as output:
             remove(Host(), YES)
         return output.getvalue()
+
+    def compile_pillar(self):
+        with mock.patch.object(salt.pillar, "log"):
+            return salt.pillar.Pillar(self.load(), {}, "web-1", "base").compile_pillar()
 
     def start_trial(self, compare_exit_code):
         self.install(trial=True)
@@ -99,6 +106,51 @@ class Installer(ConfigCase):
         self.assertEqual(self.load()["ext_pillar"], [])
         with mock.patch("sys.stdin", mock.Mock(readline=lambda: "y\n")):
             self.assertIn("Joined.", self.install(switch=True, yes=False))
+
+    def test_only_a_person_can_accept_a_changed_value(self):
+        install.rehearse.return_value = CheckResult([], [Finding("value_change", "warning", "ntp would change")])
+        for choices in ({}, {"no_config": True}, {"yes": False}):
+            with mock.patch("sys.stdin", io.StringIO("y\n")), self.assertRaises(ColonnadeError) as caught:
+                self.install(**choices)
+            self.assertIn("on a terminal without --yes", caught.exception.detail)
+        self.assertEqual(os.listdir(self.root), ["master"])
+        with mock.patch("sys.stdin", mock.Mock(readline=lambda: "y\n")):
+            self.assertRegex(self.install(yes=False), "(?s)ntp would change.*Joined")
+
+    def test_only_a_first_join_compares_values(self):
+        self.install(trial=True)
+        self.remove()
+        self.install()
+        self.install()
+        self.assertEqual([bool(call.args[-1]) for call in install.rehearse.call_args_list], [False, True, False])
+
+    def test_the_guard_fails_a_pillar_only_without_the_module(self):
+        self.write({"site.cfg": "site.yml", "site.yml": "from_stack: 1"})
+        for is_first in (False, True):
+            with self.subTest(ext_pillar_first=is_first):
+                self.write({"master.d/a.conf": f"ext_pillar_first: {is_first}\next_pillar: [stack: ROOT/site.cfg]\n"})
+                self.install()
+                module = Host().module_dir / "pillar/colonnade.py"
+                module.write_text("def ext_pillar(minion_id, pillar):\n    return {'colonnade': {'bridge': 'ok'}}\n")
+                self.assertEqual(self.compile_pillar(), {"colonnade": {"bridge": "ok"}, "from_stack": 1})
+                module.write_text("import is_damaged")
+                self.assertIn("'COLONNADE_PILLAR' is undefined", str(self.compile_pillar()["_errors"]))
+                self.remove()
+                self.assertEqual(self.compile_pillar(), {"from_stack": 1})
+                self.assertFalse((self.root / "colonnade-guard.cfg").exists())
+
+    def test_an_upgrade_adds_or_repairs_the_guard(self):
+        colonnade, guard = "colonnade: {master: north}", "stack: ROOT/colonnade-guard.cfg"
+        for entries in (f"{colonnade}, gpg: {{}}", f"{guard}, {colonnade}, gpg: {{}}"):
+            self.write({"master.d/mine.conf": f"ext_pillar: [{entries}]\n"})
+            self.assertIn("Updated.", self.install())
+            self.assertEqual(list_names(self.load()["ext_pillar"]), ["colonnade", "colonnade-guard", "gpg"])
+        (self.root / "colonnade-guard.cfg").unlink()
+        self.assertRegex(self.install(), "write .*colonnade-guard.cfg")
+
+    def test_a_list_that_cannot_get_the_guard_does_not_block_an_upgrade(self):
+        self.write({"master.d/mine.conf": "other: &list [colonnade: {master: north}]\next_pillar: *list\n"})
+        self.assertIn("Updated.", self.install())
 
     def test_a_password_that_others_can_read_becomes_private(self):
         self.install()
@@ -149,6 +201,8 @@ class Installer(ConfigCase):
         self.write({"master.d/a.conf": f"module_dirs: [{source}]\ncolonnade: {{master: north}}\n"})
         findings = run_probe(Host(), source, {}).findings
         self.assertEqual([finding.code for finding in findings if finding.level != "advice"], ["request_failed"])
+        self.write({"master.d/b.conf": "pillar_roots: {base: [ROOT/tree]}\n", "tree/top.sls": ""})
+        self.assertEqual(run_probe(Host(), source, {"ext_pillar": [{"colonnade": {}}]}, "values").findings, [])
 
 
 class Rollback(ConfigCase):

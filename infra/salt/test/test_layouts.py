@@ -14,9 +14,12 @@ from colonnade_salt.lib.config_files import list_names
 from colonnade_salt.lib.errors import ColonnadeError
 
 MODULE = "/opt/colonnade_salt"
+GUARD_FILE = "/etc/salt/colonnade-guard.cfg"
+OWN_ENTRIES = ({"colonnade": {}}, {"stack": GUARD_FILE})
 OPTIONS = {"master": "010", "tls": {"ca": "/a b/ca.crt"}, "sentinel": {"hosts": ["[::1]:1", "a:2"]}}
 GIT = "ext_pillar:\n  - git:\n    - main file:///x:\n      - root: é  # why\n"
 BOTH = f"{GIT}\n  # Secrets\n  - vault: path=x\n"
+WITH_GUARD = "colonnade colonnade-guard"
 ORDER = "git colonnade vault"
 
 # The files, and the resulting order of ext_pillar.
@@ -31,6 +34,7 @@ LAYOUTS = {
     "a flow mapping": ({"master": "engines: {test: {}}\n"}, "colonnade"),
     "no git": ({"master": "ext_pillar:\n- vault: x\n- gpg: {}\n"}, "colonnade vault gpg"),
     "ext_pillar_first": ({"master": "ext_pillar_first: true\next_pillar:\n- vault: x\n"}, "vault colonnade"),
+    "a site's own stack": ({"master": "ext_pillar:\n- stack: /srv/stack.cfg\n"}, "colonnade stack"),
     "two gits": ({"master": f"{BOTH}  - git: [b]\n  - gpg: {{}}\n"}, "git vault git colonnade gpg"),
     "empty lists": ({"master": "ext_pillar:\n#  - git\nengines: []\nmodule_dirs: [ ]\n"}, "colonnade"),
     "a BOM and CRLF": ({"master": "\ufeff" + BOTH.replace("\n", "\r\n")}, ORDER),
@@ -74,7 +78,7 @@ class Layouts(ConfigCase):
     def plan(self):
         draft = ConfigDraft(self.main)
         options = {**draft.config.settings.get("colonnade", {}), **OPTIONS}
-        ConfigPlan(draft.config.settings, options, MODULE, True).apply_to(draft)
+        ConfigPlan(draft.config.settings, options, MODULE, GUARD_FILE, True).apply_to(draft)
         return draft
 
     def join(self):
@@ -96,8 +100,8 @@ class Layouts(ConfigCase):
                 original, before = self.snapshot(), self.load()
                 self.join()
                 after = self.load()
-                self.assertEqual(list_names(after["ext_pillar"]), order.split())
-                others = [entry for entry in after["ext_pillar"] if entry != {"colonnade": {}}]
+                self.assertEqual(list_names(after["ext_pillar"]), order.replace("colonnade", WITH_GUARD).split())
+                others = [entry for entry in after["ext_pillar"] if entry not in OWN_ENTRIES]
                 self.assertEqual(others, before["ext_pillar"] or [])
                 self.assertEqual(list_names(after["engines"]), [*list_names(before["engines"]), "colonnade"])
                 self.assertEqual(after["module_dirs"], [*before["module_dirs"], MODULE])
@@ -114,7 +118,7 @@ class Layouts(ConfigCase):
                 with self.assertRaises(ColonnadeError) as caught:
                     self.plan()
                 self.assertIn(reason, caught.exception.detail)
-                self.assertIn("ext_pillar:\n- colonnade: {}\n", caught.exception.detail)
+                self.assertIn(f"ext_pillar:\n- colonnade: {{}}\n- stack: {GUARD_FILE}\n", caught.exception.detail)
 
     def test_removal_keeps_later_edits_and_leaves_no_null_list(self):
         self.lay_out({"master": "timeout: 7\next_pillar:\n  - git: [a]\n"})

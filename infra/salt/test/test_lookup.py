@@ -80,7 +80,8 @@ class Lookups(unittest.TestCase):
 
         self.write({f"pki/minions/{minion}": "" for minion in secrets})
         self.opts["ext_pillar"] = [{"colonnade": {"master": "m1", "token": "t"}}]
-        with mock.patch.multiple(request_checks, ask=answer, import_redis=lambda: None, check_setup=lambda _: []):
+        without_setup = {"check_setup": lambda _: [], "check_redis_copy": lambda: []}
+        with mock.patch.multiple(request_checks, ask=answer, import_redis=lambda: None, **without_setup):
             findings = request_checks.check_master({**self.opts, "engines": ["colonnade"]}, "web-1")["findings"]
         return "\n".join(f"{finding['level']}: {finding['message']}" for finding in findings)
 

@@ -3,11 +3,14 @@
 import os
 import pathlib
 import shutil
+import sys
 from unittest import mock
 
 import salt.cache
 from test_layouts import ConfigCase
 
+from colonnade_salt.lib.pillar_reloads import check_pillar_reloads
+from colonnade_salt.lib.request_checks import check_redis_copy
 from colonnade_salt.lib.setup_checks import check_setup
 
 MODULE = pathlib.Path(__file__).parents[1] / "colonnade_salt"
@@ -15,13 +18,13 @@ CONF = "master.d/colonnade.conf"
 HEALTHY = {
     "master.d/roots.conf": "file_roots: {base: [ROOT/states]}\npidfile: ROOT/pid\n",
     CONF: """module_dirs: [ROOT/colonnade_salt]
-ext_pillar: [colonnade: {}]
+ext_pillar: [colonnade: {}, stack: ROOT/colonnade-guard.cfg]
 engines: [colonnade: {}]
 colonnade:
   allow_minion_data_cache: True
 """,
     "colonnade_salt/pillar/colonnade.py": "",
-    "states/top.sls": "base: {'*': [colonnade.guard]}\n",
+    "colonnade-guard.cfg": (MODULE / "installer/colonnade-guard.cfg").read_text(),
     "pid": "1",
 }
 
@@ -105,10 +108,39 @@ class SetupChecks(ConfigCase):
             self.assertEqual(self.check(opts), ["advice stale_bytecode"])
 
     def test_the_guard_and_the_caches_are_only_advice(self):
-        self.write({"states/top.sls": "# - colonnade.guard\n", CONF: HEALTHY[CONF].replace("True", "False")})
+        self.write({CONF: HEALTHY[CONF].replace("True", "False").replace("colonnade-guard", "site")})
         self.assertEqual(self.check(), ["advice no_guard", "advice minion_data_cache"])
-        self.write({"master": "fileserver_backend: [gitfs]\nminion_data_cache: False\n"})
-        self.assertEqual(self.check(), ["advice undetermined"])
+
+    def test_a_guard_that_salt_would_ignore(self):
+        self.write({"master": "exclude_ext_pillar: [stack]\n"})
+        self.assertEqual(self.check(), ["advice no_guard"])
+        self.write({"master": "", "colonnade-guard.cfg": ""})
+        self.assertEqual(self.check(), ["warning no_guard"])
+        (self.root / "colonnade-guard.cfg").unlink()
+        self.assertEqual(self.check(), ["warning no_guard"])
+
+    def test_a_guard_that_fails_every_pillar(self):
+        self.write({CONF: HEALTHY[CONF].replace("[colonnade: {}, ", "[")})
+        self.assertEqual(self.check(), ["problem misplaced_guard"])
+
+    def test_a_state_that_reloads_the_pillar_needs_a_check_after_it(self):
+        reload = "slow:\n  cmd.run:\n    - reload_pillar: True\n"
+        check = "served:\n  test.check_pillar:\n    - present: colonnade:bridge\n    - failhard: True\n"
+        self.write(
+            {
+                "states/app/init.sls": reload + check + reload,
+                "states/off.sls": reload.replace("True", "False") + "# - reload_pillar: True\n",
+                "states/soft.sls": reload + check.replace("failhard", "verbose"),
+            }
+        )
+        places = [finding.message.split()[0] for finding in check_pillar_reloads(self.load())]
+        self.assertEqual(places, [f"{self.root}/states/app/init.sls:10", f"{self.root}/states/soft.sls:3"])
+
+    def test_a_module_without_its_own_redis_package(self):
+        with mock.patch.object(sys.modules["colonnade_salt"], "__path__", [str(self.root / "colonnade_salt")]):
+            self.assertEqual([finding.level for finding in check_redis_copy()], ["warning"])
+            self.write({"colonnade_salt/vendor/redis/__init__.py": ""})
+            self.assertEqual(check_redis_copy(), [])
 
     def test_a_misspelled_grain(self):
         self.write({CONF: f"{HEALTHY[CONF]}  inventory_grains: [site, rakc]\n"})

@@ -55,10 +55,17 @@ const runs = [
       'test_hosts_file',
       'test_layouts',
       'test_installer',
+      'test_join_changes',
+      'test_pillar_cache',
       'test_setup_checks',
       'test_lookup',
       'test_move_secrets',
     ],
+  },
+  {
+    title: "the installer with the pip hooks of Salt's official packages",
+    findPython: () => ensureVenv('relenv', ['relenv==0.22.31'], '3.14'),
+    modules: ['test_redis_copy'],
   },
   ...CRYPTOGRAPHY_VERSIONS.map((version) => ({
     title: `the seal with cryptography ${version}`,

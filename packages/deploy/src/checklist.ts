@@ -103,11 +103,11 @@ export const CHECKLIST: readonly ChecklistItem[] = [
         ({ code }) => code === 'no_guard',
         (hosts) =>
           advise(
-            `States can run without their pillars on ${hosts}. List colonnade.guard in top.sls (docs/salt/salt-master.md#4-guard-the-states).`,
+            `States can run without their pillars on ${hosts}. Run a current installer there, which adds the guard (docs/salt/salt-master.md#the-guard).`,
           ),
       ),
       describeMasterHosts(masters, isUndetermined('the guard'), (hosts) =>
-        formatUnchecked(`whether top.sls lists colonnade.guard on ${hosts}.`),
+        formatUnchecked(`the guard on ${hosts}.`),
       ),
     ],
   },

@@ -94,7 +94,7 @@ test("groups the masters' findings, and never takes silence for a pass", async (
     { id: 'old', hosts: [{ ...buildHost('d'), module_version: null }] },
     { id: 'silent' },
   ]);
-  assert.match(text, /^advice: .* east \(a\), east \(b\)\. .*colonnade\.guard/mu);
+  assert.match(text, /^advice: .* east \(a\), east \(b\)\. .*adds the guard/mu);
   assert.match(text, /^advice: Salt's minion_data_cache .* east \(a\)\. /mu);
   assert.match(text, /^advice: Salt's pillar_cache .* east \(b\)\. /mu);
   assert.match(text, /^not checked: .*guard on git \(c\)\.$/mu);

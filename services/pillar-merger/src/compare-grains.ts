@@ -7,7 +7,9 @@ import {
   type InventoryFacts,
   isBuiltFromGrains,
   listRuleConditions,
+  MERGE_OPTIONS_PILLAR,
   type RequestGrains,
+  readOutline,
   withAbsentGrains,
   zCollectionRule,
   zRequestGrains,
@@ -82,7 +84,7 @@ function assertPlanMatchesGrains(
   const isKnown = (field: string) => sent.is_sender || stored !== undefined || coversField(sent, field);
   const supposedView = withInventory(view, minion, facts, rules.findMatches({ master, id, facts, isKnown }));
   const describe = (lookup: EstateLookup, result: MergePlan | undefined) =>
-    result?.kind === 'merged' ? listInputs(lookup, request, result.merged) : null;
+    result?.kind === 'merged' ? listInputs(lookup, request, pickPillars(result.merged, sent.pillars)) : null;
   if (!valuesEqual(describe(view, storedPlan), describe(supposedView, plan(supposedView))))
     throw createMismatchError(sent, stored);
 }
@@ -138,6 +140,19 @@ function withInventory(
     minion: () => ({ ...minion, ...memberships }),
     inventory: () => ({ master, id, facts: facts as Value, ...received }),
   };
+}
+
+/** Keeps the named pillars and those that they refer to. Without names, it keeps all. */
+function pickPillars(merged: MergedRecords, names: readonly string[] | undefined): MergedRecords {
+  if (names === undefined) return merged;
+  const picked = new Set([MERGE_OPTIONS_PILLAR, ...names]);
+  // The loop also visits the names that are added along the way.
+  for (const name of picked) {
+    const key = merged.get(name);
+    for (const { isSecret, value } of key === undefined ? [] : [key.winner, ...key.overrode])
+      for (const target of (isSecret && readOutline(value)?.refersTo) || []) picked.add(target);
+  }
+  return new Map([...merged].filter(([name]) => picked.has(name)));
 }
 
 /** Everything that determines a pillar's values. Secrets are compared by their ciphertext. */

@@ -12,7 +12,7 @@ import { runInTerminal } from '@colonnade/test-support/terminal';
 import { changeRedisUsers } from '../../../packages/embedded/src/redis-users.ts';
 import { createOperator, type Operator } from '../../deploy/operator.ts';
 import { findSaltSkipReason } from '../full-stack.ts';
-import { CREATE_WEB_SECRET } from './estate.ts';
+import { CREATE_WEB_SECRET, GUARD_ENTRY } from './estate.ts';
 import { createMasterRoot, type MasterRoot } from './master-root.ts';
 
 const CONF = 'etc/salt/master.d/colonnade.conf';
@@ -135,7 +135,7 @@ colonnade master create north --installer join-north --options options.yaml --js
     assert.doesNotMatch(output, /Restart/u);
   });
 
-  test('a setup by hand is upgraded in place, and gains no inventories or engine', async () => {
+  test('a setup by hand is upgraded in place, and gains the guard but no inventories or engine', async () => {
     await master.shell(
       'rm etc/salt/colonnade/installed.json etc/salt/colonnade/inventory-token; mv opt/colonnade_salt opt/ours',
     );
@@ -158,7 +158,7 @@ ext_pillar:
       /^Updated\. Restart/mu,
     );
     await master.install(installer);
-    assert.equal(await master.read(CONF), byHand);
+    assert.deepEqual((await master.read(CONF)).split(GUARD_ENTRY), [byHand, '']);
     await assert.rejects(master.read('etc/salt/colonnade/inventory-token'));
     await master.install(installer, '--remove');
     await assert.rejects(master.read(CONF));

@@ -6,3 +6,6 @@ printf hunter2 | colonnade pillar create db_password --collection web --secret`;
 
 /** A busy machine can take longer than the default budget. */
 export const GENEROUS_BUDGET = 'colonnade:\n  budget_ms: 10000\n';
+
+/** The line that the installer adds to `ext_pillar` in its own file. */
+export const GUARD_ENTRY = /^ {2}- stack: \S+\/colonnade-guard\.cfg\n/mu;

@@ -96,6 +96,17 @@ git -c user.name=Ann -c user.email=ann@example.com commit -qm Start; chown -R no
         assert.deepEqual(await waitForPillar('from_git'), EXISTING_PILLAR);
       });
 
+    test('a first join stops if a value would change, even through grains that are not sent yet', async () => {
+      const places = ['from_git --root', 'from_files --collection web'];
+      for (const place of places) await colonnade.shell(`colonnade pillar create ${place} --value other`);
+      const warnings =
+        /web-1: from_git would change\n.*web-1: cannot tell .* depends on grains.*without --yes/su;
+      await master.assertRefused(warnings, installer, '--yes', ...master.wheels);
+      for (const place of places) await colonnade.shell(`colonnade pillar delete ${place} --yes`);
+      // The CMDB overrides Colonnade's `winner`, and the secret for the minion's grains is only an addition.
+      assert.doesNotMatch(await master.install(installer, '--dry-run'), /would change/u);
+    });
+
     test('a trial and a check change no pillar, minion or inventory', async () => {
       assert.match(await master.install(installer, '--trial'), /The trial is ready/u);
       const { code, text } = await master.run('salt-run', 'colonnade.check');
@@ -117,7 +128,7 @@ git -c user.name=Ann -c user.email=ann@example.com commit -qm Start; chown -R no
         steps: [{ expect: 'Apply', send: 'y\n' }],
       });
       assert.equal(code, 0, output);
-      assert.match(output, /ext_pillar: git, colonnade \(new\), cmdb/u);
+      assert.match(output, /ext_pillar: git, colonnade \(new\), colonnade-guard \(new\), cmdb/u);
       assert.match(output, /colonnade\.compare did not pass/u);
       assert.match(output, /^Joined\.$/mu);
       const { colonnade: _, ...pillar } = await waitForPillar('colonnade');
@@ -133,6 +144,15 @@ git -c user.name=Ann -c user.email=ann@example.com commit -qm Start; chown -R no
       const joined = await master.snapshot();
       assert.match(await master.install(installer), /Already up to date/u);
       assert.deepEqual(await master.snapshot(), joined);
+    });
+
+    test('without the module, Salt refuses a state that no top file guards', async () => {
+      await master.write('srv/salt/app.sls', 'app: test.succeed_without_changes');
+      await master.shell('mv opt/colonnade_salt opt/lost');
+      const { code, text } = await master.run('salt', '-t', '120', 'web-1', 'state.apply', 'app');
+      await master.shell('mv opt/lost opt/colonnade_salt');
+      assert.match(text, /COLONNADE_PILLAR/u);
+      assert.notEqual(code, 0);
     });
 
     test('the check fails if real minions would, because their inventories are refused', async () => {
@@ -152,7 +172,7 @@ git -c user.name=Ann -c user.email=ann@example.com commit -qm Start; chown -R no
         assert.match(await master.install(installer, '--dry-run'), /write .*\/redis-password/u);
       });
 
-    test('removal waits until the guard is gone, and then restores every byte', async () => {
+    test('removal waits until the guard state is gone, and then restores every byte', async () => {
       const join = master.resolvePath('opt/colonnade_salt/join');
       await master.write('srv/salt/top.sls', "base: {'*': [colonnade.guard]}");
       await master.assertRefused(/lists colonnade\.guard/u, join, '--remove', '--yes');

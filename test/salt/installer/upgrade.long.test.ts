@@ -8,10 +8,11 @@ import { tempDir } from '@colonnade/test-support/temp';
 import { readSaltLoader } from '../../../scripts/salt-pillar.ts';
 import { startAsUser } from '../../newcomer/start-as-user.ts';
 import { findSaltSkipReason } from '../full-stack.ts';
-import { CREATE_WEB_SECRET, GENEROUS_BUDGET } from './estate.ts';
+import { CREATE_WEB_SECRET, GENEROUS_BUDGET, GUARD_ENTRY } from './estate.ts';
 import { createMasterRoot } from './master-root.ts';
 
 const LOADER = 'opt/colonnade_salt/pillar/colonnade.py';
+const CONF = 'etc/salt/master.d/colonnade.conf';
 const options = { skip: await findSaltSkipReason(), timeout: 900_000 };
 
 test("a master that the last release's installer joined", options, async (t) => {
@@ -37,17 +38,25 @@ printf s3cret | colonnade pillar create colonnade_secret/mail --root --secret --
     await assertServed('web-1');
   });
 
-  await t.test('is upgraded by join, which keeps its settings and credentials', async () => {
-    const listSettings = async () =>
-      (await master.snapshot()).filter((line) => line.includes('etc/') && !line.includes('installed.json'));
-    const settings = await listSettings();
-    await colonnade.shell('colonnade master module module');
-    const join = path.join(dir.path, 'module/join');
-    assert.match(await master.install(join), /^Updated\./mu);
-    assert.deepEqual(await listSettings(), settings);
-    assert.equal(await master.read(LOADER), readSaltLoader());
-    await assertServed('web-1');
-    await assertServed('web-2');
-    assert.match(await master.install(join), /Already up to date/u);
-  });
+  await t.test(
+    'is upgraded by join, which keeps its settings and credentials, and adds the guard',
+    async () => {
+      const listSettings = async () => [
+        ...(await master.snapshot()).filter(
+          (line) => line.includes('etc/') && !/installed\.json|colonnade(?:\.conf$|-guard)/u.test(line),
+        ),
+        (await master.read(CONF)).replace(GUARD_ENTRY, ''),
+      ];
+      const settings = await listSettings();
+      await colonnade.shell('colonnade master module module');
+      const join = path.join(dir.path, 'module/join');
+      assert.match(await master.install(join), /^Updated\./mu);
+      assert.deepEqual(await listSettings(), settings);
+      assert.match(await master.read(CONF), GUARD_ENTRY);
+      assert.equal(await master.read(LOADER), readSaltLoader());
+      await assertServed('web-1');
+      await assertServed('web-2');
+      assert.match(await master.install(join), /Already up to date/u);
+    },
+  );
 });

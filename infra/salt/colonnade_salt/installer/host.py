@@ -10,7 +10,7 @@ import pwd
 import salt.config
 import salt.syspaths
 
-from colonnade_salt.lib.config_files import ConfigFiles, Settings, list_names
+from colonnade_salt.lib.config_files import GUARD, GUARD_FILE, ConfigFiles, Settings, list_names
 from colonnade_salt.lib.errors import misconfigured
 from colonnade_salt.lib.migrations import migrate_receipt
 from colonnade_salt.lib.setup_checks import RECEIPT_FILE
@@ -46,6 +46,7 @@ class Host:
         self.receipt_file = self.config_dir / RECEIPT_FILE
         self.credentials_dir = self.receipt_file.parent
         self.receipt = self._read_receipt()
+        self.guard_file = self._find_guard_file()
         self.module_entry = self._find_module_entry()
         self.module_dir = pathlib.Path(self.module_entry).resolve()
 
@@ -73,6 +74,12 @@ class Host:
             return None
         except (ValueError, KeyError, TypeError):
             raise misconfigured(f"{self.receipt_file} is damaged. Delete it, and run the installer again.") from None
+
+    def _find_guard_file(self) -> pathlib.Path:
+        """Salt ignores a missing file, so it must not share the fate of the module's folder."""
+        entries = self.config.settings.get("ext_pillar") or []
+        listed = (entry["stack"] for entry in entries if list_names(entry) == [GUARD])
+        return pathlib.Path(next(listed, self.config_dir / GUARD_FILE))
 
     def _find_module_entry(self) -> str:
         """A module that was installed by hand stays where it is, because file_roots may refer to it."""

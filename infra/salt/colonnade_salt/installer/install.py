@@ -1,7 +1,9 @@
 """Joins, starts a trial, switches or upgrades. Each is the same sequence: plan, test, preview, ask and apply."""
 
 import dataclasses
+import pathlib
 import subprocess
+import sys
 
 from colonnade_salt.installer.config_draft import ConfigDraft
 from colonnade_salt.installer.config_plan import ConfigPlan, print_edits
@@ -18,7 +20,7 @@ from colonnade_salt.installer.rehearsal import rehearse, require_success, run_pr
 from colonnade_salt.installer.service import can_restart, restart_master
 from colonnade_salt.installer.terminal import Choices, print_findings, print_result, print_step, require_confirmation
 from colonnade_salt.installer.transaction import Transaction
-from colonnade_salt.lib.config_files import Settings, list_names
+from colonnade_salt.lib.config_files import GUARD_FILE, Settings, list_names
 from colonnade_salt.lib.errors import misconfigured
 from colonnade_salt.lib.options import MARKER, given_options
 from colonnade_salt.lib.request_checks import CheckResult
@@ -32,6 +34,8 @@ class _Changes:
     # None if the installed module is current.
     module: Tree | None
     credentials: dict[str, Credential]
+    # None if the guard's file is current, or isn't needed.
+    guard: bytes | None
     receipt: Receipt
     test: CheckResult
 
@@ -39,12 +43,15 @@ class _Changes:
 def install(host: Host, connection: Connection, choices: Choices) -> None:
     changes = _plan_and_test(host, connection, choices)
     _print_preview(host, connection, choices, changes)
-    if not (changes.module or changes.credentials or changes.draft.texts or changes.receipt != host.receipt):
+    writes_files = changes.module or changes.credentials or changes.guard or changes.draft.texts
+    if not writes_files and changes.receipt == host.receipt:
         path = find_change_since_start(host.opts, host.config) if changes.receipt.joined else None
         reminder = f" Restart salt-master, because {path} has changed since it started." if path else ""
         return print_result(choices, f"Already up to date.{reminder}", False)
     if choices.switch and not _is_joined(host.config.settings):
         _compare_pillars(host, choices)
+    elif any(finding.code == "value_change" for finding in changes.test.findings):
+        _require_person(choices)
     if choices.dry_run:
         return print_result(choices, "Dry run: nothing was changed.", True)
     # Credentials are read for each request.
@@ -73,14 +80,16 @@ def _plan_and_test(host: Host, connection: Connection, choices: Choices) -> _Cha
     options = choose_options(host, proposed)
     # An upgrade doesn't add the engine to a master that runs without it.
     should_join = choices.switch or not (is_trial or _is_joined(host.config.settings))
-    plan = ConfigPlan(host.config.settings, options, host.module_entry, should_join)
+    plan = ConfigPlan(host.config.settings, options, host.module_entry, str(host.guard_file), should_join)
     draft = ConfigDraft(host.main_file)
     if not choices.no_config:
         plan.apply_to(draft)
     installed = read_installed_module(host.module_dir)
     module = build_module(installed, choices.wheels)
     credentials = list_credentials(host, connection, options)
-    test = rehearse(host, module, options, credentials, connection.redis_wait_s)
+    # A switch has a comparison of its own.
+    new_sources = plan.sources if should_join and not choices.switch else None
+    test = rehearse(host, module, options, credentials, connection.redis_wait_s, new_sources)
     _warn_about_kept_options(options, proposed)
     require_success(test, should_join)
     digest = compute_digest(module)
@@ -90,6 +99,7 @@ def _plan_and_test(host: Host, connection: Connection, choices: Choices) -> _Cha
         draft,
         None if is_current else module,
         {name: file for name, file in credentials.items() if _needs_writing(host, file)},
+        None if is_trial else _plan_guard(host),
         Receipt(_is_joined(draft.config.settings), is_trial, proposed, digest, previous.created_folders, installation),
         test,
     )
@@ -116,6 +126,11 @@ def _needs_writing(host: Host, credential: Credential) -> bool:
     return is_exposed or status.st_uid != host.owner[0]
 
 
+def _plan_guard(host: Host) -> bytes | None:
+    guard = pathlib.Path(__file__).with_name(GUARD_FILE).read_bytes()
+    return None if host.guard_file.is_file() and host.guard_file.read_bytes() == guard else guard
+
+
 def _warn_about_kept_options(options: Settings, proposed: Settings) -> None:
     """An outdated bridge key or list of Sentinels can pass the test today, and fail later."""
     names = [name for name in proposed if name in (*options, "bridge_key") and options.get(name) != proposed[name]]
@@ -128,12 +143,14 @@ def _print_preview(host: Host, connection: Connection, choices: Choices, changes
         print_step("install", f"{host.module_dir} (version {MODULE_VERSION})")
     for credential in changes.credentials.values():
         print_step("write", credential.path)
+    if changes.guard:
+        print_step("write", host.guard_file)
     print_edits(changes.draft)
     if choices.no_config:
         print(changes.plan.format_lines())
     else:
-        for addition in changes.plan.additions:
-            print_step("set", f"{addition.setting}: {addition.order}")
+        for setting, order in changes.plan.list_orders().items():
+            print_step("set", f"{setting}: {order}")
     print(f"Tested: {', '.join(changes.test.passed)}.", flush=True)
     print_findings(changes.test.findings)
     if "inventory-token" in changes.credentials:
@@ -154,12 +171,24 @@ def _compare_pillars(host: Host, choices: Choices) -> None:
     print(f"warning: {risk}", flush=True)
 
 
+def _require_person(choices: Choices) -> None:
+    risk = "Joining would change pillar values that your minions have now, or the installer cannot rule that out."
+    if choices.yes or not (choices.dry_run or sys.stdin.isatty()):
+        raise misconfigured(
+            f"{risk} Remove or correct those pillars in Colonnade, or, if you want its values, run this on a terminal "
+            "without --yes."
+        )
+    print(f"warning: {risk}", flush=True)
+
+
 def _write_files(host: Host, changes: _Changes, transaction: Transaction) -> None:
     transaction.create_folder(host.credentials_dir, host.owner)
     for credential in changes.credentials.values():
         transaction.write(credential.path, credential.candidates[0], host.owner)
     if changes.module:
         transaction.replace_module(host.module_dir, changes.module)
+    if changes.guard:
+        transaction.write(host.guard_file, changes.guard)
     transaction.write_config(changes.draft)
     folders = [*changes.receipt.created_folders, *transaction.created_folders]
     receipt = dataclasses.replace(changes.receipt, created_folders=folders)

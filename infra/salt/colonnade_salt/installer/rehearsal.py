@@ -11,7 +11,7 @@ from colonnade_salt.installer.connection import Credential, replace_paths
 from colonnade_salt.installer.host import Host
 from colonnade_salt.installer.module_files import Tree, write_tree
 from colonnade_salt.installer.transaction import replace_file
-from colonnade_salt.lib.config_files import Settings
+from colonnade_salt.lib.config_files import Settings, list_names
 from colonnade_salt.lib.errors import misconfigured
 from colonnade_salt.lib.options import MARKER, given_options
 from colonnade_salt.lib.request_checks import CheckResult
@@ -21,9 +21,18 @@ _REFUSED_FILES = {"redis_password": "redis-password", "master_token": "token", "
 
 
 def rehearse(
-    host: Host, module: Tree, options: Settings, credentials: dict[str, Credential], wait_s: int
+    host: Host,
+    module: Tree,
+    options: Settings,
+    credentials: dict[str, Credential],
+    wait_s: int,
+    new_sources: list[object] | None,
 ) -> CheckResult:
-    """Drops a refused candidate from ``credentials`` if there is another. Waits ``wait_s`` for a new Redis user."""
+    """
+    Drops a refused candidate from ``credentials`` if there is another. Waits ``wait_s`` for a new Redis user.
+
+    With ``new_sources``, the findings include the values that would change if ``ext_pillar`` had these entries.
+    """
     deadline = time.monotonic() + wait_s
     # Salt has resolved the sdb:// references in its own copy.
     resolved = {name: value for name, value in given_options(host.opts).items() if "sdb://" in repr(options.get(name))}
@@ -46,11 +55,18 @@ def rehearse(
             elif replaceable:
                 del replaceable[0].candidates[0]
             else:
-                return result
+                break
+        if new_sources and not any(finding.level == "problem" for finding in result.findings):
+            print("Comparing your minions' pillars...", flush=True)
+            # The other entries may contain credentials or values that JSON lacks, and only their names matter.
+            sources: list[Settings] = [{name: {} for name in list_names(entry)} for entry in new_sources]
+            changes = run_probe(host, folder / "module", {**overrides, "ext_pillar": sources}, "values")
+            result.findings += changes.findings
+        return result
 
 
-def run_probe(host: Host, module_dir: pathlib.Path, overrides: Settings) -> CheckResult:
-    command = [sys.executable, "-B", str(module_dir / "installer" / "probe.py"), host.main_file]
+def run_probe(host: Host, module_dir: pathlib.Path, overrides: Settings, test: str = "request") -> CheckResult:
+    command = [sys.executable, "-B", str(module_dir / "installer" / "probe.py"), host.main_file, test]
     process = subprocess.run(command, input=json.dumps(overrides), cwd="/", capture_output=True, text=True)
     if process.returncode != 0:
         raise misconfigured(f"The test could not run as the user {host.opts['user']}:\n{process.stderr.strip()}")

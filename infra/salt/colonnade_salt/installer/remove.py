@@ -21,11 +21,12 @@ def remove(host: Host, choices: Choices) -> None:
     receipt = host.receipt or Receipt()
     entries = list_own_entries(host.config.settings, host.module_entry)
     draft = _plan_edits(host, entries, receipt, choices)
-    files = [file for file in (*map(host.credentials_dir.joinpath, FILE_NAMES), host.receipt_file) if file.exists()]
+    own_files = (*map(host.credentials_dir.joinpath, FILE_NAMES), host.receipt_file, host.guard_file)
+    files = [file for file in own_files if file.exists()]
     folders = [host.module_dir] if read_installed_module(host.module_dir) else []
     if not (draft.texts or files or folders):
         return print_result(choices, "Colonnade is not installed on this master.", False)
-    _require_no_guard(host)
+    _require_no_guard_state(host)
     require_no_lookups(host)
     print_edits(draft)
     for path in (*files, *folders):
@@ -74,7 +75,7 @@ def _plan_edits(host: Host, entries: list[tuple[str, str]], receipt: Receipt, ch
     return draft
 
 
-def _require_no_guard(host: Host) -> None:
+def _require_no_guard_state(host: Host) -> None:
     if file := find_guarded_top_file(host.opts):
         raise misconfigured(
             f"{file} lists colonnade.guard, which would stop every state run. Remove it from your top file first. "

@@ -49,7 +49,7 @@ def _parse_arguments(program: str) -> Choices:
     modes = parser.add_mutually_exclusive_group()
     for group, flag, text in (
         (parser, "--dry-run", "show the changes and test the connection, but change nothing"),
-        (parser, "--yes", "don't ask for confirmation"),
+        (parser, "--yes", "don't ask for confirmation, and stop if joining would change a pillar value"),
         (modes, "--trial", "install only the salt-run colonnade.* commands; minions are not affected"),
         (modes, "--switch", "end a trial: run colonnade.compare, then serve pillars from Colonnade"),
         (modes, "--remove", "remove Colonnade's settings, credentials and module"),

@@ -9,9 +9,13 @@ from typing import Any
 
 from colonnade_salt.lib.errors import misconfigured
 from colonnade_salt.lib.files import unreadable
+from colonnade_salt.lib.options import MARKER
 
 # The settings that Colonnade shares with the master's other extensions.
 SHARED_LISTS = ("module_dirs", "ext_pillar", "engines")
+# The name that `list_names` gives the guard's entry in ext_pillar, to tell it from a site's own stack pillar.
+GUARD = "colonnade-guard"
+GUARD_FILE = f"{GUARD}.cfg"
 
 Settings = dict[str, Any]
 
@@ -100,7 +104,21 @@ class ConfigFiles:
 def list_names(entries: object) -> list[str]:
     """Return the modules or folders in one of the shared lists, without their options."""
     if isinstance(entries, Mapping):
-        return [str(name) for name in entries]
+        return [GUARD if _is_guard(name, value) else str(name) for name, value in entries.items()]
     if isinstance(entries, list):
         return [name for entry in entries for name in list_names(entry)]
     return [] if entries is None else [str(entries)]
+
+
+def list_other_sources(opts: Settings) -> list[Any]:
+    """Return the entries of ``ext_pillar`` without Colonnade, and without the guard, which would fail without it."""
+    return [entry for entry in opts.get("ext_pillar") or [] if {MARKER, GUARD}.isdisjoint(list_names(entry))]
+
+
+def is_guard_misplaced(settings: Settings) -> bool:
+    names = list_names(settings.get("ext_pillar"))
+    return GUARD in names and MARKER not in names[: names.index(GUARD)]
+
+
+def _is_guard(name: object, value: object) -> bool:
+    return name == "stack" and isinstance(value, str) and os.path.basename(value) == GUARD_FILE

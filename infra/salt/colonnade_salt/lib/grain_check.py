@@ -104,16 +104,18 @@ class GrainCheck:
 
     def _request_comparison(self, is_sender: bool, **options: object) -> Fields | None:
         """Return None if the grains cannot be compared."""
-        grains = self._encode_grains(is_sender)
+        grains = json.dumps(describe_grains(self._grains, self._conf, is_sender), separators=(",", ":"))
         if len(json.dumps(grains)) > MAX_GRAINS_BYTES:
             log.warning("Colonnade: the grains of %r are too large to compare with its inventory", self._minion)
             return None
         return self._request(grains=grains, **options)
 
-    def _encode_grains(self, is_sender: bool) -> str:
-        facts, names = facts_of(self._grains, self._conf), sent_grains(self._conf)
-        if "saltversion" not in self._grains:
-            # Without cached grains, a runner has only those on its command line, and a made-up host name.
-            names = [name for name in names if name in self._grains]
-            facts = {field: value for field, value in facts.items() if value and field not in ("hostname", "os")}
-        return json.dumps({"facts": facts, "names": names, "is_sender": is_sender}, separators=(",", ":"))
+
+def describe_grains(grains: Fields, conf: Fields, is_sender: bool) -> Fields:
+    """Return the content of a request's ``grains``."""
+    facts, names = facts_of(grains, conf), sent_grains(conf)
+    if "saltversion" not in grains:
+        # Without cached grains, a runner has only those on its command line, and a made-up host name.
+        names = [name for name in names if name in grains]
+        facts = {field: value for field, value in facts.items() if value and field not in ("hostname", "os")}
+    return {"facts": facts, "names": names, "is_sender": is_sender}

@@ -9,6 +9,8 @@ import dataclasses
 import functools
 import importlib.util
 import itertools
+import os
+import sys
 import time
 
 from colonnade_salt.lib.bridge import ask, seal_of
@@ -19,6 +21,7 @@ from colonnade_salt.lib.inventory import Inventory
 from colonnade_salt.lib.keys import AcceptedKeys
 from colonnade_salt.lib.options import MARKER, given_options, read_options
 from colonnade_salt.lib.pillar import environments
+from colonnade_salt.lib.pillar_reloads import check_pillar_reloads
 from colonnade_salt.lib.redis_client import PASSWORD_REFUSED, import_redis
 from colonnade_salt.lib.setup_checks import (
     MODULE_VERSION,
@@ -51,7 +54,7 @@ class CheckResult:
 def check_master(opts: Opts, minion: object) -> Opts:
     """Implement ``colonnade.check``."""
     result = check_request(opts, None if minion is None else str(minion))
-    findings = [*result.findings, *check_setup(opts)]
+    findings = [*result.findings, *check_setup(opts), *check_redis_copy(), *check_pillar_reloads(opts)]
     if "Redis" in result.passed:
         findings += _check_lookups(opts)
     if MARKER not in list_names(opts.get("ext_pillar")):
@@ -89,6 +92,14 @@ def check_request(opts: Opts, minion: str | None = None) -> CheckResult:
             Finding("redis_password" if error.detail == PASSWORD_REFUSED else code, "problem", message.strip())
         )
     return result
+
+
+def check_redis_copy() -> list[Finding]:
+    roots = sys.modules["colonnade_salt"].__path__
+    if any(os.path.isfile(f"{root}/vendor/redis/__init__.py") for root in roots):
+        return []
+    risk = "The module has no copy of the redis package, so an upgrade of Salt can make every pillar fail"
+    return [Finding("no_redis_copy", "warning", f"{risk}. Run the installer, which adds one.")]
 
 
 def _check_lookups(opts: Opts) -> list[Finding]:

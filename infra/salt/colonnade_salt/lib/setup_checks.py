@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from typing import Any, Literal
 
 from colonnade_salt.lib.api import ApiError, call_api
-from colonnade_salt.lib.config_files import ConfigFiles, list_names
+from colonnade_salt.lib.config_files import GUARD, GUARD_FILE, ConfigFiles, is_guard_misplaced, list_names
 from colonnade_salt.lib.errors import ColonnadeError
 from colonnade_salt.lib.files import describe_unexpected
 from colonnade_salt.lib.keys import AcceptedKeys
@@ -76,12 +76,17 @@ def check_inventory_token(options: Opts) -> list[Finding]:
     return []
 
 
+def list_state_roots(opts: Opts) -> list[pathlib.Path]:
+    """For gitfs, these folders have the copies that were last served."""
+    roots = [pathlib.Path(root) for folders in opts["file_roots"].values() for root in folders]
+    return [*roots, *pathlib.Path(opts["cachedir"]).glob("gitfs/refs/*")]
+
+
 def find_guarded_top_file(opts: Opts) -> pathlib.Path | None:
-    """Find a top file that lists the guard. For gitfs, this sees the copy that was last served."""
+    """Find a top file that lists the state ``colonnade.guard``."""
     name = str(opts.get("state_top") or "top.sls").removeprefix("salt://")
-    roots = [root for folders in opts["file_roots"].values() for root in folders]
-    for root in [*roots, *pathlib.Path(opts["cachedir"]).glob("gitfs/refs/*")]:
-        file = pathlib.Path(root, name)
+    for root in list_state_roots(opts):
+        file = root / name
         if file.is_file() and re.search(rb"(?m)^[^#\n]*\bcolonnade\.guard\b", file.read_bytes()):
             return file
     return None
@@ -196,14 +201,23 @@ def _is_recompiled_each_time(source: pathlib.Path) -> bool:
 
 
 def _check_guard(opts: Opts) -> Iterator[Finding]:
-    # During a trial, the guard would stop every run.
-    if MARKER not in list_names(opts.get("ext_pillar")) or find_guarded_top_file(opts):
+    entries = opts.get("ext_pillar") or []
+    if is_guard_misplaced(opts):
+        remedy = "Run the installer again, or with --remove if you are leaving Colonnade."
+        message = f"Every pillar fails, because {GUARD_FILE} does not come after colonnade in ext_pillar. {remedy}"
+        yield Finding("misplaced_guard", "problem", message)
         return
-    remedy = "Copy the module's file_roots/colonnade folder into your states, and list colonnade.guard in top.sls."
-    if has_only_local_top_files(opts):
-        yield Finding("no_guard", "advice", f"If Salt can't load the module, states run without its data. {remedy}")
-    else:
-        yield _build_undetermined("the guard", "the top file may not be on this host. It should list colonnade.guard")
+    if MARKER not in list_names(entries):
+        return
+    risk = "If Salt can't load the module, states run without its data"
+    files = [pathlib.Path(entry["stack"]) for entry in entries if GUARD in list_names(entry)]
+    if not files or "stack" in (opts.get("exclude_ext_pillar") or ()):
+        cause = "exclude_ext_pillar lists stack, which turns the guard off" if files else "ext_pillar lacks the guard"
+        remedy = "Remove it there." if files else "Run the installer again to add it."
+        yield Finding("no_guard", "advice", f"{risk}, because {cause}. {remedy}")
+    elif not files[0].is_file() or b"COLONNADE_PILLAR" not in files[0].read_bytes():
+        message = f"{risk}, because {files[0]} is missing or was edited. Run the installer again."
+        yield Finding("no_guard", "warning", message)
 
 
 def _check_caches(opts: Opts) -> Iterator[Finding]:

@@ -9,5 +9,7 @@ export const zRequestGrains = z.object({
   names: z.array(z.string()),
   /** True if the master tried to replace the stored inventory with these facts. */
   is_sender: z.boolean(),
+  /** Limits the comparison to the pillars with these names, and whatever they refer to. */
+  pillars: z.array(z.string()).optional(),
 });
 export type RequestGrains = z.infer<typeof zRequestGrains>;

@@ -6,6 +6,7 @@ from collections.abc import Collection, Iterable, Iterator
 
 import salt.loader
 
+from ..config_files import list_other_sources
 from ..errors import misconfigured
 
 # The value of pillarenv= for minions that set none, and so get all environments.
@@ -34,8 +35,8 @@ class Sources:
 
     def __init__(self, opts: dict) -> None:
         self._opts, self._trees = opts, {}
-        entries = (entry for entry in opts.get("ext_pillar") or [] if isinstance(entry, dict))
-        excluded = ("colonnade", *(opts.get("exclude_ext_pillar") or ()))
+        entries = (entry for entry in list_other_sources(opts) if isinstance(entry, dict))
+        excluded = opts.get("exclude_ext_pillar") or ()
         self._entries = [(name, value) for entry in entries for name, value in entry.items() if name not in excluded]
         self._remotes = [remote for name, remotes in self._entries if name == "git" for remote in remotes]
         self._in_roots = [
@@ -77,7 +78,7 @@ class Sources:
         yield from self._of_environments({minion["pillarenv"] for minion in minions})
         names = [name for name, _ in self._entries]
         others = ", ".join(dict.fromkeys(name for name in names if name not in ("git", *_DECRYPTING)))
-        needs = [f"the pillars that keep= leaves behind ({', '.join(sorted(kept))})"] * bool(kept)
+        needs = [f"the pillars that stay in Salt ({', '.join(sorted(kept))})"] * bool(kept)
         needs += [f"the minions that skip= leaves out ({', '.join(skip)})"] * bool(skip)
         if needs:
             yield f"after the switch, top.sls must still list the files for {' and for '.join(needs)}"

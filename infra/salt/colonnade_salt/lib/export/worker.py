@@ -11,6 +11,7 @@ import threading
 import salt.config
 import salt.utils.dictupdate
 
+from ..config_files import list_other_sources
 from ..lookup import substitute_lookups
 from ..outline import NoOutline
 from .compiler import Compiler, Given, prepare_salt
@@ -27,8 +28,7 @@ def work(order):
     opts = salt.config.master_config(order["config"])
     lookups = LookupWatcher(opts)
     # Other external pillars are not exported, but with ext_pillar_first the files may read them.
-    others = [entry for entry in opts["ext_pillar"] or [] if "colonnade" not in entry]
-    opts["ext_pillar"] = others if opts.get("ext_pillar_first") else []
+    opts["ext_pillar"] = list_other_sources(opts) if opts.get("ext_pillar_first") else []
     # The full text of a rendering error can quote a secret.
     opts["pillar_safe_render_error"] = True
     prepare_salt()

@@ -11,6 +11,7 @@ import salt.config
 import salt.utils.yaml
 import yaml
 
+from ..config_files import list_other_sources
 from ..errors import ColonnadeError
 from ..export import worker as export_worker
 from ..export.compiler import Compiler, prepare_salt
@@ -96,7 +97,7 @@ class _MinionProof:
         signal.alarm(export_worker.MINION_LIMIT_S)
         self._watch.copies = copies
         # With ext_pillar_first, the files may read the other external pillars.
-        others = [entry for entry in self._opts["ext_pillar"] or [] if "colonnade" not in entry]
+        others = list_other_sources(self._opts)
         opts = {**self._opts, "ext_pillar": others if self._opts.get("ext_pillar_first") else []}
         globs: dict[str, list[str]] = {"keep": [], "secrets": [], "secret_files": []}
         with substitute_lookups(look_up):

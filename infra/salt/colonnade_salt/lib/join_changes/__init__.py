@@ -1,0 +1,1 @@
+"""Finds the pillar values that would change if a master joined Colonnade."""
