@@ -126,6 +126,7 @@ test('the request ID of an error finds its record, and so does an ID that a clie
 test('a search accepts the words that the CLI prints, in any letter case', async () => {
   const asUser = async (sub: string) => connect((await post('/tokens', { sub, roles: ['editor'] })).token);
   await post('/collections', { id: 'shop', name: 'shop' });
+  await world.addMaster('staging', ['stage']);
   await post('/pillars', { tgt_type: 'root', name: 'motd', value: 'a' }, await asUser('eve'));
   await post('/pillars', { tgt_type: 'root', env: 'stage', name: 'motd', value: 'a' }, await asUser('Eve'));
   await post(
