@@ -52,9 +52,9 @@ printf second | colonnade pillar replace ${pin.pid}`);
       assert.partialDeepStrictEqual(await site.send(`GET /pillars/${pin.pid}/versions`), versions);
       assert.equal((await site.send(`POST /pillars/${pin.pid}/reveal`)).value, 'second');
       const exact = await site.shell('colonnade pillar get exact --base --json');
-      // 0.1 put keys that look like numbers first.
-      const fields = site.release === '0.1' ? [FIELDS[2], FIELDS[0], FIELDS[1]] : FIELDS;
-      assert.ok(exact.replaceAll(/\s/gu, '').includes(`{${fields}}`), exact);
+      // 0.1 didn't keep the order of keys.
+      for (const part of site.release === '0.1' ? FIELDS : [`{${FIELDS}}`])
+        assert.ok(exact.replaceAll(/\s/gu, '').includes(part), exact);
       assert.match(await site.shell('colonnade key list'), /^pillars +1 .*^pillars +2 /msu);
       await site.send(`POST /pillars/${pin.pid}/restore`, { tick: pin.clock });
       await site.shell('colonnade pillar restore gone --collection web --yes');
@@ -77,7 +77,8 @@ printf hunter2 | colonnade pillar create saved --collection saved --secret
 colonnade export > export.yaml
 colonnade pillar delete saved --collection saved --yes`);
     return async (site) => {
-      await site.shell('colonnade import export.yaml --yes');
+      // The sample's secrets have been rewrapped since the export, because another format rotates the key.
+      await site.shell('colonnade import export.yaml --yes --replace-secrets');
       assert.match(await site.shell('colonnade pillar reveal saved --collection saved'), /^hunter2/u);
     };
   },
