@@ -220,10 +220,8 @@ export function defineTeamMergeTests(prepareEnv?: () => Promise<Record<string, s
   });
 
   test("a team's own lookup secret is shown as if the tree had none of that name", async () => {
-    const { pid, outcome } = await write(web, 'web-own', LOOKUP, {
-      outline: { '!secret': 'own' },
-      hidden: true,
-    });
+    const { pid, outcome, outline, hidden } = await write(web, 'web-own', LOOKUP, { value: 'own' });
+    assert.deepEqual([Object.keys(outline as object), hidden], [['!sealed'], true]);
     assert.equal(((outcome as JsonRow).affected as JsonRow).count, 2);
     const key = ((await explain('web-1')).keys as JsonRow[]).find(({ name }) => name === LOOKUP);
     assert.ok(key);
