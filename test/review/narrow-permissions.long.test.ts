@@ -122,7 +122,10 @@ describe('exposure', () => {
   test('lists a field for everyone while a proposal shows its plain value', async () => {
     const outline = { key: { '!secret': 'hunter2' } };
     const pillar = { ...collectionTarget('vault'), name: 'field' };
-    await callOk('POST /pillars', { ...pillar, outline });
+    // An import may only bring back a plain value that the field has had.
+    const value = { key: 'none' };
+    const { pid } = await callOk('POST /pillars', { ...pillar, value });
+    await callOk(`PUT /pillars/${pid}/outline`, { outline }, { 'if-match': '*' });
     const response = await fetch(`${world.stack.api.url}/import?propose=true&replace_secrets=true`, {
       method: 'POST',
       headers: {
@@ -130,7 +133,7 @@ describe('exposure', () => {
         'content-type': 'application/x-ndjson',
         'colonnade-reason': 'Testing',
       },
-      body: JSON.stringify({ kind: 'pillar', ...pillar, value: { key: 'hunter2' }, is_secret: false }),
+      body: JSON.stringify({ kind: 'pillar', ...pillar, value }),
     });
     assert.equal(response.status, 202, await response.text());
     assert.deepEqual(await listExposure('user=lead'), ['field was-plain']);

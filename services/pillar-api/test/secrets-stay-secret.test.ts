@@ -130,14 +130,19 @@ test('a version from before a field became secret can be restored', async () => 
   await sendOk(admin, `POST /pillars/${pillar.pid}/restore`, { tick: pillar.clock }, IF_MATCH_ANY);
 });
 
-test('an import makes a secret field plain only with an explicit is_secret', async () => {
-  const { pid, name } = await create({ outline: { a: SECRET } });
-  const record = { kind: 'pillar', tgt_type: 'root', name, value: { a: 'hunter2' } };
-  assert.match(await sendRecords('/import?replace_secrets=true', record), REFUSAL);
-  const marked = { ...record, is_secret: false };
-  assert.match(await sendRecordsWith(GUESS, '/import?replace_secrets=true', [marked]), REFUSAL);
-  await sendRecords('/import?replace_secrets=true', marked);
-  assert.deepEqual((await sendOk(admin, `GET /pillars/${pid}`)).value, { a: 'hunter2' });
+test('an import cannot make a secret field plain, but an earlier export brings back what was stored', async () => {
+  const pillar = await create({ outline: { a: 'earlier', b: SECRET } });
+  const findRecord = async () =>
+    (await readExport()).find(({ name }) => name === pillar.name) ?? assert.fail();
+  const earlier = await findRecord();
+  assert.equal((await edit(pillar, { a: SECRET, b: { '!secret': null } })).status, 200);
+  const exported = await findRecord();
+  const record = { kind: 'pillar', tgt_type: 'root', name: pillar.name, value: { a: 'hunter2' } };
+  const edited = { ...exported, outline: { ...(exported.outline as object), a: 'hunter2' } };
+  for (const refused of [record, { ...record, is_secret: false }, edited])
+    assert.match(await sendRecords('/import?replace_secrets=true', refused), REFUSAL);
+  await sendRecords('/import?replace_secrets=true', earlier);
+  assert.deepEqual((await sendOk(admin, `GET /pillars/${pillar.pid}`)).outline, earlier.outline);
 });
 
 /** Gives a collection its own repository, and returns a function that lists the problems of a plan with these pillars. */

@@ -262,7 +262,7 @@ async function* planRecords(
       isMarked = isExport || (record.kind === 'pillar' && record.is_secret !== undefined);
       const planned = await planRecord(
         planning,
-        record.kind === 'pillar' ? await withImpliedSecrecy(planning, actor, record) : record,
+        record.kind === 'pillar' ? await withImpliedSecrecy(planning, record) : record,
       );
       const identity = getRecordIdentity(planned);
       if (seen.has(identity))

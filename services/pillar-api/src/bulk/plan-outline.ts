@@ -31,7 +31,11 @@ import {
   describeValueOutlivingMinion,
   findValuesOutlivingMinion,
 } from '../generated-values/outlived-values.ts';
-import { assertSecretsStaySecret } from '../pipeline/checks/secrecy.ts';
+import {
+  createPlainOverSecretError,
+  findFieldNotInHistory,
+  listPlainOverSecrets,
+} from '../pipeline/checks/secrecy.ts';
 import { type OutlineSecretsPlan, planOutlineSecrets } from '../secrets/outlines/plan.ts';
 import { createPlainValueMatcher, wasStoredAsPlain } from '../secrets/outlines/write.ts';
 import { checkPlainValue, isSealedValue } from '../secrets/pillar-value.ts';
@@ -55,7 +59,7 @@ export function needsOutline(input: ImportRecord<'pillar'>, existing: PillarReco
  * @throws ColonnadeError if the record is invalid or the caller may not write it
  */
 export async function planOutlineRecord(
-  { replaceSecrets, store }: PlanningContext,
+  { replaceSecrets, isFromFiles, store }: PlanningContext,
   input: ImportRecord<'pillar'>,
   context: PillarContext,
   existing: PillarRecord | undefined,
@@ -93,8 +97,14 @@ export async function planOutlineRecord(
     const message = `outline: it replaces or removes the stored secret ${describeFieldPath(lostSecret.path, input.name)}; keep it, or allow replace_secrets (--replace-secrets)`;
     throw new ColonnadeError('secret_immutable', message, { field: 'outline' });
   }
-  // An export brings back what was stored, and an explicit `is_secret` decides.
-  if (enc === undefined && input.is_secret === undefined) assertSecretsStaySecret(existing, sent);
+  if (existing !== undefined && before !== undefined && !isFromFiles) {
+    const exposed = await findFieldNotInHistory(
+      store,
+      existing.pid,
+      listPlainOverSecrets(before.value, sent),
+    );
+    if (exposed !== undefined) throw createPlainOverSecretError(input.name, exposed.path);
+  }
   if (wasStoredAsPlain(findNewlySecretFields(plan, before?.value ?? null), existing))
     throw createFieldError(
       'outline',

@@ -55,13 +55,15 @@ export type PlannedRecordWithLine = { line: number; planned: PlannedRecord };
 
 export type PlanningContext = {
   principal: Principal;
-  store: Pick<EstateStore, 'findPillar'> & DeletedMinionHistoryStore;
+  store: Pick<EstateStore, 'findPillar' | 'listVersions'> & DeletedMinionHistoryStore;
   lookup: ImportLookup;
   /** `Estate.checkRecord` for this caller. */
   check(record: RecordChange): Promise<void>;
   schemas: Pick<SchemaEngine, 'check' | 'findViolations' | 'findNewViolations'>;
   subscriptions: Pick<ExchangeGateway, 'plan'>;
   replaceSecrets: boolean;
+  /** git/plain-values.ts checks the plain values that a repository's files put in the place of secrets. */
+  isFromFiles?: true;
 };
 export type ImportRecord<K extends ImportRecordKind> = Extract<BulkRecord, { kind: K }>;
 

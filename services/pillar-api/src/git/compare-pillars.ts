@@ -139,8 +139,7 @@ async function planPillar(
   if (isMoved || origins.some(({ op }) => op !== 'keep'))
     return { ...(await planPillarFromSecretOrigins(comparison, request, origins)), origins };
   const record = { kind: 'pillar', ...toImportTarget(scope), name, outline: form, hidden } as const;
-  // plain-values.ts has checked the plain values that take the place of secrets.
-  return { planned: await planRecord(comparison.planning, { ...record, is_secret: false }), origins };
+  return { planned: await planRecord(comparison.planning, record), origins };
 }
 
 function planDeletion(pillar: PillarRecord): PlannedRecord {

@@ -1,17 +1,15 @@
 // Refuses the plain values in a file that take the place of a secret, or that look like one.
 import { findLikelySecrets, type ReadableScalar, readOutline } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
-import { type Value, valuesEqual } from '@colonnade/value';
+import type { Value } from '@colonnade/value';
 import { mapMarkers } from '@colonnade/value/outline';
 import type { Estate } from '../estate/estate.ts';
 import { describeLikelySecrets, findNewLikelySecrets } from '../pipeline/checks/likely-secrets.ts';
-import { listPlainOverSecrets } from '../pipeline/checks/secrecy.ts';
+import { findFieldNotInHistory, listPlainOverSecrets } from '../pipeline/checks/secrecy.ts';
 import { getScalarKey, toReadableOutline } from '../secrets/readable.ts';
 import { type ComparisonContext, FieldError } from './comparison.ts';
-import { getFieldAt } from './secret-markers.ts';
 import type { PillarPlanRequest } from './secret-origins.ts';
 
-const MAX_VERSIONS = 200;
 const GIT_HISTORY_ADVICE = "If you have committed it, it stays in git's history, so use a new value";
 
 /** The file may be right, and the pillar may have been changed or sealed by hand. */
@@ -60,17 +58,7 @@ async function assertKeepsSecrets(store: Estate['store'], stored: PillarRecord, 
   const replacements = listPlainOverSecrets(before, form).filter(
     ({ value }) => value !== null && value !== '' && typeof value !== 'boolean',
   );
-  if (replacements.length === 0) return;
-  // A revert may bring back the plain value that the secret replaced.
-  const versions = await store.listVersions(stored.pid, {
-    after: undefined,
-    limit: MAX_VERSIONS,
-    newestFirst: true,
-  });
-  const pastOutlines = versions.filter(({ purged }) => !purged).map(toReadableOutline);
-  const refused = replacements.find(
-    ({ path, value }) => !pastOutlines.some((past) => valuesEqual(getFieldAt(past, path) ?? null, value)),
-  );
+  const refused = await findFieldNotInHistory(store, stored.pid, replacements);
   if (refused === undefined) return;
   throw new RefusedPlainValue(
     refused.path,

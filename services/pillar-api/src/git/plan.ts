@@ -331,6 +331,7 @@ function createPlanningContext(
     schemas,
     subscriptions,
     replaceSecrets: true,
+    isFromFiles: true,
   };
 }
 

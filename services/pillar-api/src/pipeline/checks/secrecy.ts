@@ -1,10 +1,12 @@
 // An edit never makes a secret plain, because a password typed over a secret would be readable by every viewer.
 import { ColonnadeError, isWholeSecret, readOutline } from '@colonnade/contracts';
-import type { PillarDraft } from '@colonnade/estate-store';
-import type { Value, ValueObject } from '@colonnade/value';
+import type { EstateStore, PillarDraft } from '@colonnade/estate-store';
+import { type Value, type ValueObject, valuesEqual } from '@colonnade/value';
 import {
   canYieldSecret,
   describeFieldPath,
+  findField,
+  formatFieldPath,
   getMarkerContent,
   getMarkerTag,
   isMarker,
@@ -13,9 +15,13 @@ import {
   listMarkers,
   listSealedFields,
   type PathStep,
+  parsePath,
   parseTextTemplate,
 } from '@colonnade/value/outline';
+import { toReadableOutline } from '../../secrets/readable.ts';
 import { createPreviousFieldLookup } from './secret-placement.ts';
+
+const MAX_VERSIONS = 200;
 
 /**
  * Checks an outline that a user sends for a stored pillar. `unseal` and restores bring no new value, so they skip this.
@@ -26,11 +32,14 @@ export function assertSecretsStaySecret(stored: PillarDraft | undefined, outline
   const path = isWholeSecret(stored)
     ? isPlain(outline) && []
     : listPlainOverSecrets(readOutline(stored.value)?.value ?? null, outline)[0]?.path;
-  if (!path) return;
+  if (path) throw createPlainOverSecretError(stored.name, path);
+}
+
+export function createPlainOverSecretError(name: string, path: readonly PathStep[]): ColonnadeError {
   const option = path.length === 0 ? '' : ' --field';
-  throw new ColonnadeError(
+  return new ColonnadeError(
     'conflict',
-    `${describeFieldPath(path, stored.name)} is secret, and an edit can't make it plain. To change it, write !secret before the new value, or use "colonnade pillar replace${option}". To make it plain, use "colonnade pillar unseal${option}", or remove it first`,
+    `${describeFieldPath(path, name)} is secret, and an edit can't make it plain. To change it, write !secret before the new value, or use "colonnade pillar replace${option}". To make it plain, use "colonnade pillar unseal${option}", or remove it first`,
   );
 }
 
@@ -50,6 +59,27 @@ export function listPlainOverSecrets(before: Value, after: Value): Field[] {
     return members.flatMap(([step, member]) => search(member, [...path, step]));
   };
   return search(after, []);
+}
+
+/** Skips the values that the pillar's history has at the same paths, which a revert or an export may bring back. */
+export async function findFieldNotInHistory(
+  store: Pick<EstateStore, 'listVersions'>,
+  pid: string,
+  fields: readonly Field[],
+): Promise<Field | undefined> {
+  if (fields.length === 0) return undefined;
+  const versions = await store.listVersions(pid, {
+    after: undefined,
+    limit: MAX_VERSIONS,
+    newestFirst: true,
+  });
+  const pastOutlines = versions.filter(({ purged }) => !purged).map(toReadableOutline);
+  return fields.find(({ path, value }) =>
+    pastOutlines.every((outline) => {
+      const past = findField(outline, parsePath(formatFieldPath(path)));
+      return past === undefined || !valuesEqual(past.value, value);
+    }),
+  );
 }
 
 /** Readable parts are fine next to a secret, as in a URL with a password. So are references with nothing around them. */
