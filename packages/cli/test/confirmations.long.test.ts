@@ -149,7 +149,7 @@ const baseEnv = { PATH: process.env.PATH, HOME: dir, TMPDIR: stack.stack.dir, ED
 const ids: Record<string, string> = {};
 
 async function run(line: string, expectedCode = 0) {
-  const args = line.replaceAll(/\$(\w+)/gu, (_, name) => ids[name] ?? name).match(/\S+/gu) ?? [];
+  const args: string[] = line.replaceAll(/\$(\w+)/gu, (_, name) => ids[name] ?? name).match(/\S+/gu) ?? [];
   const env = args.includes('--profile') ? baseEnv : { ...baseEnv, ...credentials, COLONNADE_URL: url };
   const result = await runInProcess(args, { env, cwd: dir });
   assert.equal(result.code, expectedCode, `${line}\n${result.stdout}${result.stderr}`);

@@ -99,7 +99,7 @@ test('a host whose request supplies the unknown grain is asked for its inventory
     return read((view) => planAndCompareGrains(view, request, plan));
   };
   await assert.rejects(ask({}, ['zone']), UNKNOWN);
-  for (const grains of [{}, { site: 'dmz' }, { site: 'ber' }])
+  for (const grains of [{}, { site: 'dmz' }, { site: 'ber' }] as Record<string, string>[])
     await assert.rejects(ask(grains, ['site']), { code: 'precondition_failed' });
 });
 

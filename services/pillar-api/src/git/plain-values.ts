@@ -22,7 +22,7 @@ export function createPlainValueCheck({ estate, head }: ComparisonContext, store
   let pillarsByName: Map<string, PillarRecord[]> | undefined;
   const isStoredAnywhere = (name: string, scalar: ReadableScalar) => {
     pillarsByName ??= Map.groupBy(
-      estate.pillars.values().map(({ pillar }) => pillar),
+      Array.from(estate.pillars.values(), ({ pillar }) => pillar),
       (pillar) => pillar.name,
     );
     const storedKeys =

@@ -23,7 +23,7 @@ export async function findTypeMismatches(
     ({ field }) => field,
   );
   const kinds = new Map<string, Set<ValueKind>>();
-  const unresolvedFields = new Set(byField.keys().filter(isProperty));
+  const unresolvedFields = new Set([...byField.keys()].filter(isProperty));
   async function* readFacts() {
     yield* incomingFacts;
     // Yield before each page, or the signal's timer could not fire while SQLite is being read.
