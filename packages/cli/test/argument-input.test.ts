@@ -25,7 +25,7 @@ test('a string does not need JSON quotes', async () => {
     const { changes } = await run(['pillar', 'create', 'x', '--root', '--value', input]);
     assert.ok(changes[0]?.endsWith(`"value":${stored}}`), `${input}: ${changes[0]}`);
   }
-  for (const invalidValue of ['{"a":', '["a"', '"a', '', '1e999']) {
+  for (const invalidValue of ['{"a":', '["a"', '"a', '', '1e999', 'caf\uFFFD']) {
     const { error, changes } = await run(['pillar', 'create', 'x', '--root', '--value', invalidValue]);
     assert.equal((error as { code?: unknown }).code, 'value_invalid', invalidValue);
     assert.deepEqual(changes, []);
@@ -109,6 +109,7 @@ test('a time is a span, a date or RFC 3339, and nothing is guessed', () => {
     '2026-12-24',
     '2026-12-24T01:00:00+01:00',
     '2026-12-24 01:00:00+01:00',
+    '2026-12-24T01:00+01:00',
     '2026-12-24t00:00:00.000z',
   ])
     assert.equal(parseSince(text), '2026-12-24T00:00:00.000Z', text);

@@ -116,6 +116,12 @@ async function readRawInput({ value, 'value-file': file }: ValueOptions, isSecre
   if (value !== undefined) {
     if (isSecret) throw usageError(INLINE_SECRET_MESSAGE);
     if (file !== undefined) throw usageError('use either --value or --value-file, not both');
+    // Node.js has already replaced the bytes that it couldn't decode.
+    if (value.includes('\uFFFD'))
+      throw new ColonnadeError(
+        'value_invalid',
+        '--value is not UTF-8 text, so nothing was stored; set your terminal to UTF-8, or use --value-file',
+      );
     return { input: value, source: '--value' };
   }
   if (file !== undefined || process.stdin.isTTY !== true)

@@ -11,7 +11,11 @@ const UNIT_MS: Readonly<Record<string, number>> = {
   w: 604_800_000,
 };
 
-const zInstant = z.union([z.iso.date(), z.iso.datetime({ offset: true })]);
+const zInstant = z.union([
+  z.iso.date(),
+  z.iso.datetime({ offset: true }),
+  z.iso.datetime({ offset: true, precision: z.TimePrecision.Minute }),
+]);
 
 /**
  * Parses a date, which means midnight UTC, or a time with its zone into epoch milliseconds. Returns NaN for anything
@@ -34,7 +38,7 @@ export function parseTimeOption(option: string, text: string | undefined, nowMs:
   const ms = count === undefined ? parseInstant(text) : nowMs - Number(count) * (UNIT_MS[unit ?? ''] ?? 0);
   if (!Number.isNaN(ms)) return new Date(ms).toISOString();
   throw usageError(
-    `--${option}: "${text}" is not a time such as 8h, 2026-12-24 or 2026-12-24T18:00:00Z. A time of day needs Z or an offset such as +01:00`,
+    `--${option}: "${text}" is not a time such as 8h, 2026-12-24 or 2026-12-24T18:00:00Z. A time of day ends in Z, or in an offset written as +01:00`,
   );
 }
 
