@@ -179,6 +179,11 @@ export async function holdBackValue(world: TestStack): Promise<void> {
       },
       { limitMs: 90_000, everyMs: 300 },
     );
+  // The hook refuses everything, and must not hold the other minions back.
+  const { envs, on_unknown_minion } = (await world.api.call('GET', `/masters/${MASTER}`))
+    .value as ValueObject;
+  const settings = fromPlain({ envs, on_unknown_minion, serve: 'live' });
+  await world.api.call('PUT', `/masters/${MASTER}`, settings, { 'if-match': '*' });
   await world.api.call('POST', '/masters', { id: minion.master, serve: 'generation' });
   await write.minion(minion.master, minion.minion_id, []);
   await waitForGeneration(/"waiting":\[\]/u);

@@ -71,6 +71,8 @@ describe('an installation on three hosts', { skip: await skipWithoutSite(), time
     assert.equal(await operator.run('colonnade deploy apply --dry-run'), '');
     await a.sh('/opt/colonnade/bin/colonnade audit tail --lines 1 --once');
     await runExample('deploy master salt-east');
+    // Only salt-north waits for the node-ready hook.
+    await operator.run('colonnade master set salt-east --serve live');
     // With this key set, every pillar below travels encrypted, even after the Redis failover.
     await operator.run('grep -F "bridge_key: " secrets/masters/salt-east/options.yaml');
     await operator.run('printf first | colonnade pillar create password --root --secret');

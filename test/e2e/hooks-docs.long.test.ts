@@ -6,6 +6,7 @@ import { after, before, describe, test } from 'node:test';
 import { createBundledCli, getStackEnv, type TestCli } from '@colonnade/test-support/cli/harness';
 import { areGenerationsIdle } from '@colonnade/test-support/generations-idle';
 import { createEstateWriter, startTestStack, type TestStack } from '@colonnade/test-support/stack';
+import { waitForVetoHook } from '@colonnade/test-support/veto-hook';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import { fromPlain } from '@colonnade/value';
 import { HOOK_EVENT_NAMES } from '../../services/hook-runner/src/run/hook-events.ts';
@@ -78,6 +79,7 @@ describe('the examples in docs/automation/hooks.md', () => {
       if (event === 'policy-generation-finished') await updateLast();
       const file = path.join(world.stack.hooksDir, event, name);
       await writeFile(file, `${script}\n`, { mode: 0o755 });
+      if (event === 'policy-generation-node-ready') await waitForVetoHook(world.api);
       const { code, stdout, stderr } = await cli.pipe([...command.split(' '), '--json']);
       assert.equal(code, 0, stdout + stderr);
       const { results } = JSON.parse(stdout) as { results: { hook: string; message: string }[] };

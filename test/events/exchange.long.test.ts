@@ -14,6 +14,7 @@ import { serviceEventSubject } from '@colonnade/contracts';
 import { eventually } from '@colonnade/test-support/eventually';
 import { createExchangeTestClient, type EnrolledHost } from '@colonnade/test-support/exchange-client';
 import { createEstateWriter, startTestStack } from '@colonnade/test-support/stack';
+import { waitForVetoHook } from '@colonnade/test-support/veto-hook';
 import { jetstream } from '@nats-io/jetstream';
 import { headers } from '@nats-io/transport-node';
 import { CloudEvent, HTTP } from 'cloudevents';
@@ -514,11 +515,12 @@ async function addHook(event: string, script: string) {
 }
 
 test('a generation shows its progress and its cause, and subscribers are told when it finishes', async () => {
-  const host = await register('watcher', { subscription: { events: ['generation.finished'] } });
   await using gate = await addHook(
     'policy-generation-node-ready',
     'until [ -e "$FLAG" ]; do sleep 0.1; done',
   );
+  await waitForVetoHook(world.api);
+  const host = await register('watcher', { subscription: { events: ['generation.finished'] } });
   await world.addMaster('west');
   await createEstateWriter(world.api).minion('west', 'web-1', []);
   const running = await eventually('the hook', async () => {

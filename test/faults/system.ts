@@ -132,6 +132,9 @@ export async function startSystem(
   const directApi = createApiClient(stack.api.url, adminToken);
   const addMaster = async (id: string) => {
     const credentials = await registerMaster(directApi, id, []);
+    // The checks expect every write at once, even while the guarded minion's hook is installed.
+    const settings = { envs: [], on_unknown_minion: 'register', serve: 'live' };
+    await directApi.call('PUT', `/masters/${id}`, settings, { 'if-match': '*' });
     await createMasterRedisUser(stack.redis, credentials);
     const { port } = await ensureLink(`${id}-redis`, stack.redis.port);
     const { redisUser: username, redisPassword: password, master, token } = credentials;

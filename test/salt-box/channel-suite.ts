@@ -200,16 +200,17 @@ export function testChannel(getContext: () => { world: TestStack; channel: SaltB
       });
     });
 
-    test('with serve: generation, only auto is answered for a member of collections', async () => {
+    test('with serve: generation, accepted pillars are answered for any pillarenv', async () => {
       await setMaster('m1', { serve: 'generation', on_unknown_minion: 'refuse' });
       try {
-        assert.match(await fetchError(WEB_1), /^forbidden: .*only for the pillarenv auto/u);
         const accepted = await retry(
           'a generation',
           async () =>
             (await askOnce({ ...WEB_1, pillarenv: 'auto' })).find((reply) => reply?.error === null) ?? false,
         );
         assert.equal(accepted.pillars, EXPECTED_AUTO_MERGES[0]?.pillar);
+        await retry('the report of that generation', async () => (await fetchError(WEB_1)) === '');
+        assert.deepEqual(await ask(WEB_1), [WEB_1_REPLY]);
       } finally {
         await setMaster('m1', { serve: 'live', on_unknown_minion: 'refuse' });
       }

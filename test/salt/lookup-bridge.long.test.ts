@@ -178,11 +178,16 @@ soakTest('no default limit refuses 1,000 new minions with 20 lookups each', asyn
   await Promise.all(Array.from({ length: 32 }, work));
 });
 
-test('per: minion and serve: generation fail the lookup', async () => {
-  await createLookupSecret(world.api, 'own', { '!generate': { type: 'password', per: 'minion' } }, WEB);
-  await assertRefused({ secret: 'own' }, /^bad_request: .* per: minion/u);
-  const etag = (await world.api.call('GET', '/masters/m1')).headers.get('etag') ?? '';
+test('with serve: generation, lookups are live, and each minion gets a stable value of its own', async () => {
   const master = { envs: [], on_unknown_minion: 'register', serve: 'generation' };
-  await world.api.call('PUT', '/masters/m1', master, { 'if-match': etag });
-  await assertRefused({ secret: 'db/password' }, /^bad_request: .* serve: generation/u);
+  await world.api.call('PUT', '/masters/m1', master, { 'if-match': '*' });
+  assert.deepEqual(await ask({ secret: 'db/password' }), { 'colonnade_secret/db/password': 'second' });
+  await createLookupSecret(world.api, 'own', { '!generate': { type: 'password', per: 'minion' } });
+  const lookUp = async (minion_id: string): Promise<string> =>
+    Object(await ask({ minion_id, secret: 'own' }))['colonnade_secret/own'];
+  const passwords = [await lookUp('web-1'), await lookUp('db-1')];
+  for (const value of passwords) assert.equal(typeof value, 'string');
+  assert.notEqual(passwords[0], passwords[1]);
+  assert.deepEqual([await lookUp('web-1'), await lookUp('db-1')], passwords);
+  assert.ok(await readDigest('web-1'));
 });

@@ -8,6 +8,7 @@ import { readSaltLogs, type Salt, startSalt } from '@colonnade/test-support/salt
 import { enrollMaster } from '@colonnade/test-support/shared-files';
 import { soakTest } from '@colonnade/test-support/soak-test';
 import { createEstateWriter, startTestStack, type TestStack } from '@colonnade/test-support/stack';
+import { waitForVetoHook } from '@colonnade/test-support/veto-hook';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import { stringifyOrdered } from '@colonnade/value';
 import { findSaltSkipReason } from './full-stack.ts';
@@ -108,14 +109,17 @@ describe('the engines of a sealed master with an identity refresh pillars and de
     assert.equal(await readCachedValue(DB, 'witness'), 'first');
   });
 
-  test('a minion whose new policies a hook rejects is not refreshed, although others in its generation are', async () => {
+  test('a minion whose new policies a hook rejects is not refreshed, and does not get them by asking', async () => {
     const check = path.join(world.stack.hooksDir, 'policy-generation-node-ready', '10-check');
     await writeFile(check, `#!/bin/sh\n[ "$RUDDER_NODE_ID" != ${DB} ]\n`, { mode: 0o755 });
+    await waitForVetoHook(world.api);
     await setMarker('third');
     await estate.update(motd, 'changed');
     await waitForCachedValue(WEB, 'motd', 'changed');
     assert.equal(await readCachedValue(DB, 'witness'), 'first');
     assert.equal(await readCachedValue(DB, 'motd'), 'hello');
+    const { value, text } = await salt.saltTo(DB, 'pillar.items');
+    assert.partialDeepStrictEqual(value, { [DB]: { witness: 'third', motd: 'hello' } }, text);
   });
 
   test('a refresh that was due while Redis was down happens once it is back', async () => {

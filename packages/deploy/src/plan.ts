@@ -55,6 +55,7 @@ import { createTempDir } from './temp-dir.ts';
 import type { FileMap } from './text.ts';
 import { checkBootstrapTokenRetirement, listRetiredAdminTokenFiles } from './token-retirement.ts';
 import { assertReadyForUpgrade } from './upgrade/checks.ts';
+import { findNewlyGatedMasters, type GatedMasters } from './upgrade/gated-masters.ts';
 import {
   assertNoDowngrade,
   findRunningServices,
@@ -69,6 +70,8 @@ export type DeploymentPlan = {
   jobs: readonly InstalledJob[];
   records: readonly HostRecord[];
   upgrade: Upgrade | undefined;
+  /** The masters that the upgrade makes subject to the hooks' vetoes. */
+  gatedMasters?: GatedMasters | undefined;
   /** Effects that the operator has been warned of, and must confirm. */
   doubtfulEffects: readonly string[];
   /** The files in `secrets` to regenerate. */
@@ -173,6 +176,7 @@ export async function planDeployment(
     jobs: await readInstalledJobs(site),
     records,
     upgrade,
+    gatedMasters: upgrade && (await findNewlyGatedMasters(site, installed)),
     doubtfulEffects: [
       ...findings.map(({ effect }) => effect),
       ...warnAboutRehearsal(site),

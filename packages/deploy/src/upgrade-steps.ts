@@ -5,6 +5,7 @@ import { type Installation, listHostsRunningPart } from './installation.ts';
 import { PARTS, SERVER_PROGRAMS } from './parts.ts';
 import type { DeploymentPlan } from './plan.ts';
 import { listDefaultImageParts } from './server-versions.ts';
+import type { GatedMasters } from './upgrade/gated-masters.ts';
 import type { Upgrade } from './upgrade/plan.ts';
 
 export type UpgradeStep = { when: 'Before' | 'During' | 'After'; text: string };
@@ -14,12 +15,12 @@ const MAX_NAMES = 10;
 /** Returns nothing unless the plan is an upgrade. */
 export function listUpgradeSteps(
   site: Installation,
-  { upgrade }: Pick<DeploymentPlan, 'upgrade'>,
+  { upgrade, gatedMasters = [] }: Pick<DeploymentPlan, 'upgrade' | 'gatedMasters'>,
 ): UpgradeStep[] {
   if (upgrade === undefined) return [];
   const before = upgrade.stopsServices ? [adviseOnSkippedReleases(upgrade), adviseOnImages(site)] : [];
   return [
-    ...toSteps('Before', before),
+    ...toSteps('Before', [...before, adviseOnVetoes(gatedMasters)]),
     ...toSteps('During', [describeBackup(upgrade), describeInterruption(upgrade)]),
     ...toSteps('After', [adviseOnMasters(site), adviseOnBackup(upgrade)]),
   ];
@@ -39,6 +40,12 @@ function adviseOnImages(site: Installation): string | undefined {
   const images = new Set(listDefaultImageParts(site, parts).map((part) => SERVER_PROGRAMS[part].image));
   if (images.size === 0) return undefined;
   return `If you mirror images, make sure that the mirror has ${[...images].join(', ')}.`;
+}
+
+function adviseOnVetoes(masters: GatedMasters): string | undefined {
+  if (masters !== 'unknown' && masters.length === 0) return undefined;
+  const names = masters === 'unknown' ? 'every master' : masters.join(', ');
+  return `A policy-generation-node-ready hook is installed, so the minions of ${names} will get only the pillars that it accepts. Fix those in "colonnade minion list --state rejected" first, or they will get no pillar. To opt out, run "colonnade master set MASTER --serve live" after the upgrade.`;
 }
 
 const describeBackup = ({ isResumed, backup }: Upgrade): string =>

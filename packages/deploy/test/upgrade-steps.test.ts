@@ -1,5 +1,6 @@
 // Tests how `apply` plans an upgrade, and the steps that it names.
 import assert from 'node:assert/strict';
+import { chmod } from 'node:fs/promises';
 import path from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { PREVIOUS_RELEASE } from '@colonnade/contracts/handover';
@@ -8,6 +9,7 @@ import { tempDir } from '@colonnade/test-support/temp';
 import type { HostRecord } from '../src/history/host-records.ts';
 import { openInstallation } from '../src/installation.ts';
 import { writePrivateFile } from '../src/secrets.ts';
+import { findNewlyGatedMasters } from '../src/upgrade/gated-masters.ts';
 import { assertNoDowngrade, planUpgrade, warnAboutUninstalledData } from '../src/upgrade/plan.ts';
 import { listUpgradeSteps } from '../src/upgrade-steps.ts';
 
@@ -126,6 +128,28 @@ test('the data of an uninstalled release gets a warning that there is no backup'
   assert.equal(countEffects(appliedBy(PREVIOUS_RELEASE, UNINSTALLED)), 1);
   assert.equal(countEffects(appliedBy(VERSION, UNINSTALLED)), 0);
   assert.equal(countEffects(appliedBy(PREVIOUS_RELEASE)), 0);
+});
+
+test('the masters that a node-ready hook will bind are named', async (t) => {
+  const { site, plan } = await openSite(t);
+  const masters = [{ id: 'east' }, { id: 'gated', serve: 'generation' }, { id: 'west' }];
+  const listSteps = async (fetchMasters = async () => masters) =>
+    listUpgradeSteps(site, {
+      upgrade: plan(appliedBy(PREVIOUS_RELEASE)),
+      gatedMasters: await findNewlyGatedMasters(site, [], fetchMasters),
+    })
+      .map(({ text }) => text)
+      .join('\n');
+  const addHook = async (name: string) => {
+    const file = path.join(site.dir, 'hooks.d', 'policy-generation-node-ready', name);
+    writePrivateFile(file, '#!/bin/sh\n');
+    await chmod(file, 0o755);
+  };
+  await addHook('10-example.disabled');
+  assert.doesNotMatch(await listSteps(), /node-ready/u);
+  await addHook('20-check');
+  assert.match(await listSteps(), /the minions of east, west will get only .*--serve live/u);
+  assert.match(await listSteps(() => Promise.reject(new Error('down'))), /the minions of every master/u);
 });
 
 test('the masters are named for their new module', async (t) => {

@@ -37,6 +37,7 @@ export type { RepositoryDraft } from './mutations/reviews.ts';
 export type { SchemaDraft } from './mutations/schemas.ts';
 export type { ImportedTaskDraft, TaskDraft } from './mutations/tasks.ts';
 export type { ExpectedTick, PillarDraft } from './mutations/tx.ts';
+export { readHasVetoHook, servesGenerations } from './mutations/veto-hook.ts';
 export type * from './port.ts';
 export * from './port-bulk.ts';
 export type * from './port-history.ts';

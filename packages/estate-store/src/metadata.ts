@@ -3,8 +3,12 @@ import type { LastSeenDateStore } from '@colonnade/service-kit/date-guard';
 
 export const EXPECTED_SERVICE_PREFIX = 'expected:';
 
-/** A copy keeps only `installation`. A new incarnation clears the expected services. */
-export type MetadataName = 'installation' | 'last-date' | `${typeof EXPECTED_SERVICE_PREFIX}${string}`;
+/** A copy keeps only `installation` and `veto-hook`. A new incarnation clears the expected services. */
+export type MetadataName =
+  | 'installation'
+  | 'veto-hook'
+  | 'last-date'
+  | `${typeof EXPECTED_SERVICE_PREFIX}${string}`;
 
 export interface MetadataStore {
   readMetadata(name: MetadataName): Promise<string | undefined>;

@@ -41,6 +41,7 @@ export type EstateSnapshotQuery = {
    * snapshot's own clock.
    */
   inventories?: readonly string[];
+  vetoHook?: boolean;
 };
 
 /** A consistent snapshot of the clock, the changes after the query's `since`, and the requested rows. */
@@ -58,6 +59,8 @@ export type EstateSnapshot = {
   inventories?: ReadonlyMap<string, InventoryRecord | undefined>;
   /** Set until pillar-api has migrated the store. A migration changes rows without advancing the clock. */
   isUnmigrated?: true;
+  /** Whether a node-ready hook is installed. Present only if the query asks. */
+  hasVetoHook?: boolean;
 };
 
 export type PillarFilter = {
@@ -75,6 +78,7 @@ export interface EstateReader extends AsyncDisposable {
   snapshot(query: EstateSnapshotQuery): Promise<EstateSnapshot>;
   /** Lists all masters. The mergers read one Redis stream for each. */
   listMasters(): Promise<readonly MasterRecord[]>;
+  getMinionStates: MinionStateReads['getMinionStates'];
   /** Rejects with `unavailable` when the store cannot answer. */
   ping(): Promise<void>;
 }

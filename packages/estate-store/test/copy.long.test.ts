@@ -152,6 +152,7 @@ async function seedEstate(store: EstateStore): Promise<void> {
     atMs: 6,
     idempotency: savedResponse,
   });
+  await write(store, { kind: 'vetoHook.set', isInstalled: true });
   await store.acquireLease('relay', 'r1', 60_000);
   await write(store, createPillar('sealed', '{"$enc":{"kid":"k2"}}', { isSecret: true }));
   await store.closeKids(['k1']);
@@ -168,6 +169,7 @@ async function dump(store: EstateStore) {
     versions: await Promise.all(pids.map((pid) => store.listVersions(pid))),
     collections: await store.listCollections(),
     masters: await store.listMasters(),
+    vetoHook: await store.readMetadata('veto-hook'),
     minions: await store.listMinions({}, FULL_PAGE),
     tokens: await store.listTokens(),
     templates: await store.listTemplates(FULL_PAGE),

@@ -118,6 +118,7 @@ describe('access to the database', { skip: await skipWithoutMongod() }, () => {
     await using reader = await openMongoReader(getUserOptions('merger'));
     await reader.snapshot({ ...query, inventories: ['m1/web-1'] });
     await reader.listMasters();
+    await reader.getMinionStates('any', [{ master: 'm1', id: 'web-1' }]);
     await reader.ping();
     assert.match(
       await captureRefusal(openMongoStore(getUserOptions('merger'))),

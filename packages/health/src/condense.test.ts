@@ -26,6 +26,7 @@ async function condense({
     nowMs: 0,
     masters: ['lab'],
     silentMasters: [],
+    liveMasters: [],
     reports: [{ hosts: JSON.stringify({ hosts: [], ...report }) }],
     sample: async (filter: { fault: string }) => ({
       rows: filter.fault === fault ? rows : [],

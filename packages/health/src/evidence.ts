@@ -91,6 +91,8 @@ export type FleetEvidence = {
   masters: readonly string[];
   /** The masters that neither report nor receive pillars. */
   silentMasters: readonly string[];
+  /** The masters with `serve: live`, which no veto binds. */
+  liveMasters: readonly string[];
   /** The number of each master's minions. */
   sizes: ReadonlyMap<string, number>;
   /** In the order of `masters`. */

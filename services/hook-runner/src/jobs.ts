@@ -59,6 +59,7 @@ export type LeaderJobDeps = {
   telemetry: Telemetry;
   /** Stores work for the next generation, and wakes the `generate` job. */
   recordTouched(touched: readonly TouchedTarget[], options?: { rewrite?: boolean; gone?: boolean }): void;
+  reportVetoHook(): Promise<void>;
   /** Stops the running hooks. A job's own signal only prevents it from starting new ones. */
   stopHooks: AbortSignal;
 };
@@ -132,6 +133,11 @@ export function leaderJobs(deps: LeaderJobDeps) {
       run: ({ signal }) => scheduler.generateIfDue({ intake: signal, hooks }),
       backoff: { firstMs: INITIAL_RETRY_MS },
       logFailure: telemetry.generationsFailed,
+    },
+    reportVetoHook: {
+      everyMs: 500,
+      run: deps.reportVetoHook,
+      logFailure: telemetry.vetoHookReportFailed,
     },
     publishGenerationEnds: {
       everyMs: 250,

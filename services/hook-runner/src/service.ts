@@ -31,6 +31,7 @@ import type { HookRunnerConfig } from './config.ts';
 import { findFolderFault, onlyWithOwnFolder } from './foreign-folder.ts';
 import { type RunningGeneration, viewProgress } from './generation/progress.ts';
 import { createScheduler } from './generation/scheduler.ts';
+import { createVetoHookReporter, VETO_HOOK_EVENT } from './generation/veto-hook.ts';
 import { type LeaderJobDeps, leaderJobs, leaderTermJob, offerHookSlotsJob } from './jobs.ts';
 import type { LeadershipDeps, RunnerLeadership } from './leadership/leadership.ts';
 import { leaseLostError } from './leadership/lease.ts';
@@ -38,7 +39,7 @@ import { prepareHookFolders } from './prepare-folders.ts';
 import { retryRoute } from './retry-events.ts';
 import { findMisplacedHooks } from './run/misplaced-hooks.ts';
 import { createVetoHookHandler } from './run-handler.ts';
-import { createRunner, type RunnerDeps } from './runner.ts';
+import { createRunner, type Runner, type RunnerDeps } from './runner.ts';
 import { openDispatcher } from './standbys/dispatcher.ts';
 import { openStandbyWorker } from './standbys/standby-worker.ts';
 import { createTelemetry } from './telemetry.ts';
@@ -197,10 +198,17 @@ async function runAsLeader(
     getConcurrency: dispatcher.capacity,
   };
   const running = new Set<RunningGeneration>();
+  const onChanged = (cause: string): void => recordTouched([{ kind: 'all', cause }]);
+  const reportVetoHook = createVetoHookReporter({ bus, runner, onChanged });
+  const hasHooks: Runner['hasHooks'] = async (event) => {
+    // Mergers must know of a new hook by the time that it can reject anything.
+    if (event === VETO_HOOK_EVENT) await reportVetoHook().catch(telemetry.vetoHookReportFailed);
+    return await runner.hasHooks(event);
+  };
   const scheduler = createScheduler(config, {
     bus,
     store: generations,
-    runner,
+    runner: { ...runner, hasHooks },
     telemetry,
     running,
     dateGuard,
@@ -221,6 +229,7 @@ async function runAsLeader(
       dateGuard,
       telemetry,
       recordTouched,
+      reportVetoHook,
       stopHooks: stop.hooks,
     }),
     telemetry,

@@ -143,6 +143,8 @@ function createGenerationTelemetry(logger: Logger, metrics: Metrics) {
         { generation, err },
         "Cannot report the minions' states; pillar-api will ask for them",
       ),
+    vetoHookReportFailed: (err: unknown) =>
+      generationLogger.warn({ err }, 'Cannot report the node-ready hook; waiting for pillar-api'),
     generationPublishFailed: (err: unknown) =>
       generationLogger.warn({ err }, 'Cannot publish the generation event; waiting for NATS'),
     generationEnded(record: GenerationRecord, times: ReturnType<Stopwatch['steps']>) {

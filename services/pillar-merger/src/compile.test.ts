@@ -28,6 +28,7 @@ test('hooks get merged values, and the parts of a merged value with a secret', a
     master: () => ({ envs: [] }),
     minion: () => ({ master: 'east', id: 'web-1', collections: [] }),
     inventory: () => undefined,
+    servesGenerations: () => false,
     tree: () => createCollectionTree([]),
     scope: (env: string) =>
       Object.entries(env === 'base' ? root : minionValues).map(([name, value]) => {

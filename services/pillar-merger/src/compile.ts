@@ -9,7 +9,6 @@ import {
   splitKeyOrder,
 } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
-import type { EstateLookup } from '@colonnade/merge';
 import {
   buildMinionNameFacts,
   createOutlineResolver,
@@ -29,6 +28,7 @@ import {
 import { stringifyCanonical, type Value, type ValueObject } from '@colonnade/value';
 import type { z } from 'zod';
 import type { EstateCache } from './estate-cache.ts';
+import type { CachedView } from './estate-view.ts';
 import { digestLookupSecrets, LOOKUP_DIGEST_KEY } from './lookups/digest.ts';
 import { planPillar } from './lookups/plan.ts';
 import { readReferencedGrains } from './read-grains.ts';
@@ -54,7 +54,7 @@ export async function compilePillars(
   { estate, policy }: Deps,
   call: CallContext,
 ): Promise<CompileResponse> {
-  const compute = (view: EstateLookup) => {
+  const compute = (view: CachedView) => {
     const items: CompileItem[] = [];
     let totalBytes = 0;
     let largestBytes = 0;
@@ -70,28 +70,54 @@ export async function compilePillars(
     }
     return items;
   };
-  const { clock, result } = await estate.read(call, compute, { fresh });
+  // A rewrap doesn't invalidate the cache, and a generation that is served must not keep secrets under an old key.
+  const computeUnlessServed = (view: CachedView) =>
+    !fresh && minions.some(({ master }) => view.servesGenerations(master)) ? undefined : compute(view);
+  const first = await estate.read(call, computeUnlessServed, { fresh });
+  if (first.result !== undefined) return { clock: first.clock.tick, items: first.result };
+  const { clock, result } = await estate.read(call, compute, { fresh: true });
   return { clock: clock.tick, items: result };
 }
 
+/**
+ * Compiles a minion's pillar as hooks see it.
+ * @throws ColonnadeError
+ */
+export function compileForHooks(
+  view: CachedView,
+  { master, minionId }: { master: string; minionId: string },
+  policy: PillarenvPolicy,
+) {
+  const request = { master, minionId, pillarenv: 'auto', tokenId: undefined };
+  const plan = planPillar(view, request, policy);
+  if (plan.kind !== 'merged')
+    throw new ColonnadeError('unknown_minion', 'the minion is not registered with this master');
+  const { merged, collections } = plan;
+  const grains = readReferencedGrains(view, request, merged);
+  const keys = toLayeredPillarKeys(merged);
+  const compiled = buildCompiledPillar(merged, keys, {
+    facts: buildMinionNameFacts(master, minionId),
+    grains,
+  });
+  // With `serve: generation`, a missing list means that the memberships are unknown. For other masters, installing a
+  // hook must not change the policies.
+  if (collections.length > 0 || view.master(master)?.serve === 'generation')
+    compiled.pillar[COLLECTIONS_PILLAR_PATH] = collections;
+  const lookupDigest = digestLookupSecrets(plan.scopes.map(view.scope));
+  if (lookupDigest !== undefined) compiled.pillar[LOOKUP_DIGEST_KEY] = { secrets: lookupDigest };
+  return { compiled, merged, keys, collections, grains };
+}
+
 function compileMinion(
-  view: EstateLookup,
+  view: CachedView,
   { master, minion_id: minionId }: CompileRequest['minions'][number],
   policy: PillarenvPolicy,
 ): SizedItem {
   try {
-    const request = { master, minionId, pillarenv: 'auto', tokenId: undefined };
-    const plan = planPillar(view, request, policy);
-    if (plan.kind === 'merged') {
-      const context = {
-        facts: buildMinionNameFacts(master, minionId),
-        grains: readReferencedGrains(view, request, plan.merged),
-      };
-      const servesGeneration = view.master(master)?.serve === 'generation';
-      const lookupDigest = servesGeneration ? undefined : digestLookupSecrets(plan.scopes.map(view.scope));
-      return buildSizedItem(plan, context, servesGeneration, lookupDigest);
-    }
-    throw new ColonnadeError('unknown_minion', 'the minion is not registered with this master');
+    return buildSizedItem(
+      compileForHooks(view, { master, minionId }, policy),
+      view.servesGenerations(master),
+    );
   } catch (error) {
     // Pass other errors on. If the view was missing data, the cache fetches it and runs this again.
     if (!(error instanceof ColonnadeError)) throw error;
@@ -107,20 +133,11 @@ const ERROR_BYTES = 256;
  * until the minion has fewer or smaller pillars.
  */
 function buildSizedItem(
-  { merged, collections }: { merged: MergedRecords; collections: string[] },
-  context: MinionContext,
+  { compiled, merged, keys, collections, grains }: ReturnType<typeof compileForHooks>,
   servesGeneration: boolean,
-  lookupDigest: string | undefined,
 ): SizedItem {
   let bytes = ERROR_BYTES;
-  const keys = toLayeredPillarKeys(merged);
-  const compiled = buildCompiledPillar(merged, keys, context);
-  // A generation that is served needs even an empty list, because a missing one means that its memberships are unknown.
-  if (servesGeneration || collections.length > 0) compiled.pillar[COLLECTIONS_PILLAR_PATH] = collections;
-  if (lookupDigest !== undefined) compiled.pillar[LOOKUP_DIGEST_KEY] = { secrets: lookupDigest };
-  const result = servesGeneration
-    ? { ...compiled, sources: snapshotSecretLayers(merged, context.grains) }
-    : compiled;
+  const result = servesGeneration ? { ...compiled, sources: snapshotSecretLayers(merged, grains) } : compiled;
   // Measure the result rather than the records, because the records include directives that this minion's rules don't
   // use.
   if (servesGeneration || hasPolicyDefinitions(merged) || keys.some(hasOutlineLayer))

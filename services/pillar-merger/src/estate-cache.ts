@@ -90,8 +90,12 @@ function createPieceCache(options: EstateCacheOptions) {
   let isUnmigrated: true | undefined;
 
   const apply = (snapshot: EstateSnapshot): boolean => {
+    // Each master's piece says whether a veto hook is installed, so that a merge reads nothing more.
     const cleared =
-      isClockReset(clock, snapshot) || snapshot.changed === 'all' || snapshot.isUnmigrated !== isUnmigrated;
+      isClockReset(clock, snapshot) ||
+      snapshot.changed === 'all' ||
+      snapshot.changed.includes('veto-hook') ||
+      snapshot.isUnmigrated !== isUnmigrated;
     ({ isUnmigrated } = snapshot);
     if (cleared) pieces.clear();
     else

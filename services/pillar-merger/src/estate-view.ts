@@ -9,6 +9,7 @@ import {
   type MasterRecord,
   type MinionRecord,
   type PillarRecord,
+  servesGenerations,
   splitMinionKey,
   type TaskRecord,
 } from '@colonnade/estate-store';
@@ -25,12 +26,13 @@ export type EstatePieceKey = ChangeKey | `inventory:${string}` | `digest:${strin
 export type CachedView = EstateLookup & {
   /** Whether the minion's stored inventory is missing or has another digest. */
   lacksInventory(master: string, id: string, digest: string): boolean;
+  servesGenerations(master: string): boolean;
 };
 
 export type EstatePiece =
   | { kind: 'scope'; records: readonly PillarRecord[] }
   | { kind: 'collections'; tree: CollectionTree; isUnmigrated: boolean }
-  | { kind: 'master'; record: MasterRecord | undefined }
+  | { kind: 'master'; record: MasterRecord | undefined; hasVetoHook: boolean }
   | { kind: 'minion'; record: MinionRecord | undefined }
   | { kind: 'inventory'; record: InventoryRecord | undefined }
   | { kind: 'digest'; digest: string | undefined; isAccepted: boolean }
@@ -104,6 +106,10 @@ function createCachedView(getPiece: (key: EstatePieceKey) => EstatePiece | undef
       const piece = getPiece(masterKey(id));
       return piece?.kind === 'master' ? piece.record : undefined;
     },
+    servesGenerations: (id) => {
+      const piece = getPiece(masterKey(id));
+      return piece?.kind === 'master' && servesGenerations(piece.record, piece.hasVetoHook);
+    },
     minion: (master, id) => {
       const piece = getPiece(minionKey(master, id));
       // The minion's own pillars are needed next. Fetching them now saves a store read on its first merge.
@@ -162,11 +168,13 @@ export function buildEstateQuery(
 ): EstateSnapshotQuery {
   const listNames = (prefix: string) => listNamesWithPrefix(keys, prefix);
   const inventories = [...new Set([...listNames('inventory:'), ...listNames('digest:')])];
+  const masters = listNames('master:');
   return {
     since,
     scopes: listNames('scope:'),
     collections: keys.includes(COLLECTIONS_KEY),
-    masters: listNames('master:'),
+    masters,
+    ...(masters.length > 0 && { vetoHook: true }),
     minions: listNames('minion:').map(splitMinionKey),
     tasks: listNames('task:'),
     ...(inventories.length > 0 && { inventories }),
@@ -189,7 +197,8 @@ export function splitSnapshot(
   });
   const masters = query.masters.map((id): LoadedPiece => {
     const record = snapshot.masters.get(id);
-    return { key: masterKey(id), piece: { kind: 'master', record }, bytes: 4 * ENTRY_BYTES };
+    const piece: EstatePiece = { kind: 'master', record, hasVetoHook: snapshot.hasVetoHook === true };
+    return { key: masterKey(id), piece, bytes: 4 * ENTRY_BYTES };
   });
   const minions = query.minions.map(({ master, id }): LoadedPiece => {
     const record = snapshot.minions.get(`${master}/${id}`);

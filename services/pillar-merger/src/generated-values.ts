@@ -28,7 +28,9 @@ export type RequestGeneratedValues = (
 ) => Promise<z.output<typeof estateGenerateMinionValues.response>>;
 
 type MinionRequest = { token: string; master: string; minionId: string };
-type PlannedMerge = { plan: { merged: MergedRecords; envs: readonly string[]; fromGeneration: boolean } };
+type PlannedMerge = {
+  plan: { merged: MergedRecords; envs: readonly string[]; closedGate: object | undefined };
+};
 
 /**
  * Plans a merge. If the minion lacks some of its generated values, pillar-api creates them and the merge is planned
@@ -42,8 +44,8 @@ export async function planMergeWithGeneratedValues<P extends PlannedMerge>(
   call: CallContext,
 ): Promise<P> {
   const firstRead = await read();
-  const { merged, envs, fromGeneration } = firstRead.plan;
-  const missing = fromGeneration ? undefined : findMissingValues(merged, request);
+  const { merged, envs, closedGate } = firstRead.plan;
+  const missing = closedGate ? undefined : findMissingValues(merged, request);
   if (missing === undefined) return firstRead;
   const { problem, names } = missing;
   if (!envs.includes(BASE_ENV))

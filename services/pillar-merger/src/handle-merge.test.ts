@@ -25,6 +25,7 @@ const view: CachedView = {
   task: () => undefined,
   inventory: () => undefined,
   lacksInventory: () => true,
+  servesGenerations: () => false,
   tree: () => createCollectionTree([]),
   scope: (env) => (env === secret.pillarenv ? [secret] : []),
 };
@@ -45,6 +46,7 @@ function startMerge(overrides: Partial<MergeDeps> = {}, inventory?: string) {
     },
     requestGeneratedValues: () => assert.fail('the minion lacks nothing'),
     fetchAcceptedPillar: () => assert.fail('the master serves the live merge'),
+    readMinionState: () => assert.fail('a merge without a hook reads nothing more'),
     registerMinion: async () => ({}),
     policy: 'entitled',
     beginRecord: () => ({

@@ -25,13 +25,14 @@ import { decryptSecrets, listSecretRecords, type RequestDecryption } from './dec
 import type { EstateCache } from './estate-cache.ts';
 import { type CachedView, estimateMergeBytes } from './estate-view.ts';
 import { planMergeWithGeneratedValues, type RequestGeneratedValues } from './generated-values.ts';
+import { findCurrentAcceptance, findGenerationGate, type ReadMinionState } from './generation-gate.ts';
 import type { KmsBreaker } from './kms-breaker.ts';
-import { assertLookupPossible, planLookup, planPillar } from './lookups/plan.ts';
+import { type LookupPlan, planLookup, planPillar, UnknownSecretError } from './lookups/plan.ts';
 import { readReferencedGrains } from './read-grains.ts';
 import {
   type FetchAcceptedPillar,
   fetchAcceptedPillarKeys,
-  shouldServeGeneration,
+  type GenerationGate,
 } from './serve-generation.ts';
 import type { VerifyMasterToken } from './verify-token.ts';
 
@@ -73,6 +74,7 @@ export type MergeDeps = {
   requestDecryption: RequestDecryption;
   kmsBreaker?: KmsBreaker;
   fetchAcceptedPillar: FetchAcceptedPillar;
+  readMinionState: ReadMinionState;
   requestGeneratedValues: RequestGeneratedValues;
   /** Asks pillar-api to register an unknown minion, or just to report which collections it would join. */
   registerMinion: (request: NewMinion, call: CallContext) => Promise<RegistrationReply>;
@@ -85,7 +87,10 @@ export type MergeDeps = {
 type NewMinion = Pick<MergeRequest, 'token' | 'master' | 'minionId' | 'register'>;
 type RegistrationReply = z.output<typeof estateRegisterMinion.response>;
 type MergedPlan = Extract<MergePlan, { kind: 'merged' }> & {
-  fromGeneration: boolean;
+  /** Set if the hooks have not accepted the current pillar, so that it must come from a generation. */
+  closedGate: GenerationGate | undefined;
+  /** The generation that accepted the current pillar. */
+  generation?: string;
   grains: ValueObject | undefined;
 };
 
@@ -115,15 +120,20 @@ export async function handleMerge(
     grains,
     collections = plan.collections,
     ...served
-  } = plan.fromGeneration
-    ? await fetchAcceptedPillarKeys(request, plan.merged, deps.fetchAcceptedPillar, call)
-    : { keys: toLayeredPillarKeys(plan.merged), grains: plan.grains, collections: undefined };
+  } = plan.closedGate
+    ? await fetchAcceptedPillarKeys(request, plan.merged, plan.closedGate, deps.fetchAcceptedPillar, call)
+    : {
+        keys: toLayeredPillarKeys(plan.merged),
+        grains: plan.grains,
+        collections: undefined,
+        ...(plan.generation !== undefined && { generation: plan.generation }),
+      };
   const requiredKeys = dropUnreferencedHiddenKeys(keys);
   const secrets = listSecretRecords(requiredKeys);
   // Don't use bundles when serving from a generation. It may hold secrets that are no longer in the estate, and the
   // audit record must name it. Likewise, a lookup's record must name its secret.
   const isLookup = listRequestedSecrets(request) !== undefined;
-  const isBundled = secrets.length > 0 && !plan.fromGeneration && !isLookup;
+  const isBundled = secrets.length > 0 && !plan.closedGate && !isLookup;
   const lookedUp =
     request.secret === undefined ? undefined : plan.merged.get(LOOKUP_PILLAR_PREFIX + request.secret)?.winner;
   const decryptAndAudit = async () => {
@@ -156,8 +166,8 @@ export async function handleMerge(
     };
   }
   if (isLookup) return { clock, pillar: {} };
-  const result = { clock, pillar, collections, ...(marked.length > 0 && { marked }) };
-  if (plan.fromGeneration) return { ...result, ...served };
+  const result = { clock, pillar, collections, ...(marked.length > 0 && { marked }), ...served };
+  if (plan.closedGate) return result;
   return { ...result, pillar: withPolicies(pillar, plan.merged, plan.envs.includes('base')) };
 }
 
@@ -175,25 +185,33 @@ async function planOrRegister(
   const read = (assumedCollections?: readonly string[]) =>
     deps.estate.read(call, (view) => {
       requireInventory(view, request, tokenId);
-      const planOn = (lookup: EstateLookup) =>
+      const planOn = (lookup: EstateLookup): LookupPlan =>
         secrets === undefined
           ? planPillar(lookup, { ...request, tokenId }, deps.policy)
           : planLookup(lookup, { ...request, tokenId }, deps.policy, secrets);
       const assumedView = withAssumedMinion(view, request, assumedCollections);
       const plan = planAndCompareGrains(assumedView, request, planOn);
       if (plan.kind !== 'merged') return plan;
-      if (secrets !== undefined) assertLookupPossible(view, request.master, plan);
-      const fromGeneration = shouldServeGeneration(view, request, plan.scopes);
-      const grains = fromGeneration ? undefined : readReferencedGrains(view, request, plan.merged);
-      return { ...plan, fromGeneration, grains };
+      if (plan.unknownSecret !== undefined) throw new UnknownSecretError(plan.unknownSecret);
+      // Hooks cannot see the secrets that are looked up, so those are always live.
+      const gate =
+        secrets === undefined ? findGenerationGate(view, request, plan.scopes, deps.policy) : undefined;
+      return { ...plan, closedGate: gate, grains: readReferencedGrains(view, request, plan.merged) };
     });
   let { clock, result } = await read();
   if (result.kind === 'unknown_minion' && result.onUnknownMinion === 'register') {
     const { collections } = await deps.registerMinion(request, call);
     ({ clock, result } = await read(collections));
   }
-  if (result.kind === 'merged') return { clock: clock.tick, plan: result };
-  throw new ColonnadeError('unknown_minion', 'the minion is not registered with this master');
+  if (result.kind !== 'merged')
+    throw new ColonnadeError('unknown_minion', 'the minion is not registered with this master');
+  const acceptance =
+    result.closedGate &&
+    (await findCurrentAcceptance(result.closedGate, request, clock, deps.readMinionState));
+  return {
+    clock: clock.tick,
+    plan: acceptance ? { ...result, ...acceptance, closedGate: undefined } : result,
+  };
 }
 
 /** Runs before the plan, which may refuse a request because of memberships that the right inventory would change. */

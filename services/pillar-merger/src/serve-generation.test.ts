@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { joinOutline, startCall } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
-import { buildMinionNameFacts, buildPillar, dropUnreferencedHiddenKeys } from '@colonnade/merge';
+import { buildMinionNameFacts, buildPillar, dropUnreferencedHiddenKeys, mergeScopes } from '@colonnade/merge';
 import { stringifyOrdered, type Value } from '@colonnade/value';
 import { fetchAcceptedPillarKeys } from './serve-generation.ts';
 
@@ -22,6 +22,7 @@ async function serve(outlines: Record<string, Value>, records: Partial<PillarRec
   const { keys } = await fetchAcceptedPillarKeys(
     minion,
     live,
+    { autoScopes: ['base'], isPartial: false, omitsEmptyCollections: false, compiled: undefined },
     async () => ({ pillar: {}, sources }),
     startCall(60_000),
   );
@@ -39,4 +40,31 @@ test('references see the pillar of a task that overrides a hidden name', async (
   const accepted = { app: buildStoredValue({ '!ref': 'host' }), host: buildStoredValue('accepted', true) };
   const taskRecord = { name: 'host', pillarenv: 'task:t1', isSecret: false, value: 'of the task' };
   assert.equal(await serve(accepted, [taskRecord]), '{"app":"of the task","host":"of the task"}');
+});
+
+test('another environment is merged into an accepted value only if that value is unchanged', async () => {
+  const serveWithProd = async (current: Value) => {
+    const scopes = {
+      base: { colonnade_merge: { app: 'deep' }, app: current },
+      prod: { app: { tier: 'prod' } },
+    };
+    const live = mergeScopes(Object.keys(scopes), (pillarenv) =>
+      Object.entries(scopes[pillarenv as keyof typeof scopes]).map(
+        ([name, value]) =>
+          ({ pid: pillarenv + name, pillarenv, name, value, isSecret: false }) as PillarRecord,
+      ),
+    );
+    const compiled = { pillar: { app: current }, secrets: [] };
+    const { keys, collections } = await fetchAcceptedPillarKeys(
+      { master: 'm1', minionId: 'web-1' },
+      live,
+      { autoScopes: ['base'], isPartial: false, omitsEmptyCollections: true, compiled },
+      async () => ({ pillar: { app: { port: 1n } }, sources: [] }),
+      startCall(60_000),
+    );
+    assert.deepEqual(collections, []);
+    return stringifyOrdered(buildPillar(keys, buildMinionNameFacts('m1', 'web-1'), new Map()).pillar);
+  };
+  assert.equal(await serveWithProd({ port: 1n }), '{"app":{"port":1,"tier":"prod"}}');
+  await assert.rejects(serveWithProd({ port: 2n }), { code: 'forbidden' });
 });

@@ -1,3 +1,4 @@
+// Rebuilds the pillar that a minion's hooks last accepted, for as long as its current one differs.
 import {
   type CallContext,
   COLLECTIONS_PILLAR_PATH,
@@ -7,24 +8,20 @@ import {
   type HookAcceptedPillar,
   hasEncMarker,
   hasOutline,
-  parseEnv,
   type SecretSources,
   toColonnadeError,
 } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
-import type { EstateLookup } from '@colonnade/merge';
 import {
   dropUnreferencedHiddenKeys,
   type LayeredPillarKey,
   type MergedRecords,
-  resolveScopes,
   toLayeredPillarKeys,
 } from '@colonnade/merge';
-import { getDefinitionKind } from '@colonnade/policies';
-import { orderedKeys, type Value, type ValueObject } from '@colonnade/value';
+import { toComparableContent } from '@colonnade/policies/text';
+import { orderedKeys, type Value, type ValueObject, valuesEqualWithKeyOrder } from '@colonnade/value';
 import { LOOKUP_DIGEST_KEY } from './lookups/digest.ts';
-
-/** Masters with `serve: generation` get the pillar that a minion's hooks accepted. Only task pillars stay live. */
+import { createPendingChangesError, listUncheckedKeys } from './unchecked-keys.ts';
 
 type Minion = { master: string; minionId: string };
 /** The source name for the grains that the hooks saw. It can't collide with a pillar, whose name is never empty. */
@@ -35,26 +32,17 @@ export type FetchAcceptedPillar = (
   call: CallContext,
 ) => Promise<HookAcceptedPillar>;
 
-/**
- * Whether a request for these scopes is answered from a generation. This is always false for an unregistered minion.
- * @throws ColonnadeError `forbidden` if the scopes would produce a pillar that no hook has seen
- */
-export function shouldServeGeneration(
-  view: EstateLookup,
-  { master, minionId }: Minion,
-  scopes: readonly string[],
-): boolean {
-  const minion = view.master(master)?.serve === 'generation' ? view.minion(master, minionId) : undefined;
-  if (minion === undefined || scopes.every(isTaskScope)) return false;
-  const compiledScopes = resolveScopes('auto', minion, view.tree()).scopes;
-  const addsNothing = (scope: string) =>
-    compiledScopes.includes(scope) || isTaskScope(scope) || view.scope(scope).length === 0;
-  if (compiledScopes.every((scope) => scopes.includes(scope)) && scopes.every(addsNothing)) return true;
-  throw new ColonnadeError(
-    'forbidden',
-    'a master with serve: generation answers only for the pillarenv auto, and for tasks',
-  );
-}
+/** Describes a request that the hooks have a say in. */
+export type GenerationGate = {
+  /** The scopes that hooks see. */
+  autoScopes: readonly string[];
+  /** The request leaves out some of those scopes, which a generation can't tell apart. */
+  isPartial: boolean;
+  /** A generation without a list of collections means that there were none. */
+  omitsEmptyCollections: boolean;
+  /** The current pillar as hooks would see it, unless it doesn't compile. */
+  compiled: { pillar: ValueObject; secrets: string[] } | undefined;
+};
 
 /**
  * Returns the data that a generation stores so that its secrets and outlines still resolve after the estate has
@@ -80,13 +68,14 @@ export function snapshotSecretLayers(merged: MergedRecords, grains: ValueObject 
 }
 
 /**
- * Returns the keys of a minion's accepted pillar, overridden by those of its tasks. `collections` is undefined if
- * the generation did not record them.
- * @throws ColonnadeError `forbidden` if nothing has been accepted yet, or `unavailable`
+ * Returns the keys of a minion's accepted pillar, overridden by those of tasks and other environments. `collections`
+ * is undefined if the generation did not record them.
+ * @throws ColonnadeError `forbidden` if nothing that can answer the request has been accepted, or `unavailable`
  */
 export async function fetchAcceptedPillarKeys(
   { master, minionId }: Minion,
   live: MergedRecords,
+  gate: GenerationGate,
   fetchAccepted: FetchAcceptedPillar,
   call: CallContext,
 ): Promise<{
@@ -95,6 +84,7 @@ export async function fetchAcceptedPillarKeys(
   grains: ValueObject | undefined;
   collections: string[] | undefined;
 }> {
+  if (gate.isPartial) throw createPendingChangesError();
   const accepted = await fetchAccepted({ master, minion_id: minionId }, call).catch((cause) => {
     const { code, message } = toColonnadeError(cause);
     // `unavailable` would trip the master's circuit breaker for all of its minions.
@@ -116,12 +106,22 @@ export async function fetchAcceptedPillarKeys(
     const { strategy = 'whole', layers = [{ value }] } = sources.get(name) ?? {};
     return { name, strategy, layers: layers.map((layer) => buildLayerRecord(name, layer, live)) };
   });
-  const taskKeys = [...live]
-    .filter(([name, { winner }]) => isTaskScope(winner.pillarenv) && getDefinitionKind(name) === undefined)
-    .map(([name, { winner }]): LayeredPillarKey => ({ name, strategy: 'whole', layers: [winner] }));
-  const byName = new Map([...keys, ...taskKeys].map((key) => [key.name, key]));
-  const collections = pillar[COLLECTIONS_PILLAR_PATH] as string[] | undefined;
+  const uncheckedKeys = listUncheckedKeys(live, gate.autoScopes, {
+    has: (name) => names.has(name),
+    isUnchanged: (name) => isSameValue(pillar[name], gate.compiled?.pillar[name]),
+  });
+  const byName = new Map([...keys, ...uncheckedKeys].map((key) => [key.name, key]));
+  const listed = pillar[COLLECTIONS_PILLAR_PATH] as string[] | undefined;
+  const collections = listed ?? (gate.omitsEmptyCollections ? [] : undefined);
   return { generation: accepted.generation ?? 'unknown', keys: [...byName.values()], grains, collections };
+}
+
+function isSameValue(accepted: Value | undefined, current: Value | undefined): boolean {
+  if (accepted === undefined || current === undefined) return false;
+  return valuesEqualWithKeyOrder(
+    toComparableContent({ value: accepted }),
+    toComparableContent({ value: current }),
+  );
 }
 
 const PLACEHOLDER_METADATA = {
@@ -163,8 +163,4 @@ function buildLayerRecord(name: string, layer: Layer, live: MergedRecords): Pill
 
 function getCiphertext(sealed: Value): Value | undefined {
   return ((sealed as ValueObject).$enc as ValueObject | undefined)?.ct_b64;
-}
-
-function isTaskScope(scope: string): boolean {
-  return parseEnv(scope).kind === 'task';
 }

@@ -123,7 +123,15 @@ export async function createMerger(config: MergerConfig, deps: { logger: Logger 
     ...saltBox?.vitals(),
   });
   const vitals = createMergerVitalsTracker(config, readChannelVitals);
-  const handlers = createRequestHandlers(config, { bus, auditor, estate, refusals, telemetry, vitals });
+  const handlers = createRequestHandlers(config, {
+    bus,
+    auditor,
+    reader,
+    estate,
+    refusals,
+    telemetry,
+    vitals,
+  });
   const wakeSession = (): void => jobs.beat.wake();
   const isStandingDown = (): boolean => fitness.isStandingDown();
   const bridge = resources.use(
@@ -195,7 +203,7 @@ type BridgeDeps = {
   isStandingDown(): boolean;
 };
 
-type MergeHandlerDeps = Omit<BridgeDeps, 'reader' | 'outcomes' | 'wakeSession' | 'isStandingDown'>;
+type MergeHandlerDeps = Omit<BridgeDeps, 'outcomes' | 'wakeSession' | 'isStandingDown'>;
 
 type BridgeHandlers = MergeHandler & { forwardStatus: ForwardMasterStatus };
 
@@ -299,7 +307,7 @@ function openBridge(
 
 function createMergeDeps(
   config: MergerConfig,
-  { bus, auditor, estate, vitals }: MergeHandlerDeps,
+  { bus, auditor, reader, estate, vitals }: MergeHandlerDeps,
 ): MergeDeps {
   const kms = withHedgedRequests(bus);
   const keys = createKmsPublicKeyCache({ fetchKeys: (call) => kms.request(kmsJwks, {}, call) });
@@ -310,6 +318,7 @@ function createMergeDeps(
     requestDecryption: (request, call) => kms.request(kmsDecryptForMerger, request, call),
     kmsBreaker: createKmsBreaker(),
     fetchAcceptedPillar: (minion, call) => bus.request(hooksGetAcceptedPillar, minion, call),
+    readMinionState: async (incarnation, minion) => (await reader.getMinionStates(incarnation, [minion]))[0],
     requestGeneratedValues: (request, call) => bus.request(estateGenerateMinionValues, request, call),
     registerMinion: (request, call) =>
       registerMinion(

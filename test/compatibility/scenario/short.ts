@@ -42,7 +42,7 @@ chmod 0755 "$HOOKS/${file}"`;
 const generateWithHook = (behavior: string, hook: string, exits: readonly number[]) =>
   scriptStep(
     `generation run, with a hook that ${behavior}`,
-    `${addHook('policy-generation-node-ready/10-check', hook)}\ncolonnade generation run --all --wait --json`,
+    `${addHook('policy-generation-node-ready/10-check', hook)}\nsleep 3 # the first such hook starts a generation of its own\ncolonnade generation run --all --wait --json`,
     { exits },
   );
 

@@ -3,6 +3,12 @@ import { valueToYaml } from '@colonnade/value';
 import { type RecordDescription, undefinedIfEmpty } from '../terminal/record-description.ts';
 import { formatAgeAndTime } from '../terminal/times.ts';
 
+const SERVE_DESCRIPTIONS = {
+  default: 'live pillars, or the last generation while a node-ready hook is installed',
+  live: 'live pillars, even if a hook rejects them',
+  generation: 'the last generation',
+};
+
 export function describeCollection(collection: OperationResponse<'GET /collections/:id'>): RecordDescription {
   const { id, name, ancestors, owner, pillarenv, rule, pillars, pillars_more: hasMore } = collection;
   const names = pillars.map((pillar) => (pillar.is_secret ? `${pillar.name} (secret)` : pillar.name));
@@ -41,7 +47,7 @@ export function describeMaster(master: OperationResponse<'GET /masters/:id'>): R
   return {
     fields: {
       master: master.id,
-      serves: master.serve === 'generation' ? 'the last generation' : 'live pillars',
+      serves: SERVE_DESCRIPTIONS[master.serve ?? 'default'],
       environments: master.envs,
       'unknown minions': master.on_unknown_minion,
     },

@@ -28,7 +28,7 @@ const options = {
   serve: {
     value: 'WHAT',
     choices: ['live', 'generation'],
-    help: 'what its minions get: live (the current pillars) or generation (only what their hooks accepted)',
+    help: 'what its minions get: live (the current pillars, even if a hook rejects them) or generation (only what their hooks accepted, the default while a node-ready hook is installed)',
   },
   'on-unknown-minion': {
     value: 'WHAT',

@@ -51,7 +51,7 @@ export const estateRecordRequestOutcomes = defineEndpoint({
 /** A generation's result for one minion. */
 const zMinionGenerationVerdict = z.object({
   ...minionFields,
-  /** The digest of its compiled pillar, and the clock that it was compiled at. Absent if it did not compile. */
+  /** The `digestPolicyContent` of its compiled pillar, and the clock that it was compiled at. Absent if it did not compile. */
   compiled: z.object({ digest: zText, clock: int() }).optional(),
   /** If its master serves generations: the one that it is now served from. */
   accepted: zText.optional(),
@@ -72,6 +72,9 @@ export const estateRecordGenerationVerdicts = defineEndpoint({
      * there was none, or if this generation compiled every minion.
      */
     end: z.object({ follows: z.string().optional() }).optional(),
+    /** Whether a node-ready hook is installed. This is sent by itself, with an empty `generation`. */
+    has_veto_hook: z.boolean().optional(),
   }),
-  response: z.strictObject({}),
+  /** `had_veto_hook` confirms `has_veto_hook`, with the value that was stored before. */
+  response: z.strictObject({ had_veto_hook: z.boolean().optional() }),
 });

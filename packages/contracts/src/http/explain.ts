@@ -81,7 +81,7 @@ export const zExplainResponse = zExplanation.extend({
   /** Omitted if there are no policy rules, or if the request has `values=omit`. */
   policies: zExplainedPolicies.optional(),
   /**
-   * Set only for a master with `serve: generation`. `keys` always shows the current values, even if they are still
+   * Set for `serve: generation`, or while a change waits for hooks. `keys` always shows the current values, even if they are still
    * waiting for a generation.
    */
   generation: z.union([zMinionGenerationStatus, z.strictObject({ error: z.string() })]).optional(),

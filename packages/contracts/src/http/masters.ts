@@ -33,7 +33,7 @@ export const zMasterView = z.strictObject({
   id: z.string(),
   envs: z.array(z.string()),
   on_unknown_minion: zOnUnknownMinion,
-  /** Defaults to `live`. */
+  /** If absent: `generation` while a node-ready hook is installed, and otherwise `live`. */
   serve: zServe.optional(),
   /** The `jti` of each token that is currently valid. */
   token_ids: z.array(z.string()),

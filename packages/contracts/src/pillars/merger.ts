@@ -152,7 +152,7 @@ export const mergerCompile = defineEndpoint({
         z.strictObject({
           pillar: zValue,
           secrets: z.array(z.string()),
-          /** Only for a master with `serve: generation`. */
+          /** Only for a master that serves generations. */
           sources: zSecretSources.optional(),
         }),
       ),

@@ -40,8 +40,11 @@ export type MasterRecord = {
   /** The jti of each currently valid token. */
   tokenIds: readonly string[];
   onUnknownMinion: 'register' | 'refuse';
-  /** If set, minions get only the pillars that their hooks accepted. Otherwise they get the current pillars. */
-  serve?: 'generation';
+  /**
+   * Whether minions get the current pillars, or only those that their hooks accepted. If it is unset, that depends on
+   * whether a node-ready hook is installed.
+   */
+  serve?: 'live' | 'generation';
   tick: number;
 };
 

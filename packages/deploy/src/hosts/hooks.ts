@@ -34,6 +34,17 @@ find -L . -type f -perm -100 ! -name '.*' -exec sha256sum --zero {} +`;
   return toHookHashes(lines.map(([, hash = '', name = '']) => ({ name, hash })));
 }
 
+/** The hooks that are enabled on a reachable host now, or will be after `apply`. */
+export async function listEnabledHooks(
+  site: Installation,
+  installed: readonly InstalledInstance[],
+): Promise<string[]> {
+  const hosts = installed.flatMap(({ part, host }) => (part === 'hook-runner' ? host : []));
+  const onHosts = await Promise.all(filterReachable(site, hosts).map((host) => readHooks(site, host)));
+  const desired = computeEnabledHooks(readTextFiles(path.join(site.dir, HOOKS_DIR_NAME)));
+  return [...onHosts, desired].flatMap((hooks) => [...hooks.keys()]);
+}
+
 const diffHooks = (a: HookHashes, b: HookHashes) =>
   [...new Set([...a.keys(), ...b.keys()])].filter((name) => a.get(name) !== b.get(name)).sort();
 

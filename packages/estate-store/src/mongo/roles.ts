@@ -42,6 +42,7 @@ const MERGER_ACTIONS: Actions = {
   changes: READ_ACTIONS,
   meta: READ_ACTIONS,
   tasks: READ_ACTIONS,
+  minion_states: READ_ACTIONS,
 };
 
 /** The minimum privileges for `openMongoStore` (pillar-api), which also creates collections and indexes. */

@@ -9,6 +9,7 @@ import { type ReviewSetupMutation, reviewSetupMutations } from './reviews.ts';
 import { type SchemaMutation, schemaMutations } from './schemas.ts';
 import { type TaskMutation, taskMutations } from './tasks.ts';
 import type { MutationHandlers, Packed, Tx } from './tx.ts';
+import { type VetoHookMutation, vetoHookMutations } from './veto-hook.ts';
 
 export type Mutation =
   | PillarMutation
@@ -17,7 +18,8 @@ export type Mutation =
   | TaskMutation
   | SchemaMutation
   | ReviewSetupMutation
-  | ProtectionMutation;
+  | ProtectionMutation
+  | VetoHookMutation;
 export type PackedMutation = Packed<Mutation>;
 
 /** `watch` lets the guard inspect each mutation before it is applied. */
@@ -31,6 +33,7 @@ const HANDLERS: MutationHandlers<Mutation> = {
   ...schemaMutations,
   ...reviewSetupMutations,
   ...protectionMutations,
+  ...vetoHookMutations,
 };
 
 /** @throws ColonnadeError as documented for each mutation. The caller must roll back any partial changes */

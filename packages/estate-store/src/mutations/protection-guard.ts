@@ -15,6 +15,7 @@ import {
 import type { PackedMutation, TxWithMutationHook } from './mutations.ts';
 import type { BatchHeader, Transaction } from './transaction.ts';
 import type { Tx } from './tx.ts';
+import { VETO_HOOK_KEY } from './veto-hook.ts';
 
 /** The changes that the guard has observed during a tick. */
 type ObservedChanges = {
@@ -56,8 +57,8 @@ export async function writeTickWithProtectionCheck(
       settings: new Set(),
     };
     const markChanged = (key: ChangeKey) => {
-      // An inventory counts only if `watch` has found that it is not harmless.
-      if (!key.startsWith('inventory:')) observed.keys.add(key);
+      // An inventory counts only if `watch` has found that it is not harmless. Nobody can approve a hook's file.
+      if (!key.startsWith('inventory:') && key !== VETO_HOOK_KEY) observed.keys.add(key);
       tx.markChanged(key);
     };
     await run({ ...tx, markChanged, watch: (mutation) => watch(tx, observed, mutation) });

@@ -75,7 +75,7 @@ async function readWindow(rows: RowStore, upTo: number, limit: number) {
  */
 function getReach(key: ChangeKey): string | undefined {
   if (key === 'collections') return ALL_MINIONS;
-  if (key.startsWith('task:')) return undefined;
+  if (key === 'veto-hook' || key.startsWith('task:')) return undefined;
   const name = key.slice(key.indexOf(':') + 1);
   if (!key.startsWith('scope:')) return name;
   const env = parseEnv(name);

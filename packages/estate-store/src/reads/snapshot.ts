@@ -1,3 +1,4 @@
+import { readHasVetoHook } from '../mutations/veto-hook.ts';
 import type { EstateSnapshot, EstateSnapshotQuery } from '../port.ts';
 import type { Clock } from '../records/bookkeeping.ts';
 import type { RowStore } from '../records/rows.ts';
@@ -12,6 +13,7 @@ export function buildClockOnlySnapshot(
   const { scopes, masters, minions, tasks = [], inventories = [] } = query;
   if (
     query.collections ||
+    query.vetoHook ||
     scopes.length + masters.length + minions.length + tasks.length + inventories.length > 0
   )
     return undefined;
@@ -47,6 +49,7 @@ export async function readSnapshot(
       ? { inventories: await rows.getAll('inventories', query.inventories) }
       : {}),
     ...toMigrationField(clock),
+    ...(query.vetoHook && { hasVetoHook: await readHasVetoHook(rows) }),
   };
 }
 

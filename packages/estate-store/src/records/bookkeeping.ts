@@ -10,6 +10,8 @@ export type Clock = { incarnation: string; tick: number };
 export type ChangeKey =
   | `scope:${string}`
   | 'collections'
+  /** The first node-ready hook was installed, or the last one removed. */
+  | 'veto-hook'
   | `minion:${string}/${string}`
   /** A registered minion's inventory. */
   | `inventory:${string}/${string}`

@@ -71,8 +71,11 @@ export function applyGenerationVerdict(
 export function findUnservedGeneration(row: MinionStateRow): string | undefined {
   const { servedTick, servedGeneration, acceptedGeneration, changedTick = 0 } = row;
   if (servedTick === undefined) return undefined;
-  if (servedGeneration !== undefined && acceptedGeneration !== undefined)
-    return precedes(servedGeneration, acceptedGeneration) ? acceptedGeneration : undefined;
+  if (servedGeneration !== undefined && acceptedGeneration !== undefined) {
+    // A generation that rewrites all policies accepts them again without changing them.
+    const hasChanged = precedes(servedGeneration, row.changedGeneration ?? acceptedGeneration);
+    return hasChanged && precedes(servedGeneration, acceptedGeneration) ? acceptedGeneration : undefined;
+  }
   return servedTick < changedTick ? row.changedGeneration : undefined;
 }
 

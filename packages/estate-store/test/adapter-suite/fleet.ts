@@ -30,6 +30,25 @@ export function testFleet(create: h.CreateHarness): void {
     });
   });
 
+  test('a reader learns of a veto hook, and of the verdicts on minions', async () => {
+    await using harness = await create();
+    await using store = await harness.openStore();
+    await using reader = await harness.openReader();
+    await h.writeTick(store, h.putMaster('m1', { serve: 'live' }), h.putMinion('m1', 'web-1'));
+    let last = await h.takeSnapshot(reader, { vetoHook: true, masters: ['m1'] });
+    assert.deepEqual([last.hasVetoHook, last.masters.get('m1')?.serve], [false, 'live']);
+    for (const isInstalled of [true, false]) {
+      await h.writeTick(store, { kind: 'vetoHook.set', isInstalled });
+      last = await h.takeSnapshot(reader, { since: last.clock, vetoHook: true });
+      assert.deepEqual([last.hasVetoHook, last.changed], [isInstalled, ['veto-hook']]);
+    }
+    const { clock } = last;
+    const minion = { master: 'm1', id: 'web-1' };
+    const verdicts = [{ ...minion, compiled: { digest: 'd', clock: clock.tick }, is_rejected: false }];
+    await store.recordMinionEvidence({ clock, nowMs: h.NOW_MS, generation: { id: 'g', verdicts } });
+    assert.equal((await reader.getMinionStates(clock.incarnation, [minion]))[0]?.digest, 'd');
+  });
+
   test('creates, updates and deletes a master', async () => {
     await h.withStore(create, async (store) => {
       const tick = await h.writeTick(store, h.putMaster('m1'));

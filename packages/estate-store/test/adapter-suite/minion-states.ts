@@ -182,6 +182,8 @@ export function testMinionStates(create: h.CreateHarness): void {
       assert.equal(await recordEvidence(compiledEvidence('g3', 'a', 11, { accepted: 'g1' })), 'current');
       await recordEvidence({ outcomes: [servedOutcome(2, 20, 'g1')] });
       assert.equal(await recordEvidence(compiledEvidence('g4', 'c', 12, { accepted: 'g4' })), 'behind');
+      await recordEvidence({ outcomes: [servedOutcome(3, 21, 'g4')] });
+      assert.equal(await recordEvidence(compiledEvidence('g5', 'c', 22, { accepted: 'g5' })), 'current');
     });
   });
 

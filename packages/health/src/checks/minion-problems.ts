@@ -89,13 +89,23 @@ async function checkRejectedMinionPolicies(fleet: FleetEvidence): Promise<Health
   const sample = await fleet.sample({ isRejected: true });
   const { count, rows } = sample;
   if (rows.length === 0) return [];
-  const title = `${pluralize(count, 'One minion keeps its', `${count} minions keep their`)} old policies`;
+  const liveMasters = [...new Set(rows.map(({ master }) => master))].filter((id) =>
+    fleet.liveMasters.includes(id),
+  );
+  const title =
+    liveMasters.length > 0
+      ? `The policies of ${formatQuantity(count, 'minion')} were rejected`
+      : `${pluralize(count, 'One minion keeps its', `${count} minions keep their`)} old policies`;
+  const liveWarnings = liveMasters.map(
+    (id) =>
+      ` The minions of ${id} still receive vetoed values, until you run "colonnade master set ${id} --serve generation".`,
+  );
   const minionList = describeSample(
     sample,
     ({ rejectedGeneration: id }) => `(run "colonnade generation get ${id}" to see why)`,
     'rejected',
   );
-  const detail = `The new ones were vetoed, did not compile or timed out for ${minionList}. Fix the cause, then run "colonnade generation run".`;
+  const detail = `The new ones were vetoed, did not compile or timed out for ${minionList}. Fix the cause, then run "colonnade generation run".${liveWarnings.join('')}`;
   return [
     {
       check: REJECTED_PROBLEM.name,

@@ -59,7 +59,7 @@ const START_ADVICE =
   'If it has stopped, start it. Otherwise it is frozen or cannot reach NATS, so check its log and restart it.';
 const START_KMS_ADVICE =
   'If it has stopped, start it. Otherwise it is frozen, lacks its root key or cannot reach NATS, so check its log and restart it.';
-const HOOK_RUNNER_OUTAGE_EFFECT = `Hooks, generations, refreshes and minion deletions have stopped. Masters with "serve: generation" get no pillars. Generated values still rotate on schedule, but minions aren't refreshed.`;
+const HOOK_RUNNER_OUTAGE_EFFECT = `Hooks, generations, refreshes and minion deletions have stopped. With a node-ready hook or "serve: generation", minions whose pillars have changed get none. Generated values still rotate on schedule, but minions aren't refreshed.`;
 const LOG_OUTAGE_EFFECT = 'Records queue in the AUDIT stream. If it fills up, changes and merges fail.';
 
 /** The effect of losing every process of a service, where that isn't obvious from its name. */

@@ -249,7 +249,7 @@ describe('activating policies in a batch', () => {
     const sealed = buildCompiled(SEALED, ['v']);
     // Swap the folders directly, to simulate a crash right after the swaps.
     const { swapFolders, writeNextPolicy } = await import('./policy-folders.ts');
-    const { serializePolicy } = await import('./policy-text.ts');
+    const { serializePolicy } = await import('@colonnade/policies/text');
     store.beginSwap(IDS.map(buildMinion));
     for (const { minion, result } of sealed) {
       await writeNextPolicy(world.getFolders(minion.id), serializePolicy(result).text);

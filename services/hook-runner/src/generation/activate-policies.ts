@@ -13,6 +13,7 @@ import {
   type PolicyOrigin,
   purgePlaintextArchive,
   readPolicyDigest,
+  replaceSourcesOfSamePolicy,
   swapFolders,
   writeNextPolicy,
 } from './policy-folders.ts';
@@ -23,6 +24,8 @@ export type NewPolicy = SwappedPolicy & {
   origin?: PolicyOrigin | undefined;
   /** True if the active policies are unknown. An interrupted generation may already have activated the new ones. */
   isActiveUnknown: boolean;
+  /** The `digestPolicyContent`, unless the policies must be written even if only their sources have changed. */
+  contentDigest?: string;
 };
 export type ActivationContext = {
   generation: string;
@@ -91,7 +94,14 @@ export async function activatePolicies(
   const alreadyActive = await watch.time(GENERATION_STEPS.compare, () =>
     filterMinions(unreported, (policy) => isAlreadyActive(policy, context)),
   );
-  const missing = unreported.filter((policy) => !alreadyActive.includes(policy));
+  const unchanged = await watch.time(GENERATION_STEPS.compare, () =>
+    // After an error, the minion is written in full, which reports any lasting problem.
+    filterMinions(unreported, (policy) => refreshSources(policy, context).catch(() => false)),
+  );
+  if (unchanged.length > 0) store.recordNewSources(await share(unchanged, 'current'));
+  const missing = unreported.filter(
+    (policy) => !alreadyActive.includes(policy) && !unchanged.includes(policy),
+  );
   const written = await watch.time(GENERATION_STEPS.write, () =>
     filterMinions(missing, async (policy) => {
       await stagePolicy(policy, context);
@@ -123,6 +133,18 @@ export async function activatePolicies(
   if (nodeHooks.finished)
     for (const { minion } of activated) await runNodeFinishedHooks(generation, minion, context);
   return failures;
+}
+
+/**
+ * Installing the first hook, removing the last one and rewrapping secrets change only the sources of the policies. That
+ * runs no hook and refreshes nobody.
+ * @returns false if the policies themselves have changed
+ */
+async function refreshSources(policy: NewPolicy, context: ActivationContext): Promise<boolean> {
+  const { minion, contentDigest, origin } = policy;
+  if (contentDigest === undefined) return false;
+  const next = origin && { ...origin, generation: context.generation };
+  return await replaceSourcesOfSamePolicy(getFolders(context, minion), contentDigest, next);
 }
 
 function stagePolicy({ minion, text, origin }: NewPolicy, context: ActivationContext): Promise<void> {

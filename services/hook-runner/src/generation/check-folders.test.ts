@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { rename, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
+import { serializePolicy } from '@colonnade/policies/text';
 import { createLogger, createMetrics } from '@colonnade/service-kit';
 import { tempDir } from '@colonnade/test-support/temp';
 import { fromPlain } from '@colonnade/value';
@@ -9,7 +10,6 @@ import { openRunStore } from '../store/run-store.ts';
 import { createTelemetry } from '../telemetry.ts';
 import { reconcilePolicyFolders } from './check-folders.ts';
 import { getPolicyFolders, readPolicyDigest, swapFolders, writeNextPolicy } from './policy-folders.ts';
-import { serializePolicy } from './policy-text.ts';
 
 test('regenerates only the minions whose folder does not match the recorded digest', async () => {
   await using dir = await tempDir('check');

@@ -1,4 +1,5 @@
 import { ColonnadeError, LIMITS, POLICIES_PILLAR_KEY } from '@colonnade/contracts';
+import { digestPolicyContent, serializePolicy } from '@colonnade/policies/text';
 import type { HookRunnerConfig } from '../config.ts';
 import { createLimitedForEach } from '../for-each.ts';
 import { formatMinionName } from '../store/touched-targets.ts';
@@ -13,7 +14,6 @@ import {
 } from './activate-policies.ts';
 import type { CompiledMinion } from './compile.ts';
 import type { GenerationHookRunner } from './generation-hooks.ts';
-import { serializePolicy } from './policy-text.ts';
 import type { MinionPolicyDigest } from './report-minions.ts';
 import { GENERATION_STEPS } from './step-times.ts';
 
@@ -114,13 +114,17 @@ function findChanged(
   return compiled.flatMap(({ minion, result, clock = 0 }): NewPolicy[] => {
     if (result instanceof ColonnadeError) return [];
     const { text, digest } = serializePolicy(result);
-    digested.push({ minion, digest, clock, isServed: result.sources !== undefined });
+    const isServed = result.sources !== undefined;
+    const contentDigest = isServed ? digestPolicyContent(result) : digest;
+    digested.push({ minion, digest: contentDigest, clock, isServed });
     const storedDigest = storedDigests.get(formatMinionName(minion));
     if (!rewrite && storedDigest === digest) return [];
     const isActiveUnknown = !rewrite && storedDigest === undefined;
     const { pillar, sources } = result;
-    const hasOrigin = sources !== undefined || Object.hasOwn(pillar as object, POLICIES_PILLAR_KEY);
-    return [{ minion, digest, text, isActiveUnknown, origin: hasOrigin ? { sources } : undefined }];
+    const hasOrigin = isServed || Object.hasOwn(pillar as object, POLICIES_PILLAR_KEY);
+    const origin = hasOrigin ? { sources } : undefined;
+    const mayBeActive = !rewrite && !isActiveUnknown;
+    return [{ minion, digest, text, isActiveUnknown, origin, ...(mayBeActive && { contentDigest }) }];
   });
 }
 

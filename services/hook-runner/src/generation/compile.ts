@@ -10,10 +10,10 @@ import {
   mergerCompile,
   startCall,
 } from '@colonnade/contracts';
+import type { CompiledPillar } from '@colonnade/policies/text';
 import type { z } from 'zod';
 import { forEachConcurrently } from '../for-each.ts';
 import { formatMinionName } from '../store/touched-targets.ts';
-import type { CompiledPillar } from './policy-text.ts';
 
 type Requester = Pick<Bus, 'request'>;
 /** `clock` is the estate's clock at compile time. It is absent if no merger answered. */

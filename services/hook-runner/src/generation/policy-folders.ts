@@ -1,9 +1,14 @@
 import { mkdir, readdir, readFile, rename, rm, rmdir, stat, unlink, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { decode, encodeOrdered, type HookAcceptedPillar, hooksGetAcceptedPillar } from '@colonnade/contracts';
+import {
+  digestPolicyContent,
+  isNewlySealed,
+  listSealedNames,
+  serializePolicy,
+} from '@colonnade/policies/text';
 import { parseValue, type Value, type ValueObject } from '@colonnade/value';
 import { COLLECTIONS_FILE, mergeCollectionsFile } from './migrations/collections-file.ts';
-import { isNewlySealed, listSealedNames, serializePolicy } from './policy-text.ts';
 
 /** A minion's policy folders: the active policies, the new ones during a generation, and the previous ones. */
 export type PolicyFolders = { current: string; next: string; archive: string };
@@ -72,6 +77,34 @@ export async function readPolicyDigest(folder: string): Promise<string | undefin
   if (pillar === undefined) return undefined;
   const { sources } = await readOrigin(folder);
   return serializePolicy({ pillar, secrets: listSealedNames(pillar), sources }).digest;
+}
+
+/**
+ * Replaces the origin of the active policies, provided that they have this `digestPolicyContent`. They keep the ID of
+ * the generation that wrote them, if it was recorded.
+ * @returns whether it was replaced
+ */
+export async function replaceSourcesOfSamePolicy(
+  { current }: PolicyFolders,
+  contentDigest: string,
+  origin: PolicyOrigin | undefined,
+): Promise<boolean> {
+  const { sources, generation = origin?.generation } = await readOrigin(current);
+  if (sources === undefined && origin?.sources === undefined) return false;
+  const pillar = await readPolicy(current);
+  if (!pillar || digestPolicyContent({ pillar, secrets: listSealedNames(pillar) }) !== contentDigest)
+    return false;
+  const file = path.join(current, ORIGIN_FILE);
+  if (origin === undefined) await unlink(file);
+  else {
+    const draft = path.join(path.dirname(current), `${ORIGIN_FILE}.new`);
+    await writeFile(draft, encodeOrdered(zPolicyOrigin, { ...origin, generation }), {
+      mode: 0o600,
+      flush: true,
+    });
+    await rename(draft, file);
+  }
+  return true;
 }
 
 /** Writes a minion's new policies next to the active ones, replacing anything left by an interrupted generation. */

@@ -9,7 +9,7 @@ import { forEachConcurrently } from '../for-each.ts';
 import { formatMinionName, type MinionName } from '../store/touched-targets.ts';
 import { getPolicyFolders, readOrigin } from './policy-folders.ts';
 
-/** A minion whose pillar compiled. `isServed` is true if its master has `serve: generation`. */
+/** A minion whose pillar compiled. `isServed` is true if its master serves generations. */
 export type MinionPolicyDigest = { minion: MinionName; digest: string; clock: number; isServed: boolean };
 
 export type GenerationOutcomeReport = {

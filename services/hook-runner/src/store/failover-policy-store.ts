@@ -17,7 +17,7 @@ export type HistoryCopyLink = {
   giveUpFailover(): boolean;
 };
 
-/** `packed` is undefined unless the minion's master has `serve: generation`. */
+/** `packed` is undefined unless the minion's master serves generations. */
 export type AcceptedPolicy = { minion: MinionName; packed: Uint8Array | undefined };
 
 /**

@@ -83,6 +83,8 @@ export type GenerationStore = {
    * @param pendingHooksGeneration the generation whose node-finished hooks still have to run for these minions
    */
   recordSwapped(swapped: readonly SwappedPolicy[], pendingHooksGeneration: string | undefined): void;
+  /** Records the digests of active policies whose sources were replaced. The minions don't count as updated. */
+  recordNewSources(policies: readonly SwappedPolicy[]): void;
   /**
    * Minions with new policies that no finished generation has reported yet, including those of interrupted generations.
    */
@@ -254,6 +256,7 @@ type PolicyMethod =
   | 'invalidateDigests'
   | 'beginSwap'
   | 'recordSwapped'
+  | 'recordNewSources'
   | 'listSwapped'
   | 'listPendingHooks'
   | 'recordHooksFinished'
@@ -313,6 +316,18 @@ function createPolicyMethods(
             name,
             JSON.stringify(minion),
             pendingHooksGeneration ?? null,
+          );
+        }
+      }, 'unsynced'),
+    recordNewSources: (minions) =>
+      write(() => {
+        for (const { minion, digest } of minions) {
+          const name = formatMinionName(minion);
+          db.run('UPDATE policies SET digest = ? WHERE minion = ?', digest, name);
+          db.run(
+            'UPDATE reported SET digest = ? WHERE minion = ? AND minion NOT IN (SELECT minion FROM swapped)',
+            digest,
+            name,
           );
         }
       }, 'unsynced'),

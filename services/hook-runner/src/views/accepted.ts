@@ -23,7 +23,7 @@ import { readBetweenSwaps, unreadablePoliciesError } from './read-between-swaps.
 const RECENT_GENERATIONS = 50;
 
 /**
- * Routes that return the policies that a minion's hooks accepted, for masters with `serve: generation` and for
+ * Routes that return the policies that a minion's hooks accepted, for masters that serve generations and for
  * compliance.
  */
 export function acceptedPolicyRoutes(
@@ -38,7 +38,7 @@ export function acceptedPolicyRoutes(
       if (accepted?.sources !== undefined) return accepted;
       throw new ColonnadeError(
         'not_found',
-        'no generation has been accepted for this minion since "serve" was set',
+        'the hooks have not accepted a pillar for this minion yet. If that lasts, run "colonnade explain" to see why',
       );
     }),
     createBusRoute(hooksGetMinionPolicyStatus, async (minion, call) => {

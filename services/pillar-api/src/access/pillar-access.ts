@@ -20,6 +20,7 @@ import type { Estate } from '../estate/estate.ts';
 import { buildParentMap } from '../git/ownership.ts';
 import { listTrusts } from '../git/repository-permissions.ts';
 import { formatMinionKey } from '../minions/reach.ts';
+import { isAnyGenerationServed } from '../policies/served.ts';
 import { addEntry, createAccessList } from './access-list.ts';
 import { holdsSecret, readDeliveryIndex } from './deliveries.ts';
 import { listRoleHolders, listSingleRoles, type RoleHolder } from './holders.ts';
@@ -31,6 +32,7 @@ import {
   describeMissingCollections,
   describePillarLimits,
   describeRegistrationRisk,
+  GENERATIONS_WARNING,
   isTrusting,
 } from './warnings.ts';
 
@@ -74,6 +76,7 @@ export async function findPillarAccess(
     warnings: [
       ...describePillarLimits(pillar),
       ...describeMergerRisks(mergers),
+      ...((await isAnyGenerationServed(store)) ? [GENERATIONS_WARNING] : []),
       ...describeRegistrationRisk(hosts.openToNewMinions, viewer.isAuditor),
       ...describeMissingCollections(
         viewer.isAuditor ? holders : [],

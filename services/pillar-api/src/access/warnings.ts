@@ -9,6 +9,9 @@ import type { RoleHolder } from './holders.ts';
 const MAX_NAMES = 10;
 const MAX_MISSING_COLLECTIONS = 20;
 
+export const GENERATIONS_WARNING =
+  'a minion keeps its last accepted pillar until the hooks accept a change, so one that has lost access may still get it. To find those: colonnade minion list --state rejected';
+
 export function describePillarLimits(pillar: PillarRecord): string[] {
   const referenced = listReferencedNames(pillar, true);
   const warnings: string[] = [];

@@ -8,6 +8,8 @@ import {
   type PillarFilter,
   type PillarRecord,
   type ProtectionRecord,
+  readHasVetoHook,
+  servesGenerations,
   type TaskRecord,
 } from '@colonnade/estate-store';
 import { stringifyOrdered, type ValueObject } from '@colonnade/value';
@@ -221,7 +223,7 @@ async function buildGenerationNotes(
 ): Promise<string[]> {
   const nameLists: string[] = [];
   for (const [master, minions] of Map.groupBy(entering, (minion) => minion.master))
-    if ((await store.getMaster(master))?.serve === 'generation')
+    if (servesGenerations(await store.getMaster(master), await readHasVetoHook(store)))
       nameLists.push(formatNames(minions.map(formatMinionKey)));
   return nameLists.map(
     (names) =>

@@ -11,7 +11,6 @@ import type {
   TaskTemplateRecord,
 } from '@colonnade/estate-store';
 import { fromPlain } from '@colonnade/value';
-import { toServeField } from './view-fields.ts';
 
 type EventTypeFor<Kind extends string> = Extract<EstateEventType, `${Kind}.${string}`>;
 type Relocation = 'pillar.renamed' | 'pillar.moved';
@@ -70,7 +69,12 @@ export function buildMasterEvent(
   master: Pick<MasterRecord, 'id' | 'envs' | 'onUnknownMinion' | 'serve'>,
 ): OutboxDraft {
   const { id, envs, onUnknownMinion } = master;
-  const data = { id, envs: [...envs], on_unknown_minion: onUnknownMinion, ...toServeField(master.serve) };
+  const data = {
+    id,
+    envs: [...envs],
+    on_unknown_minion: onUnknownMinion,
+    ...(master.serve === 'generation' && { serve: master.serve }),
+  };
   return buildEstateEvent(type, `/masters/${id}`, data);
 }
 

@@ -6,7 +6,7 @@ import type { BulkStage, ChangeEvaluation, ChangeRequest, RecordChange } from '.
 /** Mutations that affect no minion's pillar and that protections never hold. */
 export type BookkeepingMutation = Extract<
   Mutation,
-  { kind: `${'token' | 'service' | 'proposal'}.${string}` }
+  { kind: `${'token' | 'service' | 'proposal' | 'vetoHook'}.${string}` }
 >;
 
 export type CommittedWrite = WriteBatchResult & { atMs: number };

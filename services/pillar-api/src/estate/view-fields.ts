@@ -26,7 +26,7 @@ export function toOptionalIsoTime(epochMs: number | undefined): string | null {
   return epochMs === undefined ? null : toIsoTime(epochMs);
 }
 
-/** Returns a master's `serve` field. `live` is the default, and is always omitted. */
-export function toServeField(serve: 'live' | 'generation' | undefined): { serve?: 'generation' } {
-  return serve === 'generation' ? { serve } : {};
+/** Returns a master's `serve` field, which is omitted unless somebody has chosen it. */
+export function toServeField(serve: 'live' | 'generation' | undefined): { serve?: 'live' | 'generation' } {
+  return serve === undefined ? {} : { serve };
 }

@@ -45,6 +45,6 @@ function listBusRoutes(
     guardBusRoute(createAffectedMinionsBusRoute(store), installation),
     createTotalsBusRoute(store),
     guardBusRoute(createIncarnationBusRoute(store), installation),
-    ...createMinionReportBusRoutes(store, bus),
+    ...createMinionReportBusRoutes(store, bus, estate),
   ];
 }

@@ -1,6 +1,7 @@
 import { removeEndedProposals } from '../approvals/cleanup.ts';
 import { createHistoryRetention } from '../estate/retention.ts';
 import { defineLeases, expiryJobs, maintenanceJobs } from '../jobs.ts';
+import { refreshServedGenerations } from '../policies/served.ts';
 import { createRewrapWorker } from '../secrets/rewrap/worker.ts';
 import type { BaseContext } from './base.ts';
 import type { EstateFeature } from './estate.ts';
@@ -25,7 +26,14 @@ export function addMaintenanceFeature(base: BaseContext, { estate }: EstateFeatu
   );
   const rewrap = createRewrapWorker(
     { perSecond: config.rewrapPerSecond, runMs: config.rewrapRunMs },
-    { store, kms, auditor, telemetry, wake: (): void => jobs.wake('rewrapValues') },
+    {
+      store,
+      kms,
+      auditor,
+      telemetry,
+      wake: (): void => jobs.wake('rewrapValues'),
+      refreshCopies: () => refreshServedGenerations(store, base.bus),
+    },
   );
   jobs.add(maintenanceJobs({ ...base, store: jobStore, estate, retention, rewrap }));
   jobs.add(expiryJobs(config, { ...base, estate }));

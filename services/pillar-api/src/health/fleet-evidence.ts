@@ -32,6 +32,7 @@ export async function readMinionStateSummary(
     states.current -= unconfirmedCount;
     states.unknown += unconfirmedCount;
   }
+  const liveMasters = (await store.listMasters()).filter(({ serve }) => serve === 'live').map(({ id }) => id);
   const servedMs = reports.reduce((last, report) => Math.max(last, report?.servedAtMs ?? 0), 0);
   const counts = { ...states, last_served_at: servedMs === 0 ? null : toIsoTime(servedMs) };
   return {
@@ -40,6 +41,7 @@ export async function readMinionStateSummary(
     tick,
     masters,
     silentMasters,
+    liveMasters,
     sizes,
     reports,
     counts,

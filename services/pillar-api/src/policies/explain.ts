@@ -6,7 +6,7 @@ import {
   type Rights,
   toColonnadeError,
 } from '@colonnade/contracts';
-import type { EstateStore } from '@colonnade/estate-store';
+import { type EstateStore, readHasVetoHook, servesGenerations } from '@colonnade/estate-store';
 import { explainPolicies } from '@colonnade/policies';
 import { redactFailure } from '../auth/hook-output.ts';
 
@@ -24,8 +24,8 @@ export function withPolicyOrder(
 }
 
 /**
- * Adds the minion's generation if its master serves generations. If hook-runner is down, the rest of the explanation is
- * still returned.
+ * Adds the minion's generation if its master has `serve: generation`, or if a hook may be holding a change back. If
+ * hook-runner is down, the rest of the explanation is still returned.
  */
 export async function withGeneration(
   explanation: ExplainResponse,
@@ -33,14 +33,16 @@ export async function withGeneration(
     store,
     bus,
     call,
-  }: { store: Pick<EstateStore, 'getMaster'>; bus: Pick<Bus, 'request'>; call: CallContext },
+  }: { store: Pick<EstateStore, 'getMaster' | 'readMetadata'>; bus: Pick<Bus, 'request'>; call: CallContext },
   rights: Rights,
 ): Promise<ExplainResponse> {
   const { master, minion_id } = explanation;
-  if ((await store.getMaster(master))?.serve !== 'generation') return explanation;
+  const record = await store.getMaster(master);
+  if (!servesGenerations(record, await readHasVetoHook(store))) return explanation;
   const generation = await bus.request(hooksGetMinionPolicyStatus, { master, minion_id }, call).then(
     (status) => redactFailure(rights, status.generation),
     (error) => ({ error: toColonnadeError(error).message }),
   );
-  return { ...explanation, generation };
+  const isCurrent = 'waiting' in generation && generation.waiting.length === 0;
+  return isCurrent && record?.serve === undefined ? explanation : { ...explanation, generation };
 }

@@ -9,17 +9,14 @@ import {
 } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
 import {
-  dropUnreferencedHiddenKeys,
   type EstateLookup,
   isHiddenKey,
-  type MergedRecords,
   type MergePlan,
   mergeScopes,
   type PillarenvPolicy,
   planMerge,
   toLayeredPillarKeys,
 } from '@colonnade/merge';
-import { getGeneratedPillarName, listMarkers } from '@colonnade/value/outline';
 import {
   listLookupSecrets,
   listMentionedLookupNames,
@@ -30,7 +27,7 @@ import {
 } from './scope-index.ts';
 
 type PlanRequest = Parameters<typeof planMerge>[1];
-type LookupPlan = MergePlan & { unknownSecret?: string | undefined };
+export type LookupPlan = MergePlan & { unknownSecret?: string | undefined };
 
 /** A secret in another minion's scope gets the same error as one that doesn't exist. */
 export class UnknownSecretError extends ColonnadeError {
@@ -79,28 +76,6 @@ export function planLookup(
   return { ...plan, merged, unknownSecret };
 }
 
-/** @throws ColonnadeError `value_invalid` */
-export function assertLookupPossible(
-  view: EstateLookup,
-  master: string,
-  { merged, unknownSecret }: { merged: MergedRecords; unknownSecret?: string | undefined },
-): void {
-  // A generation doesn't store these secrets, so a lookup would bypass the hooks.
-  if (view.master(master)?.serve === 'generation')
-    throw new ColonnadeError(
-      'value_invalid',
-      'a master with serve: generation cannot look secrets up. Change it to serve: live',
-    );
-  if (unknownSecret !== undefined) throw new UnknownSecretError(unknownSecret);
-  const keys = dropUnreferencedHiddenKeys(toLayeredPillarKeys(merged));
-  const perMinionKey = keys.find(({ layers }) => layers.some(hasPerMinionRecipe));
-  if (perMinionKey !== undefined)
-    throw new ColonnadeError(
-      'value_invalid',
-      `${perMinionKey.name} has a recipe with per: minion, which cannot be looked up. Deliver it as an ordinary pillar`,
-    );
-}
-
 function planScopes(view: EstateLookup, request: PlanRequest, policy: PillarenvPolicy): MergePlan {
   return planMerge({ ...view, scope: () => [] }, request, policy);
 }
@@ -109,9 +84,3 @@ const toVisible = memoize((record: PillarRecord): PillarRecord => {
   const outline = isLookupSecret(record) && readOutline(record.value);
   return outline ? { ...record, value: joinOutline(record.value, { ...outline, hidden: false }) } : record;
 });
-
-const hasPerMinionRecipe = memoize(({ value }: PillarRecord) =>
-  listMarkers(readOutline(value)?.value ?? null).some(
-    ({ tag, marker }) => tag === '!generate' && getGeneratedPillarName(marker) !== undefined,
-  ),
-);

@@ -69,8 +69,6 @@ def _open_store(opts: dict[str, Any], token_file: str) -> SecretStore:
         if error.status not in _ADVICE_BY_STATUS:
             raise
         raise ApiError(f"{error}: {_ADVICE_BY_STATUS[error.status]}") from None
-    if store.serves_generations:
-        raise misconfigured("a master with serve: generation cannot look secrets up")
     return store
 
 

@@ -20,7 +20,8 @@ class SecretStore:
     def __init__(self, options: dict[str, Any], token: str) -> None:
         self._options, self._token, self._master = options, token, options["master"]
         self.collection = f"{self._master}.secrets"
-        self.serves_generations = self._call("GET", f"/masters/{self._master}").get("serve") == "generation"
+        # Fails if the token may not read this master, or it doesn't exist.
+        self._call("GET", f"/masters/{self._master}")
         others = {master["id"] for master in list_all(options, token, "/masters")} - {self._master}
         foreign_collections = {f"{master}.secrets" for master in others}
         # Any other scope counts, so that a secret that was moved to a narrower one isn't given to everyone again.

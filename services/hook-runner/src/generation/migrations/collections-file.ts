@@ -1,8 +1,8 @@
 // With COMPATIBILITY=0.4, releases up to 0.7.0 kept a minion's collections next to its pillar instead of in it. Such a
 // folder stays until the minion's policies are next written.
 import { COLLECTIONS_PILLAR_PATH } from '@colonnade/contracts';
+import { formatPolicy } from '@colonnade/policies/text';
 import { orderedEntries, parseValue, toOrderedObject, type ValueObject } from '@colonnade/value';
-import { formatPolicy } from '../policy-text.ts';
 
 export const COLLECTIONS_FILE = 'colonnade-collections.json';
 

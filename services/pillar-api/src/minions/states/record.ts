@@ -5,8 +5,9 @@ import {
   estateRecordRequestOutcomes,
   zMinionPathParams,
 } from '@colonnade/contracts';
-import type { EstateStore, MinionEvidence } from '@colonnade/estate-store';
+import { type EstateStore, type MinionEvidence, readHasVetoHook } from '@colonnade/estate-store';
 import { requireInventorySender } from '../../auth/rights.ts';
+import type { Estate } from '../../estate/estate.ts';
 import type { RequestRefusal } from '../../http/refusal.ts';
 import { createLostRefreshFinder } from './lost-refreshes.ts';
 import { handleMasterStatus } from './master-status.ts';
@@ -32,6 +33,7 @@ export async function recordMinionEvidence(
 export function createMinionReportBusRoutes(
   store: EstateStore,
   bus: Pick<Bus, 'request'>,
+  estate: Pick<Estate, 'write'>,
 ): readonly BusRoute[] {
   const findLost = createLostRefreshFinder({ store, bus });
   return [
@@ -42,10 +44,22 @@ export function createMinionReportBusRoutes(
       await recordMinionEvidence(store, { outcomes, masters });
       return {};
     }),
-    createBusRoute(estateRecordGenerationVerdicts, async ({ generation: id, verdicts, end }) => {
-      await recordMinionEvidence(store, { generation: { id, verdicts, end } });
-      return {};
-    }),
+    createBusRoute(
+      estateRecordGenerationVerdicts,
+      async ({ generation: id, verdicts, end, has_veto_hook }) => {
+        if (has_veto_hook !== undefined) {
+          const wasInstalled = await readHasVetoHook(store);
+          if (wasInstalled !== has_veto_hook)
+            await estate.write({
+              by: 'hook-runner',
+              mutations: [{ kind: 'vetoHook.set', isInstalled: has_veto_hook }],
+            });
+          return { had_veto_hook: wasInstalled };
+        }
+        await recordMinionEvidence(store, { generation: { id, verdicts, end } });
+        return {};
+      },
+    ),
   ];
 }
 

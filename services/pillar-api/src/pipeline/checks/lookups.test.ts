@@ -12,11 +12,10 @@ const hide = (value: Value) => ({
 });
 const secret = hide({ '!secret-ref': 'other' });
 
-async function check(record: object, rows: object[] = [], serve = 'live', door = 'pillar'): Promise<string> {
+async function check(record: object, rows: object[] = [], door = 'pillar'): Promise<string> {
   const store = {
     listOutlines: async () => ({ rows }),
     listPillars: async () => ({ rows }),
-    listMasters: async () => [{ serve }],
   };
   const findings = await lookupCheck.run(
     { store } as never,
@@ -34,16 +33,8 @@ test('a collection of lookup secrets refuses its first visible pillar', async ()
       /^refused: .* colonnade_secret\/smtp\/password,/u,
     );
   assert.match(await check({ after: stray, isRestored: true }, [secret]), /^warning/u);
-  assert.match(await check({ after: stray }, [secret], 'live', 'import'), /^warning/u);
+  assert.match(await check({ after: stray }, [secret], 'import'), /^warning/u);
   for (const rows of [[], [hidden], [secret, stray]]) assert.equal(await check({ after: stray }, rows), '');
   for (const after of [hidden, { ...stray, tgtId: 'web' }, { ...stray, tgtType: 'minion' }])
     assert.equal(await check({ after }, [secret]), '');
-});
-
-test('a secret that cannot be looked up gets a warning', async () => {
-  const master = { kind: 'master', after: { serve: 'generation' } };
-  assert.equal(await check({ after: secret }), '');
-  assert.equal(await check(master), '');
-  assert.match(await check({ after: secret }, [], 'generation'), /^warning: .* serve: generation/u);
-  assert.match(await check(master, [secret]), /^warning: .* serve: generation/u);
 });

@@ -73,6 +73,8 @@ type Deps = {
     'rewrapped' | 'rewrapValueFailed' | 'rewrapEnded' | 'rewrapLeft' | 'barredKeyInUse'
   >;
   wake(): void;
+  /** Updates the copies of secrets outside the store. If it throws, the run stays unfinished and is retried. */
+  refreshCopies?(): Promise<void>;
 };
 
 export function createRewrapWorker(settings: RewrapSettings, deps: Deps): RewrapWorker {
@@ -177,6 +179,7 @@ async function rewrapIfDue(key: KmsKey, lastRun: RewrapProgress | undefined, dep
   // If the key was rotated meanwhile, leave the run unfinished, so that it continues with the new version.
   const latestKey = await readSettledKey(deps.kms);
   if (latestKey === undefined || getActiveKid(latestKey) !== kid) return;
+  if (run.rewrapped > 0) await deps.refreshCopies?.();
   const remaining = countValuesToRewrap(key, await store.countKeyUse());
   const finishedRun = { ...run, left: remaining, updatedAtMs: Date.now(), finishedAtMs: Date.now() };
   await store.writeRewrap(finishedRun);

@@ -34,6 +34,11 @@ export function serializePolicy({ pillar, secrets, sources }: CompiledPillar): {
   return { text: `{${text}}\n`, digest: hash('sha256', `{${content}}`) };
 }
 
+/** A digest of only what hooks see. Unlike that of `serializePolicy`, it ignores the sources, which a rewrap changes. */
+export function digestPolicyContent({ pillar, secrets }: CompiledPillar): string {
+  return serializePolicy({ pillar, secrets }).digest;
+}
+
 export function formatPolicy(pillar: Pillar): string {
   return serializePolicy({ pillar, secrets: [] }).text;
 }

@@ -1,0 +1,27 @@
+// Finds the masters whose minions will get only what the hooks have accepted, once the upgrade is done.
+import { listEnabledHooks } from '../hosts/hooks.ts';
+import type { InstalledInstance } from '../hosts/installed.ts';
+import type { Installation } from '../installation.ts';
+import { signInAsDoctor } from '../key-sign-ins.ts';
+import { fetchAllPages, findApiUrl } from '../servers/http.ts';
+
+/** `unknown` means that there is such a hook, but the API didn't list the masters. */
+export type GatedMasters = readonly string[] | 'unknown';
+
+type Master = { id: string; serve?: string };
+
+export async function findNewlyGatedMasters(
+  site: Installation,
+  installed: readonly InstalledInstance[],
+  fetchMasters: (site: Installation) => Promise<readonly Master[]> = fetchMastersFromApi,
+): Promise<GatedMasters> {
+  const hooks = await listEnabledHooks(site, installed);
+  if (!hooks.some((name) => name.startsWith('policy-generation-node-ready/'))) return [];
+  const masters = await fetchMasters(site).catch(() => undefined);
+  return masters?.filter(({ serve }) => serve === undefined).map(({ id }) => id) ?? 'unknown';
+}
+
+async function fetchMastersFromApi(site: Installation): Promise<Master[]> {
+  const api = await findApiUrl(site);
+  return await fetchAllPages<Master>(await signInAsDoctor(site, api), `${api}/masters`);
+}

@@ -1,0 +1,64 @@
+// Decides whether a request may be answered from the estate, or needs the generation that the hooks last accepted.
+import { ColonnadeError } from '@colonnade/contracts';
+import type { Clock, MinionStateRow } from '@colonnade/estate-store';
+import { AUTO_ENV, type PillarenvPolicy, resolveScopes } from '@colonnade/merge';
+import { digestPolicyContent } from '@colonnade/policies/text';
+import { compileForHooks } from './compile.ts';
+import type { CachedView } from './estate-view.ts';
+import type { GenerationGate } from './serve-generation.ts';
+
+type Minion = { master: string; minionId: string };
+
+export type ReadMinionState = (
+  incarnation: string,
+  minion: { master: string; id: string },
+) => Promise<MinionStateRow | undefined>;
+
+/**
+ * Returns undefined if no hook has a say in the request: its master serves live pillars, the minion is unregistered, or
+ * none of the scopes is among those that hooks see.
+ */
+export function findGenerationGate(
+  view: CachedView,
+  { master, minionId }: Minion,
+  scopes: readonly string[],
+  policy: PillarenvPolicy,
+): GenerationGate | undefined {
+  const minion = view.servesGenerations(master) ? view.minion(master, minionId) : undefined;
+  if (minion === undefined) return undefined;
+  const autoScopes = resolveScopes(AUTO_ENV, minion, view.tree()).scopes;
+  if (!scopes.some((scope) => autoScopes.includes(scope))) return undefined;
+  return {
+    autoScopes,
+    isPartial: !autoScopes.every((scope) => scopes.includes(scope)),
+    omitsEmptyCollections: view.master(master)?.serve === undefined,
+    compiled: tryCompile(view, { master, minionId }, policy),
+  };
+}
+
+function tryCompile(view: CachedView, minion: Minion, policy: PillarenvPolicy): GenerationGate['compiled'] {
+  try {
+    return compileForHooks(view, minion, policy).compiled;
+  } catch (error) {
+    if (error instanceof ColonnadeError) return undefined;
+    throw error;
+  }
+}
+
+/**
+ * Returns a result only if the current pillar is the one that the minion's last generation activated. This goes by
+ * hook-runner's report in the store, so it works while hook-runner is down.
+ */
+export async function findCurrentAcceptance(
+  { compiled }: GenerationGate,
+  { master, minionId: id }: Minion,
+  { incarnation }: Clock,
+  readState: ReadMinionState,
+): Promise<{ generation?: string } | undefined> {
+  if (compiled === undefined) return undefined;
+  // Without the report, hook-runner can still answer.
+  const state = await readState(incarnation, { master, id }).catch(() => undefined);
+  if (state === undefined || state.isRejected || state.digest !== digestPolicyContent(compiled))
+    return undefined;
+  return state.acceptedGeneration === undefined ? {} : { generation: state.acceptedGeneration };
+}
