@@ -37,8 +37,8 @@ async function assertImported(...args: Parameters<typeof importTree>): Promise<s
   return stderr;
 }
 
-async function readPillar(bridge: BridgeClient, minionId: string) {
-  const reply = await bridge.requestPillar({ minionId, pillarenv: 'auto' });
+async function readPillar(bridge: BridgeClient, minionId: string, pillarenv = 'auto') {
+  const reply = await bridge.requestPillar({ minionId, pillarenv });
   assert.ok(reply.ok);
   return toPlain(reply.pillar) as Record<string, unknown>;
 }
@@ -65,7 +65,8 @@ test("it reaches the master's present and future minions below every other colle
   const expected = { ...IN_BASE, role: 'none', east_pin: 'mine' };
   for (const minion of ['db-1', 'db-2']) assert.deepEqual(await readPillar(east, minion), expected);
   assert.deepEqual(await readPillar(east, 'web-1'), { ...expected, role: 'web' });
-  assert.deepEqual(await readPillar(west, 'db-1'), IN_BASE);
+  for (const minion of ['web-1', 'new-1']) assert.deepEqual(await readPillar(east, minion, 'base'), expected);
+  for (const env of ['auto', 'base']) assert.deepEqual(await readPillar(west, 'db-1', env), IN_BASE);
 });
 
 test('with several masters, a secret in base is neither hidden by accident nor replaced for the others', async () => {
@@ -73,7 +74,8 @@ test('with several masters, a secret in base is neither hidden by accident nor r
   assert.equal(refused.code, 7);
   assert.match(refused.stderr, /"pin" is already a secret in base/u);
   assert.partialDeepStrictEqual(await readPillar(east, 'db-1'), IN_BASE);
-  await assertImported('east', EARLIER_TREE, ' --replace-secrets');
+  const notes = await assertImported('east', EARLIER_TREE, ' --replace-secrets');
+  assert.match(notes, /base also has pin, which the minions of other masters still get/u);
   assert.partialDeepStrictEqual(await readPillar(east, 'db-1'), { pin: 'first' });
   assert.deepEqual(await readPillar(west, 'db-1'), IN_BASE);
 });

@@ -34,6 +34,23 @@ test('reads a branch from the root down, and the minion last if base is requeste
   assert.deepEqual(resolveScopes('collection:web', minion, tree).scopes, ['collection:eu', 'collection:web']);
 });
 
+test("base includes the collection for the '*' of the minion's own master, if it is a member", () => {
+  const withStars = createCollectionTree([
+    ...tree.records,
+    ...['0--m1', '0--m2'].map((id) => ({ id, name: id, parentId: undefined, owner: 'ann', tick: 1 })),
+  ]);
+  const resolve = (pillarenv: string, collections: string[]) =>
+    resolveScopes(pillarenv, { ...minion, collections }, withStars).scopes;
+  assert.deepEqual(resolve('base,dev', ['0--m1', 'eu']), [
+    'base',
+    'collection:0--m1;user:ann',
+    'dev',
+    OWN_SCOPE,
+  ]);
+  assert.deepEqual(resolve('base', ['0--m2', 'eu']), ['base', OWN_SCOPE]);
+  assert.deepEqual(resolve('dev', ['0--m1']), ['dev']);
+});
+
 test('with auto, a parent never overrides a child in any branch', () => {
   const autoScopes = ['base', 'collection:eu;user:ann', 'collection:web;user:ann', 'collection:db;user:ann'];
   const resolveAutoScopes = (collections: string[]) =>

@@ -1,4 +1,11 @@
-import { ColonnadeError, collectionEnv, LIMITS, minionEnv, parseEnv } from '@colonnade/contracts';
+import {
+  ColonnadeError,
+  collectionEnv,
+  getStarCollectionId,
+  LIMITS,
+  minionEnv,
+  parseEnv,
+} from '@colonnade/contracts';
 import type { MinionRecord } from '@colonnade/contracts/records';
 import type { CollectionTree } from './tree.ts';
 
@@ -14,7 +21,7 @@ type RequestedScopes = { envs: readonly string[]; scopes: readonly string[] };
  * Turns a request's comma-separated pillarenv into the scopes to merge.
  *
  * A collection expands to its branch, root first. If a scope appears twice, its last position counts. The minion's own
- * scope comes last if `base` is requested.
+ * scope comes last if `base` is requested, and the collection for its master's `'*'` comes right after `base`.
  *
  * `auto` expands to `base` and the minion's collections, in order. Within `auto`, a scope's first position counts, so
  * that a parent never overrides a child in another branch. Any other names come after these.
@@ -42,9 +49,19 @@ export function resolveScopes(
     : requestedEnvs;
   const envs = [...autoEnvs, ...extraEnvs];
   const expandEnv = (env: string) => [...listBranchScopes(env, tree), env];
-  const scopes = [...new Set(autoEnvs.flatMap(expandEnv)), ...extraEnvs.flatMap(expandEnv)];
+  const expandExtraEnv = (env: string) => (env === BASE_ENV ? listBaseScopes(minion, tree) : expandEnv(env));
+  const scopes = [...new Set(autoEnvs.flatMap(expandEnv)), ...extraEnvs.flatMap(expandExtraEnv)];
   if (envs.includes(BASE_ENV)) scopes.push(minionEnv(minion.id, minion.master));
   return { envs, scopes: dedupeKeepingLast(scopes) };
+}
+
+/** Some masters ask only for `base`, as Salt.Box's do, and would otherwise miss an imported `'*'`. */
+function listBaseScopes(
+  { master, collections }: Pick<MinionRecord, 'master' | 'collections'>,
+  tree: CollectionTree,
+): readonly string[] {
+  const id = getStarCollectionId(master);
+  return collections.includes(id) ? [BASE_ENV, toCollectionEnv(id, tree)] : [BASE_ENV];
 }
 
 /** Salt also sends a minion's state environment as its pillarenv, whether or not that environment has any pillars. */

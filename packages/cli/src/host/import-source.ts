@@ -1,7 +1,7 @@
 import { open, readdir, realpath, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { Readable } from 'node:stream';
-import { type BulkRecord, ColonnadeError } from '@colonnade/contracts';
+import { type BulkRecord, ColonnadeError, getStarCollectionId } from '@colonnade/contracts';
 import { decodeTextFile } from '@colonnade/contracts/text-file';
 import {
   type ConversionResult,
@@ -15,12 +15,7 @@ import type { Session } from '../session.ts';
 import { inferFileFormat, readTextFile } from '../terminal/input.ts';
 import { parseCsvRecords } from './csv-records.ts';
 import { assertRecordCountWithinLimit, type ImportSource, openRecordFile } from './record-file.ts';
-import {
-  getStarCollectionId,
-  isForAllMinions,
-  limitStarToMaster,
-  type OwnedCollection,
-} from './star-target.ts';
+import { isForAllMinions, limitStarToMaster, type OwnedCollection } from './star-target.ts';
 
 export type ImportOptions = {
   format: string | undefined;

@@ -1,6 +1,11 @@
 // In top.sls, `'*'` means the minions of one master, whereas `base` reaches those of every master.
 import type { ListResponseItem } from '@colonnade/api-client';
-import { type BulkRecord, type CollectionRule, formatShortList } from '@colonnade/contracts';
+import {
+  type BulkRecord,
+  type CollectionRule,
+  formatShortList,
+  getStarCollectionId,
+} from '@colonnade/contracts';
 import type { ConversionResult, StoredCollection } from '@colonnade/estate-files';
 import { fromPlain, stringifyOrdered, valuesEqual, valuesEqualWithKeyOrder } from '@colonnade/value';
 import { searchPillars } from '../search-pillars.ts';
@@ -13,9 +18,6 @@ type Options = { master: string; stored: OwnedCollection | undefined; replaceSec
 
 const TOP_FILE = 'top.sls';
 const MAX_NAMES = 10;
-
-/** Rules apply in order of ID, so this collection comes right after `base`, and every other one overrides it. */
-export const getStarCollectionId = (master: string): string => `0--${master}`;
 
 export const isForAllMinions = (record: BulkRecord): record is PillarRecord =>
   record.kind === 'pillar' && record.tgt_type === 'root';
@@ -43,6 +45,7 @@ export async function limitStarToMaster(
 
   const problems = [...converted.problems];
   const inherited: string[] = [];
+  const overridden: string[] = [];
   const records = converted.records.flatMap((record): BulkRecord[] => {
     if (!isForAllMinions(record)) return [record];
     const existing = base.get(record.name);
@@ -50,6 +53,7 @@ export async function limitStarToMaster(
       inherited.push(record.name);
       return isBaseShared ? [] : [record];
     }
+    if (existing !== undefined) overridden.push(record.name);
     if (existing !== undefined && hasSecret(existing) && !replaceSecrets) {
       const reason = `${JSON.stringify(record.name)} is already a secret in base. Leave it out, or add --replace-secrets to give the minions of ${master} the value in the files`;
       problems.push({ file: TOP_FILE, reason });
@@ -61,6 +65,8 @@ export async function limitStarToMaster(
   const warnings = [
     inherited.length > 0 &&
       `base already has ${formatShortList(inherited, MAX_NAMES)}, and applies to every master. To limit one to ${master}, run "colonnade pillar move NAME --base --to-collection ${id}" after the import`,
+    overridden.length > 0 &&
+      `base also has ${formatShortList(overridden, MAX_NAMES)}, which the minions of other masters still get. If one came from this tree, run "colonnade pillar delete NAME --base" after the import`,
     stored?.rule !== undefined &&
       !valuesEqual(stored.rule, fromPlain(rule)) &&
       `${id} keeps its membership rule; check that it covers "*" of ${master}`,

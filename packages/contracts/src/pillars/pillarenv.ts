@@ -83,3 +83,9 @@ export function pillarAad(context: PillarContext): string {
 export function dekWrapAad(kid: string, dataAad: string): string {
   return `pillars-dek:${kid}:${dataAad}`;
 }
+
+/**
+ * The collection for the `'*'` of a master's imported pillar tree. Rules apply in order of ID, so it comes right after
+ * `base`, and every other collection overrides it.
+ */
+export const getStarCollectionId = (master: string): string => `0--${master}`;
