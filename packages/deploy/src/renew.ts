@@ -1,5 +1,5 @@
 // The `--renew` option of `deploy apply` and `deploy files`.
-import { ColonnadeError, createBridgeKey } from '@colonnade/contracts';
+import { ColonnadeError, createBridgeKey, SEALED_ONLY_FILE, SEALED_ONLY_TEXT } from '@colonnade/contracts';
 import { BRIDGE_KEY_FILE } from './bridge-keys.ts';
 import { isCaCertificateFile, listPreviousCas, retirePreviousCas } from './ca-rotation.ts';
 import { renewCa } from './certificates.ts';
@@ -56,6 +56,7 @@ export function renewSecrets(secrets: SecretsFolder, names: readonly string[]): 
     else if (isCaFile(name)) renewCa(secrets, name.replace(/\.key$/u, ''));
     // The bridge key is optional, so nothing else would recreate it.
     else if (name === BRIDGE_KEY_FILE) secrets.put(name, createBridgeKey());
+    else if (name === SEALED_ONLY_FILE) secrets.put(name, SEALED_ONLY_TEXT);
     else for (const file of [name, name.replace(/\.key$/u, '.crt')]) secrets.remove(file);
     // The same goes for this token.
     if (name === HEALTH_TOKEN_FILE) secrets.get(name);

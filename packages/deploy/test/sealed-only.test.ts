@@ -7,7 +7,9 @@ import { evaluateChecklist } from '../src/checklist.ts';
 import { buildServiceFiles } from '../src/config/services.ts';
 import { extractCredentials } from '../src/credentials.ts';
 import { createFirstInstallSecrets } from '../src/first-install.ts';
+import { createMissingSecrets } from '../src/hosts/prepare.ts';
 import { type Installation, openInstallation } from '../src/installation.ts';
+import { renewSecrets } from '../src/renew.ts';
 import { listCommandPodSecretFiles } from '../src/runtimes/kubernetes/pods.ts';
 import { withLostSecretGuard } from '../src/secret-tracking.ts';
 
@@ -45,6 +47,18 @@ test('an installation that accepted plain requests still does after a restore an
   createFirstInstallSecrets(open().secrets);
   assert.equal(isSealedRequired(open()), false);
   assert.equal(isSealedRequired(open({ all: { BRIDGE_REQUIRE_SEALED: true } })), true);
+});
+
+test('renewing secrets neither starts nor ends the refusal of plain requests', async (t) => {
+  for (const isSealedOnly of [false, true]) {
+    const site = (await createFolder(t))();
+    createFirstInstallSecrets(site.secrets, isSealedOnly);
+    site.secrets.put('masters/east/users.acl', 'user master-east');
+    assert.equal(isSealedRequired(site), isSealedOnly);
+    renewSecrets(site.secrets, ['redis-merger', 'provisioner.nk', ...(isSealedOnly ? ['sealed-only'] : [])]);
+    createMissingSecrets(site);
+    assert.equal(isSealedRequired(site), isSealedOnly);
+  }
 });
 
 test("the record survives the loss of its file, and reaches doctor's pod", async (t) => {

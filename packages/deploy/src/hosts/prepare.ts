@@ -72,7 +72,7 @@ export async function runPreflightChecks(
 }
 
 /** Creates the missing secrets, before any part changes. @throws ColonnadeError `misconfigured` */
-export function createMissingSecrets(site: Installation, isSealedOnly = true): void {
+export function createMissingSecrets(site: Installation, isSealedOnly?: boolean): void {
   createFirstInstallSecrets(site.secrets, isSealedOnly);
   protectRootKeys(site);
   for (const instance of listInstances(site)) buildInstanceFiles(site, instance);
