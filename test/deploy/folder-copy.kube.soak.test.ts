@@ -50,14 +50,14 @@ base64 -d | age -d -i ../key -o ../copy.tar; tar -tf ../copy.tar; rm ../copy.tar
   await first.sh(`mkdir -p secrets/masters/east; cd secrets/masters/east
 echo x >token; echo x >redis-password; echo 'user master-east on' >users.acl`);
   assert.doesNotMatch(await first.run('deploy master east'), /encrypted copy/u);
-  assert.match(await listCopy(), /masters\/east\/colonnade\.conf/u);
+  assert.match(await listCopy(), /masters\/east\/options\.yaml/u);
 
   assert.match(
     await second.run('deploy files out'),
     /was not updated.* secrets\/masters\/east\/.*\/first at /u,
   );
   await second.sh(applySecrets);
-  assert.match(await listCopy(), /masters\/east\/colonnade\.conf/u);
+  assert.match(await listCopy(), /masters\/east\/options\.yaml/u);
   await second.run('deploy recover --recovery-key ../key');
   assert.doesNotMatch(await second.run('deploy files out'), /encrypted copy/u);
 
