@@ -166,7 +166,7 @@ async function resolveSecret(
       )
         throw new ColonnadeError(
           'value_invalid',
-          `${secret.name}: a recipe with "per: minion" cannot be looked up`,
+          `${secret.name}: a lookup of a recipe with "per: minion" cannot be rendered`,
         );
       for (const target of [...refersTo].flatMap((name) => keysByName.get(name) ?? []))
         neededKeys.add(target);
