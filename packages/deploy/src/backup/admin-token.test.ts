@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
 import { openSqliteStore } from '@colonnade/estate-store';
@@ -29,4 +30,9 @@ test("a restore replaces the folder's admin token only if the backup has revoked
     assert.equal(secrets.find('admin-token') === token, id !== 'replaced', id);
     assert.ok(secrets.has('admin-token'));
   }
+
+  const token = secrets.find('admin-token');
+  await writeFile(path.join(dir.path, ESTATE_FILE), 'not a database');
+  await renewReplacedAdminToken(site, dir.path);
+  assert.equal(secrets.find('admin-token'), token);
 });

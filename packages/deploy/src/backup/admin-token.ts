@@ -6,7 +6,8 @@ import { isTokenRetiredInBackup } from './estate.ts';
 export async function renewReplacedAdminToken(site: Installation, dir: string): Promise<void> {
   const { secrets } = site;
   const id = isBootstrapTokenRetired(site) ? undefined : parseApiTokenId(secrets.find('admin-token') ?? '');
-  if (id === undefined || !(await isTokenRetiredInBackup(dir, id))) return;
+  // This check must never stop a restore. If the estate is unreadable, loading it reports that.
+  if (id === undefined || !(await isTokenRetiredInBackup(dir, id).catch(() => false))) return;
   secrets.remove('admin-token');
   secrets.adminToken();
   site.print(

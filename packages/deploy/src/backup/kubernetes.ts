@@ -20,6 +20,7 @@ import { VOLUME_OWNER_FILE } from '../runtimes/kubernetes/start.ts';
 import { TLS_ROTATOR_NAME } from '../runtimes/kubernetes/tls-rotator.ts';
 import { buildVolumeClaim, getWorkloadRef } from '../runtimes/kubernetes/workloads.ts';
 import { computeDigest, getErrorMessage } from '../text.ts';
+import { renewReplacedAdminToken } from './admin-token.ts';
 import { HOOK_LEADER_METRIC_PATTERN, listFoldersToRestore, type StateFolder } from './folders.ts';
 import { readClusterRestoreMark, setAsidePartialRestore } from './interrupted-in-cluster.ts';
 import { type BackupManifest, ESTATE_FILE, LAST_BACKUP_FILE } from './manifest.ts';
@@ -147,6 +148,7 @@ export async function restoreInCluster(
   }
   if (mark?.phase === 'loading') await setAsidePartialRestore(site, claims);
   discardTrialToken(site, manifest);
+  await renewReplacedAdminToken(site, dir);
   createFirstInstallSecrets(site.secrets, manifest.sealed_only === true);
   protectRootKeys(site);
   await restoreOperatorFiles(site, dir);

@@ -100,7 +100,6 @@ export async function restoreBackup(
   const testResult = options.verify && (await verifyByTestRestore(originalSite, dir, manifest));
   const site = unprotects ? await writePlainRootKeys(originalSite, options.confirm) : originalSite;
   await using cleaned = await cleanUpTrialBackup(site, dir, manifest);
-  await renewReplacedAdminToken(site, dir);
   await (site.config.kubernetes
     ? restoreInCluster(site, cleaned.dir, manifest, options.verify)
     : restoreOnHosts(site, cleaned.dir, manifest, { ...options, unprotects }));
@@ -152,6 +151,7 @@ async function restoreOnHosts(
   if (!unprotects) assertBootstrapTokenStaysRetired(site, installed);
   await installProgramsOrPullImages(site, release);
   discardTrialToken(site, manifest);
+  await renewReplacedAdminToken(site, dir);
   createMissingSecrets(site, manifest.sealed_only === true);
   await restoreOperatorFiles(site, dir);
   await verifyRootKeysOnHosts(
