@@ -1,9 +1,10 @@
 // After a wrong date, old-looking records can follow recent ones. A search that reads backward therefore stops only
 // where the timestamps themselves prove that nothing before is recent enough.
 import { stat } from 'node:fs/promises';
-import { getLogFileNames } from './files.ts';
+import { getLogFileNames, isUnreadableFileError } from './files.ts';
 import { isSegmentOlderThan, readLatestTimesCache } from './latest-times.ts';
 import { findOffsetByTimestamp } from './old-lines.ts';
+import { readLastRecord } from './position.ts';
 
 /** No line before the next mark is dated after `latestMs`. */
 type TimeMark = { offset: number; latestMs: number };
@@ -30,8 +31,15 @@ export async function createRecentOffsetFinder(
   const latestTimes = await readLatestTimesCache(getLogFileNames(logPath));
   return async (file) => {
     if (await isSegmentOlderThan(file, latestTimes, sinceMs)) return Number.POSITIVE_INFINITY;
-    const marks = await readTimeMarks(file, cache);
-    return marks.find(({ latestMs }) => latestMs >= sinceMs)?.offset ?? Number.POSITIVE_INFINITY;
+    try {
+      const marks = await readTimeMarks(file, cache);
+      return marks.find(({ latestMs }) => latestMs >= sinceMs)?.offset ?? Number.POSITIVE_INFINITY;
+    } catch (error) {
+      if (!isUnreadableFileError(error)) throw error;
+      // A damaged file must not break the searches of later periods, so go by its journal.
+      const last = await readLastRecord(file.journal);
+      return last !== undefined && last.storedAtNs < sinceMs * 1e6 ? Number.POSITIVE_INFINITY : 0;
+    }
   };
 }
 

@@ -177,3 +177,14 @@ test('a search from the newest record finds what was stored before and during a 
     await cacheTimes(log);
   }
 });
+
+test('a damaged file fails a search from the newest record only if it belongs to the period', async () => {
+  await using log = await openRotated();
+  await writeFile(`${log.rotated}.gz`, gzipSync(await readFile(log.rotated)).subarray(0, 100));
+  await rm(log.rotated);
+  await cacheTimes(log);
+  await log.write(buildReads(800));
+  const search = (seq: number) => searchLog(log.file, { since: seqToTimestamp(seq), limit: 2000 }, 60_000);
+  assert.equal((await search(991)).items.length, 10);
+  await assert.rejects(search(50), /cannot be read completely/u);
+});
