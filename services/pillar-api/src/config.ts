@@ -58,7 +58,7 @@ export const settings = {
   }),
   ...busSettings('pillar-api'),
   bootstrapTokenFile: optionalSetting('BOOTSTRAP_TOKEN_FILE', filePath, {
-    help: 'File (0600) with the first admin token. To add another admin, put a new token in this file and in the one that crypto-kms reads',
+    help: 'File (0600) with the first admin token. To replace that token, put a new token in this file and in the one that crypto-kms reads',
   }),
   healthTokenFile: optionalSetting('HEALTH_TOKEN_FILE', filePath, {
     help: 'For Prometheus and `notify`: file (0600) with a random token that can read only `GET /metrics` and `GET /health`',
