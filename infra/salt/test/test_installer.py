@@ -139,6 +139,11 @@ class Installer(ConfigCase):
                 self.assertEqual(self.compile_pillar(), {"from_stack": 1})
                 self.assertFalse((self.root / "colonnade-guard.cfg").exists())
 
+    def test_the_guard_lets_a_master_turn_colonnade_off(self):
+        self.install()
+        self.write({"master.d/off.conf": "exclude_ext_pillar: [colonnade]\n"})
+        self.assertEqual(self.compile_pillar(), {})
+
     def test_an_upgrade_adds_or_repairs_the_guard(self):
         colonnade, guard = "colonnade: {master: north}", "stack: ROOT/colonnade-guard.cfg"
         for entries in (f"{colonnade}, gpg: {{}}", f"{guard}, {colonnade}, gpg: {{}}"):
