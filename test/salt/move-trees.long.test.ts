@@ -13,5 +13,5 @@ test('exported trees are right for new minions and compatible with earlier expor
     '0.3': isSoakTest ? await unpackRelease(RELEASES['0.3']) : null,
     '0.4': isSoakTest ? await unpackRelease(RELEASES['0.4']) : null,
   };
-  await runTrees('test_trees.py', 35, releases);
+  await runTrees('test_trees.py', 36, releases);
 });

@@ -736,6 +736,28 @@ def lease(*words):
         self.assertEqual(self.moved(master, restructure=True)["not_proved"], [])
         self.assertEqual(master.add("web3", NORTH), {"motd": "hi"})
 
+    def test_the_mine_decides_no_exported_target_or_include(self):
+        peers = "salt['mine.get']('*', 'network.ip_addrs')"
+        top = "base: {'*': [motd, fixed, chosen, empty]}"
+        files = {
+            "top.sls": f"{{% set peers = {peers} %}}{top}",
+            "motd.sls": "motd: hi",
+            "fixed.sls": f"include:\n  - ntp\ncount: {{{{ {peers} | length }}}}",
+            "ntp.sls": "ntp: a.example",
+            "chosen.sls": f"{{% from 'map.jinja' import peers %}}include: [{{{{ 'ha' if peers else 'solo' }}}}]\nx: 1",
+            "map.jinja": f"{{% set peers = {peers} %}}",
+            "solo.sls": "mode: solo",
+            "empty.sls": f"{{% for peer in {peers} %}}{{{{ peer }}}}: up\n{{% endfor %}}",
+        }
+        master = Master(SETTINGS, files, {"web1": NORTH})
+        self.assertRegex(str(master.export().get("problems")), "the top file calls mine.get.*move_secrets")
+        master.write({"top.sls": top})
+        report = self.moved(master)
+        self.assertEqual(sorted(report["kept"]), ["anything from empty", "count", "mode", "x"])
+        self.assertRegex(str(report["warnings"]), "must still list .*anything from empty")
+        self.assertEqual(master.pillar_of("web1"), {"motd": "hi", "ntp": "a.example"})
+        self.assertEqual(report["frozen"], ["fixed.sls"])
+
     def test_sigterm_ends_the_export_and_its_workers(self):
         module = (
             "import os, time\ndef wait():\n    os.symlink(str(os.getpid()), __file__ + '.pid')\n    time.sleep(999)"

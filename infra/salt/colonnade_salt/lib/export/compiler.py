@@ -17,7 +17,7 @@ from ..lookup_names import LOOKUP_FUNCTION
 from ..masking import MASK
 from ..options import MARKER
 from ..outline import INTEGERS, NoOutline, from_outline, read_key, to_outline, write_key, write_path
-from .calls import calls_in, watch_calls
+from .calls import TOP_FILE, calls_in, may_shape_includes, watch_calls
 from .decryption import Rendering, changed, under_way, watch_salt
 from .estate import Estate
 from .reader import reading, watch_templates
@@ -265,7 +265,7 @@ class Compiler(salt.pillar.Pillar):
         with self._watching("top") as rendering:
             found = super().get_top()
         if functions := rendering.calls | calls_in(rendering.texts):
-            self._note_calls("the top file", functions, ())
+            self._note_calls(TOP_FILE, functions, ())
         return found
 
     def merge_tops(self, tops: dict) -> dict:
@@ -302,7 +302,8 @@ class Compiler(salt.pillar.Pillar):
         if functions := rendering.calls | calls_in(rendering.texts):
             includes = repr(_as_mapping(rendering.state).get("include"))
             passes_secret = LOOKUP_FUNCTION in functions and "'defaults':" in includes
-            self._callers[label_of(file)] = functions, set(_as_mapping(state) if passes_secret or not own else own)
+            covers_includes = passes_secret or not own or may_shape_includes(functions, "".join(rendering.texts[:1]))
+            self._callers[label_of(file)] = functions, set(_as_mapping(state) if covers_includes else own)
         if isinstance(state, dict):
             # An included file comes before the one that includes it.
             self._sources[path] = state

@@ -28,7 +28,7 @@ from .earlier import Earlier
 from .estate import Estate
 from .facts import grains_used
 from .layers import add_proof, doubt_long_stops, find_layers, follow_top, task_of
-from .live_pillars import find_live_pillars, mark_live_files
+from .live_pillars import check_live_top, describe_kept, find_live_pillars, mark_live_files
 from .lookups import check_lookups
 from .markers import ORDER_INFIX
 from .master_id import add_master, is_stopped, with_secrets_of
@@ -124,6 +124,8 @@ def export_estate(opts, token_file, **arguments):
     if not sources.environments:
         return failed("Nothing was imported.", [_NO_FILES])
     estate, given_keep = _render(opts, sources, choices), choices.keep
+    if problems := check_live_top(estate):
+        return failed("Nothing was imported.", problems)
     if not estate.errors and (live := find_live_pillars(estate)):
         choices.keep = [*given_keep, *(re.sub(r"[*?[]", r"[\g<0>]", name) for name in sorted(live))]
         estate = _render(opts, sources, choices)
@@ -187,7 +189,7 @@ def export_estate(opts, token_file, **arguments):
     found.update(earlier.changes(plan, pillars.values()))
     found = {reason: secrecy.known.masked(list(subjects)) for reason, subjects in found.items()}
     warnings = format_warnings(found, is_brief)
-    warnings.extend(sources.warnings(estate.minions.values(), estate.kept_in, choices.skip))
+    warnings.extend(sources.warnings(estate.minions.values(), describe_kept(estate), choices.skip))
     warnings.extend(f"orchestrations will fail, because {_NO_OWN_ID}: {reason}" for reason in own_id.errors)
     # Salt prints the fields in alphabetical order, and this one must come first.
     report = {"about_new_hosts": summarize_stops(stops.unproved)} if is_stopping else {}
@@ -442,9 +444,7 @@ def _report(plan, preview, estate):
     def line(one):
         return f"minions: {len(one.members)}; pillars: {', '.join(one.pillars or one.stops)}"
 
-    kept = {name: f"stays in {some_of(files)}" for name, files in estate.kept_in.items()}
-    for name in estate.live.keys() & kept.keys():
-        kept[name] += f", because {some_of(estate.live[name])} calls another system"
+    kept = describe_kept(estate)
     return {
         "collections": {one.id: line(one) for _, one in sorted(plan.collections.items())},
         "records": _counts(preview, is_done=False),

@@ -6,6 +6,7 @@ from collections.abc import Iterable
 from ..outline import write_key, write_path
 from .estate import Estate
 from .layers import Layer
+from .live_pillars import find_live_files
 from .plan import Plan
 from .secret_fields import Pillar
 from .wording import some_of
@@ -99,7 +100,7 @@ def find_frozen(estate: Estate, plan: Plan, is_brief: bool) -> dict[str, Iterabl
     """Map a warning for each file that calls functions to its pillars. On a terminal, one warning covers them all."""
     found = {}
     exported = {name for one in plan.collections.values() for name in one.pillars}.union(*plan.own.values())
-    live_files = set().union(*estate.live.values())
+    live_files = find_live_files(estate)
     for label, (functions, names) in sorted(estate.calls.items()):
         if label in live_files:
             continue
