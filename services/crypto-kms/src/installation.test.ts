@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { type Endpoint, kmsDeleteGrantKey, kmsSeal, startCall } from '@colonnade/contracts';
 import { openInstallation } from './installation.ts';
 
 const ours = { installation: 'ours', former_ids: [] };
@@ -29,3 +30,23 @@ for (const [name, hasStore, mark, isHeld] of CASES)
     };
     assert.equal(await installation.isForeign({ readStream } as never), isHeld);
   });
+
+test('a wrong KEK file stops encryption, but a token can be deleted while the state is the real one', async () => {
+  const { guard } = await openInstallation({
+    shared: { read: async () => undefined },
+    mac: () => 'ours',
+    keys: { find: () => ({ key: Buffer.alloc(32) }) },
+    fixedKid: 'kek',
+  } as never);
+  const send = (endpoint: Endpoint, installation: string) => {
+    const expected = { installation, key: { kid: 'kek', fingerprint: 'another' } };
+    const expectedKeyring = Buffer.from(JSON.stringify(expected)).toString('base64url');
+    return guard({ endpoint, handle: async () => 'done' }).handle(
+      {},
+      { ...startCall(1000), expectedKeyring },
+    );
+  };
+  assert.equal(await send(kmsDeleteGrantKey, 'ours'), 'done');
+  await assert.rejects(send(kmsSeal, 'ours'), { reason: 'installation_mismatch' });
+  await assert.rejects(send(kmsDeleteGrantKey, 'theirs'), { reason: 'installation_mismatch' });
+});
