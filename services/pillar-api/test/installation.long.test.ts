@@ -6,6 +6,7 @@ import { test } from 'node:test';
 import {
   EVENTS_STREAM,
   estateGetIncarnation,
+  estateRecordRequestOutcomes,
   eventSubject,
   type HealthReport,
   OPERATIONS,
@@ -147,7 +148,11 @@ test('an import replaces a lost store, and START_OVER a lost keyring', async () 
   );
   await importExport('?dry_run=true');
   assert.equal(await writeSecret('second'), 'installation_mismatch');
+  const report = () =>
+    merger.request(estateRecordRequestOutcomes, { outcomes: [], served: [] }, startCall(30_000));
+  await assert.rejects(report(), { code: 'unavailable', reason: MISMATCH });
   await importExport();
+  await report();
   assert.equal(await writeSecret('second'), 201);
   assert.equal((await readHealth()).installation_id, id);
 

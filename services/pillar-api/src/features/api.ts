@@ -1,7 +1,7 @@
 import { createTotalsBusRoute } from '../estate/totals.ts';
 import { createGenerateValuesBusRoute } from '../generated-values/generate-route.ts';
 import { createIdempotentRequestRunner } from '../http/idempotency.ts';
-import { guardRoute } from '../installation/guard-routes.ts';
+import { guardRoute, guardWritingBusRoute } from '../installation/guard-routes.ts';
 import { guardBusRoute } from '../installation/guards.ts';
 import { createIncarnationBusRoute } from '../installation/incarnation-route.ts';
 import { createAffectedMinionsBusRoute } from '../minions/list-affected.ts';
@@ -39,12 +39,11 @@ function listBusRoutes(
   const limits = { minionsPerMaster, minionsPerMinute, minionsAtOnce };
   const register = createRegisterMinionBusRoute({ estate, keys, lifecycle, auditor, telemetry, ...limits });
   const generate = createGenerateValuesBusRoute({ estate, kms, keys, auditor });
+  const writingRoutes = [register, generate, ...createMinionReportBusRoutes(store, bus, estate)];
   return [
-    register,
-    generate,
+    ...writingRoutes.map((route) => guardWritingBusRoute(route, installation)),
     guardBusRoute(createAffectedMinionsBusRoute(store), installation),
     createTotalsBusRoute(store),
     guardBusRoute(createIncarnationBusRoute(store), installation),
-    ...createMinionReportBusRoutes(store, bus, estate),
   ];
 }

@@ -1,6 +1,8 @@
-// Refuses the API's writes while the store is lost or foreign, because they would stay behind in it.
+// Refuses writes while the store is lost or foreign, because they would stay behind in it.
+import type { BusRoute } from '@colonnade/bus';
 import type { OperationName } from '@colonnade/contracts';
 import type { OpenRoute, Route } from '../http/route.ts';
+import { toRefusal } from './compare.ts';
 import type { InstallationMonitor } from './monitor.ts';
 
 /** Every other operation that isn't a GET counts as a write. */
@@ -39,4 +41,16 @@ export function guardRoute(route: Route | OpenRoute, monitor: InstallationMonito
   return 'runOpen' in route
     ? { ...route, runOpen: guard(route.runOpen) }
     : { ...route, run: guard(route.run) };
+}
+
+/** The other services treat this refusal like an outage of pillar-api. */
+export function guardWritingBusRoute(route: BusRoute, monitor: InstallationMonitor): BusRoute {
+  return {
+    ...route,
+    async handle(message, call) {
+      const fault = monitor.getFault();
+      if (fault?.place === 'store') throw toRefusal('unavailable', fault);
+      return await route.handle(message, call);
+    },
+  };
 }
