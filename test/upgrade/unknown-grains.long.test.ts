@@ -6,7 +6,7 @@ import { findFreePort } from '@colonnade/test-support/free-port';
 import { skipWithout } from '@colonnade/test-support/servers';
 import { tempDir } from '@colonnade/test-support/temp';
 import { type Installation, openInstallation } from '../../packages/deploy/src/installation.ts';
-import { assertReadyForUpgrade } from '../../packages/deploy/src/upgrade/checks.ts';
+import { checkUpgrade } from '../../packages/deploy/src/upgrade/checks.ts';
 import { type Site, startSite } from './stored/site.ts';
 
 const skip = await skipWithout('nats', 'redis');
@@ -54,23 +54,27 @@ test('an upgrade stops for exactly the minions that it would fail', { skip, time
     });
     await writeFile(site.resolvePath('minions.ndjson'), minions.map((row) => JSON.stringify(row)).join('\n'));
     await site.shell('colonnade import minions.ndjson --yes');
-    await assertReadyForUpgrade(deployment, UPGRADE);
+    assert.deepEqual(await checkUpgrade(deployment, UPGRADE), []);
 
     await site.shell(`echo '${JSON.stringify(RULE)}' > rule.json
 colonnade collection rule set inside --file rule.json`);
-    await assert.rejects(assertReadyForUpgrade(deployment, UPGRADE), {
+    await assert.rejects(checkUpgrade(deployment, UPGRADE), {
       code: 'misconfigured',
       message:
         /^nothing was changed: .*\n- the rule of inside matches east\/cmdb only because the grains site, cpus are unknown.*\n- the rule of inside matches west\/web only because the grain site is unknown\. Add site to .*$/u,
     });
   }
-  await assert.rejects(assertReadyForUpgrade(deployment, UPGRADE), {
-    code: 'unavailable',
-    message: /^nothing was changed, because the running release could not say/u,
-  });
-  await assertReadyForUpgrade(deployment, { ...UPGRADE, isResumed: true });
+  const warnings: string[] = [];
+  const stopped = { ...deployment, timeoutMs: 1000, print: (line: string) => void warnings.push(line) };
+  assert.deepEqual(await checkUpgrade(stopped, { ...UPGRADE, isResumed: true }), []);
+  assert.match(String(await checkUpgrade(stopped, UPGRADE)), /^upgrade without checking/u);
+  assert.match(String(warnings.at(-1)), /^warning: the running release cannot say .* does not answer/u);
 
+  const starting = { ...deployment, timeoutMs: 120_000 };
+  const checkDuringStart = checkUpgrade(starting, UPGRADE).catch(String);
   await using site = await startSite('checkout', options);
+  starting.url = site.url;
+  assert.match(String(await checkDuringStart), /nothing was changed: .* would get no pillar/u);
   const failed: string[] = [];
   for (const key of Object.keys(INVENTORIES)) {
     const [master, minion_id] = key.split('/');

@@ -54,7 +54,7 @@ import { warnIfSaltRejectsCa } from './strict-ca.ts';
 import { createTempDir } from './temp-dir.ts';
 import type { FileMap } from './text.ts';
 import { checkBootstrapTokenRetirement, listRetiredAdminTokenFiles } from './token-retirement.ts';
-import { assertReadyForUpgrade } from './upgrade/checks.ts';
+import { checkUpgrade } from './upgrade/checks.ts';
 import { findNewlyGatedMasters, type GatedMasters } from './upgrade/gated-masters.ts';
 import {
   assertNoDowngrade,
@@ -158,7 +158,7 @@ export async function planDeployment(
   const replaced = [...new Set([...changed, ...renewed])];
   const running = await findRunningServices(site, records);
   const upgrade = planUpgrade(site, { records, installed, replaced, running });
-  await assertReadyForUpgrade(site, upgrade);
+  const uncheckedEffects = await checkUpgrade(site, upgrade);
   warnAboutOldCa(site);
   warnIfSaltRejectsCa(site);
   await warnAboutPlacement(site, installed);
@@ -181,6 +181,7 @@ export async function planDeployment(
       ...findings.map(({ effect }) => effect),
       ...warnAboutRehearsal(site),
       ...warnAboutUninstalledData(site, records),
+      ...uncheckedEffects,
     ],
     renewed,
     replaced,

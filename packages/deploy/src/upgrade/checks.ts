@@ -1,5 +1,6 @@
 // Stops an upgrade after which a minion would get no pillar. The checks ask the release that is still running.
 import { ColonnadeError } from '@colonnade/contracts';
+import { retry } from '@colonnade/service-kit/retry';
 import { DOCTOR_KEY_FILE } from '../config/sign-in.ts';
 import type { Installation } from '../installation.ts';
 import { signInAsDoctor } from '../key-sign-ins.ts';
@@ -13,23 +14,35 @@ type UpgradeCheck = (signedInSite: Installation, api: string) => Promise<string[
 
 const UPGRADE_CHECKS: readonly UpgradeCheck[] = [findUnknownGrainObstacles];
 
+/** The services may be starting again, as they are after a failed backup. */
+const WAIT_MS = 60_000;
+
 /**
  * An interrupted upgrade passed these checks when it began, and its API may be down until it finishes.
- * @throws ColonnadeError `misconfigured`, or `unavailable` if the running release doesn't answer
+ * @returns the effect to confirm if the running release can't be asked, because the upgrade may be what repairs it
+ * @throws ColonnadeError `misconfigured`
  */
-export async function assertReadyForUpgrade(
+export async function checkUpgrade(
   site: Installation,
   upgrade: Pick<Upgrade, 'isResumed' | 'to'> | undefined,
-): Promise<void> {
-  if (upgrade === undefined || upgrade.isResumed) return;
-  const obstacles = await findObstacles(site).catch((cause: unknown) => {
-    throw new ColonnadeError(
-      'unavailable',
-      `nothing was changed, because the running release could not say whether the upgrade would fail any pillars: ${getErrorMessage(cause)}. Fix that, and apply again. To repair the hosts first, apply with the CLI of that release`,
-      { cause },
+): Promise<string[]> {
+  if (upgrade === undefined || upgrade.isResumed) return [];
+  const { signal, timeoutMs = WAIT_MS } = site;
+  const isTransient = (error: unknown) => error instanceof ColonnadeError && error.code === 'unavailable';
+  let obstacles: string[];
+  try {
+    obstacles = await retry({ timeoutMs, pause: 1000, signal, isTransient }, (_, failures) => {
+      if (failures === 1) site.print('waiting for the API of the running release');
+      return findObstacles(site);
+    });
+  } catch (error) {
+    if (signal.aborted) throw error;
+    site.print(
+      `warning: the running release cannot say whether the upgrade would fail any pillars: ${getErrorMessage(error)}`,
     );
-  });
-  if (obstacles.length === 0) return;
+    return ['upgrade without checking that every minion keeps its pillar'];
+  }
+  if (obstacles.length === 0) return [];
   const list = obstacles.map((obstacle) => `\n- ${obstacle}`).join('');
   throw new ColonnadeError(
     'misconfigured',

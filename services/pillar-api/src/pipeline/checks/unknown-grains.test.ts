@@ -107,10 +107,7 @@ test('an estate with a failing minion can be imported again, and its rule can be
   await importRecords(...records);
   await setRule({ all: [NOT_DMZ, { field: 'master', op: 'eq', value: 'm' }] });
   const notInZone = { field: 'properties.grains.zone', op: 'absent' };
-  await assert.rejects(
-    setRule({ all: [NOT_DMZ, notInZone] }),
-    /because the grain zone is unknown/u,
-  );
+  await assert.rejects(setRule({ all: [NOT_DMZ, notInZone] }), /because the grain zone is unknown/u);
 
   const preview = async (collections: string[]) =>
     String(
