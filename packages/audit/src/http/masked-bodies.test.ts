@@ -188,7 +188,11 @@ test('masks hook output, search terms and previewed values', () => {
     ...problem,
     said: MASK,
   });
-  assert.deepEqual(maskPlainBody(zPillarSearch, { name: 'n', value: 'hunter2' }), { name: 'n', value: MASK });
+  assert.deepEqual(maskPlainBody(zPillarSearch, { value: 'hunter2', created_by: 'ann' }), {
+    value: MASK,
+    created_by: 'ann',
+  });
+  assert.deepEqual(maskPlainBody(zPillarSearch, { name: 'hunter2' }), { name: MASK });
   assert.deepEqual(maskPlainBody(zPillarSearch, { name_prefix: 'hunter2' }), { name_prefix: MASK });
   const buildKey = (change: object) => ({
     name: 'n',

@@ -22,9 +22,14 @@ export function maskSearchText(url: string): string {
     .split('&')
     .map((pair) => {
       const [[name, text] = ['', '']] = new URLSearchParams(pair);
-      const isText =
-        path === '/audit' ? !AUDIT_SEARCH_OPTIONS.includes(name) : SEARCH_PARAMETERS.includes(name);
-      return isText && text !== '' ? `${pair.slice(0, pair.indexOf('='))}=${SECRET_MASK}` : pair;
+      return isSearchText(path, name) && text !== ''
+        ? `${pair.slice(0, pair.indexOf('='))}=${SECRET_MASK}`
+        : pair;
     });
   return `${path}?${pairs.join('&')}`;
+}
+
+function isSearchText(path: string, parameter: string): boolean {
+  if (path === '/audit') return !AUDIT_SEARCH_OPTIONS.includes(parameter);
+  return SEARCH_PARAMETERS.includes(parameter) || (path === '/history/deleted' && parameter === 'name');
 }

@@ -123,7 +123,7 @@ export const OVERVIEW_OPERATIONS = [
       kept_since: zTime.optional(),
       searched_back_to: zTime.optional(),
       /** Says which filter matched nothing, or that the results match only in another letter case. */
-      filter_note: z.string().optional(),
+      filter_note: secretField(z.string()).optional(),
     }),
     fields: {
       user: 'Only requests by this user.',

@@ -19,7 +19,7 @@ export const zPillarSearch = z.strictObject({
   tgt_type: z.enum(TGT_TYPES, `must be one of ${TGT_TYPES.join(', ')}`).optional(),
   /** Environments, as shown in a pillar's `pillarenv`. */
   scopes: z.array(z.string().min(1).max(1024)).min(1, 'is empty').max(100, 'more than 100 scopes').optional(),
-  name: zPillarName.optional(),
+  name: secretField(zPillarName).optional(),
   name_prefix: secretField(zSearchText).optional(),
   /**
    * A substring of a plain value's canonical JSON (no whitespace, sorted keys, double-quoted strings). It is treated as
