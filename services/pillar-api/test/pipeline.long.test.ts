@@ -799,7 +799,9 @@ describe('under a protection', () => {
   test('the approver is told that a commit puts a plain value over a secret', async () => {
     await addCollection('opened');
     await addMinion('opened-1', ['opened']);
-    await addPillar('opened', 'db', { outline: { key: { '!secret': 'hunter2' } } });
+    const { pid } = await addPillar('opened', 'db', { value: { key: 'none' } });
+    // Files can only put back the value that the secret replaced.
+    expectOk(await send('PUT', `/pillars/${pid}/outline`, { outline: { key: { '!secret': 'hunter2' } } }));
     const run = await addRepository('opened');
     await protect('opened');
     const scope = { kind: 'collection', id: 'opened' };
