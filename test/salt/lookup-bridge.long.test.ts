@@ -12,6 +12,7 @@ import {
   type MinionStatus,
 } from '@colonnade/contracts';
 import type { BridgeClient } from '@colonnade/embedded';
+import { unhideInStore } from '@colonnade/test-support/pillar-api/unhide';
 import { soakTest } from '@colonnade/test-support/soak-test';
 import { createEstateWriter, startTestStack, type TestStack } from '@colonnade/test-support/stack';
 import { waitFor } from '@colonnade/test-support/wait-for';
@@ -37,10 +38,8 @@ before(async () => {
   await write.collection('web');
   await write.minion('m1', 'web-1', ['web']);
   await write.minion('m1', 'db-1', []);
-  // Only an export can still bring a visible pillar with the prefix.
-  await createLookupSecret(world.api, 'visible', { '!secret': 'as in 0.6.0' }, WEB);
-  const exported = await (await world.api.stream('GET', '/export?format=json')).text();
-  await sendImport(exported.replace('"hidden":true', '"hidden":false'));
+  const visible = await createLookupSecret(world.api, 'visible', { '!secret': 'as in 0.6.0' }, WEB);
+  await unhideInStore(path.join(world.stack.dir, 'estate', 'estate.sqlite'), visible.pid);
   password = await createLookupSecret(world.api, 'db/password', { '!secret': 'first' }, WEB);
 });
 after(() => resources.disposeAsync());

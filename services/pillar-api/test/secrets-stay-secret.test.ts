@@ -11,6 +11,7 @@ import {
   sendAs,
   sendOk,
 } from '@colonnade/test-support/pillar-api/review-requests';
+import { unhideInStore } from '@colonnade/test-support/pillar-api/unhide';
 import { inProcess } from './in-process.ts';
 
 const SECRET = { '!secret': 'old' };
@@ -99,20 +100,24 @@ test('a secret can become references alone, or a value that still holds a secret
     );
 });
 
-test('a secret default becomes plain only with an explicit is_secret, or if it is removed first', async () => {
+test('a secret default becomes plain only if it is removed first', async () => {
   await sendOk(admin, 'POST /tasks/templates', { id: 'ship', name: 'ship', schema: true });
   await sendOk(admin, 'POST /collections', { id: 'fleet', name: 'fleet' });
   const save = (body: object) => sendAs(admin, 'PUT /tasks/template/ship/defaults', body);
   const plain = { name: 'key', value: 'hunter2' };
   const task = { tpl_id: 'ship', collections: ['fleet'], pillars: [plain] };
   const refusal = /default key is secret.*is_secret/u;
-  for (const body of [{ pillars: [{ ...plain, is_secret: false }] }, { pillars: [plain], remove: ['key'] }]) {
-    assert.equal((await save({ pillars: [{ name: 'key', value: 'old', is_secret: true }] })).status, 200);
-    assertRefused(await save({ pillars: [plain] }), 409, refusal);
-    assertRefused(await sendAs(admin, 'POST /tasks', { ...task, save_as_defaults: true }), 409, refusal);
-    await sendOk(admin, 'POST /tasks', task);
-    assert.equal((await save(body)).status, 200);
+  assert.equal((await save({ pillars: [{ name: 'key', value: 'old', is_secret: true }] })).status, 200);
+  for (const pillars of [[plain], [{ ...plain, is_secret: false }]]) {
+    assertRefused(await save({ pillars }), 409, refusal);
+    assertRefused(
+      await sendAs(admin, 'POST /tasks', { ...task, pillars, save_as_defaults: true }),
+      409,
+      refusal,
+    );
   }
+  await sendOk(admin, 'POST /tasks', task);
+  assert.equal((await save({ pillars: [plain], remove: ['key'] })).status, 200);
   assert.equal((await save({ pillars: [plain] })).status, 200);
 });
 
@@ -263,6 +268,30 @@ test('an import that asks for the guess takes is_secret and an export as answers
   assert.match(await sendRecords('/import?dry_run=true', buildRecord('one')), /"acceptable":true/u);
 });
 
+test('a password that is typed into an export is guessed, but one that the export brings back is not', async () => {
+  const plain = await create({ value: { token: 'stored' } });
+  const mixed = await create({ outline: { token: 'stored', pin: SECRET } });
+  const [head = {}] = await readExport();
+  const send = (record: object) =>
+    sendRecordsWith(GUESS, '/import?dry_run=true', [head, record, { ...head, records: 1 }]);
+  for (const [pillar, field] of [
+    [plain, 'value'],
+    [mixed, 'outline'],
+  ] as const) {
+    const record = await readRecord(String(pillar.name));
+    const content = record[field] as object;
+    const edited = { ...record, [field]: { ...content, password: 'hunter2' } };
+    assert.match(await send(edited), /:password looks like a secret/u);
+    assert.match(await send({ ...edited, is_secret: false }), /"acceptable":true/u);
+    assert.equal((await edit(pillar, { ...content, token: null })).status, 200);
+    assert.match(await send(record), /"acceptable":true/u);
+  }
+});
+
+async function readRecord(name: string): Promise<JsonRow> {
+  return (await readExport()).find((record) => record.name === name) ?? assert.fail(name);
+}
+
 async function readExport(): Promise<JsonRow[]> {
   const headers = { authorization: `Bearer ${admin.token}` };
   const text = await (await fetch(new URL('/export?format=json', admin.url), { headers })).text();
@@ -338,14 +367,28 @@ test('a lookup secret cannot be unsealed or unhidden, and nothing readable takes
   assert.equal(await plan([{ ...generated, hidden: true }]), '');
 });
 
-test('an export and a restore bring back a visible pillar with the prefix, but an edit must hide it', async () => {
+test('an edited export cannot unhide a lookup secret, or create a visible one', async () => {
+  const name = 'colonnade_secret/edited';
+  const { pid } = await create({ name, value: 'hunter1' });
+  const record = { ...(await readRecord(name)), hidden: false };
+  assert.match(await sendRecords('/import', record), /"acceptable":true/u);
+  await assertLookupSecret(name, 'hunter1');
+  await sendAs(admin, `DELETE /pillars/${pid}`, undefined, IF_MATCH_ANY);
+  assert.match(await sendRecords('/import', record), /"acceptable":true/u);
+  await assertLookupSecret(name, 'hunter1');
+});
+
+test('a stored visible pillar with the prefix survives an export and a restore, but an edit must hide it', async () => {
   const name = 'colonnade_secret/older';
   const pillar = await create({ name, value: { a: 'hunter1' } });
-  const record = (await readExport()).find((exported) => exported.name === name) ?? assert.fail();
-  assert.match(await sendRecords('/import', { ...record, hidden: false }), /"warnings":.*is not hidden/u);
-  const { clock } = await sendOk(admin, `GET /pillars/${pillar.pid}`);
+  await unhideInStore(world.storePath, String(pillar.pid));
+  const record = await readRecord(name);
+  assert.match(await sendRecords('/import', record), /"acceptable":true/u);
+  const { clock, hidden } = await sendOk(admin, `GET /pillars/${pillar.pid}`);
+  assert.equal(hidden, false);
   assertRefused(await edit(pillar, SECRET), 422, /Make it hidden/u);
-  await sendRecords('/import', { ...record, outline: { ...(record.outline as object), b: 'hunter2' } });
+  const outline = { ...(record.outline as object), b: 'hunter2' };
+  await sendRecords('/import', { ...record, hidden: true, outline });
   await assertLookupSecret(name, { a: 'hunter1', b: 'hunter2' });
   await sendOk(admin, `POST /pillars/${pillar.pid}/restore`, { tick: clock }, IF_MATCH_ANY);
 });

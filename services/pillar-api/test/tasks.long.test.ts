@@ -194,7 +194,7 @@ describe('templates and tasks over HTTP', () => {
     assert.notEqual(second?.pid, first?.pid);
     assert.equal(await reveal(second?.pid ?? ''), 'another one');
     assert.deepEqual(
-      await saveAndListValues({ pillars: [{ name: 's', value: 2, is_secret: false }], remove: ['a'] }),
+      await saveAndListValues({ pillars: [{ name: 's', value: 2, is_secret: false }], remove: ['a', 's'] }),
       [['s', 2]],
     );
     assertProblem(await put({ pillars: [secret, secret] }), 422, 'unprocessable', 'pillars');

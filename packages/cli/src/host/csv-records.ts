@@ -176,7 +176,7 @@ function toPillarRecord(
     ...parseTarget(target),
     name,
     value: parseCellValue(value, type.toLowerCase(), isSecret, warn),
-    // Only an explicit "no" may put a plain value in place of a secret field.
+    // Only an explicit "no" lets a value that looks like a secret stay readable.
     ...(secret !== '' && { is_secret: isSecret }),
   };
 }

@@ -253,7 +253,6 @@ export async function readNamedValues(
       throw new ColonnadeError('value_invalid', `${file} must hold a mapping of names to values`);
     warnAboutRespellings(out, describeSource(file), findings, is_secret);
     for (const name of Object.keys(document)) warnIfConfusableName(out, name);
-    // `is_secret: false` would make a secret default plain.
     return Object.entries(document).map(
       ([name, value]): NamedValue => ({ name, value, ...(is_secret && { is_secret }) }),
     );

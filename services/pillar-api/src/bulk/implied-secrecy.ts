@@ -14,12 +14,11 @@ export async function withImpliedSecrecy(
   if (getLookupName(record.name) === undefined) return record;
   const { tgtType, tgtId, pillarenv } = await resolveTarget(lookup, record, record.user ?? principal.sub);
   const stored = await store.findPillar(tgtType, tgtId, record.name, pillarenv);
-  // An exported record keeps its ciphertext in `value`, and stays visible if it was.
+  // An import never unhides a lookup secret, even if it is an export that says so.
+  const sent = { ...record, hidden: record.hidden || undefined };
+  // An exported record keeps its ciphertext in `value`.
   if (record.value !== undefined && record.outline !== undefined)
-    return {
-      ...record,
-      ...(record.hidden && toLookupSecretContent(record.name, stored, { ...record, value: undefined })),
-    };
-  const content = toLookupSecretContent(record.name, stored, record);
+    return { ...record, ...toLookupSecretContent(record.name, stored, { ...sent, value: undefined }) };
+  const content = toLookupSecretContent(record.name, stored, sent);
   return content === undefined ? record : { ...record, ...content, value: undefined, is_secret: undefined };
 }

@@ -218,14 +218,26 @@ async function* planRecords(
   };
   let line = 1;
   let isExport = false;
-  /** Whether the current record needs no guess, because it is part of an export or has `is_secret`. */
-  let isMarked = false;
+  /** The export's clock, if it was taken from this estate. */
+  let exportTick: number | undefined;
+  /** The current record's `is_secret`. */
+  let statedSecrecy: boolean | undefined;
+  // An export brings back what was stored. If it changes a pillar that is still as it was exported, it was edited.
+  const needsGuess = (change: RecordChange): boolean => {
+    const before = change.kind === 'pillar' ? change.before : undefined;
+    const isEdited =
+      exportTick !== undefined &&
+      before !== undefined &&
+      'tick' in before &&
+      Number(before.tick) <= exportTick;
+    return isEdited ? statedSecrecy !== false : !isExport && statedSecrecy === undefined;
+  };
   async function* readAll() {
     for await (const group of readRecordGroups(stream, format, zBulkRecord)) {
       const records = group.flatMap((entry) => ('record' in entry ? [entry.record] : []));
       const prefetched = await prefetchRecords(store, lookup, records, principal.sub);
       const check = async (record: RecordChange) => {
-        const recordActor = isMarked ? { ...actor, notSecret: undefined } : actor;
+        const recordActor = needsGuess(record) ? actor : { ...actor, notSecret: undefined };
         const context = {
           door: 'import',
           actor: recordActor,
@@ -254,12 +266,15 @@ async function* planRecords(
       if (!(record instanceof ColonnadeError) && record.kind === 'estate') {
         truncationCheck.mark(record);
         isExport = record.records === undefined;
+        const isOwn =
+          isExport && record.incarnation === (await readClockAndChangedKeys(store)).clock.incarnation;
+        exportTick = isOwn ? record.clock : undefined;
         onWholeExport?.();
         continue;
       }
       truncationCheck.count();
       if (record instanceof ColonnadeError) throw record;
-      isMarked = isExport || (record.kind === 'pillar' && record.is_secret !== undefined);
+      statedSecrecy = record.kind === 'pillar' ? record.is_secret : undefined;
       const planned = await planRecord(
         planning,
         record.kind === 'pillar' ? await withImpliedSecrecy(planning, record) : record,

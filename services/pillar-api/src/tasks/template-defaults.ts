@@ -45,14 +45,13 @@ export async function draftTemplateDefaults(
     drop(pillar);
     defaultsByName.delete(name);
   }
-  for (const { name, value, is_secret: statedSecrecy } of change.pillars) {
-    const isSecret = statedSecrecy ?? false;
+  for (const { name, value, is_secret: isSecret = false } of change.pillars) {
     const context = { ...target, name };
     await requirePermissionOn(caller.principal, 'pillar:write', context);
     checkPlainValue(value);
     const storedValue = isSecret ? await sealForStore(deps.kms, caller, context, value) : value;
     const pillar = defaultsByName.get(name);
-    if (pillar?.isSecret && statedSecrecy === undefined)
+    if (pillar?.isSecret && !isSecret)
       throw new ColonnadeError(
         'conflict',
         `pillars: your default ${name} is secret. To keep it secret, set is_secret to true, or use --secrets. To make it plain, remove it first`,

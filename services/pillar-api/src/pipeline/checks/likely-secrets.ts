@@ -22,8 +22,8 @@ export const likelySecretCheck: ChangeCheck = {
   async run(_, { door, actor: { notSecret }, proposal, records }) {
     if (notSecret === undefined || proposal !== undefined) return [];
     return filterChangesByKind(records, 'pillar').flatMap((change): ChangeFinding[] => {
-      const { before, after, isRestored, isCopied } = change;
-      if (after === undefined || isRestored || isCopied) return [];
+      const { before, after, isRestored } = change;
+      if (after === undefined || isRestored) return [];
       const suspects = findNewLikelySecrets(after.name, toReadableOutline(after), before, notSecret);
       if (suspects.length === 0) return [];
       const summary = describeLikelySecrets(after.name, suspects);
