@@ -42,7 +42,6 @@ const WRONG_KEYRING = /The keyring is lost, outdated or .*because.*real keyring 
 const WRONG_STREAMS = /The streams belong to another.* [0-9a-f]{32}.* [0-9a-f]{32}.*START_OVER=/u;
 const WRONG_INBOX = /INBOX_shop belongs to the installation [0-9a-f]{32}/u;
 const WRONG_HOOKS = /hook-runner's folder belongs to another.* [0-9a-f]{32}.*real folder back/u;
-const NO_GENERATION = /gated\/web.*no generation has been accepted/u;
 
 export const PLACES: readonly Place[] = [
   {
@@ -144,7 +143,7 @@ export const PLACES: readonly Place[] = [
     files: ['hooks'],
     parts: ['hooks'],
     faults: {
-      empty: { keepsPillars: 'live', message: NO_GENERATION },
+      empty: { keepsPillars: 'all' },
       foreign: { keepsPillars: 'live', message: WRONG_HOOKS },
     },
   },
@@ -161,7 +160,7 @@ export const PLACES: readonly Place[] = [
     files: ['hooks', toStreamPattern('HOOK_HISTORY')],
     parts: ['nats', 'hooks'],
     faults: {
-      empty: { keepsPillars: 'live', message: NO_GENERATION },
+      empty: { keepsPillars: 'all' },
       foreign: { keepsPillars: 'live', message: WRONG_HOOKS },
     },
   },
