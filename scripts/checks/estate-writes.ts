@@ -12,6 +12,8 @@ const CHANGES_ESTATE = /\bkind: '(?:pillar|minion|collection|master)\./u;
  * retention live inside the store's package.
  */
 const ALLOWED = ['services/pillar-api/src/pipeline/', 'services/pillar-api/src/secrets/rewrap/'];
+/** Writes only to a private copy of a backup, which no pillar-api has opened. */
+const BACKUP_WRITER = 'packages/deploy/src/backup/trial-cleanup.ts';
 /** These files write tokens, in some cases before the pipeline exists. */
 const TOKEN_WRITERS = 'services/pillar-api/src/identity/';
 
@@ -21,7 +23,8 @@ const TOKEN_WRITERS = 'services/pillar-api/src/identity/';
 export async function checkEstateWrites(root: string, files: readonly string[]): Promise<string[]> {
   const problems: string[] = [];
   for (const file of files) {
-    if (!SOURCE.test(file) || ALLOWED.some((prefix) => file.startsWith(prefix))) continue;
+    if (!SOURCE.test(file) || file === BACKUP_WRITER || ALLOWED.some((prefix) => file.startsWith(prefix)))
+      continue;
     const text = await readFile(path.join(root, file), 'utf8');
     if (WRITE.test(text) && (!file.startsWith(TOKEN_WRITERS) || CHANGES_ESTATE.test(text)))
       problems.push(`${file}: writes to the store directly; use estate.submit()`);

@@ -26,7 +26,7 @@ recon_max: 1000
 
 const quote = (text: string) => `'${text.replaceAll("'", `'\\''`)}'`;
 
-export const writeHostFile = (host: SimulatedHost, file: string, text: string): Promise<string> =>
+const writeHostFile = (host: SimulatedHost, file: string, text: string): Promise<string> =>
   host.sh(`mkdir -p ${path.dirname(file)}; printf %s ${quote(text)} >${file}`);
 
 /**

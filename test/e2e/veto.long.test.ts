@@ -58,7 +58,7 @@ before(async () => {
   const bridge = world.bridge(credentials);
   ask = async (fields) => {
     const defaults = { v: 1, master: 'm1', minion_id: 'web-1', pillarenv: 'auto', ttl_ms: 20_000 };
-    const request = { event: GET_PILLAR_EVENT, ...defaults, token: credentials.token, ...fields };
+    const request = { event: GET_PILLAR_EVENT, ...defaults, token: credentials.token, ...fields } as const;
     const reply = await bridge.receive(await bridge.sendRaw(encodeBridgeRequest(request)), 20_000);
     assert.ok(reply);
     return reply.ok ? structuredClone(toPlain(reply.pillar)) : `${reply.error.code}: ${reply.error.message}`;

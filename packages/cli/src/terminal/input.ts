@@ -29,8 +29,8 @@ import {
 } from '@colonnade/value/outline';
 import type { OptionSpec } from '../command.ts';
 import { createFileErrorHandler, usageError } from '../errors.ts';
-import { NOT_SECRET_OPTION } from '../not-secret.ts';
 import { readPrivateFile } from '../host/profiles.ts';
+import { NOT_SECRET_OPTION } from '../not-secret.ts';
 import type { Output } from './output.ts';
 import { ask, askHiddenTwice, canAsk } from './prompt.ts';
 import { checkUnparsedYamlTags } from './tags-in-text.ts';

@@ -4,10 +4,10 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { openSqliteStore } from '@colonnade/estate-store';
 import { tempDir } from '@colonnade/test-support/temp';
-import type { Installation } from '../installation.ts';
-import { openSecrets } from '../secrets.ts';
-import { renewReplacedAdminToken } from './admin-token.ts';
-import { ESTATE_FILE } from './manifest.ts';
+import { renewReplacedAdminToken } from '../src/backup/admin-token.ts';
+import { ESTATE_FILE } from '../src/backup/manifest.ts';
+import type { Installation } from '../src/installation.ts';
+import { openSecrets } from '../src/secrets.ts';
 
 test("a restore replaces the folder's admin token only if the backup has revoked it", async () => {
   await using dir = await tempDir('admin-token');
