@@ -28,7 +28,7 @@ const RULE = {
   ],
 };
 
-/** `colonnade start` stands in for the hosts, whose API is all that the check uses. */
+/** The check uses only the API, so `colonnade start` can replace the hosts. */
 async function openAsDeployment({ dir, url, adminToken }: Site): Promise<Installation> {
   const file = path.join(dir, 'colonnade.yaml');
   await writeFile(file, 'hosts: [127.0.0.1]');
