@@ -50,10 +50,17 @@ export async function checkUpgrade(
   );
 }
 
-async function findObstacles(site: Installation): Promise<string[]> {
+/** @throws ColonnadeError `unavailable` */
+export async function signInToRunningRelease(
+  site: Installation,
+): Promise<{ signedInSite: Installation; api: string }> {
   const api = await findApiUrl(site);
   // If this run is the one that retires the bootstrap token, there is no doctor-key yet, but the operator is signed in.
-  const signedInSite = site.secrets.has(DOCTOR_KEY_FILE) ? await signInAsDoctor(site, api) : site;
+  return { signedInSite: site.secrets.has(DOCTOR_KEY_FILE) ? await signInAsDoctor(site, api) : site, api };
+}
+
+async function findObstacles(site: Installation): Promise<string[]> {
+  const { signedInSite, api } = await signInToRunningRelease(site);
   const obstacles: string[] = [];
   for (const check of UPGRADE_CHECKS) obstacles.push(...(await check(signedInSite, api)));
   return obstacles;

@@ -2,8 +2,8 @@
 import { listEnabledHooks } from '../hosts/hooks.ts';
 import type { InstalledInstance } from '../hosts/installed.ts';
 import type { Installation } from '../installation.ts';
-import { signInAsDoctor } from '../key-sign-ins.ts';
-import { fetchAllPages, findApiUrl } from '../servers/http.ts';
+import { fetchAllPages } from '../servers/http.ts';
+import { signInToRunningRelease } from './checks.ts';
 
 /** `unknown` means that there is such a hook, but the API didn't list the masters. */
 export type GatedMasters = readonly string[] | 'unknown';
@@ -22,6 +22,6 @@ export async function findNewlyGatedMasters(
 }
 
 async function fetchMastersFromApi(site: Installation): Promise<Master[]> {
-  const api = await findApiUrl(site);
-  return await fetchAllPages<Master>(await signInAsDoctor(site, api), `${api}/masters`);
+  const { signedInSite, api } = await signInToRunningRelease(site);
+  return await fetchAllPages<Master>(signedInSite, `${api}/masters`);
 }
