@@ -57,7 +57,8 @@ test('writing an installer again creates no credentials, and max_token_days appl
     (token) => Date.parse(String(token.expires_at)) - Date.parse(token.created_at),
   );
   assert.deepEqual(lifetimes, [90 * DAY_MS]);
-  assert.match((await create('east --installer join --env prod')).stderr, /exists with other settings/u);
+  for (const option of ['--env prod', '--serve live'])
+    assert.match((await create(`east --installer join ${option}`)).stderr, /exists with other settings/u);
   assert.match((await create('east')).stderr, /already exists/u);
 });
 

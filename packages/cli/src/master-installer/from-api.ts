@@ -156,7 +156,7 @@ function assertSameSettings(
 ): void {
   const differs =
     envs.some((env) => !existing.envs?.includes(env)) ||
-    (serve !== undefined && serve !== (existing.serve ?? 'live')) ||
+    (serve !== undefined && serve !== existing.serve) ||
     (on_unknown_minion !== undefined && on_unknown_minion !== existing.on_unknown_minion);
   if (differs)
     throw usageErrorWithoutHelp(
