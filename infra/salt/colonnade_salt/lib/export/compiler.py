@@ -17,9 +17,10 @@ from ..lookup_names import LOOKUP_FUNCTION
 from ..masking import MASK
 from ..options import MARKER
 from ..outline import INTEGERS, NoOutline, from_outline, read_key, to_outline, write_key, write_path
-from .calls import TOP_FILE, calls_in, may_shape_includes, watch_calls
+from .calls import calls_in, watch_calls
 from .decryption import Rendering, changed, under_way, watch_salt
 from .estate import Estate
+from .live_calls import TOP_FILE, may_shape_includes
 from .reader import reading, watch_templates
 from .secrecy import Secrecy
 from .unproved import TemplateFails, Unproved

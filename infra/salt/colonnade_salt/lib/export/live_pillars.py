@@ -1,8 +1,8 @@
 """Leaves pillars in Salt if their files ask the mine or a secret store, because an exported copy would go stale."""
 
-from .calls import TOP_FILE, is_live
 from .estate import Estate
 from .layers import Layer
+from .live_calls import TOP_FILE, is_live
 from .wording import some_of
 
 
