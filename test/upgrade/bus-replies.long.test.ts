@@ -103,7 +103,9 @@ test('every call that spans both releases has the same fields in both', async ()
     const { subject, server, request, response } = endpoints.get(old.subject) ?? assert.fail(old.subject);
     // pillar-api is upgraded last, so only its old process gets requests from new ones.
     const [sent, read] = server === 'pillar-api' ? [request, old.request] : [response, old.response];
-    assert.deepEqual([...describe(sent).difference(describe(read))], [], subject);
+    // hook-runner sends this field by itself, and repeats it until a new pillar-api accepts it.
+    const refused = subject === current.estateRecordGenerationVerdicts.subject ? ['.has_veto_hook'] : [];
+    assert.deepEqual([...describe(sent).difference(describe(read))], refused, subject);
     const removed = [...describe(old.request).difference(describe(request))].map((field) => field.slice(1));
     const flags = Object.fromEntries(removed.map((field) => [field, true]));
     await handleWithRetiredFlags(subject, flags, async (accepted) => {

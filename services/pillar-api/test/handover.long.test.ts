@@ -46,7 +46,13 @@ async function startWaiting(stack: AsyncDisposableStack) {
   using db = new DatabaseSync(file);
   db.exec("CREATE TABLE meta AS SELECT 1 AS schema_version, 'first' AS incarnation");
   const env = { STORE_PATH: file, NATS_URL: nats.url, NATS_NKEY_SEED: nkeys['pillar-api'].seed };
-  const config = { ...readPillarApiConfig(env), httpHost: '127.0.0.1', httpPort: await findFreePort() };
+  // There are no streams or keyring to compare the store with.
+  const config = {
+    ...readPillarApiConfig(env),
+    storeRestored: true,
+    httpHost: '127.0.0.1',
+    httpPort: await findFreePort(),
+  };
   const stopping = new AbortController();
   const outcome = waitForHandover(config, logger, stopping.signal).then(
     async (server) => {
