@@ -103,7 +103,7 @@ export const CHECKLIST: readonly ChecklistItem[] = [
         ({ code }) => code === 'no_guard',
         (hosts) =>
           advise(
-            `States can run without their pillars on ${hosts}. Run a current installer there, which adds the guard (docs/salt/salt-master.md#the-guard).`,
+            `States can run without their pillars on ${hosts}. Run a current installer there, which adds the guard (docs/salt/salt-master.md#4-guard-the-states).`,
           ),
       ),
       describeMasterHosts(masters, isUndetermined('the guard'), (hosts) =>
