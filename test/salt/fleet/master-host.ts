@@ -23,20 +23,22 @@ export type HostOptions = {
   colonnade?: object;
   /** With a key, the host seals its requests, and uses an identity instead of the master's token. */
   bridgeKey?: string | undefined;
+  /** The sources that the module is loaded from, instead of this checkout. */
+  release?: string;
 };
 
 /** Starts `master_host.py` in a new folder, whose name becomes the host's. */
 export async function startMasterHost(
   dir: string,
   servers: FleetServers,
-  { bridgeKey, ...changes }: HostOptions = {},
+  { bridgeKey, release = REPO_ROOT, ...changes }: HostOptions = {},
 ) {
   const python = await ensureVenv('cryptography', ['cryptography==50.0.2', 'redis==8.1.0'], '3.14');
   const keys = path.join(dir, 'minions');
   await mkdir(keys, { recursive: true });
   const defaults = await configure(dir, servers, bridgeKey);
   const opts = { ...defaults, ...changes.opts, colonnade: { ...defaults.colonnade, ...changes.colonnade } };
-  const args = [path.join(REPO_ROOT, 'infra/salt/colonnade_salt'), JSON.stringify(opts)];
+  const args = [path.join(release, 'infra/salt/colonnade_salt'), JSON.stringify(opts)];
   let log = '';
   const launch = () => {
     const child = spawn(python, ['-B', path.join(import.meta.dirname, 'master_host.py'), ...args]);
