@@ -9,30 +9,36 @@ import {
   remainingMs,
   withNewDeadline,
 } from '@colonnade/contracts';
-import { searchAudit } from './search.ts';
+import { type ExplainedCursor, formatExplainedCursor, parseExplainedCursor } from './explained-cursor.ts';
+import { iterateAuditPages, searchAudit } from './search.ts';
 
 type Requester = Pick<Bus, 'request'>;
 type SearchQuery = Parameters<typeof searchAudit>[1];
 type ExplainedPage = Awaited<ReturnType<typeof searchAudit>> & { filter_note?: string };
 
-/** A cursor begins with these words if no page so far had a record, and if the search ignores letter case. */
-const CURSOR_PATTERN = /^(empty )?(any-case )?(.*)$/su;
 const MAX_PROBE_MS = 3 * LIMITS.auditSearchMs;
 
 /** @throws the same errors as `searchAudit` */
 export async function searchAuditWithNote(
   bus: Requester,
-  { after: cursor, ...query }: SearchQuery,
+  { after, ...query }: SearchQuery,
   call: CallContext,
 ): Promise<ExplainedPage> {
-  const [, empty, anyCase, after] = CURSOR_PATTERN.exec(cursor ?? '') ?? [];
-  const search = { ...query, ...(anyCase && { any_case: true }) };
+  return await searchFrom(bus, query, parseExplainedCursor(after), call);
+}
+
+async function searchFrom(
+  bus: Requester,
+  query: SearchQuery,
+  { after, isEmpty: wasEmpty, ignoresCase }: ExplainedCursor,
+  call: CallContext,
+): Promise<ExplainedPage> {
+  const search = { ...query, ...(ignoresCase && { any_case: true }) };
   const page = await searchAudit(bus, { ...search, ...(after && { after }) }, call);
-  const wasEmpty = cursor === undefined || empty !== undefined;
   const isEmpty = wasEmpty && page.items.length === 0;
-  const next = page.next && `${isEmpty ? 'empty ' : ''}${anyCase ?? ''}${page.next}`;
+  const next = formatExplainedCursor({ after: page.next, isEmpty, ignoresCase });
   if (!isEmpty || next)
-    return { ...page, next, ...(anyCase && wasEmpty && !isEmpty && { filter_note: OTHER_CASE_NOTE }) };
+    return { ...page, next, ...(ignoresCase && wasEmpty && !isEmpty && { filter_note: OTHER_CASE_NOTE }) };
   // Programs search by UID, often in vain, and should not have to wait for an explanation.
   if (query.uid !== undefined) return page;
   const probeCall = withNewDeadline(Math.min(MAX_PROBE_MS, remainingMs(call) / 3), call);
@@ -40,8 +46,8 @@ export async function searchAuditWithNote(
     // The result is complete without its explanation.
     hasMatch(bus, search, filter, probeCall).catch(() => undefined),
   );
-  if (anyCase || !mayBeOtherCase) return { ...page, filter_note: note };
-  const retry = await searchAuditWithNote(bus, { ...query, after: 'empty any-case ' }, call);
+  if (ignoresCase || !mayBeOtherCase) return { ...page, filter_note: note };
+  const retry = await searchFrom(bus, query, { isEmpty: true, ignoresCase: true }, call);
   return { ...page, ...retry, unverified: Math.max(page.unverified, retry.unverified) };
 }
 
@@ -53,11 +59,10 @@ async function hasMatch(
 ): Promise<boolean | undefined> {
   const { since, until, any_case } = search;
   const probe = { since, until, any_case, [filter]: search[filter], limit: 1 };
-  let after: string | undefined;
-  while (remainingMs(call) > 0) {
-    const { items, next } = await searchAudit(bus, { ...probe, after }, call);
+  if (remainingMs(call) <= 0) return undefined;
+  for await (const { items, next } of iterateAuditPages(bus, probe, call)) {
     if (items.length > 0 || next === undefined) return items.length > 0;
-    after = next;
+    if (remainingMs(call) <= 0) break;
   }
   return undefined;
 }

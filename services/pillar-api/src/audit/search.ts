@@ -37,6 +37,23 @@ export async function searchAudit(bus: Requester, query: SearchQuery, call: Call
   return { ...page, ...coverage };
 }
 
+/**
+ * Yields the pages of a search, all within the call's deadline. A page can be empty without being the last.
+ * @throws the same errors as `searchAudit`
+ */
+export async function* iterateAuditPages(
+  bus: Requester,
+  query: SearchQuery,
+  call: CallContext,
+): AsyncGenerator<AuditPage> {
+  let { after } = query;
+  do {
+    const page = await searchAudit(bus, { ...query, after }, call);
+    yield page;
+    after = page.next;
+  } while (after !== undefined);
+}
+
 async function searchBothLogs(
   bus: Requester,
   { after, ...search }: SearchQuery,

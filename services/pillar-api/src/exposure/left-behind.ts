@@ -10,7 +10,7 @@ import {
   withNewDeadline,
 } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
-import { searchAudit } from '../audit/search.ts';
+import { iterateAuditPages } from '../audit/search.ts';
 import { hasExpired, readCredentialMetadata } from '../identity/credentials.ts';
 import { toSubscriber } from '../subscriptions/subscriber.ts';
 import { describeAuditGaps } from './secrets.ts';
@@ -31,16 +31,13 @@ export async function findLeftBehind(
   const searchCall = withNewDeadline(Math.min(MAX_SEARCH_MS, remainingMs(call) / 2), call);
   const sentences = new Set<string>();
   const search = async (resource: string) => {
-    let after: string | undefined;
-    do {
-      const query = { ...LEFT_BEHIND_FILTER, resource, limit: LIMITS.pageRows, after };
-      const page = await searchAudit(bus, query, searchCall);
+    const query = { ...LEFT_BEHIND_FILTER, resource, limit: LIMITS.pageRows };
+    for await (const page of iterateAuditPages(bus, query, searchCall)) {
       for (const sentence of await describeLeftBehind(store, page.items, names)) sentences.add(sentence);
       for (const gap of describeAuditGaps(page)) sentences.add(gap);
-      after = page.next;
-      const coverage = after === undefined ? describeAuditCoverage(page) : undefined;
+      const coverage = page.next === undefined ? describeAuditCoverage(page) : undefined;
       if (coverage !== undefined) sentences.add(`This list may be incomplete, because ${coverage}.`);
-    } while (after !== undefined);
+    }
   };
   try {
     for (const resource of RESOURCES) await search(resource);
