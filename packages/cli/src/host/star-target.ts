@@ -7,7 +7,8 @@ import {
   getStarCollectionId,
 } from '@colonnade/contracts';
 import type { ConversionResult, StoredCollection } from '@colonnade/estate-files';
-import { fromPlain, stringifyOrdered, valuesEqual, valuesEqualWithKeyOrder } from '@colonnade/value';
+import { fromPlain, valuesEqual, valuesEqualWithKeyOrder } from '@colonnade/value';
+import { listMarkers } from '@colonnade/value/outline';
 import { searchPillars } from '../search-pillars.ts';
 import type { Session } from '../session.ts';
 
@@ -90,5 +91,6 @@ function isSamePlainValue(existing: StoredPillar, record: PillarRecord): boolean
 }
 
 function hasSecret({ is_secret, outline }: StoredPillar): boolean {
-  return outline === undefined ? is_secret : /\{"!(?:secret|generate)":/u.test(stringifyOrdered(outline));
+  if (outline === undefined) return is_secret;
+  return listMarkers(outline).some(({ tag }) => tag === '!secret' || tag === '!generate');
 }
