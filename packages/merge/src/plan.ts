@@ -22,7 +22,10 @@ export type EstateLookup = {
   tree(): CollectionTree;
   /** The pillars of one pillarenv. */
   scope(pillarenv: string): readonly PillarRecord[];
-  /** True until the store is migrated. Its inventories don't name their absent grains yet. */
+  /**
+   * True until the store is migrated. Its inventories don't name their absent grains yet, and nothing has checked that
+   * the rank of `MASTER.secrets` keeps its minions' values.
+   */
   isUnmigrated?(): boolean;
 };
 
@@ -63,7 +66,8 @@ export function planMerge(
   requireAuthorizedMaster(master, request.tokenId);
   if (minion === undefined) return { kind: 'unknown_minion', onUnknownMinion: master.onUnknownMinion };
   const allowedEnvs = policy === 'trust' ? undefined : master.envs;
-  const { envs, scopes } = resolveScopes(request.pillarenv, minion, tree, allowedEnvs);
+  const isMigrated = !view.isUnmigrated?.();
+  const { envs, scopes } = resolveScopes(request.pillarenv, minion, tree, allowedEnvs, isMigrated);
   const forbidden = findForbiddenEnv(envs, { master, minion, tree, task: view.task, nowMs }, policy);
   if (forbidden !== undefined) {
     const prefix = envs.length > 1 ? `${JSON.stringify(clipText(forbidden, MAX_QUOTED_CHARS))}: ` : '';
@@ -72,7 +76,7 @@ export function planMerge(
     });
   }
   const readFacts = () => view.inventory(minion.master, minion.id)?.facts as InventoryFacts | undefined;
-  if (!view.isUnmigrated?.()) assertMembershipsDecided(minion, tree, readFacts);
+  if (isMigrated) assertMembershipsDecided(minion, tree, readFacts);
   const collections = withAncestors(minion.collections, tree);
   return { kind: 'merged', envs, scopes, merged: mergeScopes(scopes, view.scope), collections };
 }

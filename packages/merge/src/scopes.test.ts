@@ -87,3 +87,23 @@ test('a broken tree causes an error rather than a shortened branch', () => {
     );
   }
 });
+
+test("ranks only the master's own secrets below every other collection, and only within auto", () => {
+  const secretsTree = createCollectionTree(
+    ['db', 'm1.secrets', 'm2.secrets', 'web'].map((id) => {
+      return { id, name: id, parentId: id === 'm1.secrets' ? 'web' : undefined, owner: 'ann', tick: 1 };
+    }),
+  );
+  const member = { ...minion, collections: ['db', 'm1.secrets', 'm2.secrets'] };
+  const resolve = (pillarenv: string, isRanked?: boolean) =>
+    resolveScopes(pillarenv, member, secretsTree, undefined, isRanked)
+      .scopes.filter((scope) => scope !== OWN_SCOPE)
+      .map((scope) => scope.replaceAll(/collection:|;user:ann/gu, ''));
+  assert.deepEqual(resolve('auto'), ['base', 'm1.secrets', 'db', 'web', 'm2.secrets']);
+  assert.deepEqual(resolve('auto', false), ['base', 'db', 'web', 'm1.secrets', 'm2.secrets']);
+  assert.deepEqual(resolve('collection:db;user:ann,collection:m1.secrets;user:ann'), [
+    'db',
+    'web',
+    'm1.secrets',
+  ]);
+});

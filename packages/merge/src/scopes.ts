@@ -3,6 +3,7 @@ import {
   collectionEnv,
   getStarCollectionId,
   LIMITS,
+  LOOKUP_COLLECTION_SUFFIX,
   minionEnv,
   parseEnv,
 } from '@colonnade/contracts';
@@ -24,9 +25,11 @@ type RequestedScopes = { envs: readonly string[]; scopes: readonly string[] };
  * scope comes last if `base` is requested, and the collection for its master's `'*'` comes right after `base`.
  *
  * `auto` expands to `base` and the minion's collections, in order. Within `auto`, a scope's first position counts, so
- * that a parent never overrides a child in another branch. Any other names come after these.
+ * that a parent never overrides a child in another branch. The exception is the master's `MASTER.secrets`, which comes
+ * right after `base`, because all of its minions share it. Any other names come after these.
  * @param masterEnvs the master's plain environments. With `auto`, other plain names are ignored. If undefined, all names
  * count.
+ * @param isRanked if false, `MASTER.secrets` keeps its place among the memberships, as it does in an unmigrated store
  * @throws ColonnadeError `bad_request` for more names than LIMITS.envsPerRequest
  */
 export function resolveScopes(
@@ -34,6 +37,7 @@ export function resolveScopes(
   minion: Pick<MinionRecord, 'master' | 'id' | 'collections'>,
   tree: CollectionTree,
   masterEnvs?: readonly string[],
+  isRanked = true,
 ): RequestedScopes {
   const requestedEnvs = pillarenv.split(',');
   if (requestedEnvs.length > LIMITS.envsPerRequest) {
@@ -50,9 +54,21 @@ export function resolveScopes(
   const envs = [...autoEnvs, ...extraEnvs];
   const expandEnv = (env: string) => [...listBranchScopes(env, tree), env];
   const expandExtraEnv = (env: string) => (env === BASE_ENV ? listBaseScopes(minion, tree) : expandEnv(env));
-  const scopes = [...new Set(autoEnvs.flatMap(expandEnv)), ...extraEnvs.flatMap(expandExtraEnv)];
+  const autoScopes = [...new Set(autoEnvs.flatMap(expandEnv))];
+  const scopes = [
+    ...(isRanked ? rankSecretsLowest(autoScopes, minion.master, tree) : autoScopes),
+    ...extraEnvs.flatMap(expandExtraEnv),
+  ];
   if (envs.includes(BASE_ENV)) scopes.push(minionEnv(minion.id, minion.master));
   return { envs, scopes: dedupeKeepingLast(scopes) };
+}
+
+/** Moves only that one scope, so that its ancestors keep their rank among the other collections. */
+function rankSecretsLowest(autoScopes: string[], master: string, tree: CollectionTree): string[] {
+  const collection = tree.get(master + LOOKUP_COLLECTION_SUFFIX);
+  if (collection === undefined) return autoScopes;
+  const scope = collectionEnv(collection.id, collection.owner);
+  return autoScopes.includes(scope) ? [...new Set([BASE_ENV, scope, ...autoScopes])] : autoScopes;
 }
 
 /** Some masters ask only for `base`, as Salt.Box's do, and would otherwise miss an imported `'*'`. */

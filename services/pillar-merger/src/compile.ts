@@ -103,7 +103,7 @@ export function compileForHooks(
   // hook must not change the policies.
   if (collections.length > 0 || view.master(master)?.serve === 'generation')
     compiled.pillar[COLLECTIONS_PILLAR_PATH] = collections;
-  const lookupDigest = digestLookupSecrets(plan.scopes.map(view.scope));
+  const lookupDigest = digestLookupSecrets(view, request, plan.scopes);
   if (lookupDigest !== undefined) compiled.pillar[LOOKUP_DIGEST_KEY] = { secrets: lookupDigest };
   return { compiled, merged, keys, collections, grains };
 }

@@ -85,7 +85,7 @@ export function dekWrapAad(kid: string, dataAad: string): string {
 }
 
 /**
- * The collection for the `'*'` of a master's imported pillar tree. Rules apply in order of ID, so it comes right after
- * `base`, and every other collection overrides it.
+ * The collection for the `'*'` of a master's imported pillar tree. Rules apply in order of ID, so every other
+ * collection overrides it, apart from `MASTER.secrets`.
  */
 export const getStarCollectionId = (master: string): string => `0--${master}`;

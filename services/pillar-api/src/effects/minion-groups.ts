@@ -42,7 +42,11 @@ export function createMinionGrouper(sides: BeforeAfter<ComparisonSide>, changed:
     master?: string,
   ): MinionGroup {
     const [before, after] = mapBeforeAfter(sides, ({ tree, envs }, i) => {
-      const minion = { master: '', id: '', collections: collections[i].filter((id) => tree.get(id)) };
+      const minion = {
+        master: master ?? '',
+        id: '',
+        collections: collections[i].filter((id) => tree.get(id)),
+      };
       const masterEnvs = master === undefined ? undefined : (envs.get(master) ?? []);
       const requestedEnv = env === undefined ? AUTO_ENV : `${AUTO_ENV},${env}`;
       return resolveScopes(requestedEnv, minion, tree, masterEnvs).scopes.filter(hasLayers);

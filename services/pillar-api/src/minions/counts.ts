@@ -132,14 +132,14 @@ async function readByScope<T>(store: Estate['store'], name: string, pick: (pilla
 
 /**
  * Returns a function that lists a minion's scopes in merge order. The shared scopes are computed once for each distinct
- * set of memberships.
+ * master and set of memberships.
  */
 function createScopeFinder(pillarenv: string, tree: CollectionTree): (minion: MinionRecord) => string[] {
   const byMemberships = new Map<string, readonly string[]>();
   return (minion) => {
     // A collection may have been created since the tree was read.
     const collections = minion.collections.filter((id) => tree.get(id) !== undefined);
-    const key = collections.join(',');
+    const key = `${minion.master} ${collections.join(',')}`;
     const shared =
       byMemberships.get(key) ??
       resolveScopes(pillarenv, { ...minion, collections }, tree).scopes.slice(0, -1);

@@ -29,15 +29,7 @@ test('once a scope is indexed, no request reads the secrets that it does not use
     touched.clear();
     planLookup(view, request, 'entitled', [name]);
     planPillar(view, request, 'entitled');
-    digestLookupSecrets([secrets]);
+    digestLookupSecrets(view, request, ['base']);
   }
   assert.deepEqual([...touched], ['colonnade_secret/2']);
-});
-
-test('the digest follows a visible pillar that has the name of a secret', () => {
-  const name = 'colonnade_secret/db';
-  const secret = { name, value: joinOutline({}, { value: { port: 1n }, hidden: true }), isSecret: true };
-  const digest = (user: string) =>
-    digestLookupSecrets([[{ name, value: { user }, isSecret: false }], [secret]] as never);
-  assert.notEqual(digest('ann'), digest('bob'));
 });

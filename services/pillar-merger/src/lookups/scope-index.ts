@@ -16,6 +16,25 @@ export function memoize<K extends object, V>(compute: (key: K) => V): (key: K) =
   };
 }
 
+type ScopeTrie<V> = { value?: V; next: WeakMap<Scope, ScopeTrie<V>> };
+
+/** Like `memoize`, for a list of scopes. A result is dropped along with any of them. */
+export function memoizeByScopes<V>(
+  compute: (scopes: readonly Scope[]) => V,
+): (scopes: readonly Scope[]) => V {
+  const root: ScopeTrie<V> = { next: new WeakMap() };
+  return (scopes) => {
+    let node = root;
+    for (const scope of scopes) {
+      const child: ScopeTrie<V> = node.next.get(scope) ?? { next: new WeakMap() };
+      node.next.set(scope, child);
+      node = child;
+    }
+    node.value ??= compute(scopes);
+    return node.value;
+  };
+}
+
 export const listLookupSecrets = memoize((scope: Scope) => scope.filter(isReadableLookupSecret));
 
 export const listOrdinaryPillars = memoize((scope: Scope) =>
