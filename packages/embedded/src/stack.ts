@@ -23,6 +23,8 @@ import type { ReportProgress } from './servers/tools.ts';
 import { type ServiceProcess, startService } from './service-process.ts';
 import { holdStablePorts, releasePort } from './stable-ports.ts';
 
+export const getStorePath = (dir: string): string => path.join(dir, 'estate', 'estate.sqlite');
+
 export type StackOptions = {
   /** The folder for the whole installation: secrets, store, streams and logs. */
   dir: string;
@@ -145,7 +147,7 @@ export async function startStack(options: StackOptions): Promise<Stack> {
     });
     return announce(name, service);
   };
-  const storePath = path.join(dir, 'estate', 'estate.sqlite');
+  const storePath = getStorePath(dir);
   const auditLog = path.join(dir, 'audit', 'audit.log');
   const hooksDir = path.join(dir, 'hooks.d');
   const launchMerger = (index: number) =>

@@ -27,7 +27,7 @@ import { readRedisUsers, watchRedisUsers } from './redis-users.ts';
 import { loadSample } from './sample/load.ts';
 import type { RunningServer } from './servers/index.ts';
 import type { ServiceProcess } from './service-process.ts';
-import { type Stack, startStack } from './stack.ts';
+import { getStorePath, type Stack, startStack } from './stack.ts';
 
 const DEMO_MINION = { master: 'salt-east', minionId: 'shop-1.example' };
 
@@ -51,6 +51,8 @@ export type StartOptions = {
   env: NodeJS.ProcessEnv;
   /** How the user invokes the CLI, such as `npx colonnade`. */
   command: string;
+  /** Runs before any service has migrated its data, while an earlier release can still start on the folder. */
+  checkStore(file: string): Promise<void>;
 };
 
 const STOP_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
@@ -69,6 +71,7 @@ export async function start(options: StartOptions): Promise<void> {
     process.stderr.write(`[${((performance.now() - startedMs) / 1000).toFixed(1).padStart(5)} s] ${text}\n`);
   await using cleanup = new AsyncDisposableStack();
   const dir = await prepareFolder(options, cleanup);
+  await options.checkStore(getStorePath(dir));
   const ignored = listIgnoredSettings(env);
   if (ignored.length > 0) report(`ignoring settings that this command manages itself: ${ignored.join(', ')}`);
   const signals = watchSignals();

@@ -13,10 +13,12 @@ export {
   openEstateReader,
   openEstateStore,
   parseEstateLocation,
+  readRankInputs,
   readStoreInstallationId,
 } from './location.ts';
 export { createEstateDateStore, createExpectedServiceStore, type MetadataStore } from './metadata.ts';
 export { createAbsentGrainMigration } from './migrations/absent-grains.ts';
+export { hasSecretsCollection, RANKED_SINCE_KEY } from './migrations/secrets-rank.ts';
 export type { MongoAccessReport } from './mongo/inspect.ts';
 export {
   inspectMongoAccess,

@@ -1,12 +1,14 @@
+import type { RankInputs } from './migrations/secrets-rank.ts';
 import {
   needsMongoMigration,
   openMongoReader,
   openMongoStore,
   readMongoInstallationId,
+  readMongoRankInputs,
 } from './mongo/on-demand.ts';
 import type { MongoOptions } from './mongo/options.ts';
 import type { EstateReader, EstateStore } from './port.ts';
-import { readSqliteInstallationId } from './sqlite/archive.ts';
+import { readSqliteInstallationId, readSqliteRankInputs } from './sqlite/archive.ts';
 import { needsSqliteMigration } from './sqlite/migrate.ts';
 import { openSqliteReader, openSqliteStore } from './sqlite/store.ts';
 
@@ -52,6 +54,14 @@ export function readStoreInstallationId(location: EstateLocation): Promise<strin
   return location.kind === 'sqlite'
     ? readSqliteInstallationId(location.path)
     : readMongoInstallationId(location);
+}
+
+/**
+ * Reads what `describeRankChanges` needs from an estate of any release. Changes nothing.
+ * @throws ColonnadeError `unavailable` | `misconfigured`
+ */
+export function readRankInputs(location: EstateLocation): Promise<RankInputs> {
+  return location.kind === 'sqlite' ? readSqliteRankInputs(location.path) : readMongoRankInputs(location);
 }
 
 /**

@@ -3,10 +3,11 @@ import type { LastSeenDateStore } from '@colonnade/service-kit/date-guard';
 
 export const EXPECTED_SERVICE_PREFIX = 'expected:';
 
-/** A copy keeps only `installation` and `veto-hook`. A new incarnation clears the expected services. */
+/** A copy keeps only `installation`, `veto-hook` and `secrets-ranked-since`. A new incarnation clears the expected services. */
 export type MetadataName =
   | 'installation'
   | 'veto-hook'
+  | 'secrets-ranked-since'
   | 'last-date'
   | `${typeof EXPECTED_SERVICE_PREFIX}${string}`;
 

@@ -1,4 +1,4 @@
-import { isLiveTask, parseEnv } from '@colonnade/contracts';
+import { isLiveTask, minionEnv, parseEnv } from '@colonnade/contracts';
 import type { MasterRecord, MinionRecord, TaskRecord } from '@colonnade/contracts/records';
 import { BASE_ENV } from './scopes.ts';
 import type { CollectionTree } from './tree.ts';
@@ -27,8 +27,23 @@ export function findForbiddenEnv(
   policy: PillarenvPolicy,
 ): string | undefined {
   if (policy === 'trust') return undefined;
-  const branches = new Set(requester.minion.collections.flatMap((id) => requester.tree.branch(id)));
+  const branches = collectBranches(requester);
   return envs.find((env) => !isEntitled(env, requester, branches));
+}
+
+/** Returns a function that tells whether any request of the minion can merge a scope. */
+export function createScopeFilter(
+  requester: PillarRequester,
+  policy: PillarenvPolicy,
+): (pillarenv: string) => boolean {
+  if (policy === 'trust') return () => true;
+  const ownScope = minionEnv(requester.minion.id, requester.minion.master);
+  const branches = collectBranches(requester);
+  return (pillarenv) => pillarenv === ownScope || isEntitled(pillarenv, requester, branches);
+}
+
+function collectBranches({ minion, tree }: PillarRequester): Set<string> {
+  return new Set(minion.collections.flatMap((id) => tree.branch(id)));
 }
 
 function isEntitled(env: string, requester: PillarRequester, branches: ReadonlySet<string>): boolean {

@@ -1,6 +1,15 @@
 export { buildPillar } from './build-pillar.ts';
 export { mergeValues, traceMerge } from './deep-merge.ts';
-export { PILLARENV_POLICIES, type PillarenvPolicy } from './entitlement.ts';
+export {
+  type DeliveryWay,
+  getDeliveryWay,
+  isHiddenKey,
+  listReferencedNames,
+  listRequestableRecords,
+  listSecretSourceNames,
+  withReferencedRecords,
+} from './delivery.ts';
+export { createScopeFilter, PILLARENV_POLICIES, type PillarenvPolicy } from './entitlement.ts';
 export { type LayeredPillarKey, resolveMergeStrategy, toLayeredPillarKeys } from './layers.ts';
 export { type MergedKey, type MergedRecords, mergeScopes } from './merge-scopes.ts';
 export {
@@ -15,7 +24,6 @@ export { getInventoryGrains, listGrainPaths, listPillarGrainPaths, pickGrains } 
 export {
   dropUnreferencedHiddenKeys,
   hasOutlineLayer,
-  isHiddenKey,
   needsDecryption,
 } from './outlines/needed-keys.ts';
 export { createOutlineResolver, type OutlineResolution, type OutlineResolver } from './outlines/resolve.ts';
@@ -25,6 +33,7 @@ export { describeStop, isStopActive, listStopReferences } from './outlines/stops
 export { isCycleOrOverLimit, type MarkerProblem, toResolveError } from './outlines/unresolvable.ts';
 export { type EstateLookup, type MergePlan, planMerge, requireAuthorizedMaster } from './plan.ts';
 export { hasPolicyDefinitions, withPolicies } from './policies.ts';
+export { assertRankKeepsValues, describeRankChanges, type RankedEstate } from './rank-changes.ts';
 export {
   type CandidateMinion,
   getInventoryFact,

@@ -132,6 +132,7 @@ export type HypotheticalState = {
   collections?: readonly string[] | undefined;
   /** Past versions of scopes. If given, no other scope is read. */
   past?: readonly PastScopeContents[] | undefined;
+  before_migration?: boolean | undefined;
 };
 
 /** A record as an unsaved change would leave it, with the index of that change. Only the caller knows its value. */
@@ -144,7 +145,7 @@ type UnsavedRecord = PillarRecord & { change: number };
  */
 function createOverlayView(
   view: EstateLookup,
-  { changes = [], collections, past }: HypotheticalState,
+  { changes = [], collections, past, before_migration: isBeforeMigration }: HypotheticalState,
 ): EstateLookup {
   const scope = past === undefined ? view.scope : createPastScopeReader(past);
   const byScope = Map.groupBy(changes.entries(), ([, { pillarenv }]) => pillarenv);
@@ -153,6 +154,7 @@ function createOverlayView(
     minion: (master, id) => overrideMemberships(view.minion(master, id), collections),
     // Hypothetical memberships don't come from rules, and today's inventory says nothing about the past.
     ...((collections ?? past) && { inventory: () => undefined }),
+    ...(isBeforeMigration && { isUnmigrated: () => true }),
     scope: (pillarenv) => (byScope.get(pillarenv) ?? []).reduce(applyChange, scope(pillarenv)),
   };
 }

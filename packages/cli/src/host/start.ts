@@ -69,7 +69,8 @@ export const startCommand = defineCommand({
     requireFullPackage('"colonnade start"');
     const embedded = await import('@colonnade/embedded/start');
     try {
-      await embedded.start({ ...startOptions, json, env, command: getCliInvocation(env) });
+      const checkStore = (file: string) => checkRank(file, env);
+      await embedded.start({ ...startOptions, json, env, command: getCliInvocation(env), checkStore });
       return 0;
     } catch (error) {
       for (const line of (error instanceof Error ? error.message : String(error)).split('\n')) out.note(line);
@@ -77,6 +78,17 @@ export const startCommand = defineCommand({
     }
   },
 });
+
+/** pillar-api makes the same check, but only after the other services have migrated their own data. */
+async function checkRank(file: string, env: NodeJS.ProcessEnv): Promise<void> {
+  const { needsMigration, readRankInputs } = await import('@colonnade/estate-store');
+  const location = { kind: 'sqlite', path: file } as const;
+  if (env.STORE_RESTORED === 'true' || !(await needsMigration(location))) return;
+  const { assertRankKeepsValues } = await import('@colonnade/merge');
+  const wayForward =
+    'Start the release that you used before, fix these records, and then start this one again';
+  assertRankKeepsValues(await readRankInputs(location), wayForward);
+}
 
 /** Returns what the user should type to run the CLI from this folder. */
 function getCliInvocation(env: NodeJS.ProcessEnv): string {

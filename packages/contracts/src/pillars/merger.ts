@@ -124,6 +124,8 @@ export const mergerExplain = defineEndpoint({
      */
     past: z.array(zPastScopeContents).optional(),
     former: zPastMemberships.optional(),
+    /** Merges by the rules from before the store was migrated. */
+    before_migration: z.boolean().optional(),
   }),
   response: zExplanation,
 });

@@ -44,6 +44,7 @@ import { describeMissingFolders, listFoldersToRestore } from './folders.ts';
 import { recordInOperatorSecret, restoreInCluster } from './kubernetes.ts';
 import { type BackupManifest, LAST_BACKUP_FILE, readManifest, verifyFiles } from './manifest.ts';
 import { restoreOperatorFiles } from './operator-files.ts';
+import { formatRankWarning, listBackupRankChanges } from './rank-changes.ts';
 import { computeRestoreId, RESTORE_MARK_KEY, RESUME_NOTICE } from './restore-mark.ts';
 import { requireRootKey } from './root-keys.ts';
 import { isSubscriberInboxStream, restoreStreams } from './streams.ts';
@@ -98,8 +99,10 @@ export async function restoreBackup(
     );
   if (!options.verify) await verifyFiles(dir, manifest);
   const testResult = options.verify && (await verifyByTestRestore(originalSite, dir, manifest));
+  const rankChanges = await listBackupRankChanges(dir);
+  if (rankChanges.length > 0) originalSite.print(formatRankWarning(rankChanges, manifest));
   const site = unprotects ? await writePlainRootKeys(originalSite, options.confirm) : originalSite;
-  await using cleaned = await cleanUpTrialBackup(site, dir, manifest);
+  await using cleaned = await cleanUpTrialBackup(site, dir, manifest, rankChanges.length > 0);
   await (site.config.kubernetes
     ? restoreInCluster(site, cleaned.dir, manifest, options.verify)
     : restoreOnHosts(site, cleaned.dir, manifest, { ...options, unprotects }));

@@ -9,6 +9,7 @@ import { loadRootKeys } from '../root-key/keys.ts';
 import { openSecrets } from '../secrets.ts';
 import { callApi } from '../servers/http.ts';
 import { ESTATE_FILE } from './manifest.ts';
+import { listBackupRankChanges } from './rank-changes.ts';
 
 const TIMEOUT_MS = 60_000;
 /** pillar-api rate-limits requests that have no valid token. */
@@ -58,7 +59,12 @@ export async function verifySignInToRestoredCopy(
     name: 'pillar-api',
     portVariable: 'HTTP_PORT',
     logFile: path.join(workDir, 'pillar-api.log'),
-    env: { ...commonEnv, HTTP_HOST: '127.0.0.1', STORE_PATH: path.join(workDir, ESTATE_FILE) },
+    env: {
+      ...commonEnv,
+      HTTP_HOST: '127.0.0.1',
+      STORE_PATH: path.join(workDir, ESTATE_FILE),
+      ...((await listBackupRankChanges(workDir)).length > 0 && { STORE_RESTORED: 'true' }),
+    },
   });
   const useToken = async (): Promise<void> => {
     const token = bootstrapToken ?? (await signInWithRootKey(site, api.url)).token;

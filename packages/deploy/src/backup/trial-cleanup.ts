@@ -20,27 +20,39 @@ export function discardTrialToken({ secrets }: Installation, { trial }: BackupMa
     secrets.remove('admin-token');
 }
 
-/** Returns a copy of a trial's backup without the unused sample, and any other backup as it is. Never changes the backup itself. */
+/**
+ * Returns a copy of a trial's backup without the unused sample, and any other backup as it is. Never changes the backup itself.
+ * @param mustMigrate return a copy with a migrated estate in any case, because pillar-api would refuse to migrate it
+ */
 export async function cleanUpTrialBackup(
   site: Installation,
   dir: string,
   manifest: BackupManifest,
+  mustMigrate = false,
 ): Promise<CleanedBackup> {
-  const unchanged = { dir, notes: [], [Symbol.asyncDispose]: async () => {} };
-  if (!manifest.trial?.has_sample) return unchanged;
+  const keepSample = async (): Promise<CleanedBackup> =>
+    mustMigrate
+      ? await writeEditedCopy(dir, manifest, migrateEstate)
+      : { dir, notes: [], [Symbol.asyncDispose]: async () => {} };
+  if (!manifest.trial?.has_sample) return await keepSample();
   try {
-    return await writeCleanedCopy(site, dir, manifest);
+    return await writeEditedCopy(dir, manifest, (file) => dropSample(site, file, manifest));
   } catch (error) {
     // The backup may be all that is left of the trial, so the restore continues.
     const note = `warning: the sample estate could not be dropped: ${getErrorMessage(error)}. Delete its masters and pillars before you connect real minions`;
-    return { ...unchanged, notes: [note] };
+    return { ...(await keepSample()), notes: [note] };
   }
 }
 
-async function writeCleanedCopy(
-  site: Installation,
+async function migrateEstate(file: string): Promise<string[]> {
+  await using _store = await openSqliteStore({ path: file });
+  return [];
+}
+
+async function writeEditedCopy(
   dir: string,
   manifest: BackupManifest,
+  editEstate: (file: string) => Promise<string[]>,
 ): Promise<CleanedBackup> {
   await using resources = new AsyncDisposableStack();
   const copy = resources.use(await createTempDir());
@@ -49,7 +61,7 @@ async function writeCleanedCopy(
   for (const name of Object.keys(manifest.files))
     await copyFile(path.join(dir, name), name === ESTATE_FILE ? workFile : path.join(copy.dir, name));
   await chmod(workFile, 0o600);
-  const notes = await dropSample(site, workFile, manifest);
+  const notes = await editEstate(workFile);
   // A restore sends only the main file, and a copy has nothing in a write-ahead log.
   await copyStore(
     { kind: 'sqlite', path: workFile },

@@ -1,4 +1,4 @@
-// Stops an upgrade after which a minion would get no pillar. The checks ask the release that is still running.
+// Stops an upgrade after which a minion would get no pillar, or another value. The checks ask the release that is still running.
 import { ColonnadeError } from '@colonnade/contracts';
 import { retry } from '@colonnade/service-kit/retry';
 import { DOCTOR_KEY_FILE } from '../config/sign-in.ts';
@@ -7,12 +7,13 @@ import { signInAsDoctor } from '../key-sign-ins.ts';
 import { findApiUrl } from '../servers/http.ts';
 import { getErrorMessage } from '../text.ts';
 import { UPGRADE_PAGE, type Upgrade } from './plan.ts';
+import { findRankObstacles } from './rank-changes.ts';
 import { findUnknownGrainObstacles } from './unknown-grains.ts';
 
 /** Only reads. Returns a sentence for each thing that must be fixed first, including how to fix it. */
 type UpgradeCheck = (signedInSite: Installation, api: string) => Promise<string[]>;
 
-const UPGRADE_CHECKS: readonly UpgradeCheck[] = [findUnknownGrainObstacles];
+const UPGRADE_CHECKS: readonly UpgradeCheck[] = [findUnknownGrainObstacles, findRankObstacles];
 
 /** The services may be starting again, as they are after a failed backup. */
 const WAIT_MS = 60_000;
@@ -38,7 +39,7 @@ export async function checkUpgrade(
   } catch (error) {
     if (signal.aborted) throw error;
     site.print(
-      `warning: the running release cannot say whether the upgrade would fail any pillars: ${getErrorMessage(error)}`,
+      `warning: the running release cannot say whether the upgrade would fail or change any pillars: ${getErrorMessage(error)}`,
     );
     return ['upgrade without checking that every minion keeps its pillar'];
   }
@@ -46,7 +47,7 @@ export async function checkUpgrade(
   const list = obstacles.map((obstacle) => `\n- ${obstacle}`).join('');
   throw new ColonnadeError(
     'misconfigured',
-    `nothing was changed: with ${upgrade.to}, some minions would get no pillar. Fix this first, and apply again (${UPGRADE_PAGE}):${list}`,
+    `nothing was changed: with ${upgrade.to}, some minions would get no pillar, or a different value. Fix this first, and apply again (${UPGRADE_PAGE}):${list}`,
   );
 }
 

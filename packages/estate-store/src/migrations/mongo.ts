@@ -8,6 +8,7 @@ import { getPillarMaster } from '../rules/pillar-target.ts';
 import { moveHiddenData } from './mongo-12.ts';
 import { addAbsentGrains } from './mongo-absent-grains.ts';
 import { addHistoryIndexes } from './mongo-history-indexes.ts';
+import { noteRankClock } from './mongo-secrets-rank.ts';
 
 /** How long the record of an unclosed writer session is kept. A running writer keeps renewing its record. */
 const WRITER_TTL_SECONDS = 24 * 60 * 60;
@@ -106,6 +107,7 @@ export const MIGRATIONS: Readonly<Record<number, (db: Db) => Promise<void>>> = {
   },
   12: moveHiddenData,
   13: addAbsentGrains,
+  14: noteRankClock,
 };
 
 /** The schema that this release reads and writes. */

@@ -1,4 +1,5 @@
 import type { Db } from '../sqlite/connection.ts';
+import { RANKED_SINCE_KEY } from './secrets-rank.ts';
 import { listMissingParts } from './sqlite-14.ts';
 import { moveHiddenData } from './sqlite-16.ts';
 import { addAbsentGrains } from './sqlite-absent-grains.ts';
@@ -283,6 +284,8 @@ export const MIGRATIONS: Readonly<Record<number, string | ((db: Db) => void)>> =
   `,
   16: moveHiddenData,
   17: addAbsentGrains,
+  // A new estate has no row in meta yet.
+  18: `INSERT INTO metadata SELECT '${RANKED_SINCE_KEY}', CAST(tick AS TEXT) FROM meta`,
 };
 
 /** The schema that this release reads and writes. */

@@ -1,3 +1,5 @@
+import { readRankInputsFromDatabase } from '../migrations/mongo-secrets-rank.ts';
+import type { RankInputs } from '../migrations/secrets-rank.ts';
 import { readInstallationId } from '../migrations/unmigrated.ts';
 import { openConnection } from './connection.ts';
 import { ignoreServerError, isLoginRefused, waitForLogin } from './errors.ts';
@@ -61,4 +63,10 @@ export async function readMongoInstallationId(options: MongoOptions): Promise<st
 export async function needsMongoMigration(options: MongoOptions): Promise<boolean> {
   await using connection = openConnection(options);
   return await connection.use(() => hasOlderEstate(connection));
+}
+
+/** @throws ColonnadeError `misconfigured` | `unavailable` */
+export async function readMongoRankInputs(options: MongoOptions): Promise<RankInputs> {
+  await using connection = openConnection(options);
+  return await readRankInputsFromDatabase(connection);
 }

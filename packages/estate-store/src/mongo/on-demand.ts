@@ -26,3 +26,6 @@ export const readMongoInstallationId: typeof Inspect.readMongoInstallationId = a
 
 export const needsMongoMigration: typeof Inspect.needsMongoMigration = async (...args) =>
   (await import('./inspect.ts')).needsMongoMigration(...args);
+
+export const readMongoRankInputs: typeof Inspect.readMongoRankInputs = async (...args) =>
+  (await import('./inspect.ts')).readMongoRankInputs(...args);

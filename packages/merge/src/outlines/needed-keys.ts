@@ -1,15 +1,11 @@
 import { hasOutline, readOutline } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/contracts/records';
+import { isHiddenKey, listReferencedNames } from '../delivery.ts';
 import type { LayeredPillarKey } from '../layers.ts';
 
 /** Whether any layer of a name has an outline. Names without one bypass the resolver. */
 export function hasOutlineLayer({ layers }: LayeredPillarKey): boolean {
   return layers.some(({ isSecret, value }) => isSecret && hasOutline(value));
-}
-
-/** A name is hidden if any of its contributing layers is hidden. */
-export function isHiddenKey({ layers }: LayeredPillarKey): boolean {
-  return layers.some(({ isSecret, value }) => isSecret && readOutline(value)?.hidden === true);
 }
 
 /** Whether crypto-kms must decrypt a record. An outline without secret fields needs no key. */
@@ -24,7 +20,7 @@ export function dropUnreferencedHiddenKeys(keys: readonly LayeredPillarKey[]): r
   const needed = keys.filter((key) => unneeded.get(key.name) !== key);
   // The loop also visits the entries that are appended along the way.
   for (const { layers } of needed) {
-    for (const name of layers.flatMap(({ value }) => [...(readOutline(value)?.refersTo ?? [])])) {
+    for (const name of layers.flatMap(listReferencedNames)) {
       const key = unneeded.get(name);
       if (key !== undefined) needed.push(key);
       unneeded.delete(name);

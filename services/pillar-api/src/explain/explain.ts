@@ -8,7 +8,7 @@ import {
   SECRET_MASK,
   type zScopeRestore,
 } from '@colonnade/contracts';
-import type { EstateStore, VersionMetadata } from '@colonnade/estate-store';
+import { type EstateStore, RANKED_SINCE_KEY, type VersionMetadata } from '@colonnade/estate-store';
 import { toCanonicalBytes, type Value } from '@colonnade/value';
 import type { z } from 'zod';
 import { explainMergedKeys } from './merged-keys.ts';
@@ -68,7 +68,7 @@ export async function explainCurrentPillar(
  * @throws ColonnadeError see explainCurrentPillar and openPastView
  */
 export async function explainPastPillar(
-  deps: Deps & { store: Pick<EstateStore, 'readStates'> },
+  deps: Deps & { store: Pick<EstateStore, 'readStates' | 'readMetadata'> },
   currentRequest: ExplainRequest,
   resolveChanges: ResolveChanges,
   at: z.output<typeof zScopeRestore>['at'],
@@ -92,6 +92,9 @@ export async function explainPastPillar(
   const explanation = await fetchExplanation(deps, {
     ...request,
     ...withoutValues(changes),
+    ...(past.tick < Number((await deps.store.readMetadata(RANKED_SINCE_KEY)) ?? 0) && {
+      before_migration: true,
+    }),
     past: [...marksByScope].map(([pillarenv, marks]) => ({ pillarenv, pillars: marks.map(withoutVersion) })),
   });
   const marks = new Map([...marksByScope.values()].flat().map((mark) => [mark.pid, mark]));

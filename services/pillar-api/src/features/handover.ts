@@ -6,8 +6,9 @@ import { type Bus, connectService } from '@colonnade/bus';
 import { ColonnadeError, PROBLEM_MEDIA_TYPE } from '@colonnade/contracts';
 import { canRunBeside, UPGRADE_ORDER } from '@colonnade/contracts/handover';
 import { compareVersions } from '@colonnade/contracts/versions';
-import { needsMigration } from '@colonnade/estate-store';
+import { type EstateLocation, needsMigration, readRankInputs } from '@colonnade/estate-store';
 import { getEstateLocation } from '@colonnade/estate-store/settings';
+import { assertRankKeepsValues, describeRankChanges } from '@colonnade/merge';
 import { createMetrics, type Logger } from '@colonnade/service-kit';
 import { poll } from '@colonnade/service-kit/retry';
 import { VERSION } from '@colonnade/service-kit/version';
@@ -21,6 +22,8 @@ const QUIET_MS = 10_000;
 const QUIET_LISTINGS = 4;
 const POLL = { timeoutMs: Number.POSITIVE_INFINITY, pause: 250 };
 const MIGRATING = `Colonnade is being upgraded to ${VERSION}, and is about to migrate its store. Try again in a moment`;
+const RANK_WAY_FORWARD =
+  'Fix these records through a pillar-api of the previous release, which still works with this store, and then start this one again';
 
 /** It is ready, so that a rollout continues with the next process, but unfit, so that proxies prefer the others. */
 const PROBE_RESPONSES = new Map<string, object>([
@@ -44,6 +47,8 @@ export async function waitForHandover(
   const metrics = createMetrics('pillar-api');
   await using bus = await connectService('pillar-api', config, logger, metrics);
   if (!config.storeRestored) await requireOwnStore(location, bus);
+  // Fail before becoming ready, so that a rollout keeps the old processes, through which the records can be fixed.
+  if (!config.storeRestored) assertRankKeepsValues(await readRankInputs(location), RANK_WAY_FORWARD);
   let reason = MIGRATING;
   stack.use(await startWaitingServer(config, () => reason));
   let quietSinceMs = performance.now();
@@ -59,7 +64,18 @@ export async function waitForHandover(
     return quietListings >= QUIET_LISTINGS && performance.now() - quietSinceMs >= QUIET_MS;
   });
   signal?.throwIfAborted();
+  // The old processes may have written since, and another new one may have migrated the store.
+  if (await needsMigration(location)) {
+    if (config.storeRestored) await logRankChanges(location, logger);
+    else assertRankKeepsValues(await readRankInputs(location), RANK_WAY_FORWARD);
+  }
   return stack.move();
+}
+
+/** Nothing may refuse a restore. */
+async function logRankChanges(location: EstateLocation, logger: Logger): Promise<void> {
+  const changes = await readRankInputs(location).then(describeRankChanges, () => []);
+  for (const change of changes) logger.warn({ change }, 'the migration changes a value');
 }
 
 async function describeBlocker(bus: Bus): Promise<string | undefined> {

@@ -10,7 +10,7 @@ import {
 import type { PillarRecord } from '@colonnade/estate-store';
 import {
   type EstateLookup,
-  isHiddenKey,
+  getDeliveryWay,
   type MergePlan,
   mergeScopes,
   type PillarenvPolicy,
@@ -67,7 +67,7 @@ export function planLookup(
   const names = withReferencedNames(plan.scopes.map(view.scope), [MERGE_OPTIONS_PILLAR, ...wanted]);
   const listPillars = (pillarenv: string) => pickRecords(view.scope(pillarenv), names);
   const hiddenNames = toLayeredPillarKeys(mergeScopes(plan.scopes, listPillars))
-    .filter(isHiddenKey)
+    .filter((key) => getDeliveryWay(key) === 'lookup')
     .map(({ name }) => name);
   const merged = mergeScopes(plan.scopes, (pillarenv) =>
     listPillars(pillarenv).map((record) => (wanted.includes(record.name) ? toVisible(record) : record)),

@@ -1,0 +1,135 @@
+// Finds the values that would change when a store is migrated, because `MASTER.secrets` then ranks below other collections.
+import {
+  ColonnadeError,
+  collectionEnv,
+  formatShortList,
+  LOOKUP_COLLECTION_SUFFIX,
+  MERGE_OPTIONS_PILLAR,
+  minionEnv,
+} from '@colonnade/contracts';
+import type {
+  CollectionRecord,
+  MasterRecord,
+  MinionRecord,
+  PillarRecord,
+} from '@colonnade/contracts/records';
+import { type Value, valuesEqual } from '@colonnade/value';
+import { getDeliveryWay, withReferencedRecords } from './delivery.ts';
+import { toLayeredPillarKeys } from './layers.ts';
+import { mergeScopes } from './merge-scopes.ts';
+import { createOutlineResolver } from './outlines/resolve.ts';
+import { buildMinionNameFacts } from './outlines/resolver-state.ts';
+import { AUTO_ENV, resolveScopes } from './scopes.ts';
+import { createCollectionTree } from './tree.ts';
+
+type Minion = Pick<MinionRecord, 'master' | 'id' | 'collections'>;
+export type RankedEstate = {
+  collections: readonly CollectionRecord[];
+  masters: readonly Pick<MasterRecord, 'id' | 'envs'>[];
+  minions: readonly Minion[];
+  pillars: readonly PillarRecord[];
+};
+type ListPillars = (scope: string) => readonly PillarRecord[];
+
+const MAX_LISTED_MINIONS = 10;
+
+/**
+ * Returns a sentence for each pillar that would newly override one in `MASTER.secrets`, and so change what a minion gets
+ * or looks up. Nothing is decrypted, so two secrets count as different.
+ */
+export function describeRankChanges({ collections, masters, minions, pillars }: RankedEstate): string[] {
+  const tree = createCollectionTree(collections);
+  const byScope = Map.groupBy(pillars, ({ pillarenv }) => pillarenv);
+  const listPillars: ListPillars = (scope) => byScope.get(scope) ?? [];
+  const changes: { pillar: PillarRecord; minion: Minion }[] = [];
+  for (const { id: master, envs } of masters) {
+    const secrets = tree.get(master + LOOKUP_COLLECTION_SUFFIX);
+    if (secrets === undefined) continue;
+    const secretsScope = collectionEnv(secrets.id, secrets.owner);
+    const sharedNames = new Set(listPillars(secretsScope).map(({ name }) => name));
+    const findOverrides = (minion: Minion) =>
+      [AUTO_ENV, ...envs.map((env) => `${AUTO_ENV},${env}`)].flatMap((pillarenv) => {
+        const before = resolveScopes(pillarenv, minion, tree, envs, false).scopes;
+        const after = resolveScopes(pillarenv, minion, tree, envs).scopes;
+        const promoted = before
+          .slice(after.indexOf(secretsScope), before.indexOf(secretsScope))
+          .flatMap(listPillars)
+          .filter(({ name }) => sharedNames.has(name));
+        return promoted.length === 0 ? [] : keepEffective(promoted, minion, { before, after }, listPillars);
+      });
+    const overridesByGroup = new Map<string, Set<PillarRecord>>();
+    for (const minion of minions.filter((other) => other.master === master)) {
+      const group = `${minion.collections} ${byScope.has(minionEnv(minion.id, master)) ? minion.id : ''}`;
+      const overrides = overridesByGroup.get(group) ?? new Set(unlessInvalid(() => findOverrides(minion)));
+      overridesByGroup.set(group, overrides);
+      for (const pillar of overrides) changes.push({ pillar, minion });
+    }
+  }
+  const groups = Map.groupBy(changes, ({ pillar, minion }) => {
+    const secrets = minion.master + LOOKUP_COLLECTION_SUFFIX;
+    return `${pillar.name} in the collection ${pillar.tgtId} would override the one in ${secrets}`;
+  });
+  return Array.from(groups, ([change, group]) => {
+    const names = group.map(({ minion }) => `${minion.master}/${minion.id}`);
+    return `${change}, for ${formatShortList(names, MAX_LISTED_MINIONS)}. To keep the current value, rename or delete the override. To use the override, put those minions in its collection by name, after any others`;
+  }).sort();
+}
+
+/** Keeps the overrides on which a value depends that differs between the two orders. */
+function keepEffective(
+  promoted: readonly PillarRecord[],
+  minion: Minion,
+  { before, after }: Record<'before' | 'after', readonly string[]>,
+  listPillars: ListPillars,
+): PillarRecord[] {
+  const resolveBefore = createDeliveryResolver(minion, before, listPillars);
+  const resolveAfter = createDeliveryResolver(minion, after, listPillars);
+  const byName = Map.groupBy(after.flatMap(listPillars), ({ name }) => name);
+  const findRecords = (name: string) => byName.get(name) ?? [];
+  const options = promoted.filter(({ name }) => name === MERGE_OPTIONS_PILLAR);
+  const effective = [...byName].flatMap(([name, records]) => {
+    const sources = unlessInvalid(() => withReferencedRecords(records, findRecords)) ?? new Set(records);
+    const causes = promoted.filter((pillar) => sources.has(pillar));
+    if (causes.length + options.length === 0 || valuesEqual(resolveBefore(name), resolveAfter(name)))
+      return [];
+    return causes.length > 0 ? causes : options;
+  });
+  return [...new Set(effective)];
+}
+
+/** Returns a function that describes what a minion gets or looks up under a name. It is null if that is nothing. */
+function createDeliveryResolver({ master, id }: Minion, scopes: readonly string[], listPillars: ListPillars) {
+  const keys = unlessInvalid(() => toLayeredPillarKeys(mergeScopes(scopes, listPillars))) ?? [];
+  const byName = new Map(keys.map((key) => [key.name, key]));
+  const facts = buildMinionNameFacts(master, id);
+  const options = { facts, grains: 'supposed', assumeGenerated: true } as const;
+  const resolveName = (name: string): Value => {
+    const key = byName.get(name);
+    const way = key && getDeliveryWay(key);
+    if (way === undefined) return null;
+    const { resolve, problems } = createOutlineResolver((other) => byName.get(other), options);
+    const { value } = resolve(name);
+    return problems.length === 0 ? [way, value] : null;
+  };
+  return (name: string) => unlessInvalid(() => resolveName(name)) ?? null;
+}
+
+/** Invalid data fails the requests that use it in either order, and must not keep a store from opening. */
+function unlessInvalid<T>(compute: () => T): T | undefined {
+  try {
+    return compute();
+  } catch (error) {
+    if (error instanceof ColonnadeError) return undefined;
+    throw error;
+  }
+}
+
+/** @throws ColonnadeError `misconfigured` if the migration would change a value */
+export function assertRankKeepsValues(estate: RankedEstate, wayForward: string): void {
+  const changes = describeRankChanges(estate);
+  if (changes.length === 0) return;
+  throw new ColonnadeError(
+    'misconfigured',
+    `the store was not migrated, because MASTER.secrets now ranks below other collections, which would change some minions' values. ${wayForward} (docs/operate/upgrade.md#if-a-value-would-change):${changes.map((change) => `\n- ${change}`).join('')}`,
+  );
+}
