@@ -57,7 +57,10 @@ test('the digest of unchanged secrets is the one that earlier releases stored', 
     [SHARED]: [hidden(SECRET, 'shared')],
   };
   for (const isUnmigrated of [true, false])
-    assert.equal(digest(createView(scopes, {}, isUnmigrated)), 'PINNED');
+    assert.equal(
+      digest(createView(scopes, {}, isUnmigrated)),
+      '{"secrets":"352d80db1439286b221d776e93b74aa3"}',
+    );
 });
 
 test('the digest follows a visible pillar that has the name of a secret', () => {
