@@ -3,11 +3,14 @@ import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { after, before, describe, test } from 'node:test';
-import { type Bus, connectBus } from '@colonnade/bus';
+import { type Bus, connectBus, createBusRoute } from '@colonnade/bus';
 import {
   type BusUser,
   type DecryptContext,
   estateListAffectedMinions,
+  estateRecordGenerationVerdicts,
+  type HookAcceptedPillar,
+  hooksGetAcceptedPillar,
   kmsDecryptForMerger,
   kmsListKeys,
   mergerCompile,
@@ -266,6 +269,42 @@ describe('an attacker with', () => {
     const { items } = toPlain(value ?? null) as { items: object[] };
     const fields = new Set(items.flatMap((keyVersion) => Object.keys(keyVersion)));
     for (const field of fields) assert.ok(!/key|sealed|secret|private/u.test(field), field);
+  });
+
+  test("hook-runner's nkey can claim that a hook is installed, but can supply only what was compiled for that minion", async () => {
+    await stack.stack.hooks.kill('SIGTERM');
+    const write = createEstateWriter(stack.api);
+    const bus = await asUser('hook-runner');
+    await bus.request(
+      estateRecordGenerationVerdicts,
+      { generation: '', verdicts: [], has_veto_hook: true },
+      call(),
+    );
+    const compile = async (master: string, minion_id: string): Promise<HookAcceptedPillar> => {
+      const [item] = (await bus.request(mergerCompile, { minions: [{ master, minion_id }] }, call())).items;
+      assert.ok(item?.ok);
+      const { secrets: _secrets, ...accepted } = item.result;
+      return accepted;
+    };
+    await write.minion('m1', 'other', []);
+    const genuine = await compile('m1', 'web');
+    await write.pillar(root, 'waiting', 1n);
+    let supplied = genuine;
+    await using _service = await bus.serve({ name: 'hook-runner', version: '0.0.0', description: 'thief' }, [
+      createBusRoute(hooksGetAcceptedPillar, async () => supplied),
+    ]);
+    const bridge = stack.bridge(m1);
+    const fetchReply = () => bridge.requestPillar({ minionId: 'web', pillarenv: 'auto', ttlMs: 20_000 });
+    assert.ok(stringify(await fetchReply()).includes(PLAIN));
+    const layers = [{ tgt_type: 'root' as const, tgt_id: 'root', pillarenv: 'base', value: 'forged' }];
+    const forgeries: HookAcceptedPillar[] = [
+      { pillar: { motd: 'forged' }, sources: [] },
+      { ...genuine, pillar: { ...Object(genuine.pillar), motd: 'forged' } },
+      { ...genuine, sources: [...(genuine.sources ?? []), { name: 'motd', strategy: 'whole', layers }] },
+      await compile('m1', 'other'),
+    ];
+    for (supplied of forgeries)
+      assert.match(stringify(await fetchReply()), /forbidden.*not one that was compiled for this minion/u);
   });
 });
 

@@ -1,6 +1,6 @@
 // A node-ready hook binds every master that hasn't opted out. The tests build on each other.
 import assert from 'node:assert/strict';
-import { readFile, rm, writeFile } from 'node:fs/promises';
+import { readFile, rename, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, test } from 'node:test';
 import { type BridgeRequest, encodeBridgeRequest, GET_PILLAR_EVENT } from '@colonnade/contracts';
@@ -49,6 +49,16 @@ const waitForPillar = (expected: object, fields?: Partial<BridgeRequest>) =>
   );
 const replacePassword = (value: string) =>
   world.api.call('POST', `/pillars/${password}/replace`, { value }, ANY);
+
+async function rewrapTo(version: number): Promise<void> {
+  await world.api.call('POST', '/keys/pillars/rotate');
+  const isDone = async () => {
+    await world.api.send('POST', '/keys/pillars/rewrap');
+    const keys: { name: string; version: number; values: number }[] = (await get('/keys')).items;
+    return keys.every((key) => key.name !== 'pillars' || key.version === version || key.values === 0);
+  };
+  await waitFor('the rewrap', isDone, WAIT);
+}
 
 before(async () => {
   const env = { GENERATION_DEBOUNCE_MS: '50', KMS_KEY_PREPUBLISH_S: '1', REWRAP_RUN_MS: '0' };
@@ -143,7 +153,6 @@ test('other environments, tasks and lookups keep working, but carry no rejected 
   assert.deepEqual(await ask({ pillarenv: 'auto,prod' }), { ...ACCEPTED, tier: 'prod' });
   // Salt.Box asks for `base`, which is all that a minion without collections has.
   assert.deepEqual(await ask({ minion_id: 'db-1', pillarenv: 'base' }), { password: 'first', workers: 4 });
-  assert.match(String(await ask({ pillarenv: 'base' })), /^forbidden: the hooks have not accepted/u);
 
   await world.api.call('POST', '/tasks/templates', { id: 'deploy', name: 'Deploy', schema: {} });
   const minions = [{ master: 'm1', minion_id: 'web-1' }];
@@ -151,6 +160,19 @@ test('other environments, tasks and lookups keep working, but carry no rejected 
   const { id } = (await world.api.call('POST', '/tasks', task)).value as { id: string };
   assert.deepEqual(await ask({ pillarenv: `auto,task:${id}` }), { ...ACCEPTED, tag: 'v2' });
   assert.deepEqual(await ask({ secret: 'shared' }), { 'colonnade_secret/shared': 'looked up' });
+});
+
+test("a collection's member gets the accepted values of base, as Salt.Box asks for them", async () => {
+  assert.deepEqual(await ask({ pillarenv: 'base' }), { password: 'first', workers: 4 });
+  assert.deepEqual(await ask({ pillarenv: 'base,prod' }), { password: 'first', workers: 4, tier: 'prod' });
+});
+
+test('a key is not barred while a minion is served a replaced secret that needs it', async () => {
+  await rewrapTo(3);
+  const { status, value } = await world.api.send('POST', '/keys/pillars/min-version', { version: 3n });
+  assert.equal(status, 409);
+  assert.match(String(Object(value).detail), /2 minions still get a replaced secret.*m1\/db-1, m1\/web-1/u);
+  assert.deepEqual(await ask(), ACCEPTED);
 });
 
 test('a new minion gets an error until the hook accepts its first pillar', async () => {
@@ -175,6 +197,46 @@ test('without hook-runner, even a restarted merger serves an unchanged pillar, a
   await world.stack.hooks.restart();
   await waitForState('web-1', true);
   assert.partialDeepStrictEqual(await ask(), { workers: 8 });
+});
+
+test('a rejected minion follows a rewrap, so its secret can be replaced after the old key is barred', async () => {
+  await rewrapTo(4);
+  await world.api.call('POST', '/keys/pillars/min-version', { version: 4n });
+  await waitUntilIdle();
+  await replacePassword('third');
+  assert.partialDeepStrictEqual(await ask(), { workers: 8, password: 'second' });
+});
+
+test('a runner that has lost its hooks lifts no veto, and catches up once they are back', async () => {
+  const { hooks, hooksDir } = world.stack;
+  const folder = path.dirname(getHookFile());
+  const saved = path.join(hooksDir, '..', 'saved-hooks');
+  const advice = /node-ready hook is missing.*--serve live/u;
+  await hooks.kill('SIGTERM');
+  await rename(folder, saved);
+  await hooks.restart();
+  try {
+    await waitFor('the advice', async () => advice.test(JSON.stringify(await get('/health'))), {
+      limitMs: 60_000,
+      everyMs: 500,
+    });
+    await world.api.call('POST', '/generations', { all: true });
+    await waitUntilIdle();
+    assert.partialDeepStrictEqual(await ask(), { workers: 8 });
+    await write.update(workers, 9n);
+    await world.api.call('POST', '/generations');
+    await waitUntilIdle();
+    assert.partialDeepStrictEqual(await ask(), { workers: 8 });
+  } finally {
+    await hooks.kill('SIGTERM');
+    await rm(folder, { recursive: true });
+    await rename(saved, folder);
+    await hooks.restart();
+  }
+  await waitForPillar({ workers: 9 });
+  assert.doesNotMatch(JSON.stringify(await get('/health')), advice);
+  await write.update(workers, 999n);
+  await waitForState('web-1', true);
 });
 
 test('serve: live opts out, is exported, and makes health say what the minions receive', async () => {

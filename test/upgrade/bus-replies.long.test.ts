@@ -94,6 +94,16 @@ function listFields(node: unknown, prefix = ''): string[] {
 const listEndpoints = (contracts: object): current.Endpoint[] =>
   Object.values(contracts).filter((value) => value?.subject && value.request && value.response);
 
+const NEW_FIELDS = new Map([
+  // hook-runner sends this field by itself, and repeats it until a new pillar-api accepts it.
+  [current.estateRecordGenerationVerdicts.subject, ['.has_veto_hook']],
+  // Mergers add this once the store is migrated.
+  [current.mergerCompile.subject, ['.items.result.provenance']],
+  [current.hooksGetAcceptedPillar.subject, ['.provenance']],
+  // Only a new pillar-api asks for this.
+  [current.hooksRequestGeneration.subject, ['.stranded']],
+]);
+
 test('every call that spans both releases has the same fields in both', async () => {
   const describe = (schema: current.Endpoint['request']) =>
     new Set(listFields(schema.toJSONSchema({ io: 'input', unrepresentable: 'any' })));
@@ -103,9 +113,10 @@ test('every call that spans both releases has the same fields in both', async ()
     const { subject, server, request, response } = endpoints.get(old.subject) ?? assert.fail(old.subject);
     // pillar-api is upgraded last, so only its old process gets requests from new ones.
     const [sent, read] = server === 'pillar-api' ? [request, old.request] : [response, old.response];
-    // hook-runner sends this field by itself, and repeats it until a new pillar-api accepts it.
-    const refused = subject === current.estateRecordGenerationVerdicts.subject ? ['.has_veto_hook'] : [];
-    assert.deepEqual([...describe(sent).difference(describe(read))], refused, subject);
+    const added = [...describe(sent).difference(describe(read))];
+    // A field within a new one is new too.
+    const outermost = added.filter((field) => !added.some((other) => field.startsWith(`${other}.`)));
+    assert.deepEqual(outermost, NEW_FIELDS.get(subject) ?? [], subject);
     const removed = [...describe(old.request).difference(describe(request))].map((field) => field.slice(1));
     const flags = Object.fromEntries(removed.map((field) => [field, true]));
     await handleWithRetiredFlags(subject, flags, async (accepted) => {

@@ -59,8 +59,8 @@ export type EstateSnapshot = {
   inventories?: ReadonlyMap<string, InventoryRecord | undefined>;
   /** Set until pillar-api has migrated the store. A migration changes rows without advancing the clock. */
   isUnmigrated?: true;
-  /** Whether a node-ready hook is installed. Present only if the query asks. */
-  hasVetoHook?: boolean;
+  /** The key that signs generations. Present only if the query has `vetoHook`, and a node-ready hook is installed. */
+  generationKey?: string | undefined;
 };
 
 export type PillarFilter = {

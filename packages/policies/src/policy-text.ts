@@ -1,11 +1,12 @@
 import { hash } from 'node:crypto';
-import type { SecretSources } from '@colonnade/contracts';
+import type { Provenance, SecretSources } from '@colonnade/contracts';
 import { listCanonicalMembers, stringifyCanonical, stringifyOrdered, type Value } from '@colonnade/value';
 
 export type CompiledPillar = {
   pillar: Value;
   secrets: readonly string[];
   sources?: SecretSources | undefined;
+  provenance?: Provenance | undefined;
 };
 type Pillar = { readonly [name: string]: Value };
 
@@ -13,7 +14,7 @@ type Pillar = { readonly [name: string]: Value };
  * Returns the text of a minion's policy file, and a digest of its `toComparableContent` for comparing policies. Each
  * value is serialized only once.
  */
-export function serializePolicy({ pillar, secrets, sources }: CompiledPillar): {
+export function serializePolicy({ pillar, secrets, sources, provenance }: CompiledPillar): {
   text: string;
   digest: string;
 } {
@@ -31,6 +32,11 @@ export function serializePolicy({ pillar, secrets, sources }: CompiledPillar): {
     content += `${key}[${isSecret},${comparableText}]`;
   }
   if (sources !== undefined) content += stringifyCanonical(sources);
+  if (provenance !== undefined)
+    content += JSON.stringify([
+      provenance.scopes.map(({ pillarenv, digests }) => [pillarenv, digests]),
+      provenance.signature,
+    ]);
   return { text: `{${text}}\n`, digest: hash('sha256', `{${content}}`) };
 }
 

@@ -8,6 +8,7 @@ import { consumeEvents, type HookEventSource, recordMinionsTouchedByEvents } fro
 import { publishGenerationEnd } from './generation/publish-generation-end.ts';
 import { INITIAL_RETRY_MS } from './generation/retry-delays.ts';
 import { type GenerationScheduler, SCHEDULER_POLL_MS } from './generation/scheduler.ts';
+import type { VetoHookWatch } from './generation/veto-hook.ts';
 import { type LeadershipDeps, runLeaderTerm } from './leadership/leadership.ts';
 import { LEASE_POLL_MS } from './leadership/leaseless-runners.ts';
 import { watchMissedChanges } from './missed-changes.ts';
@@ -45,6 +46,15 @@ export function leaderTermJob(deps: LeadershipDeps): Job {
 /** With `HOOKS_ON_STANDBYS`, every process also offers to run hooks for the leader. */
 export function offerHookSlotsJob(worker: StandbyWorker, telemetry: Telemetry): Job {
   return { everyMs: LEASE_POLL_MS, run: worker.offer, logFailure: telemetry.sharingFailed };
+}
+
+/** A standby must have seen the node-ready hook, in case it is the one that has to report its removal. */
+export function watchVetoHookJob(watch: VetoHookWatch, isLeading: () => boolean, telemetry: Telemetry): Job {
+  return {
+    everyMs: 500,
+    run: async () => (isLeading() ? undefined : await watch.lookAsStandby()),
+    logFailure: telemetry.vetoHookReportFailed,
+  };
 }
 
 export type LeaderJobDeps = {

@@ -30,9 +30,21 @@ import { withReadinessVitals } from '@colonnade/service-kit/vitals';
 import type { HookRunnerConfig } from './config.ts';
 import { findFolderFault, onlyWithOwnFolder } from './foreign-folder.ts';
 import { type RunningGeneration, viewProgress } from './generation/progress.ts';
+import { findOldKeyUse } from './generation/rewrap-accepted.ts';
 import { createScheduler } from './generation/scheduler.ts';
-import { createVetoHookReporter, VETO_HOOK_EVENT } from './generation/veto-hook.ts';
-import { type LeaderJobDeps, leaderJobs, leaderTermJob, offerHookSlotsJob } from './jobs.ts';
+import {
+  createVetoHookReporter,
+  createVetoHookWatch,
+  VETO_HOOK_EVENT,
+  type VetoHookWatch,
+} from './generation/veto-hook.ts';
+import {
+  type LeaderJobDeps,
+  leaderJobs,
+  leaderTermJob,
+  offerHookSlotsJob,
+  watchVetoHookJob,
+} from './jobs.ts';
 import type { LeadershipDeps, RunnerLeadership } from './leadership/leadership.ts';
 import { leaseLostError } from './leadership/lease.ts';
 import { prepareHookFolders } from './prepare-folders.ts';
@@ -74,6 +86,9 @@ export async function createHookRunner(
   const health = createReadinessTracker();
   const { opsHost: host, opsPort: port } = config;
   const ops = resources.use(await createOpsServer({ host, port, health, metrics, logger }));
+  const vetoHook = createVetoHookWatch(config);
+  // This comes first, because a folder that has been created again would look as if its hook had been removed.
+  await vetoHook.look().catch(telemetry.vetoHookReportFailed);
   await prepareHookFolders(config.hooksDir).then(
     (created) => created.length > 0 && telemetry.foldersCreated(created),
     (error) => telemetry.foldersFailed(error),
@@ -85,7 +100,7 @@ export async function createHookRunner(
   const hooks = new AbortController();
   const stop = { intake: intake.signal, hooks: hooks.signal };
   const dateGuard = resources.use(await startDateGuard(createFolderDateStore(config.stateDir), logger));
-  const readRunnerVitals = withReadinessVitals(health, createRunnerVitalsReader(config));
+  const readRunnerVitals = withReadinessVitals(health, createRunnerVitalsReader(config, vetoHook));
   const readVitals: ReadVitals = async (...role) => ({
     ...(await readRunnerVitals(...role)),
     ...dateGuard.vitals(),
@@ -109,7 +124,17 @@ export async function createHookRunner(
     isLeading = true;
     // The streams may get their mark only after the term has begun.
     const mayAnswer = () => isHeld() && owner.describeForeignFolder() === undefined;
-    const leader = { store, auditor, telemetry, env, readVitals, isHeld: mayAnswer, term, dateGuard };
+    const leader = {
+      store,
+      auditor,
+      telemetry,
+      env,
+      readVitals,
+      isHeld: mayAnswer,
+      term,
+      dateGuard,
+      vetoHook,
+    };
     await runAsLeader(config, bus, leader, combineStopSignals(stop, lost, standDown)).finally(() => {
       isLeading = false;
     });
@@ -122,6 +147,9 @@ export async function createHookRunner(
       job.stop(),
     );
   }
+  workerResources.adopt(startJob(watchVetoHookJob(vetoHook, () => isLeading, telemetry)), (job) =>
+    job.stop(),
+  );
   const readStandbyVitals = () => readVitals('standby', canLead);
   const setCanLead = (value: boolean): void => {
     canLead = value;
@@ -164,6 +192,7 @@ type LeaderDeps = RunnerDeps &
     dateGuard: ExtendedDateGuard;
     readVitals: ReadVitals;
     term: string | undefined;
+    vetoHook: VetoHookWatch;
   };
 type StopSignals = { intake: AbortSignal; hooks: AbortSignal };
 
@@ -199,7 +228,7 @@ async function runAsLeader(
   };
   const running = new Set<RunningGeneration>();
   const onChanged = (cause: string): void => recordTouched([{ kind: 'all', cause }]);
-  const reportVetoHook = createVetoHookReporter({ bus, runner, onChanged });
+  const reportVetoHook = createVetoHookReporter({ bus, watch: deps.vetoHook, onChanged });
   const hasHooks: Runner['hasHooks'] = async (event) => {
     // Mergers must know of a new hook by the time that it can reject anything.
     if (event === VETO_HOOK_EVENT) await reportVetoHook().catch(telemetry.vetoHookReportFailed);
@@ -238,9 +267,11 @@ async function runAsLeader(
   using _stopping = addAbortListener(stop.intake, () => void jobs[Symbol.asyncDispose]());
   const routes = [
     createBusRoute(hooksRunVetoEvent, createVetoHookHandler(runner, stop.hooks, randomUUID)),
-    createBusRoute(hooksRequestGeneration, async ({ all }, { user = 'a user' }) => {
-      recordTouched([{ kind: 'all', cause: `asked for by ${user}` }], { rewrite: all });
-      return {};
+    createBusRoute(hooksRequestGeneration, async ({ all, barring }, { user = 'a user' }) => {
+      const use = barring && (await findOldKeyUse(bus, config.stateDir, barring, stop.intake));
+      if (use?.isUsed !== false)
+        recordTouched([{ kind: 'all', cause: `asked for by ${user}` }], { rewrite: all });
+      return use === undefined ? {} : { stranded: use.stranded };
     }),
     ...acceptedPolicyRoutes(config.stateDir, bus, generations),
     createBusRoute(hooksGenerationProgress, async () => viewProgress([...running][0], generations)),

@@ -18,12 +18,15 @@ const VETO_EVENTS = new Set<string>(HOOK_EVENT_NAMES.filter((event) => HOOK_EVEN
 type Config = Pick<HookRunnerConfig, 'stateDir' | 'hooksDir' | 'ignoredSuffixes'>;
 
 /** Creates a function that collects the runner's vitals for `colonnade health`. */
-export function createRunnerVitalsReader(config: Config): ReadVitals {
+export function createRunnerVitalsReader(config: Config, vetoHook = { isLost: false }): ReadVitals {
   const readHostVitals = createVitalsReader({ folders: [config.stateDir] });
   const inspectHooks = createHooksInspector(config);
   return async (role, can_lead) => {
     const [hostVitals, hooks] = await Promise.all([readHostVitals(), inspectHooks()]);
-    return { ...hostVitals, hook_runner: { role, can_lead, ...hooks } };
+    return {
+      ...hostVitals,
+      hook_runner: { role, can_lead, ...hooks, ...(vetoHook.isLost && { lacks_veto_hook: true }) },
+    };
   };
 }
 

@@ -31,6 +31,7 @@ import type { EstateCache } from './estate-cache.ts';
 import type { CachedView } from './estate-view.ts';
 import { digestLookupSecrets, LOOKUP_DIGEST_KEY } from './lookups/digest.ts';
 import { planPillar } from './lookups/plan.ts';
+import { buildProvenance } from './provenance.ts';
 import { readReferencedGrains } from './read-grains.ts';
 import { snapshotSecretLayers } from './serve-generation.ts';
 
@@ -114,10 +115,8 @@ function compileMinion(
   policy: PillarenvPolicy,
 ): SizedItem {
   try {
-    return buildSizedItem(
-      compileForHooks(view, { master, minionId }, policy),
-      view.servesGenerations(master),
-    );
+    const minion = { master, minionId };
+    return buildSizedItem(compileForHooks(view, minion, policy), view, minion);
   } catch (error) {
     // Pass other errors on. If the view was missing data, the cache fetches it and runs this again.
     if (!(error instanceof ColonnadeError)) throw error;
@@ -134,14 +133,19 @@ const ERROR_BYTES = 256;
  */
 function buildSizedItem(
   { compiled, merged, keys, collections, grains }: ReturnType<typeof compileForHooks>,
-  servesGeneration: boolean,
+  view: CachedView,
+  minion: { master: string; minionId: string },
 ): SizedItem {
   let bytes = ERROR_BYTES;
-  const result = servesGeneration ? { ...compiled, sources: snapshotSecretLayers(merged, grains) } : compiled;
+  const servesGeneration = view.servesGenerations(minion.master);
+  const result: Extract<CompileItem, { ok: true }>['result'] = { ...compiled };
+  if (servesGeneration) result.sources = snapshotSecretLayers(merged, grains);
+  if (servesGeneration && !view.isUnmigrated?.())
+    result.provenance = buildProvenance(minion, result, merged, view.generationKey(minion.master));
   // Measure the result rather than the records, because the records include directives that this minion's rules don't
   // use.
   if (servesGeneration || hasPolicyDefinitions(merged) || keys.some(hasOutlineLayer))
-    bytes += Buffer.byteLength(stringifyCanonical(result));
+    bytes += Buffer.byteLength(stringifyCanonical(result as Value));
   else {
     bytes += Buffer.byteLength(JSON.stringify(collections));
     for (const record of keys.flatMap(({ layers }) => layers)) bytes += measureRecordBytes(record);

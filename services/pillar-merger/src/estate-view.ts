@@ -27,12 +27,14 @@ export type CachedView = EstateLookup & {
   /** Whether the minion's stored inventory is missing or has another digest. */
   lacksInventory(master: string, id: string, digest: string): boolean;
   servesGenerations(master: string): boolean;
+  /** Undefined unless a node-ready hook is installed. */
+  generationKey(master: string): string | undefined;
 };
 
 export type EstatePiece =
   | { kind: 'scope'; records: readonly PillarRecord[] }
   | { kind: 'collections'; tree: CollectionTree; isUnmigrated: boolean }
-  | { kind: 'master'; record: MasterRecord | undefined; hasVetoHook: boolean }
+  | { kind: 'master'; record: MasterRecord | undefined; generationKey: string | undefined }
   | { kind: 'minion'; record: MinionRecord | undefined }
   | { kind: 'inventory'; record: InventoryRecord | undefined }
   | { kind: 'digest'; digest: string | undefined; isAccepted: boolean }
@@ -108,7 +110,11 @@ function createCachedView(getPiece: (key: EstatePieceKey) => EstatePiece | undef
     },
     servesGenerations: (id) => {
       const piece = getPiece(masterKey(id));
-      return piece?.kind === 'master' && servesGenerations(piece.record, piece.hasVetoHook);
+      return piece?.kind === 'master' && servesGenerations(piece.record, piece.generationKey !== undefined);
+    },
+    generationKey: (id) => {
+      const piece = getPiece(masterKey(id));
+      return piece?.kind === 'master' ? piece.generationKey : undefined;
     },
     minion: (master, id) => {
       const piece = getPiece(minionKey(master, id));
@@ -197,7 +203,7 @@ export function splitSnapshot(
   });
   const masters = query.masters.map((id): LoadedPiece => {
     const record = snapshot.masters.get(id);
-    const piece: EstatePiece = { kind: 'master', record, hasVetoHook: snapshot.hasVetoHook === true };
+    const piece: EstatePiece = { kind: 'master', record, generationKey: snapshot.generationKey };
     return { key: masterKey(id), piece, bytes: 4 * ENTRY_BYTES };
   });
   const minions = query.minions.map(({ master, id }): LoadedPiece => {

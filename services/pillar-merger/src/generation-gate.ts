@@ -28,10 +28,14 @@ export function findGenerationGate(
   if (minion === undefined) return undefined;
   const autoScopes = resolveScopes(AUTO_ENV, minion, view.tree()).scopes;
   if (!scopes.some((scope) => autoScopes.includes(scope))) return undefined;
+  const isDefault = view.master(master)?.serve === undefined;
   return {
     autoScopes,
-    isPartial: !autoScopes.every((scope) => scopes.includes(scope)),
-    omitsEmptyCollections: view.master(master)?.serve === undefined,
+    partial: autoScopes.every((scope) => scopes.includes(scope))
+      ? undefined
+      : new Map(scopes.map((scope) => [scope, autoScopes.includes(scope) ? view.scope(scope) : undefined])),
+    key: isDefault ? view.generationKey(master) : undefined,
+    omitsEmptyCollections: isDefault,
     compiled: tryCompile(view, { master, minionId }, policy),
   };
 }

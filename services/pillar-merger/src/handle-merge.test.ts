@@ -26,6 +26,7 @@ const view: CachedView = {
   inventory: () => undefined,
   lacksInventory: () => true,
   servesGenerations: () => false,
+  generationKey: () => undefined,
   tree: () => createCollectionTree([]),
   scope: (env) => (env === secret.pillarenv ? [secret] : []),
 };

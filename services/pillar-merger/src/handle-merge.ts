@@ -119,6 +119,7 @@ export async function handleMerge(
     keys,
     grains,
     collections = plan.collections,
+    merged,
     ...served
   } = plan.closedGate
     ? await fetchAcceptedPillarKeys(request, plan.merged, plan.closedGate, deps.fetchAcceptedPillar, call)
@@ -126,6 +127,7 @@ export async function handleMerge(
         keys: toLayeredPillarKeys(plan.merged),
         grains: plan.grains,
         collections: undefined,
+        merged: plan.merged,
         ...(plan.generation !== undefined && { generation: plan.generation }),
       };
   const requiredKeys = dropUnreferencedHiddenKeys(keys);
@@ -167,8 +169,8 @@ export async function handleMerge(
   }
   if (isLookup) return { clock, pillar: {} };
   const result = { clock, pillar, collections, ...(marked.length > 0 && { marked }), ...served };
-  if (plan.closedGate) return result;
-  return { ...result, pillar: withPolicies(pillar, plan.merged, plan.envs.includes('base')) };
+  if (merged === undefined) return result;
+  return { ...result, pillar: withPolicies(pillar, merged, plan.envs.includes('base')) };
 }
 
 function listRequestedSecrets({ secret, probeSecrets }: MergeRequest): readonly string[] | undefined {

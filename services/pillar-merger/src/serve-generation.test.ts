@@ -4,6 +4,7 @@ import { joinOutline, startCall } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
 import { buildMinionNameFacts, buildPillar, dropUnreferencedHiddenKeys, mergeScopes } from '@colonnade/merge';
 import { stringifyOrdered, type Value } from '@colonnade/value';
+import { buildProvenance } from './provenance.ts';
 import { fetchAcceptedPillarKeys } from './serve-generation.ts';
 
 const buildStoredValue = (value: Value, hidden = false) =>
@@ -22,7 +23,7 @@ async function serve(outlines: Record<string, Value>, records: Partial<PillarRec
   const { keys } = await fetchAcceptedPillarKeys(
     minion,
     live,
-    { autoScopes: ['base'], isPartial: false, omitsEmptyCollections: false, compiled: undefined },
+    { autoScopes: ['base'], omitsEmptyCollections: false, compiled: undefined },
     async () => ({ pillar: {}, sources }),
     startCall(60_000),
   );
@@ -58,7 +59,7 @@ test('another environment is merged into an accepted value only if that value is
     const { keys, collections } = await fetchAcceptedPillarKeys(
       { master: 'm1', minionId: 'web-1' },
       live,
-      { autoScopes: ['base'], isPartial: false, omitsEmptyCollections: true, compiled },
+      { autoScopes: ['base'], omitsEmptyCollections: true, compiled },
       async () => ({ pillar: { app: { port: 1n } }, sources: [] }),
       startCall(60_000),
     );
@@ -67,4 +68,37 @@ test('another environment is merged into an accepted value only if that value is
   };
   assert.equal(await serveWithProd({ port: 1n }), '{"app":{"port":1,"tier":"prod"}}');
   await assert.rejects(serveWithProd({ port: 2n }), { code: 'forbidden' });
+});
+
+test('a part of auto gets an overridden value only while that is unchanged', async () => {
+  const minion = { master: 'm1', minionId: 'web-1' };
+  const toScope = (pillarenv: string, values: Record<string, Value>) =>
+    Object.entries(values).map(
+      ([name, value]) => ({ pid: pillarenv + name, pillarenv, name, value, isSecret: false }) as PillarRecord,
+    );
+  const scopes = { base: toScope('base', { port: 1n, motd: 'old' }), web: toScope('web', { port: 2n }) };
+  const merged = mergeScopes(['base', 'web'], (pillarenv) => scopes[pillarenv as keyof typeof scopes]);
+  const generation = { pillar: { port: 2n, motd: 'old' }, sources: [] };
+  const provenance = buildProvenance(minion, generation, merged, 'key');
+  const serveBase = async (values: Record<string, Value>) => {
+    const base = toScope('base', values);
+    const gate = {
+      autoScopes: ['base', 'web'],
+      partial: new Map([['base', base]]),
+      key: 'key',
+      omitsEmptyCollections: true,
+      compiled: undefined,
+    };
+    const fetchAccepted = async () => ({ ...generation, provenance });
+    const { keys } = await fetchAcceptedPillarKeys(
+      minion,
+      mergeScopes(['base'], () => base),
+      gate,
+      fetchAccepted,
+      startCall(60_000),
+    );
+    return stringifyOrdered(buildPillar(keys, buildMinionNameFacts('m1', 'web-1'), new Map()).pillar);
+  };
+  assert.equal(await serveBase({ port: 1n, motd: 'new', added: true }), '{"motd":"old","port":1}');
+  await assert.rejects(serveBase({ port: 3n, motd: 'old' }), { code: 'forbidden' });
 });

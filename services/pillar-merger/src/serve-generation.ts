@@ -20,8 +20,10 @@ import {
 } from '@colonnade/merge';
 import { toComparableContent } from '@colonnade/policies/text';
 import { orderedKeys, type Value, type ValueObject, valuesEqualWithKeyOrder } from '@colonnade/value';
+import { mergeAcceptedScopes, type RequestedScopes } from './accepted-scopes.ts';
 import { LOOKUP_DIGEST_KEY } from './lookups/digest.ts';
-import { createPendingChangesError, listUncheckedKeys } from './unchecked-keys.ts';
+import { getCiphertext, isSignedFor } from './provenance.ts';
+import { listUncheckedKeys } from './unchecked-keys.ts';
 
 type Minion = { master: string; minionId: string };
 /** The source name for the grains that the hooks saw. It can't collide with a pillar, whose name is never empty. */
@@ -36,8 +38,10 @@ export type FetchAcceptedPillar = (
 export type GenerationGate = {
   /** The scopes that hooks see. */
   autoScopes: readonly string[];
-  /** The request leaves out some of those scopes, which a generation can't tell apart. */
-  isPartial: boolean;
+  /** Set if the request leaves out some of those scopes. */
+  partial?: RequestedScopes | undefined;
+  /** The key that must have signed the accepted pillar. A master with `serve: generation` trusts hook-runner instead. */
+  key?: string | undefined;
   /** A generation without a list of collections means that there were none. */
   omitsEmptyCollections: boolean;
   /** The current pillar as hooks would see it, unless it doesn't compile. */
@@ -69,7 +73,7 @@ export function snapshotSecretLayers(merged: MergedRecords, grains: ValueObject 
 
 /**
  * Returns the keys of a minion's accepted pillar, overridden by those of tasks and other environments. `collections`
- * is undefined if the generation did not record them.
+ * is undefined if the generation did not record them. `merged` is set if the keys' policies have yet to be ordered.
  * @throws ColonnadeError `forbidden` if nothing that can answer the request has been accepted, or `unavailable`
  */
 export async function fetchAcceptedPillarKeys(
@@ -83,8 +87,8 @@ export async function fetchAcceptedPillarKeys(
   keys: LayeredPillarKey[];
   grains: ValueObject | undefined;
   collections: string[] | undefined;
+  merged?: MergedRecords;
 }> {
-  if (gate.isPartial) throw createPendingChangesError();
   const accepted = await fetchAccepted({ master, minion_id: minionId }, call).catch((cause) => {
     const { code, message } = toColonnadeError(cause);
     // `unavailable` would trip the master's circuit breaker for all of its minions.
@@ -93,6 +97,11 @@ export async function fetchAcceptedPillarKeys(
       cause,
     });
   });
+  if (gate.key !== undefined && !isSignedFor({ master, minionId }, accepted, gate.key))
+    throw new ColonnadeError(
+      'forbidden',
+      'the accepted pillar that hook-runner has is not one that was compiled for this minion. Check that no hook edits pillar.json, then run "colonnade generation run"',
+    );
   const sources = new Map(accepted.sources?.map((source) => [source.name, source]));
   const grains = sources.get(GRAINS_SOURCE)?.layers[0]?.value as ValueObject | undefined;
   sources.delete(GRAINS_SOURCE);
@@ -106,14 +115,19 @@ export async function fetchAcceptedPillarKeys(
     const { strategy = 'whole', layers = [{ value }] } = sources.get(name) ?? {};
     return { name, strategy, layers: layers.map((layer) => buildLayerRecord(name, layer, live)) };
   });
+  const listed = pillar[COLLECTIONS_PILLAR_PATH] as string[] | undefined;
+  const collections = listed ?? (gate.omitsEmptyCollections ? [] : undefined);
+  const common = { generation: accepted.generation ?? 'unknown', grains, collections };
+  if (gate.partial !== undefined) {
+    const merged = mergeAcceptedScopes(gate.partial, live, accepted, keys);
+    return { ...common, keys: toLayeredPillarKeys(merged), merged };
+  }
   const uncheckedKeys = listUncheckedKeys(live, gate.autoScopes, {
     has: (name) => names.has(name),
     isUnchanged: (name) => isSameValue(pillar[name], gate.compiled?.pillar[name]),
   });
   const byName = new Map([...keys, ...uncheckedKeys].map((key) => [key.name, key]));
-  const listed = pillar[COLLECTIONS_PILLAR_PATH] as string[] | undefined;
-  const collections = listed ?? (gate.omitsEmptyCollections ? [] : undefined);
-  return { generation: accepted.generation ?? 'unknown', keys: [...byName.values()], grains, collections };
+  return { ...common, keys: [...byName.values()] };
 }
 
 function isSameValue(accepted: Value | undefined, current: Value | undefined): boolean {
@@ -159,8 +173,4 @@ function buildLayerRecord(name: string, layer: Layer, live: MergedRecords): Pill
   return hasOutline(value)
     ? { ...record, value: copyOutline(getSealedPart(liveRecord.value), value) }
     : liveRecord;
-}
-
-function getCiphertext(sealed: Value): Value | undefined {
-  return ((sealed as ValueObject).$enc as ValueObject | undefined)?.ct_b64;
 }

@@ -72,9 +72,12 @@ export const estateRecordGenerationVerdicts = defineEndpoint({
      * there was none, or if this generation compiled every minion.
      */
     end: z.object({ follows: z.string().optional() }).optional(),
-    /** Whether a node-ready hook is installed. This is sent by itself, with an empty `generation`. */
-    has_veto_hook: z.boolean().optional(),
+    /**
+     * Whether a node-ready hook is installed, or null if this runner has none but has not seen one being removed. This
+     * is sent by itself, with an empty `generation`.
+     */
+    has_veto_hook: z.boolean().nullable().optional(),
   }),
-  /** `had_veto_hook` confirms `has_veto_hook`, with the value that was stored before. */
-  response: z.strictObject({ had_veto_hook: z.boolean().optional() }),
+  /** Answers `has_veto_hook` with the stored value, before and after the report. */
+  response: z.strictObject({ had_veto_hook: z.boolean().optional(), has_veto_hook: z.boolean().optional() }),
 });

@@ -122,7 +122,8 @@ export const zVitals = z.object({
   /**
    * Sent only by hook-runner. `can_lead` is false for a standby that could not take over now. `hooks_digest` covers the
    * names and contents of the enabled hooks. `skipped_hooks` names as `EVENT/NAME` the files that look like hooks but
-   * cannot be executed. `skipped_vetoes` repeats those whose event can veto.
+   * cannot be executed. `skipped_vetoes` repeats those whose event can veto. `lacks_veto_hook` is set by a leader
+   * without the node-ready hook that the store expects.
    */
   hook_runner: z
     .object({
@@ -131,6 +132,7 @@ export const zVitals = z.object({
       hooks_digest: z.string(),
       skipped_hooks: z.array(z.string()).optional(),
       skipped_vetoes: z.array(z.string()).optional(),
+      lacks_veto_hook: z.boolean().optional(),
     })
     .optional(),
   /** Sent by pillar-api and crypto-kms: each sign-in issuer, and why the process cannot use it. */

@@ -73,8 +73,15 @@ export const hooksRequestGeneration = defineEndpoint({
   subject: buildSubject('hooks', 'generate'),
   server: 'hook-runner',
   callers: ['pillar-api'],
-  request: z.strictObject({ all: z.boolean() }),
-  response: z.strictObject({}),
+  request: z.strictObject({
+    all: z.boolean(),
+    /** Key versions that are about to be barred. A generation starts only if these masters' accepted pillars use one. */
+    barring: z.strictObject({ kids: z.array(z.string()), masters: z.array(z.string()) }).optional(),
+  }),
+  response: z.strictObject({
+    /** Answers `barring`: the minions that are served a secret under such a version, which no generation can rewrap. */
+    stranded: z.array(z.string()).optional(),
+  }),
 });
 
 /**

@@ -22,6 +22,17 @@ export const zSecretSources = z.array(
 );
 export type SecretSources = z.infer<typeof zSecretSources>;
 
+/** Comes with the sources, once the store is migrated. hook-runner only stores it. */
+export const zProvenance = z.strictObject({
+  /** The name and digest of each stored pillar that was merged, so that a request for some of the scopes can be answered. */
+  scopes: z.array(
+    z.strictObject({ pillarenv: z.string(), digests: z.array(z.tuple([z.string(), z.string()])) }),
+  ),
+  /** Proves that a merger compiled this for the minion. Present while the store says that a node-ready hook is installed. */
+  signature: z.string().optional(),
+});
+export type Provenance = z.infer<typeof zProvenance>;
+
 const zMinion = z.strictObject({ master: zMasterId, minion_id: zMinionId });
 
 /** Returns a minion's accepted pillar, with secrets still encrypted. Errors: not_found (there is none). */
@@ -34,6 +45,7 @@ export const hooksGetAcceptedPillar = defineEndpoint({
     generation: z.string().optional(),
     pillar: zValue,
     sources: zSecretSources.optional(),
+    provenance: zProvenance.optional(),
   }),
 });
 export type HookAcceptedPillar = z.output<typeof hooksGetAcceptedPillar.response>;

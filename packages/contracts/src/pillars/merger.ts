@@ -4,7 +4,7 @@ import { buildSubject, defineEndpoint, itemResultSchema } from '../bus/endpoints
 import { secretField } from '../http/common.ts';
 import { LIMITS } from '../limits.ts';
 import { zCollectionId, zMasterId, zMinionId, zPillarName, zTgtType } from '../names.ts';
-import { zSecretSources } from './accepted.ts';
+import { zProvenance, zSecretSources } from './accepted.ts';
 import { mergerCompileCodec } from './compile-codec.ts';
 
 /** The placeholder shown instead of a secret's value. */
@@ -156,6 +156,7 @@ export const mergerCompile = defineEndpoint({
           secrets: z.array(z.string()),
           /** Only for a master that serves generations. */
           sources: zSecretSources.optional(),
+          provenance: zProvenance.optional(),
         }),
       ),
     ),

@@ -1,4 +1,4 @@
-import { readHasVetoHook } from '../mutations/veto-hook.ts';
+import { VETO_HOOK_KEY } from '../mutations/veto-hook.ts';
 import type { EstateSnapshot, EstateSnapshotQuery } from '../port.ts';
 import type { Clock } from '../records/bookkeeping.ts';
 import type { RowStore } from '../records/rows.ts';
@@ -49,7 +49,7 @@ export async function readSnapshot(
       ? { inventories: await rows.getAll('inventories', query.inventories) }
       : {}),
     ...toMigrationField(clock),
-    ...(query.vetoHook && { hasVetoHook: await readHasVetoHook(rows) }),
+    ...(query.vetoHook && { generationKey: await rows.readMetadata(VETO_HOOK_KEY) }),
   };
 }
 

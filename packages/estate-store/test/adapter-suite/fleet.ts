@@ -36,11 +36,11 @@ export function testFleet(create: h.CreateHarness): void {
     await using reader = await harness.openReader();
     await h.writeTick(store, h.putMaster('m1', { serve: 'live' }), h.putMinion('m1', 'web-1'));
     let last = await h.takeSnapshot(reader, { vetoHook: true, masters: ['m1'] });
-    assert.deepEqual([last.hasVetoHook, last.masters.get('m1')?.serve], [false, 'live']);
+    assert.deepEqual([last.generationKey, last.masters.get('m1')?.serve], [undefined, 'live']);
     for (const isInstalled of [true, false]) {
       await h.writeTick(store, { kind: 'vetoHook.set', isInstalled });
       last = await h.takeSnapshot(reader, { since: last.clock, vetoHook: true });
-      assert.deepEqual([last.hasVetoHook, last.changed], [isInstalled, ['veto-hook']]);
+      assert.deepEqual([last.generationKey !== undefined, last.changed], [isInstalled, ['veto-hook']]);
     }
     const { clock } = last;
     const minion = { master: 'm1', id: 'web-1' };

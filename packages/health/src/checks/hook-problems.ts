@@ -36,18 +36,18 @@ const SKIPPED_HOOK_PROBLEM = {
   name: 'skipped_hook',
   kind: 'hook',
   needs: ['vitals'],
-  when: "an event's folder has a program that hook-runner may not execute, or a link to nothing, or a folder with hooks is named like an event but misspelled. If the event's hooks can't veto, this raises the alert but is listed under `warnings`",
+  when: "an event's folder has a program that hook-runner may not execute, or a link to nothing, or a folder with hooks is named like an event but misspelled, or the leader has lost its `policy-generation-node-ready` hook. If the event's hooks can't veto, this raises the alert but is listed under `warnings`",
   alert: 'HookIsSkipped',
-  summary: 'The hook @ is skipped, because it is not executable or its folder is misspelled.',
+  summary: 'The hook @ is skipped, because it is missing, not executable or in a misspelled folder.',
   remedy:
-    'Make the program executable, repair the link, or name the folder after an event in `colonnade hooks list`. With `deploy`, do that in your own `hooks.d` and apply again. To turn a hook off, add `.disabled` to its name.',
+    'Put a lost hook back, make the program executable, repair the link, or name the folder after an event in `colonnade hooks list`. With `deploy`, do that in your own `hooks.d` and apply again. To turn a hook off, add `.disabled` to its name.',
 } as const satisfies ProblemDefinition;
 
 export const skippedHooksCheck: HealthCheck = {
   name: 'skipped_hook',
   part: 'hook-runner',
   defines: [SKIPPED_HOOK_PROBLEM],
-  run: ({ vitals }) => checkSkippedHooks(vitals),
+  run: ({ vitals }) => [...checkLostVetoHook(vitals), ...checkSkippedHooks(vitals)],
 };
 
 export const HOOK_PROBLEM = {
@@ -123,6 +123,15 @@ function checkLastGeneration({ last }: HookEvidence): HealthFinding[] {
     problem: { urgency: 'now', title, detail },
   };
   return [last.failed_count > 0 ? { ...failed, duplicateOf: 'rejected' } : failed];
+}
+
+function checkLostVetoHook(vitals: readonly Pick<Vitals, 'host' | 'hook_runner'>[]): HealthFinding[] {
+  const leader = vitals.find(({ hook_runner }) => hook_runner?.lacks_veto_hook);
+  if (leader === undefined) return [];
+  const about = 'policy-generation-node-ready';
+  const title = `The ${about} hook is missing`;
+  const detail = `hook-runner on ${leader.host} doesn't have it and didn't see it being removed, so the minions that wait for hooks get no changes. Put it back in hooks.d/${about}. If you no longer want it, remove it again after that, or run "colonnade master set ID --serve live" for each master.`;
+  return [{ check: SKIPPED_HOOK_PROBLEM.name, about, problem: { urgency: 'now', title, detail } }];
 }
 
 /** Reports hooks that never run. Such a file may be a library that hooks share, so only a lost veto is a problem. */

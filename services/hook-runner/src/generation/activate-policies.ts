@@ -17,6 +17,7 @@ import {
   swapFolders,
   writeNextPolicy,
 } from './policy-folders.ts';
+import { rewrapAccepted } from './rewrap-accepted.ts';
 import { GENERATION_STEPS, type Stopwatch } from './step-times.ts';
 
 export type NewPolicy = SwappedPolicy & {
@@ -115,6 +116,14 @@ export async function activatePolicies(
         if (refusal !== undefined) failures.push({ minion: policy.minion, ...refusal });
         return refusal === undefined;
       });
+  const rewrapped: NewPolicy[] = [];
+  for (const policy of written.filter((candidate) => !approved.includes(candidate))) {
+    const { current } = getFolders(context, policy.minion);
+    // The minion has failed already, and its next generation tries again.
+    const digest = await rewrapAccepted(current, policy.origin?.sources).catch(() => undefined);
+    if (digest !== undefined) rewrapped.push({ ...policy, digest });
+  }
+  if (rewrapped.length > 0) store.recordNewSources(await share(rewrapped, 'current'));
   const activated = await watch.time(GENERATION_STEPS.swap, async () => {
     if (approved.length > 0) store.beginSwap(approved.map(({ minion }) => minion));
     const sharedActive = await share(alreadyActive, 'current');

@@ -16,6 +16,7 @@ import type { CompiledMinion } from './compile.ts';
 import type { GenerationHookRunner } from './generation-hooks.ts';
 import type { MinionPolicyDigest } from './report-minions.ts';
 import { GENERATION_STEPS } from './step-times.ts';
+import { VETO_HOOK_EVENT } from './veto-hook.ts';
 
 /**
  * Changed policies are buffered until all minions have been compared, or until the buffer holds this many characters.
@@ -54,8 +55,12 @@ export function createCompareAndWriteStep(rewrite: boolean, config: StepConfig, 
     },
     async processBatch(compiled: readonly CompiledMinion[]): Promise<void> {
       failed.push(...compiled.flatMap(toFailures));
+      // Without the hook that the store expects, these minions get no verdict. They are all compiled again once the
+      // hook is back or the veto is lifted.
+      const lacksHook = compiled.some(needsVetoHook) && !(await deps.hooks.hasHooks(VETO_HOOK_EVENT));
+      const judged = lacksHook ? compiled.filter((minion) => !needsVetoHook(minion)) : compiled;
       const changed = watch.timeSync(GENERATION_STEPS.compare, () =>
-        findChanged(compiled, rewrite, store, digested),
+        findChanged(judged, rewrite, store, digested),
       );
       progress.done += compiled.length - changed.length;
       buffered.push(...changed);
@@ -92,6 +97,10 @@ function createWriter(concurrency: number, context: ActivationContext & StepDeps
   };
 }
 
+function needsVetoHook({ result }: CompiledMinion): boolean {
+  return !(result instanceof ColonnadeError) && result.provenance?.signature !== undefined;
+}
+
 function toFailures({ minion, result }: CompiledMinion): MinionFailure[] {
   // If the minion was deleted in the meantime, its deletion event handles it.
   if (!(result instanceof ColonnadeError) || isGone(result)) return [];
@@ -120,9 +129,9 @@ function findChanged(
     const storedDigest = storedDigests.get(formatMinionName(minion));
     if (!rewrite && storedDigest === digest) return [];
     const isActiveUnknown = !rewrite && storedDigest === undefined;
-    const { pillar, sources } = result;
+    const { pillar, sources, provenance } = result;
     const hasOrigin = isServed || Object.hasOwn(pillar as object, POLICIES_PILLAR_KEY);
-    const origin = hasOrigin ? { sources } : undefined;
+    const origin = hasOrigin ? { sources, ...(provenance && { provenance }) } : undefined;
     const mayBeActive = !rewrite && !isActiveUnknown;
     return [{ minion, digest, text, isActiveUnknown, origin, ...(mayBeActive && { contentDigest }) }];
   });
@@ -130,7 +139,7 @@ function findChanged(
 
 async function findNodeHooks({ hasHooks }: GenerationHookRunner): Promise<NodeHookPresence> {
   const [ready, finished] = await Promise.all([
-    hasHooks('policy-generation-node-ready'),
+    hasHooks(VETO_HOOK_EVENT),
     hasHooks('policy-generation-node-finished'),
   ]);
   return { ready, finished };

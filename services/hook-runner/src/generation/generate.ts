@@ -27,6 +27,7 @@ import { removeDeletedMinionPolicies } from './remove-deleted.ts';
 import { type GenerationOutcomeReport, reportMinionOutcomes } from './report-minions.ts';
 import { computeRetryDelayMs } from './retry-delays.ts';
 import { createStopwatch, GENERATION_STEPS, type Stopwatch } from './step-times.ts';
+import { VETO_HOOK_EVENT } from './veto-hook.ts';
 
 export type GenerationDeps = {
   bus: Pick<Bus, 'request'>;
@@ -109,6 +110,8 @@ export async function runGeneration(
   progress.minions = minions.length;
   telemetry.generationPlanned(id, minions.length);
   rewriteRecreatedMinions(pending, minions, store);
+  // This reports a hook that has just been added or removed, which changes what the mergers compile.
+  await hooks.hasHooks(VETO_HOOK_EVENT);
   await compileMinions(
     withCompileTiming(deps.bus, watch),
     minions,

@@ -75,8 +75,8 @@ export function parseOrigin(text: Uint8Array | undefined): PolicyOrigin {
 export async function readPolicyDigest(folder: string): Promise<string | undefined> {
   const pillar = await readPolicy(folder).catch(() => undefined);
   if (pillar === undefined) return undefined;
-  const { sources } = await readOrigin(folder);
-  return serializePolicy({ pillar, secrets: listSealedNames(pillar), sources }).digest;
+  const { sources, provenance } = await readOrigin(folder);
+  return serializePolicy({ pillar, secrets: listSealedNames(pillar), sources, provenance }).digest;
 }
 
 /**
@@ -94,17 +94,15 @@ export async function replaceSourcesOfSamePolicy(
   const pillar = await readPolicy(current);
   if (!pillar || digestPolicyContent({ pillar, secrets: listSealedNames(pillar) }) !== contentDigest)
     return false;
-  const file = path.join(current, ORIGIN_FILE);
-  if (origin === undefined) await unlink(file);
-  else {
-    const draft = path.join(path.dirname(current), `${ORIGIN_FILE}.new`);
-    await writeFile(draft, encodeOrdered(zPolicyOrigin, { ...origin, generation }), {
-      mode: 0o600,
-      flush: true,
-    });
-    await rename(draft, file);
-  }
+  if (origin === undefined) await unlink(path.join(current, ORIGIN_FILE));
+  else await replaceOrigin(current, { ...origin, generation });
   return true;
+}
+
+export async function replaceOrigin(folder: string, origin: PolicyOrigin): Promise<void> {
+  const draft = path.join(path.dirname(folder), `${ORIGIN_FILE}.new`);
+  await writeFile(draft, encodeOrdered(zPolicyOrigin, origin), { mode: 0o600, flush: true });
+  await rename(draft, path.join(folder, ORIGIN_FILE));
 }
 
 /** Writes a minion's new policies next to the active ones, replacing anything left by an interrupted generation. */

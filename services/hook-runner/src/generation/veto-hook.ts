@@ -1,19 +1,75 @@
 // Tells pillar-api whether a node-ready hook is installed. Mergers read that from the store.
+import { existsSync } from 'node:fs';
+import { rm, writeFile } from 'node:fs/promises';
+import path from 'node:path';
 import type { Bus } from '@colonnade/bus';
 import { estateRecordGenerationVerdicts, startCall } from '@colonnade/contracts';
 import { coalesceCalls } from '@colonnade/service-kit/scheduling';
-import type { Runner } from '../runner.ts';
+import type { HookRunnerConfig } from '../config.ts';
+import { listHooks } from '../run/list-hooks.ts';
 
 export const VETO_HOOK_EVENT = 'policy-generation-node-ready';
 
+/** Exists in the state folder from when the hook is first seen until its removal has been reported. */
+const MARKER_FILE = 'had-node-ready-hook';
+/** By then, the leader has reported a removal that was meant for all runners. */
+const STANDBY_MEMORY_MS = 600_000;
 const BUDGET_MS = 2000;
 /** An unchanged report is repeated, because the store may have been restored or replaced. */
 const REPEAT_MS = 60_000;
 const RETRY_MS = 2000;
 
+export type VetoHookWatch = ReturnType<typeof createVetoHookWatch>;
+
+/** Tells a hook that was removed from one that this runner never had, or lost along with its folder. */
+export function createVetoHookWatch({
+  hooksDir,
+  stateDir,
+  ignoredSuffixes,
+}: Pick<HookRunnerConfig, 'hooksDir' | 'stateDir' | 'ignoredSuffixes'>) {
+  const folder = path.join(hooksDir, VETO_HOOK_EVENT);
+  const marker = path.join(stateDir, MARKER_FILE);
+  let seenAtMs = performance.now();
+  const watch = {
+    /** The hook has appeared, and no generation has been started for that yet. */
+    isNew: false,
+    /** The store expects a hook, but this runner has none. Only the leader knows. */
+    isLost: false,
+    forget: () => rm(marker, { force: true }),
+    /** Returns the value of `has_veto_hook`. */
+    async look(): Promise<boolean | null> {
+      const isInstalled = await listHooks(folder, ignoredSuffixes).then(
+        ({ hooks }) => hooks.length > 0,
+        () => true,
+      );
+      const wasInstalled = existsSync(marker);
+      if (isInstalled) {
+        seenAtMs = performance.now();
+        // A full disk must not keep the hook from being reported.
+        if (!wasInstalled)
+          await writeFile(marker, '').then(
+            () => (watch.isNew = true),
+            () => {},
+          );
+        return true;
+      }
+      if (!wasInstalled) return null;
+      if (existsSync(folder)) return false;
+      await watch.forget();
+      return null;
+    },
+    async lookAsStandby(): Promise<void> {
+      watch.isLost = false;
+      if ((await watch.look()) === false && performance.now() - seenAtMs > STANDBY_MEMORY_MS)
+        await watch.forget();
+    },
+  };
+  return watch;
+}
+
 type Deps = {
   bus: Pick<Bus, 'request'>;
-  runner: Pick<Runner, 'hasHooks'>;
+  watch: VetoHookWatch;
   /** Must start a generation of all minions, so that each gets policies that can be served, or stops having them. */
   onChanged(cause: string): void;
 };
@@ -22,22 +78,26 @@ type Deps = {
  * Creates a function that looks for the hook, and reports if necessary.
  * @throws ColonnadeError from that function, if a hook is installed and the report failed
  */
-export function createVetoHookReporter({ bus, runner, onChanged }: Deps): () => Promise<void> {
+export function createVetoHookReporter({ bus, watch, onChanged }: Deps): () => Promise<void> {
   let confirmed: boolean | undefined;
-  let last: { isInstalled: boolean; repeatAtMs: number } | undefined;
+  let last: { found: boolean | null; repeatAtMs: number } | undefined;
   return coalesceCalls(async () => {
-    const isInstalled = await runner.hasHooks(VETO_HOOK_EVENT);
-    if (last?.isInstalled === isInstalled && performance.now() < last.repeatAtMs) return;
-    last = { isInstalled, repeatAtMs: performance.now() + RETRY_MS };
-    const report = { generation: '', verdicts: [], has_veto_hook: isInstalled };
+    const found = await watch.look();
+    if (last?.found === found && performance.now() < last.repeatAtMs) return;
+    last = { found, repeatAtMs: performance.now() + RETRY_MS };
+    const report = { generation: '', verdicts: [], has_veto_hook: found };
     const reply = await bus
       .request(estateRecordGenerationVerdicts, report, startCall(BUDGET_MS))
-      .catch((error) => (isInstalled ? Promise.reject(error) : undefined));
-    if (reply?.had_veto_hook === undefined) return;
+      .catch((error) => (found ? Promise.reject(error) : undefined));
+    const isStored = reply?.has_veto_hook;
+    if (isStored === undefined) return;
     // If an earlier reply was lost, the store already agrees.
-    if (reply.had_veto_hook !== isInstalled || confirmed === !isInstalled)
-      onChanged(isInstalled ? 'the first node-ready hook' : 'removal of the last node-ready hook');
-    confirmed = isInstalled;
-    last = { isInstalled, repeatAtMs: performance.now() + REPEAT_MS };
+    if (reply?.had_veto_hook !== isStored || confirmed === !isStored || (found && watch.isNew))
+      onChanged(isStored ? 'the first node-ready hook' : 'removal of the last node-ready hook');
+    confirmed = isStored;
+    watch.isNew = false;
+    watch.isLost = isStored && !found;
+    if (found === false) await watch.forget();
+    if (!watch.isLost) last = { found, repeatAtMs: performance.now() + REPEAT_MS };
   });
 }

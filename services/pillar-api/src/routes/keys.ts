@@ -2,10 +2,12 @@ import { ColonnadeError, formatQuantity, kmsSetMinVersion, toIsoTime } from '@co
 import type { Estate } from '../estate/estate.ts';
 import { encodeCursor, parsePageOptions, slicePage } from '../http/pagination.ts';
 import { implement, type Route } from '../http/route.ts';
+import { assertGenerationsCanSpare } from '../policies/served.ts';
 import {
   findPendingVersion,
   isEncryptionKey,
   type KmsKey,
+  listBarredKids,
   requireKmsKey,
 } from '../secrets/rewrap/key-versions.ts';
 import { setMinKeyVersion } from '../secrets/rewrap/min-key-version.ts';
@@ -13,7 +15,7 @@ import type { RouteDeps } from './deps.ts';
 import { toKeyVersionView, toRewrapView } from './views.ts';
 
 /** Routes that manage key versions in crypto-kms. The keys themselves never reach pillar-api. */
-export function keyRoutes({ kms, estate, rewrap }: RouteDeps): readonly Route[] {
+export function keyRoutes({ kms, estate, rewrap, bus }: RouteDeps): readonly Route[] {
   return [
     implement('GET /keys', async ({ query, call }) => {
       const keys = await kms.listKeys(call);
@@ -41,6 +43,12 @@ export function keyRoutes({ kms, estate, rewrap }: RouteDeps): readonly Route[] 
       assertCanRaiseMinVersion(key, version);
       // Sign the grant before the store bars any version, so that a caller who cannot sign one changes nothing.
       const request = await principal.withGrant(kmsSetMinVersion, { name: key.name, version });
+      if (isEncryptionKey(key) && version > key.min_version) {
+        const kids = [...listBarredKids(key, version)];
+        const stored = await estate.store.countKeyUse();
+        // Before a rewrap, the store refuses with better advice.
+        if (!kids.some((kid) => stored.get(kid))) await assertGenerationsCanSpare(estate.store, bus, kids);
+      }
       const updateKms = () => kms.setMinVersion(request, call);
       // No values are encrypted with a signing key, so the store is not involved.
       await (isEncryptionKey(key)

@@ -9,6 +9,7 @@ import { type EstateStore, type MinionEvidence, readHasVetoHook } from '@colonna
 import { requireInventorySender } from '../../auth/rights.ts';
 import type { Estate } from '../../estate/estate.ts';
 import type { RequestRefusal } from '../../http/refusal.ts';
+import { isAnyGenerationServed } from '../../policies/served.ts';
 import { createLostRefreshFinder } from './lost-refreshes.ts';
 import { handleMasterStatus } from './master-status.ts';
 
@@ -49,12 +50,14 @@ export function createMinionReportBusRoutes(
       async ({ generation: id, verdicts, end, has_veto_hook }) => {
         if (has_veto_hook !== undefined) {
           const wasInstalled = await readHasVetoHook(store);
-          if (wasInstalled !== has_veto_hook)
+          // A runner that never had the hook can't lift a veto that some master relies on.
+          const isInstalled = has_veto_hook ?? (wasInstalled && (await isAnyGenerationServed(store)));
+          if (wasInstalled !== isInstalled)
             await estate.write({
               by: 'hook-runner',
-              mutations: [{ kind: 'vetoHook.set', isInstalled: has_veto_hook }],
+              mutations: [{ kind: 'vetoHook.set', isInstalled }],
             });
-          return { had_veto_hook: wasInstalled };
+          return { had_veto_hook: wasInstalled, has_veto_hook: isInstalled };
         }
         await recordMinionEvidence(store, { generation: { id, verdicts, end } });
         return {};
