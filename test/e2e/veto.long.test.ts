@@ -258,3 +258,16 @@ test('removing the last hook releases what it rejected', async () => {
   await waitForState('web-1', false);
   assert.partialDeepStrictEqual(await fetchReply(), { ok: true });
 });
+
+test('a lost hook is given up once every master serves live pillars', async () => {
+  const isReported = async () => JSON.stringify(await get('/health')).includes('node-ready hook is missing');
+  await writeFile(getHookFile(), '#!/bin/sh\n', { mode: 0o755 });
+  await waitForVetoHook(world.api);
+  await rename(path.dirname(getHookFile()), path.join(world.stack.dir, 'lost-hooks'));
+  await waitFor('the advice', isReported, WAIT);
+  await world.api.call('PUT', '/masters/m2', { ...SETTINGS, serve: 'live' }, ANY);
+  await waitFor('the advice to go', async () => !(await isReported()), WAIT);
+  const bridge = world.bridge(await world.addMaster('m3'));
+  const reply = await bridge.requestPillar({ minionId: 'web-3', pillarenv: 'auto', ttlMs: 20_000 });
+  assert.ok(reply.ok);
+});
