@@ -389,7 +389,7 @@ groups:
         for: 2m
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
-          summary: "The hook {{ $labels.about }} is skipped, because it is not executable or its folder is misspelled."
+          summary: "The hook {{ $labels.about }} is skipped, because it is missing, not executable or in a misspelled folder."
           runbook: docs/reference/health.md#hookisskipped
       - alert: EventHooksFail
         expr: max by (about) (colonnade_health_problem{check="failed_events"})
