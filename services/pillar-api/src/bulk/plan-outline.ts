@@ -31,11 +31,7 @@ import {
   describeValueOutlivingMinion,
   findValuesOutlivingMinion,
 } from '../generated-values/outlived-values.ts';
-import {
-  createPlainOverSecretError,
-  findFieldNotInHistory,
-  listPlainOverSecrets,
-} from '../pipeline/checks/secrecy.ts';
+import { createPlainOverSecretError, findNewPlainOverSecret } from '../pipeline/checks/secrecy.ts';
 import { type OutlineSecretsPlan, planOutlineSecrets } from '../secrets/outlines/plan.ts';
 import { createPlainValueMatcher, wasStoredAsPlain } from '../secrets/outlines/write.ts';
 import { checkPlainValue, isSealedValue } from '../secrets/pillar-value.ts';
@@ -98,11 +94,11 @@ export async function planOutlineRecord(
     throw new ColonnadeError('secret_immutable', message, { field: 'outline' });
   }
   if (existing !== undefined && before !== undefined && !isFromFiles) {
-    const exposed = await findFieldNotInHistory(
-      store,
-      existing.pid,
-      listPlainOverSecrets(before.value, sent),
-    );
+    const exposed = await findNewPlainOverSecret(store, {
+      pid: existing.pid,
+      before: before.value,
+      after: sent,
+    });
     if (exposed !== undefined) throw createPlainOverSecretError(input.name, exposed.path);
   }
   if (wasStoredAsPlain(findNewlySecretFields(plan, before?.value ?? null), existing))

@@ -5,7 +5,7 @@ import type { Value } from '@colonnade/value';
 import { mapMarkers } from '@colonnade/value/outline';
 import type { Estate } from '../estate/estate.ts';
 import { describeLikelySecrets, findNewLikelySecrets } from '../pipeline/checks/likely-secrets.ts';
-import { findFieldNotInHistory, listPlainOverSecrets } from '../pipeline/checks/secrecy.ts';
+import { findNewPlainOverSecret } from '../pipeline/checks/secrecy.ts';
 import { getScalarKey, toReadableOutline } from '../secrets/readable.ts';
 import { type ComparisonContext, FieldError } from './comparison.ts';
 import type { PillarPlanRequest } from './secret-origins.ts';
@@ -55,10 +55,8 @@ async function assertKeepsSecrets(store: Estate['store'], stored: PillarRecord, 
   const before = mapMarkers(readOutline(stored.value)?.value ?? null, ({ tag, marker }) =>
     tag === '!generate' ? null : marker,
   );
-  const replacements = listPlainOverSecrets(before, form).filter(
-    ({ value }) => value !== null && value !== '' && typeof value !== 'boolean',
-  );
-  const refused = await findFieldNotInHistory(store, stored.pid, replacements);
+  const isSwitch = (value: Value) => value === null || value === '' || typeof value === 'boolean';
+  const refused = await findNewPlainOverSecret(store, { pid: stored.pid, before, after: form }, isSwitch);
   if (refused === undefined) return;
   throw new RefusedPlainValue(
     refused.path,

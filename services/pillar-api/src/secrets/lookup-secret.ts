@@ -3,9 +3,9 @@
 import {
   getLookupName,
   hasEncMarker,
+  isLookupSecret,
   listReadableScalars,
   type ReadableScalar,
-  readOutline,
 } from '@colonnade/contracts';
 import { assertValidOutline } from '@colonnade/merge';
 import type { Value } from '@colonnade/value';
@@ -27,22 +27,24 @@ export function toLookupSecretContent(
   if (getLookupName(name) === undefined || (value === undefined) === (outline === undefined))
     return undefined;
   if (value !== undefined && hasEncMarker(value)) return undefined;
-  const storedValue = stored?.value ?? null;
-  const wasHidden = readOutline(storedValue)?.hidden === true;
-  if (stored !== undefined && !(hidden ?? wasHidden)) return undefined;
+  const before = stored && { name, value: stored.value ?? null, isSecret: true };
+  if (before !== undefined && !(hidden ?? isLookupSecret(before))) return undefined;
   const sent = outline === undefined ? valueToOutline(value ?? null) : outline;
   assertValidOutline(sent);
-  const hasPlainValues = listNewPlainValues(sent, wasHidden ? storedValue : undefined).length > 0;
+  const hasPlainValues = listNewPlainValues(sent, before).length > 0;
   return { outline: hasPlainValues ? markScalarsSecret(sent) : sent, hidden: true };
 }
 
 /**
  * Lists the values that an outline would add to a lookup secret unencrypted. The text around a reference stays readable.
- * @param storedSecret the stored value, if the pillar is already a lookup secret
+ * @param stored its readable values may stay, but only if it is already a lookup secret
  */
-export function listNewPlainValues(outline: Value, storedSecret: Value | undefined): ReadableScalar[] {
+export function listNewPlainValues(
+  outline: Value,
+  stored: Parameters<typeof isLookupSecret>[0] | undefined,
+): ReadableScalar[] {
   return omitStoredScalars(
     listReadableScalars(outline).filter(({ hasReferences }) => !hasReferences),
-    storedSecret === undefined ? undefined : { value: storedSecret, isSecret: true },
+    stored && isLookupSecret(stored) ? stored : undefined,
   );
 }

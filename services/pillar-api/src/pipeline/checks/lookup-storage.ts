@@ -38,8 +38,7 @@ function describeProblem(
   const { name } = after;
   if (!isLookupSecret(after))
     return `${name} is not hidden, but its name is reserved for lookup secrets. ${adviseHiding(door, before, after)}`;
-  const storedSecret = before && isLookupSecret(before) ? before.value : undefined;
-  const [plainValue] = listNewPlainValues(toReadableOutline(after), storedSecret);
+  const [plainValue] = listNewPlainValues(toReadableOutline(after), before);
   if (plainValue === undefined && deferred?.step !== 'unseal') return undefined;
   const advice =
     door === 'git'

@@ -45,7 +45,7 @@ export function createPlainOverSecretError(name: string, path: readonly PathStep
 
 type Field = { path: readonly PathStep[]; value: Value };
 
-export function listPlainOverSecrets(before: Value, after: Value): Field[] {
+function listPlainOverSecrets(before: Value, after: Value): Field[] {
   const findPrevious = createPreviousFieldLookup(before, after);
   const keptIds = new Set(listSealedFields(after).map(({ id }) => id));
   const search = (value: Value, path: readonly PathStep[]): Field[] => {
@@ -61,12 +61,16 @@ export function listPlainOverSecrets(before: Value, after: Value): Field[] {
   return search(after, []);
 }
 
-/** Skips the values that the pillar's history has at the same paths, which a revert or an export may bring back. */
-export async function findFieldNotInHistory(
+/**
+ * Finds a plain value that a file puts in the place of a secret. Skips the values that the pillar's history has at the
+ * same paths, which a revert or an export may bring back.
+ */
+export async function findNewPlainOverSecret(
   store: Pick<EstateStore, 'listVersions'>,
-  pid: string,
-  fields: readonly Field[],
+  { pid, before, after }: { pid: string; before: Value; after: Value },
+  isAllowed: (value: Value) => boolean = () => false,
 ): Promise<Field | undefined> {
+  const fields = listPlainOverSecrets(before, after).filter(({ value }) => !isAllowed(value));
   if (fields.length === 0) return undefined;
   const versions = await store.listVersions(pid, {
     after: undefined,
