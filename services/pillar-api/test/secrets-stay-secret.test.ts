@@ -256,7 +256,7 @@ test('an import that asks for the guess takes is_secret and an export as answers
   const refusal = await send(buildRecord('one'));
   assert.match(refusal, /one:password looks like a secret.*is_secret: true.*--not-secret/u);
   assert.doesNotMatch(refusal, /hunter2/u);
-  const [head = {}] = await readExport();
+  const head = { kind: 'estate', version: 2 };
   for (const records of [
     [
       { ...buildRecord('one'), is_secret: false },
@@ -286,6 +286,50 @@ test('a password that is typed into an export is guessed, but one that the expor
     assert.equal((await edit(pillar, { ...content, token: null })).status, 200);
     assert.match(await send(record), /"acceptable":true/u);
   }
+});
+
+test('an edited export is guessed wherever it comes from, and an unedited one never is', async () => {
+  const changed = await create({ value: { z: 1.5, token: 'stored', a: ['yes', '0644'] } });
+  const deleted = await create({ value: { password: 'stored' } });
+  const mixed = await create({ outline: { token: 'kept', pin: SECRET } });
+  const [own = {}, ...records] = await readExport();
+  const end = records.pop();
+  const yaml = await (await world.admin.stream('GET', '/export?format=yaml')).text();
+  const send = (...sent: object[]) => sendRecordsWith(GUESS, '/import?dry_run=true', sent);
+  const added = { kind: 'pillar', tgt_type: 'root', name: 'db_password', value: 'Xk39fjq02LmZ' };
+  const addTo = ({ name }: JsonRow, field: string) =>
+    records.map((record) =>
+      record.name === name
+        ? { ...record, [field]: { ...(record[field] as object), db_password: added.value } }
+        : record,
+    );
+  const assertGuessed = (report: string) => {
+    assert.match(report, /db_password looks like a secret/u);
+    assert.doesNotMatch(report, /Xk39fjq02LmZ/u);
+  };
+  assertGuessed(await send(own, added, { kind: 'estate', version: 2, records: 1 }));
+  assertGuessed(await send(...addTo(mixed, 'outline')));
+
+  assert.equal((await edit(changed, { a: 1 })).status, 200);
+  await sendAs(admin, `DELETE /pillars/${deleted.pid}`, undefined, IF_MATCH_ANY);
+  for (const head of [own, { ...own, incarnation: 'other' }]) {
+    const grown = [head, ...records, added, { ...end, records: records.length + 1 }];
+    assertGuessed(await send(...grown));
+    assert.match(
+      await sendRecordsWith(GUESS, '/import', grown),
+      /"detail":"the record in line \d+: \S+ looks like/u,
+    );
+    assertGuessed(await send(head, ...addTo(changed, 'value'), { ...end }));
+    assert.match(await send(head, ...records, { ...end }), /"acceptable":true/u);
+  }
+  const restored = await fetch(new URL('/import?format=yaml', admin.url), {
+    method: 'POST',
+    headers: { authorization: `Bearer ${admin.token}`, 'content-type': 'application/yaml', ...GUESS },
+    body: yaml,
+  });
+  assert.match(await restored.text(), /"acceptable":true/u);
+  const harmless = [own, ...records, { ...added, name: 'port', value: 1 }];
+  assert.match(await send(...harmless, { ...end, records: records.length + 1 }), /"acceptable":true/u);
 });
 
 async function readRecord(name: string): Promise<JsonRow> {

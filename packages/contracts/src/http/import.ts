@@ -44,6 +44,8 @@ export const zExportBoundaryRecord = z.strictObject({
   records: int().optional(),
   /** In the closing record: the number of adopted pillars that were skipped because an import cannot recreate them. */
   left_out: int().optional(),
+  /** In the closing record: a digest of the pillars' names and readable values, which shows whether they were edited. */
+  digest: z.string().max(64).optional(),
 });
 
 export const zCollectionRecord = z.strictObject({

@@ -32,6 +32,7 @@ import { createImportLookup, type PlannedRecordWithLine, toRecordChange } from '
 import { prefetchRecords } from './prefetch.ts';
 import { createTruncationCheck, readRecordGroups } from './read-records.ts';
 import { assertDryRunDigestMatches, createImportReporter, type ImportReporter } from './report.ts';
+import { createImportSecretGuess } from './secret-guess.ts';
 import { createShelf } from './shelf.ts';
 import { createImportStaging, forEachBatch } from './staging.ts';
 import {
@@ -205,7 +206,7 @@ async function* planRecords(
   { store, checkRecord }: Estate,
   checks: Pick<Deps, 'schemas' | 'subscriptions'>,
   { stream, format, principal, actor, dryRun, replaceSecrets, onWholeExport }: EstateImportOptions,
-  { refuse, warn }: Pick<ImportReporter, 'refuse' | 'warn'>,
+  { refuse, warn, withholdDiff }: Pick<ImportReporter, 'refuse' | 'warn' | 'withholdDiff'>,
 ): AsyncGenerator<PlannedRecordWithLine> {
   const lookup = createImportLookup(store);
   const rules = getRuleSet(await store.listCollections());
@@ -217,27 +218,14 @@ async function* planRecords(
     refuse(line, error);
   };
   let line = 1;
-  let isExport = false;
-  /** The export's clock, if it was taken from this estate. */
-  let exportTick: number | undefined;
-  /** The current record's `is_secret`. */
-  let statedSecrecy: boolean | undefined;
-  // An export brings back what was stored. If it changes a pillar that is still as it was exported, it was edited.
-  const needsGuess = (change: RecordChange): boolean => {
-    const before = change.kind === 'pillar' ? change.before : undefined;
-    const isEdited =
-      exportTick !== undefined &&
-      before !== undefined &&
-      'tick' in before &&
-      Number(before.tick) <= exportTick;
-    return isEdited ? statedSecrecy !== false : !isExport && statedSecrecy === undefined;
-  };
+  // An export needs its own timing, so the guess runs here instead of among the record's checks.
+  const guess = actor.notSecret && createImportSecretGuess(actor.notSecret);
+  const recordActor = { ...actor, notSecret: undefined };
   async function* readAll() {
     for await (const group of readRecordGroups(stream, format, zBulkRecord)) {
       const records = group.flatMap((entry) => ('record' in entry ? [entry.record] : []));
       const prefetched = await prefetchRecords(store, lookup, records, principal.sub);
       const check = async (record: RecordChange) => {
-        const recordActor = needsGuess(record) ? actor : { ...actor, notSecret: undefined };
         const context = {
           door: 'import',
           actor: recordActor,
@@ -247,6 +235,7 @@ async function* planRecords(
         warn(
           (await checkRecord(context, record)).map(({ detail }) => ({ line, detail, isAboutSecret: false })),
         );
+        if (record.kind === 'pillar') guess?.check(line, record);
       };
       const planning = {
         principal,
@@ -261,20 +250,21 @@ async function* planRecords(
   }
   for await (const { entry, planning } of readAll()) {
     ({ line } = entry);
+    if ('record' in entry && entry.record.kind === 'estate' && guess !== undefined)
+      for (const refusal of guess.mark(entry.record, (await readClockAndChangedKeys(store)).clock)) {
+        withholdDiff(refusal.line);
+        handleError(refusal.line, refusal.error);
+      }
     try {
       const record = 'fault' in entry ? entry.fault : entry.record;
       if (!(record instanceof ColonnadeError) && record.kind === 'estate') {
         truncationCheck.mark(record);
-        isExport = record.records === undefined;
-        const isOwn =
-          isExport && record.incarnation === (await readClockAndChangedKeys(store)).clock.incarnation;
-        exportTick = isOwn ? record.clock : undefined;
         onWholeExport?.();
         continue;
       }
       truncationCheck.count();
       if (record instanceof ColonnadeError) throw record;
-      statedSecrecy = record.kind === 'pillar' ? record.is_secret : undefined;
+      guess?.read(record);
       const planned = await planRecord(
         planning,
         record.kind === 'pillar' ? await withImpliedSecrecy(planning, record) : record,

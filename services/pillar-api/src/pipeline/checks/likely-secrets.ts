@@ -9,9 +9,13 @@ import type { PillarDraft } from '@colonnade/estate-store';
 import { getDefinitionKind, looksLikeDefinition } from '@colonnade/policies';
 import type { Value } from '@colonnade/value';
 import { describeFieldPath } from '@colonnade/value/outline';
-import { type ChangeEntryPoint, filterChangesByKind } from '../../estate/pipeline-types.ts';
+import {
+  type ChangeEntryPoint,
+  filterChangesByKind,
+  type PillarRecordChange,
+} from '../../estate/pipeline-types.ts';
 import { omitStoredScalars, toReadableOutline } from '../../secrets/readable.ts';
-import type { ChangeCheck, ChangeFinding } from './check.ts';
+import type { ChangeCheck } from './check.ts';
 
 const MAX_PATHS_LISTED = 10;
 
@@ -21,21 +25,28 @@ export const likelySecretCheck: ChangeCheck = {
   reads: 'records',
   async run(_, { door, actor: { notSecret }, proposal, records }) {
     if (notSecret === undefined || proposal !== undefined) return [];
-    return filterChangesByKind(records, 'pillar').flatMap((change): ChangeFinding[] => {
-      const { before, after, isRestored } = change;
-      if (after === undefined || isRestored) return [];
-      const suspects = findNewLikelySecrets(after.name, toReadableOutline(after), before, notSecret);
-      if (suspects.length === 0) return [];
-      const summary = describeLikelySecrets(after.name, suspects);
-      const message = `${summary}. ${advise(door, before, after, suspects)}`;
-      const error = new ColonnadeError('unprocessable', message, {
-        reason: 'likely_secret',
-        details: { summary },
-      });
-      return [{ detail: summary, error }];
-    });
+    return filterChangesByKind(records, 'pillar').flatMap(
+      (change) => findLikelySecretRefusal(door, change, notSecret) ?? [],
+    );
   },
 };
+
+export function findLikelySecretRefusal(
+  door: ChangeEntryPoint,
+  { before, after, isRestored }: PillarRecordChange,
+  notSecret: readonly string[],
+): { detail: string; error: ColonnadeError } | undefined {
+  if (after === undefined || isRestored) return undefined;
+  const suspects = findNewLikelySecrets(after.name, toReadableOutline(after), before, notSecret);
+  if (suspects.length === 0) return undefined;
+  const summary = describeLikelySecrets(after.name, suspects);
+  const message = `${summary}. ${advise(door, before, after, suspects)}`;
+  const error = new ColonnadeError('unprocessable', message, {
+    reason: 'likely_secret',
+    details: { summary },
+  });
+  return { detail: summary, error };
+}
 
 /** Lists the likely secrets that the pillar doesn't already hold, and that no glob in `notSecret` covers. */
 export function findNewLikelySecrets(
