@@ -436,3 +436,18 @@ test('a stored visible pillar with the prefix survives an export and a restore, 
   await assertLookupSecret(name, { a: 'hunter1', b: 'hunter2' });
   await sendOk(admin, `POST /pillars/${pillar.pid}/restore`, { tick: clock }, IF_MATCH_ANY);
 });
+
+test('renaming a stored visible pillar with the prefix can be undone, but not after an edit', async () => {
+  const name = 'colonnade_secret/renamed';
+  const pillar = await create({ name, value: { a: 'hunter1' } });
+  await unhideInStore(world.storePath, String(pillar.pid));
+  const rename = (to: string) =>
+    sendAs(admin, `POST /pillars/${pillar.pid}/rename`, { name: to }, IF_MATCH_ANY);
+  assert.equal((await rename('ordinary')).status, 200);
+  assertRefused(await rename(`${name}2`), 422, /not hidden/u);
+  assert.equal((await rename(name)).status, 200);
+  assert.equal((await sendOk(admin, `GET /pillars/${pillar.pid}`)).hidden, false);
+  assert.equal((await rename('ordinary')).status, 200);
+  assert.equal((await edit(pillar, { a: { '!secret': null }, b: 'hunter2' })).status, 200);
+  assertRefused(await rename(name), 422, /not hidden/u);
+});

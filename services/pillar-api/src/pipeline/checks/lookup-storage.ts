@@ -1,5 +1,6 @@
 import { ColonnadeError, getLookupName, isLookupSecret, LOOKUP_PILLAR_PREFIX } from '@colonnade/contracts';
 import type { PillarDraft } from '@colonnade/estate-store';
+import { valuesEqual } from '@colonnade/value';
 import { describeFieldPath } from '@colonnade/value/outline';
 import {
   type ChangeEntryPoint,
@@ -8,7 +9,7 @@ import {
 } from '../../estate/pipeline-types.ts';
 import { listNewPlainValues } from '../../secrets/lookup-secret.ts';
 import { toReadableOutline } from '../../secrets/readable.ts';
-import type { ChangeCheck, ChangeFinding } from './check.ts';
+import type { ChangeCheck, ChangeCheckDeps, ChangeFinding } from './check.ts';
 
 const OTHER_NAME = `use a name that doesn't begin with ${LOOKUP_PILLAR_PREFIX}`;
 
@@ -16,19 +17,38 @@ export const lookupStorageCheck: ChangeCheck = {
   name: 'lookupStorage',
   finds: 'a visible or unencrypted pillar named `colonnade_secret/…`',
   reads: 'records',
-  async run(_, { door, records }) {
-    return filterChangesByKind(records, 'pillar').flatMap((change): ChangeFinding[] => {
+  async run({ store }, { door, records }) {
+    const findings: ChangeFinding[] = [];
+    for (const change of filterChangesByKind(records, 'pillar')) {
       const { after, isRestored, isCopied } = change;
-      if (after === undefined || getLookupName(after.name) === undefined) return [];
+      if (after === undefined || getLookupName(after.name) === undefined) continue;
       const detail = describeProblem(door, change, after);
-      if (detail === undefined) return [];
+      if (detail === undefined) continue;
       const warning = { pillarenv: after.pillarenv, name: after.name, detail };
-      // A restore and an export bring back what was stored.
-      if (isRestored || isCopied) return [warning];
-      return [{ ...warning, error: new ColonnadeError('unprocessable', detail) }];
-    });
+      // A restore, an export and an undo bring back what was stored.
+      if (isRestored || isCopied || (await undoesRelocation(store, change, after))) findings.push(warning);
+      else findings.push({ ...warning, error: new ColonnadeError('unprocessable', detail) });
+    }
+    return findings;
   },
 };
+
+/** Whether a rename or a move makes the pillar exactly what it was before its last change. */
+async function undoesRelocation(
+  store: ChangeCheckDeps['store'],
+  { before }: PillarRecordChange,
+  after: PillarDraft,
+): Promise<boolean> {
+  const hasAddress = ({ name, pillarenv }: PillarDraft) =>
+    name === after.name && pillarenv === after.pillarenv;
+  if (before === undefined || hasAddress(before)) return false;
+  const [, earlier] = await store.listVersions(after.pid, { after: undefined, limit: 2, newestFirst: true });
+  if (earlier === undefined || earlier.purged || !hasAddress(earlier)) return false;
+  return (
+    isLookupSecret(earlier) === isLookupSecret(after) &&
+    valuesEqual(toReadableOutline(earlier), toReadableOutline(after))
+  );
+}
 
 function describeProblem(
   door: ChangeEntryPoint,
