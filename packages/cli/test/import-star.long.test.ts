@@ -18,8 +18,8 @@ const write = createEstateWriter(world.api);
 const east = world.bridge(await world.addMaster('east'));
 let west: BridgeClient;
 
-const colonnade = (line: string) =>
-  runInProcess(line.split(' '), { env: { HOME: dir.path, ...getStackEnv(world) }, cwd: dir.path });
+const colonnade = (line: string, stdin = '') =>
+  runInProcess(line.split(' '), { env: { HOME: dir.path, ...getStackEnv(world) }, cwd: dir.path, stdin });
 
 async function importTree(master: string, common: string, options = '') {
   await mkdir(path.join(dir.path, 'tree'), { recursive: true });
@@ -54,15 +54,30 @@ test('with one master, a tree that is already in base keeps its values', async (
   await write.pillar({ tgt_type: 'root' }, 'pin', IN_BASE.pin, true);
   assert.equal((await importTree('east', EARLIER_TREE)).code, 7);
   assert.deepEqual(await readPillar(east, 'db-1'), IN_BASE);
-  const notes = await assertImported('east', 'users: [ann]\npin: rotated', ' --replace-secrets');
-  assert.match(notes, /base already has pin.*users.*--to-collection 0--east/u);
+  assert.equal((await importTree('east', EARLIER_TREE, ' --replace-secrets')).code, 7);
   assert.deepEqual(await readPillar(east, 'db-1'), IN_BASE);
+});
+
+test('with one master, a new value never goes into base, and the steps in the error work', async () => {
+  await write.pillar({ tgt_type: 'root' }, 'site', 'old');
+  const tree = 'users: [ann]\nsite: new\nown_pin: mine';
+  const { code, stderr } = await importTree('east', tree);
+  assert.equal(code, 7);
+  const [, steps = ''] = /base already has site, .*import again: (.*)/u.exec(stderr) ?? assert.fail(stderr);
+  for (const step of steps.replace('NAME', 'site').split('; ')) {
+    const [, stdin, line = ''] = /^(?:echo '(.*)' \| )?colonnade (.*)/u.exec(step) ?? [];
+    assert.equal((await colonnade(line, stdin)).code, 0, step);
+    assert.deepEqual(await readPillar(east, 'db-1'), { ...IN_BASE, site: 'old' });
+  }
+  const notes = await assertImported('east', tree);
+  assert.match(notes, /base already has users.*--to-collection 0--east/u);
+  assert.deepEqual(await readPillar(east, 'db-1'), { ...IN_BASE, site: 'new', own_pin: 'mine' });
 });
 
 test("it reaches the master's present and future minions below every other collection, and no other master", async () => {
   west = world.bridge(await world.addMaster('west'));
   await assertImported('east', 'users: [ann]\nrole: none\neast_pin: mine');
-  const expected = { ...IN_BASE, role: 'none', east_pin: 'mine' };
+  const expected = { ...IN_BASE, site: 'new', own_pin: 'mine', role: 'none', east_pin: 'mine' };
   for (const minion of ['db-1', 'db-2']) assert.deepEqual(await readPillar(east, minion), expected);
   assert.deepEqual(await readPillar(east, 'web-1'), { ...expected, role: 'web' });
   for (const minion of ['web-1', 'new-1']) assert.deepEqual(await readPillar(east, minion, 'base'), expected);
@@ -86,4 +101,12 @@ test('the advised move keeps the value for its master alone, also through anothe
   await assertImported('east', EARLIER_TREE, ' --replace-secrets');
   assert.deepEqual((await readPillar(east, 'db-1')).users, ['ann']);
   assert.equal((await readPillar(west, 'db-1')).users, undefined);
+});
+
+test('a secret field in base is not hidden by accident either', async () => {
+  const outline = { password: { '!secret': 'rotated' } };
+  await world.api.call('POST', '/pillars', fromPlain({ tgt_type: 'root', name: 'db_pin', outline }));
+  const refused = await importTree('east', 'db_pin: {password: first}');
+  assert.match(refused.stderr, /"db_pin" is already a secret in base/u);
+  assert.partialDeepStrictEqual(await readPillar(east, 'db-1'), { db_pin: { password: 'rotated' } });
 });

@@ -26,9 +26,9 @@ export const isForAllMinions = (record: BulkRecord): record is PillarRecord =>
 /**
  * Moves a tree's pillars for `'*'` into a collection of its master's minions.
  *
- * A name that `base` already has may come from an earlier import of this tree, and a copy could be merged with it, or
- * hide a rotated secret. So with one master, it is updated where it is. With several, `base` is never written, and the
- * collection gets the value only if it differs.
+ * `base` is never written, because a master that joins later would get the values too. A name that it already has may
+ * come from an earlier import of this tree, and a copy could be merged with it, or hide a rotated secret. So an equal
+ * value stays where it is. A different one overrides it only if other masters need the pillar in `base`.
  */
 export async function limitStarToMaster(
   session: Session,
@@ -47,12 +47,17 @@ export async function limitStarToMaster(
   const problems = [...converted.problems];
   const inherited: string[] = [];
   const overridden: string[] = [];
+  const toMove: string[] = [];
   const records = converted.records.flatMap((record): BulkRecord[] => {
     if (!isForAllMinions(record)) return [record];
     const existing = base.get(record.name);
-    if (existing !== undefined && (!isBaseShared || isSamePlainValue(existing, record))) {
+    if (existing !== undefined && isSamePlainValue(existing, record)) {
       inherited.push(record.name);
-      return isBaseShared ? [] : [record];
+      return [];
+    }
+    if (existing !== undefined && !isBaseShared) {
+      toMove.push(record.name);
+      return [];
     }
     if (existing !== undefined) overridden.push(record.name);
     if (existing !== undefined && hasSecret(existing) && !replaceSecrets) {
@@ -63,6 +68,17 @@ export async function limitStarToMaster(
   });
 
   const rule: CollectionRule = { field: 'master', op: 'eq', value: master };
+  if (toMove.length > 0) {
+    const steps = [
+      ...(stored === undefined ? [`colonnade collection create ${id}`] : []),
+      ...(stored?.rule === undefined
+        ? [`echo '${JSON.stringify(rule)}' | colonnade collection rule set ${id} --file -`]
+        : []),
+      `colonnade pillar move NAME --base --to-collection ${id}`,
+    ];
+    const reason = `base already has ${formatShortList(toMove, MAX_NAMES)}, and would give this tree's values to any master that joins. Move each one to the collection of ${master}, and import again: ${steps.join('; ')}`;
+    problems.push({ file: TOP_FILE, reason });
+  }
   const warnings = [
     inherited.length > 0 &&
       `base already has ${formatShortList(inherited, MAX_NAMES)}, and applies to every master. To limit one to ${master}, run "colonnade pillar move NAME --base --to-collection ${id}" after the import`,
@@ -92,5 +108,5 @@ function isSamePlainValue(existing: StoredPillar, record: PillarRecord): boolean
 
 function hasSecret({ is_secret, outline }: StoredPillar): boolean {
   if (outline === undefined) return is_secret;
-  return listMarkers(outline).some(({ tag }) => tag === '!secret' || tag === '!generate');
+  return listMarkers(outline).some(({ tag }) => tag === '!sealed' || tag === '!generate');
 }
