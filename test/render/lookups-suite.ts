@@ -223,21 +223,25 @@ export async function testLookupSecrets(
       );
   });
 
-  await t.test('a rename or a move warns without asking, because scripts run on terminals too', async () => {
+  await t.test('a rename or a move warns, and asks', async () => {
     await write.collection('child', 'apps');
     for (const line of [
       'collection set child --top',
       `pillar move colonnade_secret/mail/password ${SCOPE} --to-collection child`,
     ]) {
-      const { code, output } = await runAsOnTerminal(line.split(' '), { env: cli.env, cwd: cli.dir });
+      const { code, output } = await runAsOnTerminal(line.split(' '), {
+        env: cli.env,
+        cwd: cli.dir,
+        typed: 'yes\n',
+      });
       assert.equal(code, 0, output);
-      assert.match(output, /warning: .*may look up/u);
+      assert.match(output, /warning: .*may look up.*Type "yes"/su);
     }
     assert.match(
-      await run(`pillar rename colonnade_secret/ssh colonnade_secret/key ${SCOPE}`),
+      await run(`pillar rename colonnade_secret/ssh colonnade_secret/key ${SCOPE} --yes`),
       /warning: .*may look up ssh/u,
     );
-    await run(`pillar rename colonnade_secret/key colonnade_secret/ssh ${SCOPE}`);
+    await run(`pillar rename colonnade_secret/key colonnade_secret/ssh ${SCOPE} --yes`);
   });
 
   await t.test('CI gets stand-ins from the files, and a plan shows who gains a secret', async () => {

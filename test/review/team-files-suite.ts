@@ -208,7 +208,10 @@ export function testTeamFiles(getStoreEnv: () => Promise<Record<string, string>>
       422,
       /set team to null/u,
     );
-    assert.match(await run('admin', 'repository set web --collection edge'), /can read every plain value/u);
+    assert.match(
+      await run('admin', 'repository set web --collection edge --yes'),
+      /can read every plain value/u,
+    );
     assert.match(await run('admin', 'repository set web --team web'), /ci\/ci-plan to plan/u);
     await run('admin', 'repository trust web --ci ci-apply --may apply');
   });

@@ -28,6 +28,10 @@ const ROWS: Readonly<Record<string, Row>> = {
   'collection delete': { refuses: ['spare'] },
   'collection rule delete': { refuses: ['debian'] },
   'collection rule set': { refuses: ['debian --file rule.yaml'], allows: 'spare --file rule.yaml' },
+  'collection set': {
+    refuses: ['vault-a --top', 'vault-a --parent web'],
+    allows: 'vault-a --parent vault-b-1',
+  },
   'deploy apply': {
     testedIn: 'test/deploy/lost-data.soak.test.ts',
     expects: 'would undo changes.*add --yes',
@@ -52,8 +56,13 @@ const ROWS: Readonly<Record<string, Row>> = {
   },
   'pillar delete': { refuses: ['motd --base'] },
   'pillar edit': { refuses: ['edited --base'], allows: 'motd --base' },
+  'pillar move': {
+    refuses: ['colonnade_secret/moved --base --to-collection web'],
+    allows: 'spare-a --base --to-collection web',
+  },
   'pillar purge': { refuses: ['motd --base'] },
   'pillar purge-history': { refuses: ['motd --base'] },
+  'pillar rename': { refuses: ['colonnade_secret/renamed other --base'], allows: 'spare-b spare-c --base' },
   'pillar replace': {
     refuses: ['pin --base --value-file rule.yaml'],
     allows: 'word --base --value-file ann.txt',
@@ -74,6 +83,7 @@ const ROWS: Readonly<Record<string, Row>> = {
   'protection delete': { refuses: ['prod'] },
   pull: { refuses: ['estate --repository main'] },
   'repository delete': { refuses: ['main'] },
+  'repository set': { refuses: ['team --env dev'], allows: 'main --collection spare --collection debian' },
   'revocation delete': { refuses: ['0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11'] },
   'rule set': {
     refuses: ['base --collection db --collection web --directive a'],
@@ -110,8 +120,15 @@ const WEBHOOK = 'http://127.0.0.1:9';
 const RULE = { field: 'os.name', op: 'eq', value: 'Debian' };
 const inBase = (name: string, value: unknown) => ({ kind: 'pillar', tgt_type: 'root', name, value });
 const ESTATE = [
-  ...['web', 'db', 'spare', 'prod'].map((id) => ({ kind: 'collection', id, name: id })),
+  ...['web', 'db', 'spare', 'prod', 'lab'].map((id) => ({ kind: 'collection', id, name: id })),
   { kind: 'collection', id: 'debian', name: 'debian', rule: RULE },
+  { kind: 'collection', id: 'vault', name: 'vault' },
+  ...['vault-a', 'vault-b'].map((id) => ({ kind: 'collection', id, name: id, parent_id: 'vault' })),
+  { kind: 'collection', id: 'vault-b-1', name: 'vault-b-1', parent_id: 'vault-b' },
+  { ...inBase('colonnade_secret/kept', 'one'), tgt_type: 'collection', collection_id: 'vault' },
+  ...['colonnade_secret/moved', 'colonnade_secret/renamed', 'spare-a', 'spare-b'].map((name) =>
+    inBase(name, 'one'),
+  ),
   { kind: 'master', id: 'east', envs: ['dev', 'stage'] },
   { kind: 'master', id: 'west' },
   ...['web-1', 'web-2'].map((id) => ({ kind: 'minion', master: 'east', id, collections: ['db', 'web'] })),
@@ -142,7 +159,14 @@ const FILES = {
 
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
-const stack = resources.use(await startTestStack({ exchangePort: 0, env: { WEBHOOK_ORIGINS: WEBHOOK } }));
+const SIGN_IN_FILE = path.join(resources.use(await tempDir('sign-in')).path, 'sign-in.json');
+writeFileSync(
+  SIGN_IN_FILE,
+  JSON.stringify({ url: 'https://colonnade.example', teams: { lab: { collections: ['lab'] } } }),
+);
+const stack = resources.use(
+  await startTestStack({ exchangePort: 0, env: { WEBHOOK_ORIGINS: WEBHOOK, SIGN_IN_FILE } }),
+);
 const dir = resources.use(await tempDir('confirmations')).path;
 const { COLONNADE_URL: url, ...credentials } = getStackEnv(stack);
 const baseEnv = { PATH: process.env.PATH, HOME: dir, TMPDIR: stack.stack.dir, EDITOR: 'sed -i /pin/d' };
@@ -191,6 +215,8 @@ ids.motd = (await runJson('pillar set motd --base --value again')).pid;
 await run('rule set base --collection web --directive a --directive b');
 await run('schema set motd --base --schema schema.yaml');
 await run('repository create main --collection spare');
+await run('repository create team --team lab');
+await run('repository trust team --ci plans --may plan');
 await run('master token create east');
 [ids.jti] = (await runJson('master get east')).token_ids;
 await run('service enrol shop');

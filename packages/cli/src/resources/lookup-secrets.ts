@@ -25,6 +25,8 @@ type CreateOptions = ContentOptions & { hidden: boolean };
 
 const MAX_LOOKUPS_SHOWN = 20;
 
+export const LOOKUP_LOSS = 'minions may lose a secret that they look up';
+
 /** pillar-api encrypts every lookup secret, so its value is read as with --secret: without an echo, and as it is typed. */
 export function withLookupInput(name: string, options: CreateOptions): CreateOptions {
   const isInline = listContentOptions(options).some(
@@ -70,7 +72,10 @@ export async function describeCollectionLookupRisk(
 ): Promise<string | undefined> {
   if (rule === undefined || !canAsk()) return undefined;
   const mayHaveOwn = pillars_more || pillars.some(({ name }) => getLookupName(name) !== undefined);
-  return await describeRiskInCollections(session, [...(mayHaveOwn ? [{ id }] : []), ...ancestors]);
+  const collections = [...(mayHaveOwn ? [{ id }] : []), ...ancestors];
+  if (collections.length === 0) return undefined;
+  const secrets = await listPrefixedPillars(session, { tgt_type: 'collection' });
+  return describeLookupRisk(secrets.filter(({ tgt_id }) => collections.some(({ id }) => id === tgt_id)));
 }
 
 /** A collection takes its own secrets along when it moves, but leaves those of its former ancestors behind. */
@@ -79,11 +84,17 @@ export async function describeMoveLookupRisk(
   { ancestors }: OperationResponse<'GET /collections/:id'>,
   parent: string | undefined,
 ): Promise<string | undefined> {
-  if (!canAsk()) return undefined;
-  return await describeRiskInCollections(
-    session,
-    ancestors.slice(ancestors.findIndex(({ id }) => id === parent) + 1),
+  const leftIds = new Set(
+    ancestors.slice(ancestors.findIndex(({ id }) => id === parent) + 1).map(({ id }) => id),
   );
+  if (leftIds.size === 0) return undefined;
+  // The answer decides whether the move needs a confirmation, so a failed search stops it.
+  const api = session.api();
+  const search = searchPillars(api, { tgt_type: 'collection', name_prefix: LOOKUP_PILLAR_PREFIX });
+  const pillars = (await Array.fromAsync(search)).filter(({ tgt_id }) => leftIds.has(tgt_id));
+  if (pillars.length === 0 || parent === undefined) return describeLookupRisk(pillars);
+  const kept = (await api.tryCall('GET /collections/:id', { params: { id: parent } }))?.ancestors ?? [];
+  return describeLookupRisk(pillars.filter(({ tgt_id }) => !kept.some(({ id }) => id === tgt_id)));
 }
 
 /** A restore's preview doesn't say which pillars are hidden, or what they are named now, so this looks them up. */
@@ -100,12 +111,6 @@ export async function describeRestoreLookupRisk(
 async function listPrefixedPillars(session: Session, filter: { tgt_type?: 'collection' } = {}) {
   const search = searchPillars(session.api(), { ...filter, name_prefix: LOOKUP_PILLAR_PREFIX });
   return (await awaitOptionalDetails(session.out, 'lookup secrets', Array.fromAsync(search))) ?? [];
-}
-
-async function describeRiskInCollections(session: Session, collections: readonly { id: string }[]) {
-  if (collections.length === 0) return undefined;
-  const pillars = await listPrefixedPillars(session, { tgt_type: 'collection' });
-  return describeLookupRisk(pillars.filter(({ tgt_id }) => collections.some(({ id }) => id === tgt_id)));
 }
 
 async function readLookups(session: Session, pid: string) {

@@ -18,7 +18,7 @@ import {
   showTable,
   TARGET_COLUMN,
 } from '../terminal/results.ts';
-import { describePillarLookupRisk } from './lookup-secrets.ts';
+import { describePillarLookupRisk, LOOKUP_LOSS } from './lookup-secrets.ts';
 import {
   DESTINATION_OPTION_NAMES,
   describeTarget,
@@ -121,6 +121,7 @@ export const PILLAR_COMMANDS = [
     ],
     calls: 'POST /pillars/:pid/move',
     warning: describePillarLookupRisk,
+    warnedLoss: LOOKUP_LOSS,
     body({ options }) {
       const { 'to-base': base, 'to-env': env, 'to-collection': collection, 'to-minion': minion } = options;
       return requireTarget(
@@ -155,7 +156,9 @@ export const PILLAR_COMMANDS = [
     args: { ...PILLAR_ARGUMENT, name: { help: 'the new name' } },
     examples: [['pillar rename motd banner --base', 'by name and target']],
     calls: 'POST /pillars/:pid/rename',
-    warning: describePillarLookupRisk,
+    warning: async (session, pillar, { args: { name } }) =>
+      name === pillar.name ? undefined : await describePillarLookupRisk(session, pillar),
+    warnedLoss: LOOKUP_LOSS,
     body({ args: { name } }, out) {
       warnIfConfusableName(out, name);
       return { name };

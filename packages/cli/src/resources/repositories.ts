@@ -4,9 +4,15 @@ import { buildConditionalHeaders, defineApiCommand } from '../api-command.ts';
 import { defineCommand, type ParsedOptions } from '../command.ts';
 import { usageError } from '../errors.ts';
 import type { Session } from '../session.ts';
+import { ACCEPT_LOSS_OPTION, confirmLoss } from '../terminal/losses.ts';
 import { type OutputField, showResult } from '../terminal/results.ts';
 
 type Repository = OperationResponse<'GET /repositories/:id'>;
+type RepositoryChanges = {
+  owns?: RepositoryScope[] | undefined;
+  team?: string | null | undefined;
+  trusts?: Repository['trusts'];
+};
 
 const args = { name: { help: 'repository' } } as const;
 const SCOPE_OPTIONS = {
@@ -82,16 +88,18 @@ export const REPOSITORY_COMMANDS = [
     details:
       'List every scope that the repository should own. Use --team again after the team’s collections or minions have changed. Pull the files again before the next plan.',
     args,
-    options: SCOPE_OPTIONS,
+    options: { ...SCOPE_OPTIONS, ...ACCEPT_LOSS_OPTION },
     examples: [['repository set main --base --collection shop', 'only these two']],
     calls: ['PUT /repositories/:id'],
     run(session, { args: { name }, options }) {
       const scopes = parseScopeOptions(options);
-      return updateRepository(session, name, () => ({
-        owns: undefined,
-        team: null,
-        ...scopes,
-      }));
+      return updateRepository(session, name, async ({ team, trusts }) => {
+        if (team !== undefined && !('team' in scopes) && trusts.length > 0) {
+          const text = `the trusted CI jobs of ${name} lose their team's limits, and can read every plain value`;
+          await confirmLoss(session, { text, isLoss: true }, options.yes);
+        }
+        return { owns: undefined, team: null, ...scopes };
+      });
     },
   }),
   defineCommand({
@@ -147,15 +155,11 @@ export const REPOSITORY_COMMANDS = [
 async function updateRepository(
   session: Session,
   id: string,
-  getChanges: (before: Repository) => {
-    owns?: RepositoryScope[] | undefined;
-    team?: string | null | undefined;
-    trusts?: Repository['trusts'];
-  },
+  getChanges: (before: Repository) => RepositoryChanges | Promise<RepositoryChanges>,
 ) {
   const api = session.api();
   const before = await api.call('GET /repositories/:id', { params: { id } });
-  const body = { owns: before.owns, trusts: before.trusts, ...getChanges(before) };
+  const body = { owns: before.owns, trusts: before.trusts, ...(await getChanges(before)) };
   const changed = await api.call('PUT /repositories/:id', {
     params: { id },
     body,
