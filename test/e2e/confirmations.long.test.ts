@@ -4,11 +4,15 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { after, test } from 'node:test';
-import { getStackEnv } from '@colonnade/test-support/cli/harness';
+import { getStackEnv, writePrivateFile } from '@colonnade/test-support/cli/harness';
 import { runInProcess } from '@colonnade/test-support/cli/in-process';
+import { buildStoreEnv, skipWithoutMongo, startTestMongo } from '@colonnade/test-support/mongo';
 import { startTestStack } from '@colonnade/test-support/stack';
 import { tempDir } from '@colonnade/test-support/temp';
-import { loadCommands } from '../src/index.ts';
+import { MongoClient, ObjectId } from 'mongodb';
+import { loadCommands } from '../../packages/cli/src/index.ts';
+import { skipWithoutSite } from '../deploy/site.ts';
+import { startStoppedHost } from '../deploy/stopped-host.ts';
 
 /** Each line follows the command's name. In it, `$NAME` is an ID from the setup. */
 type Row =
@@ -17,12 +21,13 @@ type Row =
       /** Set if the command asks only when something would be lost. This line loses nothing. */
       allows?: string;
     }
-  /** A test that has the servers or hosts that the command needs, and a part of the refusal that it expects. */
-  | { testedIn: string; expects: string }
+  /** These lines need more than the stack, and have tests of their own below. */
+  | { withMongo: readonly string[] }
+  | { onHost: readonly string[] }
   | { losesNothing: string };
 
 const ROWS: Readonly<Record<string, Row>> = {
-  adopt: { testedIn: 'test/salt-box/adopt.long.test.ts', expects: '/add --yes/' },
+  adopt: { withMongo: ['--from $saltBox', '--store $foreign --by ann'] },
   apply: { losesNothing: 'it applies a commit, and CI needs no --yes' },
   'backup restore': { refuses: ['motd --replace'] },
   'collection delete': { refuses: ['spare'] },
@@ -32,12 +37,9 @@ const ROWS: Readonly<Record<string, Row>> = {
     refuses: ['vault-a --top', 'vault-a --parent web'],
     allows: 'vault-a --parent vault-b-1',
   },
-  'deploy apply': {
-    testedIn: 'test/deploy/lost-data.soak.test.ts',
-    expects: 'would undo changes.*add --yes',
-  },
-  'deploy recover': { testedIn: 'test/deploy/three-hosts.long.test.ts', expects: 'ca\\.key.*add --yes' },
-  'deploy uninstall': { testedIn: 'test/deploy/uninstall.long.test.ts', expects: 'backups stay.*--yes' },
+  'deploy apply': { onHost: ['--file changed/colonnade.yaml'] },
+  'deploy recover': { onHost: ['--file empty/colonnade.yaml'] },
+  'deploy uninstall': { onHost: ['', '--delete-data'] },
   'events discard': { refuses: ['shop'] },
   import: { refuses: ['change.json', '-'] },
   'inventory delete': { refuses: ['east web-1'] },
@@ -157,6 +159,8 @@ const FILES = {
   'estate/collections/spare.yaml': 'pillars: {unsaved: 1}',
 };
 
+const withMongo = { skip: await skipWithoutMongo() };
+const onHost = { skip: await skipWithoutSite() };
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
 const SIGN_IN_FILE = path.join(resources.use(await tempDir('sign-in')).path, 'sign-in.json');
@@ -233,11 +237,6 @@ test('the table has every command that takes --yes', async () => {
 });
 
 for (const [command, row] of Object.entries(ROWS)) {
-  if ('testedIn' in row)
-    test(`${row.testedIn} expects ${command} to refuse`, () => {
-      const source = readFileSync(new URL(`../../../${row.testedIn}`, import.meta.url), 'utf8');
-      assert.ok(source.includes(row.expects));
-    });
   if ('refuses' in row)
     test(`${command} refuses, and changes nothing`, async () => {
       const snapshot = await takeSnapshot();
@@ -245,6 +244,53 @@ for (const [command, row] of Object.entries(ROWS)) {
       assert.deepEqual(await takeSnapshot(), snapshot);
     });
 }
+
+test('the commands that read a MongoDB refuse, and change nothing', withMongo, async () => {
+  await using mongo = await startTestMongo();
+  const { user, password = '' } = mongo;
+  await using client = new MongoClient(mongo.url, user ? { auth: { username: user, password } } : {});
+  const account = user
+    ? `--user ${user} --password-file ${await writePrivateFile(dir, 'password', password)}`
+    : '';
+  const saltBox = client.db(mongo.freshDatabase());
+  const foreign = client.db(mongo.freshDatabase());
+  const _id = new ObjectId();
+  const pillar = { name: 'motd', value: 'adopted', is_secret: false, tgt_type: 'root', pillarenv: 'base' };
+  const times = { created: new Date(), modified: new Date() };
+  await saltBox.collection('minion_collections').insertOne({ _id, slug: 'root', parent_id: null, query: {} });
+  await saltBox
+    .collection('pillars')
+    .insertOne({ ...pillar, ...times, tgt_id: _id, created_by: { sub: 'ann' } });
+  await foreign.collection('pillars').insertOne({ ...pillar, tgt_id: 'root', created_by: 'ann' });
+  ids.saltBox = buildStoreEnv(mongo, saltBox.databaseName).STORE_URL;
+  ids.foreign = buildStoreEnv(mongo, foreign.databaseName).STORE_URL;
+  const readState = async () => [await takeSnapshot(), (await foreign.command({ dbHash: 1 })).md5];
+  const state = await readState();
+  for (const [command, row] of Object.entries(ROWS))
+    for (const line of 'withMongo' in row ? row.withMongo : []) {
+      assert.match((await run(`${command} ${line} ${account}`, 2)).stderr, /add --yes/u);
+      assert.deepEqual(await readState(), state, line);
+    }
+});
+
+test('the commands for hosts refuse, and change nothing', onHost, async () => {
+  await using site = await startStoppedHost();
+  const { operator } = site;
+  await operator.run(`mkdir changed empty; cp colonnade.yaml empty; cp -a colonnade.yaml secrets changed
+echo other >changed/secrets/redis-merger`);
+  const readState = async () => [
+    await site.listFiles(),
+    await operator.run("find secrets changed/secrets -type f ! -name '.*' -exec sha256sum {} + | sort"),
+  ];
+  const state = await readState();
+  for (const [command, row] of Object.entries(ROWS))
+    for (const line of 'onHost' in row ? row.onHost : []) {
+      const { code, stderr } = await operator.attempt(`colonnade ${command} ${line}`);
+      assert.match(stderr, /this would .*add --yes/su);
+      assert.equal(code, 2, stderr);
+      assert.deepEqual(await readState(), state, `${command} ${line}`);
+    }
+});
 
 test('a proposal needs no --yes, because it changes nothing yet', async () => {
   await run('minion set east web-2 --propose --reason Retired', 9);
