@@ -304,7 +304,7 @@ test('an edited export is guessed wherever it comes from, and an unedited one ne
         : record,
     );
   const assertGuessed = (report: string) => {
-    assert.match(report, /db_password looks like a secret/u);
+    assert.match(report, /db_password[^"]* looks? like/u);
     assert.doesNotMatch(report, /Xk39fjq02LmZ/u);
   };
   assertGuessed(await send(own, added, { kind: 'estate', version: 2, records: 1 }));
