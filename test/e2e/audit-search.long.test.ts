@@ -4,6 +4,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { after, before, test } from 'node:test';
 import { type ApiClient, createApiClient } from '@colonnade/embedded';
+import { openSqliteStore } from '@colonnade/estate-store';
 import { runInProcess } from '@colonnade/test-support/cli/in-process';
 import { createEstateWriter, startTestStack, type TestStack } from '@colonnade/test-support/stack';
 import { waitFor } from '@colonnade/test-support/wait-for';
@@ -195,5 +196,39 @@ test('a revocation and exposure name what the user set up, for as long as it wor
       ],
       stderr,
     );
+  }
+});
+
+test("a key that has outlived its enrollment is named, and so is a webhook's secret that the user saw", async () => {
+  const { id, token } = await post('/tokens', { sub: 'gone', roles: ['admin'] });
+  const gone = connect(token);
+  await post('/services', { id: 'ledger', types: [] });
+  const key = await post('/services/ledger/enrolments', { expires_in_s: 60 }, gone);
+  {
+    await using store = await openSqliteStore({ path: world.stack.storePath });
+    const { clock } = await store.snapshot({
+      since: undefined,
+      scopes: [],
+      collections: false,
+      masters: [],
+      minions: [],
+    });
+    const credentials = [{ service: 'ledger', id: key.id, kind: 'enrollment', expiresAtMs: 1 }] as const;
+    await store.recordMinionEvidence({ clock, nowMs: Date.now(), outcomes: [], credentials });
+  }
+  for (const service of ['read', 'rotated'])
+    await post('/services', { id: service, types: [], subscription: { events: ['pillar.*'], webhook } });
+  await post('/services/read/webhook-secret', undefined, gone);
+  await post('/services/rotated/webhook-secret/rotate', undefined, gone, { 'if-match': '*' });
+  await world.api.call('DELETE', `/tokens/${id}`, undefined, { 'if-match': '*' });
+  await search('--user', 'gone');
+  for (const command of ['revocation create', 'exposure']) {
+    const { stderr } = await colonnade(...command.split(' '), '--user', 'gone');
+    assert.deepEqual(
+      stderr.match(/(?<=run: colonnade )(?:subscription|service) .*/gu),
+      ['subscription get rotated', 'subscription get read', `service unenrol ledger ${key.id}`],
+      stderr,
+    );
+    assert.match(stderr, /has expired, but a key that was enrolled with it still works/u);
   }
 });

@@ -1,12 +1,13 @@
 // Everyone who really obtains a secret must be listed by `pillar access`.
 import assert from 'node:assert/strict';
 import { hash } from 'node:crypto';
-import { writeFile } from 'node:fs/promises';
+import { rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, test } from 'node:test';
 import { BOOTSTRAP_SUB } from '@colonnade/contracts';
 import type { BridgeClient } from '@colonnade/embedded';
 import { runAsOnTerminal, runInProcess } from '@colonnade/test-support/cli/in-process';
+import { areGenerationsIdle } from '@colonnade/test-support/generations-idle';
 import { type OidcIssuer, startOidcIssuer } from '@colonnade/test-support/oidc/issuer';
 import {
   type ApiUser,
@@ -19,8 +20,9 @@ import {
 import { SAMPLE_TEAMS } from '@colonnade/test-support/pillar-api/teams';
 import { startTestRedis } from '@colonnade/test-support/servers';
 import { soakTest } from '@colonnade/test-support/soak-test';
-import { startTestStack } from '@colonnade/test-support/stack';
+import { startTestStack, type TestStack } from '@colonnade/test-support/stack';
 import { tempDir } from '@colonnade/test-support/temp';
+import { waitForVetoHook } from '@colonnade/test-support/veto-hook';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import { stringifyOrdered } from '@colonnade/value';
 import { connectAdmin } from '../salt-box/channel.ts';
@@ -119,6 +121,7 @@ export function definePillarAccessTests(prepareEnv?: () => Promise<Record<string
   let admin: ApiUser;
   let bearerUser: ApiUser;
   let dir: string;
+  let sharedWorld: TestStack;
 
   before(async () => {
     dir = resources.use(await tempDir('access')).path;
@@ -136,6 +139,7 @@ export function definePillarAccessTests(prepareEnv?: () => Promise<Record<string
     const bearer = { OIDC_ISSUER: issuer.url, OIDC_AUDIENCE: 'colonnade', OIDC_ROLES_FILE };
     const env = { ...(await prepareEnv?.()), ...bearer, SIGN_IN_FILE, DENIALS_PER_MINUTE: '10000' };
     const world = resources.use(await startTestStack({ env }));
+    sharedWorld = world;
     admin = { url: world.stack.api.url, token: world.stack.secrets.adminToken };
     bridges.set('m1', world.bridge(await world.addMaster('m1', ['prod'])));
     bridges.set('m2', world.bridge(await world.addMaster('m2')));
@@ -467,6 +471,60 @@ export function definePillarAccessTests(prepareEnv?: () => Promise<Record<string
     assert.ok((await obtainSecrets('m1/web-3')).includes('colonnade_secret/token'));
     const editors = listNames((await getAnswer('colonnade_secret/token')).editors);
     assert.ok(editors.includes('token/web'), String(editors));
+  });
+
+  test('the pillar tree is listed for whatever a lookup can deliver', async () => {
+    const listTrees = async (name: string) =>
+      (await fetchAccess(name)).editors.entries.flatMap(({ kind, name }) =>
+        kind === 'pillar_tree' ? name : [],
+      );
+    const lookUp = async (secret: string, outline: object) => {
+      await sendOk(admin, 'POST /pillars', {
+        ...inCollection('db'),
+        name: `colonnade_secret/${secret}`,
+        outline,
+      });
+      const reply = await bridges.get('m1')?.requestPillar({ minionId: 'db-1', pillarenv: 'auto', secret });
+      assert.ok(reply?.ok);
+      return stringifyOrdered(reply.pillar);
+    };
+    assert.deepEqual(await listTrees('db_password'), []);
+    assert.match(await lookUp('dsn', { '!secret-ref': 'db_password' }), /<db_password>/u);
+    assert.deepEqual(await listTrees('db_password'), ['m1']);
+
+    await lookUp('own', { '!generate': { type: 'password', per: 'minion' } });
+    const filter = { scopes: ['minion_id:db-1;master:m1'], name_prefix: 'generated/' };
+    pids.set('generated', getFirst((await sendOk(admin, 'POST /pillars/search', filter)).items).pid);
+    assert.deepEqual(await listTrees('generated'), ['m1']);
+  });
+
+  test('a host that the hooks keep on its last accepted pillar is listed until they accept the change', async (t) => {
+    const { api, stack } = sharedWorld;
+    const wait = { limitMs: 120_000, everyMs: 200 };
+    const hook = path.join(stack.hooksDir, 'policy-generation-node-ready', '10-check');
+    t.after(() => rm(hook, { force: true }));
+    await writeFile(hook, '#!/bin/sh\n', { mode: 0o755 });
+    await waitForVetoHook(api);
+    await waitFor('the generations', () => areGenerationsIdle(api), wait);
+    await writeFile(hook, '#!/bin/sh\nexit 1\n');
+    const isServed = async () =>
+      (await requestText(bridges.get('m1'), 'web-2', 'auto')).includes('<web_key>');
+    const findEntry = async (name: string) =>
+      (await fetchAccess(name)).minions.entries.find((entry) => entry.name === 'm1/web-2');
+    await sendOk(admin, `PUT ${toMinionPath('m1/web-2')}`, { collections: [] }, IF_MATCH_ANY);
+    assert.match(String((await findEntry('web_key'))?.reason), /last accepted pillar, which has this value/u);
+    const isRejected = async () =>
+      (await sendOk(admin, `GET ${toMinionPath('m1/web-2')}`)).rejected_by_generation;
+    await waitFor('the veto', async () => Boolean(await isRejected()), wait);
+    assert.ok(await isServed());
+    assert.deepEqual(listNames((await fetchAccess('web_key')).minions), ['m1/web-1', 'm1/web-2', 'm2/far']);
+    assert.ok(await findEntry('web/shared'), 'through a reference');
+    assert.equal(await findEntry('behind_lookup'), undefined, 'lookups are live');
+
+    await writeFile(hook, '#!/bin/sh\n');
+    await sendOk(admin, 'POST /generations');
+    await waitFor('the acceptance', async () => !(await isRejected()), wait);
+    assert.deepEqual([await isServed(), await findEntry('web_key')], [false, undefined]);
   });
 
   soakTest('a long list is cut, and says so', async () => {

@@ -145,7 +145,6 @@ test('a rejected change is not served, not even a secret that has been replaced 
   assert.deepEqual(await ask(), ACCEPTED);
   const { generation } = await get('/explain?master=m1&minion_id=web-1');
   assert.deepEqual(generation.waiting, ['password', 'workers']);
-  assert.match(JSON.stringify(await get(`/pillars/${password}/access`)), /keeps its last accepted pillar/u);
 });
 
 test('other environments, tasks and lookups keep working, but carry no rejected value', async () => {

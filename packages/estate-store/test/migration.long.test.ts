@@ -16,6 +16,8 @@ import {
   openEstateReader,
   openEstateStore,
   parseProposedWrite,
+  RANKED_SINCE_KEY,
+  readRankInputs,
   readStoreInstallationId,
   snapshotStore,
 } from '../src/index.ts';
@@ -280,3 +282,29 @@ test('an interrupted migration of MongoDB can be run again', { skip }, async () 
   }
   await assertMigratesWhole(location);
 });
+
+for (const kind of ['sqlite', 'mongodb'] as const)
+  test(`in ${kind}, the records that rank are readable before the migration, whose clock a copy keeps`, {
+    skip: kind === 'mongodb' && skip,
+  }, async () => {
+    const location = newLocation(kind);
+    {
+      await using store = await openEstateStore(location);
+      await store.write(h.batch([h.putMaster('m1'), h.putCollection('m1.secrets'), h.putCollection('db')]));
+      await store.write(h.batch([h.putMinion('m1', 'db-1', ['m1.secrets', 'db']), h.createPillar('p1')]));
+      assert.equal(await store.readMetadata(RANKED_SINCE_KEY), undefined);
+    }
+    if (location.kind === 'sqlite') fillOldFile(location.path, 10);
+    else await fillOldDatabase(location.database, 7);
+    const { masters, minions, pillars } = await readRankInputs(location);
+    assert.deepEqual([masters[0]?.envs, minions[0]?.collections], [['prod'], ['m1.secrets', 'db']]);
+    assert.equal(await needsMigration(location), true);
+    {
+      await using store = await openEstateStore(location);
+      assert.deepEqual(pillars, [await store.getPillar('p1')]);
+    }
+    const copy = newLocation(kind);
+    await copyStore(location, copy);
+    await using store = await openEstateStore(copy);
+    assert.equal(await store.readMetadata(RANKED_SINCE_KEY), '2');
+  });

@@ -87,6 +87,9 @@ export const hooksGetMinionPolicyStatus = defineEndpoint({
   subject: buildSubject('hooks', 'minion-policies'),
   server: 'hook-runner',
   callers: ['pillar-api'],
-  request: zMinion,
-  response: zMinionPolicyStatus,
+  request: zMinion.extend({
+    /** Asks only for the accepted pillar's `sources`, provided that they include one of these names. */
+    sources_with: z.array(z.string()).optional(),
+  }),
+  response: zMinionPolicyStatus.extend({ sources: zSecretSources.optional() }),
 });

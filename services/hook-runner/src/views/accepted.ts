@@ -41,9 +41,20 @@ export function acceptedPolicyRoutes(
         'the hooks have not accepted a pillar for this minion yet. If that lasts, run "colonnade explain" to see why',
       );
     }),
-    createBusRoute(hooksGetMinionPolicyStatus, async (minion, call) => {
+    createBusRoute(hooksGetMinionPolicyStatus, async ({ sources_with: names, ...minion }, call) => {
       const { master, minion_id: id } = minion;
-      const { generation, pillar = {} } = (await readAccepted(getPolicyFolders(stateDir, master, id))) ?? {};
+      const {
+        generation,
+        sources,
+        pillar = {},
+      } = (await readAccepted(getPolicyFolders(stateDir, master, id))) ?? {};
+      // The accepted pillar is served even if the current one doesn't compile.
+      if (names !== undefined)
+        return {
+          generation: { id: generation ?? null, waiting: [] },
+          expected: [],
+          ...(sources?.some(({ name }) => names.includes(name)) && { sources }),
+        };
       const [live] = (await bus.request(mergerCompile, { minions: [minion] }, call)).items;
       if (!live?.ok)
         throw new ColonnadeError(live?.error.code ?? 'internal', live?.error.message ?? 'no answer');

@@ -1,24 +1,30 @@
 // Finds the minions that can obtain a pillar today, and those that could by changing their grains.
 import { setImmediate } from 'node:timers/promises';
 import { type CollectionRule, minionEnv, parseEnv } from '@colonnade/contracts';
-import type { CollectionRecord, MasterRecord, MinionRecord, PillarRecord } from '@colonnade/estate-store';
+import {
+  type CollectionRecord,
+  isLiveTask,
+  type MasterRecord,
+  type MinionRecord,
+  type PillarRecord,
+} from '@colonnade/estate-store';
 import {
   assumeChosenFields,
-  BASE_ENV,
   createRuleMatcher,
+  createScopeFilter,
   isInventoryField,
   listRuleFields,
 } from '@colonnade/merge';
 import { indexCollections } from '../estate/collection-index.ts';
 import { type Estate, iterateRows } from '../estate/estate.ts';
 import { parseRule } from '../minions/membership/rule.ts';
-import type { Audience, Delivery, DeliveryIndex } from './deliveries.ts';
+import type { Carriers, Delivery } from './carriers.ts';
 
 /** `byRule` is set if the minion would first have to join that collection by changing its grains. */
 export type HostAccess = { deliveries: readonly Delivery[]; byRule?: string | undefined };
 
 export type HostSearch = {
-  /** The collections whose members are in one of the audiences that matter. */
+  /** The collections whose members may merge the scope of a carrier. */
   joinable: ReadonlySet<string>;
   /** Yields each registered minion that can obtain the pillar, or could. */
   scan(): AsyncGenerator<{ minion: MinionRecord } & HostAccess>;
@@ -28,6 +34,7 @@ export type HostSearch = {
   openToInventories: ReadonlySet<string>;
 };
 
+type Host = Pick<MinionRecord, 'master' | 'id' | 'collections'>;
 type Rule = { id: string; rule: CollectionRule };
 
 /** @param isTrusting whether a merger lets minions request any scope */
@@ -35,13 +42,17 @@ export function createHostSearch(
   store: Estate['store'],
   fleet: { collections: readonly CollectionRecord[]; masters: readonly MasterRecord[] },
   pillar: PillarRecord,
-  index: DeliveryIndex,
+  { byScope, tasks, findDeliveries }: Carriers,
   isTrusting: boolean,
 ): HostSearch {
   const { tree, withDescendants } = indexCollections(fleet.collections);
-  const joinable = withDescendants(
-    fleet.collections.map(({ id }) => id).filter((id) => index.all.has(`collection ${id}`)),
-  );
+  const nowMs = Date.now();
+  const liveTasks = [...tasks.values()].filter((task) => isLiveTask(task, nowMs));
+  const carrying = new Set([
+    ...[...byScope.values()].flat().flatMap(({ tgtType, tgtId }) => (tgtType === 'collection' ? tgtId : [])),
+    ...liveTasks.flatMap(({ collections }) => collections),
+  ]);
+  const joinable = withDescendants(fleet.collections.map(({ id }) => id).filter((id) => carrying.has(id)));
   const rules = fleet.collections.flatMap(({ id, rule }) =>
     rule !== undefined && joinable.has(id) ? [{ id, rule: parseRule(rule) }] : [],
   );
@@ -56,56 +67,68 @@ export function createHostSearch(
   );
   const matchNewMinion = createMatcher(rules, (field) => field !== 'master');
 
-  const toAudiences = (ids: readonly string[]) =>
-    ids.flatMap((id) => (joinable.has(id) ? tree.branch(id) : [])).map((id) => `collection ${id}` as const);
-  const keepRelevant = (audiences: readonly Audience[]) =>
-    [...new Set(audiences)].filter((audience) => index.all.has(audience));
-  const byMaster = new Map(
-    fleet.masters.map(({ id, envs }) => {
-      const ruleIds = matchByMaster(id);
-      const given = keepRelevant([BASE_ENV, ...envs].map((env) => `env ${env}` as const));
-      return [id, { given, ruleIds, forged: keepRelevant(toAudiences(ruleIds)) }];
-    }),
+  const masters = new Map(fleet.masters.map((master) => [master.id, master]));
+  const rulesByMaster = new Map(fleet.masters.map(({ id }) => [id, matchByMaster(id)]));
+  const allScopes = [...byScope.keys()];
+  // Every minion may have a carrier of its own, so don't try each of those on every other.
+  const sharedScopes = allScopes.filter((scope) => parseEnv(scope).kind !== 'minion');
+  const taskMinions = new Set(
+    liveTasks.flatMap(({ minions }) => minions.map(({ master, id }) => minionEnv(id, master))),
   );
 
-  const evaluate = (master: string, own: Audience[], idRuleIds: string[]): HostAccess => {
-    const { given = [], ruleIds = [], forged = [] } = byMaster.get(master) ?? {};
-    const audiences = isTrusting ? [...index.all] : [...given, ...own];
-    const deliveries = index.find(audiences);
-    if (deliveries.length > 0) return { deliveries };
-    const forgedDeliveries = index.find([...audiences, ...forged, ...toAudiences(idRuleIds)]);
+  const deliver = (minion: Host, joined: readonly string[] = []): Delivery[] => {
+    const requester = {
+      master: masters.get(minion.master) ?? { envs: [] },
+      minion: { ...minion, collections: [...minion.collections, ...joined] },
+      tree,
+      task: (id: string) => tasks.get(id),
+      nowMs,
+    };
+    const scopes = isTrusting ? allScopes : [...sharedScopes, minionEnv(minion.id, minion.master)];
+    return findDeliveries(scopes.filter(createScopeFilter(requester, isTrusting ? 'trust' : 'entitled')));
+  };
+
+  const evaluate = (minion: Host, idRuleIds: string[]): HostAccess => {
+    const deliveries = deliver(minion);
+    const candidates = [...(rulesByMaster.get(minion.master) ?? []), ...idRuleIds];
+    if (deliveries.length > 0 || candidates.length === 0) return { deliveries };
+    const forgedDeliveries = deliver(minion, candidates);
     if (forgedDeliveries.length === 0) return { deliveries };
-    const candidates = [...ruleIds, ...idRuleIds];
     // It may take two rules: one for the secret, and one for a pillar that refers to it.
-    const sufficient = candidates.find((id) => index.find([...audiences, ...toAudiences([id])]).length > 0);
+    const sufficient = candidates.find((id) => deliver(minion, [id]).length > 0);
     return { deliveries: forgedDeliveries, byRule: sufficient ?? candidates[0] };
   };
 
   async function* scan() {
     const verdicts = new Map<string, HostAccess>();
-    const judge = (master: string, own: Audience[], idRuleIds: string[]) => {
-      const key = `${master}\n${own}\n${idRuleIds}`;
-      const verdict = verdicts.get(key) ?? evaluate(master, own, idRuleIds);
+    const judge = (host: Host, idRuleIds: string[]) => {
+      const ownScope = minionEnv(host.id, host.master);
+      const isSingledOut = !isTrusting && (byScope.has(ownScope) || taskMinions.has(ownScope));
+      const key = `${isSingledOut ? ownScope : host.master}
+${host.collections}
+${idRuleIds}`;
+      const verdict = verdicts.get(key) ?? evaluate(host, idRuleIds);
       verdicts.set(key, verdict);
       return verdict;
     };
     for await (const minion of readCandidates(store, pillar, isTrusting)) {
-      const { master, id, collections } = minion;
-      const own = keepRelevant([...toAudiences(collections), `minion ${minionEnv(id, master)}`]);
-      const withoutId = judge(master, own, []);
-      const verdict = withoutId.deliveries.length > 0 ? withoutId : judge(master, own, matchById(master, id));
+      const { master, id } = minion;
+      const host = { master, id, collections: minion.collections.filter((other) => joinable.has(other)) };
+      const withoutId = judge(host, []);
+      const verdict = withoutId.deliveries.length > 0 ? withoutId : judge(host, matchById(master, id));
       if (verdict.deliveries.length > 0) yield { minion, ...verdict };
     }
   }
 
   const forgeableIds = new Set(forgeable.map(({ id }) => id));
-  const isDeliverable = index.find(index.all).length > 0;
+  const isDeliverable = findDeliveries(allScopes).length > 0;
   const newMinionRules = new Map(fleet.masters.map(({ id }) => [id, matchNewMinion(id)]));
   return {
     scan,
     joinable: isDeliverable ? joinable : new Set(),
     openToNewMinions: fleet.masters.filter(
-      ({ id }) => evaluate(id, toAudiences(newMinionRules.get(id) ?? []), []).deliveries.length > 0,
+      ({ id }) =>
+        evaluate({ master: id, id: '', collections: newMinionRules.get(id) ?? [] }, []).deliveries.length > 0,
     ),
     openToInventories: new Set(
       [...newMinionRules]

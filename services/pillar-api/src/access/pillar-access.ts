@@ -1,6 +1,7 @@
 import type { Bus } from '@colonnade/bus';
 import {
   type AccessEntry,
+  type CallContext,
   ColonnadeError,
   createBranchLookup,
   formatQuantity,
@@ -13,18 +14,24 @@ import {
   type Teams,
   type Vitals,
 } from '@colonnade/contracts';
-import type { CollectionRecord, PillarRecord, RepositoryRecord } from '@colonnade/estate-store';
+import type {
+  CollectionRecord,
+  MasterRecord,
+  MinionRecord,
+  PillarRecord,
+  RepositoryRecord,
+} from '@colonnade/estate-store';
 import { computeRights } from '../auth/authenticate.ts';
 import type { ReferenceCache } from '../effects/reference-cache.ts';
 import type { Estate } from '../estate/estate.ts';
 import { buildParentMap } from '../git/ownership.ts';
 import { listTrusts } from '../git/repository-permissions.ts';
 import { formatMinionKey } from '../minions/reach.ts';
-import { isAnyGenerationServed } from '../policies/served.ts';
+import { findAcceptedHolders } from './accepted-pillars.ts';
 import { addEntry, createAccessList } from './access-list.ts';
-import { holdsSecret, readDeliveryIndex } from './deliveries.ts';
+import { holdsSecret, readCarriers } from './carriers.ts';
 import { listRoleHolders, listSingleRoles, type RoleHolder } from './holders.ts';
-import { createHostSearch, type HostAccess } from './hosts.ts';
+import { createHostSearch, type HostAccess, type HostSearch } from './hosts.ts';
 import { canRepositoryRoute, createRouteFinder, type RoleJudgeDeps } from './roles.ts';
 import { createMinionTeamLookup, describeOtherTeams } from './team-hosts.ts';
 import {
@@ -38,7 +45,8 @@ import {
 
 type Deps = {
   store: Estate['store'];
-  bus: Pick<Bus, 'collectVitals'>;
+  bus: Pick<Bus, 'collectVitals' | 'request'>;
+  call: CallContext;
   references: ReferenceCache;
   signInSettings: SignInSettings | undefined;
   bearerRoles: readonly GroupRole[];
@@ -49,6 +57,9 @@ type Viewer = { isAuditor: boolean; canRead(place: Place): boolean };
 
 type Question = RoleJudgeDeps & { viewer: Viewer; teams: Teams };
 
+/** `acceptedReason` is set if only the minion's last accepted pillar has it. */
+type Receiver = HostAccess & { minion: MinionRecord; acceptedReason?: string };
+
 /** Lists everyone who can obtain a pillar. Nothing is decrypted. Where it can't tell, it lists too many. */
 export async function findPillarAccess(
   deps: Deps,
@@ -56,14 +67,15 @@ export async function findPillarAccess(
   viewer: Viewer,
 ): Promise<PillarAccess> {
   const { store, signInSettings } = deps;
-  const [mergers, collections, masters, tokens, index] = await Promise.all([
+  const [mergers, collections, masters, tokens, carriers] = await Promise.all([
     fetchMergerVitals(deps.bus),
     store.listCollections(),
     store.listMasters(),
     store.listTokens(),
-    readDeliveryIndex(deps, pillar),
+    readCarriers(deps, pillar),
   ]);
-  const hosts = createHostSearch(store, { collections, masters }, pillar, index, isTrusting(mergers));
+  const hosts = createHostSearch(store, { collections, masters }, pillar, carriers, isTrusting(mergers));
+  const { receivers, isComplete } = await listReceivers(deps, masters, pillar, hosts);
   const getBranch = createBranchLookup(buildParentMap(collections));
   const question = { pillar, place, getBranch, hosts, viewer, teams: signInSettings?.teams ?? {} };
   const holders = listRoleHolders(signInSettings, deps.bearerRoles, tokens);
@@ -76,7 +88,7 @@ export async function findPillarAccess(
     warnings: [
       ...describePillarLimits(pillar),
       ...describeMergerRisks(mergers),
-      ...((await isAnyGenerationServed(store)) ? [GENERATIONS_WARNING] : []),
+      ...(isComplete ? [] : [GENERATIONS_WARNING]),
       ...describeRegistrationRisk(hosts.openToNewMinions, viewer.isAuditor),
       ...describeMissingCollections(
         viewer.isAuditor ? holders : [],
@@ -84,7 +96,7 @@ export async function findPillarAccess(
       ),
     ],
   };
-  await addHosts(access, question);
+  addHosts(access, question, receivers);
   await addRepositories(access, question, store, collections);
   addHolders(access, question, store, holders);
   return access;
@@ -100,12 +112,36 @@ async function fetchMergerVitals(bus: Deps['bus']): Promise<Vitals[]> {
   }
 }
 
-async function addHosts(access: PillarAccess, question: Question): Promise<void> {
-  const { pillar, hosts, viewer, teams } = question;
+async function listReceivers(
+  deps: Deps,
+  masters: readonly MasterRecord[],
+  pillar: PillarRecord,
+  hosts: HostSearch,
+): Promise<{ receivers: Receiver[]; isComplete: boolean }> {
+  const byKey = new Map<string, Receiver>();
+  const listed = new Set<string>();
+  for await (const receiver of hosts.scan()) {
+    const key = formatMinionKey(receiver.minion);
+    byKey.set(key, receiver);
+    if (receiver.byRule === undefined) listed.add(key);
+  }
+  const { holders, isComplete } = await findAcceptedHolders(deps, masters, pillar, listed);
+  for (const { minion, isCertain } of holders) {
+    const key = formatMinionKey(minion);
+    const acceptedReason = isCertain
+      ? 'still gets its last accepted pillar, which has this value or an earlier one'
+      : 'still gets its last accepted pillar, which may have it';
+    byKey.set(key, { minion, deliveries: byKey.get(key)?.deliveries ?? [], acceptedReason });
+  }
+  return { receivers: [...byKey.values()], isComplete };
+}
+
+function addHosts(access: PillarAccess, question: Question, receivers: readonly Receiver[]): void {
+  const { pillar, viewer, teams } = question;
   const findMinionTeam = createMinionTeamLookup(teams);
   const hostCounts = new Map<string, number>();
   const masters = new Map<string, { count: number; isVisible: boolean; hasLookups: boolean }>();
-  for await (const { minion, ...host } of hosts.scan()) {
+  for (const { minion, acceptedReason, ...host } of receivers) {
     const isVisible = viewer.canRead(minionTarget(minion.id, minion.master));
     const team = findMinionTeam(minion.master, minion.id);
     if (team !== undefined && host.byRule === undefined)
@@ -114,7 +150,7 @@ async function addHosts(access: PillarAccess, question: Question): Promise<void>
       kind: 'minion',
       name: formatMinionKey(minion),
       team,
-      reason: describeHostAccess(host, question),
+      reason: acceptedReason ?? describeHostAccess(host, question),
     }));
     const master = masters.get(minion.master) ?? { count: 0, isVisible: false, hasLookups: false };
     masters.set(minion.master, master);

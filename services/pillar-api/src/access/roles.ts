@@ -12,7 +12,7 @@ import {
 import type { PillarRecord, RepositoryRecord } from '@colonnade/estate-store';
 import { listPillarSecrets } from '../exposure/secrets.ts';
 import { createOwnershipCheck, listOwnedIds, ownsWholeEstate } from '../git/ownership.ts';
-import { holdsSecret } from './deliveries.ts';
+import { holdsSecret } from './carriers.ts';
 import type { HostSearch } from './hosts.ts';
 
 export type RoleJudgeDeps = {

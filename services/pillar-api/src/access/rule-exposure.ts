@@ -1,8 +1,14 @@
 import { type CollectionRule, formatShortList } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
-import { assumeChosenFields, isInventoryField, listRuleFields, matchesRule } from '@colonnade/merge';
+import {
+  assumeChosenFields,
+  isInventoryField,
+  listRuleFields,
+  listSecretSourceNames,
+  matchesRule,
+} from '@colonnade/merge';
 import { iterateRows } from '../estate/estate.ts';
-import { holdsSecret, listReferencedNames } from './deliveries.ts';
+import { holdsSecret } from './carriers.ts';
 
 const MAX_NAMES = 5;
 /** No minion has this ID, so it satisfies only the conditions that almost every ID does. */
@@ -27,7 +33,7 @@ export async function warnOfForgeableRule(
   };
   const names = new Set<string>();
   for await (const pillar of iterateRows((page) => store.listPillars(filter, page)))
-    if (holdsSecret(pillar) || listReferencedNames(pillar, true).length > 0) names.add(pillar.name);
+    if (holdsSecret(pillar) || listSecretSourceNames(pillar).length > 0) names.add(pillar.name);
   const secrets =
     names.size === 0 ? '' : `, and get the secrets in ${formatShortList([...names].sort(), MAX_NAMES)}`;
   return [

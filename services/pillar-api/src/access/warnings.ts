@@ -2,18 +2,20 @@
 import { formatShortList, readOutline, shortenList, type Vitals } from '@colonnade/contracts';
 import { findClosestName } from '@colonnade/contracts/closest';
 import type { MasterRecord, PillarRecord } from '@colonnade/estate-store';
+import { listSecretSourceNames } from '@colonnade/merge';
+import { isGeneratedPillarName } from '@colonnade/value/outline';
 import { listPerMinionRecipes } from '../generated-values/slots.ts';
-import { holdsSecret, listReferencedNames } from './deliveries.ts';
+import { holdsSecret } from './carriers.ts';
 import type { RoleHolder } from './holders.ts';
 
 const MAX_NAMES = 10;
 const MAX_MISSING_COLLECTIONS = 20;
 
 export const GENERATIONS_WARNING =
-  'a minion keeps its last accepted pillar until the hooks accept a change, so one that has lost access may still get it. To find those: colonnade minion list --state rejected';
+  "not every minion's last accepted pillar could be checked, so one that has lost access is missing until the hooks have judged that change";
 
 export function describePillarLimits(pillar: PillarRecord): string[] {
-  const referenced = listReferencedNames(pillar, true);
+  const referenced = listSecretSourceNames(pillar).filter((name) => !isGeneratedPillarName(name));
   const warnings: string[] = [];
   if (!holdsSecret(pillar))
     warnings.push('this pillar has no secret of its own, so the list shows who can read its plain value');

@@ -73,12 +73,18 @@ async function describeEntry(
     ids.includes(uid) && !(await readCredentialMetadata(store, [uid])).some(hasExpired);
   switch (resource) {
     case 'services/enrolments':
-    case 'services/trusts':
-      if (!(await isValid((await store.getService(name))?.enrolmentIds))) return undefined;
-      return `The enrollment ${uid} of the service ${name}, which ${user} created, still works. To revoke it, run: colonnade service unenrol ${name} ${uid}`;
+    case 'services/trusts': {
+      const ids = (await store.getService(name))?.enrolmentIds;
+      if (!ids?.includes(uid)) return undefined;
+      const state = (await isValid(ids))
+        ? 'still works'
+        : 'has expired, but a key that was enrolled with it still works';
+      return `The enrollment ${uid} of the service ${name}, which ${user} created, ${state}. To revoke it, run: colonnade service unenrol ${name} ${uid}`;
+    }
     case 'services':
     case 'services/subscription':
-    case 'services/webhook-secret': {
+    case 'services/webhook-secret':
+    case 'services/webhook-secret/rotate': {
       if (resource === 'services' && verb !== 'create') return undefined;
       const service = await store.getService(name);
       if (service === undefined || (service.createdAtMs ?? 0) > Date.parse(at)) return undefined;

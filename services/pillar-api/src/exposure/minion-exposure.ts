@@ -3,7 +3,6 @@ import {
   type CallContext,
   ColonnadeError,
   collectionEnv,
-  getLookupName,
   minionEnv,
   missingRecordErrorOptions,
   parseEnv,
@@ -18,7 +17,7 @@ import {
   type RecordState,
   splitMinionKey,
 } from '@colonnade/estate-store';
-import { BASE_ENV } from '@colonnade/merge';
+import { BASE_ENV, listRequestableRecords, withReferencedRecords } from '@colonnade/merge';
 import { iterateRows } from '../estate/estate.ts';
 import { formatMinionKey, type MinionKey } from '../minions/reach.ts';
 import { createMovedFieldFinder } from './moved-fields.ts';
@@ -280,20 +279,20 @@ function createAncestorCollector(store: Store) {
   return { reached, gaps, readStates, addWithAncestors };
 }
 
-/** Drops hidden pillars that no delivered pillar refers to. Lookup secrets and per-minion generated values are kept. */
+/** Drops hidden pillars that no delivered pillar refers to. Per-minion generated values outlive their recipes, so they stay. */
 function filterDelivered(
   pillars: ReadonlyMap<PillarRecord, ExposureReason>,
 ): Map<PillarRecord, ExposureReason> {
-  const isHidden = ({ name, value }: PillarRecord) =>
-    readOutline(value)?.hidden === true &&
-    !readOutline(value)?.generated &&
-    getLookupName(name) === undefined;
-  const hidden = Map.groupBy([...pillars.keys()].filter(isHidden), ({ name }) => name);
-  const delivered = new Map([...pillars].filter(([pillar]) => !isHidden(pillar)));
-  // The loop also visits the entries that it adds.
-  for (const { value } of delivered.keys()) {
-    for (const name of readOutline(value)?.refersTo ?? [])
-      for (const pillar of hidden.get(name) ?? []) delivered.set(pillar, 'referred');
-  }
-  return delivered;
+  const records = [...pillars.keys()];
+  const requestable = new Set(listRequestableRecords(records).map(([pillar]) => pillar));
+  const roots = new Set(
+    records.filter((pillar) => requestable.has(pillar) || readOutline(pillar.value)?.generated),
+  );
+  const byName = Map.groupBy(records, ({ name }) => name);
+  return new Map(
+    Array.from(
+      withReferencedRecords(roots, (name) => byName.get(name) ?? []),
+      (pillar) => [pillar, (roots.has(pillar) && pillars.get(pillar)) || 'referred'],
+    ),
+  );
 }

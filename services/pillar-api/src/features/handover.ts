@@ -44,11 +44,11 @@ export async function waitForHandover(
   await using stack = new AsyncDisposableStack();
   const location = getEstateLocation(config);
   if (!(await needsMigration(location))) return stack.move();
+  // Fail before becoming ready, so that a rollout keeps the old processes, through which the records can be fixed.
+  if (!config.storeRestored) assertRankKeepsValues(await readRankInputs(location), RANK_WAY_FORWARD);
   const metrics = createMetrics('pillar-api');
   await using bus = await connectService('pillar-api', config, logger, metrics);
   if (!config.storeRestored) await requireOwnStore(location, bus);
-  // Fail before becoming ready, so that a rollout keeps the old processes, through which the records can be fixed.
-  if (!config.storeRestored) assertRankKeepsValues(await readRankInputs(location), RANK_WAY_FORWARD);
   let reason = MIGRATING;
   stack.use(await startWaitingServer(config, () => reason));
   let quietSinceMs = performance.now();

@@ -13,13 +13,14 @@ export function pillarAccessRoutes({
   oidc,
 }: RouteDeps): readonly Route[] {
   return [
-    implement('GET /pillars/:pid/access', async ({ principal, permission, params }) => {
+    implement('GET /pillars/:pid/access', async ({ principal, permission, params, call }) => {
       const { access } = principal;
       const isAuditor = access.estateWide.has('token:read');
       if (!isAuditor && access.teams.length === 0) throw createRefusal();
       const deps = {
         store: estate.store,
         bus,
+        call,
         references,
         signInSettings,
         bearerRoles: oidc?.groupRoles ?? [],
