@@ -4,6 +4,7 @@ import {
   formatQuantity,
   getCertificateLifetimeWarnings,
   getMergeOptionsWarnings,
+  LOOKUP_COLLECTION_SUFFIX,
   MERGE_OPTIONS_PILLAR,
   type MergeWarning,
 } from '@colonnade/contracts';
@@ -152,7 +153,7 @@ function describeLoss(
   const [winner] = winners;
   if (!isLosing || winner === undefined) return [];
   const advice =
-    hasRule && winner.tgtType === 'collection'
+    hasRule && winner.tgtType === 'collection' && !pillar.tgtId.endsWith(LOOKUP_COLLECTION_SUFFIX)
       ? '. Rule-based collections apply in ID order. To make this collection win, add the minions to it by name'
       : '';
   const [path = [], other] = writtenPaths;
