@@ -134,7 +134,7 @@ test('a master with serve: generation gets only what the hooks accepted', async 
     return reply.ok && reply.collections;
   };
   assert.deepEqual(await fetchCollections(), ['web']);
-  assert.equal(await fetchServed('web-1', 'base'), 'forbidden');
+  assert.equal(await fetchServed('web-1', 'base'), accepted);
   assert.equal(await fetchServed('newcomer'), 'forbidden');
 
   await callApi('POST', '/tasks/templates', { id: 'deploy', name: 'Deploy', schema: {} });
