@@ -335,18 +335,22 @@ export function defineTeamMergeTests(prepareEnv?: () => Promise<Record<string, s
           201,
         );
       // `port` is in db, and `tier` is in the environment stage.
-      const warnings = [
-        await preview({ moved: { collection_id: 'web-lent', parent_id: id } }),
-        await preview({ collections: ['web-own', id] }),
-      ].map((answer) => [answer.status, answer.warnings]);
-      assert.deepEqual(warnings, [
-        [200, undefined],
-        [200, undefined],
-      ]);
-      const join = (collections: string[]) =>
-        sendOk(web, 'PUT /masters/m1/minions/web-shared', { collections }, IF_MATCH_ANY);
-      await join(['web-mixed', 'db', id]);
-      await join(['web-mixed', 'db']);
+      const moved = await preview({ moved: { collection_id: 'web-lent', parent_id: id } });
+      assert.match(String(moved.warnings), /would apply to a minion that is not your team's/u);
+      assert.equal((moved.warnings as unknown[]).length, 1);
+      const joined = await preview({ collections: ['web-own', id] });
+      assert.deepEqual([joined.status, joined.warnings], [200, undefined]);
+      const join = (user: ApiUser, ...collections: string[]) =>
+        sendAs(user, 'PUT /masters/m1/minions/web-shared', { collections }, IF_MATCH_ANY);
+      assertRefused(await join(web, 'web-mixed', 'db', id), 403, /limit the values of db/u);
+
+      const late = `${id}-late`;
+      await sendOk(web, 'POST /collections', { id: late, name: late, parent_id: 'web' });
+      await putSchema(web, `collection:${late}:copy`, { schema: { not: { const: guess } } });
+      assert.equal((await join(admin, 'web-mixed', 'db', late)).status, 200);
+      const copy = { ...inCollection(late), name: 'copy', outline: { '!ref': 'port' } };
+      await sendOk(web, 'POST /pillars?force=true', copy);
+      assert.equal((await join(web, 'web-mixed', 'db')).status, 200);
     }
     await putSchema(web, 'collection:web-probe-wrong:ntp', { schema: { type: 'number' } });
     assert.match(

@@ -10,7 +10,9 @@ import { valueOutlivingMinionCheck } from './outlived-values.ts';
 import { permissionCheck } from './permissions.ts';
 import { recipeLimitCheck, unsignableCertificateCheck } from './recipes.ts';
 import { renamedScopeCheck } from './renamed-scopes.ts';
+import { repositoryOverlapCheck } from './repository-overlap.ts';
 import { ruleFieldCheck } from './rule-fields.ts';
+import { teamReachCheck } from './team-reach.ts';
 import { unknownGrainCheck } from './unknown-grains.ts';
 import { validityCheck } from './validity.ts';
 
@@ -18,6 +20,8 @@ import { validityCheck } from './validity.ts';
 export const CHANGE_CHECKS: readonly ChangeCheck[] = [
   permissionCheck,
   newReadersCheck,
+  teamReachCheck,
+  repositoryOverlapCheck,
   validityCheck,
   lookupStorageCheck,
   likelySecretCheck,

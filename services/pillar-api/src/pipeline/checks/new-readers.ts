@@ -32,6 +32,7 @@ import { readOpenProposals } from '../../estate/stored-proposals.ts';
 import { getSealedIdOutline } from '../../secrets/sealed-ids.ts';
 import type { ChangeCheck, ChangeCheckDeps } from './check.ts';
 import { listGeneratedNames } from './secret-placement.ts';
+import { listMovedCollectionIds, readParentChange } from './tree-change.ts';
 
 type Store = Pick<
   EstateStore,
@@ -63,21 +64,16 @@ export async function authorizeNewReaders(
   records: readonly RecordChange[],
 ): Promise<void> {
   if (principal.access.estateWide.has('secret:reveal')) return;
-  const collections = filterChangesByKind(records, 'collection');
-  const movedIds = collections.flatMap(({ id, before, after }) =>
-    before && after && before.parentId !== after.parentId ? id : [],
-  );
+  const movedIds = listMovedCollectionIds(records);
   const restores = await findRestoredSecrets(store, entryPoint, records);
   if (movedIds.length + restores.length === 0) return;
   const readers = listSecretReaders(principal.access, listSignInRoles(), await store.listTokens());
   if (readers.length === 0) return;
 
   const stored = await store.listCollections();
-  const parentsBefore = new Map(stored.map(({ id, parentId }) => [id, parentId]));
-  const parentsAfter = new Map(parentsBefore);
-  for (const { id, after } of collections) if (after !== undefined) parentsAfter.set(id, after.parentId);
-  const before = createTreeView(store, parentsBefore);
-  const after = createTreeView(store, parentsAfter);
+  const parents = await readParentChange(store, records);
+  const before = createTreeView(store, parents.before);
+  const after = createTreeView(store, parents.after);
   const leaks = async (candidates: readonly SecretReader[], from: Secret, to: Secret) => {
     if (await before.canReveal(principal, from)) return false;
     for (const reader of candidates)

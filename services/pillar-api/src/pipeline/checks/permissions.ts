@@ -35,10 +35,12 @@ import { ENTRY_POINT_RULES, isCheckEnforced } from '../entry-points.ts';
 import type { ChangeCheck } from './check.ts';
 import { authorizeLookupAccess } from './lookup-access.ts';
 import { authorizeNewReaders, type NewReadersDeps } from './new-readers.ts';
+import { findOverlapRefusal } from './repository-overlap.ts';
 import { authorizeNewCollectionId } from './reserved-ids.ts';
 import { authorizeSchemaChange } from './schema-access.ts';
 import { authorizeSecretPlacement, type SecretPlacementDeps } from './secret-placement.ts';
 import { checkTeamCollectionChange, checkTeamTaskMembers } from './team-capture.ts';
+import { findTeamReachRefusal, type TeamReachStore } from './team-reach.ts';
 
 export const permissionCheck: ChangeCheck = {
   name: 'rights',
@@ -209,7 +211,7 @@ function includeNewTasks(principal: Principal, records: readonly RecordChange[])
  * @throws ColonnadeError `forbidden`
  */
 export async function authorizeProposal(
-  deps: SecretPlacementDeps & NewReadersDeps,
+  deps: SecretPlacementDeps & NewReadersDeps & { store: TeamReachStore },
   principal: Principal,
   entryPoint: ChangeEntryPoint,
   { records, ruled, pillars, faults }: ChangeEvaluation,
@@ -227,6 +229,10 @@ export async function authorizeProposal(
     entryPoint === 'git' && !principal.access.estateWide.has('minion:write') ? ruled.records : [];
   for (const record of [...records, ...byRule]) await authorizeRecordChange(deps, author, entryPoint, record);
   await authorizeNewReaders(deps, author, entryPoint, records);
+  const refusal =
+    (await findTeamReachRefusal(deps.store, author, [...records, ...ruled.records])) ??
+    (await findOverlapRefusal(deps.store, author, records));
+  if (refusal !== undefined) throw refusal;
   const forcedProblem = isCheckEnforced(entryPoint, 'references') ? faults.find(isForcible) : undefined;
   if (forcedProblem !== undefined && !(await canForceBreakingChange(principal, pillars)))
     throw toForceDenial(forcedProblem).error;
