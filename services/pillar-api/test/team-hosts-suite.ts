@@ -109,6 +109,9 @@ export function defineTeamHostTests(prepareEnv?: () => Promise<Record<string, st
     await run('task create deploy --minion web-cli');
     await run('minion rename m1 web-cli web-renamed --yes');
     await sendOk(web, `GET ${minionPath('web-renamed')}/inventory`);
+    assert.match(await run('history port --minion web-renamed'), /\b80\b/u);
+    await run('pillar undo port --minion web-renamed --yes');
+    assert.match(await run('pillar get port --minion web-renamed --value-only'), /^80\s*$/u);
     await run('pillar delete port --minion web-renamed --yes');
     for (const id of ['web-renamed', 'web-copy']) await run(`minion delete m1 ${id} --yes`);
   });

@@ -63,7 +63,7 @@ export const UNDO_COMMANDS = [
     path: 'pillar undo',
     summary: 'revert the last change of a pillar',
     details:
-      'Shows the change and asks for confirmation. It can revert a new value, a rename, a move, a deletion or a creation. An undo is itself a change, so a second undo reverts the first.',
+      'Shows the change and asks for confirmation. It can revert a new value, a rename, a move, a deletion or a creation, and skips the rename of the pillar’s minion. An undo is itself a change, so a second undo reverts the first.',
     args: PILLAR_ARGUMENT,
     options: { ...TARGET_OPTIONS, ...YES_OPTION },
     examples: [
@@ -82,7 +82,10 @@ export const UNDO_COMMANDS = [
       // Read the ETag before the diff, so that a concurrent change makes the undo fail.
       const pillar = await api.tryCall('GET /pillars/:pid', { params });
       const headers = buildConditionalHeaders(pillar?.etag);
-      const diff = await api.call('GET /pillars/:pid/diff', { params });
+      let diff = await api.call('GET /pillars/:pid/diff', { params });
+      // The minion's former name is gone, so the pillar can't move back there.
+      while (diff.moved_with_minion)
+        diff = await api.call('GET /pillars/:pid/diff', { params, query: { to: String(diff.from.clock) } });
       const { question, post } = planUndo(diff);
       const lines =
         diff.to.op === 'create'

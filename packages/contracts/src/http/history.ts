@@ -78,6 +78,8 @@ export const zPillarDiff = z.strictObject({
   changes: z.array(zValueChange),
   /** Whether some changes were omitted. */
   changes_more: z.boolean(),
+  /** Set if the pillar changed its place only because its minion was renamed or moved to another master. */
+  moved_with_minion: z.literal(true).optional(),
 });
 
 /** `POST /pillars/{pid}/restore`. Restores that version's value at the pillar's current target. */

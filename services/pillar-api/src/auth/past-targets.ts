@@ -1,5 +1,5 @@
 // The ID of a deleted record can be reused by anyone, so today's estate can't say who may read its history.
-import { LIMITS, parseEnv, type SignInIdentity, type TargetPlace } from '@colonnade/contracts';
+import { LIMITS, ownsMinion, parseEnv, type SignInIdentity, type TargetPlace } from '@colonnade/contracts';
 import type {
   ApiTokenRecord,
   CollectionRecord,
@@ -25,8 +25,8 @@ const VERSIONS_PAGE_SIZE = 100;
  * Prepares targets from the past for `requirePermissionOn` and `createPermissionFilter`. A collection that still exists
  * counts where it is now, and a deleted one under its last parent. If that is unknown, only a scope that names the
  * collection matches. A deleted collection's own ID is left out of the branch if the caller's roles mean a later
- * collection by it. For teams, a minion's past ends at its last deletion. The result caches what it reads, so use it for
- * one request only.
+ * collection by it. For teams, a minion's past ends at its last deletion, except for the pillars that a rename within
+ * the team took along. The result caches what it reads, so use it for one request only.
  */
 export function createPastTargetLocator(store: Store, caller: Caller) {
   const { access, tokenId, groups, identity, sub = '' } = caller;
@@ -103,6 +103,29 @@ export function createPastTargetLocator(store: Store, caller: Caller) {
     return successor?.record.parentId === record.parentId;
   }
 
+  /** A rename deletes the minion and moves its pillars in one tick, so a pid leads to the minion's current name. */
+  async function wasRenamedWithinTeam(version: VersionMetadata): Promise<boolean> {
+    const listOwners = ({ pillarenv }: VersionMetadata) => {
+      const env = parseEnv(pillarenv);
+      return access.teams.filter(
+        (team) => env.kind === 'minion' && ownsMinion(team, env.master, env.minionId),
+      );
+    };
+    const owners = listOwners(version);
+    if (owners.length === 0) return false;
+    let latest = version;
+    for (;;) {
+      const state = await readLastMinionState(latest, latest.tick);
+      if (state === undefined) return false;
+      if (state.end === undefined)
+        return latest !== version && new Set(owners).isSubsetOf(new Set(listOwners(latest)));
+      const { tick } = state.end;
+      const [next] = await store.listVersions(version.pid, { after: tick - 1, limit: 1 });
+      if (tick === latest.tick || next?.tick !== tick || next.op !== 'move') return false;
+      latest = next;
+    }
+  }
+
   async function locateVersion(version: VersionMetadata): Promise<TargetPlace> {
     const { pid, tgtType, tgtId, tick, op, updatedAtMs } = version;
     // An import can reuse the ID of a deleted task.
@@ -112,6 +135,8 @@ export function createPastTargetLocator(store: Store, caller: Caller) {
       ((await store.getTask(tgtId))?.createdAtMs ?? Infinity) > updatedAtMs
     )
       return { ...version, targets: undefined };
+    if (hasTeams && tgtType === 'minion' && (await wasRenamedWithinTeam(version)))
+      return { ...version, isFormer: false };
     if (!dependsOnPast(version) || op === 'delete') return await locateAt(version, tick);
     if (await (tgtType === 'minion' ? readLastMinionState(version, tick) : readLastState(tgtId, tick)))
       return await locateAt(version, tick);

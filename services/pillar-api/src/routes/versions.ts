@@ -3,6 +3,7 @@ import {
   ColonnadeError,
   isWholeSecret,
   missingRecordErrorOptions,
+  parseEnv,
   remainingMs,
   toIsoTime,
 } from '@colonnade/contracts';
@@ -22,6 +23,7 @@ import { diffValues } from '../history/diff.ts';
 import { buildEtag, checkIfMatch } from '../http/etag.ts';
 import { encodeCursor, fillPage, parseFilteredPageOptions } from '../http/pagination.ts';
 import { implement, type Route } from '../http/route.ts';
+import { formatMinionKey } from '../minions/reach.ts';
 import type { RouteDeps } from './deps.ts';
 import { requireDeletable } from './pillars.ts';
 
@@ -75,7 +77,8 @@ export function versionRoutes({ estate, retention }: RouteDeps): readonly Route[
       const pastTargets = createPastTargetLocator(estate.store, principal);
       for (const version of [from, to])
         await requirePermissionOn(principal, permission, await pastTargets.locateVersion(version));
-      return { body: toDiffView(from, to) };
+      const moved_with_minion = (await hasMovedWithMinion(estate.store, from, to)) || undefined;
+      return { body: { ...toDiffView(from, to), moved_with_minion } };
     }),
     // Purges old values that should never have been stored unencrypted. The current value stays, so there is no event.
     implement('POST /pillars/:pid/purge-history', async ({ actor, params: { pid } }) => {
@@ -124,6 +127,18 @@ export function versionRoutes({ estate, retention }: RouteDeps): readonly Route[
       return { body: await retention.run(budgetMs, principal.sub, query.trust_date === 'true') };
     }),
   ];
+}
+
+/** Only a minion's rename or move deletes it in the same tick in which its pillars move. */
+async function hasMovedWithMinion(
+  store: Pick<EstateStore, 'readStates'>,
+  from: PillarVersion,
+  to: PillarVersion,
+): Promise<boolean> {
+  const env = parseEnv(from.pillarenv);
+  if (to.op !== 'move' || env.kind !== 'minion') return false;
+  const states = await store.readStates('minions', formatMinionKey({ master: env.master, id: env.minionId }));
+  return states.some(({ end }) => end?.isDeleted && end.tick === to.tick);
 }
 
 function pillarNotFoundError(): ColonnadeError {
