@@ -172,7 +172,8 @@ export function testEstateFiles(getStoreEnv: () => Promise<Record<string, string
   test('a hidden secret that was never pulled is kept and not overwritten', async () => {
     await run('pillar create vault --root --hidden --as yaml', 0, { stdin: `{word: !secret ${SECRET}}` });
     git('commit', '--quiet', '--allow-empty', '--message', 'Nothing');
-    assert.match(await run('apply estate'), /The files omit 1 hidden pillar/u);
+    assert.match(await run('apply estate'), /The files omit 1 hidden pillar.*: vault in base\./u);
+    assert.match(await run('plan estate --check', 8), /No changes, but the estate keeps 1 hidden pillar/u);
     edit('estate/base.yaml', /$/u, 'hidden:\n  vault: {port: 1}\n');
     assert.match(await run('plan estate', 5), /has not been pulled yet/u);
     undo();

@@ -39,6 +39,7 @@ export function testFullEstate(release: Release, store: Store): void {
       estate.LOOKUPS,
       reviews.ESTATE_FILES,
       reviews.SCOPE_TICKS,
+      reviews.APPLIED_LOOKUPS,
       teams.TEAM_ROLES,
       teams.COLLECTION_HOLDERS,
       teams.TEAM_SUBSCRIPTIONS,

@@ -77,11 +77,13 @@ export function buildReviewSections(input: ReviewInput, refusalTitle = 'Refused'
     secrets: proposedSecrets = [],
     ...remainingFields
   } = otherFields;
-  // The summary and the approvals show the last seven, the notes repeat `misfits`, and the rows repeat `moves`.
+  // The summary and the approvals show the last seven, the notes repeat `misfits` and `kept`, and the rows repeat `moves`.
   const {
     protections = [],
     notes = [],
     misfits,
+    kept,
+    kept_more,
     moves,
     clock,
     digest,

@@ -104,6 +104,7 @@ function fillOldFile(file: string, schema: number): void {
   db.exec(
     `DROP TABLE metadata; ALTER TABLE outbox DROP COLUMN trace; UPDATE meta SET schema_version = ${schema}`,
   );
+  db.exec('ALTER TABLE repositories DROP COLUMN hidden_pids');
   db.prepare("INSERT INTO notes VALUES ('installation', ?, 0)").run(MARK);
   for (const lease of LEASES) db.prepare('INSERT INTO leases VALUES (?, ?, 1, ?)').run(...lease);
   db.prepare("INSERT INTO services VALUES ('cmdb', '[]', '[]', 1, ?, NULL)").run(SUBSCRIPTION);

@@ -92,6 +92,7 @@ export const FULL_RECORDS: FullRecords = {
     trusts: [{ ci: 'github', may: 'plan', allow: [] }],
     appliedCommit: 'a'.repeat(40),
     comparedTick: 1,
+    hiddenPids: ['key'],
   },
   protections: {
     id: 'prod',
@@ -111,7 +112,7 @@ export async function writeFullRecords(store: EstateStore): Promise<void> {
   const expect = 'absent';
   const { byRule, ...minion } = FULL_RECORDS.minions;
   const { rule, ...collection } = FULL_RECORDS.collections;
-  const { appliedCommit: commit, comparedTick, ...repository } = FULL_RECORDS.repositories;
+  const { appliedCommit: commit, comparedTick, hiddenPids, ...repository } = FULL_RECORDS.repositories;
   const root = (id: string) => ({ id, name: id, parentId: undefined, owner: 'ada' });
   const mutations: Mutation[] = [
     { kind: 'collection.put', expect, record: root('top') },
@@ -130,7 +131,14 @@ export async function writeFullRecords(store: EstateStore): Promise<void> {
   ];
   let tick = 0;
   for (const mutation of mutations) tick = await h.writeTick(store, mutation);
-  await h.writeTick(store, { kind: 'repository.applied', id: 'main', expect: tick, commit, comparedTick });
+  await h.writeTick(store, {
+    kind: 'repository.applied',
+    id: 'main',
+    expect: tick,
+    commit,
+    comparedTick,
+    hiddenPids,
+  });
 }
 
 /** Reads the fields that `FULL_RECORDS` has. Those of a missing record are undefined. */

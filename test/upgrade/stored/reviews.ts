@@ -113,3 +113,22 @@ commit stages 'Revert the removal'; colonnade apply stages`);
     };
   },
 };
+
+/** Only the history says which lookup secrets a commit contained, until an apply has listed them. */
+export const APPLIED_LOOKUPS: StoredFormat = {
+  name: 'a lookup secret that an apply wrote',
+  since: '0.7',
+  async write(release) {
+    await release.shell(`colonnade collection create mail; colonnade repository create mail --collection mail
+colonnade pull mail --repository mail; cp mail/collections/mail.yaml mail.yaml
+echo 'hidden: {colonnade_secret/smtp: !generate {type: password}}' > mail/collections/mail.yaml
+commit mail 'Add a password'; colonnade apply mail
+printf manual | colonnade pillar create colonnade_secret/imap --collection mail --hidden --secret`);
+    return async (site) => {
+      const plan = await site.shell(`cp mail.yaml mail/collections
+echo 'drop_generated: [colonnade_secret/smtp]' >> mail/estate.yaml
+commit mail 'Revert the password'; colonnade apply mail`);
+      assert.match(plan, /omit 1 hidden pillar.*colonnade_secret\/imap.*1 to delete/su);
+    };
+  },
+};

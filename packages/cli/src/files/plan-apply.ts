@@ -73,7 +73,8 @@ const planCommand = defineCommand({
     const plan = await planOrApplyFiles(session, files, { after, check: options.check });
     const code = await showPlan(session, plan, files, options);
     const drifts = plan.problems.filter((problem) => problem.code === 'drift');
-    const findingCount = countChanges(plan) + drifts.length + (plan.misfits?.length ?? 0);
+    const findingCount =
+      countChanges(plan) + drifts.length + (plan.misfits?.length ?? 0) + (plan.kept?.length ?? 0);
     return options.check && code !== EXIT.usage && findingCount > 0 ? EXIT.differs : code;
   },
 });
@@ -82,7 +83,7 @@ const applyCommand = defineCommand({
   path: 'apply',
   summary: 'apply the committed files in a folder to Colonnade, all or nothing',
   details:
-    'Reads the HEAD commit, not the working tree, and deletes anything that is missing from the files. On a terminal, it shows the plan and asks for confirmation. A commit older than the last applied one changes nothing. The reason defaults to the commit subject. If a protection holds the changes, they become a proposal and the exit code is 9. The other exit codes are the same as for "plan".',
+    'Reads the HEAD commit, not the working tree, and deletes anything that is missing from the files, except for the hidden pillars that the plan names as kept. On a terminal, it shows the plan and asks for confirmation. A commit older than the last applied one changes nothing. The reason defaults to the commit subject. If a protection holds the changes, they become a proposal and the exit code is 9. The other exit codes are the same as for "plan".',
   args,
   options: {
     ...SHARED_OPTIONS,

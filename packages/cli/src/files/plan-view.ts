@@ -147,11 +147,21 @@ function formatEffectRow(
 }
 
 function summarizePlan(
-  { problems, problems_more: omittedCount = 0, counts, effects, withheld }: PlanWithFileLocations,
+  {
+    problems,
+    problems_more: omittedCount = 0,
+    counts,
+    effects,
+    withheld,
+    kept = [],
+    kept_more = 0,
+  }: PlanWithFileLocations,
   total: number,
 ): string {
   if (problems.length > 0)
     return `The files cannot be applied: ${formatQuantity(problems.length + omittedCount, 'problem')}.`;
+  if (total === 0 && kept.length > 0)
+    return `No changes, but the estate keeps ${formatQuantity(kept.length + kept_more, 'hidden pillar')} that the files lack.`;
   if (counts === undefined || total === 0) return 'No changes. The files match the estate.';
   const impactNote = effects?.affected === 0 && !withheld ? ' The changes affect no existing minion.' : '';
   return `${counts.created} to create, ${counts.updated} to change, ${counts.deleted} to delete.${impactNote}`;

@@ -132,6 +132,13 @@ export const zPlan = z.strictObject({
   ),
   problems_more: int(),
   notes: z.array(z.string()),
+  /**
+   * The first 100 hidden pillars that the files lack and an apply keeps, lookup secrets first. Minions can still get
+   * them, so the files match the estate only if this is omitted.
+   */
+  kept: z.array(z.strictObject({ scope: z.string(), name: z.string() })).optional(),
+  /** The number of pillars omitted from `kept`, if any. */
+  kept_more: int().optional(),
   /** The protections that apply to these changes, if any, with the number of approvals that each requires. */
   protections: z
     .array(z.strictObject({ id: z.string(), approvals: int(), via: z.string().optional() }))

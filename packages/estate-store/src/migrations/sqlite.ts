@@ -277,10 +277,11 @@ export const MIGRATIONS: Readonly<Record<number, string | ((db: Db) => void)>> =
   14: (db) => {
     for (const sql of listMissingParts(db)) db.exec(sql);
   },
-  // metadata: see MetadataName. trace: the trace context of the write, as JSON.
+  // metadata: see MetadataName. trace: the trace context of the write, as JSON. hidden_pids: a JSON list.
   15: `
   CREATE TABLE metadata (name TEXT NOT NULL PRIMARY KEY, value TEXT NOT NULL) STRICT;
   ALTER TABLE outbox ADD COLUMN trace TEXT;
+  ALTER TABLE repositories ADD COLUMN hidden_pids TEXT;
   `,
   16: moveHiddenData,
   17: addAbsentGrains,

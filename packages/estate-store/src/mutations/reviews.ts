@@ -10,7 +10,14 @@ export type RepositoryDraft = Pick<RepositoryRecord, 'id' | 'owner' | 'owns' | '
 export type ReviewSetupMutation =
   /** Keeps the record of the last applied commit. */
   | { kind: 'repository.put'; expect: ExpectedTick; record: RepositoryDraft }
-  | { kind: 'repository.applied'; id: string; expect: number; commit: string; comparedTick: number }
+  | {
+      kind: 'repository.applied';
+      id: string;
+      expect: number;
+      commit: string;
+      comparedTick: number;
+      hiddenPids?: readonly string[];
+    }
   | { kind: 'repository.delete'; id: string; expect: number | undefined };
 
 export const reviewSetupMutations: MutationHandlers<ReviewSetupMutation> = {
@@ -29,9 +36,18 @@ export const reviewSetupMutations: MutationHandlers<ReviewSetupMutation> = {
   },
 
   /** @throws ColonnadeError not_found | precondition_failed */
-  async 'repository.applied'({ rows, tick }, { id, expect, commit: appliedCommit, comparedTick }) {
+  async 'repository.applied'(
+    { rows, tick },
+    { id, expect, commit: appliedCommit, comparedTick, hiddenPids },
+  ) {
     checkExpectedTick('repository', await rows.getTick('repositories', id), expect);
-    await rows.set('repositories', id, { appliedCommit, comparedTick, appliedTick: tick, tick });
+    await rows.set('repositories', id, {
+      appliedCommit,
+      comparedTick,
+      appliedTick: tick,
+      ...(hiddenPids && { hiddenPids }),
+      tick,
+    });
     await rows.put('notes', { id: toAppliedCommitNoteKey(tick), reason: appliedCommit, tick });
   },
 

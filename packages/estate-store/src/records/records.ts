@@ -121,6 +121,8 @@ export type RepositoryRecord = {
   /** The tick of the estate that the commit was compared with. */
   comparedTick?: number;
   appliedTick?: number;
+  /** The hidden pillars that the last applied commit contained, sorted. Missing if that was not recorded. */
+  hiddenPids?: readonly string[];
   tick: number;
 };
 
@@ -344,6 +346,8 @@ const TABLES = {
     appliedCommit: 'text??',
     comparedTick: 'number??',
     appliedTick: 'number??',
+    // A `list` would read an empty one as missing.
+    hiddenPids: 'plain??',
     tick: 'number',
   },
   protections: {

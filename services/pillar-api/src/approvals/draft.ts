@@ -74,6 +74,7 @@ export function draftProposal(
     planned,
     fileSecrets,
     renames,
+    kept: draft.kept,
   };
 }
 

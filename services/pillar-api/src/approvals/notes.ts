@@ -12,11 +12,12 @@ import { getTokenHolder } from '../auth/person.ts';
 import { reachesMinions } from '../effects/simulate-mutations.ts';
 import { describePillarenv } from '../estate/describe-pillarenv.ts';
 import type { Estate } from '../estate/estate.ts';
-import { filterChangesByKind, type RecordChange } from '../estate/pipeline-types.ts';
+import { filterChangesByKind, type KeptPillars, type RecordChange } from '../estate/pipeline-types.ts';
 import { WITHHELD_PROTECTION } from '../estate/protection-visibility.ts';
 import { listRecipeSources } from '../generated-values/slots.ts';
 import { isPathInsideList, toPillarFileForm } from '../git/file-form.ts';
 import { listSecretSupplierNames } from '../git/file-secrets.ts';
+import { describeKeptPillars } from '../git/kept-pillars.ts';
 import { getFieldAt, getSecretId, listSecretMarkers } from '../git/secret-markers.ts';
 import { hasEnoughApprovals } from './apply.ts';
 import { withApproverGroups } from './approver-groups.ts';
@@ -50,12 +51,12 @@ const HISTORY_PURGE_NOTE =
 /** @param canRead set for a team, which gets no warnings about other people's roles */
 export async function buildProposalNotes(
   deps: Deps,
-  { fileSecrets, planned, renames, repository }: Proposal,
+  { fileSecrets, kept, planned, renames, repository }: Proposal,
   records: readonly RecordChange[],
   canRead?: (place: TargetPlace) => boolean,
 ): Promise<string[]> {
   const { store } = deps.estate;
-  const notes = new Set(renames);
+  const notes = new Set([...(renames ?? []), ...(await buildKeptNotes(store, kept, canRead))]);
   const moveNote = canRead === undefined ? MOVE_NOTE : TEAM_MOVE_NOTE;
   for (const name of listSecretSupplierNames(fileSecrets))
     notes.add(`${name} supplied a secret, and so counts as an author and cannot approve.`);
@@ -87,6 +88,18 @@ export async function buildProposalNotes(
   }
   if (planned !== undefined) notes.add(`The author's plan had the digest ${planned.split(' ')[0]}.`);
   return [...notes];
+}
+
+/** Reads the pillars again, because they may have been deleted since, or moved out of a team's sight. */
+async function buildKeptNotes(
+  store: Estate['store'],
+  kept: KeptPillars | undefined,
+  canRead?: (place: TargetPlace) => boolean,
+): Promise<string[]> {
+  if (kept === undefined) return [];
+  const pillars = await Promise.all(kept.pids.map((pid) => store.getPillar(pid)));
+  const visible = pillars.flatMap((pillar) => (pillar && (canRead?.(pillar) ?? true) ? pillar : []));
+  return describeKeptPillars(visible, canRead === undefined ? kept.more : 0);
 }
 
 /** Says which protections can't be approved by the caller's team or, for other callers, by any of their approvers. */

@@ -56,7 +56,7 @@ export function createImportStaging({ estate, kms, newCall }: Deps, principal: P
     async submit(
       change: ChangeRequest,
       previewed: ChangeEvaluation,
-      files?: Pick<ProposableWrite, 'repository' | 'commit' | 'planned' | 'fileSecrets' | 'renames'>,
+      files?: Pick<ProposableWrite, 'repository' | 'commit' | 'planned' | 'fileSecrets' | 'renames' | 'kept'>,
     ): Promise<number | undefined> {
       if (stage.count() === 0) return undefined;
       for (const record of previewed.ruled.records) audited.push(toAuditedChange(record));

@@ -247,7 +247,11 @@ export type ProposableWrite = {
   fileSecrets?: PlanSecretsSummary | undefined;
   /** For an apply: a sentence for each collection that it renames. */
   renames?: readonly string[] | undefined;
+  kept?: KeptPillars | undefined;
 };
+
+/** The first hidden pillars that an apply's files lack and that it keeps, and the number of the others. */
+export type KeptPillars = { pids: readonly string[]; more: number };
 
 /** The facts about secrets that a plan of files knows, and that its mutations don't show. */
 export type PlanSecretsSummary = Pick<PlanOutcome, 'secrets' | 'secrets_more'> & {

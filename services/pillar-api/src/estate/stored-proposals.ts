@@ -3,7 +3,7 @@ import type { PlannedMove, ProposalState, ProposalView } from '@colonnade/contra
 import type { EstateStore, ProposalRecord, ProtectionRecord } from '@colonnade/estate-store';
 import type { Person } from '../auth/person.ts';
 import { iterateRows } from './estate.ts';
-import type { PlanSecretsSummary } from './pipeline-types.ts';
+import type { KeptPillars, PlanSecretsSummary } from './pipeline-types.ts';
 import type { ProposalPlace } from './proposal-places.ts';
 
 type Store = Pick<EstateStore, 'listProposals'>;
@@ -44,6 +44,7 @@ type ProposalDetails = Pick<ProposalView, 'reason' | 'changes' | 'repository' | 
   /** Set if the proposal only holds its `sealed` secrets for a repository's files. */
   isForGit?: boolean | undefined;
   renames?: readonly string[] | undefined;
+  kept?: KeptPillars | undefined;
   /**
    * The estate's tick when the proposal was made. Without it, the digest of an approval covers only the effects as
    * they are shown.

@@ -16,6 +16,7 @@ import { readClockAndChangedKeys } from '../estate/read-snapshot.ts';
 import { moveSecrets } from '../secrets/outlines/move.ts';
 import { combineInPlaceSecretFields } from './assemble.ts';
 import { addSecretsToReason, summarizePlanSecrets } from './file-secrets.ts';
+import { MAX_KEPT_LISTED } from './kept-pillars.ts';
 import {
   type FilesPlan,
   type FilesPlanDeps,
@@ -60,7 +61,7 @@ export async function applyFiles(deps: FilesPlanDeps, options: ApplyOptions): Pr
     const plan = await planFiles(deps, options);
     annotateAudit({ [PLAN_DIGEST_ANNOTATION]: plan.report.digest });
     assertApplicable(plan.report, options.confirm);
-    if (plan.steps.length === 0 && options.commit === options.repository.appliedCommit) return plan.report;
+    if (isAlreadyApplied(plan, options)) return plan.report;
     const origins = plan.steps.flatMap((step) => step.origins ?? []);
     const secrets = summarizePlanSecrets(plan.report, origins);
     const fullReason = addSecretsToReason(reason, origins);
@@ -92,6 +93,12 @@ export async function applyFiles(deps: FilesPlanDeps, options: ApplyOptions): Pr
         });
     }
   }
+}
+
+/** The same commit can come to contain another hidden pillar, if someone has created it again by hand. */
+function isAlreadyApplied({ steps, previewed }: FilesPlan, { commit, repository }: ApplyOptions): boolean {
+  const { appliedCommit, hiddenPids = [] } = repository;
+  return steps.length === 0 && commit === appliedCommit && hiddenPids.join() === previewed?.hiddenPids.join();
 }
 
 function assertApplicable({ problems: [first], digest }: Plan, confirm: string | undefined): void {
@@ -134,6 +141,7 @@ async function writePlan(
       expect: repository.tick,
       commit,
       comparedTick,
+      hiddenPids: previewed.hiddenPids,
     } as const;
     // A plan's effects depend on the scopes that minions share.
     const unchanged = { kind: 'scope.requireSharedUnchanged', since: estate.clock.tick } as const;
@@ -144,7 +152,12 @@ async function writePlan(
       signal.throwIfAborted();
     });
     const planned = `${report.digest} ${repository.tick}`;
-    const files = { repository, commit, planned, fileSecrets, renames: previewed.renames };
+    const { renames, keptPids } = previewed;
+    const kept =
+      keptPids.length === 0
+        ? undefined
+        : { pids: keptPids.slice(0, MAX_KEPT_LISTED), more: report.kept_more ?? 0 };
+    const files = { repository, commit, planned, fileSecrets, renames, kept };
     return (await staging.submit(change, previewed.outcome, files)) ?? comparedTick;
   } catch (error) {
     await staging.drop();

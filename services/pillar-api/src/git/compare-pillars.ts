@@ -1,10 +1,11 @@
-import { formatQuantity, isWholeSecret } from '@colonnade/contracts';
+import { isLookupSecret, isWholeSecret } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
 import { assertValidOutline } from '@colonnade/merge';
 import { type Value, valuesEqualWithKeyOrder } from '@colonnade/value';
 import { createMarker, describeFieldPath, getMarkerTag, mapMarkers } from '@colonnade/value/outline';
 import { planRecord } from '../bulk/plan.ts';
 import { type PlannedRecord, toRecordChange } from '../bulk/planned-record.ts';
+import { getWrittenPid } from '../effects/simulate-mutations.ts';
 import type { Estate } from '../estate/estate.ts';
 import { resolveTarget } from '../estate/target.ts';
 import { getSealedIdOutline } from '../secrets/sealed-ids.ts';
@@ -20,6 +21,7 @@ import {
 } from './comparison.ts';
 import { findDrift } from './drift.ts';
 import { type FileRecordByKind, isPathInsideList, toImportTarget, toPillarFileForm } from './file-form.ts';
+import { wasInAppliedCommit } from './kept-pillars.ts';
 import { toScopedPillarKey } from './owned-estate.ts';
 import { createOwnershipCheck } from './ownership.ts';
 import { createPlainValueCheck, RefusedPlainValue } from './plain-values.ts';
@@ -35,7 +37,7 @@ export async function comparePillars(
   files: readonly RecordWithLine<File>[],
   tree: DesiredCollections,
 ) {
-  const { estate, moves, planning } = comparison;
+  const { estate, repository, moves, planning, hiddenPids, kept } = comparison;
   const isOwned = createOwnershipCheck(estate.owns, tree.values());
   const checkPlainValues = createPlainValueCheck(comparison, store);
   const pillarsWithoutFile = new Map(estate.pillars);
@@ -47,6 +49,7 @@ export async function comparePillars(
       : toScopedPillarKey(scope, name);
     const existing = estate.pillars.get(previousKey)?.pillar;
     pillarsWithoutFile.delete(previousKey);
+    if (hidden && existing) hiddenPids.add(existing.pid);
     const before = existing && toPillarFileForm(existing);
     const form = existing?.isSecret ? withoutOwnIds(record.form, existing) : record.form;
     if (!moved && before?.hidden === hidden && valuesEqualWithKeyOrder(before.form, form)) continue;
@@ -60,6 +63,8 @@ export async function comparePillars(
         await checkPlainValues(request);
         const plan = await planPillar(comparison, request, moved !== undefined);
         if (plan.planned.change === undefined) return;
+        const pid = getWrittenPid(plan.planned.change);
+        if (hidden && pid !== undefined) hiddenPids.add(pid);
         const sides = {
           before: before?.form,
           after: form,
@@ -84,16 +89,17 @@ export async function comparePillars(
       }
     });
   }
-  let hiddenCount = 0;
   for (const { scope, pillar } of pillarsWithoutFile.values()) {
     const { form, hidden } = toPillarFileForm(pillar);
-    if (hidden) hiddenCount += 1;
+    const isKept =
+      hidden && !(isLookupSecret(pillar) && (await wasInAppliedCommit(store, repository, pillar)));
+    if (isKept) kept.push({ scope, pillar });
     await tryCompareRecord(comparison, { scope }, async () => {
-      if (hidden && scope.kind === 'collection' && !tree.has(scope.id))
+      if (isKept && scope.kind === 'collection' && !tree.has(scope.id))
         throw createInvalidFileError(
           `it has no file, but still contains the hidden pillar ${describeFieldPath([], pillar.name)}; delete that pillar first`,
         );
-      if (hidden) return;
+      if (isKept) return;
       const planned = planDeletion(pillar);
       await planning.check(toRecordChange(planned));
       comparison.differences.push({
@@ -107,10 +113,7 @@ export async function comparePillars(
       });
     });
   }
-  if (hiddenCount > 0)
-    comparison.notes.push(
-      `The files omit ${formatQuantity(hiddenCount, 'hidden pillar')}. Hidden pillars are kept until you run "colonnade pillar delete".`,
-    );
+  kept.sort((a, b) => Number(isLookupSecret(b.pillar)) - Number(isLookupSecret(a.pillar)));
 }
 
 /** Outside a list, naming a stored secret by its ID means the same as `!secret`. */

@@ -11,6 +11,7 @@ import type {
   DeferredSecretMove,
   PillarDraft,
   PillarRecord,
+  RepositoryRecord,
 } from '@colonnade/estate-store';
 import type { Value, ValueObject } from '@colonnade/value';
 import {
@@ -25,7 +26,7 @@ import type { PillarRecordChange } from '../estate/pipeline-types.ts';
 import type { SecretFieldSource } from '../secrets/outlines/move.ts';
 import type { DriftBaseline, DriftSubject } from './drift.ts';
 import type { FileIndex, ResolvedMoves } from './moves.ts';
-import type { OwnedEstate } from './owned-estate.ts';
+import type { OwnedEstate, OwnedPillar } from './owned-estate.ts';
 import type { PastSecretSearch } from './past-secrets.ts';
 import type { ProposedSecretLookup } from './proposed-secrets.ts';
 import type { MoveSuggester } from './suggest-move.ts';
@@ -69,6 +70,7 @@ export type FileDifference = DriftSubject & {
 /** The state that the steps of a comparison share and add to. */
 export type ComparisonContext = {
   estate: OwnedEstate;
+  repository: RepositoryRecord | undefined;
   head: FilesHeader;
   baseline: DriftBaseline;
   fileIndex: FileIndex;
@@ -87,6 +89,10 @@ export type ComparisonContext = {
   suggester: MoveSuggester;
   /** Listed in the order that the store must apply them. */
   differences: FileDifference[];
+  /** The hidden pillars that the files contain. */
+  hiddenPids: Set<string>;
+  /** The hidden pillars that the files lack and an apply keeps, lookup secrets first. */
+  kept: OwnedPillar[];
   problems: PlanProblem[];
   notes: string[];
   secrets: NonNullable<PlanOutcome['secrets']>;

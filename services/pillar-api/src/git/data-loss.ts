@@ -125,7 +125,7 @@ function isReplaced(oldSecret: FoundMarker, origins: readonly SecretOrigin[]): b
 
 /**
  * Keeps an apply from dropping a hidden pillar's secret that the files have never pulled. A successful apply doesn't
- * prove that they have, because it skips hidden pillars that are not in the files.
+ * prove that they have, because it keeps the hidden pillars that they never contained.
  */
 export async function checkUnpulledSecrets(
   store: Pick<EstateStore, 'getVersionBefore'>,

@@ -1,12 +1,13 @@
 // Tells whether a write outside git makes a repository's files drift.
 import { type PlanOutcome, parseEnv } from '@colonnade/contracts';
-import type { EstateStore } from '@colonnade/estate-store';
+import type { EstateStore, PillarDraft } from '@colonnade/estate-store';
 import { valuesEqualWithKeyOrder } from '@colonnade/value';
 import type { PillarRecordChange } from '../estate/pipeline-types.ts';
 import { toPillarFileForm } from './file-form.ts';
+import { type AppliedHistoryStore, wasInAppliedCommit } from './kept-pillars.ts';
 import { createOwnershipCheck, listRepositoryScopes } from './ownership.ts';
 
-type Store = Pick<EstateStore, 'getBranch' | 'listRepositories'>;
+type Store = Pick<EstateStore, 'getBranch' | 'listRepositories'> & AppliedHistoryStore;
 type Warning = NonNullable<PlanOutcome['warnings']>[number];
 
 const MAX_CHECKED = 100;
@@ -32,26 +33,22 @@ export async function findDriftWarnings(
   return [...warnings.values()];
 }
 
-/** Finds the repository whose files no longer match. Files don't show secret values, and may omit hidden pillars. */
+/**
+ * Finds the repository whose files no longer match. Files don't show secret values, and a hidden pillar that they lack
+ * blocks no apply.
+ */
 export async function findDriftedRepository(
   store: Store,
   { before, after }: PillarRecordChange,
 ): Promise<string | undefined> {
-  const sides = [before, after]
-    .filter((pillar) => pillar !== undefined)
-    .filter((pillar) => !toPillarFileForm(pillar).hidden);
-  const [first, second] = sides;
-  const isSameAddress = first?.pillarenv === second?.pillarenv && first?.name === second?.name;
-  if (
-    first &&
-    second &&
-    isSameAddress &&
-    valuesEqualWithKeyOrder(toPillarFileForm(first).form, toPillarFileForm(second).form)
-  )
-    return undefined;
+  if (before && after && looksSameInFiles(before, after)) return undefined;
   const repositories = await store.listRepositories();
   if (repositories.length === 0) return undefined;
-  for (const { tgtType, tgtId, pillarenv } of sides) {
+  for (const pillar of [before, after]) {
+    if (pillar === undefined) continue;
+    const { hidden } = toPillarFileForm(pillar);
+    if (hidden && pillar === after) continue;
+    const { tgtType, tgtId, pillarenv } = pillar;
     const env = parseEnv(pillarenv);
     const branch = tgtType === 'collection' ? await store.getBranch(tgtId) : [];
     const owner = repositories.find((repository) => {
@@ -60,7 +57,14 @@ export async function findDriftedRepository(
       if (env.kind === 'minion') return isOwned({ kind: 'minion', master: env.master, id: tgtId });
       return tgtType === 'root' && isOwned({ kind: 'env', id: pillarenv });
     });
-    if (owner !== undefined) return owner.id;
+    if (owner !== undefined && (!hidden || (await wasInAppliedCommit(store, owner, pillar)))) return owner.id;
   }
   return undefined;
+}
+
+function looksSameInFiles(before: PillarDraft, after: PillarDraft): boolean {
+  if (before.pillarenv !== after.pillarenv || before.name !== after.name) return false;
+  const left = toPillarFileForm(before);
+  const right = toPillarFileForm(after);
+  return left.hidden === right.hidden && valuesEqualWithKeyOrder(left.form, right.form);
 }

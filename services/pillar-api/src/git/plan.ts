@@ -94,7 +94,13 @@ export type FilesPlan = {
   estate: OwnedEstate;
   steps: FilesPlanStep[];
   /** Undefined if a record was rejected. */
-  previewed?: { change: ChangeRequest; outcome: ChangeEvaluation; renames: string[] | undefined };
+  previewed?: {
+    change: ChangeRequest;
+    outcome: ChangeEvaluation;
+    renames: string[] | undefined;
+    hiddenPids: string[];
+    keptPids: string[];
+  };
 };
 
 const MAX_RENAMES = 100;
@@ -187,6 +193,8 @@ export async function planFiles(deps: FilesPlanDeps, request: FilesPlanOptions):
     change,
     outcome,
     renames: renames.length > 0 ? renames.slice(0, MAX_RENAMES) : undefined,
+    hiddenPids: [...comparison.hiddenPids].sort(),
+    keptPids: comparison.kept.map(({ pillar }) => pillar.pid),
   };
   return { report, estate, steps, previewed };
 }
@@ -213,6 +221,7 @@ function startComparison(
   const moves = resolveMoves(moveContext, head);
   return {
     ...moveContext,
+    repository,
     baseline: getDriftBaseline(repository, head.seen),
     moves,
     planning: createPlanningContext(deps, estate, { actor, principal }, warnings),
@@ -235,6 +244,8 @@ function startComparison(
     findOfferedSecret: createProposedSecretLookup(store, estate, deps.canStillWrite),
     suggester: createMoveSuggester(estate, fileIndex, moves),
     differences: [],
+    hiddenPids: new Set(),
+    kept: [],
     secrets: [],
   };
 }

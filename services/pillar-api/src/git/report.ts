@@ -13,6 +13,7 @@ import { stringifyOrdered, toOrderedObject, type Value } from '@colonnade/value'
 import { computeRecordFingerprint } from '../bulk/plan.ts';
 import { buildChangeRows, buildMoveRow, getChangeOp, limitChangeRows, separateMoves } from './change-rows.ts';
 import type { ComparisonContext, FileDifference } from './comparison.ts';
+import { describeKeptPillars, MAX_KEPT_LISTED } from './kept-pillars.ts';
 
 const MAX_LISTED_ITEMS = 100;
 
@@ -27,6 +28,12 @@ export function buildPlanReport(
     differences.filter((difference) => getChangeOp(difference) === op).length;
   const changes = differences.map(({ planned }) => stringifyOrdered(computeRecordFingerprint(planned)));
   const limitedRows = limitChangeRows(differences.flatMap(buildRows));
+  const kept = comparison.kept.slice(0, MAX_KEPT_LISTED);
+  const moreKept = comparison.kept.length - kept.length;
+  const keptNotes = describeKeptPillars(
+    kept.map(({ pillar }) => pillar),
+    moreKept,
+  );
   return {
     clock: estate.clock.tick,
     digest: computePlanDigest(changes, effects, protections),
@@ -35,7 +42,12 @@ export function buildPlanReport(
     ...separateMoves(limitedRows.changes),
     problems: problems.slice(0, MAX_LISTED_ITEMS).map(({ field: _, ...problem }) => problem),
     problems_more: Math.max(0, problems.length - MAX_LISTED_ITEMS),
-    notes: notes.slice(0, MAX_LISTED_ITEMS),
+    notes: [...keptNotes, ...notes].slice(0, MAX_LISTED_ITEMS),
+    kept:
+      kept.length === 0
+        ? undefined
+        : kept.map(({ scope, pillar }) => ({ scope: formatFileScope(scope), name: pillar.name })),
+    kept_more: moreKept || undefined,
     protections:
       protections.length === 0
         ? undefined
