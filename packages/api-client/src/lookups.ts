@@ -1,5 +1,5 @@
 // Describes the secrets that pillar trees look up, for the CLI and the console. This file also runs in the browser.
-import type { AuditEntry } from '@colonnade/contracts';
+import type { AuditEntry, ExplainResponse } from '@colonnade/contracts';
 import { getLookupName } from '@colonnade/contracts/lookup-names';
 import { formatShortList } from '@colonnade/contracts/short-list';
 import { formatName, type Value } from '@colonnade/value/json';
@@ -32,6 +32,18 @@ export const LOOKUPS_NEED_AUDITOR = 'Only an auditor or an admin can see who loo
 
 export function isLookupPillar({ name, hidden }: NamedPillar): boolean {
   return hidden === true && getLookupName(name) !== undefined;
+}
+
+/** Whether a minion may have a pillar that a team's explanation doesn't list. */
+export function mayBeWithheld(withheld: ExplainResponse['withheld'], name: string): boolean {
+  return withheld !== undefined && (withheld.names.includes(name) || getLookupName(name) !== undefined);
+}
+
+export function describeWithheldKeys({ scopes, names }: NonNullable<ExplainResponse['withheld']>): string {
+  const collections = scopes.map((scope) => scope.replace(/^collection:([^;]*).*/u, '$1')).join(', ');
+  const summary = `Not shown: the hidden pillars of ${collections}, which your team may not read`;
+  if (names.length === 0) return `${summary}.`;
+  return `${summary}, and ${formatShortList(names.map(formatName), MAX_NAMES_SHOWN)}, which may depend on them.`;
 }
 
 /** Returns the Jinja that puts a lookup secret into a YAML file. */

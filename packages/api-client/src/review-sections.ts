@@ -136,12 +136,7 @@ export function buildReviewSections(input: ReviewInput, refusalTitle = 'Refused'
     buildSection(
       'withheld',
       'Not shown',
-      buildRemarkRows(
-        '*',
-        withheld
-          ? [`This also reaches ${formatQuantity(withheld, 'minion')} that your team may not read.`]
-          : [],
-      ),
+      buildRemarkRows('*', describeWithheld(withheld, effects?.withheld_in_part)),
     ),
     ...buildValueSections('entering', newlyProtected),
     buildSection('paths', 'More paths that change for protected minions', buildRemarkRows('', more_paths)),
@@ -236,24 +231,62 @@ function buildViolationRows(effects: Effects | undefined): MinionEffectRow[] {
   });
 }
 
+function describeWithheld(withheld = 0, inPart = 0): string[] {
+  const lines: string[] = [];
+  if (withheld > 0)
+    lines.push(
+      `This also reaches ${formatQuantity(withheld, 'minion')} with values that your team may not read.`,
+    );
+  if (inPart > 0)
+    lines.push(
+      `Lookup secrets or environments that your team may not read could also change for ${formatQuantity(inPart, 'affected minion')}.`,
+    );
+  return lines;
+}
+
+const WITHHELD_REMARK = 'your team may not read whether another secret applies without this one';
+
 /** Lists removed values first, then secrets. */
 function buildValueSections(id: 'effects' | 'entering', effects: Effects | undefined, outcome?: PlanOutcome) {
   if (effects === undefined) return [];
-  // Broken references and schema violations have sections of their own, and the plan repeats the last two counts.
-  const { affected, changes, more, broken, misfits, more_names, withheld, ...unhandledFields } = effects;
+  // Broken references and schema violations have sections of their own, as do the withheld minions. The plan repeats `more_names`.
+  const {
+    affected,
+    changes,
+    more,
+    broken,
+    misfits,
+    more_names,
+    withheld,
+    withheld_in_part,
+    ...unhandledFields
+  } = effects;
   assertNoFieldsLeft(unhandledFields);
   const rank = ({ after, secret }: Effects['changes'][number]) => (after === undefined ? 0 : secret ? 1 : 2);
   const rows = changes
     .map((row, i) => ({ ...outcome?.coverage[i], ...row }))
     .sort((a, b) => rank(a) - rank(b))
-    .map(({ path, env, before, after, secret, blocked: _, ...affectedMinions }): MinionEffectRow => {
-      const sides = { before: effectValueToOutline(before), after: effectValueToOutline(after) };
-      // A newly protected minion's pillar has no earlier side, so its secrets are not necessarily new.
-      const remark = secret && (id === 'entering' ? 'secret' : describeSecret(secret, after));
-      const row: MinionEffectRow = { kind: 'effect', path, env, affected: affectedMinions, sides, remark };
-      if (!path.startsWith(LOOKUP_EFFECT_PREFIX + LOOKUP_PILLAR_PREFIX)) return row;
-      return { ...row, path: path.slice(LOOKUP_EFFECT_PREFIX.length), isLookup: true };
-    });
+    .map(
+      ({
+        path,
+        env,
+        before,
+        after,
+        secret,
+        blocked: _,
+        withheld: isWithheld,
+        ...affectedMinions
+      }): MinionEffectRow => {
+        const sides = { before: effectValueToOutline(before), after: effectValueToOutline(after) };
+        // A newly protected minion's pillar has no earlier side, so its secrets are not necessarily new.
+        const remark = isWithheld
+          ? WITHHELD_REMARK
+          : secret && (id === 'entering' ? 'secret' : describeSecret(secret, after));
+        const row: MinionEffectRow = { kind: 'effect', path, env, affected: affectedMinions, sides, remark };
+        if (!path.startsWith(LOOKUP_EFFECT_PREFIX + LOOKUP_PILLAR_PREFIX)) return row;
+        return { ...row, path: path.slice(LOOKUP_EFFECT_PREFIX.length), isLookup: true };
+      },
+    );
   const title =
     id === 'effects'
       ? `Effects on ${formatQuantity(affected, 'minion')}`

@@ -23,6 +23,7 @@ import {
 import { moveSecrets, startTeamsWorld, type TeamsWorld } from '@colonnade/test-support/pillar-api/teams';
 
 const FOREIGN = /db-prod|db-1|db-value|dblead|colonnade_secret/u;
+const IN_SECRETS = { tgt_type: 'collection', collection_id: 'm1.secrets' };
 
 export function defineTeamApprovalTests(prepareEnv?: () => Promise<Record<string, string>>): void {
   let teams: TeamsWorld;
@@ -62,6 +63,9 @@ export function defineTeamApprovalTests(prepareEnv?: () => Promise<Record<string
     assert.equal(code, 9, stdout + stderr);
     return JSON.parse(stdout).id;
   }
+  const createUrgently = (pillar: object) => sendOk(admin, 'POST /pillars?emergency=true', pillar);
+  const deleteUrgently = (pid: unknown) =>
+    sendOk(admin, `DELETE /pillars/${pid}?emergency=true`, undefined, IF_MATCH_ANY);
   const proposeInBase = async (name: string) =>
     (await sendOk(admin, 'POST /pillars?propose=true', { tgt_type: 'root', name, value: 1 })).id;
 
@@ -382,5 +386,78 @@ export function defineTeamApprovalTests(prepareEnv?: () => Promise<Record<string
     const rule = { field: 'minion_id', op: 'glob', pattern: 'web-9' };
     await sendOk(admin, 'PUT /collections/backup/rule?emergency=true', rule, IF_MATCH_ANY);
     assertRefused(await apply(dev, id), 403, /can no longer make this change.*the collection backup/u);
+  });
+
+  test("an approver isn't told that nothing changes when an unreadable pillar may refer to the change", async () => {
+    const inProd = { tgt_type: 'collection', collection_id: 'web-prod' };
+    const { pid } = await createUrgently({ ...inProd, name: 'h', outline: 'old', hidden: true });
+    const { id } = await sendOk(
+      dev,
+      `PUT /pillars/${pid}?propose=true`,
+      { outline: 'new', hidden: true },
+      IF_MATCH_ANY,
+    );
+    const readReach = async (user: ApiUser) => {
+      const { effects, withheld } = await readPlan(user, id);
+      return { affected: (effects as JsonRow).affected, withheld };
+    };
+    assert.deepEqual(await readReach(lead), { affected: 0, withheld: 1 });
+    for (const referrer of [
+      {
+        ...IN_SECRETS,
+        name: 'colonnade_secret/dsn',
+        outline: { '!secret-text': `pg://\${h}` },
+        hidden: true,
+      },
+      { tgt_type: 'root', env: 'stage', name: 'url', outline: { '!ref': 'h' } },
+    ]) {
+      const created = await createUrgently(referrer);
+      assert.deepEqual(await readReach(boss), { affected: 1, withheld: undefined });
+      assert.deepEqual(await readReach(lead), { affected: 0, withheld: 1 });
+      const { stdout } = await run(lead, `proposal get ${id}`);
+      assert.match(stdout, /reaches 1 minion with values that your team may not read/u);
+      assert.doesNotMatch(stdout, /does not change|dsn/u);
+      await deleteUrgently(created.pid);
+    }
+    await sendOk(dev, `POST /proposals/${id}/close`);
+    await deleteUrgently(pid);
+  });
+
+  test('a host whose own value decides is not counted as reached', async () => {
+    const own = { tgt_type: 'minion', master: 'm1', minion_id: 'web-1' };
+    const { pid } = await createUrgently({ ...own, name: 'decided', value: 2 });
+    const { id } = await writePillar(dev, 'web-prod', '?propose=true', { name: 'decided' });
+    assert.match((await run(lead, `proposal get ${id}`)).stdout, /does not change the pillar of any/u);
+    await sendOk(dev, `POST /proposals/${id}/close`);
+    await deleteUrgently(pid);
+  });
+
+  test("the deletion of a team's override looks the same whatever the tree's secrets are", async () => {
+    const secret = { outline: { '!secret': 'own' }, hidden: true };
+    const name = 'colonnade_secret/smtp';
+    const { pid } = await createUrgently({
+      tgt_type: 'collection',
+      collection_id: 'web-prod',
+      name,
+      ...secret,
+    });
+    const { id } = await sendOk(dev, `DELETE /pillars/${pid}?propose=true`, undefined, IF_MATCH_ANY);
+    const { effects } = await readPlan(lead, id);
+    const { affected, changes, withheld_in_part } = effects as JsonRow;
+    const rows = (changes as JsonRow[]).map((row) => [row.path, row.secret, row.withheld]);
+    assert.deepEqual([affected, withheld_in_part, rows], [1, 1, [[`lookup of ${name}`, undefined, true]]]);
+    const fallback = await createUrgently({ ...IN_SECRETS, name, ...secret });
+    assert.deepEqual((await readPlan(lead, id)).effects, effects);
+    const outline = { '!secret-ref': name };
+    const referrer = await createUrgently({
+      tgt_type: 'collection',
+      collection_id: 'db',
+      name: 'smtp',
+      outline,
+    });
+    assert.deepEqual((await readPlan(lead, id)).effects, effects);
+    assert.match((await run(lead, `proposal get ${id}`)).stdout, /whether another secret applies/u);
+    await sendOk(dev, `POST /proposals/${id}/close`);
+    for (const created of [referrer.pid, fallback.pid, pid]) await deleteUrgently(created);
   });
 }

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { stripVTControlCharacters } from 'node:util';
+import { MERGE_OPTIONS_PILLAR } from '@colonnade/contracts';
 import { runAsOnTerminal } from '@colonnade/test-support/cli/in-process';
 import {
   type ApiUser,
@@ -49,6 +50,12 @@ export function defineTeamMergeTests(prepareEnv?: () => Promise<Record<string, s
     sendAs(user, `PUT /schemas/${encodeURIComponent(id)}`, body, IF_ABSENT);
   const getValues = ({ keys }: JsonRow) =>
     Object.fromEntries((keys as JsonRow[]).map(({ name, value }) => [name, value]));
+  const getSecretsScope = ({ scopes }: JsonRow) =>
+    (scopes as string[]).find((scope) => scope.includes('m1.secrets'));
+  const findKey = ({ keys }: JsonRow, name: string) => (keys as JsonRow[]).find((key) => key.name === name);
+  const remove = (pid: unknown) => sendOk(admin, `DELETE /pillars/${pid}`, undefined, IF_MATCH_ANY);
+  const createHidden = (target: object, name: string, outline: unknown) =>
+    sendOk(admin, 'POST /pillars', { ...target, name, outline, hidden: true });
   const assertNothingForeign = (response: object) => assert.doesNotMatch(JSON.stringify(response), FOREIGN);
   const runCli = async (args: string) => {
     const env = {
@@ -90,7 +97,7 @@ export function defineTeamMergeTests(prepareEnv?: () => Promise<Record<string, s
     const full = await explain('web-1', '&layers=show', admin);
     const keys = (full.keys as JsonRow[]).filter(({ name }) => !String(name).startsWith('colonnade_secret/'));
     assert.ok(LOOKUP in getValues(full));
-    assert.deepEqual(own, { ...full, keys });
+    assert.deepEqual(own, { ...full, keys, withheld: { scopes: [getSecretsScope(full)], names: [] } });
     assert.equal(getValues(await explain('web-1', '&pillarenv=auto,prod')).tier, 'prod');
   });
 
@@ -227,6 +234,74 @@ export function defineTeamMergeTests(prepareEnv?: () => Promise<Record<string, s
     assert.ok(key);
     assert.deepEqual([(key.winner as JsonRow).pid, key.overrode], [pid, []]);
     await sendOk(web, `DELETE /pillars/${pid}`, undefined, IF_MATCH_ANY);
+  });
+
+  test("a name that the tree's secrets could override is withheld, whether or not they have it", async () => {
+    for (const name of [LOOKUP, 'colonnade_secret/absent']) {
+      const { pid, clock } = await createHidden({ tgt_type: 'root' }, name, { '!secret': 'base' });
+      for (const explanation of [
+        await explain('web-1'),
+        await explain('web-1', `&at=${clock}`),
+        await preview({}),
+      ]) {
+        assert.equal(findKey(explanation, name), undefined);
+        assert.deepEqual((explanation.withheld as JsonRow).names, [name]);
+      }
+      const { reached, withheld, overridden } = await sendOk(web, `GET /pillars/${pid}/impact`);
+      assert.deepEqual([withheld, overridden], [reached, 0]);
+      const output = await runCli(`explain web-1 --name ${name}`);
+      assert.match(output, /Not shown: the hidden pillars of m1\.secrets/u);
+      assert.doesNotMatch(output, /does not get/u);
+      await remove(pid);
+    }
+  });
+
+  test("a deep merge with the tree's secrets is withheld, unless the team's value replaces theirs", async () => {
+    const options = await create('web-own', MERGE_OPTIONS_PILLAR, { default: 'deep' });
+    const answers = [];
+    for (const name of [LOOKUP, 'colonnade_secret/absent']) {
+      const mapping = await createHidden(inCollection('web-own'), name, { user: { '!secret': 'own' } });
+      assert.deepEqual(((await explain('web-1')).withheld as JsonRow).names, [name]);
+      await remove(mapping.pid);
+      const { pid } = await createHidden(inCollection('web-own'), name, { '!secret': 'own' });
+      const { winner, fields, ...key } = findKey(await explain('web-1'), name) as JsonRow;
+      assert.equal((winner as JsonRow).pid, pid);
+      answers.push({ ...key, name: '', from: (fields as JsonRow[]).map(({ from }) => from) });
+      await remove(pid);
+    }
+    assert.deepEqual(answers[0], answers[1]);
+    await remove(options.pid);
+  });
+
+  test("a team's lookup secret wins or is withheld as the whole merge decides, also in a collection with a rule", async () => {
+    const rule = { field: 'id', op: 'eq', value: 'web-2' };
+    await sendOk(admin, 'POST /collections', { id: 'a-web', name: 'a-web', parent_id: 'web', rule });
+    const { pid } = await write(web, 'a-web', LOOKUP, { value: 'own' });
+    const own = await explain('web-2');
+    const { winner } = findKey(await explain('web-2', '', admin), LOOKUP) as JsonRow;
+    const wins = (winner as JsonRow).pid === pid;
+    assert.deepEqual(findKey(own, LOOKUP)?.winner, wins ? winner : undefined);
+    assert.equal((await sendOk(web, `GET /pillars/${pid}/impact`)).withheld, wins ? undefined : 1);
+    await remove(pid);
+    await sendOk(admin, 'DELETE /collections/a-web', undefined, IF_MATCH_ANY);
+  });
+
+  test("renaming one of the tree's secrets takes nothing from a team, and shows it nothing", async () => {
+    const outline = { user: 'dbonly', password: { '!secret': 'old' } };
+    const { pid } = await createHidden(inCollection('m1.secrets'), 'colonnade_secret/old', outline);
+    const { clock } = await sendOk(admin, `POST /pillars/${pid}/move`, { name: 'retired/pw' }, IF_MATCH_ANY);
+    const probe = { '!ref': 'retired/pw:user' };
+    const changes = [{ op: 'set', ...inCollection('web'), name: 'probe', outline: probe }];
+    for (const answer of [await preview({ changes }), await preview({ changes, at: clock })]) {
+      assert.equal(getValues(answer).ntp, 'pool');
+      assert.deepEqual((answer.withheld as JsonRow).names, ['probe']);
+      assertNothingForeign(answer);
+    }
+    const written = await write(web, 'web-own', 'probe', { outline: probe });
+    const { affected, withheld } = written.outcome as JsonRow;
+    assert.deepEqual([(affected as JsonRow).count, withheld], [0, 2]);
+    await remove(written.pid);
+    await remove(pid);
   });
 
   test('impact, reach, references and search leave out other teams', async () => {
@@ -406,11 +481,11 @@ export function defineTeamMergeTests(prepareEnv?: () => Promise<Record<string, s
     await runCli('pillar create workers --collection web --value 2');
     assert.match(
       await runCli('pillar set workers --collection web --value 4'),
-      /for 3 minions; it also reaches 2 minions that your team may not read/u,
+      /for 3 minions; it also reaches 2 minions with values that your team may not read/u,
     );
     assert.match(
       await runCli('pillar impact workers --collection web'),
-      /withheld\s+2 that your team may not read/u,
+      /withheld\s+2 with values that your team may not read/u,
     );
     assert.match(await runCli('pillar reach workers --collection web'), /web-2/u);
     assert.match(await runCli('pillar used-by banner'), /motd/u);
@@ -461,20 +536,22 @@ export function defineTeamMergeTests(prepareEnv?: () => Promise<Record<string, s
     assertNothingForeign(refusal);
   });
 
-  test('`MASTER.secrets` blocks a merge for as long as it has an ordinary pillar, also in the past', async () => {
-    const { pid, clock } = await sendOk(admin, 'POST /pillars', {
-      ...inCollection('m1.secrets'),
-      name: 'ordinary',
-      value: 'dbonly',
-      hidden: true,
-    });
-    assertRefused(await explain('web-1'), 403, /includes m1\.secrets,/u);
-    await sendOk(admin, `DELETE /pillars/${pid}`, undefined, IF_MATCH_ANY);
-    assert.equal((await explain('web-1')).status, 200);
-    const changes = [{ op: 'set', ...inCollection('web'), name: 'probe', outline: { '!ref': 'ordinary' } }];
-    const past = await preview({ at: clock, changes });
-    assertNothingForeign(past);
-    assertRefused(past, 403, /at that time/u);
+  test('`MASTER.secrets` blocks a merge for as long as it has a visible pillar, also in the past', async () => {
+    for (const is_secret of [false, true]) {
+      const { pid, clock } = await sendOk(admin, 'POST /pillars?force=true', {
+        ...inCollection('m1.secrets'),
+        name: 'ordinary',
+        value: 'dbonly',
+        is_secret,
+      });
+      assertRefused(await explain('web-1'), 403, /includes m1\.secrets,/u);
+      await remove(pid);
+      assert.equal((await explain('web-1')).status, 200);
+      const changes = [{ op: 'set', ...inCollection('web'), name: 'probe', outline: { '!ref': 'ordinary' } }];
+      const past = await preview({ at: clock, changes });
+      assertNothingForeign(past);
+      assertRefused(past, 403, /at that time/u);
+    }
   });
 
   test("the checks of recipes don't describe what a team may not read", async () => {

@@ -1,4 +1,5 @@
 import type { OperationBody, OperationResponse } from '@colonnade/api-client';
+import { describeWithheldKeys, mayBeWithheld } from '@colonnade/api-client/lookups';
 import { ColonnadeError, SECRET_MASK } from '@colonnade/contracts';
 import { isMapping, type Value } from '@colonnade/value';
 import { createMarker, mapMarkers, outlineToValue } from '@colonnade/value/outline';
@@ -128,6 +129,13 @@ export function formatExplanation(
   const heading = `${minion_id} of ${master}, clock ${clockText}, pillarenv ${formatList(pillarenv.split(','), ',', 'scopes')}`;
   const lines = formatExplainedKeys(matchingKeys, { showsLayers, omitsValues });
   const emptyMessage = nameFilter === undefined ? '(it gets no pillar)' : `(it does not get "${nameFilter}")`;
+  const { withheld } = explanation;
+  const isWithheld =
+    nameFilter === undefined
+      ? Boolean(withheld?.names.length)
+      : lines.length === 0 && mayBeWithheld(withheld, nameFilter);
+  const withheldLines =
+    withheld && (nameFilter === undefined || lines.length === 0) ? [describeWithheldKeys(withheld)] : [];
   const byRule =
     ruleCollections === undefined
       ? []
@@ -138,7 +146,8 @@ export function formatExplanation(
     ...(explanation.gaps ?? []).map((gap) => `gap: ${gap}`),
     ...formatGenerationLines(explanation),
     ...byRule,
-    ...(lines.length > 0 ? lines : [emptyMessage]),
+    ...(lines.length > 0 || isWithheld ? lines : [emptyMessage]),
+    ...withheldLines,
     ...policies,
   ];
 }

@@ -192,7 +192,7 @@ export const AUDIT_HEALTH_IMPACT_COMMANDS = [
       ['overridden', formatValue(overridden)],
       ...(withheld === undefined
         ? []
-        : [['withheld', `${withheld} that your team may not read`] as OutputField]),
+        : [['withheld', `${withheld} with values that your team may not read`] as OutputField]),
       ...overrides.map(
         (override): OutputField => [`${override.master}/${override.minion_id}`, override.pillarenv],
       ),

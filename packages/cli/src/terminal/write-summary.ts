@@ -58,7 +58,7 @@ function describeOutcome(outcome: WriteOutcome): string {
 
 function describeWithheld({ affected, withheld }: WriteOutcome): string {
   if (withheld === undefined) return '';
-  return `; it ${affected?.count ? 'also ' : ''}reaches ${formatQuantity(withheld, 'minion')} that your team may not read`;
+  return `; it ${affected?.count ? 'also ' : ''}reaches ${formatQuantity(withheld, 'minion')} with values that your team may not read`;
 }
 
 function describeAction(outcome: WriteOutcome): string {

@@ -1,3 +1,4 @@
+import { describeWithheldKeys, mayBeWithheld } from '@colonnade/api-client/lookups';
 import type { ExplainResponse } from '@colonnade/contracts';
 import { stringifyOrdered, toOrderedObject, type Value } from '@colonnade/value/json';
 import {
@@ -50,12 +51,16 @@ export function MergedValuePreview({
   if (error !== undefined) return <p class="alarm">Could not preview the result: {error.message}.</p>;
   const before = current.data && findKey(current.data);
   const after = preview.data && findKey(preview.data);
+  const withheld = [preview.data, current.data].find(
+    (side) => side && !findKey(side) && mayBeWithheld(side.withheld, name),
+  )?.withheld;
   return (
     <div class="result" aria-busy={preview.isStale}>
       <h4>{getShortHostname(minion.minion_id)} would get</h4>
       {preview.data?.warnings?.map((warning) => (
         <p class="faint">Warning: {warning}</p>
       ))}
+      {withheld && <p class="faint">{describeWithheldKeys(withheld)}</p>}
       {after && current.data && (
         <>
           {after.winner.change === undefined && after.merge === undefined && (

@@ -43,6 +43,8 @@ export const zEffects = z.strictObject({
       secret: z.enum(['gained', 'lost', 'changed']).optional(),
       /** Set if all of these minions have a broken reference in this pillar, so that none would get the value yet. */
       blocked: z.boolean().optional(),
+      /** For a team: set if a lookup secret's other value, if there is one, is in a collection that it may not read. */
+      withheld: z.boolean().optional(),
       ...AFFECTED_MINIONS,
     }),
   ),
@@ -54,8 +56,10 @@ export const zEffects = z.strictObject({
   more: z.boolean(),
   /** The number of pillar names that have omitted rows. */
   more_names: int().optional(),
-  /** For a team: the number of minions that the change reaches, but whose merges the team may not see. */
+  /** For a team: the number of other minions that may change, in values that the team may not read. */
   withheld: int().optional(),
+  /** For a team: the number of `affected` minions that also have such values, so that their rows may be incomplete. */
+  withheld_in_part: int().optional(),
 });
 export type Effects = z.output<typeof zEffects>;
 
@@ -117,7 +121,7 @@ export const zWriteOutcome = z.strictObject({
   changes_more: int(),
   /** The minions whose pillar changes. Omitted for callers with scoped roles, and if counting takes too long. */
   affected: zEffectCollectionCoverage.extend({ count: int() }).optional(),
-  /** For a team: the minions that the write reaches, but whose merge it may not read. Omitted if there are none. */
+  /** For a team: the other minions that may change, in values that it may not read. Omitted if there are none. */
   withheld: int().optional(),
   /** Set if the pillar now differs from a repository's files. Callers with scoped roles don't get its ID. */
   repository: z.strictObject({ id: z.string().optional() }).optional(),

@@ -78,6 +78,11 @@ export const zExplainResponse = zExplanation.extend({
   at: int().optional(),
   /** Set with `at`: the gaps in the history of memberships and collections at that clock. */
   gaps: z.array(z.string()).optional(),
+  /**
+   * For a team: the merged scopes whose hidden pillars `keys` leaves out, and the names that the team can read but that
+   * are left out too, because their values may come from those scopes.
+   */
+  withheld: z.strictObject({ scopes: z.array(z.string()), names: z.array(z.string()) }).optional(),
   /** Omitted if there are no policy rules, or if the request has `values=omit`. */
   policies: zExplainedPolicies.optional(),
   /**

@@ -86,10 +86,12 @@ function buildMinionPut(
 function joinEffects(first: Effects, second: Effects): Effects {
   const changes = [...first.changes, ...second.changes];
   const broken = [...first.broken, ...second.broken];
+  const partial = (first.withheld_in_part ?? 0) + (second.withheld_in_part ?? 0);
   return {
     affected: first.affected + second.affected,
     changes: changes.slice(0, LIMITS.diffChanges),
     broken: broken.slice(0, LIMITS.diffChanges),
     more: first.more || second.more || Math.max(changes.length, broken.length) > LIMITS.diffChanges,
+    ...(partial > 0 && { withheld_in_part: partial }),
   };
 }

@@ -103,7 +103,7 @@ async function readTeamFilter(store: Estate['store'], viewer: Rights, mutations:
     'estate:read',
   );
   await using view = await store.openView();
-  const { canSee } = await createEffectsViewer(view, viewer, await readEstateDiff(view, mutations), []);
+  const { canSee } = await createEffectsViewer(view, viewer, await readEstateDiff(view, mutations));
   const canReadTask = (task: TaskRecord) => canRead({ tgtType: 'task', tgtId: task.id, targets: task });
   return { viewer, canSee, canReadTask };
 }
@@ -334,6 +334,7 @@ function prioritizeEffects(first: Effects, all: Effects): Effects {
     broken: broken.slice(0, LIMITS.diffChanges),
     ...(all.misfits && { misfits: all.misfits }),
     more: all.more || first.more,
+    ...(all.withheld_in_part && { withheld_in_part: all.withheld_in_part }),
   };
 }
 

@@ -46,7 +46,7 @@ export async function findReviewableProtections(
 
   await using view = await store.openView();
   const change = await readEstateDiff(view, mutations);
-  const viewer = await createEffectsViewer(view, buildTeamAccess(store, teams), change, []);
+  const viewer = await createEffectsViewer(view, buildTeamAccess(store, teams), change);
   const changed = new Set([
     ...[...change.pillars.removed, ...change.pillars.added].map(({ pillarenv }) => pillarenv),
     ...(await readSchemaChange(view, mutations, change)).changed,

@@ -26,7 +26,8 @@ import type { ReferenceGraph } from './reference-graph.ts';
 import { createBatchSchemaValidator } from './schema-violations.ts';
 import { createScopeLoader, type ScopeLoader } from './scope-loader.ts';
 import { createEffectsTally, type EffectsTally, MAX_LISTED_MINIONS } from './tally.ts';
-import { createEffectsViewer, type EffectsViewer } from './viewer.ts';
+import { createTeamMask, type TeamMask } from './team-mask.ts';
+import { createEffectsViewer } from './viewer.ts';
 
 /** MongoDB keeps a view's snapshot for one minute. */
 const COMPARE_TIMEOUT_MS = 60_000;
@@ -45,7 +46,8 @@ type Comparers = {
 /** The state that the steps of one comparison share. */
 type ComparisonRun = ComparisonPlan &
   Comparers & {
-    author: EffectsViewer | undefined;
+    viewerMask: TeamMask | undefined;
+    authorMask: TeamMask | undefined;
     loader: ScopeLoader;
     tally: EffectsTally;
     validator: ReturnType<typeof createBatchSchemaValidator>;
@@ -80,12 +82,16 @@ export async function compareAll(
   const pause = createPause(options.signal);
   const validator = createBatchSchemaValidator(options.schemas, tally, pause);
   const watcher = options.watch?.(change);
-  const viewer = options.viewer && (await createEffectsViewer(view, options.viewer, change, graphs));
+  const viewer = options.viewer && (await createEffectsViewer(view, options.viewer, change));
   const plan = planComparison({ view, change, graphs, options, schemaChange, watcher, viewer });
   if (plan === undefined) return tally.result();
 
   const author =
-    options.schemas && options.author && (await createEffectsViewer(view, options.author, change, graphs));
+    options.schemas && options.author && (await createEffectsViewer(view, options.author, change));
+  const masks = {
+    viewerMask: viewer && createTeamMask(viewer, change),
+    authorMask: author && createTeamMask(author, change),
+  };
   const loader = createScopeLoader(plan);
   const hypotheticalMembers = watcher?.hypotheticalMembers.filter(watcher.shouldWatch) ?? [];
   await loader.loadShared([
@@ -93,7 +99,7 @@ export async function compareAll(
     ...listCollections(hypotheticalMembers),
   ]);
   const { comparer, exactComparer } = createComparers(plan, loader);
-  const run: ComparisonRun = { ...plan, author, comparer, exactComparer, loader, tally, validator, pause };
+  const run: ComparisonRun = { ...plan, ...masks, comparer, exactComparer, loader, tally, validator, pause };
   for (const member of hypotheticalMembers) {
     notifyWatcher(run, member, []);
     await pause();
@@ -148,7 +154,12 @@ async function compareExistingMinions(run: ComparisonRun, hasRunaway: boolean): 
   const compareMemberships = createMembershipComparer(mapBeforeAfter(loader.sides, ({ tree }) => tree));
   const warningFinder =
     options.onWarnings &&
-    createMergeWarningFinder(change, options.checksAllPillars, minionScopes !== undefined);
+    createMergeWarningFinder(
+      change,
+      options.checksAllPillars,
+      minionScopes !== undefined,
+      run.viewer?.isLookupScope,
+    );
   const searchedScopes = options.within ?? (againstEmpty ? [BASE_ENV] : changed);
   const reach = findAffectedCollections(change, searchedScopes);
   const coverage =
@@ -160,8 +171,11 @@ async function compareExistingMinions(run: ComparisonRun, hasRunaway: boolean): 
     : streamAffectedMinions(view, change, searchedScopes, reach);
   const minionRun: MinionRun = { ...run, compareMemberships, warningFinder, coverage };
 
+  let isPartial = false;
   for await (const page of pages) {
-    const visible = withholdUnreadable(run, page);
+    const { visible, withheld } = withholdUnreadable(run, page);
+    isPartial ||= withheld > 0;
+    tally.addWithheld(withheld);
     await loader.loadShared(listCollections(visible));
     for (const { minion } of page) coverage?.addMinion(minion);
     const reached = listReachedMinions(minionRun, visible);
@@ -180,20 +194,19 @@ async function compareExistingMinions(run: ComparisonRun, hasRunaway: boolean): 
   // A change to a few minions is described by their names, so it doesn't need the size of each collection.
   const isNamed = !change.movesScopes && changedShared.length === 0 && tally.affected() <= MAX_NAMED_MINIONS;
   if (coverage !== undefined && !isNamed) options.onCoverage?.(await coverage.result());
-  options.onWarnings?.(warningFinder?.result(tally.hasWithheld()) ?? []);
+  options.onWarnings?.(warningFinder?.result(isPartial) ?? []);
 }
 
 /** Counts the reached minions that the viewer may not see, and returns those that it may. */
 function withholdUnreadable(
-  { viewer, changed, tally }: ComparisonRun,
+  { viewer, changed }: ComparisonRun,
   page: readonly ComparedMinion[],
-): readonly ComparedMinion[] {
-  if (viewer === undefined) return page;
+): { visible: readonly ComparedMinion[]; withheld: number } {
+  if (viewer === undefined) return { visible: page, withheld: 0 };
   const { visible = [], hidden = [] } = Object.groupBy(page, (member) =>
     viewer.canSee(member) ? 'visible' : 'hidden',
   );
-  for (const member of hidden) if (viewer.isReached(member, changed)) tally.addWithheld();
-  return visible;
+  return { visible, withheld: hidden.filter((member) => viewer.isReached(member, changed)).length };
 }
 
 /** Returns the minions whose pillars or memberships may change. */
@@ -231,14 +244,23 @@ function compareMinion(
   ownScope: BeforeAfter<ScopePillars> | undefined,
   grains: BeforeAfter<ValueObject> | undefined,
 ): void {
-  const { options, comparer, viewer, author, tally, validator, coverage, warningFinder } = run;
+  const { options, comparer, viewerMask, authorMask, tally, validator, coverage, warningFinder } = run;
   const { minion } = member;
   const allOutcomes = comparer.compare(groups, ownScope, grains);
-  const outcomes = viewer?.filterOutcomes(allOutcomes) ?? allOutcomes;
+  const merges = { member, groups, ownScope };
+  const outcomes = viewerMask?.maskOutcomes(merges, allOutcomes, run) ?? allOutcomes;
   // These rows bypass `notifyWatcher`, so that they change neither what an approval covers nor its limits.
-  tally.add({ minion: key }, [...outcomes, ...joined], coverage?.createCounter(minion.collections));
+  const isAffected = tally.add(
+    { minion: key },
+    [...outcomes, ...joined],
+    coverage?.createCounter(minion.collections),
+  );
+  if (!run.onlyBroken && viewerMask?.isPartial(member)) {
+    if (isAffected) tally.addWithheldInPart();
+    else if (viewerMask.mayChange(merges)) tally.addWithheld(1);
+  }
   if (outcomes.some(({ broken }) => broken.length > 0)) options.onBroken?.(scope);
-  validator.add(minion, author?.omitProbingChecks(member, outcomes) ?? outcomes);
+  validator.add(minion, authorMask?.omitProbingChecks(merges, outcomes) ?? outcomes);
   warningFinder?.add(groups[0]?.scopes[1] ?? [], ownScope?.[1]);
   notifyWatcher(run, member, outcomes, ownScope, grains);
 }

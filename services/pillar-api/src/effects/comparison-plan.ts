@@ -29,7 +29,7 @@ export type ComparisonPlan = ComparisonRequest & {
 
 /** @returns undefined if there is nothing to compare */
 export function planComparison(request: ComparisonRequest): ComparisonPlan | undefined {
-  const { change, graphs, options, schemaChange, watcher } = request;
+  const { change, graphs, options, schemaChange, watcher, viewer } = request;
   const { firstBroken = false, againstEmpty = false, onlyViolations = false } = options;
   const onlyBroken = watcher === undefined && (firstBroken || againstEmpty || onlyViolations);
   // A search lists all of its minions' names, so any other referrer belongs to other minions.
@@ -41,7 +41,9 @@ export function planComparison(request: ComparisonRequest): ComparisonPlan | und
     schemaChange.names.has(name) || (!onlyViolations && graphs.some(({ targets }) => targets.has(name)));
   const names = new Set(affected.filter((name) => name !== GRAINS_TARGET && (!onlyBroken || canBreak(name))));
   const findsMemberships = !onlyBroken && !againstEmpty && (change.movesScopes || change.minions[1].size > 0);
-  if (names.size === 0 && !findsMemberships) return undefined;
+  // A team mustn't learn whether any pillar refers to a grain.
+  const countsGrains = viewer !== undefined && !onlyBroken && change.grains.size > 0;
+  if (names.size === 0 && !findsMemberships && !countsGrains) return undefined;
 
   const { removed, added } = change.pillars;
   const changed = new Set(

@@ -23,7 +23,7 @@ import { diffValues, iterateChanges } from '../history/diff.ts';
 export type PillarDiffRow = {
   key: string;
   bytes: number;
-  shown: Pick<Effects['changes'][number], 'path' | 'before' | 'after' | 'secret'>;
+  shown: Pick<Effects['changes'][number], 'path' | 'before' | 'after' | 'secret' | 'withheld'>;
 };
 
 /** Secret placeholders become strings with this prefix, so that the diff treats them as opaque. */

@@ -34,11 +34,20 @@ type WarningCandidate = {
 
 const MAX_WARNINGS = 100;
 
-/** @param isSample only some minions are added, which can't show that a value loses for all of them */
-export function createMergeWarningFinder(change: EstateDiff, checksAllPillars = false, isSample = false) {
+/**
+ * @param isSample only some minions are added, which can't show that a value loses for all of them
+ * @param isUnreadable matches the scopes that no warning may mention
+ */
+export function createMergeWarningFinder(
+  change: EstateDiff,
+  checksAllPillars = false,
+  isSample = false,
+  isUnreadable: (scope: string) => boolean = () => false,
+) {
+  const canMention = ({ pillarenv }: PillarRecord) => !isUnreadable(pillarenv);
   const { pillars, fleets } = change;
   const { removed, added } = pillars;
-  const hiddenKeys = createShadowedKeyFinder(change);
+  const hiddenKeys = createShadowedKeyFinder(change, canMention);
   const previousByPid = new Map(removed.map((pillar) => [pillar.pid, pillar]));
   const candidates = new Map<PillarRecord, WarningCandidate>();
   for (const pillar of added.filter(({ name }) => name !== MERGE_OPTIONS_PILLAR)) {
@@ -92,7 +101,7 @@ export function createMergeWarningFinder(change: EstateDiff, checksAllPillars = 
         const candidate = candidates.get(pillar) as WarningCandidate;
         candidate.minions += 1;
         if (isFirst || ownScope?.has(pillar.name) || ownScope?.has(MERGE_OPTIONS_PILLAR))
-          examine(pillar, candidate, ownScope === undefined ? shared : [...shared, ownScope]);
+          examine(pillar, candidate, ownScope === undefined ? shared : [...shared, ownScope], canMention);
       }
     },
     /** @param isPartial some minions were left out, and a value that loses for the others may win for them */
@@ -119,7 +128,12 @@ export function createMergeWarningFinder(change: EstateDiff, checksAllPillars = 
   };
 }
 
-function examine(pillar: PillarRecord, candidate: WarningCandidate, scopes: readonly ScopePillars[]): void {
+function examine(
+  pillar: PillarRecord,
+  candidate: WarningCandidate,
+  scopes: readonly ScopePillars[],
+  canMention: (layer: PillarRecord) => boolean,
+): void {
   if (!candidate.isLosing && candidate.references.length === 0) return;
   const { layers = [], strategy = 'whole' } = findLayers(scopes, pillar.name) ?? {};
   if (candidate.isLosing) {
@@ -130,9 +144,10 @@ function examine(pillar: PillarRecord, candidate: WarningCandidate, scopes: read
     );
     const isTop = layers.length === 0 || layers.at(-1) === pillar;
     candidate.isLosing = !isTop && origins.length > 0 && !origins.some(({ from }) => from.includes(pillar));
+    candidate.isLosing &&= origins.every(({ from }) => from.every(canMention));
     for (const { from } of origins) candidate.winners.add(from.at(-1) as PillarRecord);
   }
-  const lowerLayers = layers.slice(0, Math.max(0, layers.indexOf(pillar)));
+  const lowerLayers = layers.slice(0, Math.max(0, layers.indexOf(pillar))).filter(canMention);
   candidate.references = candidate.references.filter((path) => {
     const replaced = lowerLayers.findLast(
       (layer) => findField(getPillarAsOutline(layer) ?? null, path) !== undefined,

@@ -27,8 +27,8 @@ export type WatcherFactory = (change: EstateDiff) => EffectsWatcher;
 export type EffectsOptions = {
   watch?: WatcherFactory | undefined;
   /**
-   * Shows only what these team roles may read, and counts the other minions that the change reaches as withheld. The
-   * result can't tell whether the change breaks those. A watcher isn't given them either.
+   * Shows only what these team roles may read, and counts the other minions that may change as withheld. The result
+   * can't tell whether the change breaks those. A watcher isn't given them either.
    */
   viewer?: Rights | undefined;
   /**

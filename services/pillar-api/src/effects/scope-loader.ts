@@ -14,7 +14,6 @@ export function createScopeLoader({
   options,
   schemaChange,
   watcher,
-  viewer,
   names,
 }: ComparisonPlan) {
   const readBoth = createScopeReader(view, findReachableNames(graphs, 'targets', names), change.pillars);
@@ -38,8 +37,7 @@ export function createScopeLoader({
     const unread = [...collectSharedScopes(change.fleets, newCollections).difference(loaded)];
     for (const scope of unread) loaded.add(scope);
     for (const [i, scopes] of (await read(unread)).entries())
-      for (const [scope, pillars] of scopes)
-        sides[i]?.scopes.set(scope, viewer?.filterScope(scope, pillars) ?? pillars);
+      for (const [scope, pillars] of scopes) sides[i]?.scopes.set(scope, pillars);
   };
   return { sides, loaded, read, loadShared };
 }

@@ -21,16 +21,18 @@ type HiddenKeys = { cause: PillarRecord; winners: Set<PillarRecord>; keys: Set<s
 
 const MAX_LISTED_KEYS = 5;
 
-export function createShadowedKeyFinder(change: EstateDiff) {
+export function createShadowedKeyFinder(change: EstateDiff, canMention: (layer: PillarRecord) => boolean) {
   const written = findWrittenMappings(change);
   const names = new Set([...written.keys()].map(({ name }) => name));
   const hiddenByLayer = new Map<PillarRecord, HiddenKeys>();
   const seen = new WeakSet<readonly ScopePillars[]>();
 
   function examine(name: string, scopes: readonly ScopePillars[]): void {
-    const layers = scopes.flatMap((scope) => scope.get(name) ?? []);
-    const winner = layers.pop();
-    if (winner === undefined || layers.length === 0 || !isUndecided(name, scopes)) return;
+    const allLayers = scopes.flatMap((scope) => scope.get(name) ?? []);
+    const winner = allLayers.pop();
+    const layers = allLayers.filter(canMention);
+    if (winner === undefined || !canMention(winner) || layers.length === 0 || !isUndecided(name, scopes))
+      return;
     const writtenWinner = written.get(winner);
     const isNewWinner =
       writtenWinner !== undefined && (writtenWinner.before === undefined || writtenWinner.hasNewRemoval);

@@ -21,6 +21,7 @@ export function createEffectsTally(onOmitted?: (path: string) => void) {
   const delivered = new Set<Row>();
   const truncatedNames = new Set<string>();
   let withheld = 0;
+  let withheldInPart = 0;
   let bytes = 0;
   let affected = 0;
   let more = false;
@@ -53,8 +54,15 @@ export function createEffectsTally(onOmitted?: (path: string) => void) {
   }
 
   return {
-    /** @param onCounted called with each changed row that the minion was counted in */
-    add(recipient: Recipient, outcomes: readonly PillarComparison[], onCounted?: (row: Row) => void): void {
+    /**
+     * @param onCounted called with each changed row that the minion was counted in
+     * @returns whether the outcomes have anything to show
+     */
+    add(
+      recipient: Recipient,
+      outcomes: readonly PillarComparison[],
+      onCounted?: (row: Row) => void,
+    ): boolean {
       let isAffected = false;
       for (const outcome of outcomes) {
         for (const { key, shown, bytes: size } of outcome.rows) {
@@ -71,6 +79,7 @@ export function createEffectsTally(onOmitted?: (path: string) => void) {
         isAffected ||= outcome.more || outcome.rows.length + outcome.broken.length > 0;
       }
       if (isAffected && typeof recipient === 'object') affected += 1;
+      return isAffected;
     },
     addViolation(
       recipient: Recipient,
@@ -80,10 +89,12 @@ export function createEffectsTally(onOmitted?: (path: string) => void) {
     ): void {
       count(violations, key, violation, 0, env, recipient);
     },
-    addWithheld(): void {
-      withheld += 1;
+    addWithheld(minions: number): void {
+      withheld += minions;
     },
-    hasWithheld: () => withheld > 0,
+    addWithheldInPart(): void {
+      withheldInPart += 1;
+    },
     affected: () => affected,
     /** The rows with the most minions come first. */
     result(): Effects {
@@ -100,6 +111,7 @@ export function createEffectsTally(onOmitted?: (path: string) => void) {
         more,
         ...omittedField,
         ...(withheld > 0 && { withheld }),
+        ...(withheldInPart > 0 && { withheld_in_part: withheldInPart }),
       };
     },
   };

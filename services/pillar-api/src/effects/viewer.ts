@@ -1,28 +1,27 @@
-// Limits a comparison to what a team may see. Nothing that is shown may depend on a record that it can't read.
+// Says which minions and scopes of a comparison a team may see.
 import { collectionEnv, minionEnv, minionTarget, parseEnv, type Rights } from '@colonnade/contracts';
 import type { EstateView } from '@colonnade/estate-store';
-import { BASE_ENV, withAncestors } from '@colonnade/merge';
+import { AUTO_ENV, BASE_ENV, resolveScopes, withAncestors } from '@colonnade/merge';
 import { createMergeAccess } from '../minions/merge-access.ts';
 import { formatMinionKey } from '../minions/reach.ts';
 import type { ComparedMinion } from './affected-minions.ts';
-import { mapBeforeAfter } from './before-after.ts';
-import type { PendingSchemaCheck, PillarComparison } from './compare.ts';
+import { type BeforeAfter, mapBeforeAfter } from './before-after.ts';
+import type { PendingSchemaCheck } from './compare.ts';
 import type { EstateDiff } from './estate-diff.ts';
-import type { ScopePillars } from './merging.ts';
-import type { ReferenceGraph } from './reference-graph.ts';
+import { findUnreadableScopes, type UnreadableScopes } from './unreadable-layers.ts';
 
 export type EffectsViewer = Awaited<ReturnType<typeof createEffectsViewer>>;
 
-export async function createEffectsViewer(
-  view: EstateView,
-  rights: Rights,
-  { fleets, grains }: EstateDiff,
-  graphs: readonly ReferenceGraph[],
-) {
+export async function createEffectsViewer(view: EstateView, rights: Rights, { fleets, grains }: EstateDiff) {
   const before = await createMergeAccess(view, rights, fleets[0].tree);
   const after =
     fleets[0].tree === fleets[1].tree ? before : await createMergeAccess(view, rights, fleets[1].tree);
-  const referencedLookups = new Set<string>();
+  const lookupScopes = new Set(
+    [before, after].flatMap(({ lookupCollections }, i) =>
+      Array.from(lookupCollections, (id) => collectionEnv(id, fleets[i]?.tree.get(id)?.owner)),
+    ),
+  );
+  const unreadableByMemberships = new Map<string, BeforeAfter<UnreadableScopes>>();
   const canReadCollection = (tgtId: string) => after.canRead({ tgtType: 'collection', tgtId });
   const canSee = ({ minion, collections }: ComparedMinion) =>
     after.canSee(minion) && before.listUnreadable(collections[0]).length === 0;
@@ -32,6 +31,8 @@ export async function createEffectsViewer(
   return {
     canReadCollection,
     canSee,
+    canReadEnv,
+    isForeignSchema,
     canReadSharedScope(scope: string): boolean {
       const env = parseEnv(scope);
       return env.kind === 'collection' ? canReadCollection(env.collectionId) : after.canReadEnv(scope);
@@ -54,22 +55,25 @@ export async function createEffectsViewer(
         [BASE_ENV, minionEnv(minion.id, minion.master), ...current].some((scope) => changed.has(scope))
       );
     },
-    /** Drops the lookup secrets of `MASTER.secrets`, except those that a reference needs. */
-    filterScope(scope: string, pillars: ScopePillars): ScopePillars {
-      const env = parseEnv(scope);
-      if (env.kind !== 'collection' || !before.lookupCollections.has(env.collectionId)) return pillars;
-      const referenced = [...pillars].filter(([name]) => graphs.some(({ referrers }) => referrers.has(name)));
-      for (const [name] of referenced) referencedLookups.add(name);
-      return new Map(referenced);
+    /** Whether a scope is a `MASTER.secrets` that the team can't read, but that doesn't keep it from seeing a minion. */
+    isLookupScope: (scope: string) => lookupScopes.has(scope),
+    findUnreadableScopes({ minion, collections }: ComparedMinion): BeforeAfter<UnreadableScopes> {
+      const key = [minion.master, ...collections].join(';');
+      const result =
+        unreadableByMemberships.get(key) ??
+        mapBeforeAfter(fleets, ({ tree }, i) => {
+          const member = {
+            master: minion.master,
+            id: '',
+            collections: collections[i].filter((id) => tree.get(id)),
+          };
+          const { scopes } = resolveScopes(AUTO_ENV, member, tree);
+          return findUnreadableScopes(scopes, (scope) => lookupScopes.has(scope));
+        });
+      unreadableByMemberships.set(key, result);
+      return result;
     },
-    filterOutcomes: (outcomes: readonly PillarComparison[]) =>
-      outcomes.filter(({ name, env }) => !referencedLookups.has(name) && canReadEnv(env)),
-    /** Drops the checks of the team's own schemas from the merges that it may not read. */
-    omitProbingChecks: (member: ComparedMinion, outcomes: readonly PillarComparison[]) =>
-      outcomes.map((outcome) =>
-        outcome.schemaChecks.length === 0 || (canSee(member) && canReadEnv(outcome.env))
-          ? outcome
-          : { ...outcome, schemaChecks: outcome.schemaChecks.filter(isForeignSchema) },
-      ),
+    hasUnreadableEnv: ({ minion }: ComparedMinion) =>
+      fleets.some(({ envs }) => envs.get(minion.master)?.some((env) => !canReadEnv(env))),
   };
 }

@@ -17,6 +17,7 @@ import { readPastMemberships } from './past-memberships.ts';
 import { openPastView } from './past-view.ts';
 import type { FindPillar, ResolvedPreviewChange } from './preview-changes.ts';
 import type { ExplainGuard } from './team-guard.ts';
+import { maskExplanation } from './team-mask.ts';
 
 type ExplainRequest = z.output<typeof mergerExplain.request>;
 type Key = ExplainResponse['keys'][number];
@@ -132,20 +133,16 @@ async function withMerges(
       changes,
       omitValues,
     );
-    return guard ? { ...merged, keys: guard.omitLookupKeys(merged.keys) } : merged;
+    return guard ? await maskExplanation(store, merged, changes, guard) : merged;
   } catch (error) {
     throw explainTooLarge(error, request);
   }
 }
 
-async function fetchExplanation(
-  { bus, call, guard }: Deps,
-  request: ExplainRequest,
-): Promise<ExplainResponse> {
-  const explanation = await bus.request(mergerExplain, request, call).catch((error) => {
+async function fetchExplanation({ bus, call }: Deps, request: ExplainRequest): Promise<ExplainResponse> {
+  return await bus.request(mergerExplain, request, call).catch((error) => {
     throw explainTooLarge(error, request);
   });
-  return guard ? { ...explanation, keys: guard.omitLookupLayers(explanation.keys) } : explanation;
 }
 
 function withoutValues(changes: readonly ResolvedPreviewChange[]): Pick<ExplainRequest, 'changes'> {

@@ -30,26 +30,51 @@ export async function explainMergedKeys(
 ): Promise<ExplainResponse> {
   const options = explanation.keys.find(({ name }) => name === MERGE_OPTIONS_PILLAR);
   if (options === undefined) return explanation;
-  const readContributions = ({ winner, overrode }: Key) =>
-    Promise.all(
-      [...overrode.toReversed(), winner].map((origin) =>
-        readContribution(store, origin, changes, explanation.clock),
-      ),
-    );
-  const strategies = createMergeStrategyLookup((await readContributions(options)).map(requireValue));
+  const getStrategy = await readMergeStrategies(store, explanation, changes);
   const keys: Key[] = [];
   let remainingBytes: number = LIMITS.natsPayloadBytes;
   for (const key of explanation.keys) {
-    const merge = key === options ? 'deep' : resolveMergeStrategy(key.name, strategies(key.name));
+    const merge = key === options ? 'deep' : getStrategy(key.name);
     const isMerged = merge !== 'whole' && key.overrode.length > 0;
     const explainedKey = isMerged
-      ? buildMergedKey(key, await readContributions(key), merge, omitValues)
+      ? buildMergedKey(
+          key,
+          await readContributions(store, key, changes, explanation.clock),
+          merge,
+          omitValues,
+        )
       : key;
     remainingBytes -= toCanonicalBytes(explainedKey.value).length;
     if (remainingBytes < 0) throw new ColonnadeError('too_large', 'the merged values');
     keys.push(explainedKey);
   }
   return { ...explanation, keys };
+}
+
+/**
+ * Returns a function that finds how the layers of a name are merged.
+ * @throws ColonnadeError as for `explainMergedKeys`
+ */
+export async function readMergeStrategies(
+  store: Store,
+  { keys, clock }: ExplainResponse,
+  changes: readonly ResolvedPreviewChange[],
+): Promise<(name: string) => MergeStrategy> {
+  const options = keys.find(({ name }) => name === MERGE_OPTIONS_PILLAR);
+  const layers = options === undefined ? [] : await readContributions(store, options, changes, clock);
+  const strategies = createMergeStrategyLookup(layers.map(requireValue));
+  return (name) => resolveMergeStrategy(name, strategies(name));
+}
+
+function readContributions(
+  store: Store,
+  { winner, overrode }: Key,
+  changes: readonly ResolvedPreviewChange[],
+  clock: number,
+): Promise<Contribution[]> {
+  return Promise.all(
+    [...overrode.toReversed(), winner].map((origin) => readContribution(store, origin, changes, clock)),
+  );
 }
 
 function buildMergedKey(

@@ -88,7 +88,7 @@ export async function explainOutlines(
 }
 
 /** Reads the records behind each key. Purged values and unsaved secrets are treated as whole secrets. */
-async function readLayers(
+export async function readLayers(
   store: Store,
   explanation: ExplainResponse,
   changes: readonly ResolvedPreviewChange[],

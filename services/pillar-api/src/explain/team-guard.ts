@@ -3,7 +3,6 @@ import {
   ColonnadeError,
   collectionEnv,
   type ExplainResponse,
-  getLookupName,
   minionEnv,
   minionTarget,
   type PreviewChange,
@@ -23,7 +22,6 @@ import { locateTask } from '../auth/task-places.ts';
 import type { Estate } from '../estate/estate.ts';
 import { createMergeAccess, createUnreadableMergeError, isTeamViewer } from '../minions/merge-access.ts';
 
-type Key = ExplainResponse['keys'][number];
 export type MergedScopes = Pick<ExplainResponse, 'pillarenv' | 'scopes'>;
 type Subject = { master: string; minion_id: string; pillarenv?: string | undefined };
 
@@ -51,7 +49,6 @@ export async function createExplainGuard(store: Estate['store'], principal: Prin
     const env = parseEnv(scope);
     return env.kind === 'collection' && access.lookupCollections.has(env.collectionId);
   };
-  const isLookup = ({ pillarenv: scope }: Key['winner']) => isLookupScope(scope);
 
   async function canReadScope(scope: string, tick?: number): Promise<boolean> {
     const place = findScopePlace(scope);
@@ -71,9 +68,9 @@ export async function createExplainGuard(store: Estate['store'], principal: Prin
 
   const canReadVersion = async (version: VersionMetadata) =>
     access.canRead(await pastTargets.locateVersion(version));
-  // `MASTER.secrets` may once have held ordinary pillars, which a reference would show.
-  const isLookupVersion = ({ pillarenv: scope, name, isSecret }: VersionMetadata) =>
-    isLookupScope(scope) && isSecret && getLookupName(name) !== undefined;
+  // A hidden pillar is stored as a secret. `maskExplanation` refuses the secrets that were visible.
+  const isLookupVersion = ({ pillarenv: scope, isSecret }: VersionMetadata) =>
+    isLookupScope(scope) && isSecret;
   const omitLookupScopes = (scopes: readonly string[]) => scopes.filter((scope) => !isLookupScope(scope));
   const merge = `the pillar of ${minionId}`;
   const requested = pillarenv.split(',').filter((env) => env !== AUTO_ENV);
@@ -81,6 +78,7 @@ export async function createExplainGuard(store: Estate['store'], principal: Prin
 
   return {
     canReadVersion,
+    isLookupScope,
     omitLookupScopes,
     /**
      * Names only the minion's own memberships, because their ancestors are part of another team's tree.
@@ -109,13 +107,6 @@ export async function createExplainGuard(store: Estate['store'], principal: Prin
         ...changes.map(getChangedScope),
         ...collections.map((id) => collectionEnv(id)),
       ]),
-    /** Removes the layers of `MASTER.secrets` from the keys that the team has too. References still need the other keys. */
-    omitLookupLayers: (keys: readonly Key[]) =>
-      keys.map((key): Key => {
-        const [winner, ...overrode] = [key.winner, ...key.overrode].filter((origin) => !isLookup(origin));
-        return winner === undefined ? key : { ...key, winner, overrode };
-      }),
-    omitLookupKeys: (keys: readonly Key[]) => keys.filter(({ winner }) => !isLookup(winner)),
   };
 }
 
@@ -175,7 +166,7 @@ function formatScope(scope: string): string {
   return env.kind === 'plain' ? TEAM_ENV_PREFIX + scope : scope;
 }
 
-function createPastError(minionId: string): ColonnadeError {
+export function createPastError(minionId: string): ColonnadeError {
   return new ColonnadeError(
     'forbidden',
     `at that time, ${minionId} or one of its collections was not your team's. Choose a later time, or ask someone who can read the whole estate`,

@@ -2,9 +2,11 @@ import { setImmediate } from 'node:timers/promises';
 import {
   createMergeStrategyLookup,
   DEFAULT_MERGE_KEY,
+  getLookupName,
   LIMITS,
   MERGE_OPTIONS_PILLAR,
   minionEnv,
+  parseEnv,
 } from '@colonnade/contracts';
 import type { Clock, MinionRecord, PillarRecord } from '@colonnade/estate-store';
 import { AUTO_ENV, type CollectionTree, resolveMergeStrategy, resolveScopes } from '@colonnade/merge';
@@ -74,7 +76,7 @@ async function countMinions(store: Estate['store']) {
 
 /**
  * Counts the minions that a pillar reaches, and how many of them get an override that replaces it entirely.
- * @param access limits the overrides to the merges that a team may see
+ * @param access counts a minion as withheld if a team may not see its merge, or the scope that could override the pillar
  */
 export async function measurePillarImpact(
   store: Estate['store'],
@@ -83,11 +85,14 @@ export async function measurePillarImpact(
 ) {
   const requestedEnv = pillar.tgtType === 'root' ? `${AUTO_ENV},${pillar.pillarenv}` : AUTO_ENV;
   const listScopes = createScopeFinder(requestedEnv, indexCollections(await store.listCollections()).tree);
-  const competingScopes = await readByScope(
-    store,
-    pillar.name,
-    ({ tgtType, tgtId }) => tgtType !== 'collection' || !access?.lookupCollections.has(tgtId),
-  );
+  const competingScopes = await readByScope(store, pillar.name, () => true);
+  const isUnreadable = (scope: string) => {
+    const env = parseEnv(scope);
+    return env.kind === 'collection' && access?.lookupCollections.has(env.collectionId) === true;
+  };
+  // A team mustn't learn which lookup secrets an unreadable scope has.
+  const hidesRivals = access !== undefined && getLookupName(pillar.name) !== undefined;
+  const mayCompete = (scope: string) => competingScopes.has(scope) || (hidesRivals && isUnreadable(scope));
   // Keep only the entries that matter, because every minion may have options of its own.
   const options = await readByScope(store, MERGE_OPTIONS_PILLAR, ({ value }) =>
     toOrderedObject(
@@ -107,12 +112,16 @@ export async function measurePillarImpact(
     }
     const scopes = listScopes(minion);
     const ownIndex = scopes.indexOf(pillar.pillarenv);
-    const pillarenv = scopes.slice(ownIndex + 1).findLast((scope) => competingScopes.get(scope));
+    const pillarenv = scopes.slice(ownIndex + 1).findLast(mayCompete);
     if (ownIndex === -1 || pillarenv === undefined) return;
     const mergeOption = createMergeStrategyLookup(scopes.flatMap((scope) => options.get(scope) ?? []))(
       pillar.name,
     );
     if (resolveMergeStrategy(pillar.name, mergeOption) !== 'whole') return;
+    if (isUnreadable(pillarenv)) {
+      withheld += 1;
+      return;
+    }
     impact.overridden += 1;
     if (overrides.length < LIMITS.pageRows)
       overrides.push({ master: minion.master, minion_id: minion.id, pillarenv });

@@ -1,10 +1,10 @@
 // `move_secrets` puts a tree's secrets in `MASTER.secrets`, which all of the master's minions join.
-import { collectionEnv, isLookupSecret, LOOKUP_COLLECTION_SUFFIX } from '@colonnade/contracts';
+import { collectionEnv, LOOKUP_COLLECTION_SUFFIX, readOutline } from '@colonnade/contracts';
 import type { BatchLookups } from '@colonnade/estate-store';
 import type { CollectionTree } from '@colonnade/merge';
 
 /**
- * Whether a collection is a master's `MASTER.secrets`, and holds nothing but lookup secrets. Such a collection adds
+ * Whether a collection is a master's `MASTER.secrets`, and holds nothing but hidden pillars. Such a collection adds
  * nothing to its members' pillars, so it doesn't make them shared hosts.
  */
 export async function isLookupCollection(
@@ -13,5 +13,7 @@ export async function isLookupCollection(
 ): Promise<boolean> {
   if (!collection?.id.endsWith(LOOKUP_COLLECTION_SUFFIX)) return false;
   const pillarenv = collectionEnv(collection.id, collection.owner);
-  return (await store.pickPillars({ pillarenv: [pillarenv] })).every(isLookupSecret);
+  return (await store.pickPillars({ pillarenv: [pillarenv] })).every(
+    ({ isSecret, value }) => isSecret && readOutline(value)?.hidden === true,
+  );
 }

@@ -26,7 +26,7 @@ export type MergeAccess = {
   canRead(place: TargetPlace): boolean;
   /** Whether an editor of the caller's teams may change the collection, whatever the caller's own role is. */
   ownsCollection(id: string): boolean;
-  /** The unreadable collections that hold only lookup secrets. They block nothing, but their pillars must not be shown. */
+  /** The unreadable collections that hold only hidden pillars, such as lookup secrets. They block nothing, but their pillars must not be shown. */
   lookupCollections: ReadonlySet<string>;
 };
 

@@ -376,7 +376,7 @@ function toPlanView(
   return {
     digest,
     effects: visibleFacts?.effects,
-    withheld: visibleFacts && outcome?.effects?.withheld,
+    withheld: visibleFacts && (visibleFacts.effects?.withheld ?? outcome?.effects?.withheld),
     newly_protected: visibleFacts?.newlyProtected,
     more_paths: visibleFacts?.morePaths.length ? visibleFacts.morePaths : undefined,
     authors: [...new Set(listAuthors(proposal).map(getPersonName))],

@@ -1,3 +1,4 @@
+import { describeWithheldKeys, mayBeWithheld } from '@colonnade/api-client/lookups';
 import { minionEnv } from '@colonnade/contracts/pillarenv';
 import { formatName } from '@colonnade/value/json';
 import { useMemo } from 'preact/hooks';
@@ -47,6 +48,7 @@ export function MinionScreen({ master, id }: { master: string; id: string }) {
       <BrokenReferences rows={rows.data ?? []} />
       <PillarDeliveryStatusLine master={master} id={id} />
       {generation && <GenerationLagNotice generation={generation} />}
+      {minion.withheld && <p class="faint">{describeWithheldKeys(minion.withheld)}</p>}
       <MinionTimeline changes={changes} span={span} isPreview={drafts.changes.length > 0} />
       <div class="split" aria-busy={rows.isStale}>
         {route.value.query.show === 'policies' && policies ? (
@@ -62,7 +64,7 @@ export function MinionScreen({ master, id }: { master: string; id: string }) {
 }
 
 function Keys({ minion, drafts }: { minion: ReturnType<typeof useMinionPillars>; drafts: PreviewedDrafts }) {
-  const { rows, current, span, notice } = minion;
+  const { rows, current, span, notice, withheld } = minion;
   const { key, q = '', show, front } = route.value.query;
   const visible = useMemo(() => {
     const rowFilter = ROW_FILTERS.find((candidate) => candidate.id === show);
@@ -73,9 +75,9 @@ function Keys({ minion, drafts }: { minion: ReturnType<typeof useMinionPillars>;
     );
   }, [rows.data, q, show]);
   const isMissing = key !== undefined && rows.data?.every(({ name }) => name !== key);
-  const selected = isMissing
-    ? buildMissingRow(key)
-    : (visible.find(({ name }) => name === key) ?? visible[0]);
+  // The panel would say that the minion doesn't get it.
+  const missingRow = isMissing && !mayBeWithheld(withheld, key) ? buildMissingRow(key) : undefined;
+  const selected = isMissing ? missingRow : (visible.find(({ name }) => name === key) ?? visible[0]);
   const scopes = useMemo(
     () => omitEmptyScopes(current?.scopes.filter(isShownScope) ?? [], rows.data ?? []),
     [current, rows.data],

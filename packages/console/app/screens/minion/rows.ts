@@ -1,3 +1,4 @@
+import { mayBeWithheld } from '@colonnade/api-client/lookups';
 import type { ExplainResponse } from '@colonnade/contracts';
 import type { Value } from '@colonnade/value/json';
 import { isGeneratedPillarName } from '@colonnade/value/outline';
@@ -81,9 +82,11 @@ export function buildPastOrPreviewRows(
 ): MinionPillarRow[] {
   const otherRows = indexRowsByName(other);
   const currentRows = indexRowsByName(current);
-  const rows = [...new Set([...otherRows.keys(), ...currentRows.keys()])].map((name): MinionPillarRow => {
+  const knownNames = [...currentRows.keys()].filter((name) => !mayBeWithheld(other.withheld, name));
+  const rows = [...new Set([...otherRows.keys(), ...knownNames])].map((name): MinionPillarRow => {
     const row = otherRows.get(name) ?? buildMissingRow(name);
     const currentRow = currentRows.get(name);
+    if (currentRow === undefined && mayBeWithheld(current.withheld, name)) return row;
     if (currentRow?.shown === undefined)
       return { ...row, tone, note: tone === 'draft' ? 'new' : 'is gone now' };
     const isPlainAndSame = !row.shown?.is_secret && isSameValue(row.shown?.value, currentRow.shown.value);

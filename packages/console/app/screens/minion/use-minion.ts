@@ -88,8 +88,8 @@ export function useMinionPillars(master: string, id: string, drafts: readonly Un
     current?.hasValues === false
       ? 'The values are too large to list. Select a pillar to see its value.'
       : gap;
-  const policies = (isNow ? current : comparison.data)?.policies;
-  return { rows, current: current ?? namesOnly, changes, span, notice, policies, generation };
+  const { policies, withheld } = (isNow ? current : comparison.data) ?? {};
+  return { rows, current: current ?? namesOnly, changes, span, notice, policies, withheld, generation };
 }
 
 /**

@@ -1,3 +1,5 @@
+import { describeWithheldKeys } from '@colonnade/api-client/lookups';
+import type { ExplainResponse } from '@colonnade/contracts';
 import { formatShortList } from '@colonnade/contracts/short-list';
 import { formatName } from '@colonnade/value/json';
 import { useState } from 'preact/hooks';
@@ -31,6 +33,7 @@ type PreviewResult = ReturnType<typeof diffMergedPillars> & {
   byRule: string[];
   warnings: string[];
   hasValues: boolean;
+  withheld: ExplainResponse['withheld'];
 };
 
 /**
@@ -63,12 +66,16 @@ async function loadPreview(
   const query = { master: change.master, minion_id: change.id, values };
   const body = { ...query, collections: [...change.collections], with_rules: true };
   const [before, after] = await Promise.all([
-    change.isNew ? { keys: [] } : callApi('GET /explain', { query, signal }),
+    change.isNew ? undefined : callApi('GET /explain', { query, signal }),
     callApi('POST /explain/preview', { body, signal }),
   ]);
   const hasValues = values === 'show';
+  const withheld = after.withheld ?? before?.withheld;
+  const names = new Set([before, after].flatMap((side) => side?.withheld?.names ?? []));
+  const omitWithheld = (keys: ExplainResponse['keys'] = []) => keys.filter(({ name }) => !names.has(name));
   return {
-    ...diffMergedPillars(before.keys, after.keys, hasValues),
+    ...diffMergedPillars(omitWithheld(before?.keys), omitWithheld(after.keys), hasValues),
+    withheld: withheld && { ...withheld, names: [...names] },
     broken: findBrokenReferences(after.keys),
     byRule: after.rule_collections ?? [],
     warnings: after.warnings ?? [],
@@ -83,7 +90,7 @@ export function MembershipPreviewList({ preview: { data, error, isStale } }: { p
     return <p class="faint">Your role does not let you see what this minion gains and loses.</p>;
   if (error) return <p class="alarm">Could not preview what the minion gains and loses: {error.message}.</p>;
   if (data === undefined) return isStale ? <p class="faint">Comparing…</p> : null;
-  const { broken, byRule, warnings, hasValues } = data;
+  const { broken, byRule, warnings, hasValues, withheld } = data;
   const groups = GROUPS.filter(([group]) => data[group].length > 0);
   return (
     <section class="outlook" aria-label="Effects" aria-busy={isStale}>
@@ -97,7 +104,8 @@ export function MembershipPreviewList({ preview: { data, error, isStale } }: { p
       {warnings.map((warning) => (
         <p key={warning}>Warning: {warning}</p>
       ))}
-      {groups.length === 0 && <p>None of this minion's pillars would change.</p>}
+      {withheld && <p class="faint">{describeWithheldKeys(withheld)}</p>}
+      {groups.length === 0 && <p>None of this minion's {withheld && 'other '}pillars would change.</p>}
       {groups.map(([group, label]) => (
         <Group key={group} label={label} changes={data[group]} hasValues={hasValues} />
       ))}
