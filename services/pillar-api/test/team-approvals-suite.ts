@@ -393,7 +393,7 @@ export function defineTeamApprovalTests(prepareEnv?: () => Promise<Record<string
     const { pid } = await createUrgently({ ...inProd, name: 'h', outline: 'old', hidden: true });
     const { id } = await sendOk(
       dev,
-      `PUT /pillars/${pid}?propose=true`,
+      `PUT /pillars/${pid}/outline?propose=true`,
       { outline: 'new', hidden: true },
       IF_MATCH_ANY,
     );
@@ -406,7 +406,7 @@ export function defineTeamApprovalTests(prepareEnv?: () => Promise<Record<string
       {
         ...IN_SECRETS,
         name: 'colonnade_secret/dsn',
-        outline: { '!secret-text': `pg://\${h}` },
+        outline: { '!secret-text': `pg://u:\${colonnade_secret/db/password}@\${h}` },
         hidden: true,
       },
       { tgt_type: 'root', env: 'stage', name: 'url', outline: { '!ref': 'h' } },

@@ -257,7 +257,7 @@ export function defineTeamMergeTests(prepareEnv?: () => Promise<Record<string, s
   });
 
   test("a deep merge with the tree's secrets is withheld, unless the team's value replaces theirs", async () => {
-    const options = await create('web-own', MERGE_OPTIONS_PILLAR, { default: 'deep' });
+    const options = await create('web-own', MERGE_OPTIONS_PILLAR, { '*': { default: 'deep' } });
     const answers = [];
     for (const name of [LOOKUP, 'colonnade_secret/absent']) {
       const mapping = await createHidden(inCollection('web-own'), name, { user: { '!secret': 'own' } });
@@ -273,24 +273,30 @@ export function defineTeamMergeTests(prepareEnv?: () => Promise<Record<string, s
     await remove(options.pid);
   });
 
-  test("a team's lookup secret wins or is withheld as the whole merge decides, also in a collection with a rule", async () => {
-    const rule = { field: 'id', op: 'eq', value: 'web-2' };
-    await sendOk(admin, 'POST /collections', { id: 'a-web', name: 'a-web', parent_id: 'web', rule });
+  test("a team's lookup secret wins, as it is told, in a collection that comes first by rule", async () => {
+    const rule = { field: 'minion_id', op: 'glob', pattern: 'web-2' };
+    await createCollection('a-web', 'web');
+    await sendOk(admin, 'PUT /collections/a-web/rule', rule, IF_MATCH_ANY);
     const { pid } = await write(web, 'a-web', LOOKUP, { value: 'own' });
-    const own = await explain('web-2');
-    const { winner } = findKey(await explain('web-2', '', admin), LOOKUP) as JsonRow;
-    const wins = (winner as JsonRow).pid === pid;
-    assert.deepEqual(findKey(own, LOOKUP)?.winner, wins ? winner : undefined);
-    assert.equal((await sendOk(web, `GET /pillars/${pid}/impact`)).withheld, wins ? undefined : 1);
+    for (const user of [web, admin]) {
+      const { winner } = findKey(await explain('web-2', '', user), LOOKUP) as JsonRow;
+      assert.equal((winner as JsonRow).pid, pid);
+      const { reached, overridden, withheld } = await sendOk(user, `GET /pillars/${pid}/impact`);
+      assert.deepEqual([reached, overridden, withheld], [1, 0, undefined]);
+    }
     await remove(pid);
+    await sendOk(admin, 'DELETE /collections/a-web/rule', undefined, IF_MATCH_ANY);
     await sendOk(admin, 'DELETE /collections/a-web', undefined, IF_MATCH_ANY);
   });
 
   test("renaming one of the tree's secrets takes nothing from a team, and shows it nothing", async () => {
-    const outline = { user: 'dbonly', password: { '!secret': 'old' } };
-    const { pid } = await createHidden(inCollection('m1.secrets'), 'colonnade_secret/old', outline);
-    const { clock } = await sendOk(admin, `POST /pillars/${pid}/move`, { name: 'retired/pw' }, IF_MATCH_ANY);
-    const probe = { '!ref': 'retired/pw:user' };
+    const { pid } = await createHidden(inCollection('m1.secrets'), 'colonnade_secret/old', {
+      '!secret': 'old',
+    });
+    await sendOk(admin, `POST /pillars/${pid}/rename`, { name: 'retired/pw' }, IF_MATCH_ANY);
+    assert.equal(getValues(await explain('web-1')).ntp, 'pool');
+    const { pid: plainPid, clock } = await createHidden(inCollection('m1.secrets'), 'retired/user', 'dbonly');
+    const probe = { '!ref': 'retired/user' };
     const changes = [{ op: 'set', ...inCollection('web'), name: 'probe', outline: probe }];
     for (const answer of [await preview({ changes }), await preview({ changes, at: clock })]) {
       assert.equal(getValues(answer).ntp, 'pool');
@@ -298,10 +304,10 @@ export function defineTeamMergeTests(prepareEnv?: () => Promise<Record<string, s
       assertNothingForeign(answer);
     }
     const written = await write(web, 'web-own', 'probe', { outline: probe });
+    assert.equal(written.status, 201, String(written.detail));
     const { affected, withheld } = written.outcome as JsonRow;
     assert.deepEqual([(affected as JsonRow).count, withheld], [0, 2]);
-    await remove(written.pid);
-    await remove(pid);
+    for (const created of [written.pid, plainPid, pid]) await remove(created);
   });
 
   test('impact, reach, references and search leave out other teams', async () => {
@@ -538,14 +544,25 @@ export function defineTeamMergeTests(prepareEnv?: () => Promise<Record<string, s
 
   test('`MASTER.secrets` blocks a merge for as long as it has a visible pillar, also in the past', async () => {
     for (const is_secret of [false, true]) {
-      const { pid, clock } = await sendOk(admin, 'POST /pillars?force=true', {
+      // Only an import or a restore can put one there.
+      const record = {
+        kind: 'pillar',
         ...inCollection('m1.secrets'),
         name: 'ordinary',
         value: 'dbonly',
         is_secret,
+      };
+      const response = await fetch(`${admin.url}/import`, {
+        method: 'POST',
+        headers: { authorization: `Bearer ${admin.token}`, 'content-type': 'application/x-ndjson' },
+        body: `${JSON.stringify(record)}\n`,
       });
+      assert.equal(response.status, 200, await response.text());
+      const full = await explain('web-1', '', admin);
+      const { winner } = findKey(full, 'ordinary') as JsonRow;
+      const { clock } = full;
       assertRefused(await explain('web-1'), 403, /includes m1\.secrets,/u);
-      await remove(pid);
+      await remove((winner as JsonRow).pid);
       assert.equal((await explain('web-1')).status, 200);
       const changes = [{ op: 'set', ...inCollection('web'), name: 'probe', outline: { '!ref': 'ordinary' } }];
       const past = await preview({ at: clock, changes });
