@@ -18,8 +18,8 @@ CONFIG = "pillar_roots: {base: [ROOT/tree]}\nmodule_dirs: [ROOT/modules]\next_pi
 
 
 class JoinChanges(ConfigCase):
-    def compare(self, offered, position=0, config="", grains=(("os", "Debian"),)):
-        self.lay_out({**FILES, "master": CONFIG + config})
+    def compare(self, offered, position=0, config="", grains=(("os", "Debian"),), files=()):
+        self.lay_out({**FILES, "master": CONFIG + config, **dict(files)})
         order = {"options": {"master": "north", "token": "a.b.c"}, "position": position}
         minion = {"id": "web-1", "grains": dict(grains), "saltenv": None}
         with mock.patch.object(worker._Comparison, "_request", side_effect=[offered]), mock.patch("signal.alarm"):
@@ -45,3 +45,14 @@ class JoinChanges(ConfigCase):
         self.assertIn("has not cached its grains", self.compare({"motd": "hi"}, grains=())["error"])
         self.assertEqual(self.compare({}, grains=()), {})
         self.assertIn("UNKNOWN_MINION", self.compare(ColonnadeError("unknown_minion"))["error"])
+
+    def test_a_file_that_fails_to_render_could_set_whatever_colonnade_offers(self):
+        files = {"tree/top.sls": "base: {'*': [site, db]}", "tree/db.sls": "db: {{ pillar['offset'] }}"}
+        result = self.compare({"db": 1, "ntp": {"burst": 2}}, files=files)
+        self.assertEqual(result["changed"], ["ntp"])
+        self.assertIn("cannot compile its whole pillar", result["error"])
+        self.assertEqual(self.compare({}, files=files), {})
+        self.assertEqual(self.compare({"offset": 0}, config="ext_pillar_first: True\n", files=files), {"changed": []})
+        only_db = {**files, "tree/top.sls": "base: {'*': [db]}"}
+        for offered in ({"db": 1}, ColonnadeError("unknown_minion")):
+            self.assertIn("error", self.compare(offered, config="exclude_ext_pillar: [cmdb]\n", files=only_db))

@@ -28,6 +28,7 @@ _BUDGET_MS = 10_000
 # These errors concern one minion. Any other would repeat for all of them, each time after a long wait.
 _OF_ONE_MINION = (STALE_INVENTORY, "bad_request", "forbidden", "kms_refused", "too_large", "unknown_minion")
 _DEPENDS_ON_GRAINS = "Colonnade has a pillar of the same name that depends on grains, which are sent only after joining"
+_BROKEN = "Salt cannot compile its whole pillar today, so fix the errors that pillar.items shows"
 _NO_GRAINS = "the minion does not respond, and Salt has not cached its grains"
 
 
@@ -68,15 +69,18 @@ class _Comparison:
                 raise
             return {"error": f"Colonnade has no pillar for it yet ({error})"} if self._compile({}) else {}
         current = self._compile({})
-        result: Fields = {"changed": self._list_changed_names(current, offered)}
-        if current and self._depends_on_grains(pillars=[str(name) for name in current]):
+        was_broken = bool(current.pop("_errors", None))
+        joined = self._compile(offered) if offered and (current or was_broken) else current
+        result: Fields = {"changed": self._list_changed_names(current, joined, offered)}
+        # A source that fails could set any name. One that works with Colonnade's values has been compared.
+        if was_broken and (not offered or "_errors" in joined):
+            result["error"] = _BROKEN
+        elif current and self._depends_on_grains(pillars=[str(name) for name in current]):
             result["error"] = _DEPENDS_ON_GRAINS
         return result
 
-    def _list_changed_names(self, current: Fields, offered: Fields) -> list[str]:
-        if not (current and offered):
-            return []
-        changed = set(_find_changed_paths(current, self._compile(offered)))
+    def _list_changed_names(self, current: Fields, joined: Fields, offered: Fields) -> list[str]:
+        changed = set(_find_changed_paths(current, joined))
         if indirect := {path for path in changed if not _sets_path(offered, path)}:
             # A random or leased value differs between any two renderings.
             changed -= indirect.intersection(_find_changed_paths(current, self._compile({})))
@@ -117,7 +121,7 @@ class _Comparison:
         compiler = _Compiler(opts, self._grains, minion["id"], minion["saltenv"], pillarenv=minion.get("pillarenv"))
         compiler.offered = offered
         with substitute_lookups(lambda _minion, name: name):
-            return {name: value for name, value in compiler.compile_pillar().items() if name != "_errors"}
+            return dict(compiler.compile_pillar())
 
 
 def _find_changed_paths(old: object, new: object, path: KeyPath = ()) -> Iterator[KeyPath]:
