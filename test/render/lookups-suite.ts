@@ -272,6 +272,33 @@ export async function testLookupSecrets(
     assert.match(plan + stderr, /\+ colonnade_secret\/url .*may be looked up by north\/app-2/u);
   });
 
+  await t.test('render gives each minion its own value of a recipe with "per: minion"', async () => {
+    save('own.yaml', '!generate {type: password, per: minion}');
+    await run(`pillar create colonnade_secret/own ${SCOPE} --value-file own.yaml`);
+    save('tree/top.sls', "base: {'*': [common, own, app]}");
+    save('tree/own.sls', "own: {{ salt['colonnade.secret']('own') | yaml_encode }}\n");
+    served = await waitFor(
+      'the values',
+      async () => {
+        const pillars = await compile(connected, ['app-1', 'mail-1']);
+        return pillars['app-1'].own && pillars['mail-1'].own && pillars;
+      },
+      { limitMs: 45_000 },
+    );
+    await run('pull with-own');
+    for (const [line, out] of [
+      ['with-own --minion app-1 --minion mail-1', 'fake'],
+      ['--gpg master', 'real'],
+    ]) {
+      assert.doesNotMatch(await run(`render ${line} --master north --out ${out}`), /colonnade_secret\/own/u);
+      const index = JSON.parse(readFileSync(resolvePath(`${out}/colonnade_lookups/index.json`), 'utf8'));
+      const files = [index.minions['app-1'], index.minions['mail-1'], index.new_minions].map(
+        ([scope]) => index.scopes[scope].own,
+      );
+      assert.match(String(files), /^secrets\/own\.1\.\w+,secrets\/own\.2\.\w+,$/u);
+    }
+  });
+
   await t.test('a secret is found by name in a collection of any size', async () => {
     await write.collection('large');
     const records = Array.from({ length: LIMITS.pageRows }, (_, i) =>
@@ -327,7 +354,10 @@ export async function testLookupSecrets(
       );
       const { 'new-1': newMinion, ...existing } = await compile(left, ['app-1', 'mail-1', 'new-1']);
       assert.deepEqual(existing, served);
-      assert.deepEqual(newMinion, { ...served['mail-1'], db: ROTATED });
+      assert.deepEqual(
+        { ...newMinion, own: 'own' in newMinion },
+        { ...served['mail-1'], db: ROTATED, own: false },
+      );
       assert.match(await run(render, { expected: 2 }), /index\.json was added or edited/u);
     },
   );

@@ -25,7 +25,12 @@ import { getRecipe, listMarkers, valueToOutline } from '@colonnade/value/outline
 import { describeMergeFailures, type MergeFailure } from './merge-failures.ts';
 import { prepareMinionMerge } from './merge-minion.ts';
 
-type Minion = { id: string; collections: readonly string[]; grains?: ValueObject | undefined };
+type Minion = {
+  id: string;
+  collections: readonly string[];
+  grains?: ValueObject | undefined;
+  isUnregistered?: boolean;
+};
 
 export type LookupSource = {
   master: string;
@@ -57,7 +62,8 @@ const NEW_MINIONS_SCOPE = 'only for new minions';
 
 /**
  * Resolves the secrets that each minion may look up. A secret stays in its scope if it is the same for everyone there.
- * One with references or several layers can differ, so it goes into an extra scope for that minion alone.
+ * One with references, several layers or a `per: minion` recipe can differ, so it goes into an extra scope for that
+ * minion alone.
  */
 export async function renderLookups(
   source: LookupSource,
@@ -109,7 +115,10 @@ export async function renderLookups(
 
   const id = randomUUID();
   const { collections, overriddenNames } = predictNewMinion(source, id);
-  const scopes = (await addMinion({ id, collections }, NEW_MINIONS_SCOPE).catch(recordFailure(id))) ?? [];
+  const scopes =
+    (await addMinion({ id, collections, isUnregistered: true }, NEW_MINIONS_SCOPE).catch(
+      recordFailure(id),
+    )) ?? [];
   const ownSecrets = getScope(NEW_MINIONS_SCOPE);
   for (const [name, text] of ownSecrets) if (text?.includes(id)) ownSecrets.set(name, null);
   for (const name of overriddenNames) ownSecrets.set(name, null);
@@ -118,9 +127,15 @@ export async function renderLookups(
 
 function findSharedScope({ layers }: LayeredPillarKey): string | undefined {
   const [layer] = layers;
-  if (layer === undefined || layers.length > 1) return undefined;
+  if (layer === undefined || layers.length > 1 || hasPerMinionRecipe(layer)) return undefined;
   const markers = listMarkers(readOutline(layer.value)?.value ?? null);
   return markers.every(({ tag }) => tag === '!sealed' || tag === '!generate') ? layer.pillarenv : undefined;
+}
+
+function hasPerMinionRecipe({ value }: PillarRecord): boolean {
+  return listMarkers(readOutline(value)?.value ?? null).some(
+    ({ tag, marker }) => tag === '!generate' && getRecipe(marker).per === 'minion',
+  );
 }
 
 /**
@@ -149,7 +164,7 @@ function predictNewMinion({ master, rules, tree, getScopePillars }: LookupSource
 /** @throws ColonnadeError `value_invalid` */
 async function resolveSecret(
   source: LookupSource,
-  { id, grains }: Minion,
+  { id, grains, isUnregistered }: Minion,
   secret: LayeredPillarKey,
   keysByName: ReadonlyMap<string, LayeredPillarKey>,
 ): Promise<string> {
@@ -158,16 +173,12 @@ async function resolveSecret(
   // The loop also visits the keys that it adds.
   for (const key of neededKeys) {
     for (const layer of key.layers) {
-      const { value = null, refersTo = [] } = readOutline(layer.value) ?? {};
-      if (
-        listMarkers(value).some(
-          ({ tag, marker }) => tag === '!generate' && getRecipe(marker).per === 'minion',
-        )
-      )
+      if (isUnregistered && hasPerMinionRecipe(layer))
         throw new ColonnadeError(
           'value_invalid',
-          `${secret.name}: a lookup of a recipe with "per: minion" cannot be rendered`,
+          `${secret.name}: only a registered minion has its own value`,
         );
+      const { refersTo = [] } = readOutline(layer.value) ?? {};
       for (const target of [...refersTo].flatMap((name) => keysByName.get(name) ?? []))
         neededKeys.add(target);
       if (needsDecryption(layer)) plaintexts.set(layer, await source.decrypt(layer, key, [...neededKeys]));
