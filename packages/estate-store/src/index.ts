@@ -47,7 +47,12 @@ export type * from './port-keys.ts';
 export type { MinionStateFilter } from './reads/minion-states.ts';
 export type { MinionFilter } from './reads/records.ts';
 export type * from './records/bookkeeping.ts';
-export { type MasterHostStatus, type MasterHosts, parseMasterHosts } from './records/master-hosts.ts';
+export {
+  listReportedGrains,
+  type MasterHostStatus,
+  type MasterHosts,
+  parseMasterHosts,
+} from './records/master-hosts.ts';
 export type { MinionStateRow } from './records/minion-states.ts';
 export type * from './records/pillars.ts';
 export {

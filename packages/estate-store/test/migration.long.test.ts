@@ -241,10 +241,13 @@ for (const kind of ['sqlite', 'mongodb'] as const)
       properties: { grains },
     });
     const inventories = [
+      // The report no longer lists `site`.
       ['east', 'full', fromMaster({ os: 'Debian', site: 'dmz', rack: '4' }), ['zone']],
-      ['east', 'bare', fromMaster({}), ['rack', 'site', 'zone']],
+      ['east', 'bare', fromMaster({}), ['rack', 'zone']],
       ['east', 'cmdb', { properties: { grains: { owner: 'ann' } } }, undefined],
-      ['west', 'bare', fromMaster({}), undefined],
+      ['west', 'stale', fromMaster({ site: 'dmz' }), ['row']],
+      ['west', 'full', fromMaster({ row: '2' }), undefined],
+      ['west', 'bare', fromMaster({}), ['row']],
     ] as const;
     const location = newLocation(kind);
     {
@@ -252,7 +255,8 @@ for (const kind of ['sqlite', 'mongodb'] as const)
       const { clock } = await store.write(h.batch([h.putMaster('east'), h.putMaster('west')]));
       for (const [master, id, facts] of inventories) {
         const record = { master, id, facts: fromPlain(facts) };
-        await store.write(h.batch([{ kind: 'inventory.put', expect: 'absent', record }]));
+        const atMs = Date.now() - (id === 'stale' ? 7 * 86_400_000 : 0);
+        await store.write(h.batch([{ kind: 'inventory.put', expect: 'absent', record }], [], { atMs }));
       }
       const setup = { module_version: '0.7.0', inventory_grains: ['rack', 'zone'], findings: [] };
       const status = { master: 'east', host: 'a', setup };

@@ -31,3 +31,35 @@ test('a scoped role sees that a minion failed, but not the pillars that the caus
   const viewer = await world.createClient(['viewer']);
   assert.deepEqual(toPlainBody(await viewer.call('GET', WEB)).error, { code: 'internal', message: CAUSE });
 });
+
+test('a grain that a master stops sending is unknown, even if its inventories do not name absent grains', async () => {
+  const master = 'trimmed';
+  await world.admin.call('POST', '/masters', { id: master });
+  const report = (inventory_grains: string[]) => {
+    const setup = { module_version: '1', inventory_grains, findings: [] };
+    const status = { master, host: 'a', at_ms: Date.now(), setup };
+    return merger.request(
+      estateRecordRequestOutcomes,
+      { outcomes: [], served: [], status },
+      startCall(30_000),
+    );
+  };
+  const send = (minion_id: string, grains: Record<string, string>) => {
+    const facts = { agent_type: 'salt', os: {}, ips: [], roles: [], properties: { grains } };
+    return world.admin.call('POST', '/inventories', { master, minion_id, ...facts });
+  };
+  const readAbsent = async (id: string) => {
+    const { facts } = toPlainBody(
+      await world.admin.call('GET', `/masters/${master}/minions/${id}/inventory`),
+    );
+    return (facts as { absent_grains?: string[] }).absent_grains;
+  };
+  await report(['rack', 'site']);
+  await send('dmz', { site: 'dmz' });
+  await send('bare', {});
+  assert.deepEqual(await readAbsent('bare'), ['rack', 'site']);
+  await send('dmz', {});
+  assert.deepEqual(await readAbsent('dmz'), ['rack'], 'before the next report');
+  await report(['rack']);
+  assert.deepEqual(await readAbsent('bare'), ['rack']);
+});

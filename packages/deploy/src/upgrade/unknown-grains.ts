@@ -14,7 +14,7 @@ import { callApi, fetchAllPages } from '../servers/http.ts';
 
 type CollectionView = { id: string; rule?: object };
 type MinionView = { master: string; id: string; rule_collections?: string[] };
-type InventoryView = { master: string; minion_id: string; facts: object };
+type InventoryView = { master: string; minion_id: string; facts: object; received_at: string };
 type MasterView = { hosts?: { findings: { code: string; message: string }[] }[] };
 
 const MAX_LISTED_MINIONS = 50;
@@ -55,14 +55,15 @@ async function predictInventories(site: Installation, api: string): Promise<Map<
   for (const [master, views] of Map.groupBy(inventories, (inventory) => inventory.master)) {
     const { hosts = [] } = await callApi<MasterView>(site, `${api}/masters/${master}`);
     const findings = hosts.flatMap((host) => host.findings);
-    const migration = createAbsentGrainMigration(findings.flatMap(listGrainsThatNoMinionHas));
+    const migration = createAbsentGrainMigration(undefined, findings.flatMap(listGrainsThatNoMinionHas));
     // Rules tell integers from other numbers, which `JSON.parse` doesn't.
     const stored = views.map(
-      ({ minion_id, facts }) => [minion_id, parseValue(JSON.stringify(facts))] as const,
+      ({ minion_id, facts, received_at }) =>
+        [minion_id, parseValue(JSON.stringify(facts)), Date.parse(received_at)] as const,
     );
-    for (const [, facts] of stored) migration.collect(facts);
-    for (const [id, facts] of stored)
-      factsByMinion.set(`${master}/${id}`, (migration.complete(facts) ?? facts) as InventoryFacts);
+    for (const [, facts, atMs] of stored) migration.collect(facts, atMs);
+    for (const [id, facts, atMs] of stored)
+      factsByMinion.set(`${master}/${id}`, (migration.complete(facts, atMs) ?? facts) as InventoryFacts);
   }
   return factsByMinion;
 }

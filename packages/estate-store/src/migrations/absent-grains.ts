@@ -4,32 +4,36 @@ import type { InventoryFacts } from '@colonnade/contracts';
 import { getFactGrains, isBuiltFromGrains, withAbsentGrains } from '@colonnade/contracts/basics';
 import { isMapping, type Value } from '@colonnade/value';
 
+/** A master resends an inventory daily, so one that lags another by more than this may predate a change of options. */
+const STALE_AFTER_MS = 2 * 86_400_000;
+
 /**
  * Collects the grains that one master sends, and then completes each of its inventories. `deploy` uses it too, to
  * predict the result.
+ * @param reportedGrains the master's own list, which overrules its inventories
+ * @param unseenGrains without that list, the grains that are sent although no inventory may show them
  */
-export function createAbsentGrainMigration(reportedGrains: Iterable<string>) {
-  const sentGrains = new Set(reportedGrains);
+export function createAbsentGrainMigration(
+  reportedGrains: readonly string[] | undefined,
+  unseenGrains: readonly string[] = [],
+) {
+  const lastSeenMs = new Map<string, number>();
+  const listSeenSince = (sinceMs: number) =>
+    [...lastSeenMs].flatMap(([name, atMs]) => (atMs >= sinceMs ? name : []));
   return {
-    collect(facts: Value): void {
-      for (const name of Object.keys(getFactGrains(asMastersFacts(facts)))) sentGrains.add(name);
+    collect(facts: Value, receivedAtMs: number): void {
+      for (const name of Object.keys(getFactGrains(asMastersFacts(facts))))
+        lastSeenMs.set(name, Math.max(receivedAtMs, lastSeenMs.get(name) ?? 0));
     },
     /** Returns undefined if the inventory stays as it is. */
-    complete(facts: Value): Value | undefined {
+    complete(facts: Value, receivedAtMs: number): Value | undefined {
       const before = asMastersFacts(facts);
       if (before === undefined || before.absent_grains !== undefined) return undefined;
+      const sentGrains = reportedGrains ?? [...unseenGrains, ...listSeenSince(receivedAtMs - STALE_AFTER_MS)];
       const after = withAbsentGrains(before, sentGrains);
       return after.absent_grains && (after as Value);
     },
   };
-}
-
-/** @param hosts the field of that name in a master's report */
-export function listReportedGrains(hosts: string | null | undefined): string[] {
-  const report: { hosts: { setup?: { inventory_grains?: string[] } }[] } = JSON.parse(
-    hosts ?? '{"hosts":[]}',
-  );
-  return report.hosts.flatMap(({ setup }) => setup?.inventory_grains ?? []);
 }
 
 /** Returns undefined for another program's inventory, which says nothing about what the master sends. */

@@ -2,8 +2,9 @@ import type { AnyBulkWriteOperation, Db } from 'mongodb';
 import type { RecordDocument } from '../mongo/connection.ts';
 import { BACKFILL_CHUNK, INDEX } from '../mongo/schema.ts';
 import { COLLECTION_NAME_BY_TABLE } from '../mongo/table-names.ts';
+import { listReportedGrains } from '../records/master-hosts.ts';
 import { packValueAsText, unpackValueText } from '../records/value-text.ts';
-import { createAbsentGrainMigration, listReportedGrains } from './absent-grains.ts';
+import { createAbsentGrainMigration } from './absent-grains.ts';
 
 /** No update overwrites a newer one, because a process that has lost the lock may still be running this. */
 export async function addAbsentGrains(db: Db): Promise<void> {
@@ -12,12 +13,13 @@ export async function addAbsentGrains(db: Db): Promise<void> {
   const inventories = open('inventories');
   for (const { _id: master } of await open('masters').find({}, { hint: INDEX.id }).toArray()) {
     const report = await open('reports').findOne({ _id: `master:${master}` });
-    const migration = createAbsentGrainMigration(listReportedGrains(report?.hosts));
+    const migration = createAbsentGrainMigration(listReportedGrains({ hosts: report?.hosts ?? undefined }));
     const readAll = () => inventories.find({ master }, { hint: INDEX.minion });
-    for await (const { facts } of readAll()) migration.collect(unpackValueText(facts));
+    for await (const { facts, received_at } of readAll())
+      migration.collect(unpackValueText(facts), Number(received_at));
     const updates: AnyBulkWriteOperation<RecordDocument>[] = [];
-    for await (const { _id, facts } of readAll()) {
-      const completed = migration.complete(unpackValueText(facts));
+    for await (const { _id, facts, received_at } of readAll()) {
+      const completed = migration.complete(unpackValueText(facts), Number(received_at));
       if (completed === undefined) continue;
       const update = { $set: { facts: packValueAsText(completed) } };
       updates.push({ updateOne: { filter: { _id, facts }, update, hint: INDEX.id } });

@@ -20,6 +20,14 @@ export type MasterHosts = {
   lockout?: { host: string; cause: LockoutCause; atMs: number } | undefined;
 };
 
-export function parseMasterHosts(report: MasterReportRow | undefined): MasterHosts {
+export function parseMasterHosts(report: Pick<MasterReportRow, 'hosts'> | undefined): MasterHosts {
   return report?.hosts === undefined ? { hosts: [] } : JSON.parse(report.hosts);
+}
+
+/** Returns the custom grains that every sending host of a master reports, or undefined if none has said. */
+export function listReportedGrains(report: Pick<MasterReportRow, 'hosts'> | undefined): string[] | undefined {
+  const lists = parseMasterHosts(report).hosts.flatMap(({ setup, isSilent }) =>
+    isSilent || setup?.inventory_grains === undefined ? [] : [setup.inventory_grains],
+  );
+  return lists[0]?.filter((name) => lists.every((list) => list.includes(name)));
 }

@@ -10,6 +10,7 @@ import { requireInventorySender } from '../../auth/rights.ts';
 import type { Estate } from '../../estate/estate.ts';
 import type { RequestRefusal } from '../../http/refusal.ts';
 import { isAnyGenerationServed } from '../../policies/served.ts';
+import { forgetAbsentGrains, listDroppedGrains } from '../absent-grains.ts';
 import { createLostRefreshFinder } from './lost-refreshes.ts';
 import { handleMasterStatus } from './master-status.ts';
 
@@ -34,13 +35,17 @@ export async function recordMinionEvidence(
 export function createMinionReportBusRoutes(
   store: EstateStore,
   bus: Pick<Bus, 'request'>,
-  estate: Pick<Estate, 'write'>,
+  estate: Estate,
 ): readonly BusRoute[] {
   const findLost = createLostRefreshFinder({ store, bus });
   return [
     createBusRoute(estateRecordRequestOutcomes, async ({ outcomes, served, status }) => {
-      if (status !== undefined)
-        return await handleMasterStatus({ store, findLost }, status, await readClock(store));
+      if (status !== undefined) {
+        const droppedGrains = await listDroppedGrains(estate, status);
+        const reply = await handleMasterStatus({ store, findLost }, status, await readClock(store));
+        await forgetAbsentGrains(estate, status.master, droppedGrains);
+        return reply;
+      }
       const masters = served.map(({ master, at_ms }) => ({ id: master, servedAtMs: at_ms }));
       await recordMinionEvidence(store, { outcomes, masters });
       return {};
