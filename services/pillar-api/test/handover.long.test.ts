@@ -3,13 +3,11 @@ import path from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
-import { connectBus, createUserNkey, getPublicKeys, renderNatsConfig } from '@colonnade/bus';
-import { BUS_USERS } from '@colonnade/contracts';
 import { PREVIOUS_RELEASE } from '@colonnade/contracts/handover';
 import { createLogger } from '@colonnade/service-kit';
 import { VERSION } from '@colonnade/service-kit/version';
 import { findFreePort } from '@colonnade/test-support/free-port';
-import { startTestNats } from '@colonnade/test-support/servers';
+import { startRealBus } from '@colonnade/test-support/real-bus';
 import { tempDir } from '@colonnade/test-support/temp';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import { readPillarApiConfig } from '../src/config.ts';
@@ -27,16 +25,10 @@ async function startWaiting(stack: AsyncDisposableStack) {
     if (line.includes(`waiting for pillar-merger ${PREVIOUS_RELEASE}`)) listed.resolve();
   };
   const logger = createLogger({ service: 'test', level: 'warn', destination: { write } });
-  const nkeys = Object.fromEntries(BUS_USERS.map((user) => [user, createUserNkey()])) as Parameters<
-    typeof getPublicKeys
-  >[0];
-  const options = { host: '127.0.0.1', port: -1, syncAlways: false, maxFileBytes: 80 * 1024 * 1024 };
-  const configText = renderNatsConfig({ ...options, publicKeys: getPublicKeys(nkeys) });
-  const nats = stack.use(await startTestNats({ configText }));
+  const realBus = stack.use(await startRealBus());
+  const { nats } = realBus;
   const user = 'pillar-merger';
-  const bus = stack.use(
-    await connectBus({ servers: nats.url, user, nkeySeed: nkeys[user].seed, name: user, logger }),
-  );
+  const bus = await realBus.connectAs(user);
   const serve = (version: string) => bus.serve({ name: user, version, description: 'Merger' }, []);
   const oldMerger = stack.use(new AsyncDisposableStack());
   oldMerger.use(await serve(PREVIOUS_RELEASE));
@@ -45,8 +37,8 @@ async function startWaiting(stack: AsyncDisposableStack) {
   const file = path.join(stack.use(await tempDir('handover')).path, 'estate.sqlite');
   using db = new DatabaseSync(file);
   db.exec("CREATE TABLE meta AS SELECT 1 AS schema_version, 'first' AS incarnation");
-  const env = { STORE_PATH: file, NATS_URL: nats.url, NATS_NKEY_SEED: nkeys['pillar-api'].seed };
-  // There are no streams or keyring to compare the store with.
+  const env = { STORE_PATH: file, NATS_URL: nats.url, NATS_NKEY_SEED: realBus.getNkeySeed('pillar-api') };
+  // There is no keyring to compare the store with.
   const config = {
     ...readPillarApiConfig(env),
     storeRestored: true,
@@ -67,17 +59,19 @@ async function startWaiting(stack: AsyncDisposableStack) {
   };
   stack.defer(async () => void (await stop()));
   assert.equal(await Promise.race([listed.promise, outcome]), undefined);
-  return { nats, url: `http://127.0.0.1:${config.httpPort}/pillars`, oldMerger, outcome, stop };
+  return { realBus, nats, url: `http://127.0.0.1:${config.httpPort}/pillars`, oldMerger, outcome, stop };
 }
 
 test('a pillar-api that stalls needs several listings without the old process before it may migrate', async () => {
   await using stack = new AsyncDisposableStack();
-  const { oldMerger, outcome } = await startWaiting(stack);
+  const { realBus, oldMerger, outcome } = await startWaiting(stack);
+  const observer = await realBus.connectObserver();
+  const listings = observer.subscribe('$SRV.PING');
+  await observer.flush();
   await oldMerger.disposeAsync();
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, PAST_QUIET_PERIOD_MS);
-  const resumedMs = performance.now();
   assert.equal(await outcome, 'may migrate');
-  assert.ok(performance.now() - resumedMs > 3000, 'it counted its own stall as silence');
+  assert.ok(listings.getReceived() >= 3, 'it counted its own stall as silence');
 });
 
 test('a pillar-api keeps waiting while NATS is down, and frees its port when it is stopped', async () => {
