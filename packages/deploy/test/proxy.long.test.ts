@@ -119,7 +119,7 @@ test('the proxy avoids an unfit pillar-api, unless all are unfit, and explains i
   await apis.disposeAsync();
   const problem = await waitFor('an error', async () => JSON.parse(await fetchBody()), { everyMs: 250 });
   assert.deepEqual([problem.code, problem.status], ['unavailable', 503]);
-  assert.match(problem.detail, /backup/u);
+  assert.match(problem.detail, /^no pillar-api is ready: try again .*colonnade doctor/u);
   assert.match(problem.instance, /^urn:uuid:[\da-f-]{36}$/u);
 });
 

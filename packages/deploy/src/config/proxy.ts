@@ -23,7 +23,7 @@ const PEER_TIMEOUT = '15s';
 /** Replaces HAProxy's HTML page, so that clients get an error in the API's own format. */
 const NO_API_ERROR_BODY = JSON.stringify({
   code: 'unavailable',
-  detail: 'no pillar-api is ready: if a backup is running, try again when it has finished',
+  detail: 'no pillar-api is ready: try again in a moment or run colonnade doctor to find the cause',
   instance: 'urn:uuid:%[uuid]',
   status: 503,
   title: 'Service Unavailable',
