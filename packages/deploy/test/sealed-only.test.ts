@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { tempDir } from '@colonnade/test-support/temp';
@@ -12,15 +12,16 @@ import { type Installation, openInstallation } from '../src/installation.ts';
 import { renewSecrets } from '../src/renew.ts';
 import { listCommandPodSecretFiles } from '../src/runtimes/kubernetes/pods.ts';
 import { withLostSecretGuard } from '../src/secret-tracking.ts';
+import { writeDeploymentFiles } from '../src/write-files.ts';
 
 const MERGER = { part: 'pillar-merger', host: 'a' } as const;
 
 async function createFolder(t: TestContext) {
   const dir = await tempDir('sealed-only');
   t.after(() => dir[Symbol.asyncDispose]());
-  return (settings = {}) => {
+  return (settings = {}, place: object = { hosts: ['a'] }) => {
     const file = path.join(dir.path, 'colonnade.yaml');
-    writeFileSync(file, JSON.stringify({ hosts: ['a'], settings }));
+    writeFileSync(file, JSON.stringify({ ...place, settings }));
     return openInstallation(file, { version: '1', signal: t.signal, print() {}, createSecrets: true });
   };
 }
@@ -38,6 +39,21 @@ test('a new installation refuses plain requests, unless it answers Salt.Box or s
   assert.equal(isSealedRequired(open()), true);
   assert.equal(isSealedRequired(open({ 'pillar-merger': { SALT_BOX_REDIS_URL: 'redis://b' } })), false);
   assert.equal(isSealedRequired(open({ all: { BRIDGE_REQUIRE_SEALED: false } })), false);
+});
+
+test('the first manifests for Kubernetes refuse plain requests', async (t) => {
+  const place = {
+    kubernetes: 'pillars',
+    size: 'small',
+    image: 'colonnade:1',
+    url: 'https://pillars.example',
+  };
+  const site = (await createFolder(t))({}, place);
+  writeDeploymentFiles(site, path.join(site.dir, 'out'));
+  assert.match(
+    readFileSync(path.join(site.dir, 'out/secrets.yaml'), 'utf8'),
+    /BRIDGE_REQUIRE_SEALED='true'/u,
+  );
 });
 
 test('an installation that accepted plain requests still does after a restore and an upgrade', async (t) => {

@@ -1,5 +1,9 @@
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import path from 'node:path';
 import { test } from 'node:test';
+import { parseEnv } from 'node:util';
 import { ColonnadeError } from '@colonnade/contracts';
 import { readMergerConfig } from './config.ts';
 
@@ -65,4 +69,14 @@ test("Redis's client certificate needs its key, and TLS", () => {
   assert.throws(read({ REDIS_CERT_FILE: '/crt' }), /REDIS_KEY_FILE: is missing/u);
   assert.throws(read({ REDIS_KEY_FILE: '/key' }), /REDIS_CERT_FILE: is missing/u);
   assert.throws(read({ REDIS_CERT_FILE: '/crt', REDIS_KEY_FILE: '/key' }), /does not use TLS/u);
+});
+
+test('the settings that the manual generates for an installation by hand refuse plain requests', () => {
+  const page = readFileSync(
+    path.join(import.meta.dirname, '../../../docs/operate/install-by-hand.md'),
+    'utf8',
+  );
+  const command = /^(.*) > pillar-merger\.env$/mu.exec(page)?.[1] ?? assert.fail('no step writes the file');
+  const settings = parseEnv(execFileSync('sh', ['-c', command], { encoding: 'utf8' }));
+  assert.equal(readMergerConfig({ ...REQUIRED, ...settings }).requireSealed, true);
 });
