@@ -6,6 +6,7 @@ import { describe, type TestContext, test } from 'node:test';
 import { skipWithoutPrograms } from '@colonnade/test-support/programs';
 import { parseAllDocuments } from 'yaml';
 import { writeManifest } from '../../packages/deploy/src/backup/manifest.ts';
+import { writeCliAndPrometheusConfigs } from '../../packages/deploy/src/client-configs.ts';
 import { parseFolderCopy, requireUsableCopy } from '../../packages/deploy/src/folder-copy/store.ts';
 import { packTar } from '../../packages/deploy/src/folder-copy/tar.ts';
 import { updateFolderCopy } from '../../packages/deploy/src/folder-copy/update.ts';
@@ -326,7 +327,7 @@ describe("the copy of the operator's folder", { skip: skipWithoutPrograms('age')
     assert.equal(await empty.sh('find . ../tmp -mindepth 1'), '');
   });
 
-  test('other hosts are a rehearsal until --production, with a warning about a shared address', async (t) => {
+  test('other hosts are a rehearsal until --production, and its CLI stays away from production', async (t) => {
     const { first, config, openFolder } = await prepareBackup(t);
     const second = openFolder('second');
     second.writeConfig({ ...config, hosts: ['b.example'] });
@@ -334,6 +335,9 @@ describe("the copy of the operator's folder", { skip: skipWithoutPrograms('age')
       RESTORE,
       /this is a rehearsal[\s\S]*production's address pillars\.example \(url\)/u,
     );
+    writeCliAndPrometheusConfigs(openSite(t, second.dir));
+    assert.match(await second.sh('grep URL cli.env'), /^export COLONNADE_URL=\S*b\.example/u);
+    assert.doesNotMatch(await second.sh('cat cli.env'), /pillars\.example/u);
     second.writeConfig({ ...config, hosts: ['b.example'], url: undefined });
     assert.doesNotMatch(await second.run('deploy files out'), /production's address/u);
     const job = path.join(second.dir, 'out/b.example/etc/colonnade/jobs/backup');
@@ -345,7 +349,7 @@ describe("the copy of the operator's folder", { skip: skipWithoutPrograms('age')
     assert.equal(isRehearsal(openSite(t, first.dir)), false);
   });
 
-  test('another namespace is a rehearsal, with a warning about the gateway and the ingress', async (t) => {
+  test('another namespace is a rehearsal, whose gateway leaves the production address alone', async (t) => {
     const { key, openFolder } = await prepareFolders(t);
     const folder = openFolder('first');
     const outside = { bridge: { address: 'bridge.example', allow: ['10.0.0.0/8'] } };
@@ -355,9 +359,19 @@ describe("the copy of the operator's folder", { skip: skipWithoutPrograms('age')
     folder.writeConfig({ ...config, kubernetes: 'practice' });
     assert.match(
       await folder.run('deploy files practice'),
-      /pillars\.example \(url\) and bridge\.example \(outside\.bridge\)\. Its gateway, or an ingress/u,
+      /pillars\.example \(url\) and bridge\.example \(outside\.bridge\)\. Without --production, its gateway/u,
     );
+    const claimsAddress = async (dir: string) =>
+      (await folder.sh(`cat ${dir}/gateway.yaml`)).includes('bridge-outside');
+    assert.equal(await claimsAddress('practice'), false);
+    const bridge = { ...outside.bridge, address: 'practice.example' };
+    folder.writeConfig({ ...config, kubernetes: 'practice', outside: { bridge } });
+    await folder.run('deploy files practice');
+    assert.equal(await claimsAddress('practice'), true);
     folder.writeConfig(config);
     assert.doesNotMatch(await folder.run('deploy files out'), /rehearsal/u);
+    folder.writeConfig({ ...config, kubernetes: 'practice' });
+    await folder.run('deploy files practice --production');
+    assert.deepEqual([await claimsAddress('out'), await claimsAddress('practice')], [true, true]);
   });
 });

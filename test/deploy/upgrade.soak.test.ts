@@ -167,6 +167,9 @@ describeUpgrade('three hosts installed by the previous release', 3, (getSite) =>
       operator.run('COLONNADE_TOKEN_FILE=old-token colonnade whoami'),
       /unknown, deleted or expired/u,
     );
+    await operator.run('cp old-token secrets/admin-token');
+    await operator.assertRefused('colonnade deploy apply --yes', /admin-token is out of date/u);
+    await operator.run('rm secrets/admin-token; colonnade deploy recover; colonnade whoami');
     await site.waitForSaltPassword('first');
   });
 

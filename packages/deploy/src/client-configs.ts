@@ -13,6 +13,7 @@ import {
   listInstances,
 } from './installation.ts';
 import { SERVICES } from './parts.ts';
+import { getClientUrl } from './rehearsal.ts';
 import { writePrivateFile } from './secrets.ts';
 import { toYaml } from './text.ts';
 
@@ -29,9 +30,10 @@ export function writeCliAndPrometheusConfigs(site: Installation): void {
 
 function renderCliEnv(site: Installation): string {
   const proxyUrls = listAddresses(site, 'proxy').map((address) => `https://${address}`);
+  const url = getClientUrl(site);
   const variables = {
-    URL: site.url,
-    URLS: [...new Set([site.url, ...proxyUrls])].join(','),
+    URL: url,
+    URLS: [...new Set([url, ...proxyUrls])].join(','),
     // Export an empty value rather than omitting it, so that the profile's sign-in applies even in a shell that sourced
     // an earlier `cli.env`.
     TOKEN_FILE: isBootstrapTokenRetired(site) ? '' : site.secrets.path('admin-token'),

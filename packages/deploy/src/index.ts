@@ -33,7 +33,7 @@ export { runWatcher } from './notify/watcher.ts';
 export { keepOperatorFilesOutOfGit } from './operator-git-ignore.ts';
 export { buildConfirmationPrompt, listDeploymentChanges, planDeployment } from './plan.ts';
 export { recoverFilesFromHosts } from './recover.ts';
-export { warnAboutRehearsal } from './rehearsal.ts';
+export { getClientUrl, warnAboutRehearsal } from './rehearsal.ts';
 export { adviseOnDeletedPlainKey, adviseOnSafeCopy } from './root-key/advice.ts';
 export { deletePlainKeys, listLeftoverPlainKeys } from './root-key/protect.ts';
 export { findApiUrl, getApiToken } from './servers/http.ts';

@@ -10,7 +10,7 @@ import { keepKnownAddresses } from './config/hosts-file.ts';
 import { readOperatorFiles } from './config/operator-files.ts';
 import { checkConsoleCertificate } from './console-certificate.ts';
 import { requireProofForHostKeys, requireRecoveryKeyProof } from './folder-copy/proof.ts';
-import { assertDataNotLost, compareWithHosts } from './history/compare.ts';
+import { assertAdminTokenNotReplaced, assertDataNotLost, compareWithHosts } from './history/compare.ts';
 import { type HostRecord, readHostRecords } from './history/host-records.ts';
 import { assertAuditLogHostsNotSwapped } from './hosts/audit-roles.ts';
 import { assertNewRunnersCanTakeOver } from './hosts/hooks.ts';
@@ -130,6 +130,7 @@ export async function planDeployment(
   assertAuditLogHostsNotSwapped(site, installed);
   await assertNewRunnersCanTakeOver(site, installed);
   await checkBootstrapTokenRetirement(site, renewed, installed);
+  if (!renewed.includes('admin-token')) assertAdminTokenNotReplaced(site, records);
   const credentials = listInstalledCredentials(site, installed);
   requireRenewableSecrets(
     site.secrets,
@@ -170,6 +171,7 @@ export async function planDeployment(
   );
   const findings = compareWithHosts(site, records, [...lost, ...changed]);
   for (const { warning } of findings) site.print(`warning: ${warning}`);
+  warnAboutRehearsal(site);
   const plan = {
     release,
     installed,
@@ -179,7 +181,6 @@ export async function planDeployment(
     gatedMasters: upgrade && (await findNewlyGatedMasters(site, installed)),
     doubtfulEffects: [
       ...findings.map(({ effect }) => effect),
-      ...warnAboutRehearsal(site),
       ...warnAboutUninstalledData(site, records),
       ...uncheckedEffects,
     ],

@@ -73,26 +73,38 @@ export function recordProduction(site: Installation): void {
 }
 
 /**
- * Prints that this is a rehearsal, if it is one, and which of production's addresses it uses.
- * @returns the effects to confirm, each of which completes "this would"
+ * Whether this is a rehearsal, and the setting holds one of production's addresses. A rehearsal has production's CA and
+ * credentials, so no client would notice that it had reached the wrong installation.
+ * @param setting `url`, or a path such as `outside.bridge`
  */
-export function warnAboutRehearsal(site: Installation): string[] {
+export function isProductionAddress(site: Installation, setting: string): boolean {
+  const address = describeInstallation(site).addresses[setting] ?? '';
+  return isRehearsal(site) && Object.values(readProduction(site)?.addresses ?? {}).includes(address);
+}
+
+/** The API's address for the operator's commands and new masters. Those of a rehearsal must not write to production. */
+export function getClientUrl(site: Installation): string {
+  const [host] = site.hosts;
+  return host !== undefined && isProductionAddress(site, 'url')
+    ? `https://${host}:${site.ports.proxy}`
+    : site.url;
+}
+
+/** Prints that this is a rehearsal, if it is one, and which of production's addresses it has. */
+export function warnAboutRehearsal(site: Installation): void {
   const production = readProduction(site);
-  if (production === undefined || !isRehearsal(site)) return [];
+  if (production === undefined || !isRehearsal(site)) return;
   const { kubernetes } = site.config;
   const where = production.places.join(', ') + (production.other_cluster ? ' in another cluster' : '');
   site.print(
     `warning: production is recorded as ${where}, so this is a rehearsal, and sends no backups or heartbeats. If it replaces production, run "colonnade deploy ${kubernetes ? 'files DIR' : 'apply'} --production"`,
   );
-  const claimed = Object.entries(describeInstallation(site).addresses)
-    .filter(([, address]) => Object.values(production.addresses).includes(address))
+  const shared = Object.entries(describeInstallation(site).addresses)
+    .filter(([setting]) => isProductionAddress(site, setting))
     .map(([setting, address]) => `${address} (${setting})`);
-  if (claimed.length === 0) return [];
-  const risk = kubernetes
-    ? "Its gateway, or an ingress for it, can take over production's traffic"
-    : 'Commands and masters that you set up from this folder would reach production';
-  site.print(
-    `warning: this rehearsal uses production's address ${claimed.join(' and ')}. ${risk}, so give it its own in colonnade.yaml`,
-  );
-  return ["give a rehearsal production's addresses"];
+  if (shared.length === 0) return;
+  const outcome = kubernetes
+    ? 'Without --production, its gateway does not claim such an address, so clients and masters that use one do not reach it'
+    : `Without --production, its commands and new masters use ${getClientUrl(site)} instead`;
+  site.print(`warning: this rehearsal has production's address ${shared.join(' and ')}. ${outcome}`);
 }

@@ -5,7 +5,7 @@ import { type TestContext, test } from 'node:test';
 import { tempDir } from '@colonnade/test-support/temp';
 import { provision } from '../src/apply.ts';
 import { requireRootKey } from '../src/backup/root-keys.ts';
-import { assertDataNotLost, compareWithHosts } from '../src/history/compare.ts';
+import { assertAdminTokenNotReplaced, assertDataNotLost, compareWithHosts } from '../src/history/compare.ts';
 import { recordDeployed, recordLatestRevision } from '../src/history/folder-record.ts';
 import {
   type HostRecord,
@@ -13,7 +13,7 @@ import {
   markRestoreLoaded,
   readHostRecords,
 } from '../src/history/host-records.ts';
-import { appendRevision, parseRevisions, type Revision } from '../src/history/revisions.ts';
+import { appendRevision, MAX_REVISIONS, parseRevisions, type Revision } from '../src/history/revisions.ts';
 import { type Installation, openInstallation } from '../src/installation.ts';
 import { adviseOnSafeCopy } from '../src/root-key/advice.ts';
 import { generateRootKey, writePrivateFile } from '../src/secrets.ts';
@@ -60,6 +60,23 @@ function useSsh(t: TestContext, site: Installation, script: string): void {
     process.env.PATH = PATH;
   });
 }
+
+test('a folder with an admin token that has been replaced is refused, however long ago that was', async (t) => {
+  const open = await createFolder(t);
+  const { secrets } = open();
+  const oldToken = secrets.adminToken();
+  let revisions = apply(open());
+  const check = () => assertAdminTokenNotReplaced(open(), [EMPTY, { ...EMPTY, revisions }]);
+  secrets.remove('admin-token');
+  secrets.adminToken();
+  assert.doesNotThrow(check, "an interrupted renewal, or the operator's own token");
+  for (let patch = 0; patch <= MAX_REVISIONS; patch++) revisions = apply(open({}, `0.9.${patch}`), revisions);
+  assert.doesNotThrow(check, 'the current token');
+  secrets.put('admin-token', oldToken);
+  assert.throws(check, /nothing was changed: .*admin-token is out of date.*deploy recover/u);
+  revisions = apply(open({}, `0.9.${MAX_REVISIONS}`), revisions);
+  assert.doesNotThrow(check, 'a restore has gone back to the time of that token');
+});
 
 test('empty hosts mean lost data only if the folder has been deployed', async (t) => {
   const site = (await createFolder(t))();

@@ -16,7 +16,7 @@ import {
 import type { Session } from '../session.ts';
 import { escapeLine, maskAgeKeys } from '../terminal/escape.ts';
 import { parseOptionalSeconds } from '../terminal/option-values.ts';
-import { canAsk, confirm, confirmEffect, YES_OPTION } from '../terminal/prompt.ts';
+import { confirm, confirmEffect, YES_OPTION } from '../terminal/prompt.ts';
 import { describeRecord, printRecordDescription } from '../terminal/record-description.ts';
 import { resolveApiSettings, resolveProfileToSave, saveProfile } from './profiles.ts';
 import { describeSignIn } from './sign-in-flows.ts';
@@ -202,15 +202,16 @@ export const DEPLOY_COMMANDS = [
       const { deploy, site } = await openForChange(session, options);
       const { name, existingProfile } = resolveProfileToSave(session.env, session.selection);
       const signInResult = await deploy.signInWithRootKey(site);
-      const matchingProfile = existingProfile?.url === site.url ? existingProfile : undefined;
+      const url = deploy.getClientUrl(site);
+      const matchingProfile = existingProfile?.url === url ? existingProfile : undefined;
       const ca_file = matchingProfile?.ca_file ?? site.secrets.path('ca.crt');
       const file = await saveProfile(session.env, name, {
         ...matchingProfile,
-        url: site.url,
+        url,
         token: signInResult.token,
         ca_file,
       });
-      if (session.json) await session.out.json({ profile: name, url: site.url, file });
+      if (session.json) await session.out.json({ profile: name, url, file });
       else await session.out.line(escapeLine(describeSignIn(signInResult)));
     },
   }),
@@ -417,16 +418,16 @@ export const DEPLOY_COMMANDS = [
           if (folder && !site.config.root_key && !site.config.backup && !site.secrets.has('root-key.age'))
             site.recoveryKey = undefined;
           await deploy.detectOtherCluster(site, dir);
-          // A script's restore continues, because it may be replacing a production that is gone.
-          for (const effect of deploy.warnAboutRehearsal(site))
-            if (canAsk()) await confirmEffect(`this would ${effect}`, options.yes);
+          deploy.warnAboutRehearsal(site);
           if (options.replace && site.hosts.length > 0)
             await confirm(`replace all data on ${site.hosts.join(', ')}`, options.yes);
           const restored = await deploy.restoreBackup(site, dir, {
             ...options,
             confirm: (effect) => confirmEffect(effect, options.yes),
           });
-          return { url: site.url, ...restored };
+          // Repeat it, because a recovery that lacked --production isn't finished.
+          deploy.warnAboutRehearsal(site);
+          return { url: deploy.getClientUrl(site), ...restored };
         },
       );
       await printResult(session, 'Restored the backup', result);

@@ -31,7 +31,7 @@ export async function writeDeployedInstaller(
   if (config.kubernetes) files['api-ca.crt'] = getCACertificates().join('\n');
   const options = {
     ...deploy.buildModuleOptions(site, id, '.'),
-    api_url: site.url,
+    api_url: deploy.getClientUrl(site),
     api_ca: config.kubernetes ? './api-ca.crt' : './ca.crt',
   };
   const connection = await addTokens({ api, out: session.out }, id, { options, files });

@@ -6,7 +6,7 @@ import type { Installation } from '../installation.ts';
 import { STATE_ROOT } from '../parts.ts';
 import { readKnownRevisionIds, wasDeployed } from './folder-record.ts';
 import { getNewestHistory, type HostRecord } from './host-records.ts';
-import { listUndoneChanges, SALT_FILE } from './revisions.ts';
+import { findAdminTokenId, listUndoneChanges, SALT_FILE } from './revisions.ts';
 
 /** `effect` completes "this would", and must be confirmed. */
 export type HistoryFinding = { warning: string; effect: string };
@@ -36,6 +36,16 @@ export function assertDataNotLost(site: Installation, records: readonly HostReco
   throw new ColonnadeError(
     'misconfigured',
     `nothing was changed: this installation has been deployed before, but there is no data in ${STATE_ROOT} on ${hosts}. To get your data back, mount its volume, or run "colonnade backup restore DIR --replace". To start over with an empty estate instead, run "colonnade deploy uninstall --delete-data" first`,
+  );
+}
+
+/** @throws ColonnadeError `misconfigured` if the folder's admin token is one that a renewal has replaced */
+export function assertAdminTokenNotReplaced(site: Installation, records: readonly HostRecord[]): void {
+  const replacedIds = getNewestHistory(records).at(-1)?.admin_token_ids?.slice(0, -1) ?? [];
+  if (!replacedIds.includes(findAdminTokenId(site) ?? '')) return;
+  throw new ColonnadeError(
+    'misconfigured',
+    `nothing was changed: ${site.secrets.path('admin-token')} is out of date, because that token has been replaced. Delete the file and run "colonnade deploy recover" to get the current one, or add --renew admin-token`,
   );
 }
 

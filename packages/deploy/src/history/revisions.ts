@@ -3,9 +3,10 @@ import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
 import path from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
+import { parseApiTokenId } from '@colonnade/contracts';
 import { z } from 'zod';
 import { HOOKS_DIR_NAME, readTextFiles } from '../config/operator-files.ts';
-import type { Installation } from '../installation.ts';
+import { type Installation, isBootstrapTokenRetired } from '../installation.ts';
 import { JOB_NAMES } from '../jobs/job.ts';
 import { SERVICES } from '../parts.ts';
 import { computeDigest } from '../text.ts';
@@ -27,6 +28,8 @@ const zRevision = z.looseObject({
   applied_from: z.string(),
   /** A digest of each setting, hook and file. */
   inputs: z.record(z.string(), z.string()),
+  /** The public ID of every admin token that has been installed, with the current one last. */
+  admin_token_ids: z.array(z.string()).optional(),
 });
 
 export type Revision = z.infer<typeof zRevision>;
@@ -62,11 +65,18 @@ function computeInputs({ config, dir, secrets }: Installation): Revision['inputs
   );
 }
 
+export const findAdminTokenId = (site: Installation): string | undefined =>
+  isBootstrapTokenRetired(site) ? undefined : parseApiTokenId(site.secrets.find('admin-token') ?? '');
+
 /** Adds the folder's current state, unless that is the latest revision already. */
 export function appendRevision(site: Installation, revisions: readonly Revision[]): readonly Revision[] {
   const latest = revisions.at(-1);
   const inputs = computeInputs(site);
-  if (latest?.version === site.version && isDeepStrictEqual(latest.inputs, inputs)) return revisions;
+  const knownIds = latest?.admin_token_ids ?? [];
+  const tokenId = findAdminTokenId(site);
+  const tokenIds = tokenId === undefined ? knownIds : [...knownIds.filter((id) => id !== tokenId), tokenId];
+  if (latest?.version === site.version && isDeepStrictEqual([latest.inputs, knownIds], [inputs, tokenIds]))
+    return revisions;
   const revision = {
     id: randomUUID(),
     serial: (latest?.serial ?? 0) + 1,
@@ -74,6 +84,7 @@ export function appendRevision(site: Installation, revisions: readonly Revision[
     applied_at: new Date().toISOString(),
     applied_from: `${hostname()}:${site.dir}`,
     inputs,
+    admin_token_ids: tokenIds,
   };
   return [...revisions, revision].slice(-MAX_REVISIONS);
 }

@@ -9,6 +9,7 @@ import {
   listGatewayEndpoints,
 } from '../../config/gateway.ts';
 import { getImage, type Installation } from '../../installation.ts';
+import { isProductionAddress } from '../../rehearsal.ts';
 import { computeDigest } from '../../text.ts';
 import { buildHttpProbe } from './lifecycle.ts';
 import { buildManifest, type KubernetesManifest } from './manifest.ts';
@@ -37,7 +38,7 @@ export function buildGatewayManifestGroups(site: Installation): [string, Kuberne
     buildSecret(GATEWAY_NAME, password === undefined ? {} : { 'redis-password': password }),
     buildManifest('v1', 'ConfigMap', GATEWAY_NAME, { data }),
     ...endpoints.flatMap((endpoint) => [
-      buildExternalService(site, endpoint),
+      ...(wouldDivertProduction(site, endpoint) ? [] : [buildExternalService(site, endpoint)]),
       ...buildPodServices(site, endpoint),
     ]),
     buildManifest('apps/v1', 'Deployment', GATEWAY_NAME, {
@@ -52,6 +53,10 @@ export function buildGatewayManifestGroups(site: Installation): [string, Kuberne
   ];
   return [[GATEWAY_NAME, manifests]];
 }
+
+/** A NodePort claims no address, and Kubernetes refuses a port that is taken. */
+const wouldDivertProduction = (site: Installation, { type, name }: GatewayEndpoint): boolean =>
+  type !== 'NodePort' && isProductionAddress(site, `outside.${name}`);
 
 function buildExternalService({ ports }: Installation, endpoint: GatewayEndpoint): KubernetesManifest {
   const { type, address, port, allow, annotations, part } = endpoint;
