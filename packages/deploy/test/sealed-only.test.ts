@@ -50,10 +50,9 @@ test('the first manifests for Kubernetes refuse plain requests', async (t) => {
   };
   const site = (await createFolder(t))({}, place);
   writeDeploymentFiles(site, path.join(site.dir, 'out'));
-  assert.match(
-    readFileSync(path.join(site.dir, 'out/secrets.yaml'), 'utf8'),
-    /BRIDGE_REQUIRE_SEALED='true'/u,
-  );
+  const secrets = readFileSync(path.join(site.dir, 'out/secrets.yaml'), 'utf8');
+  const start = /name: pillar-merger\n.*? 0\.start: (\S+)/su.exec(secrets)?.[1] ?? '';
+  assert.match(atob(start), /BRIDGE_REQUIRE_SEALED='true'/u);
 });
 
 test('an installation that accepted plain requests still does after a restore and an upgrade', async (t) => {
