@@ -99,7 +99,8 @@ export async function restoreBackup(
     );
   if (!options.verify) await verifyFiles(dir, manifest);
   const testResult = options.verify && (await verifyByTestRestore(originalSite, dir, manifest));
-  const rankChanges = await listBackupRankChanges(dir);
+  // This check must never stop a restore. If the estate is unreadable, loading it reports that.
+  const rankChanges = await listBackupRankChanges(dir).catch(() => []);
   if (rankChanges.length > 0) originalSite.print(formatRankWarning(rankChanges, manifest));
   const site = unprotects ? await writePlainRootKeys(originalSite, options.confirm) : originalSite;
   await using cleaned = await cleanUpTrialBackup(site, dir, manifest, rankChanges.length > 0);
