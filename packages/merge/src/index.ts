@@ -33,7 +33,7 @@ export { describeStop, isStopActive, listStopReferences } from './outlines/stops
 export { isCycleOrOverLimit, type MarkerProblem, toResolveError } from './outlines/unresolvable.ts';
 export { type EstateLookup, type MergePlan, planMerge, requireAuthorizedMaster } from './plan.ts';
 export { hasPolicyDefinitions, withPolicies } from './policies.ts';
-export { assertRankKeepsValues, describeRankChanges, type RankedEstate } from './rank-changes.ts';
+export { assertRankKeepsValues, describeRankChanges } from './rank-changes.ts';
 export {
   type CandidateMinion,
   getInventoryFact,

@@ -23,7 +23,7 @@ import { AUTO_ENV, resolveScopes } from './scopes.ts';
 import { createCollectionTree } from './tree.ts';
 
 type Minion = Pick<MinionRecord, 'master' | 'id' | 'collections'>;
-export type RankedEstate = {
+type RankedEstate = {
   collections: readonly CollectionRecord[];
   masters: readonly Pick<MasterRecord, 'id' | 'envs'>[];
   minions: readonly Minion[];
