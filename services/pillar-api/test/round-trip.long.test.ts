@@ -366,7 +366,7 @@ describe('an estate that is exported and imported', () => {
     const problem = await response.text();
     assert.equal(response.status, 422, problem);
     assert.match(problem, /line \d+.*nothing was imported/u);
-    const empty = '{"kind":"estate","version":2}\n{"kind":"estate","records":0,"version":2}\n';
+    const empty = '{"kind":"estate","version":2}\n{"digest":"0-0","kind":"estate","records":0,"version":2}\n';
     assert.equal(await exportEstate(targetWorld, 'json'), empty);
   });
 });

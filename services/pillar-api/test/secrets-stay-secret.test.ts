@@ -332,6 +332,26 @@ test('an edited export is guessed wherever it comes from, and an unedited one ne
   assert.match(await send(...harmless, { ...end, records: records.length + 1 }), /"acceptable":true/u);
 });
 
+test('an export that is sorted, filtered or rewritten as by jq still restores its likely secrets', async () => {
+  const deleted = await create({ value: { password: 'stored' } });
+  const spare = await create({ value: 'spare' });
+  const numbers = await fetch(new URL('/import?format=yaml', admin.url), {
+    method: 'POST',
+    headers: { authorization: `Bearer ${admin.token}`, 'content-type': 'application/yaml' },
+    body: '{kind: pillar, tgt_type: root, name: numbers, value: [1.0, 1234567890123456789]}',
+  });
+  assert.equal(numbers.status, 200, await numbers.text());
+  const [head = {}, ...records] = await readExport();
+  const end = records.pop();
+  await sendAs(admin, `DELETE /pillars/${deleted.pid}`, undefined, IF_MATCH_ANY);
+  const pillars = records.filter(({ kind }) => kind === 'pillar');
+  const sorted = [...records.filter(({ kind }) => kind !== 'pillar'), ...pillars.toReversed()];
+  for (const kept of [records, sorted, records.filter(({ name }) => name !== spare.name)]) {
+    const file = [head, ...kept, { ...end, records: kept.length }];
+    assert.match(await sendRecordsWith(GUESS, '/import?dry_run=true', file), /"acceptable":true/u);
+  }
+});
+
 async function readRecord(name: string): Promise<JsonRow> {
   return (await readExport()).find((record) => record.name === name) ?? assert.fail(name);
 }

@@ -50,7 +50,7 @@ export function createImportSecretGuess(notSecret: readonly string[]): ImportSec
       const ticks = isOwn ? { exported, current: clock.tick } : undefined;
       openExport = records === undefined ? { digest: createExportDigest(), refusals: [], ticks } : undefined;
       if (ended === undefined || digest === undefined) return [];
-      return digest === ended.digest.finish() ? [] : ended.refusals;
+      return ended.digest.showsEditSince(digest) ? ended.refusals : [];
     },
   };
 }
