@@ -1,5 +1,6 @@
 import type { HostSetup, LockoutCause, StatusSummary } from '@colonnade/contracts';
-import type { MasterReportRow } from './reports.ts';
+
+type Report = { hosts?: string | undefined };
 
 /** The last verified report from one of the hosts that share a master's registration. */
 export type MasterHostStatus = {
@@ -20,12 +21,12 @@ export type MasterHosts = {
   lockout?: { host: string; cause: LockoutCause; atMs: number } | undefined;
 };
 
-export function parseMasterHosts(report: Pick<MasterReportRow, 'hosts'> | undefined): MasterHosts {
+export function parseMasterHosts(report: Report | undefined): MasterHosts {
   return report?.hosts === undefined ? { hosts: [] } : JSON.parse(report.hosts);
 }
 
 /** Returns the custom grains that every sending host of a master reports, or undefined if none has said. */
-export function listReportedGrains(report: Pick<MasterReportRow, 'hosts'> | undefined): string[] | undefined {
+export function listReportedGrains(report: Report | undefined): string[] | undefined {
   const lists = parseMasterHosts(report).hosts.flatMap(({ setup, isSilent }) =>
     isSilent || setup?.inventory_grains === undefined ? [] : [setup.inventory_grains],
   );
