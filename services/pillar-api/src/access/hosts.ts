@@ -1,6 +1,6 @@
 // Finds the minions that can obtain a pillar today, and those that could by changing their grains.
 import { setImmediate } from 'node:timers/promises';
-import { type CollectionRule, minionEnv, parseEnv } from '@colonnade/contracts';
+import { type CollectionRule, minionEnv, parseEnv, readOutline } from '@colonnade/contracts';
 import {
   type CollectionRecord,
   isLiveTask,
@@ -24,7 +24,7 @@ import type { Carriers, Delivery } from './carriers.ts';
 export type HostAccess = { deliveries: readonly Delivery[]; byRule?: string | undefined };
 
 export type HostSearch = {
-  /** The collections whose members may merge the scope of a carrier. */
+  /** The collections that a host could gain the pillar by joining. */
   joinable: ReadonlySet<string>;
   /** Yields each registered minion that can obtain the pillar, or could. */
   scan(): AsyncGenerator<{ minion: MinionRecord } & HostAccess>;
@@ -48,11 +48,19 @@ export function createHostSearch(
   const { tree, withDescendants } = indexCollections(fleet.collections);
   const nowMs = Date.now();
   const liveTasks = [...tasks.values()].filter((task) => isLiveTask(task, nowMs));
-  const carrying = new Set([
-    ...[...byScope.values()].flat().flatMap(({ tgtType, tgtId }) => (tgtType === 'collection' ? tgtId : [])),
-    ...liveTasks.flatMap(({ collections }) => collections),
-  ]);
-  const joinable = withDescendants(fleet.collections.map(({ id }) => id).filter((id) => carrying.has(id)));
+  const listCollections = (carriers: readonly PillarRecord[]) => {
+    const ids = new Set(
+      carriers.flatMap(({ tgtType, tgtId }) => {
+        if (tgtType === 'task') return liveTasks.find(({ id }) => id === tgtId)?.collections ?? [];
+        return tgtType === 'collection' ? [tgtId] : [];
+      }),
+    );
+    return withDescendants(fleet.collections.map(({ id }) => id).filter((id) => ids.has(id)));
+  };
+  const carrying = listCollections([...byScope.values()].flat());
+  const outline = readOutline(pillar.value);
+  // Joining a referrer's collection gains a host neither a visible pillar nor another minion's generated value.
+  const joinable = outline?.hidden && !outline.generated ? carrying : listCollections([pillar]);
   const rules = fleet.collections.flatMap(({ id, rule }) =>
     rule !== undefined && joinable.has(id) ? [{ id, rule: parseRule(rule) }] : [],
   );
@@ -113,7 +121,7 @@ ${idRuleIds}`;
     };
     for await (const minion of readCandidates(store, pillar, isTrusting)) {
       const { master, id } = minion;
-      const host = { master, id, collections: minion.collections.filter((other) => joinable.has(other)) };
+      const host = { master, id, collections: minion.collections.filter((other) => carrying.has(other)) };
       const withoutId = judge(host, []);
       const verdict = withoutId.deliveries.length > 0 ? withoutId : judge(host, matchById(master, id));
       if (verdict.deliveries.length > 0) yield { minion, ...verdict };
