@@ -78,3 +78,23 @@ test('a deep merge counts only where keys collide, and so do the merge options t
     `${MERGE_OPTIONS_PILLAR} db m1/db-1, m1/db-2`,
   ]);
 });
+
+test('minions with pillars of their own do not each read the secrets that nothing overrides', () => {
+  let reads = 0;
+  const others = Array.from({ length: 50 }, (_, index) => outlined(SHARED, `${SECRET}${index}`, 'x')).map(
+    (record) =>
+      new Proxy(record, {
+        get(target, key) {
+          reads += 1;
+          return Reflect.get(target, key);
+        },
+      }),
+  );
+  const pillars = [...others, outlined('db', SECRET, 'new'), outlined(SHARED, SECRET, 'old')];
+  const countReads = (...own: PillarRecord[]) => {
+    reads = 0;
+    assert.deepEqual(listChanges(...pillars, ...own), [`${SECRET} db m1/db-1, m1/db-2`]);
+    return reads;
+  };
+  assert.equal(countReads(plain('minion_id:db-1;master:m1', 'own', 1n)), countReads());
+});

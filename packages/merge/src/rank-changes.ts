@@ -14,7 +14,7 @@ import type {
   PillarRecord,
 } from '@colonnade/contracts/records';
 import { type Value, valuesEqual } from '@colonnade/value';
-import { getDeliveryWay, withReferencedRecords } from './delivery.ts';
+import { getDeliveryWay, listReferencedNames, withReferencedRecords } from './delivery.ts';
 import { toLayeredPillarKeys } from './layers.ts';
 import { mergeScopes } from './merge-scopes.ts';
 import { createOutlineResolver } from './outlines/resolve.ts';
@@ -29,7 +29,11 @@ type RankedEstate = {
   minions: readonly Minion[];
   pillars: readonly PillarRecord[];
 };
-type ListPillars = (scope: string) => readonly PillarRecord[];
+type ScopeIndex = {
+  byName: ReadonlyMap<string, PillarRecord[]>;
+  /** The scope's references, by the name that they refer to. */
+  byTarget: ReadonlyMap<string, { record: PillarRecord }[]>;
+};
 
 const MAX_LISTED_MINIONS = 10;
 
@@ -39,23 +43,26 @@ const MAX_LISTED_MINIONS = 10;
  */
 export function describeRankChanges({ collections, masters, minions, pillars }: RankedEstate): string[] {
   const tree = createCollectionTree(collections);
-  const byScope = Map.groupBy(pillars, ({ pillarenv }) => pillarenv);
-  const listPillars: ListPillars = (scope) => byScope.get(scope) ?? [];
+  const byScope = indexScopes(pillars);
+  const toIndexes = (scopes: readonly string[]) => scopes.flatMap((scope) => byScope.get(scope) ?? []);
   const changes: { pillar: PillarRecord; minion: Minion }[] = [];
   for (const { id: master, envs } of masters) {
     const secrets = tree.get(master + LOOKUP_COLLECTION_SUFFIX);
     if (secrets === undefined) continue;
     const secretsScope = collectionEnv(secrets.id, secrets.owner);
-    const sharedNames = new Set(listPillars(secretsScope).map(({ name }) => name));
+    const overridesByScope = Map.groupBy(
+      pillars.filter(({ name }) => byScope.get(secretsScope)?.byName.has(name)),
+      ({ pillarenv }) => pillarenv,
+    );
     const findOverrides = (minion: Minion) =>
       [AUTO_ENV, ...envs.map((env) => `${AUTO_ENV},${env}`)].flatMap((pillarenv) => {
         const before = resolveScopes(pillarenv, minion, tree, envs, false).scopes;
         const after = resolveScopes(pillarenv, minion, tree, envs).scopes;
         const promoted = before
           .slice(after.indexOf(secretsScope), before.indexOf(secretsScope))
-          .flatMap(listPillars)
-          .filter(({ name }) => sharedNames.has(name));
-        return promoted.length === 0 ? [] : keepEffective(promoted, minion, { before, after }, listPillars);
+          .flatMap((scope) => overridesByScope.get(scope) ?? []);
+        if (promoted.length === 0) return [];
+        return keepEffective(promoted, minion, { before: toIndexes(before), after: toIndexes(after) });
       });
     const overridesByGroup = new Map<string, Set<PillarRecord>>();
     for (const minion of minions.filter((other) => other.master === master)) {
@@ -75,39 +82,61 @@ export function describeRankChanges({ collections, masters, minions, pillars }: 
   }).sort();
 }
 
+/** Every minion may have pillars of its own, so the work for each must not grow with the size of the shared scopes. */
+function indexScopes(pillars: readonly PillarRecord[]): Map<string, ScopeIndex> {
+  const indexes = new Map<string, ScopeIndex>();
+  for (const [scope, records] of Map.groupBy(pillars, ({ pillarenv }) => pillarenv)) {
+    const references = records.flatMap((record) =>
+      (unlessInvalid(() => listReferencedNames(record)) ?? []).map((target) => ({ record, target })),
+    );
+    indexes.set(scope, {
+      byName: Map.groupBy(records, ({ name }) => name),
+      byTarget: Map.groupBy(references, ({ target }) => target),
+    });
+  }
+  return indexes;
+}
+
 /** Keeps the overrides on which a value depends that differs between the two orders. */
 function keepEffective(
   promoted: readonly PillarRecord[],
   minion: Minion,
-  { before, after }: Record<'before' | 'after', readonly string[]>,
-  listPillars: ListPillars,
+  { before, after }: Record<'before' | 'after', readonly ScopeIndex[]>,
 ): PillarRecord[] {
-  const resolveBefore = createDeliveryResolver(minion, before, listPillars);
-  const resolveAfter = createDeliveryResolver(minion, after, listPillars);
-  const byName = Map.groupBy(after.flatMap(listPillars), ({ name }) => name);
-  const findRecords = (name: string) => byName.get(name) ?? [];
-  const options = promoted.filter(({ name }) => name === MERGE_OPTIONS_PILLAR);
-  const effective = [...byName].flatMap(([name, records]) => {
-    const sources = unlessInvalid(() => withReferencedRecords(records, findRecords)) ?? new Set(records);
-    const causes = promoted.filter((pillar) => sources.has(pillar));
-    if (causes.length + options.length === 0 || valuesEqual(resolveBefore(name), resolveAfter(name)))
-      return [];
-    return causes.length > 0 ? causes : options;
+  const resolveBefore = createDeliveryResolver(minion, before);
+  const resolveAfter = createDeliveryResolver(minion, after);
+  const differs = (name: string) => !valuesEqual(resolveBefore(name), resolveAfter(name));
+  const findReferrers = (name: string) =>
+    after.flatMap(({ byTarget }) => byTarget.get(name) ?? []).map(({ record }) => record);
+  const explained = new Set<string>();
+  const effective = promoted.filter((pillar) => {
+    // This follows the references backward.
+    const dependents = withReferencedRecords([pillar], findReferrers, ({ name }) => [name]);
+    const changed = Array.from(dependents, ({ name }) => name).filter(differs);
+    for (const name of changed) explained.add(name);
+    return changed.length > 0;
   });
-  return [...new Set(effective)];
+  const options = promoted.filter(({ name }) => name === MERGE_OPTIONS_PILLAR);
+  if (options.length === 0) return effective;
+  const names = after.flatMap(({ byName }) => [...byName.keys()]);
+  return names.some((name) => !explained.has(name) && differs(name)) ? [...effective, ...options] : effective;
 }
 
 /** Returns a function that describes what a minion gets or looks up under a name. It is null if that is nothing. */
-function createDeliveryResolver({ master, id }: Minion, scopes: readonly string[], listPillars: ListPillars) {
-  const keys = unlessInvalid(() => toLayeredPillarKeys(mergeScopes(scopes, listPillars))) ?? [];
-  const byName = new Map(keys.map((key) => [key.name, key]));
+function createDeliveryResolver({ master, id }: Minion, scopes: readonly ScopeIndex[]) {
+  const findKey = (name: string) => {
+    const records = [MERGE_OPTIONS_PILLAR, name].flatMap((wanted) =>
+      scopes.flatMap(({ byName }) => byName.get(wanted) ?? []),
+    );
+    return toLayeredPillarKeys(mergeScopes([name], () => records))[0];
+  };
   const facts = buildMinionNameFacts(master, id);
   const options = { facts, grains: 'supposed', assumeGenerated: true } as const;
   const resolveName = (name: string): Value => {
-    const key = byName.get(name);
+    const key = findKey(name);
     const way = key && getDeliveryWay(key);
     if (way === undefined) return null;
-    const { resolve, problems } = createOutlineResolver((other) => byName.get(other), options);
+    const { resolve, problems } = createOutlineResolver(findKey, options);
     const { value } = resolve(name);
     return problems.length === 0 ? [way, value] : null;
   };
