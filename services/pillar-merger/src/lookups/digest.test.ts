@@ -12,9 +12,10 @@ import { planLookup } from './plan.ts';
 const SECRET = 'colonnade_secret/db';
 const DB = 'collection:db;user:ann';
 const SHARED = 'collection:m1.secrets;user:ann';
+const WEB = 'collection:web;user:ann';
 const REQUEST = { master: 'm1', minionId: 'db-1', pillarenv: 'auto', tokenId: undefined };
 const TREE = createCollectionTree(
-  ['db', 'm1.secrets'].map((id) => ({ id, name: id, parentId: undefined, owner: 'ann', tick: 1 })),
+  ['db', 'm1.secrets', 'web'].map((id) => ({ id, name: id, parentId: undefined, owner: 'ann', tick: 1 })),
 );
 const SITE = createMarker('!ref', 'colonnade:grains:site');
 
@@ -28,7 +29,7 @@ const hidden = (name: string, value: Value) => ({
 function createView(scopes: Record<string, PillarRecord[]>, grains = {}, isUnmigrated = false): CachedView {
   return {
     master: () => ({ envs: [] }),
-    minion: (master: string, id: string) => ({ master, id, collections: ['db', 'm1.secrets'] }),
+    minion: (master: string, id: string) => ({ master, id, collections: ['db', 'm1.secrets', 'web'] }),
     inventory: () => ({ facts: { properties: { grains } } }),
     tree: () => TREE,
     scope: (pillarenv: string) => scopes[pillarenv] ?? [],
@@ -61,6 +62,17 @@ test('the digest of unchanged secrets is the one that earlier releases stored', 
       digest(createView(scopes, {}, isUnmigrated)),
       '{"secrets":"352d80db1439286b221d776e93b74aa3"}',
     );
+});
+
+test("the digest changes when a pillar leaves the master's secrets, and so starts to win", () => {
+  const base = [hidden('colonnade_secret/dsn', createMarker('!ref', 'host'))];
+  for (const name of [SECRET, 'host']) {
+    const [own, moved] = [[hidden(name, 'own')], [hidden(name, 'moved')]];
+    assert.notEqual(
+      digest(createView({ base, [DB]: own, [SHARED]: moved })),
+      digest(createView({ base, [DB]: own, [WEB]: moved })),
+    );
+  }
 });
 
 test('the digest follows a visible pillar that has the name of a secret', () => {

@@ -43,13 +43,31 @@ export function digestLookupSecrets(
   const minion = view.minion(master, minionId);
   if (minion === undefined || mergeOrder.every((scope) => listLookupSecrets(view.scope(scope)).length === 0))
     return undefined;
-  // Digests are stored, and follow the order of the memberships. Another order would make every minion `behind`.
-  const { scopes } = resolveScopes(AUTO_ENV, minion, view.tree(), undefined, false);
+  const membershipOrder = resolveScopes(AUTO_ENV, minion, view.tree(), undefined, false).scopes;
+  // Digests are stored, and follow the order of the memberships. Always using the other would make every minion `behind`.
+  const scopes = canRankChangeValue(view, membershipOrder, mergeOrder) ? mergeOrder : membershipOrder;
   const { digest, grainDependent } = summarizeSources(scopes.map(view.scope));
   // Until the migration, a merger of the previous release may compile the same minion.
   if (grainDependent.length === 0 || view.isUnmigrated?.()) return digest;
   return digestValue([digest, resolveSecrets(view, { master, minionId }, mergeOrder, grainDependent)]);
 }
+
+/** The two orders differ only in `MASTER.secrets`, which the merge puts right after `base`. */
+function canRankChangeValue(
+  view: EstateLookup,
+  membershipOrder: readonly string[],
+  [, lowest]: readonly string[],
+): boolean {
+  if (lowest === undefined) return false;
+  return membershipOrder
+    .slice(1, membershipOrder.indexOf(lowest))
+    .some((scope) => shareName([view.scope(lowest), view.scope(scope)]));
+}
+
+const shareName = memoizeByScopes(([first = [], second = []]) => {
+  const names = second.map(({ name }) => name);
+  return pickRecords(first, names).length > 0;
+});
 
 /** Leaves out the scopes that no secret draws on, so that minions share a summary even if they have pillars of their own. */
 function summarizeSources(scopes: readonly Scope[]) {
