@@ -74,7 +74,9 @@ export async function waitForHandover(
 
 /** Nothing may refuse a restore. */
 async function logRankChanges(location: EstateLocation, logger: Logger): Promise<void> {
-  const changes = await readRankInputs(location).then(describeRankChanges, () => []);
+  const changes = await readRankInputs(location)
+    .then(describeRankChanges)
+    .catch(() => []);
   for (const change of changes) logger.warn({ change }, 'the migration changes a value');
 }
 
