@@ -144,6 +144,25 @@ describe('the estate file', () => {
     assert.deepEqual([await countMasterPillars('m1'), await countMasterPillars('1')], [1, 0]);
   });
 
+  test('adds the list of hidden pillars to a file of schema 17, and tells an empty list from none', async () => {
+    const stamp = { events: [], by: 'ada', atMs: 1 };
+    {
+      await using old = await openSqliteStore({ path });
+      const record = { id: 'main', owner: 'ada', owns: [], trusts: [] };
+      await old.write({ ...stamp, mutations: [{ kind: 'repository.put', expect: 'absent', record }] });
+    }
+    {
+      using db = new DatabaseSync(path);
+      db.exec('ALTER TABLE repositories DROP COLUMN hidden_pids; UPDATE meta SET schema_version = 17');
+    }
+    await using store = await openSqliteStore({ path });
+    const { tick, hiddenPids } = (await store.getRepository('main')) ?? assert.fail();
+    assert.equal(hiddenPids, undefined);
+    const applied = { id: 'main', expect: tick, commit: 'c1', comparedTick: tick, hiddenPids: [] };
+    await store.write({ ...stamp, mutations: [{ kind: 'repository.applied', ...applied }] });
+    assert.deepEqual((await store.getRepository('main'))?.hiddenPids, []);
+  });
+
   test('stores that open a new file concurrently all find it migrated, with the same clock', async () => {
     const stores = await Promise.all(Array.from({ length: 6 }, () => openSqliteStore({ path })));
     const clocks = await Promise.all(stores.map(async (store) => (await readSnapshot(store)).clock));

@@ -277,16 +277,17 @@ export const MIGRATIONS: Readonly<Record<number, string | ((db: Db) => void)>> =
   14: (db) => {
     for (const sql of listMissingParts(db)) db.exec(sql);
   },
-  // metadata: see MetadataName. trace: the trace context of the write, as JSON. hidden_pids: a JSON list.
+  // metadata: see MetadataName. trace: the trace context of the write, as JSON.
   15: `
   CREATE TABLE metadata (name TEXT NOT NULL PRIMARY KEY, value TEXT NOT NULL) STRICT;
   ALTER TABLE outbox ADD COLUMN trace TEXT;
-  ALTER TABLE repositories ADD COLUMN hidden_pids TEXT;
   `,
   16: moveHiddenData,
   17: addAbsentGrains,
   // A new estate has no row in meta yet.
   18: `INSERT INTO metadata SELECT '${RANKED_SINCE_KEY}', CAST(tick AS TEXT) FROM meta`,
+  // hidden_pids: a JSON list.
+  19: 'ALTER TABLE repositories ADD COLUMN hidden_pids TEXT',
 };
 
 /** The schema that this release reads and writes. */

@@ -12,8 +12,8 @@ import { listMissingParts } from './sqlite-14.ts';
 /** 0.7.0's schema numbers. No later migration changes the shape of a table that pillar-merger reads. */
 export const UNMIGRATED_SCHEMA = { sqlite: 10, mongodb: 7 } as const;
 const REVIEWS_OFFSET = 2;
-/** The last SQLite migration that changes the shape of tables, and moves no data. */
-const SQLITE_SHAPE_SCHEMA = 15;
+/** The later SQLite migrations that change the shape of tables, and move no data. */
+const SQLITE_SHAPE_MIGRATIONS = [14, 15, 19];
 
 type StoreKind = keyof typeof UNMIGRATED_SCHEMA;
 
@@ -38,7 +38,7 @@ export function canMergeFromFile(db: Db, version: number): boolean {
 
 /** Gives a private copy of a file today's tables, so that its rows can be read. They stay as they are. */
 export function addTodaysTables(db: Db): void {
-  runMigrations(db, UNMIGRATED_SCHEMA.sqlite, SQLITE_SHAPE_SCHEMA);
+  for (const version of SQLITE_SHAPE_MIGRATIONS) runMigrations(db, version - 1, version);
 }
 
 /** Turns a new file that has been filled with unmigrated rows into one that 0.7.0 could have written. */
