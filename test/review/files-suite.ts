@@ -174,6 +174,8 @@ export function testEstateFiles(getStoreEnv: () => Promise<Record<string, string
     git('commit', '--quiet', '--allow-empty', '--message', 'Nothing');
     assert.match(await run('apply estate'), /The files omit 1 hidden pillar.*: vault in base\./u);
     assert.match(await run('plan estate --check', 8), /No changes, but the estate keeps 1 hidden pillar/u);
+    await run('pull complete');
+    assert.match(await run('plan complete --check'), /The files match the estate/u);
     edit('estate/base.yaml', /$/u, 'hidden:\n  vault: {port: 1}\n');
     assert.match(await run('plan estate', 5), /has not been pulled yet/u);
     undo();
