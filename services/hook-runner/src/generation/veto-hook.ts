@@ -1,6 +1,6 @@
 // Tells pillar-api whether a node-ready hook is installed. Mergers read that from the store.
 import { existsSync } from 'node:fs';
-import { rm, writeFile } from 'node:fs/promises';
+import { readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import type { Bus } from '@colonnade/bus';
 import { estateRecordGenerationVerdicts, startCall } from '@colonnade/contracts';
@@ -10,7 +10,10 @@ import { listHooks } from '../run/list-hooks.ts';
 
 export const VETO_HOOK_EVENT = 'policy-generation-node-ready';
 
-/** Exists in the state folder from when the hook is first seen until its removal has been reported. */
+/**
+ * Exists in the state folder from when the hook is first seen until its removal has been reported. It is empty until a
+ * generation has been started for the hook, because the process that first sees it may not be the one that leads.
+ */
 const MARKER_FILE = 'had-node-ready-hook';
 /** By then, the leader has reported a removal that was meant for all runners. */
 const STANDBY_MEMORY_MS = 600_000;
@@ -36,6 +39,7 @@ export function createVetoHookWatch({
     /** The store expects a hook, but this runner has none. Only the leader knows. */
     isLost: false,
     forget: () => rm(marker, { force: true }),
+    recordStarted: () => writeFile(marker, 'started\n').catch(() => {}),
     /** Returns the value of `has_veto_hook`. */
     async look(): Promise<boolean | null> {
       const isInstalled = await listHooks(folder, ignoredSuffixes).then(
@@ -43,14 +47,11 @@ export function createVetoHookWatch({
         () => true,
       );
       const wasInstalled = existsSync(marker);
+      // A full disk must not keep the hook from being reported.
+      if (isInstalled && !wasInstalled) await writeFile(marker, '', { flag: 'a' }).catch(() => {});
+      watch.isNew = isInstalled && (await readFile(marker, 'utf8').catch(() => undefined)) === '';
       if (isInstalled) {
         seenAtMs = performance.now();
-        // A full disk must not keep the hook from being reported.
-        if (!wasInstalled)
-          await writeFile(marker, '').then(
-            () => (watch.isNew = true),
-            () => {},
-          );
         return true;
       }
       if (!wasInstalled) return null;
@@ -92,10 +93,10 @@ export function createVetoHookReporter({ bus, watch, onChanged }: Deps): () => P
     const isStored = reply?.has_veto_hook;
     if (isStored === undefined) return;
     // If an earlier reply was lost, the store already agrees.
-    if (reply?.had_veto_hook !== isStored || confirmed === !isStored || (found && watch.isNew))
+    if (reply?.had_veto_hook !== isStored || confirmed === !isStored || watch.isNew)
       onChanged(isStored ? 'the first node-ready hook' : 'removal of the last node-ready hook');
     confirmed = isStored;
-    watch.isNew = false;
+    if (watch.isNew) await watch.recordStarted();
     watch.isLost = isStored && !found;
     if (found === false) await watch.forget();
     if (!watch.isLost) last = { found, repeatAtMs: performance.now() + REPEAT_MS };

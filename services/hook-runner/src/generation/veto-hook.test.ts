@@ -1,0 +1,37 @@
+import assert from 'node:assert/strict';
+import { mkdir, rm, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { test } from 'node:test';
+import type { Bus } from '@colonnade/bus';
+import { tempDir } from '@colonnade/test-support/temp';
+import { createVetoHookReporter, createVetoHookWatch, VETO_HOOK_EVENT } from './veto-hook.ts';
+
+test('a lost hook that is put back starts one generation, whichever process sees it first', async () => {
+  await using dir = await tempDir('veto-hook');
+  const config = { hooksDir: dir.path, stateDir: dir.path, ignoredSuffixes: [] };
+  const folder = path.join(dir.path, VETO_HOOK_EVENT);
+  const request = async () => ({ had_veto_hook: true, has_veto_hook: true });
+  let generations = 0;
+  const lead = () =>
+    createVetoHookReporter({
+      bus: { request } as unknown as Pick<Bus, 'request'>,
+      watch: createVetoHookWatch(config),
+      onChanged: () => void generations++,
+    });
+  const report = lead();
+  await report();
+  assert.equal(generations, 0);
+
+  await mkdir(folder);
+  await writeFile(path.join(folder, '10-check'), '#!/bin/sh\n', { mode: 0o755 });
+  await createVetoHookWatch(config).lookAsStandby();
+  await report();
+  assert.equal(generations, 1);
+  await lead()();
+  assert.equal(generations, 1, 'a restart starts none');
+
+  await rm(path.join(folder, '10-check'));
+  assert.equal(await createVetoHookWatch(config).look(), false);
+  await rm(folder, { recursive: true });
+  assert.equal(await createVetoHookWatch(config).look(), null);
+});
