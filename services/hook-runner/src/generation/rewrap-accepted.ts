@@ -1,11 +1,20 @@
 // A rewrap changes only the store. An accepted pillar follows it for as long as the minion still has the same secrets.
+import { readFile } from 'node:fs/promises';
+import path from 'node:path';
 import type { Bus } from '@colonnade/bus';
 import { ColonnadeError, ENC_MARKER, hasEncMarker, type SecretSources } from '@colonnade/contracts';
 import type { Value, ValueObject } from '@colonnade/value';
 import { forEachConcurrently } from '../for-each.ts';
 import { formatMinionName } from '../store/touched-targets.ts';
 import { compileMinions, findTouchedMinions } from './compile.ts';
-import { getPolicyFolders, readOrigin, readPolicyDigest, replaceOrigin } from './policy-folders.ts';
+import {
+  getPolicyFolders,
+  ORIGIN_FILE,
+  parseOrigin,
+  readOrigin,
+  readPolicyDigest,
+  replaceOrigin,
+} from './policy-folders.ts';
 
 const FILE_CONCURRENCY = 8;
 
@@ -59,7 +68,11 @@ export async function findOldKeyUse(
   );
   const oldSecrets = new Map<(typeof minions)[number], (Value | undefined)[]>();
   await forEachConcurrently(minions, FILE_CONCURRENCY, async (minion) => {
-    const { sources } = await readOrigin(getPolicyFolders(stateDir, minion.master, minion.id).current);
+    const { current } = getPolicyFolders(stateDir, minion.master, minion.id);
+    const text = await readFile(path.join(current, ORIGIN_FILE)).catch(() => undefined);
+    // Parsing every file of a large estate would outlast the request.
+    if (!kids.some((kid) => text?.includes(kid))) return;
+    const { sources } = parseOrigin(text);
     const old = [...indexByCiphertext(sources)].filter(([, { kid }]) => kids.includes(String(kid)));
     if (old.length > 0)
       oldSecrets.set(
