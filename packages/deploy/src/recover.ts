@@ -1,6 +1,8 @@
-import { ColonnadeError } from '@colonnade/contracts';
+import { ColonnadeError, parseApiTokenId } from '@colonnade/contracts';
 import { compareSecrets, listInstalledCredentials, listLostCaKeys } from './compare-secrets.ts';
 import { listInstalledRootKeyIds } from './credentials.ts';
+import { isAdminTokenReplaced } from './history/compare.ts';
+import { readHostRecords } from './history/host-records.ts';
 import { readInstalledInstances } from './hosts/installed.ts';
 import type { Installation } from './installation.ts';
 import { listLostOperatorFiles, writeOperatorFiles } from './lost-operator-files.ts';
@@ -35,11 +37,14 @@ export async function recoverFilesFromHosts(
       'misconfigured',
       `${secrets.path('root-key')} is the key of another installation: use an empty folder`,
     );
+  const records = await readHostRecords(site);
   const recovered: string[] = [];
   for (const { name, text } of credentials) {
     if (text === undefined || secrets.has(name)) continue;
     // After an interrupted `apply`, some hosts still hold the plain file of a protected key.
     if (secrets.has(`${name}.id`)) continue;
+    // After an interrupted renewal, some hosts still hold a token that `apply` refuses.
+    if (name === 'admin-token' && isAdminTokenReplaced(parseApiTokenId(text), records)) continue;
     secrets.put(name, text);
     recovered.push(name);
   }

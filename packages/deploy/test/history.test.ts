@@ -15,6 +15,7 @@ import {
 } from '../src/history/host-records.ts';
 import { appendRevision, MAX_REVISIONS, parseRevisions, type Revision } from '../src/history/revisions.ts';
 import { type Installation, openInstallation } from '../src/installation.ts';
+import { recoverFilesFromHosts } from '../src/recover.ts';
 import { adviseOnSafeCopy } from '../src/root-key/advice.ts';
 import { generateRootKey, writePrivateFile } from '../src/secrets.ts';
 import { uninstall } from '../src/uninstall.ts';
@@ -29,6 +30,10 @@ const EMPTY: HostRecord = {
 };
 const LOST = /nothing was changed: .*backup restore.*uninstall --delete-data/u;
 const DEBUG = { settings: { all: { LOG_LEVEL: 'debug' } } };
+/** Runs each host's script here, with a folder in place of its root. */
+const SSH_TO_SUBFOLDERS = `#!/bin/sh
+shift $(($# - 2))
+sh -c "$(printf %s "$2" | sed -E "s#sudo -n##; s#([ >])/(etc|var)/#\\1$PWD/$1/\\2/#g")"`;
 
 async function createFolder(t: TestContext) {
   const dir = await tempDir('history');
@@ -76,6 +81,33 @@ test('a folder with an admin token that has been replaced is refused, however lo
   assert.throws(check, /nothing was changed: .*admin-token is out of date.*deploy recover/u);
   revisions = apply(open({}, `0.9.${MAX_REVISIONS}`), revisions);
   assert.doesNotThrow(check, 'a restore has gone back to the time of that token');
+});
+
+test('after an interrupted renewal, recover takes the new admin token, or reports that it is lost', async (t) => {
+  const site = (await createFolder(t))({ hosts: ['a', 'b', 'c'], instances: { 'crypto-kms': 2 } });
+  const { secrets } = site;
+  useSsh(t, site, SSH_TO_SUBFOLDERS);
+  const oldToken = secrets.adminToken();
+  const first = apply(site);
+  secrets.remove('admin-token');
+  const newToken = secrets.adminToken();
+  const history = JSON.stringify(apply(site, first));
+  secrets.remove('admin-token');
+  const install = (host: string, token: string) => {
+    const files = {
+      'history.json': history,
+      'started/crypto-kms': 'digest',
+      'crypto-kms/kms-root-key': secrets.rootKey(),
+      'crypto-kms/bootstrap-token': token,
+    };
+    for (const [name, text] of Object.entries(files))
+      writePrivateFile(path.join(site.dir, host, 'etc/colonnade', name), text);
+  };
+  install('a', oldToken);
+  assert.deepEqual((await recoverFilesFromHosts(site)).lost, ['admin-token']);
+  install('b', newToken);
+  await recoverFilesFromHosts(site);
+  assert.equal(secrets.find('admin-token'), newToken);
 });
 
 test('empty hosts mean lost data only if the folder has been deployed', async (t) => {
@@ -151,11 +183,7 @@ test('a new root key outdates the safe copy, whose other secrets stay useful', a
 
 test('a leftover mark never gives up data that the services have used', async (t) => {
   const site = (await createFolder(t))({ hosts: ['a', 'b', 'c'] });
-  // Runs each host's script here, with a folder in place of its root.
-  const ssh = `#!/bin/sh
-shift $(($# - 2))
-sh -c "$(printf %s "$2" | sed -E "s#sudo -n##; s#([ >])/(etc|var)/#\\1$PWD/$1/\\2/#g")"`;
-  useSsh(t, site, ssh);
+  useSsh(t, site, SSH_TO_SUBFOLDERS);
   const listAfterWriting = async (host: string, file: string, text = '') => {
     writePrivateFile(path.join(site.dir, host, 'etc/colonnade/started', file), text);
     return listPartlyRestoredHosts(await readHostRecords(site));

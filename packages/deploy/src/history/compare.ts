@@ -39,10 +39,14 @@ export function assertDataNotLost(site: Installation, records: readonly HostReco
   );
 }
 
+export function isAdminTokenReplaced(id: string | undefined, records: readonly HostRecord[]): boolean {
+  const replacedIds = getNewestHistory(records).at(-1)?.admin_token_ids?.slice(0, -1) ?? [];
+  return id !== undefined && replacedIds.includes(id);
+}
+
 /** @throws ColonnadeError `misconfigured` if the folder's admin token is one that a renewal has replaced */
 export function assertAdminTokenNotReplaced(site: Installation, records: readonly HostRecord[]): void {
-  const replacedIds = getNewestHistory(records).at(-1)?.admin_token_ids?.slice(0, -1) ?? [];
-  if (!replacedIds.includes(findAdminTokenId(site) ?? '')) return;
+  if (!isAdminTokenReplaced(findAdminTokenId(site), records)) return;
   throw new ColonnadeError(
     'misconfigured',
     `nothing was changed: ${site.secrets.path('admin-token')} is out of date, because that token has been replaced. Delete the file and run "colonnade deploy recover" to get the current one, or add --renew admin-token`,
