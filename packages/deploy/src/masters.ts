@@ -22,6 +22,7 @@ import {
   listInstances,
 } from './installation.ts';
 import { findMasterOptionsFile, getFormerMasterOptionsFile } from './migrations.ts';
+import { isProductionAddress } from './rehearsal.ts';
 import { retryWithProgress } from './retry.ts';
 import { formatRecoverHint } from './secrets.ts';
 import { callApi, fetchAllPages, findApiUrl } from './servers/http.ts';
@@ -40,6 +41,11 @@ const CREDENTIAL_FILES = ['token', 'redis-password', 'users.acl'];
 export async function addMaster(site: Installation, id: string): Promise<string> {
   if (!/^\w[\w.-]*$/u.test(id))
     throw new ColonnadeError('misconfigured', 'a master ID may only contain A-Z a-z 0-9 . _ -');
+  if (site.config.kubernetes && isProductionAddress(site, 'url'))
+    throw new ColonnadeError(
+      'misconfigured',
+      `nothing was changed: this is a rehearsal, but ${site.url} is production's address. Give it its own "url" in colonnade.yaml. If it replaces production, run "colonnade deploy files DIR --production" first`,
+    );
   const { secrets } = site;
   const bridgeKey = findMasterBridgeKey(site, id);
   await recordUnreachableHosts(site);

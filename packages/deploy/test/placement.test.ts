@@ -27,9 +27,12 @@ import {
   listPartsOnHost,
   openInstallation,
 } from '../src/installation.ts';
+import { addMaster } from '../src/masters.ts';
 import type { Service } from '../src/parts.ts';
 import { assertMoveTargetsReachable, buildConfirmationPrompt, type DeploymentPlan } from '../src/plan.ts';
+import { recordProduction } from '../src/rehearsal.ts';
 import { buildManifestGroups } from '../src/runtimes/kubernetes/files.ts';
+import { findApiUrl } from '../src/servers/http.ts';
 import { computeDigest, type FileMap } from '../src/text.ts';
 
 const skip = skipWithoutPrograms('openssl');
@@ -173,6 +176,18 @@ test('warns about a placement that gives up failover or generations, or has more
 test('apply prints the address of a host that is up, unless "url" is set', async (t) => {
   assert.equal(getReachableApiUrl(await createSite(t, THREE_HOSTS, 'a')), 'https://b:8443');
   assert.equal(getReachableApiUrl(await createSite(t, `${THREE_HOSTS}url: https://api`, 'a')), 'https://api');
+});
+
+test("a rehearsal's commands stay away from production's API", async (t) => {
+  const settings = 'url: https://api.invalid\nimage: i\nnotify: cat\n';
+  const production = await createSite(t, `${settings}hosts: [p]`);
+  recordProduction(production);
+  const rehearsal = { ...(await createSite(t, `${settings}hosts: [a]`, 'a')), secrets: production.secrets };
+  assert.equal(await findApiUrl(rehearsal), 'https://a:8443');
+  assert.equal(getReachableApiUrl(rehearsal), 'https://a:8443');
+  assert.equal(await findApiUrl({ ...rehearsal, isProduction: true }), 'https://api.invalid');
+  const inCluster = await createSite(t, `${settings}kubernetes: practice`);
+  await assert.rejects(addMaster({ ...inCluster, secrets: production.secrets }, 'east'), /is a rehearsal/u);
 });
 
 test('doctor tells a runner that missed an apply from one that was changed by hand', { skip }, async (t) => {

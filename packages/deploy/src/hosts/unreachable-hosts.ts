@@ -2,6 +2,7 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { filterReachable, type Installation, listHostsRunningPart } from '../installation.ts';
+import { getClientUrl } from '../rehearsal.ts';
 import { getErrorMessage } from '../text.ts';
 import { runOnHost } from './shell.ts';
 
@@ -44,7 +45,7 @@ export const adviseOnUnreachableHosts = ({ missing }: Installation): string[] =>
 /** The API's address. Unless colonnade.yaml sets `url`, this is the first host that is up. */
 export function getReachableApiUrl(site: Installation): string {
   const [host] = filterReachable(site, site.hosts);
-  return site.config.url || host === undefined ? site.url : `https://${host}:${site.ports.proxy}`;
+  return site.config.url || host === undefined ? getClientUrl(site) : `https://${host}:${site.ports.proxy}`;
 }
 
 async function findUnreachableReason(site: Installation, host: string): Promise<string | undefined> {

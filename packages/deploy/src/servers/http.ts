@@ -14,6 +14,7 @@ import {
   isBootstrapTokenRetired,
   listAddresses,
 } from '../installation.ts';
+import { getClientUrl } from '../rehearsal.ts';
 import { getErrorMessage } from '../text.ts';
 
 const TIMEOUT_MS = 15_000;
@@ -103,9 +104,9 @@ export async function findApiUrl(site: Installation): Promise<string> {
     (await attempt).status === 200 ? attempt : Promise.reject(),
   );
   // Even a proxy without an API gives a more useful error than `url`, which may point to the lost host.
-  const winner = await Promise.any(working).catch(() => Promise.any(attempts).catch(() => site));
+  const winner = await Promise.any(working).catch(() => Promise.any(attempts).catch(() => undefined));
   controller.abort();
-  return winner.url;
+  return winner?.url ?? getClientUrl(site);
 }
 
 /** Like `findApiUrl`, but in Kubernetes it bypasses the ingress, and so needs the cluster's names. */
