@@ -4,6 +4,7 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { createUserNkey } from '@colonnade/bus';
 import { needsMigration, snapshotStore } from '@colonnade/estate-store';
+import { createLogger } from '@colonnade/service-kit';
 import { findFreePort } from '@colonnade/test-support/free-port';
 import { skipWithout } from '@colonnade/test-support/servers';
 import { tempDir } from '@colonnade/test-support/temp';
@@ -11,7 +12,6 @@ import { type BackupManifest, ESTATE_FILE } from '../../packages/deploy/src/back
 import { listBackupRankChanges } from '../../packages/deploy/src/backup/rank-changes.ts';
 import { cleanUpTrialBackup } from '../../packages/deploy/src/backup/trial-cleanup.ts';
 import { type Installation, openInstallation } from '../../packages/deploy/src/installation.ts';
-import { SILENT_LOGGER } from '../../packages/deploy/src/servers/nats.ts';
 import { checkUpgrade } from '../../packages/deploy/src/upgrade/checks.ts';
 import { readPillarApiConfig } from '../../services/pillar-api/src/config.ts';
 import { waitForHandover } from '../../services/pillar-api/src/features/handover.ts';
@@ -95,7 +95,8 @@ test('every kind of upgrade stops for an override that loses, but a restore does
     NATS_URL: `nats://127.0.0.1:${options.exchangePort}`,
     NATS_NKEY_SEED: createUserNkey().seed,
   };
-  await assert.rejects(waitForHandover(readPillarApiConfig(env), SILENT_LOGGER, undefined), {
+  const logger = createLogger({ service: 'pillar-api', level: 'silent' });
+  await assert.rejects(waitForHandover(readPillarApiConfig(env), logger, undefined), {
     message: LISTED,
   });
 

@@ -23,7 +23,9 @@ function getEnvelope(value: Value): ValueObject | undefined {
 }
 
 function indexByCiphertext(sources: SecretSources = []): Map<Value | undefined, ValueObject> {
-  const envelopes = sources.flatMap(({ layers }) => layers.flatMap(({ value }) => getEnvelope(value) ?? []));
+  const envelopes = sources
+    .flatMap(({ layers }) => layers.map(({ value }) => getEnvelope(value)))
+    .filter((envelope) => envelope !== undefined);
   return new Map(
     envelopes.filter(({ ct_b64 }) => ct_b64 !== undefined).map((envelope) => [envelope.ct_b64, envelope]),
   );

@@ -3,6 +3,7 @@ import type { Bus } from '@colonnade/bus';
 import {
   ColonnadeError,
   formatQuantity,
+  formatShortList,
   hooksRequestGeneration,
   startCall,
   toColonnadeError,
@@ -51,8 +52,7 @@ export async function assertGenerationsCanSpare(
       throw new ColonnadeError('unavailable', reason, { cause });
     });
   if (stranded.length === 0) return;
-  const names =
-    stranded.slice(0, MAX_NAMED_MINIONS).join(', ') + (stranded.length > MAX_NAMED_MINIONS ? ', …' : '');
+  const names = formatShortList(stranded, MAX_NAMED_MINIONS);
   throw new ColonnadeError(
     'conflict',
     `${formatQuantity(stranded.length, 'minion still gets', 'minions still get')} a replaced secret that needs an older version, because the hooks have not accepted the change: ${names}. Run "colonnade explain" to see why and fix that, or run "colonnade master set ID --serve live"`,

@@ -67,7 +67,8 @@ test('the digest of unchanged secrets is the one that earlier releases stored', 
 test("the digest changes when a pillar leaves the master's secrets, and so starts to win", () => {
   const base = [hidden('colonnade_secret/dsn', createMarker('!ref', 'host'))];
   for (const name of [SECRET, 'host']) {
-    const [own, moved] = [[hidden(name, 'own')], [hidden(name, 'moved')]];
+    const own = [hidden(name, 'own')];
+    const moved = [hidden(name, 'moved')];
     assert.notEqual(
       digest(createView({ base, [DB]: own, [SHARED]: moved })),
       digest(createView({ base, [DB]: own, [WEB]: moved })),
