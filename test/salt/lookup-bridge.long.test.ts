@@ -12,6 +12,7 @@ import {
   type MinionStatus,
 } from '@colonnade/contracts';
 import type { BridgeClient } from '@colonnade/embedded';
+import { areGenerationsIdle } from '@colonnade/test-support/generations-idle';
 import { unhideInStore } from '@colonnade/test-support/pillar-api/unhide';
 import { soakTest } from '@colonnade/test-support/soak-test';
 import { createEstateWriter, startTestStack, type TestStack } from '@colonnade/test-support/stack';
@@ -163,6 +164,27 @@ test('a rotation changes the policies in its scope, and a rewrap changes none', 
   );
   assert.equal(await readDigest('web-1'), fourth);
   assert.deepEqual(await ask({ secret: 'db/password' }), { 'colonnade_secret/db/password': 'second' });
+});
+
+test('a grain that changes a looked-up value makes its minion behind', async () => {
+  const sendSite = async (site: string) => {
+    const facts = { agent_type: 'salt', os: {}, ips: [], roles: [], properties: { grains: { site } } };
+    await sendImport(JSON.stringify({ kind: 'inventory', master: 'm1', minion_id: 'web-3', facts }));
+  };
+  const lookUp = () => ask({ minion_id: 'web-3', secret: 'local' });
+  await write.minion('m1', 'web-3', []);
+  await sendSite('ber');
+  const outline = { pin: { '!secret': 'x' }, site: { '!ref': 'colonnade:grains:site' } };
+  const place = { tgt_type: 'minion', master: 'm1', minion_id: 'web-3' };
+  await createLookupSecret(world.api, 'local', outline, place);
+  assert.deepEqual(await lookUp(), { 'colonnade_secret/local': { pin: 'x', site: 'ber' } });
+  await readDigest('web-3');
+  await waitFor('the generations', () => areGenerationsIdle(world.api), WAIT);
+  await ask({ minion_id: 'web-3' });
+  await waitFor('the request', async () => (await fetchState('web-3')).state === 'current', WAIT);
+  await sendSite('ams');
+  assert.deepEqual(await lookUp(), { 'colonnade_secret/local': { pin: 'x', site: 'ams' } });
+  await waitFor('the change', async () => (await fetchState('web-3')).state === 'behind', WAIT);
 });
 
 soakTest('no default limit refuses 1,000 new minions with 20 lookups each', async () => {
