@@ -12,9 +12,13 @@ const failWithoutProcess = (): never =>
 
 /** Starts pillar-api or crypto-kms inside the test's process, which is cheaper. They can't be killed or restarted. */
 export const inProcess: typeof startService = async ({ name, logFile, ...options }) => {
-  const env = { ...options.env, [options.portVariable]: '0' };
+  const env: Record<string, string | undefined> = { ...options.env, [options.portVariable]: '0' };
   const destination = { write: (line: string) => appendFileSync(logFile, line) };
-  const logger = createLogger({ service: name, level: 'debug', destination });
+  const logger = createLogger({
+    service: name,
+    level: env.LOG_LEVEL === 'warn' ? 'warn' : 'debug',
+    destination,
+  });
   const running =
     name === 'pillar-api'
       ? await createPillarApi(readPillarApiConfig(env), logger)

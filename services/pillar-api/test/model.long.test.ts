@@ -1,0 +1,3 @@
+import { defineModelTest } from './model/suite.ts';
+
+defineModelTest();

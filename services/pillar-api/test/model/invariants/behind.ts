@@ -1,0 +1,42 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { isDeepStrictEqual } from 'node:util';
+import { mapSecrets, viewMinions } from '../merge.ts';
+import { splitKey } from '../operations/minions.ts';
+import { type Invariant, PATIENCE_MS } from './invariant.ts';
+
+/** Must run before the minions ask for their new values. */
+export const changedMinionsAreBehind: Invariant = (run) => {
+  const { store, seen, send } = run.world;
+  /** Each minion's values when its pillar last compiled. */
+  const compiled = new Map<string, unknown>();
+  return async ({ after, previous, sample, count }) => {
+    const views = viewMinions(after);
+    for (const key of compiled.keys()) if (!(key in views)) compiled.delete(key);
+    const changed = Object.entries(views).flatMap(([key, { auto, collections }]) => {
+      const values = [mapSecrets(auto.values, (text) => text), collections.toSorted()];
+      if (auto.isBroken || isDeepStrictEqual(values, compiled.get(key))) return [];
+      compiled.set(key, values);
+      return key;
+    });
+    if (changed.length === 0) return;
+    // Mergers report requests late, so `behind` alone could be left over from an earlier step.
+    const signal = AbortSignal.timeout(PATIENCE_MS);
+    for (;;) {
+      const eventCount = seen.events.length;
+      const rows = await store.getMinionStates(run.clock.incarnation, changed.map(splitKey));
+      const missed = changed.filter((_, index) => (rows[index]?.changedTick ?? 0) <= previous.tick);
+      if (missed.length === 0) break;
+      assert.ok(!signal.aborted, `the values of ${missed.join(' and ')} changed, but no generation says so`);
+      if (seen.events.length === eventCount) await once(seen.signals, 'event', { signal }).catch(() => {});
+    }
+    for (const key of sample(changed, 1)) {
+      const { body } = await send('lead', {
+        route: 'GET /masters/:master/minions/:id',
+        params: splitKey(key),
+      });
+      assert.notEqual(body.state, 'current', `the values of ${key} changed`);
+      count(`minions ${body.state}`);
+    }
+  };
+};

@@ -1,0 +1,121 @@
+import assert from 'node:assert/strict';
+import { type ExplainResponse, SECRET_MASK } from '@colonnade/contracts';
+import {
+  type Estate,
+  getField,
+  listChangedKeys,
+  MERGE_OPTIONS,
+  parseAddress,
+  SECRETS_COLLECTION,
+} from '../estate.ts';
+import { toScope } from '../execute.ts';
+import { BROKEN, type Merge, mapSecrets, viewMinions } from '../merge.ts';
+import { splitKey } from '../operations/minions.ts';
+import type { Run } from '../run.ts';
+import { findOwner, type User } from '../users.ts';
+import type { Invariant } from './invariant.ts';
+
+/** Asks `explain` about a minion and `impact` about a pillar, preferring those that the step touched. */
+export const explanationsAreTrue: Invariant =
+  (run) =>
+  async ({ before, after, sample, isDue, count }) => {
+    const views = viewMinions(after);
+    const pillars = listChangedKeys(before.pillars, after.pillars).filter(
+      (address) => address in after.pillars,
+    );
+    const scopes = listChangedKeys(before.pillars, after.pillars).map(
+      (address) => parseAddress(address).scope,
+    );
+    const minions = Object.entries(views)
+      .filter(
+        ([key, { auto }]) =>
+          scopes.some((scope) => auto.scopes.includes(scope)) ||
+          String(auto.scopes) !== String(viewMinions(before)[key]?.auto.scopes),
+      )
+      .map(([key]) => key);
+    const chooseUsers = (scope: string) => {
+      const team = findOwner(after, scope);
+      return sample<User>(team === undefined ? ['lead'] : ['lead', team as User, `${team}-lead` as User], 1);
+    };
+    for (const key of sample(isDue(8) ? Object.keys(views) : minions, 1))
+      for (const user of chooseUsers(`minion ${key}`)) {
+        const { master, id } = splitKey(key);
+        const query = { master, minion_id: id };
+        const { status, body } = await run.world.send(user, { route: 'GET /explain', query });
+        assert.ok(status === 200 || (status === 403 && user !== 'lead'), `explain failed: ${body.detail}`);
+        if (status === 200)
+          checkExplanation(run, body, views[key]?.auto as Merge, `explain tells ${user} about ${key}`);
+        count(status === 200 ? 'explanations' : 'withheld explanations');
+      }
+    const candidates = isDue(8) ? Object.keys(after.pillars) : pillars;
+    for (const address of sample(
+      candidates.filter((candidate) => !candidate.startsWith('task')),
+      1,
+    ))
+      for (const user of chooseUsers(parseAddress(address).scope)) {
+        const params = { pid: String(run.stored.get(address)?.pid) };
+        const { status, body } = await run.world.send(user, { route: 'GET /pillars/:pid/impact', params });
+        assert.equal(status, 200, body.detail);
+        const { reached, overrides } = measureImpact(after, address);
+        const told = `impact tells ${user} ${JSON.stringify(body)} about ${address}, which reaches ${reached} and loses on ${overrides}`;
+        assert.equal(body.reached, reached, told);
+        assert.ok(
+          body.overridden <= overrides.length && overrides.length <= body.overridden + (body.withheld ?? 0),
+          told,
+        );
+        for (const { master, minion_id, pillarenv } of body.overrides)
+          assert.ok(overrides.includes(`${master}/${minion_id} to ${toScope(run, pillarenv)}`), told);
+        count('impacts');
+      }
+  };
+
+function checkExplanation(
+  run: Run,
+  { keys, withheld }: ExplainResponse,
+  { layers, values }: Merge,
+  context: string,
+): void {
+  for (const [name, candidates] of layers)
+    assert.ok(
+      keys.some((key) => key.name === name) ||
+        withheld?.names.includes(name) ||
+        (withheld !== undefined &&
+          candidates.every(({ scope }) => scope === `collection ${SECRETS_COLLECTION}`)),
+      `${context} nothing of ${name}`,
+    );
+  for (const { name, winner, value, fields } of keys) {
+    if (name === MERGE_OPTIONS) continue;
+    const told = `${context} that ${name}`;
+    const scope = toScope(run, winner.pillarenv);
+    assert.equal(scope, layers.get(name)?.at(-1)?.scope, `${told} comes from ${scope}`);
+    const expected = values[name];
+    if (expected === undefined) continue;
+    const masked = mapSecrets(expected, () => SECRET_MASK);
+    if (expected === BROKEN)
+      assert.ok(
+        fields?.some(({ fault }) => fault),
+        `${told} is not broken`,
+      );
+    else if (fields === undefined) assert.deepEqual(value, masked, `${told} is ${value}`);
+    else
+      for (const field of fields) {
+        const path = field.path === '' ? [] : field.path.split(':');
+        assert.deepEqual(field.value, getField(masked, path), `${told} has ${JSON.stringify(field)}`);
+      }
+  }
+}
+
+function measureImpact(estate: Estate, address: string) {
+  const { scope, name } = parseAddress(address);
+  const winners = Object.entries(viewMinions(estate)).flatMap(([key, { auto, extras }]) => {
+    const merge = extras[scope] ?? auto;
+    const winner = [...merge.deepNames, MERGE_OPTIONS].includes(name)
+      ? scope
+      : (merge.layers.get(name)?.at(-1)?.scope ?? scope);
+    return merge.scopes.includes(scope) ? { key, winner } : [];
+  });
+  const overrides = winners
+    .filter(({ winner }) => winner !== scope)
+    .map(({ key, winner }) => `${key} to ${winner}`);
+  return { reached: winners.length, overrides };
+}

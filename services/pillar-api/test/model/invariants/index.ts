@@ -1,0 +1,34 @@
+import { accessIsComplete, exposureIsComplete } from './access.ts';
+import { changedMinionsAreBehind } from './behind.ts';
+import { deliveredValues } from './delivered.ts';
+import { effectsAreTrue } from './effects.ts';
+import { explanationsAreTrue } from './explanations.ts';
+import { matchingFilesAreServed } from './files.ts';
+import type { Invariant } from './invariant.ts';
+import { eventsAreExact, writesAreExact } from './pipeline.ts';
+import { protectedMinionsNeedApproval, teamsConstrainNoOthers } from './protection.ts';
+import { secretsGainNoReaders } from './readers.ts';
+
+/** In the order in which they are checked. The later ones trust the model, because the first have compared it. */
+export const INVARIANTS: Record<string, Invariant> = {
+  'a write changes exactly what it says': writesAreExact,
+  'a minion whose value changed is behind': changedMinionsAreBehind,
+  "the delivered values are the model's": deliveredValues,
+  'events announce exactly the changes': eventsAreExact,
+  'effects are true or withheld': effectsAreTrue,
+  'explain and impact are true or withheld': explanationsAreTrue,
+  'files that match give the served values': matchingFilesAreServed,
+  'whoever can obtain a secret is in pillar access': accessIsComplete,
+  'whoever obtained a secret is in exposure': exposureIsComplete,
+  'a secret gains readers only through someone who may reveal it': secretsGainNoReaders,
+  'a protected minion changes only by approval or emergency': protectedMinionsNeedApproval,
+  "no team's step constrains another team": teamsConstrainNoOthers,
+};
+
+/** Returns one invariant along with any that it depends on, or all of them. */
+export function selectInvariants(only: string | undefined): [string, Invariant][] {
+  const needsDeliveries = only !== undefined && INVARIANTS[only] === exposureIsComplete;
+  return Object.entries(INVARIANTS).filter(
+    ([name, invariant]) => (only ?? name) === name || (needsDeliveries && invariant === deliveredValues),
+  );
+}
