@@ -432,6 +432,18 @@ export function defineTeamApprovalTests(prepareEnv?: () => Promise<Record<string
     await deleteUrgently(pid);
   });
 
+  test("a move that only reorders a foreign host's collections counts it as reached", async () => {
+    for (const id of ['first', 'second']) {
+      await sendOk(admin, 'POST /collections', { id, name: id, parent_id: 'web' });
+      await writePillar(admin, id, '', { name: 'winner', value: id });
+    }
+    await putMinion(admin, 'db-ordered', ['first', 'second']);
+    const move = { parent_id: 'second' };
+    const { id } = await sendOk(dev, 'PATCH /collections/first?propose=true', move, IF_MATCH_ANY);
+    assert.equal((await readPlan(lead, id)).withheld, 1);
+    await sendOk(dev, `POST /proposals/${id}/close`);
+  });
+
   test("the deletion of a team's override looks the same whatever the tree's secrets are", async () => {
     const secret = { outline: { '!secret': 'own' }, hidden: true };
     const name = 'colonnade_secret/smtp';

@@ -1,7 +1,7 @@
 // Says which minions and scopes of a comparison a team may see.
 import { collectionEnv, minionEnv, minionTarget, parseEnv, type Rights } from '@colonnade/contracts';
 import type { EstateView } from '@colonnade/estate-store';
-import { AUTO_ENV, BASE_ENV, resolveScopes, withAncestors } from '@colonnade/merge';
+import { AUTO_ENV, BASE_ENV, type CollectionTree, resolveScopes } from '@colonnade/merge';
 import { createMergeAccess } from '../minions/merge-access.ts';
 import { formatMinionKey } from '../minions/reach.ts';
 import type { ComparedMinion } from './affected-minions.ts';
@@ -42,11 +42,11 @@ export async function createEffectsViewer(view: EstateView, rights: Rights, { fl
       after.canRead(minionTarget(minion.id, minion.master))
         ? [...before.listUnreadable(collections[0]), ...after.listUnreadable(collections[1])]
         : [],
-    /** Judges by scopes alone, because whether a pillar changes depends on values that the team can't read. */
+    /** Judges by scopes and their order alone, because whether a pillar changes depends on values that the team can't read. */
     isReached({ minion, collections }: ComparedMinion, changed: ReadonlySet<string>): boolean {
       const [previous, current] = mapBeforeAfter(fleets, ({ tree, envs }, i) => [
         ...collections[i],
-        ...withAncestors(collections[i], tree).map((id) => collectionEnv(id, tree.get(id)?.owner)),
+        ...listSharedScopes(minion.master, collections[i], tree),
         ...(envs.get(minion.master) ?? []),
       ]);
       return (
@@ -62,12 +62,7 @@ export async function createEffectsViewer(view: EstateView, rights: Rights, { fl
       const result =
         unreadableByMemberships.get(key) ??
         mapBeforeAfter(fleets, ({ tree }, i) => {
-          const member = {
-            master: minion.master,
-            id: '',
-            collections: collections[i].filter((id) => tree.get(id)),
-          };
-          const { scopes } = resolveScopes(AUTO_ENV, member, tree);
+          const scopes = listSharedScopes(minion.master, collections[i], tree);
           return findUnreadableScopes(scopes, (scope) => lookupScopes.has(scope));
         });
       unreadableByMemberships.set(key, result);
@@ -76,4 +71,10 @@ export async function createEffectsViewer(view: EstateView, rights: Rights, { fl
     hasUnreadableEnv: ({ minion }: ComparedMinion) =>
       fleets.some(({ envs }) => envs.get(minion.master)?.some((env) => !canReadEnv(env))),
   };
+}
+
+/** Returns the scopes of `auto` in the order of the merge, as they are for any minion with these memberships. */
+function listSharedScopes(master: string, collections: readonly string[], tree: CollectionTree) {
+  const member = { master, id: '', collections: collections.filter((id) => tree.get(id)) };
+  return resolveScopes(AUTO_ENV, member, tree).scopes;
 }
