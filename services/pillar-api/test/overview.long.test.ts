@@ -89,6 +89,14 @@ test('the impact of each pillar agrees with what the merger explains for every m
   }
 });
 
+test("merge options don't count as overridden by those of a later scope", async () => {
+  const { pid } = await write.pillar(ROOT, 'colonnade_merge', { nginx: 'deep' });
+  const inDb = { tgt_type: 'collection', collection_id: 'db' };
+  const later = await write.pillar(inDb, 'colonnade_merge', { users: 'deep' });
+  assert.deepEqual(await get(`/pillars/${pid}/impact`), { reached: 6, overridden: 0, overrides: [] });
+  for (const created of [pid, later.pid]) await write.remove(created);
+});
+
 test('current and past layers include their value and user, and an overridden secret stays masked', async () => {
   const { clock } = await explain('a');
   const { api } = await createToken({ sub: 'deploy', roles: ['editor'] });

@@ -113,7 +113,8 @@ export async function measurePillarImpact(
     const scopes = listScopes(minion);
     const ownIndex = scopes.indexOf(pillar.pillarenv);
     const pillarenv = scopes.slice(ownIndex + 1).findLast(mayCompete);
-    if (ownIndex === -1 || pillarenv === undefined) return;
+    // The merge options of all scopes are combined, name by name.
+    if (ownIndex === -1 || pillarenv === undefined || pillar.name === MERGE_OPTIONS_PILLAR) return;
     const mergeOption = createMergeStrategyLookup(scopes.flatMap((scope) => options.get(scope) ?? []))(
       pillar.name,
     );
