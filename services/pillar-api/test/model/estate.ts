@@ -24,6 +24,8 @@ export type Estate = {
   protections: Record<string, { approvers: string[] }>;
   /** `applied` has the IDs of the pillars in the last applied commit. */
   repositories: Record<string, { applied: string[] }>;
+  /** The IDs of the pillars that were erased along with their history. */
+  purged: Record<string, true>;
 };
 
 export const LOOKUP_PREFIX = 'colonnade_secret/';
@@ -40,6 +42,7 @@ export const EMPTY_ESTATE: Estate = {
   schemas: {},
   protections: {},
   repositories: {},
+  purged: {},
 };
 
 export function copyEstate(estate: Estate): Estate {
@@ -115,7 +118,7 @@ export function getField(value: Value | undefined, path: readonly string[]): Val
 export function rebase<T>(base: T, changed: T, current: T): T {
   if (isDeepStrictEqual(base, changed)) return current;
   if (![base, changed, current].every(isMapping)) return changed;
-  const entries = Object.keys({ ...current, ...changed }).map((key) => [
+  const entries = Object.keys({ ...Object(current), ...Object(changed) }).map((key) => [
     key,
     rebase(Object(base)[key], Object(changed)[key], Object(current)[key]),
   ]);

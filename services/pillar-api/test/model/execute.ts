@@ -105,7 +105,7 @@ async function readStore(run: Run, n: number): Promise<void> {
       run.versions.push({ pid, tick, pillarenv, n, pillar });
   }
   run.stored = stored;
-  run.snapshots.set(n, { tick: clock.tick, estate: run.estate });
+  run.snapshots.set(n, { tick: clock.tick, estate: run.estate, stored });
 }
 
 export function toScope({ taskIds }: Run, pillarenv: string): string {

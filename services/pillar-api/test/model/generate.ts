@@ -1,4 +1,4 @@
-// Chooses steps that will probably succeed, because a refused step proves little. One in ten is left to chance.
+// Chooses steps that will probably succeed, because a refused step proves little. A few are left to chance.
 import { OPERATIONS, type Operation } from '@colonnade/contracts';
 import { createRandom } from '@colonnade/test-support/random';
 import { type Estate, getBranch, listChangedKeys, listMarkers, parseAddress } from './estate.ts';
@@ -6,6 +6,7 @@ import { predict } from './execute.ts';
 import { listNewlyBroken, viewMinions } from './merge.ts';
 import { MODEL_OPERATIONS } from './operations/index.ts';
 import type { Chooser, Draft } from './operations/operation.ts';
+import { TRUSTED_USER } from './operations/reviews.ts';
 import { Inapplicable, need, type Run, type Step, type Way } from './run.ts';
 import { findOwner, listTeamsOf, may, USER_NAMES, type User } from './users.ts';
 
@@ -19,7 +20,9 @@ export function createStepGenerator(run: Run, seed: number): (n: number) => Step
   const random = createRandom(seed);
   const { chance, pick, below } = random;
   const one = <T>(list: readonly T[]) => need(pick(list));
-  const queue: Draft[] = [];
+  // Every other run starts out protected.
+  const protection = { kind: 'protect', args: { id: 'web-prod', approvers: ['lead', 'web-lead'] } };
+  const queue: Draft[] = seed % 2 === 1 ? [protection] : [];
   let count = 0;
 
   function chooseDrafts(): Draft[] {
@@ -56,6 +59,8 @@ export function createStepGenerator(run: Run, seed: number): (n: number) => Step
     const isHeld =
       operation.change !== undefined && draft.kind !== 'applyProposal' && isProbablyHeld(before, after);
     need(isReviewable || !isHeld || chance(0.2));
+    if (isHeld && draft.kind.endsWith('Minion') && chance(0.5))
+      return { ...draft, n, user: TRUSTED_USER, way: 'direct' };
     const ways: Way[] = ['direct'];
     if (isBreaking && draft.kind.endsWith('Pillar')) ways.push('force');
     if (isReviewable && isHeld && chance(0.88))

@@ -14,7 +14,7 @@ import {
 } from './estate.ts';
 
 /** Precedes a resolved string that is secret. A generated value appears in it as `<LABEL>`. */
-export const SECRET = '\0';
+const SECRET = '\0';
 /** The value of a name with a reference that can't be resolved. */
 export const BROKEN = '(broken)';
 

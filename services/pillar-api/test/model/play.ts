@@ -62,6 +62,7 @@ export async function play(
       steps.push(played);
       const result = await executeStep(run, played).catch((error) => {
         if (!(error instanceof Inapplicable)) throw error;
+        return undefined;
       });
       if (result === undefined) {
         steps.pop();

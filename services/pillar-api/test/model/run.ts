@@ -40,7 +40,7 @@ export function createRun(world: World) {
     stored: new Map<string, StoredPillar>(),
     versions: [] as Version[],
     /** The estate after each step that changed it. */
-    snapshots: new Map<number, { tick: number; estate: Estate }>(),
+    snapshots: new Map<number, { tick: number; estate: Estate; stored: Map<string, StoredPillar> }>(),
     /** The open proposals, by the step that made them. */
     proposals: new Map<number, Proposal>(),
     commits: new Map<string, Commit>(),

@@ -13,6 +13,21 @@ import { createStatistics } from './statistics.ts';
 const STEPS_PER_RUN = 400;
 const STEPS = Number(process.env.COLONNADE_TEST_STEPS ?? getCaseCount(4000, STEPS_PER_RUN));
 const SHRINK_MS = Number(process.env.COLONNADE_TEST_SHRINK_MS ?? (isSoakTest ? 300_000 : 60_000));
+/** Without these, an invariant would pass by never applying. */
+const REQUIRED_COMPARISONS = [
+  'deliveries',
+  'minions behind',
+  'effects',
+  'explanations',
+  'impacts',
+  'matching files',
+  'access lists',
+  'exposures',
+  'secrets with new readers or places',
+  "teams' changes",
+  'protected changes by approval',
+  ...(isSoakTest ? ['protected changes by emergency', 'protected changes by trust'] : []),
+];
 
 /** @param prepareEnv returns the settings of an empty store, unless it is SQLite */
 export function defineModelTest(prepareEnv = async (): Promise<Record<string, string>> => ({})): void {
@@ -38,6 +53,9 @@ export function defineModelTest(prepareEnv = async (): Promise<Record<string, st
     for (const line of statistics.summarize()) t.diagnostic(line);
     const { steps, accepted } = statistics.total;
     assert.ok(accepted > 0.6 * steps, 'too many steps were refused to prove much');
+    if (process.env.COLONNADE_TEST_STEPS === undefined)
+      for (const what of REQUIRED_COMPARISONS)
+        assert.ok(statistics.checks.has(what), `no step has led to ${what}`);
   });
 }
 

@@ -17,7 +17,7 @@ const editAndReveal = (limit: Omit<Grant, 'role'>): Grant[] => [
   { role: 'secret-reader', ...limit },
 ];
 
-export const USERS = {
+const USERS = {
   admin: [{ role: 'admin' }],
   editor: [{ role: 'editor' }],
   lead: [{ role: 'viewer' }],

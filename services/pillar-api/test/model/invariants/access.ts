@@ -76,7 +76,7 @@ export const exposureIsComplete: Invariant = (run) => {
     );
     for (const [holder, obtained] of sample(holders, 1)) {
       const { kind, id } = parseScope(holder);
-      const query =
+      const query: Record<string, string> =
         kind === 'user' ? { user: id } : { master: splitKey(id).master, minion_id: splitKey(id).id };
       const expected = secrets
         .filter(({ text }) => obtained.has(text))

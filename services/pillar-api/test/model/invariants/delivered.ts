@@ -66,7 +66,8 @@ function expect({ auto, extras, collections }: MinionView, source: string): Valu
 async function ask(run: Run, minion: string, source: string): Promise<object | string> {
   const { master, id: minionId } = splitKey(minion);
   const { kind, id } = parseScope(source);
-  const pillarenv = { env: `auto,${id}`, task: `auto,task:${run.taskIds.get(id)}` }[kind] ?? 'auto';
+  const extra = kind === 'task' ? `task:${run.taskIds.get(id)}` : id;
+  const pillarenv = extra === '' ? 'auto' : `auto,${extra}`;
   const lookup = isLookupName(source) && { secret: source.slice(LOOKUP_PREFIX.length) };
   const reply = await run.world.bridges[master]?.requestPillar({
     minionId,

@@ -10,7 +10,7 @@ import { protectedMinionsNeedApproval, teamsConstrainNoOthers } from './protecti
 import { secretsGainNoReaders } from './readers.ts';
 
 /** In the order in which they are checked. The later ones trust the model, because the first have compared it. */
-export const INVARIANTS: Record<string, Invariant> = {
+const INVARIANTS: Record<string, Invariant> = {
   'a write changes exactly what it says': writesAreExact,
   'a minion whose value changed is behind': changedMinionsAreBehind,
   "the delivered values are the model's": deliveredValues,

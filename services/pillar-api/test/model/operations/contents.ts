@@ -85,7 +85,11 @@ export function chooseContent({ estate, pick, chance, below, unique }: Chooser, 
       hidden: true,
     };
   if (is('dsn')) {
-    const values = [{ '!secret-text': `\${${password}}@\${host}` }, { password: GENERATE, site }, { site }];
+    const values: Value[] = [
+      { '!secret-text': `\${${password}}@\${host}` },
+      { password: GENERATE, site },
+      { site },
+    ];
     return { value: pick<Value>([...values, { '!secret-ref': 'app:password' }]), hidden: true };
   }
   if (is('files'))

@@ -87,7 +87,7 @@ async function applyCommit(
 ) {
   const pulled = await read({ route: 'GET /estate-files', query: { repository } });
   if (pulled.status !== 200) return pulled;
-  const [{ seen, after: parent }, ...unedited] = pulled.body;
+  const [{ seen }, ...unedited] = pulled.body;
   const records = editFiles(unedited);
   const commit = hash('sha1', String(step.n));
   const drop_generated = edit?.before
@@ -100,7 +100,7 @@ async function applyCommit(
     seen,
     repository,
     commit,
-    after: parent ?? view.applied?.commit,
+    after: view.applied?.commit,
     drop_generated,
   };
   const response = await write({ route: 'POST /estate-files/apply', body: [head, ...records] });
@@ -128,7 +128,10 @@ function applyPillarCommit(
 /** A revert is offered only while nobody has touched the pillar since, because it would otherwise conflict. */
 function findRevertible({ commits, estate }: Run, repository: string) {
   const edit = commits.get(repository)?.edit;
-  return edit && isDeepStrictEqual(estate.pillars[edit.address], edit.after) ? edit : undefined;
+  const getContent = (pillar?: Pillar) => pillar && { ...pillar, id: '' };
+  return edit && isDeepStrictEqual(getContent(estate.pillars[edit.address]), getContent(edit.after))
+    ? edit
+    : undefined;
 }
 
 export const GIT_OPERATIONS = {
@@ -232,9 +235,10 @@ export const GIT_OPERATIONS = {
       repository: one([...run.commits.keys()].filter((id) => findRevertible(run, id))),
     }),
     users: listUsers,
-    change(estate, { repository }, { run }) {
+    change(estate, { repository }, { run, n }) {
       const { address, before } = need(findRevertible(run, repository));
-      commitPillar(estate, { repository, pillar: address }, before);
+      const id = estate.pillars[address]?.id ?? `p${n}`;
+      commitPillar(estate, { repository, pillar: address }, before && { ...before, id });
     },
     perform({ repository }, performer) {
       const { address, before } = need(findRevertible(performer.run, repository));

@@ -62,8 +62,12 @@ export const HISTORY_OPERATIONS = {
     users: () => ['admin', 'editor', 'editor'],
     change(estate, { scope, step }, { run }) {
       for (const pillar of listPillarsIn(estate, scope)) delete estate.pillars[getAddress(pillar)];
-      for (const pillar of listPillarsIn(need(run.snapshots.get(step)).estate, scope))
-        putPillar(estate, pillar);
+      const past = need(run.snapshots.get(step));
+      for (const pillar of listPillarsIn(past.estate, scope)) {
+        const pid = past.stored.get(getAddress(pillar))?.pid;
+        const { id } = need(run.versions.findLast((version) => version.pid === pid)).pillar;
+        if (!(id in estate.purged)) putPillar(estate, { ...pillar, id });
+      }
     },
     async perform({ scope, step }, { run, read, write }) {
       const { pillarenv } = need(run.versions.findLast(({ pillar }) => pillar.scope === scope));
@@ -87,7 +91,10 @@ export const HISTORY_OPERATIONS = {
     checksReferences: true,
     choose: (chooser) => ({ pillar: choosePillar(chooser, (content) => listSecrets(content).length > 0) }),
     users: ADMIN_ONLY,
-    change: (estate, { pillar }) => void (need(estate.pillars[pillar]) && delete estate.pillars[pillar]),
+    change(estate, { pillar }) {
+      estate.purged[need(estate.pillars[pillar]).id] = true;
+      delete estate.pillars[pillar];
+    },
     perform: ({ pillar }, performer) => writeToPillar(performer, 'POST /pillars/:pid/purge', pillar),
   }),
   /** Neither may change what anyone gets, now or after a restore. */

@@ -59,5 +59,6 @@ export type Operation<Args extends object = object> = {
 export const defineOperation = <Args extends object>(operation: Operation<Args>): Operation => operation;
 
 export const IF_MATCH = { 'if-match': '*' };
-export const ifExists = (exists: unknown) => (exists ? IF_MATCH : { 'if-none-match': '*' });
+export const ifExists = (exists: unknown): Record<string, string> =>
+  exists ? IF_MATCH : { 'if-none-match': '*' };
 export const ADMIN_ONLY = (): User[] => ['admin'];

@@ -179,7 +179,7 @@ export const PILLAR_OPERATIONS = {
     async perform({ pillar: address }, { run, step, write }) {
       const pillar = need(run.estate.pillars[address]);
       const { tag, text, path } = need(listSecrets(pillar)[0]);
-      const query = path.length > 0 ? { field: path.join(':') } : {};
+      const query: Record<string, string> = path.length > 0 ? { field: path.join(':') } : {};
       const params = { pid: getPid(run, address) };
       const response = await write({ route: 'POST /pillars/:pid/reveal', params, query });
       if (response.status !== 200) return response;
