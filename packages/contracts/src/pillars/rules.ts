@@ -23,6 +23,13 @@ export function listRuleConditions(rule: CollectionRule): RuleCondition[] {
     : ('all' in rule ? rule.all : rule.any).flatMap(listRuleConditions);
 }
 
+/** Lists the fields that a rule excludes by. A missing field satisfies `absent`, and the negation of any other test. */
+export function listExcludingFields(rule: CollectionRule, isNegated = false): string[] {
+  if ('not' in rule) return listExcludingFields(rule.not, !isNegated);
+  if ('field' in rule) return (rule.op === 'absent') === isNegated ? [] : [rule.field];
+  return ('all' in rule ? rule.all : rule.any).flatMap((part) => listExcludingFields(part, isNegated));
+}
+
 const SUBNET = /^(?:[\d*]+(?:\.[\d*]+){3}|[\da-f]*:[\da-f:]*)\/\d{1,3}$/iu;
 
 /** Warns of patterns that are valid, but were probably meant as subnets. */

@@ -1,6 +1,12 @@
 // A rule treats a grain that the inventory lacks as absent. If nobody looked for that grain, this may add the very
 // minion that the rule was meant to exclude, so that minion gets no pillar.
-import { type CollectionRule, ColonnadeError, type InventoryFacts, isGrainKnown } from '@colonnade/contracts';
+import {
+  type CollectionRule,
+  ColonnadeError,
+  type InventoryFacts,
+  isGrainKnown,
+  listExcludingFields,
+} from '@colonnade/contracts';
 import type { CollectionRecord, MinionRecord } from '@colonnade/contracts/records';
 import { parseValue } from '@colonnade/value';
 import { type CandidateMinion, evaluateRule, matchesRule } from './evaluate.ts';
@@ -65,16 +71,10 @@ function getRuleOnMissingGrains(collection: Collection | undefined): CollectionR
   if (collection?.rule === undefined) return undefined;
   if (!ruleCache.has(collection)) {
     const rule = parseValue(collection.rule) as CollectionRule;
-    ruleCache.set(collection, favorsMissingGrain(rule, false) ? rule : undefined);
+    const excludesByGrain = listExcludingFields(rule).some((field) => getGrainName(field) !== undefined);
+    ruleCache.set(collection, excludesByGrain ? rule : undefined);
   }
   return ruleCache.get(collection);
-}
-
-/** A missing field satisfies `absent`, and the negation of every other operator. */
-function favorsMissingGrain(rule: CollectionRule, isNegated: boolean): boolean {
-  if ('not' in rule) return favorsMissingGrain(rule.not, !isNegated);
-  if ('field' in rule) return getGrainName(rule.field) !== undefined && (rule.op === 'absent') !== isNegated;
-  return ('all' in rule ? rule.all : rule.any).some((part) => favorsMissingGrain(part, isNegated));
 }
 
 /** Lists the unknown grains that the rule's result depends on. */

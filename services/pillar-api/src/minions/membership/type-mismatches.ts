@@ -1,9 +1,9 @@
 // Finds conditions that compare text with a number, which are valid but never equal.
-import { setImmediate } from 'node:timers/promises';
-import type { InventoryFacts, RuleCondition, RuleValue } from '@colonnade/contracts';
+import type { RuleCondition, RuleValue } from '@colonnade/contracts';
 import { getInventoryFact } from '@colonnade/merge';
 import type { Value } from '@colonnade/value';
-import { type Estate, iterateRows } from '../../estate/estate.ts';
+import type { Estate } from '../../estate/estate.ts';
+import { readAllFacts } from './all-facts.ts';
 
 type ValueKind = 'text' | 'a number' | 'other';
 type RuleConditions = { id: string; conditions: readonly RuleCondition[] };
@@ -24,18 +24,9 @@ export async function findTypeMismatches(
   );
   const kinds = new Map<string, Set<ValueKind>>();
   const unresolvedFields = new Set([...byField.keys()].filter(isProperty));
-  async function* readFacts() {
-    yield* incomingFacts;
-    // Yield before each page, or the signal's timer could not fire while SQLite is being read.
-    const rows = iterateRows(async (page) => {
-      await setImmediate(undefined, { signal });
-      return await store.listInventories({}, page);
-    });
-    for await (const { facts } of rows) yield facts;
-  }
-  for await (const facts of unresolvedFields.size === 0 ? [] : readFacts()) {
+  for await (const facts of unresolvedFields.size === 0 ? [] : readAllFacts(store, incomingFacts, signal)) {
     for (const field of unresolvedFields) {
-      const fact = getInventoryFact(field, facts as InventoryFacts);
+      const fact = getInventoryFact(field, facts);
       if (fact === undefined || fact === null) continue;
       const fieldKinds = new Set([
         ...(kinds.get(field) ?? []),

@@ -4,6 +4,7 @@ import { referenceCheck, schemaCheck } from './effects.ts';
 import { likelySecretCheck } from './likely-secrets.ts';
 import { lookupStorageCheck } from './lookup-storage.ts';
 import { lookupCheck } from './lookups.ts';
+import { missingFieldCheck } from './missing-fields.ts';
 import { newReadersCheck } from './new-readers.ts';
 import { orchestrationCheck } from './orchestrations.ts';
 import { valueOutlivingMinionCheck } from './outlived-values.ts';
@@ -32,6 +33,7 @@ export const CHANGE_CHECKS: readonly ChangeCheck[] = [
   unsignableCertificateCheck,
   protectedCertificateNameCheck,
   unknownGrainCheck,
+  missingFieldCheck,
   ruleFieldCheck,
   renamedScopeCheck,
   orchestrationCheck,

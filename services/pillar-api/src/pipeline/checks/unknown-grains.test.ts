@@ -131,3 +131,43 @@ test('an inventory that ends or causes a failure refreshes its minion', async (t
   assert.equal(await listEvents({ properties: { grains: { site: 'ber' } } }), '');
   assert.equal(await listEvents({}), 'minion.updated');
 });
+
+const excludeDmzBy = (field: string) => ({ not: { ...NOT_DMZ.not, field } });
+
+test('a rule cannot exclude by a property that no inventory has', async (t) => {
+  const racked = toInventory('web', { properties: { rack: { row: 4 } } });
+  const { store, importRecords, setRule } = await openEstate(t, [...FLEET, toCollection()]);
+  await importRecords(racked);
+  for (const field of ['properties.site', 'properties.grain.site', 'properties.Site'])
+    for (const rule of [excludeDmzBy(field), { field, op: 'absent' }])
+      await assert.rejects(
+        setRule(rule),
+        /no inventory has this field.*Did you mean properties.grains.site\?/u,
+      );
+  await assert.rejects(setRule(excludeDmzBy('properties.rack.rwo')), /Did you mean properties.rack.row\?/u);
+  await assert.rejects(importRecords(toCollection(excludeDmzBy('properties.zone'))), /no inventory has/u);
+  assert.equal((await store.getCollection('safe'))?.rule, undefined);
+  // A condition that is already stored is still new under `not`.
+  await setRule(excludeDmzBy('properties.site').not);
+  await assert.rejects(setRule(excludeDmzBy('properties.site')), /no inventory has/u);
+});
+
+test('a rule can exclude by a property that is rare, null, restored or already in use', async (t) => {
+  const rule = excludeDmzBy('properties.zone');
+  const { importRecords, setRule } = await openEstate(t, [toCollection(rule)]);
+  await importRecords(...FLEET);
+  await setRule({ all: [rule, { field: 'master', op: 'eq', value: 'm' }] });
+  await importRecords(toInventory('web', { properties: { row: 4, quarantined: null } }));
+  for (const field of ['properties.row', 'properties.quarantined', 'os.name'])
+    await setRule(excludeDmzBy(field));
+  await importRecords(...FLEET, toCollection(rule));
+});
+
+test('a rule that only selects by a field that no inventory has gets a warning', async (t) => {
+  const { estate } = await openEstate(t, [...FLEET, toCollection()]);
+  const preview = async (field: string) =>
+    String((await previewRule(estate, 'ann', 'safe', { field, op: 'exists' })).warnings);
+  assert.match(await preview('properties.site'), /tests properties.site, but no inventory has this field/u);
+  assert.match(await preview('properties.grains.zone'), /no inventory has this field.*inventory_grains/u);
+  assert.doesNotMatch(await preview('properties.grains.site'), /no inventory/u);
+});
