@@ -240,9 +240,18 @@ test('the guess refuses nothing that is already stored, restored, unsealed or se
   await send(`PUT /pillars/${pid}`, { value: { port: 2, tokens: ['b', 'a'] } });
   await send(`PUT /pillars/${pid}`, { value: { port: 3 } });
   await send(`POST /pillars/${pid}/restore`, { tick: clock });
-  await send(`POST /pillars/${pid}/rename`, { name: 'renamed_password' });
+  await send(`POST /pillars/${pid}/rename`, { name: 'renamed_settings' });
   const secret = await create({ name: 'shown_password', value: 'hunter2', is_secret: true });
   await send(`POST /pillars/${secret.pid}/unseal`);
+});
+
+test('the guess refuses a new name that makes a stored value look like a secret', async () => {
+  const { pid } = await create({ value: 'hunter2' });
+  const rename = (name: string, headers = {}) =>
+    sendAs(admin, `POST /pillars/${pid}/rename`, { name }, { ...IF_MATCH_ANY, ...GUESS, ...headers });
+  assert.equal((await rename('root_password')).status, 422);
+  assert.equal((await rename('root_password', { 'colonnade-not-secret': '*' })).status, 200);
+  assert.equal((await rename('admin_password')).status, 200);
 });
 
 test('an import that asks for the guess takes is_secret and an export as answers', async () => {

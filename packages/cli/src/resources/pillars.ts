@@ -5,6 +5,7 @@ import { GENERATED_PILLAR_PREFIX } from '@colonnade/value/outline';
 import { defineApiCommand } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
+import { NOT_SECRET_OPTION } from '../not-secret.ts';
 import type { Session } from '../session.ts';
 import { warnIfConfusableName } from '../terminal/input.ts';
 import { parseTimeOption, TIME_RANGE_OPTIONS, toOptionalList } from '../terminal/option-values.ts';
@@ -154,6 +155,7 @@ export const PILLAR_COMMANDS = [
     ...PILLAR_LOOKUP,
     summary: 'rename a pillar',
     args: { ...PILLAR_ARGUMENT, name: { help: 'the new name' } },
+    options: { ...TARGET_OPTIONS, ...NOT_SECRET_OPTION },
     examples: [['pillar rename motd banner --base', 'by name and target']],
     calls: 'POST /pillars/:pid/rename',
     warning: async (session, pillar, { args: { name } }) =>

@@ -29,8 +29,41 @@ const CASES: [name: string, outline: unknown, paths: string[]][] = [
   ['passwords', { domain: 'hunter2', host: 'Hunter.Two' }, ['domain', 'host']],
   ['nginx', { '~(?i)^(?<head>.*)private_token': '$head' }, []],
   ['colonnade_merge', { app_secrets: 'deep' }, []],
+  [
+    'env',
+    [
+      { name: 'DB_PASSWORD', value: 'Hunter2x9' },
+      { name: 'DB_USER', value: 'app' },
+    ],
+    ['0:value'],
+  ],
+  [
+    'env',
+    [
+      { key: 'API_TOKEN', value: 'Hunter2x9' },
+      { key: 'stage', value: 'prod' },
+    ],
+    ['0:value'],
+  ],
+  [
+    'env',
+    [
+      { name: 'DB_PASSWORD_FILE', value: 'db.txt' },
+      { name: 'Forgot password', value: 'help' },
+    ],
+    [],
+  ],
+  [
+    'env',
+    [
+      { name: 'DB_PASSWORD', value: { '!ref': 'db:password' } },
+      { name: 'SORT_KEY', value: 'age' },
+    ],
+    [],
+  ],
+  ['licenses', [{ key: 'Xk39fjq02LmZ', value: 'gold' }], ['0:key']],
   // Neither the key nor the text gives these away.
-  ['redis', { requirepass: 'hunter2', users: { ann: 'Xk39fjq02LmZ' } }, []],
+  ['redis', { users: { ann: 'Xk39fjq02LmZ' } }, []],
 ];
 
 for (const [name, outline, paths] of CASES)

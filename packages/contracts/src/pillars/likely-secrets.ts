@@ -11,7 +11,7 @@ import {
 } from '@colonnade/value/outline';
 import { matchesGlob } from '../text/globs.ts';
 import { MERGE_OPTIONS_PILLAR } from './merge-options.ts';
-import { looksSecret } from './secret-guess.ts';
+import { looksSecret, namesSecret } from './secret-guess.ts';
 
 /** Asks pillar-api to refuse likely secrets. Without it, `is_secret` alone decides, as in Salt.Box. */
 export const GUESS_SECRETS_HEADER = 'colonnade-guess-secrets';
@@ -25,12 +25,15 @@ export type ReadableScalar = {
   /** Bytes are decoded, and each reference in a template is a slash, which no guessed password contains. */
   text: string;
   hasReferences: boolean;
+  /** The variable's name, if the scalar is a field of a mapping such as `{name: DB_HOST, value: db}`. */
+  pairName: string | undefined;
 };
 
 /** The guess reads every key above a value, so long keys would make it quadratic. */
 const MAX_KEY_LENGTH = 100;
 /** A key that is a regular expression, as in an nginx map, doesn't name its value. */
 const PATTERN_KEY = /^~|\(\?/u;
+const PAIR_NAME = /^[A-Za-z_][\w.-]{0,99}$/u;
 /** Settings that are often kept next to secrets, each with the text that rules out a password. */
 const SETTINGS: readonly (readonly [key: RegExp, text: RegExp])[] = [
   [/(?:rounds|iterations)$/iu, /^\d+$/u],
@@ -41,17 +44,18 @@ const SETTINGS: readonly (readonly [key: RegExp, text: RegExp])[] = [
 /** Lists everything in an outline that a viewer can read, other than its keys, recipes and references. */
 export function listReadableScalars(outline: Value): ReadableScalar[] {
   const scalars: ReadableScalar[] = [];
-  const visit = (value: Value, exactSteps: PathStep[]): void => {
+  const visit = (value: Value, exactSteps: PathStep[], pairName?: string): void => {
     const add = (text: string, hasReferences = false) => {
       const steps = exactSteps.map((step) => (typeof step === 'number' ? '*' : step));
-      scalars.push({ steps, exactSteps, text, hasReferences });
+      scalars.push({ steps, exactSteps, text, hasReferences, pairName });
     };
     const tag = getMarkerTag(value);
     if (value === null) return;
     if (typeof value !== 'object') add(String(value));
     else if (tag === undefined) {
+      const name = Array.isArray(value) ? undefined : getPairName(value as ValueObject);
       for (const [step, member] of Array.isArray(value) ? value.entries() : Object.entries(value))
-        visit(member as Value, [...exactSteps, step]);
+        visit(member as Value, [...exactSteps, step], name);
     } else if (isScalarTag(tag)) {
       const text = String(getMarkerContent(value as ValueObject));
       add(tag === '!binary' ? Buffer.from(text, 'base64').toString() : text);
@@ -66,16 +70,27 @@ export function listReadableScalars(outline: Value): ReadableScalar[] {
   return scalars;
 }
 
+function getPairName({ name, key, value }: ValueObject): string | undefined {
+  const text = name ?? key;
+  return value !== undefined && typeof text === 'string' && PAIR_NAME.test(text) ? text : undefined;
+}
+
 /** @param keys the path to the outline, starting with the pillar's name */
 export function findLikelySecrets(keys: readonly string[], outline: Value): ReadableScalar[] {
   // The keys of the merge options are the names of other pillars, such as `app_secrets`.
   if (keys[0] === MERGE_OPTIONS_PILLAR) return [];
-  return listReadableScalars(outline).filter(({ exactSteps, text, hasReferences }) => {
+  return listReadableScalars(outline).filter(({ exactSteps, text, hasReferences, pairName }) => {
     // Under any key, a template's references may supply the secret.
     if (hasReferences) return looksSecret([], text);
     const names = [...keys, ...exactSteps.filter((step) => typeof step === 'string')]
       .map((key) => key.slice(-MAX_KEY_LENGTH))
       .map((key) => (PATTERN_KEY.test(key) ? '' : key));
+    if (pairName !== undefined) {
+      const field = exactSteps.at(-1);
+      if (field === 'value' && namesSecret(pairName) && looksSecret([pairName], text)) return true;
+      // With a digit, the field `key` may hold a real key.
+      if (field === 'key' && text === pairName && !/\d/u.test(text)) names.pop();
+    }
     const isSetting = SETTINGS.some(([key, form]) => key.test(names.at(-1) ?? '') && form.test(text));
     return looksSecret(isSetting ? [] : names, text);
   });

@@ -3,7 +3,7 @@
 
 // These four patterns expect keys in snake case.
 const SECRET_KEY_NAME =
-  /(passw(or)?d|passphrase|secret|token|credential|psk|(api|priv|private|secret|access|auth|shared)_?key)s?$|(^|_|root|bind|admin)pwd?$/u;
+  /(passw(or)?d|passphrase|secret|token|credential|psk|(api|priv|private|secret|access|auth|shared)_?key)s?$|(^|_|root|bind|admin)pwd?$|(requirepass|masterauth)$/u;
 const SECRET_KEY_HINT =
   /passw|passphrase|secret(?!ar)|token(?!iz)|credential|(api|private)_?key|(^|_|db)(key|pass|pepper|private)$|(auth|nonce|hash|cookie|session|key)_salt$/u;
 const METADATA_KEY_SUFFIX =
@@ -23,11 +23,16 @@ const SECRET_STORE_PATH =
   /^(?!.*[A-Za-z0-9]{16})((kv|kv-?v?[12]|secrets?)(\/[a-z0-9_.-]+){2,}([#:?]\w+)?|(?=(.*\/)?(users|accounts|roles|creds|credentials|passwords|secrets)\/)[a-z][\w.-]*(\/[a-z][\w.-]*){3,}|((ref\+)?vault:(?=.*\/)|(sdb|op):\/\/|arn:aws:(secretsmanager|ssm):)[\w./:#?-]+)$/u;
 /** The argument `key` of a mine function such as grains.get. */
 const GRAIN_NAME = /^([a-z]{1,15}|ipv?[46]|ec2)([_:][a-z]{0,15}\d{0,3})*$/u;
+/** Under `key`, these say which field to look at. */
+const FIELD_NAME = /^(name|id|uid|user(name)?|email|host(name)?|label|title|type)$/u;
 const JOB_SETTING =
   /^(function|name|seconds|minutes|hours|days|when|cron|once(_fmt)?|after|until|range|splay|offset|maxrunning|returner)$/u;
 const SECRET_TEXT = /PRIVATE KEY( BLOCK)?-----|AGE-SECRET-KEY-1|^\$(\d[a-z]?|y|apr1|argon2\w*)\$/u;
+/** The tokens of GitHub, GitLab, Slack and Stripe. */
+const PREFIXED_TOKEN =
+  /\b(gh[pousr]_[A-Za-z0-9]{20}|github_pat_[0-9]\w{20}|glpat-[\w-]{20}|xox[abprs]-[0-9]+-[\w-]{10}|[rs]k_live_[A-Za-z0-9]{20})/u;
 const EMBEDDED_SECRET =
-  /:\/\/(?:\{[^{}/\s]*\}|[^/\s:{])*:([^/\s@]+)@|:\/\/([0-9a-f]{16,})@|(?:password|passwd|pwd|secret|token|api_?key) ?= ?["']?([^\s"'$%{<=/;&][^\s"';&]*)/giu;
+  /:\/\/(?:\{[^{}/\s]*\}|[^/\s:{])*:([^/\s@]+)@|:\/\/([0-9a-f]{16,})@|(?:password|passwd|pwd|secret|token|api_?key) ?= ?["']?([^\s"'$%{<=/;&][^\s"';&]*)|(?:^|\n)(?:requirepass|masterauth) +["']?([^\s"'$%{<][^\s"']*)|authorization["']?: ?["']?(?:bearer|basic|token) (?=[\w.~+/-]{0,20}[0-9=]|[\w.~+/-]{20})([\w.~+/=-]{8,})/giu;
 /** Text that another program replaces with the secret. Forms with a default are left out, because they contain one. */
 const PLACEHOLDER =
   /^(?:[$%#]\{[\w.]+(?::-|:?\?[^{}]*|:[A-Z_]+)?\}|\$\([\w.]+\)|%\(\w+\)s|%s|\{\d?\}|\$?\{\{[^{}'"]+\}\}|<%=[^%'"]+%>|\*{3,})$/u;
@@ -46,11 +51,13 @@ const RANDOM = /^(?=.*\d)((?=.*[A-Za-z])[A-Za-z0-9+/=]{16,}|(?=.*[a-z])(?=.*[A-Z
  * @param keys the path to the scalar, starting with the pillar's name
  */
 export function looksSecret(keys: readonly string[], text: string): boolean {
-  if (SECRET_TEXT.test(text) || hasEmbeddedSecret(text)) return true;
+  if (SECRET_TEXT.test(text) || PREFIXED_TOKEN.test(text) || hasEmbeddedSecret(text)) return true;
   if (isSwitchOrPlaceholder(text)) return false;
   const snakeKeys = keys.map(snakeCase);
   const lastKey = snakeKeys.at(-1) ?? '';
   if (PUBLIC_TEXT.test(text) || SECRET_STORE_PATH.test(text) || NEVER_SECRET.test(lastKey)) return false;
+  if (lastKey === 'key' && FIELD_NAME.test(text)) return false;
+  if (lastKey.endsWith('authorization') && hasEmbeddedSecret(`authorization: ${text}`)) return true;
   if (snakeKeys.some((key) => key.includes('webhook')) && URL_WITH_TOKEN.test(text)) return true;
   const names = snakeKeys.filter((_, index) => !isOnlyJobName(snakeKeys, index));
   if (names.some((key) => SECRET_KEY_NAME.test(key) && !NEVER_SECRET.test(key))) return true;
@@ -63,10 +70,14 @@ export function looksSecret(keys: readonly string[], text: string): boolean {
   return hasHint && RANDOM.test(text);
 }
 
+/** Whether the key leaves no doubt, as `db_password` does. */
+export function namesSecret(key: string): boolean {
+  return SECRET_KEY_NAME.test(snakeCase(key));
+}
+
 function hasEmbeddedSecret(text: string): boolean {
-  const candidates = Array.from(
-    text.matchAll(EMBEDDED_SECRET),
-    ([, inUrl, asUser, assigned]) => inUrl ?? asUser ?? assigned,
+  const candidates = Array.from(text.matchAll(EMBEDDED_SECRET), ([, ...groups]) =>
+    groups.find((group) => group !== undefined),
   );
   return candidates.some((password = '') => !isSwitchOrPlaceholder(password) && !isVariable(password));
 }

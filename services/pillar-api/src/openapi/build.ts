@@ -154,6 +154,7 @@ const OPERATIONS_WITH_NEW_VALUES: readonly string[] = [
   'POST /pillars',
   'PUT /pillars/:pid',
   'PUT /pillars/:pid/outline',
+  'POST /pillars/:pid/rename',
   'POST /tasks',
   'PUT /tasks/template/:tpl_id/defaults',
   'POST /import',

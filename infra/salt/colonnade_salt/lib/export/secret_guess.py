@@ -14,7 +14,7 @@ from ..outline import from_outline, is_marker
 # These four match keys in snake case.
 _HOLDS_SECRETS = re.compile(
     r"(passw(or)?d|passphrase|secret|token|credential|psk|(api|priv|private|secret|access|auth|shared)_?key)s?$"
-    r"|(^|_|root|bind|admin)pwd?$"
+    r"|(^|_|root|bind|admin)pwd?$|(requirepass|masterauth)$"
 )
 _HINTS_AT_SECRET = re.compile(
     r"passw|passphrase|secret(?!ar)|token(?!iz)|credential|(api|private)_?key|(^|_|db)(key|pass|pepper|private)$"
@@ -46,13 +46,23 @@ _POINTER = re.compile(
 )
 # The argument `key` of a mine function such as grains.get.
 _GRAIN_NAME = re.compile(r"([a-z]{1,15}|ipv?[46]|ec2)([_:][a-z]{0,15}[0-9]{0,3})*")
+# Under `key`, these say which field to look at.
+_FIELD_NAME = re.compile(r"name|id|uid|user(name)?|email|host(name)?|label|title|type")
 _JOB_SETTING = re.compile(
     r"function|name|seconds|minutes|hours|days|when|cron|once(_fmt)?|after|until|range|splay|offset|maxrunning|returner"
 )
 _SECRET_TEXT = re.compile(r"PRIVATE KEY( BLOCK)?-----|AGE-SECRET-KEY-1|^\$([0-9][a-z]?|y|apr1|argon2\w*)\$", re.A)
+# The tokens of GitHub, GitLab, Slack and Stripe.
+_PREFIXED_TOKEN = re.compile(
+    r"\b(gh[pousr]_[A-Za-z0-9]{20}|github_pat_[0-9]\w{20}|glpat-[\w-]{20}"
+    r"|xox[abprs]-[0-9]+-[\w-]{10}|[rs]k_live_[A-Za-z0-9]{20})",
+    re.A,
+)
 _EMBEDDED = re.compile(
     r"://(?:\{[^{}/\s]*\}|[^/\s:{])*:([^/\s@]+)@|://([0-9a-f]{16,})@"
-    r"""|(?:password|passwd|pwd|secret|token|api_?key) ?= ?["']?([^\s"'$%{<=/;&][^\s"';&]*)""",
+    r"""|(?:password|passwd|pwd|secret|token|api_?key) ?= ?["']?([^\s"'$%{<=/;&][^\s"';&]*)"""
+    r"""|(?:^|\n)(?:requirepass|masterauth) +["']?([^\s"'$%{<][^\s"']*)"""
+    r"""|authorization["']?: ?["']?(?:bearer|basic|token) (?=[\w.~+/-]{0,20}[0-9=]|[\w.~+/-]{20})([\w.~+/=-]{8,})""",
     re.I,
 )
 # Text that another program replaces with the secret. Forms with a default are left out, because they contain one.
@@ -80,7 +90,7 @@ _CHANGE_OF_CLASS = re.compile(r"[a-z](?=[A-Z0-9])|[A-Z](?=[0-9])|[0-9](?=[A-Za-z
 
 def looks_secret(keys: Sequence[str], text: str) -> bool:
     """``keys`` lead to the scalar, starting with the pillar's name. ``text`` is the scalar as a string."""
-    if _SECRET_TEXT.search(text) or any(embedded_secrets(text)):
+    if _SECRET_TEXT.search(text) or _PREFIXED_TOKEN.search(text) or any(embedded_secrets(text)):
         return True
     if _holds_no_secret(text):
         return False
@@ -88,6 +98,10 @@ def looks_secret(keys: Sequence[str], text: str) -> bool:
     last = words[-1]
     if _is_public(last, text) or _POINTER.fullmatch(text):
         return False
+    if last == "key" and _FIELD_NAME.fullmatch(text):
+        return False
+    if last.endswith("authorization") and any(embedded_secrets(f"authorization: {text}")):
+        return True
     if any("webhook" in word for word in words) and _URL_WITH_TOKEN.match(text):
         return True
     names = (word for at, word in enumerate(words) if not _only_names_job(words, at))

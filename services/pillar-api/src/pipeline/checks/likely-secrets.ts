@@ -14,7 +14,7 @@ import {
   filterChangesByKind,
   type PillarRecordChange,
 } from '../../estate/pipeline-types.ts';
-import { omitStoredScalars, toReadableOutline } from '../../secrets/readable.ts';
+import { getScalarKey, toReadableOutline } from '../../secrets/readable.ts';
 import type { ChangeCheck } from './check.ts';
 
 const MAX_PATHS_LISTED = 10;
@@ -55,13 +55,20 @@ export function findNewLikelySecrets(
   stored: PillarDraft | undefined,
   notSecret: readonly string[],
 ): ReadableScalar[] {
-  // A policy's name and a technique's schema only describe secrets, but a directive's parameters could hold one.
-  const suspects = looksLikeDefinition(name, outline)
-    ? findLikelySecrets([], getDefinitionKind(name) === 'directive' ? outline : null)
-    : findLikelySecrets([name], outline);
-  return omitStoredScalars(suspects, stored).filter(
+  const suspects = findSuspects(name, outline).filter(
     (scalar) => !isListedAsNotSecret(notSecret, name, scalar),
   );
+  if (suspects.length === 0 || stored === undefined) return suspects;
+  // A stored value is a new suspect if only a rename makes it one.
+  const storedKeys = new Set(findSuspects(stored.name, toReadableOutline(stored)).map(getScalarKey));
+  return suspects.filter((scalar) => !storedKeys.has(getScalarKey(scalar)));
+}
+
+function findSuspects(name: string, outline: Value): ReadableScalar[] {
+  // A policy's name and a technique's schema only describe secrets, but a directive's parameters could hold one.
+  return looksLikeDefinition(name, outline)
+    ? findLikelySecrets([], getDefinitionKind(name) === 'directive' ? outline : null)
+    : findLikelySecrets([name], outline);
 }
 
 export function describeLikelySecrets(name: string, suspects: readonly ReadableScalar[]): string {
@@ -82,6 +89,8 @@ function advise(
   if (door === 'task') return `To encrypt it, move it to the file for --secrets. ${keepPlain}`;
   if (door === 'import')
     return `To encrypt it, set is_secret: true (yes in a CSV's secret column), write !secret before it, or name a tree's pillar with --secret. ${keepPlain}`;
+  if (before !== undefined && before.name !== after.name)
+    return `To encrypt it, use "colonnade pillar seal" before you rename it. ${keepPlain}`;
   if (suspects.some(({ steps }) => steps.length > 0))
     return `To encrypt it, mark it with !secret in YAML, or ${before ? 'use "colonnade pillar set --field PATH --secret"' : 'add --secret'}. ${keepPlain}`;
   return before === undefined
