@@ -1,25 +1,45 @@
 // The CLI and the console describe records in everyday words, so a filter accepts those as well as the stored ones.
+import { AUDIT_NOUNS, listActionWordings } from '@colonnade/contracts/audit-sentences';
+import type { ParsedEvent } from './parse-message.ts';
+import { getEventNotes, getEventOutcome, summarizeEvent } from './summarize.ts';
 
-const VERBS_BY_WORD = new Map([
-  ['change', ['update', 'patch']],
-  ['read', ['get']],
-]);
+/** Programs search for these stored verbs, so they match no record that is merely described with them. */
+const EXACT_VERBS = /^(?:create|update|patch|delete|deletecollection|get|list|watch|gap)$/u;
 
-/** Lists the stored verbs that a word may stand for, such as `update` for `Changed`. */
+/** Lists the stored verbs that a word may stand for, such as `update` for `Updated`. */
 export function expandVerb(text: string): string[] {
   const word = text.toLowerCase();
   const stems = word.endsWith('ed') ? [word.slice(0, -1), word.slice(0, -2), word.replace(/ied$/u, 'y')] : [];
-  const words = [word, ...stems];
-  return [...new Set([text, ...words, ...words.flatMap((verb) => VERBS_BY_WORD.get(verb) ?? [])])];
+  return [...new Set([text, word, ...stems])];
 }
 
-/** Lists the stored resources that a word may stand for, such as `pillars/reveal` for `Pillar/reveal`. */
+/** Whether only a record's own verb can match. Each reveal has a record with that verb, besides its request's. */
+export function isExactVerb(text: string): boolean {
+  return EXACT_VERBS.test(text) || expandVerb(text).includes('reveal');
+}
+
+/** Whether the record's description begins with these words, such as `sent` or `put back`. */
+export function isDescribedAs(event: ParsedEvent, text: string): boolean {
+  const record = { ...summarizeEvent(event), notes: getEventNotes(event), ...getEventOutcome(event) };
+  const start = `${text.toLowerCase()} `;
+  return listActionWordings(record).some((wording) => `${wording.toLowerCase()} `.startsWith(start));
+}
+
+/** Lists the stored resources and subresources that a noun may stand for, such as `enrolments` for `Enrollment`. */
 export function expandResource(text: string): string[] {
-  const [resource = '', ...subresource] = text.toLowerCase().replace('enrollment', 'enrolment').split('/');
-  const plural = /(?<!s)s$/u.test(resource) ? resource : toPlural(resource);
-  return [...new Set([text, ...[resource, plural].map((name) => [name, ...subresource].join('/'))])];
+  const [noun = '', ...subresource] = toStoredSpelling(text).replace('enrollment', 'enrolment').split('/');
+  const plural = toPlural(noun);
+  const renamed = [...AUDIT_NOUNS].flatMap(([stored, printed]) =>
+    printed !== 'pillars' && toPlural(toStoredSpelling(printed)) === plural ? stored : [],
+  );
+  const names = [noun, plural, plural.replace(/ies$/u, 'y'), ...renamed];
+  return [...new Set([text, ...names.map((name) => [name, ...subresource].join('/'))])];
+}
+
+function toStoredSpelling(noun: string): string {
+  return noun.toLowerCase().replace(/^the /u, '').replaceAll(' ', '-');
 }
 
 function toPlural(noun: string): string {
-  return `${noun.replace(/(?<![aeiou])y$/u, 'ie').replace(/s$/u, 'se')}s`;
+  return /(?<!s)s$/u.test(noun) ? noun : `${noun.replace(/(?<![aeiou])y$/u, 'ie').replace(/s$/u, 'se')}s`;
 }

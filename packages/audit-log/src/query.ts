@@ -7,10 +7,11 @@ import {
   MINION_ANNOTATION,
   PARENT_REQUEST_ANNOTATION,
   SIGN_IN_ID_ANNOTATION,
+  SUMMARY_ANNOTATION,
   TOKEN_ID_ANNOTATION,
 } from '@colonnade/contracts';
 import type { PillarAliases } from './aliases.ts';
-import { expandResource, expandVerb } from './filter-words.ts';
+import { expandResource, expandVerb, isDescribedAs, isExactVerb } from './filter-words.ts';
 import { buildNeedles, getSegmentNeedle, getStringNeedle, type Needles } from './needles.ts';
 import type { ParsedEvent } from './parse-message.ts';
 import { getCreatedId } from './summarize.ts';
@@ -38,6 +39,8 @@ export type AuditLogQuery = {
 
 type Fields = Readonly<Record<string, unknown>>;
 
+const MINION_RESOURCES: readonly unknown[] = ['minions', 'inventories'];
+
 /** @param aliases the pillars that match `query.name`, whatever a record calls them */
 export function createEventMatcher(
   query: AuditLogQuery,
@@ -56,12 +59,19 @@ export function createEventMatcher(
     isSame(object.namespace, text) ||
     isSame(object.namespace, `collection:${text}`) ||
     isSame(annotations[MINION_ANNOTATION], text) ||
+    isSame(parseSubject(annotations).master, text) ||
     (object.namespace === 'root' && isSame(annotations[ENVIRONMENT_ANNOTATION] ?? 'base', text));
   const hasName = (event: ParsedEvent, object: Fields, annotations: Fields, text: string) =>
     isSame(object.name || getCreatedId(event), text) ||
     isSame(object.name, `${LOOKUP_PILLAR_PREFIX}${text}`) ||
     isSame(annotations[LOOKUP_ANNOTATION], getLookupName(text) ?? text) ||
-    (object.resource === 'minions' && isSame(joinFields(object.namespace, object.name), text));
+    (MINION_RESOURCES.includes(object.resource) && isSame(joinFields(object.namespace, object.name), text)) ||
+    parseSubject(annotations).names.some((subject) => isSame(subject, text));
+  const isExact = verb !== undefined && isExactVerb(verb);
+  const hasVerb = (event: ParsedEvent, object: Fields, text: string) =>
+    verbs.includes(event.verb) ||
+    // An action such as `approve` is a subresource.
+    (!isExact && (verbs.includes(object.subresource) || isDescribedAs(event, text)));
   return (event) => {
     const object = (event.objectRef ?? {}) as Fields;
     const annotations = (event.annotations ?? {}) as Fields;
@@ -73,20 +83,35 @@ export function createEventMatcher(
         auditIDs.includes(annotations[PARENT_REQUEST_ANNOTATION])) &&
       (user === undefined || users.some((candidate) => isSame(candidate?.username, user))) &&
       (tokenId === undefined || hasTokenId(event, tokenId)) &&
-      (verb === undefined ||
-        verbs.includes(event.verb) ||
-        // An action such as `approve` is a subresource. Each reveal already has a record with that verb.
-        (object.subresource !== 'reveal' && verbs.includes(object.subresource))) &&
       (resource === undefined ||
         resources.includes(object.resource) ||
+        // A workload that fetches its pillars addresses none of them, and each secret that it gets has its own record.
+        (object.subresource !== 'pillars' && resources.includes(object.subresource)) ||
         resources.includes(joinFields(object.resource, object.subresource))) &&
       (namespace === undefined || hasNamespace(object, annotations, namespace)) &&
       (name === undefined || hasName(event, object, annotations, name) || aliases?.matches(event) === true) &&
       (cluster === undefined || isSame(annotations[CLUSTER_ANNOTATION], cluster)) &&
       (since === undefined || time >= since) &&
-      (until === undefined || time <= until)
+      (until === undefined || time <= until) &&
+      (verb === undefined || hasVerb(event, object, verb))
     );
   };
+}
+
+/** If a request's path doesn't name its minion or user, the summary does: `minion: m1/n2`, or `user: bob, token: ID`. */
+function parseSubject(annotations: Fields): { names: string[]; master?: string } {
+  const summary = annotations[SUMMARY_ANNOTATION];
+  if (typeof summary !== 'string') return { names: [] };
+  const [, master, id = ''] = /^minion: ([^/]+)\/(.+)$/u.exec(summary) ?? [];
+  if (master !== undefined) return { names: [`${master}/${id}`, id], master };
+  const user = /^user: (.+?)(?:, token: |$)/u.exec(summary)?.[1];
+  return { names: user === undefined ? [] : [user, user.replace(/^token\//u, '')] };
+}
+
+/** Returns the needles for a name that ends its string, or that a summary follows with this separator. */
+function listSummaryNeedles(text: string, separator: string): string[] {
+  const needle = getSegmentNeedle(text);
+  return [needle, needle.replace(/"$/u, separator)];
 }
 
 function joinFields(first: unknown, second: unknown): string | undefined {
@@ -103,14 +128,19 @@ export function buildQueryNeedles(
     auditID && [getSegmentNeedle(stripUrnPrefix(auditID))],
     tokenId && [getSegmentNeedle(tokenId)],
     uid && [getSegmentNeedle(uid)],
-    name && [getLookupName(name) ?? name, ...(aliases?.texts ?? [])].map(getSegmentNeedle),
+    name && [
+      ...listSummaryNeedles(getLookupName(name) ?? name, ','),
+      ...(aliases?.texts ?? []).map(getSegmentNeedle),
+    ],
     user && [getStringNeedle(user)],
     resource &&
       expandResource(resource).map((text) => getSegmentNeedle(text.slice(text.lastIndexOf('/') + 1))),
-    namespace &&
-      (namespace.toLowerCase() === 'base' ? [namespace, 'root'] : [namespace]).map(getSegmentNeedle),
+    namespace && [
+      ...listSummaryNeedles(namespace, '/'),
+      ...(namespace.toLowerCase() === 'base' ? [getSegmentNeedle('root')] : []),
+    ],
     cluster && [getStringNeedle(cluster)],
-    verb && expandVerb(verb).map(getStringNeedle),
+    verb && isExactVerb(verb) && expandVerb(verb).map(getStringNeedle),
   ];
   return criteria.map((texts) => (texts ? buildNeedles(texts, anyCase) : undefined)).find(Boolean);
 }

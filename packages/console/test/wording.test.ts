@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { describeRequest } from '@colonnade/audit';
 import { OPERATIONS } from '@colonnade/contracts';
 import { buildGenerateMarker, createMarker } from '@colonnade/value/outline';
-import { describeAuditAction } from '../../api-client/src/audit-sentences.ts';
+import { describeAuditAction } from '../../contracts/src/audit/sentences.ts';
 import { describeRelativeToShownValue, formatChange } from '../app/lib/changes.ts';
 import { describeEntry, getLastWriteVerb, maskSealedFieldIds } from '../app/screens/activity/wording.ts';
 import { describeChange } from '../app/screens/minion/change-note.ts';

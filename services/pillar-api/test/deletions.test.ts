@@ -9,6 +9,7 @@ import { createApiClient } from '@colonnade/embedded';
 import {
   type ApiWorld,
   assertProblem,
+  readAuditRecords,
   sendPlain,
   startApiWorld,
   toPlainBody,
@@ -69,6 +70,13 @@ for (const { kind, credentials, fields } of [
   });
 }
 
+async function countDeletionRecords(tokens: readonly { id?: unknown }[]): Promise<number[]> {
+  const deletions = (await readAuditRecords(world.bus)).filter(
+    ({ verb, objectRef }) => verb === 'delete' && objectRef?.resource === 'tokens',
+  );
+  return tokens.map(({ id }) => deletions.filter(({ objectRef }) => objectRef?.name === id).length);
+}
+
 test("deleting a master ends its inventory tokens permanently, and nobody else's", async () => {
   for (const id of ['gone', 'stays']) await post('/masters', { id });
   const own = await post('/tokens', { sub: 'inventories', inventories_of: 'gone' });
@@ -76,6 +84,7 @@ test("deleting a master ends its inventory tokens permanently, and nobody else's
   const shared = await post('/tokens', { sub: 'inventories', roles: ['editor'] });
   assert.equal((await remove('/masters/gone')).status, 204);
   assert.equal(await fetchStatus(own), 401);
+  assert.deepEqual(await countDeletionRecords([own, other, shared]), [1, 0, 0]);
   await post('/masters', { id: 'gone' });
   const successor = await post('/tokens', { sub: 'inventories', inventories_of: 'gone' });
   // An inventory token that works is still not allowed to read.
@@ -99,6 +108,7 @@ test('revoking a user deletes their own tokens, but not those of programs or of 
   const { api_tokens, api_tokens_deleted } = await post('/revocations', { sub: 'ann' });
   assert.deepEqual([listIds(api_tokens_deleted), listIds(api_tokens)], [[ann.id, named.id], [program.id]]);
   assert.deepEqual(listIds((await post('/revocations', { sub: 'ann' })).api_tokens), [program.id]);
+  assert.deepEqual(await countDeletionRecords([ann, named, program]), [1, 1, 0]);
   const namesake = await world.createToken(['viewer'], 'ann');
   const statuses = await Promise.all([ann, named, program, similar, namesake].map(fetchStatus));
   assert.deepEqual(statuses, [401, 401, 200, 200, 200]);
@@ -107,6 +117,23 @@ test('revoking a user deletes their own tokens, but not those of programs or of 
   await assert.rejects(apiBus.request(kmsDeleteGrantKey, request, startCall(30_000)), {
     code: 'unauthorized',
   });
+});
+
+test('a revocation refuses a name that is known only in another letter case', async () => {
+  const revoke = (sub: string) => sendPlain(world.admin, 'POST', '/revocations', { sub });
+  const bob = await world.createToken(['viewer'], 'bob');
+  await world.createToken(['viewer'], 'token/cy');
+  for (const name of ['Bob', 'CY']) {
+    const response = await revoke(name);
+    assertProblem(response, 422, 'unprocessable');
+    assert.match(
+      String(toPlainBody(response).detail),
+      new RegExp(`did you mean ${name.toLowerCase()}\\?`, 'u'),
+    );
+  }
+  const namesake = await world.createToken(['viewer'], 'Bob');
+  assert.equal((await revoke('Bob')).status, 201);
+  assert.deepEqual(await Promise.all([bob, namesake].map(fetchStatus)), [200, 401]);
 });
 
 test('a master that cannot be deleted because it has minions keeps its credentials', async () => {

@@ -140,7 +140,8 @@ test('a scoped role can ask for the protections and the repository above its col
 test("a revocation counts the sign-ins, deletes the user's token and warns about an unknown name", async () => {
   const leaver = await signIn('contractor', 'web');
   const tool = await createToken(admin, 'token/contractor', 'viewer');
-  for (const name of ['Contractor', 'contractor@example.com']) {
+  assert.equal((await pipe(admin, 'revocation create --user Contractor')).code, 7);
+  for (const name of ['contracter', 'contractor@example.com']) {
     const { code, stderr } = await pipe(admin, `revocation create --user ${name}`);
     assert.equal(code, 0);
     assert.match(stderr, /^warning: no sign-in.*did you mean contractor\?$/mu);

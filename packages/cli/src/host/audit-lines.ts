@@ -1,6 +1,6 @@
-import { formatAuditAction } from '@colonnade/api-client/audit-sentences';
 import { getEventNotes, getEventOutcome, type ParsedEvent, summarizeEvent } from '@colonnade/audit-log';
 import { DRY_RUN_ANNOTATION, MINION_ANNOTATION, PARENT_REQUEST_ANNOTATION } from '@colonnade/contracts';
+import { formatAuditAction } from '@colonnade/contracts/audit-sentences';
 import { escapeLine } from '../terminal/escape.ts';
 import type { Output } from '../terminal/output.ts';
 import type { Column } from '../terminal/table.ts';

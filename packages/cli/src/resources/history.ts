@@ -1,5 +1,5 @@
 import type { OperationResponse } from '@colonnade/api-client';
-import { formatScopeName } from '@colonnade/api-client/audit-sentences';
+import { formatScopeName } from '@colonnade/contracts/audit-sentences';
 import { isMapping, orderedEntries, stringifyOrdered, toOrderedObject, type Value } from '@colonnade/value';
 import { buildValueChangeDisplay, escapeName, formatDiffLine } from '@colonnade/value/changes';
 import { formatOutline, isMarker, valueToOutline } from '@colonnade/value/outline';

@@ -113,8 +113,7 @@ export const MASTER_COMMANDS = [
   }),
   defineApiCommand('master delete', {
     summary: 'delete a master that has no minions, and revoke its tokens',
-    details:
-      'The master’s Redis user is not deleted; remove it with ACL DELUSER. Its inventory tokens remain too; revoke them with "token delete".',
+    details: 'Its inventory tokens are deleted too. Its Redis user is not; remove it with ACL DELUSER.',
     args,
     examples: [['master delete salt-west --yes', 'without asking']],
     confirmation: ({ id }) => `delete master ${id}`,

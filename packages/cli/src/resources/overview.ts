@@ -1,5 +1,4 @@
 import type { OperationResponse } from '@colonnade/api-client';
-import { formatAuditAction } from '@colonnade/api-client/audit-sentences';
 import { toCondensedReport } from '@colonnade/api-client/condensed-health';
 import {
   AUDIT_OUTCOME_KINDS,
@@ -10,6 +9,7 @@ import {
   MINION_STATES,
   OPTIONAL_SERVICES,
 } from '@colonnade/contracts';
+import { formatAuditAction } from '@colonnade/contracts/audit-sentences';
 import { describeRemovedSetting } from '@colonnade/contracts/handover';
 import { defineApiCommand } from '../api-command.ts';
 import { defineCommand } from '../command.ts';

@@ -5,7 +5,7 @@ import { searchAudit } from './search.ts';
 
 const SEARCH_MS = 2000;
 
-/** Returns the users who have a recent record. It serves only warnings, so it gives up if the log is slow or absent. */
+/** Returns the users who have a recent record. It only helps to check a name, so it gives up if the log is slow or absent. */
 export async function findAuditedUsers(
   bus: Pick<Bus, 'request'>,
   users: readonly string[],
@@ -19,4 +19,15 @@ export async function findAuditedUsers(
     if (page.items.length > 0) found.add(user);
   }
   return found;
+}
+
+/** Returns how a recent record spells this user's name, in any letter case. It gives up like `findAuditedUsers`. */
+export async function findAuditedSpelling(
+  bus: Pick<Bus, 'request'>,
+  user: string,
+  call: CallContext,
+): Promise<string | undefined> {
+  const query = { user, any_case: true, limit: 1 };
+  const page = await searchAudit(bus, query, withNewDeadline(SEARCH_MS, call)).catch(() => undefined);
+  return page?.items.find((item) => item.user.toLowerCase() === user.toLowerCase())?.user;
 }

@@ -13,3 +13,10 @@ export function suggestUserName(name: string, tokens: readonly ApiTokenRecord[])
     ? 'it must be exactly what "colonnade whoami" shows them'
     : `did you mean ${similar}?`;
 }
+
+/** Returns how a sign-in or an API token spells this user's name, in any letter case. */
+export function findTokenSpelling(name: string, tokens: readonly ApiTokenRecord[]): string | undefined {
+  return tokens
+    .flatMap((token) => (isRevocation(token) ? [] : [token.sub, token.sub.replace(/^token\//u, '')]))
+    .find((known) => known.toLowerCase() === name.toLowerCase());
+}

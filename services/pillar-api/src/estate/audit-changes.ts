@@ -11,8 +11,9 @@ import {
   REASON_ANNOTATION,
   RESTORED_ANNOTATION,
   RESULT_ANNOTATION,
+  SUMMARY_ANNOTATION,
 } from '@colonnade/contracts';
-import type { PillarRecord } from '@colonnade/estate-store';
+import type { ApiTokenRecord, PillarRecord } from '@colonnade/estate-store';
 import { getCurrentAnnotation } from './audit-annotations.ts';
 import type { RecordChange } from './pipeline-types.ts';
 
@@ -51,6 +52,16 @@ export function recordWorkloadRead(pillar: PillarRecord): void {
     objectRef: buildPillarObjectRef(pillar, 'reveal'),
     ...buildScopeAnnotations(pillar.pillarenv),
   });
+}
+
+/** Adds a record for each token that the current request ended along with something else. */
+export function recordTokenDeletions(tokens: readonly ApiTokenRecord[]): void {
+  for (const { id, sub } of tokens)
+    recordAuditChange({
+      verb: 'delete',
+      objectRef: { resource: 'tokens', name: id },
+      annotations: { [SUMMARY_ANNOTATION]: `user: ${sub}` },
+    });
 }
 
 /** Adds a stored change to the current request's audit record. */

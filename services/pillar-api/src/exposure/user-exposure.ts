@@ -126,7 +126,8 @@ function addAliases({ tokens, names, position }: Search, name: string): void {
 async function readCreatedTokens(search: Search): Promise<string | undefined> {
   const { user, tokens, names, position, results } = search;
   const page = await readAudit(search, { resource: 'tokens', verb: 'create', kind: 'change' });
-  for (const { user: creator, uid, notes } of page?.items.toReversed() ?? []) {
+  for (const { user: creator, resource, uid, notes } of page?.items.toReversed() ?? []) {
+    if (resource.split('/')[0] !== 'tokens') continue;
     const name = tokens.find(({ id }) => id === uid)?.sub ?? /^user: (.+)$/u.exec(notes?.summary ?? '')?.[1];
     position.isKnown ||= name === user || creator === user;
     if (!(names.has(creator) || isTokenNamedAfter(name, names)) || (name !== undefined && names.has(name)))

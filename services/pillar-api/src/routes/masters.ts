@@ -11,6 +11,7 @@ import {
 } from '@colonnade/contracts';
 import { type MasterHostStatus, type MasterRecord, parseMasterHosts } from '@colonnade/estate-store';
 import type { Principal } from '../auth/authenticate.ts';
+import { recordTokenDeletions } from '../estate/audit-changes.ts';
 import type { Estate } from '../estate/estate.ts';
 import { buildMasterEvent } from '../estate/estate-events.ts';
 import type { Actor } from '../estate/pipeline-types.ts';
@@ -120,9 +121,9 @@ export function masterRoutes({ estate, kms, config, telemetry, dateGuard }: Rout
         }),
       ),
     ),
-    implement(
-      'DELETE /masters/:id',
-      masters.remove(
+    implement('DELETE /masters/:id', async (input) => {
+      const tokens = await estate.store.listTokens();
+      const remove = masters.remove<typeof input>(
         async (master, { principal, call }) => {
           const { id, tick: expect, tokenIds } = master;
           const minions = await estate.store.listMinions({ master: id }, { after: undefined, limit: 1 });
@@ -141,8 +142,11 @@ export function masterRoutes({ estate, kms, config, telemetry, dateGuard }: Rout
             'delete its minions and then the master, or create a token with POST /masters/{id}/tokens';
           return toPartialDeleteError(error, 'its tokens were revoked, but the master still exists', advice);
         },
-      ),
-    ),
+      );
+      const result = await remove(input);
+      recordTokenDeletions(tokens.filter(({ inventoriesOf }) => inventoriesOf === input.params.id));
+      return result;
+    }),
     // A master can have several tokens, so that one can be replaced without downtime.
     implement('POST /masters/:id/tokens', async (input) => {
       const { principal, body, call } = input;

@@ -2,13 +2,14 @@ import { type CallContext, ColonnadeError, missingRecordErrorOptions } from '@co
 import type { ApiTokenRecord } from '@colonnade/estate-store';
 import { isKnownToKms, toUserName } from '@colonnade/identity';
 import { withdrawProposals } from '../approvals/withdraw.ts';
-import { findAuditedUsers } from '../audit/known-users.ts';
+import { findAuditedSpelling, findAuditedUsers } from '../audit/known-users.ts';
 import { expireToken, isTokenLive, type TokenDraft } from '../auth/api-token.ts';
 import type { Principal } from '../auth/authenticate.ts';
 import { findPersonCredentials, listOwnApiTokens, type PersonCredentials } from '../auth/person.ts';
 import { buildRevocationRecord, isRevocation, type RevocationTarget } from '../auth/revocations.ts';
-import { suggestUserName } from '../auth/similar-users.ts';
+import { findTokenSpelling, suggestUserName } from '../auth/similar-users.ts';
 import { recordAuditSummary } from '../estate/audit-annotations.ts';
+import { recordTokenDeletions } from '../estate/audit-changes.ts';
 import type { BookkeepingMutation, Estate } from '../estate/estate.ts';
 import { readOpenProposals } from '../estate/stored-proposals.ts';
 import { findLeftBehind } from '../exposure/left-behind.ts';
@@ -50,6 +51,7 @@ export function revocationRoutes({
       const ownTokens = (person ? listOwnApiTokens(person, tokens, isKnown) : []).filter(
         (token) => !isRetiredBootstrapToken(token),
       );
+      if (person && !isKnown && ownTokens.length === 0) await refuseOtherCase(bus, record.sub, tokens, call);
       const ownIds = new Set(ownTokens.map(({ id }) => id));
       const isLive = (token: ApiTokenRecord) => isTokenLive(token, nowMs);
       if (person) recordAuditSummary([`user: ${record.sub}`, ...ownIds].join(', token: '));
@@ -87,6 +89,7 @@ export function revocationRoutes({
           ...buildExpiredTokenDeletions(otherRevocations, dateGuard.trustedNowMs() ?? 0),
         ],
       );
+      recordTokenDeletions([...ownTokens, ...signIns.filter(isLive)]);
       await deleteEndedTokens({ estate, kms }, principal, ownTokens, call);
       await removeSignInsFromKms(kms, principal, signIns, call);
       const view = toRevocationView(record);
@@ -152,6 +155,22 @@ async function isKnownUser(
 ): Promise<boolean> {
   if (identities.length + signIns.length > 0 || apiTokens.some(({ sub }) => sub === user)) return true;
   return (await findAuditedUsers(bus, [user], call)).has(user);
+}
+
+/** @throws ColonnadeError `unprocessable` if this unknown name is a known one in another letter case */
+async function refuseOtherCase(
+  bus: RouteDeps['bus'],
+  user: string,
+  tokens: readonly ApiTokenRecord[],
+  call: CallContext,
+): Promise<void> {
+  const known = findTokenSpelling(user, tokens) ?? (await findAuditedSpelling(bus, user, call));
+  if (known === undefined || known === user) return;
+  throw new ColonnadeError(
+    'unprocessable',
+    `nothing was revoked, because no sign-in or token names the user ${user}, and letter case counts; did you mean ${known}?`,
+    { field: 'sub' },
+  );
 }
 
 function toPutMutation(record: TokenDraft, stored: readonly ApiTokenRecord[]): BookkeepingMutation {

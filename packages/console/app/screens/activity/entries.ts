@@ -1,7 +1,7 @@
-import { describeAuditAction, withoutProposalId } from '@colonnade/api-client/audit-sentences';
 import type { OperationRequest } from '@colonnade/api-client/operations';
 import type { AuditEntry, PillarView } from '@colonnade/contracts';
 import { describeAuditCoverage } from '@colonnade/contracts/audit-coverage';
+import { describeAuditAction, withoutProposalId } from '@colonnade/contracts/audit-sentences';
 import { DAY_MS } from '@colonnade/contracts/time';
 import { isGeneratedPillarName } from '@colonnade/value/outline';
 import { callApi, type ListItem } from '../../api/client.ts';

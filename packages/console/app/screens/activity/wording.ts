@@ -1,5 +1,5 @@
 // Words an activity entry from the pillar's history, which knows more than an audit record or the pillar itself.
-import { describeMove } from '@colonnade/api-client/audit-sentences';
+import { describeMove } from '@colonnade/contracts/audit-sentences';
 import { getVersionVerb } from '@colonnade/value/changes';
 import { MASK } from '../../lib/values.ts';
 

@@ -1,7 +1,8 @@
-// Describes audit records in plain English, for the CLI and the console. This file also runs in the browser.
-import type { AuditEntry, ErrorReason } from '@colonnade/contracts';
-import { parseEnv } from '@colonnade/contracts/pillarenv';
+// Describes audit records in plain English, for the CLI, the console and searches. This file also runs in the browser.
 import { formatName } from '@colonnade/value/json';
+import type { ErrorReason } from '../error-reasons.ts';
+import { parseEnv } from '../pillars/pillarenv.ts';
+import type { AuditEntry } from './search.ts';
 
 type AuditAction = Pick<AuditEntry, 'kind' | 'verb' | 'resource' | 'name' | 'uri' | 'status'> &
   Partial<Pick<AuditEntry, 'namespace' | 'cluster' | 'reason' | 'notes' | 'outcome' | 'facts'>>;
@@ -59,7 +60,7 @@ const ACTION_SEGMENTS = new Set([
   'unseal',
 ]);
 /** Readable names for resources and subresources whose API names are not everyday words. */
-const NOUNS = new Map(
+export const AUDIT_NOUNS = new Map(
   Object.entries({
     audit: 'the audit log',
     auditevents: 'audit records',
@@ -79,7 +80,7 @@ const NOUNS = new Map(
  * Phrases for requests that the rules above would describe badly, keyed by verb and resource. `*` is replaced by the
  * record's name.
  */
-const PHRASES = new Map(
+export const AUDIT_PHRASES = new Map(
   Object.entries({
     'create inventories': 'send an inventory',
     'create generations': 'begin a generation',
@@ -119,6 +120,7 @@ const PHRASES = new Map(
     'create pillars/purge-history': 'purge the history of *',
     'generate pillars/generated': 'generate values',
     'create proposals/acknowledge': 'acknowledge emergency *',
+    'create revocations': 'revoke access',
     'create services/dead-letters': 'replay dead letters of service *',
     'delete services/dead-letters': 'discard dead letters of service *',
     'create services/enrolments': 'create an enrollment for service *',
@@ -193,6 +195,13 @@ export function describeAuditAction(rawRecord: AuditAction): AuditSentence {
   const object = phrase.endsWith('*') ? (resource === '' ? uri : name) : '';
   const location = describeLocation(record);
   return { action, object, where: location && ` in ${location}`, rest };
+}
+
+/** Lists the ways to say what a record did: as it is printed, and in the base form and past tense, whatever its outcome. */
+export function listActionWordings(record: AuditAction): string[] {
+  const [verb = '', ...words] = buildActionPhrase(record).split(' ');
+  const plainWordings = [verb, toPastTense(verb)].map((form) => [form, ...words].join(' '));
+  return [describeAuditAction(record).action, ...plainWordings];
 }
 
 function getLookedUpName({ resource, uri }: AuditAction): string | undefined {
@@ -281,7 +290,7 @@ function buildActionPhrase(record: AuditAction): string {
   if (resource === 'inventories' && verb !== 'list' && !record.uri.startsWith('/inventories'))
     return `${getActionVerb(record)} the inventory of *`;
   // crypto-kms records its part of `create keys/undestroy` with the verb `key.undestroy`.
-  const phrase = PHRASES.get(`${verb === `key.${subresource}` ? 'create' : verb} ${record.resource}`);
+  const phrase = AUDIT_PHRASES.get(`${verb === `key.${subresource}` ? 'create' : verb} ${record.resource}`);
   if (phrase !== undefined) return phrase;
   const action = getActionVerb(record);
   if (resource === '') return `${action} *`;
@@ -313,7 +322,7 @@ function toPastTense(verb: string): string {
 }
 
 function toReadableNoun(word: string): string {
-  return NOUNS.get(word) ?? word;
+  return AUDIT_NOUNS.get(word) ?? word;
 }
 
 function toSingular(noun: string): string {

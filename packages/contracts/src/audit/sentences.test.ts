@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { formatAuditAction } from './audit-sentences.ts';
+import { formatAuditAction } from './sentences.ts';
 
 test("a device's poll is not described as a sign-in", () => {
   const record = { verb: 'create', resource: 'sign-in', name: '', uri: '/sign-in' };
