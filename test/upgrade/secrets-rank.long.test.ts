@@ -4,7 +4,6 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { createUserNkey } from '@colonnade/bus';
 import { needsMigration, snapshotStore } from '@colonnade/estate-store';
-import { createLogger } from '@colonnade/service-kit';
 import { findFreePort } from '@colonnade/test-support/free-port';
 import { skipWithout } from '@colonnade/test-support/servers';
 import { tempDir } from '@colonnade/test-support/temp';
@@ -13,6 +12,7 @@ import { listBackupRankChanges } from '../../packages/deploy/src/backup/rank-cha
 import { cleanUpTrialBackup } from '../../packages/deploy/src/backup/trial-cleanup.ts';
 import { type Installation, openInstallation } from '../../packages/deploy/src/installation.ts';
 import { checkUpgrade } from '../../packages/deploy/src/upgrade/checks.ts';
+import { createLogger } from '../../packages/service-kit/src/index.ts';
 import { readPillarApiConfig } from '../../services/pillar-api/src/config.ts';
 import { waitForHandover } from '../../services/pillar-api/src/features/handover.ts';
 import { type Site, startSite } from './stored/site.ts';
