@@ -4,6 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { after, before, test } from 'node:test';
+import { LIMITS } from '@colonnade/contracts';
 import { runInProcess } from '@colonnade/test-support/cli/in-process';
 import {
   type ApiUser,
@@ -421,6 +422,37 @@ export function defineTeamApprovalTests(prepareEnv?: () => Promise<Record<string
     }
     await sendOk(dev, `POST /proposals/${id}/close`);
     await deleteUrgently(pid);
+  });
+
+  test("the paths that don't fit in a plan are only those that the team may read", async () => {
+    const buildValue = (host: string) => ({
+      ...Object.fromEntries(Array.from({ length: LIMITS.diffChanges + 1 }, (_, i) => [`k${i}`, host])),
+      host,
+    });
+    const inProd = { tgt_type: 'collection', collection_id: 'web-prod' };
+    const { pid } = await createUrgently({ ...inProd, name: 'big', value: buildValue('old') });
+    const outline = { '!ref': 'big:host' };
+    const referrers = [
+      await createUrgently({
+        ...IN_SECRETS,
+        name: 'colonnade_secret/dsn',
+        outline: { host: outline, password: { '!secret': 'db-value' } },
+        hidden: true,
+      }),
+      await createUrgently({ tgt_type: 'root', env: 'stage', name: 'staged', outline }),
+    ];
+    const proposed = { value: buildValue('new') };
+    const { id } = await sendOk(dev, `PUT /pillars/${pid}?propose=true`, proposed, IF_MATCH_ANY);
+    const readRoots = async (user: ApiUser) => {
+      const { effects, more_paths } = await readPlan(user, id);
+      const shown = ((effects as JsonRow).changes as JsonRow[]).map((row) => String(row.path));
+      const paths = [...shown, ...(more_paths as string[])];
+      return [...new Set(paths.map((path) => path.split(':')[0]))].sort();
+    };
+    assert.deepEqual(await readRoots(boss), ['big', 'lookup of colonnade_secret/dsn', 'staged']);
+    assert.deepEqual(await readRoots(lead), ['big']);
+    await sendOk(dev, `POST /proposals/${id}/close`);
+    for (const created of [...referrers, { pid }]) await deleteUrgently(created.pid);
   });
 
   test('a host whose own value decides is not counted as reached', async () => {

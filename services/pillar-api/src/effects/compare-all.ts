@@ -266,15 +266,18 @@ function compareMinion(
 }
 
 function notifyWatcher(
-  { watcher, exactComparer }: ComparisonRun,
+  run: ComparisonRun,
   member: ComparedMinion,
   outcomes: PillarComparison[],
   ownScope?: BeforeAfter<ScopePillars>,
   grains?: BeforeAfter<ValueObject>,
 ): void {
+  const { watcher, exactComparer, viewerMask } = run;
   if (exactComparer === undefined || !watcher?.shouldWatch(member)) return;
   const groups = exactComparer.getGroups(member.collections, member.minion.master);
-  watcher.add(member, outcomes, exactComparer.compare(groups, ownScope, grains));
+  const exact = exactComparer.compare(groups, ownScope, grains);
+  // A plan lists the paths of the exact rows if it has no room for all of its own.
+  watcher.add(member, outcomes, viewerMask?.maskOutcomes({ member, groups, ownScope }, exact, run) ?? exact);
 }
 
 function listCollections(members: readonly ComparedMinion[]): string[] {
