@@ -64,6 +64,7 @@ describe('the console of a team member', { skip: browserSkipReason, timeout: 900
     ]);
     await tab.page.getByRole('option', { name: 'web', exact: true }).click();
     await tab.waitForText('Gains 4 pillars');
+    await tab.waitForText('Not shown: the hidden pillars of m1.secrets');
     await submit();
     await tab.waitForText('web-4 was registered on m1.');
   });
@@ -74,6 +75,7 @@ describe('the console of a team member', { skip: browserSkipReason, timeout: 900
     await tab.waitForText('web-prod requires 1 approval from the group web.');
     await tab.waitForText('Managed in git by web-files.');
     await walker.open('minions/m1/web-2');
+    await tab.waitForText('Not shown: the hidden pillars of m1.secrets');
     await tab.button('New pillar').click();
     await tab.waitForText('Managed in git by web-files.');
     await tab.button('Cancel').click();

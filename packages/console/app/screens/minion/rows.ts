@@ -50,6 +50,7 @@ export function buildCurrentRows(
   for (const change of relevantChanges) {
     // A rename or move also removes the pillar from its old location.
     for (const location of change.op === 'move' && change.previous ? [change, change.previous] : [change]) {
+      if (!rows.has(location.name) && mayBeWithheld(current.withheld, location.name)) continue;
       const row = rows.get(location.name) ?? buildMissingRow(location.name);
       const minRank = row.isMerged ? 0 : Math.max(0, getRank(row.layers[0]));
       if (changed.has(row.name) || getRank(location) < minRank) continue;
