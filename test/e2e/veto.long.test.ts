@@ -8,7 +8,7 @@ import { areGenerationsIdle } from '@colonnade/test-support/generations-idle';
 import { createEstateWriter, startTestStack, type TestStack } from '@colonnade/test-support/stack';
 import { waitForVetoHook } from '@colonnade/test-support/veto-hook';
 import { waitFor } from '@colonnade/test-support/wait-for';
-import { fromPlain, toPlain } from '@colonnade/value';
+import { fromPlain, parseValue, stringifyOrdered, toPlain } from '@colonnade/value';
 import { createLookupSecret } from '../salt/lookup-secrets.ts';
 
 const WAIT = { limitMs: 120_000, everyMs: 200 };
@@ -236,6 +236,37 @@ test('a runner that has lost its hooks lifts no veto, and catches up once they a
   assert.doesNotMatch(JSON.stringify(await get('/health')), advice);
   await write.update(workers, 999n);
   await waitForState('web-1', true);
+});
+
+test('mappings, references and secret fields are served as they were accepted', async () => {
+  const bridge = world.bridge(await world.addMaster('shapes'));
+  const own = { tgt_type: 'minion', master: 'shapes', minion_id: 'web-1' };
+  const fetchText = async (pillarenv: string) => {
+    const reply = await bridge.requestPillar({ minionId: 'web-1', pillarenv, ttlMs: 20_000 });
+    return reply.ok ? stringifyOrdered(reply.pillar) : assert.fail(reply.error.message);
+  };
+  await write.minion('shapes', 'web-1', ['web']);
+  await write.pillar(own, 'workers', 2n);
+  const mapping = parseValue('{"z":1.0,"10":[{"b":"é","a":null}],"2":1e300}');
+  const plain = await write.pillar(own, 'plain', mapping);
+  await write.pillar(own, 'sealed', mapping, true);
+  const outline = { z: { '!secret': 'field' }, a: { '!ref': 'plain:z' } };
+  await world.api.call('POST', '/pillars', { ...own, name: 'mixed', outline });
+  const accepted = await waitFor(
+    'the pillar',
+    async () => {
+      const text = await fetchText('auto');
+      assert.match(text, /"mixed":\{"z":"field","a":1\.0\}/u);
+      return (await areGenerationsIdle(world.api)) ? text : undefined;
+    },
+    WAIT,
+  );
+  const acceptedBase = await fetchText('base');
+  await write.update(plain.pid, fromPlain({ z: 2, workers: 999 }));
+  assert.deepEqual([await fetchText('auto'), await fetchText('base')], [accepted, acceptedBase]);
+  await world.api.call('PUT', '/masters/shapes', { ...SETTINGS, serve: 'live' }, ANY);
+  await write.update(plain.pid, mapping);
+  await waitUntilIdle();
 });
 
 test('serve: live opts out, is exported, and makes health say what the minions receive', async () => {
