@@ -238,6 +238,17 @@ test('a runner that has lost its hooks lifts no veto, and catches up once they a
   await waitForState('web-1', true);
 });
 
+test('serve: live opts out, is exported, and makes health say what the minions receive', async () => {
+  const readExport = async () => await (await world.api.stream('GET', '/export')).text();
+  assert.doesNotMatch(await readExport(), /serve"?:/u);
+  await world.api.call('PUT', '/masters/m1', { ...SETTINGS, serve: 'live' }, ANY);
+  await world.api.call('PUT', '/masters/m1', SETTINGS, ANY);
+  assert.partialDeepStrictEqual(await ask(), { workers: 999 });
+  assert.match(await readExport(), /serve"?: ?"?live/u);
+  const advice = /minions of m1 still receive vetoed values.*--serve generation/u;
+  await waitFor('the advice', async () => advice.test(JSON.stringify(await get('/health'))), WAIT);
+});
+
 test('mappings, references and secret fields are served as they were accepted', async () => {
   const bridge = world.bridge(await world.addMaster('shapes'));
   const own = { tgt_type: 'minion', master: 'shapes', minion_id: 'web-1' };
@@ -267,17 +278,6 @@ test('mappings, references and secret fields are served as they were accepted', 
   await world.api.call('PUT', '/masters/shapes', { ...SETTINGS, serve: 'live' }, ANY);
   await write.update(plain.pid, mapping);
   await waitUntilIdle();
-});
-
-test('serve: live opts out, is exported, and makes health say what the minions receive', async () => {
-  const readExport = async () => await (await world.api.stream('GET', '/export')).text();
-  assert.doesNotMatch(await readExport(), /serve"?:/u);
-  await world.api.call('PUT', '/masters/m1', { ...SETTINGS, serve: 'live' }, ANY);
-  await world.api.call('PUT', '/masters/m1', SETTINGS, ANY);
-  assert.partialDeepStrictEqual(await ask(), { workers: 999 });
-  assert.match(await readExport(), /serve"?: ?"?live/u);
-  const advice = /minions of m1 still receive vetoed values.*--serve generation/u;
-  await waitFor('the advice', async () => advice.test(JSON.stringify(await get('/health'))), WAIT);
 });
 
 test('removing the last hook releases what it rejected', async () => {
