@@ -53,11 +53,12 @@ export async function maskExplanation(
 function omitOverriddenScopes(key: Key, scopes: ReadonlySet<string>): Key {
   const overrode = key.overrode.filter(({ pillarenv }) => !scopes.has(pillarenv));
   if (overrode.length === key.overrode.length) return key;
-  const { merge, paths, ...rest } = key;
-  if (overrode.length === 0 || merge === undefined) return { ...rest, overrode };
-  const omit = ({ path, from }: NonNullable<Key['paths']>[number]) => ({
-    path,
-    from: from.filter((scope) => !scopes.has(scope)),
+  const omit = <Part extends { from: string[] }>(part: Part): Part => ({
+    ...part,
+    from: part.from.filter((scope) => !scopes.has(scope)),
   });
-  return { ...key, overrode, ...(paths && { paths: paths.map(omit) }) };
+  const { merge, paths, ...rest } = key;
+  const masked = { ...rest, overrode, ...(key.fields && { fields: key.fields.map(omit) }) };
+  if (overrode.length === 0 || merge === undefined) return masked;
+  return { ...masked, merge, ...(paths && { paths: paths.map(omit) }) };
 }
