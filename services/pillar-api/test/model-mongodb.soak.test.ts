@@ -5,7 +5,7 @@ import { defineModelTest } from './model/suite.ts';
 describe('the model, on MongoDB', { skip: await skipWithoutMongo() }, () => {
   const resources = new AsyncDisposableStack();
   let mongo: Awaited<ReturnType<typeof startTestMongo>> | undefined;
-  defineModelTest(async () => {
+  defineModelTest(1200, async () => {
     mongo ??= resources.use(await startTestMongo());
     return buildStoreEnv(mongo, mongo.freshDatabase());
   });

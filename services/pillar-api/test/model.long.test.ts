@@ -1,3 +1,3 @@
 import { defineModelTest } from './model/suite.ts';
 
-defineModelTest();
+defineModelTest(4000);

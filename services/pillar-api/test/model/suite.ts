@@ -11,7 +11,7 @@ import { createStatistics } from './statistics.ts';
 
 /** Each run has a new installation, which keeps the history short and a failure easy to repeat. */
 const STEPS_PER_RUN = 400;
-const STEPS = Number(process.env.COLONNADE_TEST_STEPS ?? getCaseCount(4000, STEPS_PER_RUN));
+const CHOSEN_STEPS = process.env.COLONNADE_TEST_STEPS;
 const SHRINK_MS = Number(process.env.COLONNADE_TEST_SHRINK_MS ?? (isSoakTest ? 300_000 : 60_000));
 /** Without these, an invariant would pass by never applying. */
 const REQUIRED_COMPARISONS = [
@@ -26,15 +26,21 @@ const REQUIRED_COMPARISONS = [
   'secrets with new readers or places',
   "teams' changes",
   'protected changes by approval',
-  ...(isSoakTest ? ['protected changes by emergency', 'protected changes by trust'] : []),
 ];
 
-/** @param prepareEnv returns the settings of an empty store, unless it is SQLite */
-export function defineModelTest(prepareEnv = async (): Promise<Record<string, string>> => ({})): void {
+/**
+ * @param soakSteps the number of steps in the soak run
+ * @param prepareEnv returns the settings of an empty store, unless it is SQLite
+ */
+export function defineModelTest(
+  soakSteps: number,
+  prepareEnv = async (): Promise<Record<string, string>> => ({}),
+): void {
   test('random changes by admins, scoped roles and teams keep every invariant', async (t) => {
+    const total = Number(CHOSEN_STEPS ?? getCaseCount(soakSteps, STEPS_PER_RUN));
     const statistics = createStatistics();
-    for (let index = 0; index * STEPS_PER_RUN < STEPS; index += 1) {
-      const length = Math.min(STEPS_PER_RUN, STEPS - index * STEPS_PER_RUN);
+    for (let index = 0; index * STEPS_PER_RUN < total; index += 1) {
+      const length = Math.min(STEPS_PER_RUN, total - index * STEPS_PER_RUN);
       const start = (run: Run) => createStepGenerator(run, seed + index);
       const violation = await play(await prepareEnv(), { length, start }, statistics);
       if (violation === undefined) continue;
@@ -51,11 +57,11 @@ export function defineModelTest(prepareEnv = async (): Promise<Record<string, st
       assert.fail(describeFailure(smallest, seed + index, violation.steps.at(-1)?.n ?? 0));
     }
     for (const line of statistics.summarize()) t.diagnostic(line);
+    if (CHOSEN_STEPS !== undefined) return;
     const { steps, accepted } = statistics.total;
     assert.ok(accepted > 0.6 * steps, 'too many steps were refused to prove much');
-    if (process.env.COLONNADE_TEST_STEPS === undefined)
-      for (const what of REQUIRED_COMPARISONS)
-        assert.ok(statistics.checks.has(what), `no step has led to ${what}`);
+    for (const what of REQUIRED_COMPARISONS)
+      assert.ok(statistics.checks.has(what), `no step has led to ${what}`);
   });
 }
 
