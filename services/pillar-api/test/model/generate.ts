@@ -20,7 +20,7 @@ export function createStepGenerator(run: Run, seed: number): (n: number) => Step
   const random = createRandom(seed);
   const { chance, pick, below } = random;
   const one = <T>(list: readonly T[]) => need(pick(list));
-  // Every other run starts out protected.
+  // Every other run begins by trying to protect a collection.
   const protection = { kind: 'protect', args: { id: 'web-prod', approvers: ['lead', 'web-lead'] } };
   const queue: Draft[] = seed % 2 === 1 ? [protection] : [];
   let count = 0;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { isDeepStrictEqual } from 'node:util';
 import { COLLECTIONS_PILLAR_PATH, type Effects, SECRET_MASK } from '@colonnade/contracts';
-import type { Value } from '../estate.ts';
+import { isMapping, type Value } from '../estate.ts';
 import { BROKEN, type Merge, mapSecrets, viewMinions } from '../merge.ts';
 import type { Report } from '../operations/operation.ts';
 import { isScoped } from '../users.ts';
@@ -54,6 +54,15 @@ function listUntoldMinions({ user, source, body, before, after }: Report) {
       const name = row.path.replace(/:.*/u, '');
       if (row.path === COLLECTIONS_PILLAR_PATH || [from, to].some(({ values }) => values[name] === BROKEN))
         continue;
+      // The model ignores the order of keys. A row about that has the whole mapping, which must be the new one.
+      const isReordered =
+        isMapping(row.before) &&
+        isMapping(row.after) &&
+        isDeepStrictEqual(
+          row.after,
+          mapSecrets(to.values[row.path] ?? null, () => SECRET_MASK),
+        );
+      if (isReordered) continue;
       // Nothing records that two encryptions of a whole secret are equal.
       const isReencrypted = row.secret === 'changed' && !expected.has(row.path) && hasWholeSecret(from, to);
       if (isReencrypted) continue;
