@@ -6,7 +6,7 @@ import type { ServiceVitals } from '@colonnade/contracts';
 import { createVitalsReader } from '@colonnade/service-kit/vitals';
 import type { HookRunnerConfig } from './config.ts';
 import { HOOK_EVENT_NAMES, HOOK_EVENTS } from './run/hook-events.ts';
-import { listHooks } from './run/list-hooks.ts';
+import { listHooks, NOT_EXECUTABLE_FAULT } from './run/list-hooks.ts';
 import { findMisplacedHooks } from './run/misplaced-hooks.ts';
 import { findAccidentallySkippedHooks } from './run/skipped-hooks.ts';
 
@@ -53,7 +53,10 @@ function createHooksInspector({ hooksDir, ignoredSuffixes }: Config): () => Prom
     const enabled = await Promise.all(
       hooks.map(async ({ name, file }) => [event, name, await readDigest(file).catch(() => '')]),
     );
-    const skipped = await findAccidentallySkippedHooks(folder, ignored);
+    const skipped = [
+      ...hooks.filter(({ fault }) => fault === NOT_EXECUTABLE_FAULT).map(({ name }) => name),
+      ...(await findAccidentallySkippedHooks(folder, ignored)),
+    ];
     return { enabled, skipped: skipped.map((name) => ({ file: `${event}/${name}`, meant: event })) };
   };
   return async () => {

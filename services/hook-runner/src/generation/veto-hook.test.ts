@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
-import { mkdir, rm, writeFile } from 'node:fs/promises';
+import { chmod, mkdir, rename, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
 import type { Bus } from '@colonnade/bus';
 import { tempDir } from '@colonnade/test-support/temp';
+import { listHooks } from '../run/list-hooks.ts';
 import { createVetoHookReporter, createVetoHookWatch, VETO_HOOK_EVENT } from './veto-hook.ts';
 
 test('a lost hook that is put back starts one generation, whichever process sees it first', async () => {
@@ -34,4 +35,31 @@ test('a lost hook that is put back starts one generation, whichever process sees
   assert.equal(await createVetoHookWatch(config).look(), false);
   await rm(folder, { recursive: true });
   assert.equal(await createVetoHookWatch(config).look(), null);
+});
+
+test('a hook that loses its execute bit fails, unlike one that is disabled or emptied', async () => {
+  await using dir = await tempDir('veto-hook');
+  const ignoredSuffixes = ['.disabled'];
+  const watch = createVetoHookWatch({ hooksDir: dir.path, stateDir: dir.path, ignoredSuffixes });
+  const folder = path.join(dir.path, VETO_HOOK_EVENT);
+  const [check, other] = [path.join(folder, '10-check'), path.join(folder, '20-accept')];
+  await mkdir(folder);
+  await writeFile(path.join(folder, 'README.md'), '# Hooks\n');
+  await writeFile(check, '#!/bin/sh\nexit 1\n', { mode: 0o755 });
+  assert.equal(await watch.look(), true);
+  await chmod(check, 0o644);
+  assert.equal(await watch.look(), true);
+
+  await writeFile(other, '#!/bin/sh\n', { mode: 0o755 });
+  const { hooks } = await listHooks(folder, ignoredSuffixes);
+  assert.deepEqual(
+    hooks.map(({ fault }) => fault?.includes('chmod +x')),
+    [true, undefined],
+  );
+  await rm(other);
+
+  await rename(check, `${check}.disabled`);
+  assert.equal(await watch.look(), false);
+  await writeFile(check, '');
+  assert.equal(await watch.look(), false);
 });

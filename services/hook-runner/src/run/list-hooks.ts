@@ -69,6 +69,9 @@ export type Hook = {
   unsafe: string | undefined;
 };
 
+export const NOT_EXECUTABLE_FAULT =
+  'could not be started: it is not executable; run chmod +x on it, or add .disabled to its name';
+
 export type IgnoredFile = { name: string; why: 'suffix' | 'not executable' | 'not a regular file' };
 
 type Listing = { hooks: readonly Hook[]; ignored: readonly IgnoredFile[] };
@@ -114,21 +117,20 @@ async function classifyEntry(
   const stats = await stat(rawPath).catch(() => undefined);
   // Editors lock a file with a hidden link to nothing.
   if (stats === undefined && canVeto(folder) && !name.startsWith('.') && (await isBrokenLink(rawPath))) {
-    const problem = 'could not be started: it is a broken link; repair or remove it';
-    return {
-      name,
-      file: path.join(folder, name),
-      declared: { faults: [] },
-      unsafe: undefined,
-      fault: problem,
-    };
+    return buildFaultyHook(folder, name, 'could not be started: it is a broken link; repair or remove it');
   }
   if (!stats?.isFile()) return { name, why: 'not a regular file' };
   const executable = await access(rawPath, constants.X_OK).then(
     () => true,
     () => false,
   );
-  if (!executable) return { name, why: 'not executable' };
+  if (!executable) {
+    // Skipping this hook would release every change that it holds back, and that cannot be undone.
+    const guardsPillars = path.basename(folder) === 'policy-generation-node-ready' && !name.startsWith('.');
+    return guardsPillars && (await isPossiblyProgram(rawPath))
+      ? buildFaultyHook(folder, name, NOT_EXECUTABLE_FAULT)
+      : { name, why: 'not executable' };
+  }
   const isUtf8Name = Buffer.from(name).equals(bytes);
   return {
     name,
@@ -142,6 +144,10 @@ async function classifyEntry(
   };
 }
 
+function buildFaultyHook(folder: string, name: string, fault: string): Hook {
+  return { name, file: path.join(folder, name), declared: { faults: [] }, unsafe: undefined, fault };
+}
+
 function canVeto(folder: string): boolean {
   return HOOK_EVENT_NAMES.some((event) => event === path.basename(folder) && HOOK_EVENTS[event].veto);
 }
@@ -149,6 +155,19 @@ function canVeto(folder: string): boolean {
 export async function isBrokenLink(file: string | Buffer): Promise<boolean> {
   const [link, target] = await Promise.allSettled([lstat(file), stat(file)]);
   return link.status === 'fulfilled' && target.status === 'rejected';
+}
+
+const PROGRAM_SIGNATURES = ['#!', '\x7fELF'];
+
+/** A file that the runner may not even read counts, because it may be another user's hook. */
+export async function isPossiblyProgram(file: string | Buffer): Promise<boolean> {
+  try {
+    await using handle = await open(file, 'r');
+    const start = (await handle.read(Buffer.alloc(4), 0, 4, 0)).buffer.toString('latin1');
+    return PROGRAM_SIGNATURES.some((signature) => start.startsWith(signature));
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === 'EACCES';
+  }
 }
 
 function findPermissionProblem(label: string, { mode, uid }: Stats): string | undefined {

@@ -1,8 +1,5 @@
-import { open } from 'node:fs/promises';
 import path from 'node:path';
-import { type IgnoredFile, isBrokenLink } from './list-hooks.ts';
-
-const PROGRAM_SIGNATURES = ['#!', '\x7fELF'];
+import { type IgnoredFile, isBrokenLink, isPossiblyProgram } from './list-hooks.ts';
 
 /**
  * Picks the ignored entries that were probably meant to run: programs without their execute bit, and links to nothing.
@@ -21,15 +18,4 @@ export async function findAccidentallySkippedHooks(
     }),
   );
   return skipped.flat();
-}
-
-/** A file that the runner may not even read counts, because it may be another user's hook. */
-async function isPossiblyProgram(file: string): Promise<boolean> {
-  try {
-    await using handle = await open(file, 'r');
-    const start = (await handle.read(Buffer.alloc(4), 0, 4, 0)).buffer.toString('latin1');
-    return PROGRAM_SIGNATURES.some((signature) => start.startsWith(signature));
-  } catch (error) {
-    return (error as NodeJS.ErrnoException).code === 'EACCES';
-  }
 }
