@@ -4,6 +4,8 @@ import { formatValue } from '../terminal/results.ts';
 type Explanation = OperationResponse<'GET /explain'>;
 type Policy = NonNullable<Explanation['policies']>['order'][number];
 
+/** Stands for all of a minion's lookup secrets in its policies. No pillar can have this name. */
+const LOOKUP_DIGEST_KEY = 'colonnade';
 const PRIORITY_LABELS: Readonly<Record<string, string>> = { 0: ' (highest)', 10: ' (lowest)' };
 
 /** Formats the policy section of an explanation, which is empty for a minion without rules. */
@@ -47,7 +49,13 @@ export function formatGenerationLines({ generation }: Pick<Explanation, 'generat
   if (generation === undefined) return [];
   if ('error' in generation) return [`its generation is unknown: ${generation.error}`];
   const { id, waiting, reason } = generation;
-  const pendingText = waiting.length === 0 ? 'nothing pending' : `not accepted yet: ${formatValue(waiting)}`;
+  const pillars = waiting.filter((name) => name !== LOOKUP_DIGEST_KEY);
+  const pending = [
+    pillars.length > 0 && `not accepted yet: ${formatValue(pillars)}`,
+    pillars.length < waiting.length &&
+      'lookups already get the current colonnade_secret/ values, but the refresh for them is waiting',
+  ];
+  const pendingText = pending.filter(Boolean).join('; ') || 'nothing pending';
   return [
     `on generation ${formatValue(id)}; ${pendingText}${reason === undefined ? '' : ` (${formatValue(reason)})`}`,
   ];
