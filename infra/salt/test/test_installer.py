@@ -113,9 +113,30 @@ class Installer(ConfigCase):
             with mock.patch("sys.stdin", io.StringIO("y\n")), self.assertRaises(ColonnadeError) as caught:
                 self.install(**choices)
             self.assertIn("on a terminal without --yes", caught.exception.detail)
+            self.assertIn("colonnade pillar search --name", caught.exception.detail)
         self.assertEqual(os.listdir(self.root), ["master"])
         with mock.patch("sys.stdin", mock.Mock(readline=lambda: "y\n")):
             self.assertRegex(self.install(yes=False), "(?s)ntp would change.*Joined")
+
+    def test_only_a_person_can_join_while_minions_would_wait_for_hooks(self):
+        self.start_trial(0)
+        install.rehearse.return_value = CheckResult([], [Finding("awaits_hooks", "warning", "web-1: waits")])
+        with self.assertRaises(ColonnadeError) as caught:
+            self.install(switch=True)
+        self.assertRegex(caught.exception.detail, "minion set north .*generation run --wait.*--serve live")
+        self.assertIn("--yes would stop", self.install(switch=True, yes=False, dry_run=True))
+        with mock.patch("sys.stdin", mock.Mock(readline=lambda: "y\n")):
+            self.assertIn("Joined.", self.install(switch=True, yes=False))
+        self.install(switch=True, yes=False, dry_run=True)
+        self.assertEqual([call.args[-2] for call in install.rehearse.call_args_list], [False, True, True, True, False])
+
+    def test_removal_deletes_only_its_own_cache_folders(self):
+        self.install()
+        cache = pathlib.Path(self.load()["cachedir"])
+        for name in ("colonnade", "colonnade-marks", "colonnade-inventories", "colonnade-mine", "jobs"):
+            (cache / name / "entry").mkdir(parents=True)
+        self.remove()
+        self.assertEqual(sorted(os.listdir(cache)), ["colonnade-mine", "jobs"])
 
     def test_only_a_first_join_compares_values(self):
         self.install(trial=True)

@@ -5,7 +5,7 @@ import type { PillarRecord } from '@colonnade/estate-store';
 import { createCollectionTree } from '@colonnade/merge';
 import { createMarker } from '@colonnade/value/outline';
 import type { CachedView } from './estate-view.ts';
-import { handleMerge, type MergeDeps } from './handle-merge.ts';
+import { handleMerge, type MergeDeps, type MergeRequest } from './handle-merge.ts';
 
 const request = { token: 't', master: 'm1', minionId: 'web-1', pillarenv: 'auto', receivedAtMs: 0 };
 const stamps = { createdBy: 't', updatedBy: 't', createdAtMs: 0, updatedAtMs: 0, tick: 1 };
@@ -32,7 +32,7 @@ const view: CachedView = {
 };
 
 /** Starts a merge in which the test decides when the KMS responds and when the audit record is stored. */
-function startMerge(overrides: Partial<MergeDeps> = {}, inventory?: string) {
+function startMerge(overrides: Partial<MergeDeps> = {}, fields: Partial<MergeRequest> = {}) {
   const opened = Promise.withResolvers<void>();
   const stored = Promise.withResolvers<void>();
   const started = { kms: Promise.withResolvers<void>(), record: Promise.withResolvers<object>() };
@@ -60,7 +60,7 @@ function startMerge(overrides: Partial<MergeDeps> = {}, inventory?: string) {
   // The test may reject this promise before anything awaits it.
   stored.promise.catch(() => {});
   let isAnswered = false;
-  const answer = handleMerge({ ...request, inventory }, { ...deps, ...overrides }, startCall(60_000));
+  const answer = handleMerge({ ...request, ...fields }, { ...deps, ...overrides }, startCall(60_000));
   answer.then(
     () => (isAnswered = true),
     () => (isAnswered = true),
@@ -88,11 +88,41 @@ test("the answer lists a minion's collections and their ancestors", async () => 
 });
 
 test('a stale inventory is refused before anything is decrypted, but a revoked token is not told so', async () => {
-  await assert.rejects(startMerge({ requestDecryption: () => assert.fail('asked') }, 'digest').answer, {
-    code: 'precondition_failed',
-  });
+  await assert.rejects(
+    startMerge({ requestDecryption: () => assert.fail('asked') }, { inventory: 'digest' }).answer,
+    {
+      code: 'precondition_failed',
+    },
+  );
   const verifyToken = async () => ({ tokenId: 'revoked' });
-  await assert.rejects(startMerge({ verifyToken }, 'digest').answer, { code: 'unauthorized' });
+  await assert.rejects(startMerge({ verifyToken }, { inventory: 'digest' }).answer, { code: 'unauthorized' });
+});
+
+test('a request that requires an accepted pillar is refused if the minion would have to wait for hooks', async () => {
+  const merge = (changes: Partial<CachedView>, fields: Partial<MergeRequest>) => {
+    const changed = { ...view, scope: () => [], ...changes };
+    const { stored, answer } = startMerge(
+      {
+        estate: {
+          read: async (_, compute) => ({ clock: { incarnation: 'i', tick: 7 }, result: compute(changed) }),
+        },
+        readMinionState: async () => undefined,
+        registerMinion: async () => ({ collections: [] }),
+      },
+      { register: false, ...fields },
+    );
+    stored.resolve();
+    return answer;
+  };
+  const unregistered: Partial<CachedView> = {
+    master: () => ({ id: 'm1', envs: [], tokenIds: ['jti'], onUnknownMinion: 'register', ...stamps }),
+    minion: () => undefined,
+  };
+  const hooked = { servesGenerations: () => true };
+  for (const changes of [hooked, { ...hooked, ...unregistered }])
+    await assert.rejects(merge(changes, { requireAccepted: true }), { code: 'forbidden' });
+  assert.equal((await merge(unregistered, { requireAccepted: true })).clock, 7);
+  assert.equal((await merge({ ...hooked, ...unregistered }, {})).clock, 7);
 });
 
 describe('the audit record of a merge', () => {

@@ -47,6 +47,8 @@ export type MergeRequest = {
   inventory?: string | undefined;
   /** See `zBridgeRequest`. */
   grains?: string | undefined;
+  /** See `zBridgeRequest`. */
+  requireAccepted?: boolean | undefined;
   /** The name of the secret to return instead of the pillar. */
   secret?: string | undefined;
   /** The names of the secrets to test instead of the pillar. None of them is returned. */
@@ -195,9 +197,10 @@ async function planOrRegister(
       const plan = planAndCompareGrains(assumedView, request, planOn);
       if (plan.kind !== 'merged') return plan;
       if (plan.unknownSecret !== undefined) throw new UnknownSecretError(plan.unknownSecret);
+      const gatedView = request.requireAccepted ? assumedView : view;
       // Hooks cannot see the secrets that are looked up, so those are always live.
       const gate =
-        secrets === undefined ? findGenerationGate(view, request, plan.scopes, deps.policy) : undefined;
+        secrets === undefined ? findGenerationGate(gatedView, request, plan.scopes, deps.policy) : undefined;
       return { ...plan, closedGate: gate, grains: readReferencedGrains(view, request, plan.merged) };
     });
   let { clock, result } = await read();
@@ -210,6 +213,9 @@ async function planOrRegister(
   const acceptance =
     result.closedGate &&
     (await findCurrentAcceptance(result.closedGate, request, clock, deps.readMinionState));
+  // The installer recognizes this message.
+  if (request.requireAccepted && result.closedGate && !acceptance)
+    throw new ColonnadeError('forbidden', 'the hooks have not accepted its current pillar');
   return {
     clock: clock.tick,
     plan: acceptance ? { ...result, ...acceptance, closedGate: undefined } : result,

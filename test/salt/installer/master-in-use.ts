@@ -96,6 +96,16 @@ git -c user.name=Ann -c user.email=ann@example.com commit -qm Start; chown -R no
         assert.deepEqual(await waitForPillar('from_git'), EXISTING_PILLAR);
       });
 
+    test('a first join stops until the minion has an accepted pillar', async () => {
+      await colonnade.shell('colonnade master set north --serve generation');
+      await master.assertRefused(/web-1: the hooks have not accepted/u, installer, '--yes', ...master.wheels);
+      await colonnade.shell('colonnade minion set north web-1; colonnade generation run --wait');
+      assert.doesNotMatch(await master.install(installer, '--dry-run'), /hooks/u);
+      await colonnade.shell(
+        'colonnade minion delete north web-1 --yes; colonnade master set north --serve live',
+      );
+    });
+
     test('a first join stops if a value would change, even through grains that are not sent yet', async () => {
       const places = ['from_git --root', 'from_files --collection web'];
       for (const place of places) await colonnade.shell(`colonnade pillar create ${place} --value other`);

@@ -26,6 +26,19 @@ from colonnade_salt.lib.options import MARKER, given_options
 from colonnade_salt.lib.request_checks import CheckResult
 from colonnade_salt.lib.setup_checks import MODULE_VERSION, Finding, find_change_since_start
 
+# The findings that only a person may accept, each with its risk and its remedy.
+_RISKS = {
+    "awaits_hooks": (
+        "Until Colonnade's hooks accept their pillars, these minions would get an older one, or none and no states.",
+        'Register new ones with "colonnade minion set {master} MINION", and run "colonnade generation run --wait" '
+        'until it passes. To skip the hooks, run "colonnade master set {master} --serve live".',
+    ),
+    "value_change": (
+        "Joining would change pillar values that your minions have now, or the installer cannot rule that out.",
+        'Remove or correct those pillars in Colonnade: "colonnade pillar search --name NAME" shows where they are set.',
+    ),
+}
+
 
 @dataclasses.dataclass(frozen=True)
 class _Changes:
@@ -38,6 +51,7 @@ class _Changes:
     guard: bytes | None
     receipt: Receipt
     test: CheckResult
+    master: str
 
 
 def install(host: Host, connection: Connection, choices: Choices) -> None:
@@ -48,10 +62,12 @@ def install(host: Host, connection: Connection, choices: Choices) -> None:
         path = find_change_since_start(host.opts, host.config) if changes.receipt.joined else None
         reminder = f" Restart salt-master, because {path} has changed since it started." if path else ""
         return print_result(choices, f"Already up to date.{reminder}", False)
+    codes = {finding.code for finding in changes.test.findings}
+    for code, (risk, remedy) in _RISKS.items():
+        if code in codes:
+            _require_person(choices, risk, remedy.format(master=changes.master))
     if choices.switch and not _is_joined(host.config.settings):
         _compare_pillars(host, choices)
-    elif any(finding.code == "value_change" for finding in changes.test.findings):
-        _require_person(choices)
     if choices.dry_run:
         return print_result(choices, "Dry run: nothing was changed.", True)
     # Credentials are read for each request.
@@ -89,7 +105,8 @@ def _plan_and_test(host: Host, connection: Connection, choices: Choices) -> _Cha
     credentials = list_credentials(host, connection, options)
     # A switch has a comparison of its own.
     new_sources = plan.sources if should_join and not choices.switch else None
-    test = rehearse(host, module, options, credentials, connection.redis_wait_s, new_sources)
+    is_first_join = should_join and not _is_joined(host.config.settings)
+    test = rehearse(host, module, options, credentials, connection.redis_wait_s, is_first_join, new_sources)
     _warn_about_kept_options(options, proposed)
     require_success(test, should_join)
     digest = compute_digest(module)
@@ -102,6 +119,7 @@ def _plan_and_test(host: Host, connection: Connection, choices: Choices) -> _Cha
         None if is_trial else _plan_guard(host),
         Receipt(_is_joined(draft.config.settings), is_trial, proposed, digest, previous.created_folders, installation),
         test,
+        str(options.get("master", "MASTER")),
     )
 
 
@@ -171,14 +189,11 @@ def _compare_pillars(host: Host, choices: Choices) -> None:
     print(f"warning: {risk}", flush=True)
 
 
-def _require_person(choices: Choices) -> None:
-    risk = "Joining would change pillar values that your minions have now, or the installer cannot rule that out."
+def _require_person(choices: Choices, risk: str, remedy: str) -> None:
     if choices.yes or not (choices.dry_run or sys.stdin.isatty()):
-        raise misconfigured(
-            f"{risk} Remove or correct those pillars in Colonnade, or, if you want its values, run this on a terminal "
-            "without --yes."
-        )
-    print(f"warning: {risk}", flush=True)
+        raise misconfigured(f"{risk} {remedy} To join anyway, run this on a terminal without --yes.")
+    note = " A run with --yes would stop here." if choices.dry_run else ""
+    print(f"warning: {risk} {remedy}{note}", flush=True)
 
 
 def _write_files(host: Host, changes: _Changes, transaction: Transaction) -> None:

@@ -11,7 +11,7 @@ import salt.utils.verify
 
 runpy.run_path(str(pathlib.Path(__file__).parents[1] / "register.py"))
 
-from colonnade_salt.lib.request_checks import CheckResult, check_request
+from colonnade_salt.lib.request_checks import CheckResult, check_request, find_hook_waits
 from colonnade_salt.lib.setup_checks import check_setup
 
 
@@ -25,6 +25,8 @@ def main(main_file: str, test: str) -> None:
         from colonnade_salt.lib.join_changes.changes import find_value_changes
 
         result = CheckResult([], find_value_changes(opts))
+    elif test == "hooks":
+        result = CheckResult([], find_hook_waits(opts))
     else:
         result = check_request(opts)
     if not overrides:

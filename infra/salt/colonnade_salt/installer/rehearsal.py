@@ -26,6 +26,7 @@ def rehearse(
     options: Settings,
     credentials: dict[str, Credential],
     wait_s: int,
+    is_first_join: bool,
     new_sources: list[object] | None,
 ) -> CheckResult:
     """
@@ -56,6 +57,8 @@ def rehearse(
                 del replaceable[0].candidates[0]
             else:
                 break
+        if is_first_join and not any(finding.level == "problem" for finding in result.findings):
+            result.findings += run_probe(host, folder / "module", overrides, "hooks").findings
         if new_sources and not any(finding.level == "problem" for finding in result.findings):
             print("Comparing your minions' pillars...", flush=True)
             # The other entries may contain credentials or values that JSON lacks, and only their names matter.

@@ -1,6 +1,7 @@
 """Takes Colonnade's entries and files off the master."""
 
 import contextlib
+import pathlib
 import shutil
 
 from colonnade_salt.installer.config_draft import ConfigDraft
@@ -15,6 +16,8 @@ from colonnade_salt.installer.transaction import Transaction
 from colonnade_salt.lib.errors import misconfigured
 from colonnade_salt.lib.options import MARKER
 from colonnade_salt.lib.setup_checks import find_guarded_top_file, has_only_local_top_files
+
+_CACHE_SUFFIXES = ("", "-held", "-inventories", "-lookups", "-marks", "-ssh-inventories")
 
 
 def remove(host: Host, choices: Choices) -> None:
@@ -47,6 +50,8 @@ def remove(host: Host, choices: Choices) -> None:
         file.unlink()
     for folder in folders:
         shutil.rmtree(folder)
+    for suffix in _CACHE_SUFFIXES:
+        shutil.rmtree(pathlib.Path(host.opts["cachedir"], f"colonnade{suffix}"), ignore_errors=True)
     _remove_empty_folders(host, receipt)
     if leftovers := sorted(file.name for file in host.credentials_dir.glob("*")):
         print(f"warning: {host.credentials_dir} still has files that may be credentials: {', '.join(leftovers)}")

@@ -38,6 +38,7 @@ _STAND_IN_MINION = "colonnade-check"
 # The bridge and the token work, but this minion gets no pillar. Its first inventory may change that.
 _DEPENDS_ON_INVENTORY = ("bad_request", "forbidden", "unknown_minion")
 _OF_ONE_MINION = (*_DEPENDS_ON_INVENTORY, "kms_refused", "too_large")
+_NOT_ACCEPTED = "the hooks have not accepted its current pillar"
 _REMEDIES = {
     "redis_unavailable": "Check Redis's address, the option tls.ca and the firewall.",
     "unauthorized": "The master's token has expired or was revoked. Write a new installer, and run it here.",
@@ -94,6 +95,23 @@ def check_request(opts: Opts, minion: str | None = None) -> CheckResult:
     return result
 
 
+def find_hook_waits(opts: Opts) -> list[Finding]:
+    """Name the minions that would not get their current pillars from Colonnade until hooks accept them."""
+    from colonnade_salt.lib.export.wording import some_of
+
+    conf = {**read_options(opts, (), given_options(opts)), "require_accepted": True}
+    waiting = []
+    for minion in _list_accepted(opts):
+        try:
+            _send_probe(conf, minion, environments(opts.get("pillarenv"), conf["pillarenv"]))
+        except ColonnadeError as error:
+            if _NOT_ACCEPTED in error.detail:
+                waiting.append(minion)
+            elif error.code not in _OF_ONE_MINION:
+                return [Finding("request_failed", "problem", f"{minion} gets no pillar: {error}: {error.detail}")]
+    return [Finding("awaits_hooks", "warning", f"{some_of(waiting)}: {_NOT_ACCEPTED}")] if waiting else []
+
+
 def check_redis_copy() -> list[Finding]:
     roots = sys.modules["colonnade_salt"].__path__
     if any(os.path.isfile(f"{root}/vendor/redis/__init__.py") for root in roots):
@@ -131,10 +149,15 @@ def _send_probe(conf: Opts, minion: str, pillarenv: str) -> None:
     ask(import_redis(), request, minion, pillarenv, time.monotonic() + _BUDGET_MS / 1000)
 
 
-def _choose_minion(opts: Opts, requested: str | None) -> str:
+def _list_accepted(opts: Opts) -> list[str]:
     accepted: list[str] = []
     with contextlib.suppress(ColonnadeError):
         accepted = AcceptedKeys(opts).ids
+    return accepted
+
+
+def _choose_minion(opts: Opts, requested: str | None) -> str:
+    accepted = _list_accepted(opts)
     if requested is None:
         seen = (minion for minion in accepted if read_cached_grains(opts, minion))
         return next(itertools.chain(seen, accepted), _STAND_IN_MINION)

@@ -69,6 +69,8 @@ export const zBridgeRequest = z.strictObject({
   probe_secrets: z.array(zLookupName).min(1).max(100).optional(),
   /** If false, an unknown minion gets the same reply as a new one but is not registered. */
   register: z.boolean().optional(),
+  /** If true, the reply is `forbidden` if the minion, once registered, would have to wait for hooks. */
+  require_accepted: z.boolean().optional(),
   /** The master's Unix time in milliseconds. Required in sealed requests. */
   sent_at_ms: int({ min: 0 }).optional(),
   token: z.string().min(1).max(8192),

@@ -22,7 +22,11 @@ const REPLY_KEY_COUNT = 6;
 
 /** Serializes a request as canonical JSON. */
 export function encodeBridgeRequest(request: BridgeRequest): string {
-  if (request.secret !== undefined || request.probe_secrets !== undefined)
+  if (
+    request.secret !== undefined ||
+    request.probe_secrets !== undefined ||
+    request.require_accepted !== undefined
+  )
     return encodeText(zBridgeRequest, request);
   const { event, master, minion_id, pillarenv, register, sent_at_ms, token, traceparent, ttl_ms, v } =
     request;

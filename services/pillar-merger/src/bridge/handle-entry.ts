@@ -157,12 +157,16 @@ async function mergeBeforeDeadline(
   if (remainingMs <= 0) throw new ColonnadeError('expired', "the request's deadline has passed");
   const budgetMs = Math.max(remainingMs / 2, remainingMs - ERROR_MARGIN_MS - TIMEOUT_MARGIN_MS);
   const { token, master, minion_id: minionId, pillarenv, register, inventory, grains } = request;
-  const lookup = { secret: request.secret, probeSecrets: request.probe_secrets };
+  const options = {
+    secret: request.secret,
+    probeSecrets: request.probe_secrets,
+    requireAccepted: request.require_accepted,
+  };
   const isProbe = request.event === COMPARE_PILLAR_EVENT;
   const call = startCall(budgetMs);
   return await withTimeout(
     deps.merge(
-      { token, master, minionId, pillarenv, register, inventory, grains, isProbe, receivedAtMs, ...lookup },
+      { token, master, minionId, pillarenv, register, inventory, grains, isProbe, receivedAtMs, ...options },
       call,
       reservation,
     ),
