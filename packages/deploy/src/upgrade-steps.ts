@@ -11,6 +11,8 @@ import type { Upgrade } from './upgrade/plan.ts';
 export type UpgradeStep = { when: 'Before' | 'During' | 'After'; text: string };
 
 const MAX_NAMES = 10;
+const ADVICE_ON_GIT =
+  'If you keep the estate in git, run "colonnade plan" before you or CI run "colonnade apply" again. It now deletes a lookup secret that an applied commit contained but the files lack. To keep one, run "colonnade pull" and commit.';
 
 /** Returns nothing unless the plan is an upgrade. */
 export function listUpgradeSteps(
@@ -22,7 +24,7 @@ export function listUpgradeSteps(
   return [
     ...toSteps('Before', [...before, adviseOnVetoes(gatedMasters)]),
     ...toSteps('During', [describeBackup(upgrade), describeInterruption(upgrade)]),
-    ...toSteps('After', [adviseOnMasters(site), adviseOnBackup(upgrade)]),
+    ...toSteps('After', [ADVICE_ON_GIT, adviseOnMasters(site), adviseOnBackup(upgrade)]),
   ];
 }
 

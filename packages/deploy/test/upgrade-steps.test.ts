@@ -59,6 +59,7 @@ test('only the previous release keeps running during an upgrade', async (t) => {
   const { listSteps } = await openSite(t);
   const steps = listSteps(appliedBy(PREVIOUS_RELEASE));
   assert.match(steps, /^During: "apply" first takes a backup.*\nDuring: Salt keeps getting pillars/u);
+  assert.match(steps, /^After: If you keep the estate in git, run "colonnade plan"/mu);
   assert.match(steps, /^After: Move \S+\/before-\S+ away from "secrets"/mu);
   assert.match(listSteps(appliedBy('0.5.0')), /^Before: .*have 0\.5\.0.*CHANGELOG\.md.*All services stop/su);
 });
