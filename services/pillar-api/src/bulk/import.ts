@@ -105,9 +105,14 @@ export async function importEstate(
   const shelf = createShelf<CheckedChange>();
   const mergeWarnings = createMergeWarningCollector(showsEffects);
   const services: ImportedService[] = [];
+  let isExport = false;
+  const onWholeExport = () => {
+    isExport = true;
+    options.onWholeExport?.();
+  };
   try {
     await forEachBatch(
-      planRecords(estate, { schemas, subscriptions }, options, reporter),
+      planRecords(estate, { schemas, subscriptions }, { ...options, onWholeExport }, reporter),
       maxMib,
       async (steps) => {
         for (const { line, planned } of steps) reporter.add(line, planned);
@@ -139,7 +144,7 @@ export async function importEstate(
     reporter.warn(await findRemovedTypeWarnings(store, services));
     if (records.some(({ kind }) => kind === 'schema') || (await usesReviews(store)))
       for (const shelved of shelf.takeAll()) keep(shelved);
-    const bulk = { records, audited: [] };
+    const bulk = { records, audited: [], isExport };
     const change = { door: 'import', actor, mutations, bulk, showsEffects, signal } as const;
     const outcome = await estate.preview(change);
     for (const problem of outcome.faults) if (problem.isRefused) rejectImport(problem, dryRun, reporter);

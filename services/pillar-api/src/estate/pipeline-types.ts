@@ -90,6 +90,8 @@ export type ChangeRequest = EstateWrite & {
         records?: readonly RecordChange[];
         stage?: BulkStage;
         audited: readonly ChangedObject[];
+        /** The file is the export of a whole estate. */
+        isExport?: boolean;
         offer?(): ProposableWrite;
       }
     | undefined;

@@ -10,12 +10,15 @@ import { readAllFacts } from '../../minions/membership/all-facts.ts';
 import { findMissingFields, GRAIN_FIELD_PREFIX } from '../../minions/membership/missing-fields.ts';
 import type { ChangeCheck, ChangeFinding } from './check.ts';
 
-/** An import that brings its own inventories may be a restore, so it gets only warnings. */
+/**
+ * An export, or an import that brings its own inventories, may be a restore, so it gets only warnings. So does a stored
+ * proposal, which has passed the check already.
+ */
 export const missingFieldCheck: ChangeCheck = {
   name: 'missingFields',
   finds: 'a rule that tests a property that no inventory has',
   reads: 'minions',
-  async run({ store }, { records, mutations, viewer, signal }) {
+  async run({ store }, { records, mutations, bulk, proposal, viewer, signal }) {
     const changed = filterChangesByKind(records, 'collection').filter(
       ({ before, after }) => before?.rule !== after?.rule,
     );
@@ -33,6 +36,7 @@ export const missingFieldCheck: ChangeCheck = {
     const incomingFacts = mutations.flatMap((mutation) =>
       mutation.kind === 'inventory.put' ? [mutation.record.facts] : [],
     );
+    const onlyWarns = bulk?.isExport || incomingFacts.length > 0 || proposal !== undefined;
     const fields = tests.map(({ field }) => field);
     const missing = await findMissingFields(fields, readAllFacts(store, incomingFacts, signal));
     return tests
@@ -43,7 +47,7 @@ export const missingFieldCheck: ChangeCheck = {
         const similar = viewer ? undefined : missing.get(field);
         const problem = `the rule of ${id} tests ${field}, but no inventory has this field`;
         const advice = adviseOnName(similar, isGrain);
-        if (!excludes || isGrain || incomingFacts.length > 0)
+        if (!excludes || isGrain || onlyWarns)
           return { detail: `${problem}, so the test gives the same result for every minion. ${advice}` };
         const detail = `${problem}, so the test would exclude nobody. ${advice}${similar ? '' : '.'} If the name is right, first send an inventory that has it, even as null`;
         return { detail, error: new ColonnadeError('unprocessable', detail) };

@@ -6,6 +6,7 @@ import { type Mutation, openSqliteStore } from '@colonnade/estate-store';
 import { tempDir } from '@colonnade/test-support/temp';
 import { fromPlain } from '@colonnade/value';
 import { computeRights, type Principal } from '../../auth/authenticate.ts';
+import { exportEstate } from '../../bulk/export.ts';
 import { importEstate } from '../../bulk/import.ts';
 import { createReferenceCache } from '../../effects/reference-cache.ts';
 import { createRequestlessActor } from '../../estate/pipeline-types.ts';
@@ -161,6 +162,18 @@ test('a rule can exclude by a property that is rare, null, restored or already i
   for (const field of ['properties.row', 'properties.quarantined', 'os.name'])
     await setRule(excludeDmzBy(field));
   await importRecords(...FLEET, toCollection(rule));
+});
+
+test('an export restores a rule on a property that no inventory has, even if no inventory changes', async (t) => {
+  const rule = excludeDmzBy('properties.zone');
+  const { store, importRecords, setRule } = await openEstate(t, [...FLEET, toCollection(rule)]);
+  await using view = await store.openView();
+  const chunks = await Array.fromAsync(exportEstate(view, { format: 'json', secrets: 'sealed' }));
+  await setRule({ field: 'master', op: 'eq', value: 'm' });
+  const lines = chunks.join('').trim().split('\n');
+  const { warnings } = await importRecords(...lines.map((line) => JSON.parse(line)));
+  assert.match(JSON.stringify(warnings), /no inventory has this field/u);
+  assert.match(String((await store.getCollection('safe'))?.rule), /zone/u);
 });
 
 test('a rule that only selects by a field that no inventory has gets a warning', async (t) => {
