@@ -396,6 +396,18 @@ class Secrets(unittest.TestCase):
             for path, text in fields:
                 self.assertEqual(looks_secret(path.split(":"), text), kind == "secret", path)
 
+    def test_a_value_is_secret_if_the_name_next_to_it_says_so(self):
+        pairs = [
+            {"name": "DB_PASSWORD", "value": "hunter2"},
+            {"name": "DB_USER", "value": "app"},
+            {"name": "DB_PASSWORD_FILE", "value": "db.txt"},
+            {"name": "Forgot password", "value": "help"},
+            {"name": "API_TOKEN", "value": "${TOKEN}"},
+        ]
+        self.assertEqual(list(marked({"env": pairs}).fields), [("x", "env", 0, "value")])
+        self.assertIn(("x", "value"), marked({"key": "api_token", "value": "hunter2"}).fields)
+        self.assertEqual(marked({"env": pairs}, plain=["x:env:value"]).fields, {})
+
     def test_a_secret_of_another_pillar_is_found_in_its_usual_encodings(self):
         pillar = marked(
             {"a": f"-p{OF_OTHER}", "b": "?p=Zk3p%2FQ9x", "c": "WmszcC9ROXg=", "d": OF_OTHER.encode(), "e": 1}

@@ -1,18 +1,20 @@
 """Decides which values of a tree are secret, from the arguments, Salt's decryption, the guess and copies."""
 
 import json
+import re
 from collections.abc import Iterable, Iterator
 
 from ..outline import read_key, write_key, write_path
 from .estate import Estate
 from .facts import is_reference
 from .known_secrets import KnownSecrets
-from .secret_guess import looks_secret, readable
-from .values import field_id, keys_of, leaves, matches_any
+from .secret_guess import looks_secret, names_secret, readable
+from .values import field_id, is_mapping, keys_of, leaves, matches_any
 
 CONTAINS_SECRET = "contains a secret"
 _ENCRYPTED, _NAMED = "was encrypted in its file", "is named in secrets="
 _GUESSED = "looks like a secret"
+_PAIR_NAME = re.compile(r"[A-Za-z_][\w.-]{0,99}", re.A)
 
 
 class Secrecy:
@@ -38,8 +40,12 @@ class Secrecy:
         # `certain` leaves out the secrets that are only guessed.
         self.known, self.certain, self._used = KnownSecrets(), KnownSecrets(), set()
         # Thousands of minions have mostly the same fields.
-        found = (field for name, text in set(values) for field in leaves(json.loads(text), (write_key(name),)))
-        fields = list({(path, repr(scalar)): (path, scalar) for path, scalar in found}.values())
+        found, self._paired = {}, set()
+        for name, text in set(values):
+            value, root = json.loads(text), (write_key(name),)
+            found.update(((path, repr(scalar)), (path, scalar)) for path, scalar in leaves(value, root))
+            self._paired.update(_find_paired_secrets(value, root) if '"value"' in text else ())
+        fields = list(found.values())
         fields += [(tuple(keys), scalar) for keys, scalar in map(json.loads, estate.decrypted)]
         for path, scalar in fields:
             keys, why = keys_of(path), self._why(path, scalar)
@@ -67,6 +73,11 @@ class Secrecy:
             return CONTAINS_SECRET if keys_of(path) in self._secret_paths else None
         known = self.certain if self.is_plain(path) else self.known
         return CONTAINS_SECRET if known.is_in_value(readable(scalar)) else None
+
+    def is_guessed(self, path: tuple, scalar: object) -> bool:
+        """Whether the field looks like a secret, whatever ``plain=`` says."""
+        is_paired = path[-1] == "value" and field_id(path, scalar) in self._paired
+        return is_paired or looks_secret(keys_of(path), readable(scalar))
 
     def is_plain(self, path: tuple) -> bool:
         """Whether ``plain=`` names the field, or did so in an earlier export and the field is still readable."""
@@ -96,8 +107,7 @@ class Secrecy:
             return _ENCRYPTED
         if field_id(path, scalar) in self._estate.in_secret_files:
             return "is in a secret file"
-        is_suspect = looks_secret(keys_of(path), readable(scalar)) and not self.is_plain(path)
-        return _GUESSED if is_suspect else None
+        return _GUESSED if self.is_guessed(path, scalar) and not self.is_plain(path) else None
 
     def _covers(self, path: tuple, globs: list[str]) -> bool:
         """Whether a glob names the field, a mapping above it or its pillar."""
@@ -111,6 +121,18 @@ class Secrecy:
         found = {glob for glob in globs if any(matches_any(text, [glob]) for text in texts)}
         self._used |= found
         return bool(found)
+
+
+def _find_paired_secrets(value: object, path: tuple) -> Iterator[str]:
+    """Yield the ``field_id`` of each secret in a mapping such as ``{name: DB_PASSWORD, value: ...}``."""
+    if is_mapping(value):
+        name, paired = value.get("name", value.get("key")), value.get("value")
+        is_scalar = not (paired is None or is_mapping(paired) or isinstance(paired, list) or is_reference(paired))
+        is_named = isinstance(name, str) and _PAIR_NAME.fullmatch(name) and names_secret(name)
+        if is_scalar and is_named and looks_secret([name], readable(paired)):
+            yield field_id((*path, "value"), paired)
+    for step, item in value.items() if is_mapping(value) else enumerate(value) if isinstance(value, list) else ():
+        yield from _find_paired_secrets(item, (*path, step))
 
 
 def _spellings(path: tuple) -> Iterator[str]:

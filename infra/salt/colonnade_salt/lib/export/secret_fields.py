@@ -6,7 +6,7 @@ from ..outline import from_outline, write_key, write_path
 from .facts import is_reference
 from .markers import MERGE_OPTIONS
 from .secrecy import CONTAINS_SECRET
-from .secret_guess import is_doubtful_path, looks_random, looks_secret, readable
+from .secret_guess import is_doubtful_path, looks_random, readable
 from .stored import scope_of
 from .values import all_keys, as_removals, field_id, is_plain, keys_of, leaves, replaced
 
@@ -114,7 +114,7 @@ class Pillar:
         for path, scalar in leaves(self._outline, self._root):
             keys, why = keys_of(path), secrecy.why(path, scalar)
             if not why and secrecy.is_plain(path):
-                if looks_secret(keys, readable(scalar)) or secrecy.known.is_in_value(readable(scalar)):
+                if secrecy.is_guessed(path, scalar) or secrecy.known.is_in_value(readable(scalar)):
                     self.exempted.add(keys)
             elif why or (keys in sealed and field_id(path, scalar) not in stay_plain):
                 # A sealed value is a known secret, so it contains itself.
