@@ -47,7 +47,7 @@ function adviseOnImages(site: Installation): string | undefined {
 function adviseOnVetoes(masters: GatedMasters): string | undefined {
   if (masters !== 'unknown' && masters.length === 0) return undefined;
   const names = masters === 'unknown' ? 'every master' : masters.join(', ');
-  return `A policy-generation-node-ready hook is installed, so the minions of ${names} will get only the pillars that it accepts. Fix those in "colonnade minion list --state rejected" first, or they will get no pillar. To opt out, run "colonnade master set MASTER --serve live" after the upgrade.`;
+  return `A policy-generation-node-ready hook is installed, so the minions of ${names} will get only the pillars that it accepts. Fix those in "colonnade minion list --state rejected" first, or they will get no pillar. A hook that isn't executable will reject every change, so add .disabled to its name. To opt out, run "colonnade master set MASTER --serve live" after the upgrade.`;
 }
 
 const describeBackup = ({ isResumed, backup }: Upgrade): string =>

@@ -141,13 +141,17 @@ test('the masters that a node-ready hook will bind are named', async (t) => {
     })
       .map(({ text }) => text)
       .join('\n');
-  const addHook = async (name: string) => {
+  const addHook = async (name: string, mode = 0o755, text = '#!/bin/sh\n') => {
     const file = path.join(site.dir, 'hooks.d', 'policy-generation-node-ready', name);
-    writePrivateFile(file, '#!/bin/sh\n');
-    await chmod(file, 0o755);
+    writePrivateFile(file, text);
+    await chmod(file, mode);
   };
   await addHook('10-example.disabled');
+  await addHook('11-example.disabled', 0o644);
+  await addHook('README.md', 0o644, '# Hooks\n');
   assert.doesNotMatch(await listSteps(), /node-ready/u);
+  await addHook('20-check', 0o644);
+  assert.match(await listSteps(), /the minions of east, west .*isn't executable/u);
   await addHook('20-check');
   assert.match(await listSteps(), /the minions of east, west will get only .*--serve live/u);
   assert.match(await listSteps(() => Promise.reject(new Error('down'))), /the minions of every master/u);

@@ -34,15 +34,29 @@ find -L . -type f -perm -100 ! -name '.*' -exec sha256sum --zero {} +`;
   return toHookHashes(lines.map(([, hash = '', name = '']) => ({ name, hash })));
 }
 
-/** The hooks that are enabled on a reachable host now, or will be after `apply`. */
-export async function listEnabledHooks(
+const VETO_FOLDER = 'policy-generation-node-ready';
+
+/**
+ * Whether a reachable host has a node-ready hook now, or will have after `apply`. A program without its execute bit
+ * counts, because hook-runner treats it as a hook that fails.
+ */
+export async function hasVetoHook(
   site: Installation,
   installed: readonly InstalledInstance[],
-): Promise<string[]> {
+): Promise<boolean> {
   const hosts = installed.flatMap(({ part, host }) => (part === 'hook-runner' ? host : []));
-  const onHosts = await Promise.all(filterReachable(site, hosts).map((host) => readHooks(site, host)));
-  const desired = computeEnabledHooks(readTextFiles(path.join(site.dir, HOOKS_DIR_NAME)));
-  return [...onHosts, desired].flatMap((hooks) => [...hooks.keys()]);
+  const script = `cd ${getStateDir(site, 'hook-runner')}/${HOOKS_DIR_NAME}/${VETO_FOLDER} 2>/dev/null || exit 0
+for file in *; do
+  if [ -f "$file" ] && { [ -x "$file" ] || head -c 4 "./$file" | grep -aqE '^(#!|.ELF)'; }; then echo "$file"; fi
+done`;
+  const onHosts = await Promise.all(
+    filterReachable(site, hosts).map((host) => runOnHost(site, host, script)),
+  );
+  const desired = readTextFiles(path.join(site.dir, HOOKS_DIR_NAME, VETO_FOLDER))
+    .filter(({ mode, text }) => mode === '700' || text.startsWith('#!'))
+    .map(({ name }) => name);
+  const names = [...onHosts.flatMap((lines) => lines.split('\n')), ...desired];
+  return names.some((name) => name !== '' && !DISABLED.test(name));
 }
 
 const diffHooks = (a: HookHashes, b: HookHashes) =>

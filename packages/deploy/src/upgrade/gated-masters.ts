@@ -1,5 +1,5 @@
 // Finds the masters whose minions will get only what the hooks have accepted, once the upgrade is done.
-import { listEnabledHooks } from '../hosts/hooks.ts';
+import { hasVetoHook } from '../hosts/hooks.ts';
 import type { InstalledInstance } from '../hosts/installed.ts';
 import type { Installation } from '../installation.ts';
 import { fetchAllPages } from '../servers/http.ts';
@@ -15,8 +15,7 @@ export async function findNewlyGatedMasters(
   installed: readonly InstalledInstance[],
   fetchMasters: (site: Installation) => Promise<readonly Master[]> = fetchMastersFromApi,
 ): Promise<GatedMasters> {
-  const hooks = await listEnabledHooks(site, installed);
-  if (!hooks.some((name) => name.startsWith('policy-generation-node-ready/'))) return [];
+  if (!(await hasVetoHook(site, installed))) return [];
   const masters = await fetchMasters(site).catch(() => undefined);
   return masters?.filter(({ serve }) => serve === undefined).map(({ id }) => id) ?? 'unknown';
 }
