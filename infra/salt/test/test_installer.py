@@ -155,7 +155,8 @@ class Installer(ConfigCase):
                 module.write_text("def ext_pillar(minion_id, pillar):\n    return {'colonnade': {'bridge': 'ok'}}\n")
                 self.assertEqual(self.compile_pillar(), {"colonnade": {"bridge": "ok"}, "from_stack": 1})
                 module.write_text("import is_damaged")
-                self.assertIn("'COLONNADE_PILLAR' is undefined", str(self.compile_pillar()["_errors"]))
+                error = "Failed to load ext_pillar stack: 'COLONNADE_PILLAR' is undefined"
+                self.assertIn(error, str(self.compile_pillar()["_errors"]))
                 self.remove()
                 self.assertEqual(self.compile_pillar(), {"from_stack": 1})
                 self.assertFalse((self.root / "colonnade-guard.cfg").exists())

@@ -29,7 +29,8 @@ from colonnade_salt.lib.setup_checks import MODULE_VERSION, Finding, find_change
 # The findings that only a person may accept, each with its risk and its remedy.
 _RISKS = {
     "awaits_hooks": (
-        "Until Colonnade's hooks accept their pillars, these minions would get an older one, or none and no states.",
+        "Until Colonnade's hooks accept their pillars, these minions would get an older one, or none and no states. "
+        "The changes that are waiting were not compared with their current values.",
         'Register new ones with "colonnade minion set {master} MINION", and run "colonnade generation run --wait" '
         'until it passes. To skip the hooks, run "colonnade master set {master} --serve live".',
     ),
