@@ -1,14 +1,20 @@
 // A node-ready hook binds every master that hasn't opted out. The tests build on each other.
 import assert from 'node:assert/strict';
-import { readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { chmod, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, test } from 'node:test';
-import { type BridgeRequest, encodeBridgeRequest, GET_PILLAR_EVENT } from '@colonnade/contracts';
+import {
+  type BridgeRequest,
+  bridgeRefreshKey,
+  encodeBridgeRequest,
+  GET_PILLAR_EVENT,
+} from '@colonnade/contracts';
 import { areGenerationsIdle } from '@colonnade/test-support/generations-idle';
 import { createEstateWriter, startTestStack, type TestStack } from '@colonnade/test-support/stack';
 import { waitForVetoHook } from '@colonnade/test-support/veto-hook';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import { fromPlain, parseValue, stringifyOrdered, toPlain } from '@colonnade/value';
+import { Redis } from 'ioredis';
 import { createLookupSecret } from '../salt/lookup-secrets.ts';
 
 const WAIT = { limitMs: 120_000, everyMs: 200 };
@@ -159,6 +165,27 @@ test('other environments, tasks and lookups keep working, but carry no rejected 
   const { id } = (await world.api.call('POST', '/tasks', task)).value as { id: string };
   assert.deepEqual(await ask({ pillarenv: `auto,task:${id}` }), { ...ACCEPTED, tag: 'v2' });
   assert.deepEqual(await ask({ secret: 'shared' }), { 'colonnade_secret/shared': 'looked up' });
+});
+
+test('a rejected minion is refreshed for a lookup secret, and keeps its accepted pillar', async (t) => {
+  const { host, port, adminUser: username, adminPassword } = world.stack.redis;
+  const redis = new Redis({ host, port, username, password: adminPassword });
+  t.after(() => redis.disconnect());
+  await redis.del(bridgeRefreshKey('m1'));
+  await createLookupSecret(world.api, 'late', { '!secret': 'new' }, WEB);
+  const readRefreshes = async () => String(await redis.xrange(bridgeRefreshKey('m1'), '-', '+'));
+  await waitFor('the refresh', async () => (await readRefreshes()).includes('"minions":["web-1"]'), WAIT);
+  assert.deepEqual(await ask(), ACCEPTED);
+  assert.deepEqual(await ask({ secret: 'late' }), { 'colonnade_secret/late': 'new' });
+});
+
+test('a hook that loses its execute bit releases nothing', async () => {
+  await chmod(getHookFile(), 0o644);
+  await world.api.call('POST', '/generations');
+  const explain = async () => String((await get('/explain?master=m1&minion_id=web-1')).generation.reason);
+  await waitFor('the reason', async () => (await explain()).includes('not executable'), WAIT);
+  assert.deepEqual(await ask(), ACCEPTED);
+  await chmod(getHookFile(), 0o755);
 });
 
 test("a collection's member gets the accepted values of base, as Salt.Box asks for them", async () => {

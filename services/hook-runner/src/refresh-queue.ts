@@ -57,7 +57,7 @@ const DRAFT_SUFFIX = '.new';
 type RefreshDeps = {
   config: Pick<HookRunnerConfig, 'stateDir' | 'refreshKeepMs'>;
   bus: Pick<Bus, 'request'>;
-  store: Pick<GenerationStore, 'recordRefresh' | 'skippedRefreshes'>;
+  store: Pick<GenerationStore, 'recordRefresh' | 'skippedRefreshes' | 'lookupRefreshes'>;
   telemetry: Telemetry;
   dateGuard: DateGuard;
 };
@@ -100,8 +100,9 @@ async function sendList(
   const { byMaster, invalidCount } = parseRefreshList(due.join('\n'));
   const names = [...byMaster].flatMap(([master, ids]) => ids.map((id) => `${master}/${id}`));
   const count = names.length;
+  const updated = names.filter((name) => store.lookupRefreshes.get(name)?.generation !== generation);
   // Masters repair lost refreshes only if the whole list was queued. If all were skipped, that would resume the loop.
-  const queued = count > 0 ? [...names, ...skipped] : [];
+  const queued = updated.length > 0 ? [...updated, ...skipped] : [];
   if (invalidCount > 0) telemetry.refreshUnreadable(generation, invalidCount);
   if ((dateGuard.trustedNowMs() ?? 0) - (await stat(file)).mtimeMs > config.refreshKeepMs) {
     store.recordRefresh(generation, 'dropped', queued);

@@ -5,6 +5,7 @@ import {
   formatQuantity,
   isExportStopPillarName,
   LIMITS,
+  LOOKUP_DIGEST_KEY,
   type mergerCompile,
   splitKeyOrder,
 } from '@colonnade/contracts';
@@ -29,7 +30,7 @@ import { stringifyCanonical, type Value, type ValueObject } from '@colonnade/val
 import type { z } from 'zod';
 import type { EstateCache } from './estate-cache.ts';
 import type { CachedView } from './estate-view.ts';
-import { digestLookupSecrets, LOOKUP_DIGEST_KEY } from './lookups/digest.ts';
+import { digestLookupSecrets } from './lookups/digest.ts';
 import { planPillar } from './lookups/plan.ts';
 import { buildProvenance } from './provenance.ts';
 import { readReferencedGrains } from './read-grains.ts';

@@ -8,6 +8,7 @@ import {
   type HookAcceptedPillar,
   hasEncMarker,
   hasOutline,
+  LOOKUP_DIGEST_KEY,
   type SecretSources,
   toColonnadeError,
 } from '@colonnade/contracts';
@@ -21,7 +22,6 @@ import {
 import { toComparableContent } from '@colonnade/policies/text';
 import { orderedKeys, type Value, type ValueObject, valuesEqualWithKeyOrder } from '@colonnade/value';
 import { mergeAcceptedScopes, type RequestedScopes } from './accepted-scopes.ts';
-import { LOOKUP_DIGEST_KEY } from './lookups/digest.ts';
 import { getCiphertext, isSignedFor } from './provenance.ts';
 import { listUncheckedKeys } from './unchecked-keys.ts';
 

@@ -5,6 +5,6 @@ import { formatGenerationLines } from './explain.ts';
 test('a changed lookup secret is not listed as a pillar that hooks hold back', () => {
   const format = (...waiting: string[]) => formatGenerationLines({ generation: { id: 'g', waiting } }).join();
   assert.equal(format('ntp'), 'on generation g; not accepted yet: ntp');
-  assert.match(format('colonnade'), /^on generation g; lookups already get .*colonnade_secret.* refresh/u);
+  assert.match(format('colonnade'), /^on generation g; lookups already get .*colonnade_secret/u);
   assert.match(format('colonnade', 'ntp'), /not accepted yet: ntp; lookups already get/u);
 });

@@ -1,11 +1,10 @@
 import type { OperationResponse } from '@colonnade/api-client';
+import { LOOKUP_DIGEST_KEY } from '@colonnade/contracts';
 import { formatValue } from '../terminal/results.ts';
 
 type Explanation = OperationResponse<'GET /explain'>;
 type Policy = NonNullable<Explanation['policies']>['order'][number];
 
-/** Stands for all of a minion's lookup secrets in its policies. No pillar can have this name. */
-const LOOKUP_DIGEST_KEY = 'colonnade';
 const PRIORITY_LABELS: Readonly<Record<string, string>> = { 0: ' (highest)', 10: ' (lowest)' };
 
 /** Formats the policy section of an explanation, which is empty for a minion without rules. */
@@ -52,8 +51,7 @@ export function formatGenerationLines({ generation }: Pick<Explanation, 'generat
   const pillars = waiting.filter((name) => name !== LOOKUP_DIGEST_KEY);
   const pending = [
     pillars.length > 0 && `not accepted yet: ${formatValue(pillars)}`,
-    pillars.length < waiting.length &&
-      'lookups already get the current colonnade_secret/ values, but the refresh for them is waiting',
+    pillars.length < waiting.length && 'lookups already get the current colonnade_secret/ values',
   ];
   const pendingText = pending.filter(Boolean).join('; ') || 'nothing pending';
   return [

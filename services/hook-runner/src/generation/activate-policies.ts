@@ -17,6 +17,7 @@ import {
   swapFolders,
   writeNextPolicy,
 } from './policy-folders.ts';
+import { type LookupDigests, readLookupDigests } from './rejected-lookups.ts';
 import { rewrapAccepted } from './rewrap-accepted.ts';
 import { GENERATION_STEPS, type Stopwatch } from './step-times.ts';
 
@@ -43,6 +44,8 @@ export type MinionFailure = {
   reason: string;
   retryable: boolean;
   gone?: true;
+  /** Set if hooks rejected the policies, and the minion is served its accepted ones. */
+  lookups?: LookupDigests;
 };
 /** Whether each of the per-minion events has any hooks. */
 export type NodeHookPresence = { ready: boolean; finished: boolean };
@@ -112,7 +115,7 @@ export async function activatePolicies(
   const approved = !nodeHooks.ready
     ? written
     : await filterMinions(written, async (policy) => {
-        const refusal = await runReadyHooks(policy.minion, context);
+        const refusal = await runReadyHooks(policy, context);
         if (refusal !== undefined) failures.push({ minion: policy.minion, ...refusal });
         return refusal === undefined;
       });
@@ -240,11 +243,11 @@ async function isAlreadyActive(policy: NewPolicy, context: ActivationContext): P
  * retried until something changes.
  */
 async function runReadyHooks(
-  minion: AffectedMinionInfo,
+  { minion, text, origin }: NewPolicy,
   context: ActivationContext,
 ): Promise<Omit<MinionFailure, 'minion'> | undefined> {
   const { generation, hooksTime, hooks, watch } = context;
-  const { next } = getFolders(context, minion);
+  const { current, next } = getFolders(context, minion);
   const isLate = hooksTime.leftMs <= 0;
   const startedMs = performance.now();
   const reason = isLate
@@ -253,7 +256,8 @@ async function runReadyHooks(
   hooksTime.leftMs -= performance.now() - startedMs;
   if (reason === undefined) return undefined;
   await rm(next, { recursive: true, force: true });
-  return { reason, retryable: isLate };
+  const lookups = origin?.sources && (await readLookupDigests(current, text));
+  return { reason, retryable: isLate, ...(lookups && { lookups }) };
 }
 
 /** The policies are already active, so the results of these hooks are recorded but have no effect. */

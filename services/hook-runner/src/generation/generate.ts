@@ -23,6 +23,7 @@ import {
   writeUpdatedMinions,
 } from './info-files.ts';
 import type { RunningGeneration } from './progress.ts';
+import { planLookupRefreshes } from './rejected-lookups.ts';
 import { removeDeletedMinionPolicies } from './remove-deleted.ts';
 import { type GenerationOutcomeReport, reportMinionOutcomes } from './report-minions.ts';
 import { computeRetryDelayMs } from './retry-delays.ts';
@@ -137,30 +138,37 @@ export async function runGeneration(
   skipRefreshes(id, volatileNames, store);
   for (const minion of minions) store.failedMinions.delete(formatMinionName(minion));
   for (const { minion } of failed) store.failedMinions.add(minion);
-  const work = { pending, checked: [...minions, ...pending.gone], retries };
-  return await finishGeneration(id, { failed, reason, causes }, work, { config, deps, hooks, watch });
+  for (const name of store.lookupRefreshes.keys())
+    if (!store.failedMinions.has(name)) store.lookupRefreshes.delete(name);
+  const staleLookups = planLookupRefreshes(id, step.failed, volatileNames, store);
+  const work = { pending, checked: [...minions, ...pending.gone], retries, staleLookups };
+  try {
+    return await finishGeneration(id, { failed, reason, causes }, work, { config, deps, hooks, watch });
+  } catch (error) {
+    for (const name of staleLookups) store.lookupRefreshes.delete(name);
+    throw error;
+  }
 }
 
-/** Names the minions that only their volatile grains have touched. One that has failed may have other changes. */
+/** Names the minions that only their volatile grains have touched. */
 async function findVolatileMinions(
-  { bus, store }: GenerationDeps,
+  { bus }: GenerationDeps,
   { toRefresh, tries }: PendingChanges,
   minions: readonly MinionName[],
-): Promise<string[]> {
-  if (toRefresh === undefined) return [];
+): Promise<ReadonlySet<string>> {
+  if (toRefresh === undefined) return new Set();
   const otherNames = new Set((await findTouchedMinions(bus, toRefresh)).map(formatMinionName));
-  return minions
-    .map(formatMinionName)
-    .filter((name) => !otherNames.has(name) && !tries.has(name) && !store.failedMinions.has(name));
+  return new Set(minions.map(formatMinionName).filter((name) => !otherNames.has(name) && !tries.has(name)));
 }
 
 /**
  * This generation may have compiled another change whose event has yet to arrive. Without their digests, the skipped
  * minions count as updated in their next generation too, even after a restart or a failover.
  */
-function skipRefreshes(generation: string, volatileNames: readonly string[], store: GenerationStore): void {
-  if (volatileNames.length === 0) return;
-  const names = new Set(volatileNames);
+function skipRefreshes(generation: string, volatileNames: ReadonlySet<string>, store: GenerationStore): void {
+  if (volatileNames.size === 0) return;
+  // A minion that has failed may have other changes.
+  const names = volatileNames.difference(store.failedMinions);
   const skipped = store.listSwapped().filter((minion) => names.has(formatMinionName(minion)));
   if (skipped.length > 0) store.invalidateDigests(skipped);
   for (const minion of skipped) store.skippedRefreshes.set(formatMinionName(minion), generation);
@@ -199,6 +207,8 @@ type CompletedWork = {
   pending: PendingChanges;
   checked: readonly MinionName[];
   retries: readonly MinionRetry[];
+  /** The rejected minions that need a refresh for their lookup secrets. */
+  staleLookups: readonly string[];
 };
 
 /** Wraps the bus so that time spent on merger requests counts toward the compile step. */
@@ -231,9 +241,12 @@ async function finishGeneration(
     updated: updated.map(formatMinionName),
     ...outcome,
   };
-  await watch.time(GENERATION_STEPS.saveInfo, () => writeInfoFiles(record, updated, config.stateDir));
+  const toRefresh = [...new Set([...record.updated, ...(work?.staleLookups ?? [])])];
+  await watch.time(GENERATION_STEPS.saveInfo, () =>
+    writeInfoFiles(record, updated, toRefresh, config.stateDir),
+  );
   const refresh = await watch.time(GENERATION_STEPS.endHooks, () =>
-    runEndHooks(record, updated, config.stateDir, hooks),
+    runEndHooks(record, updated, toRefresh, config.stateDir, hooks),
   );
   if (refresh !== undefined) record.refresh = refresh;
   record.timing = watch.steps().steps.map(([step, ms]) => ({ step, ms: Math.round(ms) }));
@@ -245,13 +258,14 @@ async function finishGeneration(
 async function writeInfoFiles(
   record: GenerationRecord,
   updated: readonly AffectedMinionInfo[],
+  toRefresh: readonly string[],
   stateDir: string,
 ): Promise<void> {
   const files = getInfoFilePaths(stateDir);
   const servers = updated.filter(isPolicyServer).map(({ id }) => id);
   const nodes = updated.filter((minion) => !isPolicyServer(minion)).map(({ id }) => id);
   await writeNodeIdsScript(files, formatNodeIdsScript(record.id, servers, nodes));
-  await writeUpdatedMinions(files, record.id, record.updated);
+  await writeUpdatedMinions(files, record.id, toRefresh);
   if (record.status === 'failed') await writeFailureMessage(files, record.id, formatFailureMessage(record));
 }
 
@@ -260,8 +274,9 @@ async function writeInfoFiles(
  * still learns about the new policies.
  */
 async function runEndHooks(
-  { id, endedAt, status, updated: names }: GenerationRecord,
+  { id, endedAt, status }: GenerationRecord,
   updated: readonly AffectedMinionInfo[],
+  toRefresh: readonly string[],
   stateDir: string,
   hooks: GenerationHookRunner,
 ): Promise<RefreshStatus | undefined> {
@@ -283,9 +298,9 @@ async function runEndHooks(
           RUDDER_NUMBER_NODES_UPDATED: String(updated.length),
           RUDDER_ROOT_POLICY_SERVER_UPDATED: updated.some(({ roles }) => roles.includes('root')) ? '0' : '1',
         });
-  if (names.length === 0) return undefined;
+  if (toRefresh.length === 0) return undefined;
   if (refreshHook === 'off') return 'off';
-  if (refreshHook === 'failed') await queueRefresh(stateDir, id, names);
+  if (refreshHook === 'failed') await queueRefresh(stateDir, id, toRefresh);
   return (await isRefreshQueued(stateDir, id)) ? 'waiting' : undefined;
 }
 

@@ -28,12 +28,12 @@ const ID = '2026-01-31T12:00:00.000Z';
 const FOLDER = 'policy-generation-finished';
 
 /** A generation's touches, or something that happens before the next generation. */
-type Round = TouchedTarget[] | 'restart' | 'veto' | 'power failure';
+type Round = TouchedTarget[] | 'restart' | 'veto' | 'power failure' | 'serve' | 'change' | 'rotate';
 type Message = { generation?: string; touched?: { id?: string }; minions: unknown[] };
 
 /**
  * Runs one generation that updates east/a, with the shipped hooks plus the given ones, and then notifies the masters.
- * @param rounds that generation and any later ones, which compile the same pillar
+ * @param rounds that generation and any later ones
  */
 async function generateWith(
   hooks: Readonly<Record<string, string | undefined>>,
@@ -62,13 +62,15 @@ async function generateWith(
   const auditor = { begin: () => ({ completeBatched: async () => {} }) } as unknown as Auditor;
   const runner = createRunner(config, { store, auditor, telemetry, env: process.env });
   const refreshes: unknown[] = [];
+  const estate = { isServed: false, a: 1, secrets: 1 };
   const request = (async (endpoint: unknown, message: Message) => {
     const id = message.touched?.id ?? 'a';
     const minion = { master: 'east', id, hostname: id, agent_type: 'salt', roles: [] };
     if (endpoint === estateListAffectedMinions) return { minions: [minion] };
     if (endpoint === estateTotals || endpoint === estateRecordGenerationVerdicts)
       throw new Error('a pillar-api of 0.1 does not answer');
-    const item = { ok: true, result: { pillar: fromPlain({ a: 1 }), secrets: [] } };
+    const pillar = fromPlain({ a: estate.a, colonnade: { secrets: String(estate.secrets) } });
+    const item = { ok: true, result: { pillar, secrets: [], ...(estate.isServed && { sources: [] }) } };
     if (message.generation === undefined) return { clock: 1, items: message.minions.map(() => item) };
     refreshes.push(message.minions);
     return {};
@@ -80,6 +82,9 @@ async function generateWith(
   let generationCount = 0;
   let before: string | undefined;
   for (const round of rounds) {
+    if (round === 'serve') estate.isServed = true;
+    if (round === 'change') estate.a += 1;
+    if (round === 'rotate') estate.secrets += 1;
     if (round === 'restart') generations.skippedRefreshes.clear();
     if (round === 'veto') await writeFile(vetoHook, '#!/bin/sh\nrm "$0"; exit 1\n', { mode: 0o755 });
     if (round === 'power failure') {
@@ -104,10 +109,12 @@ async function generateWith(
     { id: ID, check_queue: true },
     generations,
   );
+  const lastId = generations.history(1)[0]?.id ?? '';
   const message = await readFile(getInfoFilePaths(dir).failure, 'utf8').catch(() => '');
   return {
     log,
     isFullyQueued,
+    isLastFullyQueued: generations.isFullyQueued(generations.find(lastId) ?? assert.fail()),
     before,
     told: refreshes,
     lastUpdatedCount: generations.history(1)[0]?.updatedCount,
@@ -174,6 +181,28 @@ test('policies that are lost after a skipped refresh are rebuilt at startup', as
 
 test("a vetoed change is refreshed once, when a volatile grain's generation activates it", async () => {
   assert.deepEqual((await generateWith({}, ['veto', [MINION], [VOLATILE], [VOLATILE]])).told, [['a']]);
+});
+
+const ACCEPTS_FIRST = {
+  '../policy-generation-node-ready/20-check': `grep -q '"a":1' "$RUDDER_POLICIES_DIRECTORY_NEW/pillar.json"`,
+};
+const REJECTED: Round[] = [[MINION], 'change', [MINION]];
+
+test('a rejected minion is refreshed once for each change to its lookup secrets', async () => {
+  const rounds: Round[] = ['serve', ...REJECTED, 'rotate', [MINION], [MINION], 'rotate', [MINION]];
+  const { told, lastUpdatedCount, isLastFullyQueued } = await generateWith(ACCEPTS_FIRST, rounds);
+  assert.deepEqual([told.length, lastUpdatedCount, isLastFullyQueued], [3, 0, true]);
+});
+
+test('a rejected minion is not refreshed if it would get rejected values or none, or in a loop', async () => {
+  const cases: [rounds: Round[], refreshCount: number][] = [
+    [[...REJECTED, 'rotate', [MINION]], 1],
+    [['serve', 'change', [MINION], 'rotate', [MINION]], 0],
+    [['serve', ...REJECTED, 'rotate', [VOLATILE]], 1],
+    [['serve', ...REJECTED, 'rotate', [VOLATILE], [MINION]], 2],
+  ];
+  for (const [rounds, count] of cases)
+    assert.equal((await generateWith(ACCEPTS_FIRST, rounds)).told.length, count, JSON.stringify(rounds));
 });
 
 test('a volatile grain that leaves the pillar alone updates no minion', async () => {

@@ -57,7 +57,7 @@ const NODE_IDS_VARS = {
  */
 const UPDATED_MINION_VARS = {
   COLONNADE_NODES_PATH:
-    'a file with one `master/minion` line for each minion whose policies changed; `#` starts a comment',
+    'a file with one `master/minion` line for each minion whose policies or lookup secrets changed; `#` starts a comment',
   COLONNADE_REFRESH_DIR:
     'a queue folder: copy such a file here to have the masters refresh the minions in it',
 };

@@ -53,6 +53,8 @@ export type GenerationStore = {
   skippedRefreshes: Map<string, string>;
   /** The minions that failed in their last generation. Kept only in memory, since no grain is volatile at startup. */
   failedMinions: Set<string>;
+  /** The last refresh of a rejected minion for its lookup secrets. Kept only in memory, since a repeat is harmless. */
+  lookupRefreshes: Map<string, { generation: string; digest: string }>;
   /**
    * Records all touches in one transaction, because an import can touch thousands of minions and each transaction waits
    * for the disk.
@@ -138,10 +140,12 @@ export function createGenerationStore(
   const policies = createPolicyMethods(db, write, shared);
   const skippedRefreshes = new Map<string, string>();
   const failedMinions = new Set<string>();
+  const lookupRefreshes: GenerationStore['lookupRefreshes'] = new Map();
   return {
     shared,
     skippedRefreshes,
     failedMinions,
+    lookupRefreshes,
     touch: (touched, options) =>
       write(() => {
         for (const touch of dedupeTouchedTargets(touched)) touches.add(touch, options);
@@ -155,6 +159,7 @@ export function createGenerationStore(
       policies.forget(minion);
       skippedRefreshes.delete(formatMinionName(minion));
       failedMinions.delete(formatMinionName(minion));
+      lookupRefreshes.delete(formatMinionName(minion));
     },
     trackOrphans: (minions, minAgeMs) => trackOrphans(db, write, minions, dateGuard.trustedNowMs(), minAgeMs),
     forgetDigests: (minions) =>

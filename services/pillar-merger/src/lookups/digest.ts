@@ -24,9 +24,6 @@ import {
   withReferencedNames,
 } from './scope-index.ts';
 
-/** The key of a minion's policies that holds the digest. No pillar can have this name. */
-export const LOOKUP_DIGEST_KEY = 'colonnade';
-
 type Minion = { master: string; minionId: string };
 
 /**

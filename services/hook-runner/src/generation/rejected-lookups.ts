@@ -1,0 +1,41 @@
+// A veto holds back no lookup. A minion that is served its accepted pillar can therefore be refreshed for a rotated
+// secret, even while hooks reject its other changes.
+import { LOOKUP_DIGEST_KEY } from '@colonnade/contracts';
+import { parseValue, stringifyCanonical, type ValueObject } from '@colonnade/value';
+import type { GenerationStore } from '../store/generation-store.ts';
+import { formatMinionName, type MinionName } from '../store/touched-targets.ts';
+import { readPolicy } from './policy-folders.ts';
+
+/** The digests of the lookup secrets in a minion's accepted and rejected policies. */
+export type LookupDigests = { accepted: string; rejected: string };
+
+/** Returns undefined if the minion has no accepted policies. */
+export async function readLookupDigests(
+  acceptedFolder: string,
+  rejectedText: string,
+): Promise<LookupDigests | undefined> {
+  const accepted = await readPolicy(acceptedFolder).catch(() => undefined);
+  const getDigest = (pillar: ValueObject) => stringifyCanonical(pillar[LOOKUP_DIGEST_KEY] ?? null);
+  return (
+    accepted && {
+      accepted: getDigest(accepted),
+      rejected: getDigest(parseValue(rejectedText) as ValueObject),
+    }
+  );
+}
+
+/** Names the rejected minions whose lookup secrets have changed since their last refresh, and remembers them. */
+export function planLookupRefreshes(
+  generation: string,
+  failed: readonly { minion: MinionName; lookups?: LookupDigests | undefined }[],
+  volatileNames: ReadonlySet<string>,
+  { lookupRefreshes }: Pick<GenerationStore, 'lookupRefreshes'>,
+): string[] {
+  return failed.flatMap(({ minion, lookups }) => {
+    const name = formatMinionName(minion);
+    if (lookups === undefined || volatileNames.has(name)) return [];
+    if (lookups.rejected === (lookupRefreshes.get(name)?.digest ?? lookups.accepted)) return [];
+    lookupRefreshes.set(name, { generation, digest: lookups.rejected });
+    return name;
+  });
+}
