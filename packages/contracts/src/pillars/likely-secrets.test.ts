@@ -58,6 +58,7 @@ const CASES: [name: string, outline: unknown, paths: string[]][] = [
     [
       { name: 'DB_PASSWORD', value: { '!ref': 'db:password' } },
       { name: 'SORT_KEY', value: 'age' },
+      { name: 'GROUPING_KEY', value: 'tenant' },
     ],
     [],
   ],

@@ -42,7 +42,8 @@ test('a hook that loses its execute bit fails, unlike one that is disabled or em
   const ignoredSuffixes = ['.disabled'];
   const watch = createVetoHookWatch({ hooksDir: dir.path, stateDir: dir.path, ignoredSuffixes });
   const folder = path.join(dir.path, VETO_HOOK_EVENT);
-  const [check, other] = [path.join(folder, '10-check'), path.join(folder, '20-accept')];
+  const check = path.join(folder, '10-check');
+  const other = path.join(folder, '20-accept');
   await mkdir(folder);
   await writeFile(path.join(folder, 'README.md'), '# Hooks\n');
   await writeFile(check, '#!/bin/sh\nexit 1\n', { mode: 0o755 });
