@@ -100,8 +100,9 @@ const NEW_FIELDS = new Map([
   // Mergers add this once the store is migrated.
   [current.mergerCompile.subject, ['.items.result.provenance']],
   [current.hooksGetAcceptedPillar.subject, ['.provenance']],
-  // Only a new pillar-api asks for this.
+  // Only a new pillar-api asks for these.
   [current.hooksRequestGeneration.subject, ['.stranded']],
+  [current.hooksGetMinionPolicyStatus.subject, ['.sources']],
 ]);
 
 test('every call that spans both releases has the same fields in both', async () => {
