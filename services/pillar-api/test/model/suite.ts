@@ -19,6 +19,7 @@ const REQUIRED_COMPARISONS = [
   'minions behind',
   'effects',
   'explanations',
+  'previews',
   'impacts',
   'matching files',
   'access lists',

@@ -1,17 +1,23 @@
 import assert from 'node:assert/strict';
 import { type ExplainResponse, SECRET_MASK } from '@colonnade/contracts';
 import {
+  copyEstate,
   type Estate,
+  getAddress,
   getField,
   listChangedKeys,
+  listPillarsIn,
   MERGE_OPTIONS,
   parseAddress,
+  parseScope,
   SECRETS_COLLECTION,
 } from '../estate.ts';
 import { toScope } from '../execute.ts';
+import type { Request } from '../http.ts';
 import { BROKEN, type Merge, mapSecrets, viewMinions } from '../merge.ts';
+import { toTarget } from '../operations/contents.ts';
 import { splitKey } from '../operations/minions.ts';
-import type { Run } from '../run.ts';
+import { need, type Run } from '../run.ts';
 import { findOwner, type User } from '../users.ts';
 import type { Invariant } from './invariant.ts';
 
@@ -37,16 +43,18 @@ export const explanationsAreTrue: Invariant =
       const team = findOwner(after, scope);
       return sample<User>(team === undefined ? ['lead'] : ['lead', team as User, `${team}-lead` as User], 1);
     };
-    for (const key of sample(isDue(8) ? Object.keys(views) : minions, 1))
-      for (const user of chooseUsers(`minion ${key}`)) {
-        const { master, id } = splitKey(key);
-        const query = { master, minion_id: id };
-        const { status, body } = await run.world.send(user, { route: 'GET /explain', query });
-        assert.ok(status === 200 || (status === 403 && user !== 'lead'), `explain failed: ${body.detail}`);
-        if (status === 200)
-          checkExplanation(run, body, views[key]?.auto as Merge, `explain tells ${user} about ${key}`);
-        count(status === 200 ? 'explanations' : 'withheld explanations');
-      }
+    for (const key of sample(isDue(8) ? Object.keys(views) : minions, 1)) {
+      const questions = [askAboutUsualPillar(after, key)];
+      if (isDue(4)) questions.push(...sample(listOtherQuestions(run, key), 1));
+      for (const user of chooseUsers(`minion ${key}`))
+        for (const { what, request, merge } of questions) {
+          const { status, body } = await run.world.send(user, request);
+          assert.ok(status === 200 || (status === 403 && user !== 'lead'), `explain failed: ${body.detail}`);
+          const context = `asked ${JSON.stringify(request.query ?? request.body)}, explain tells ${user}`;
+          if (status === 200) checkExplanation(run, body, merge, context);
+          count(status === 200 ? what : `withheld ${what}`);
+        }
+    }
     const candidates = isDue(8) ? Object.keys(after.pillars) : pillars;
     for (const address of sample(
       candidates.filter((candidate) => !candidate.startsWith('task')),
@@ -68,6 +76,39 @@ export const explanationsAreTrue: Invariant =
         count('impacts');
       }
   };
+
+type Question = { what: string; request: Request; merge: Merge };
+
+function toSubject(key: string) {
+  const { master, id } = splitKey(key);
+  return { master, minion_id: id };
+}
+
+function askAboutUsualPillar(estate: Estate, key: string): Question {
+  const request = { route: 'GET /explain', query: toSubject(key) };
+  return { what: 'explanations', request, merge: need(viewMinions(estate)[key]).auto };
+}
+
+/** Asks about the minion's environments, and about what it would get without one of its pillars. */
+function listOtherQuestions({ estate }: Run, key: string): Question[] {
+  const { auto, extras } = need(viewMinions(estate)[key]);
+  const environments = Object.entries(extras)
+    .filter(([scope]) => scope.startsWith('env'))
+    .map(([scope, merge]) => {
+      const query = { ...toSubject(key), pillarenv: `auto,${parseScope(scope).id}` };
+      return { what: 'explanations of environments', request: { route: 'GET /explain', query }, merge };
+    });
+  const previews = auto.scopes
+    .flatMap((scope) => listPillarsIn(estate, scope))
+    .map(({ scope, name }) => {
+      const without = copyEstate(estate);
+      delete without.pillars[getAddress({ scope, name })];
+      const body = { ...toSubject(key), changes: [{ op: 'delete', ...toTarget(scope), name }] };
+      const request = { route: 'POST /explain/preview', body };
+      return { what: 'previews', request, merge: need(viewMinions(without)[key]).auto };
+    });
+  return [...environments, ...environments, ...previews];
+}
 
 function checkExplanation(
   run: Run,
