@@ -33,12 +33,14 @@ export const effectsAreTrue: Invariant =
 /** Fails on a false row, and describes the minions whose rows are missing. */
 function listUntoldMinions({ user, source, body, before, after }: Report) {
   const effects: Partial<Effects> = body.effects ?? {};
-  const [previous, current] = [viewMinions(before), viewMinions(after)];
+  const previous = viewMinions(before);
+  const current = viewMinions(after);
   const formerKey = Object.keys(previous).find((key) => !(key in current));
   return Object.entries(current).flatMap(([newKey, view]) => {
     // A moved minion is listed under its old name.
     const key = newKey in previous ? newKey : (formerKey ?? newKey);
-    const [from, to] = [previous[key]?.auto, view.auto];
+    const from = previous[key]?.auto;
+    const to = view.auto;
     const isListed = (row: { env?: string | undefined; minions: string[] }) =>
       !row.env && row.minions.includes(key);
     const broken =
@@ -86,7 +88,8 @@ const removeLookupLabel = (path: string) => path.replace(/^lookup of /u, '');
 
 function hasWholeSecret(from: Merge, to: Merge): boolean {
   return [...to.layers].some(([name, layers]) => {
-    const [earlier, later] = [from.layers.get(name)?.at(-1), layers.at(-1)];
+    const earlier = from.layers.get(name)?.at(-1);
+    const later = layers.at(-1);
     return later?.isWhole && earlier !== later && earlier?.scope === later.scope;
   });
 }

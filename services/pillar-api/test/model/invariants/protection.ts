@@ -50,9 +50,11 @@ function describeChanges(before: Estate, after: Estate, id: string): Record<stri
   const changes: Record<string, unknown> = {};
   for (const key of Object.keys({ ...before.minions, ...after.minions })) {
     if (!views.some((view) => view[key]?.collections.includes(id))) continue;
-    const [from, to] = [listDeliveries(views[0]?.[key]) ?? {}, listDeliveries(views[1]?.[key]) ?? {}];
+    const from = listDeliveries(views[0]?.[key]) ?? {};
+    const to = listDeliveries(views[1]?.[key]) ?? {};
     const sources = listChangedKeys(from, to).map((source) => {
-      const [previous, current] = [Object(from[source]), Object(to[source])];
+      const previous = Object(from[source]);
+      const current = Object(to[source]);
       return source === 'auto' ? listChangedKeys(previous, current).map((name) => [name, current[name]]) : [];
     });
     if (sources.length > 0) changes[key] = Object.fromEntries(sources.flat());

@@ -39,7 +39,8 @@ export const HISTORY_OPERATIONS = {
     },
     perform(args, { run, write }) {
       const { version, liveAddress } = findVersion(run, args);
-      const [params, body] = [{ pid: version.pid }, { tick: version.tick }];
+      const params = { pid: version.pid };
+      const body = { tick: version.tick };
       return write({ route: 'POST /pillars/:pid/restore', params, body, headers: ifExists(liveAddress) });
     },
   }),

@@ -123,7 +123,8 @@ export const PILLAR_OPERATIONS = {
     weight: 4,
     checksReferences: true,
     choose(chooser) {
-      const [pillar, to] = [choosePillar(chooser), chooseScope(chooser)];
+      const pillar = choosePillar(chooser);
+      const to = chooseScope(chooser);
       return chooser.one(parseAddress(pillar).scope === to ? [] : [{ pillar, to }]);
     },
     change: (estate, { pillar, to }) => update(estate, pillar, () => ({ scope: to })),

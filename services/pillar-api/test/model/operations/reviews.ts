@@ -69,7 +69,8 @@ export const REVIEW_OPERATIONS = {
       const params = { id: proposal.id };
       const plan = await read({ route: 'GET /proposals/:id/effects', params });
       if (plan.status !== 200) return plan;
-      const [before, after] = [run.estate, applyProposal(proposal, run.estate)];
+      const before = run.estate;
+      const after = applyProposal(proposal, run.estate);
       evidence.reports.push({ user: step.user, source: 'the proposal', body: plan.body, before, after });
       const body = { digest: plan.body.digest };
       const response = await write({ route: 'POST /proposals/:id/approve', params, body });
