@@ -22,11 +22,11 @@ export type Proposal = {
 };
 
 export type FileRecord = { kind: string; [field: string]: unknown };
-/** A repository's last commit. `edit` is what it did to a pillar. */
+/** A repository's last commit. `edit` is what it did to a pillar, in step `n`. */
 export type Commit = {
   head: FileRecord;
   records: FileRecord[];
-  edit?: { address: string; before: Pillar | undefined; after: Pillar | undefined } | undefined;
+  edit?: { n: number; address: string; before: Pillar | undefined; after: Pillar | undefined } | undefined;
 };
 
 export type Run = ReturnType<typeof createRun>;

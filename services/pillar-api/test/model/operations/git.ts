@@ -121,17 +121,24 @@ function applyPillarCommit(
   { repository, pillar: address }: AtPillar,
   after: Pillar | undefined,
 ) {
-  const edit = { address, before: performer.run.estate.pillars[address], after };
+  const edit = { n: performer.step.n, address, before: performer.run.estate.pillars[address], after };
   return applyCommit(performer, repository, (records) => replacePillar(records, address, after), edit);
 }
 
 /** A revert is offered only while nobody has touched the pillar since, because it would otherwise conflict. */
-function findRevertible({ commits, estate }: Run, repository: string) {
+function findRevertible({ commits, estate, versions }: Run, repository: string) {
   const edit = commits.get(repository)?.edit;
+  if (edit === undefined) return undefined;
+  const { n, address, before, after } = edit;
   const getContent = (pillar?: Pillar) => pillar && { ...pillar, id: '' };
-  return edit && isDeepStrictEqual(getContent(estate.pillars[edit.address]), getContent(edit.after))
-    ? edit
-    : undefined;
+  const isTouched =
+    !isDeepStrictEqual(getContent(estate.pillars[address]), getContent(after)) ||
+    (before !== undefined && before.id in estate.purged) ||
+    versions.some(
+      (version) =>
+        version.n > n && (version.pillar.id === before?.id || getAddress(version.pillar) === address),
+    );
+  return isTouched ? undefined : edit;
 }
 
 export const GIT_OPERATIONS = {

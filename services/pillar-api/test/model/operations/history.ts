@@ -83,8 +83,11 @@ export const HISTORY_OPERATIONS = {
     weight: 0.3,
     choose: (chooser) => ({ pillar: choosePillar(chooser) }),
     users: ADMIN_ONLY,
-    perform: ({ pillar }, { run, write }) =>
-      write({ route: 'POST /pillars/:pid/purge-history', params: { pid: getPid(run, pillar) } }),
+    perform({ pillar }, { run, write }) {
+      // A revert could no longer bring back the earlier secrets.
+      for (const commit of run.commits.values()) if (commit.edit?.address === pillar) commit.edit = undefined;
+      return write({ route: 'POST /pillars/:pid/purge-history', params: { pid: getPid(run, pillar) } });
+    },
   }),
   purgePillar: defineOperation<{ pillar: string }>({
     routes: ['POST /pillars/:pid/purge'],
