@@ -18,6 +18,7 @@ import { type Commit, type FileRecord, need, type Run } from '../run.ts';
 import { findOwner, type User } from '../users.ts';
 import { chooseMove, moveCollection, type Placement } from './collections.ts';
 import { chooseContent, chooseNewAddress, GENERATE, writeContent } from './contents.ts';
+import { findDeparture } from './history.ts';
 import { ADMIN_ONLY, type Chooser, defineOperation, IF_MATCH, type Performer } from './operation.ts';
 
 const REPOSITORIES: Record<string, { settings: object; users: User[] }> = {
@@ -126,7 +127,8 @@ function applyPillarCommit(
 }
 
 /** A revert is offered only while nobody has touched the pillar since, because it would otherwise conflict. */
-function findRevertible({ commits, estate, versions }: Run, repository: string) {
+function findRevertible(run: Run, repository: string) {
+  const { commits, estate, versions } = run;
   const edit = commits.get(repository)?.edit;
   if (edit === undefined) return undefined;
   const { n, address, before, after } = edit;
@@ -134,6 +136,7 @@ function findRevertible({ commits, estate, versions }: Run, repository: string) 
   const isTouched =
     !isDeepStrictEqual(getContent(estate.pillars[address]), getContent(after)) ||
     (before !== undefined && before.id in estate.purged) ||
+    (findDeparture(run, parseAddress(address).scope) ?? n) > n ||
     versions.some(
       (version) =>
         version.n > n && (version.pillar.id === before?.id || getAddress(version.pillar) === address),

@@ -1,4 +1,14 @@
-import { getAddress, listChangedKeys, listPillarsIn, listSecrets, putPillar } from '../estate.ts';
+import {
+  type Estate,
+  getAddress,
+  listChangedKeys,
+  listPillarsIn,
+  listSecrets,
+  mapMarkers,
+  type Pillar,
+  parseScope,
+  putPillar,
+} from '../estate.ts';
 import { need, type Run } from '../run.ts';
 import { choosePillar } from './contents.ts';
 import { ADMIN_ONLY, defineOperation, ifExists } from './operation.ts';
@@ -17,6 +27,26 @@ const hasScope = ({ estate }: Run, scope: string) =>
   !/^(?:collection|minion|task) /u.test(scope) ||
   scope.replace(/^\w+ /u, '') in { ...estate.collections, ...estate.minions };
 
+/** Returns the last step that deleted or renamed the scope's minion, if there was one. */
+export function findDeparture({ snapshots }: Run, scope: string): number | undefined {
+  const { kind, id } = parseScope(scope);
+  if (kind !== 'minion') return undefined;
+  const has = (snapshot?: { estate: Estate }) => snapshot !== undefined && id in snapshot.estate.minions;
+  return [...snapshots].findLast(([, now], index, all) => !has(now) && has(all[index - 1]?.[1]))?.[0];
+}
+
+/** A value from before a minion left its name is generated again, unless the pillar has held it since. */
+function renewOutlived(run: Run, pid: string | undefined, pillar: Pillar, n: number): Pillar {
+  const departure = findDeparture(run, pillar.scope);
+  if (departure === undefined) return pillar;
+  const later = run.versions.filter((version) => version.pid === pid && version.n > departure);
+  const held = later.flatMap((version) => listSecrets(version.pillar)).map(({ text }) => text);
+  const value = mapMarkers(pillar.value, ({ tag, text }) => ({
+    [tag]: tag === '!generate' && !held.includes(text) ? `${text}r${n}` : text,
+  }));
+  return { ...pillar, value };
+}
+
 export const HISTORY_OPERATIONS = {
   restorePillar: defineOperation<AtVersion>({
     routes: ['POST /pillars/:pid/restore'],
@@ -31,11 +61,11 @@ export const HISTORY_OPERATIONS = {
       );
       return { pillar: getAddress(pillar), step: n };
     },
-    change(estate, args, { run }) {
+    change(estate, args, { run, n }) {
       const { version, liveAddress, last } = findVersion(run, args);
       const { id, scope, name } = last.pillar;
       need(liveAddress !== undefined || !(getAddress(last.pillar) in estate.pillars));
-      putPillar(estate, { ...version.pillar, id, scope, name });
+      putPillar(estate, renewOutlived(run, version.pid, { ...version.pillar, id, scope, name }, n));
     },
     perform(args, { run, write }) {
       const { version, liveAddress } = findVersion(run, args);
@@ -61,13 +91,13 @@ export const HISTORY_OPERATIONS = {
       return { scope, step: one(earlier.slice(-12))[0] };
     },
     users: () => ['admin', 'editor', 'editor'],
-    change(estate, { scope, step }, { run }) {
+    change(estate, { scope, step }, { run, n }) {
       for (const pillar of listPillarsIn(estate, scope)) delete estate.pillars[getAddress(pillar)];
       const past = need(run.snapshots.get(step));
       for (const pillar of listPillarsIn(past.estate, scope)) {
         const pid = past.stored.get(getAddress(pillar))?.pid;
         const { id } = need(run.versions.findLast((version) => version.pid === pid)).pillar;
-        if (!(id in estate.purged)) putPillar(estate, { ...pillar, id });
+        if (!(id in estate.purged)) putPillar(estate, renewOutlived(run, pid, { ...pillar, id }, n));
       }
     },
     async perform({ scope, step }, { run, read, write }) {

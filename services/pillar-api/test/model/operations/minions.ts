@@ -28,6 +28,8 @@ export function splitKey(key: string): { master: string; id: string } {
 
 const chooseMinion = ({ estate, one }: Chooser) => one(Object.keys(estate.minions));
 const chooseFreeKey = ({ estate, one }: Chooser) => one(KEYS.filter((key) => !(key in estate.minions)));
+const prepareGrains = ({ minion }: AtMinion, { estate, pick }: Chooser) =>
+  minion in estate.sites ? [] : [{ kind: 'sendGrains', args: { minion, site: pick(SITES) } }];
 
 export function chooseMemberships(chooser: Chooser, minion = chooseMinion(chooser)): Memberships {
   const team = splitKey(minion).id.replace(/-.*/u, '');
@@ -49,8 +51,7 @@ export const MINION_OPERATIONS = {
       const isNew = Object.keys(chooser.estate.minions).length < MAX_MINIONS && chooser.chance(0.3);
       return chooseMemberships(chooser, isNew ? chooseFreeKey(chooser) : undefined);
     },
-    prepare: ({ minion }, { estate, pick }) =>
-      minion in estate.sites ? [] : [{ kind: 'sendGrains', args: { minion, site: pick(SITES) } }],
+    prepare: prepareGrains,
     change: setMemberships,
     perform: ({ minion, collections }, { run, write }) =>
       write({
@@ -124,7 +125,9 @@ export const MINION_OPERATIONS = {
   deleteGrains: defineOperation<AtMinion>({
     routes: [`DELETE ${MINION}/inventory`],
     weight: 0.5,
-    choose: ({ estate, one }) => ({ minion: one(Object.keys(estate.sites)) }),
+    // A minion's inventory can be deleted only along with the minion.
+    choose: (chooser) => ({ minion: chooseFreeKey(chooser) }),
+    prepare: prepareGrains,
     users: () => ['admin', 'editor'],
     change: (estate, { minion }) => void (need(estate.sites[minion]) && delete estate.sites[minion]),
     perform: ({ minion }, { write }) =>
