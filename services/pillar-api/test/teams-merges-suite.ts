@@ -273,6 +273,24 @@ export function defineTeamMergeTests(prepareEnv?: () => Promise<Record<string, s
     await remove(options.pid);
   });
 
+  test("a field's origins don't say whether the tree has a secret of that name", async () => {
+    const options = await create('web-own', MERGE_OPTIONS_PILLAR, { '*': { default: 'deep' } });
+    for (const name of [LOOKUP, 'colonnade_secret/absent']) {
+      const { pid, pillarenv } = await createHidden(inCollection('web-own'), name, { '!secret': 'own' });
+      // A draft of a secret counts as a whole secret, whose merge comes from every layer.
+      const changes = [{ op: 'set', tgt_type: 'root', name, is_secret: true }];
+      const answer = await preview({ changes });
+      assert.equal(answer.status, 200, String(answer.detail));
+      const { fields } = findKey(answer, name) as JsonRow;
+      assert.deepEqual(
+        (fields as JsonRow[]).map(({ from }) => from),
+        [['base', pillarenv]],
+      );
+      await remove(pid);
+    }
+    await remove(options.pid);
+  });
+
   test("a team's lookup secret wins, as it is told, in a collection that comes first by rule", async () => {
     const rule = { field: 'minion_id', op: 'glob', pattern: 'web-2' };
     await createCollection('a-web', 'web');
