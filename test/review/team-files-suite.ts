@@ -331,6 +331,33 @@ export function testTeamFiles(getStoreEnv: () => Promise<Record<string, string>>
     );
   });
 
+  test("render refuses a host whose values may come from a hidden pillar among the tree's secrets", async () => {
+    const pids: unknown[] = [];
+    const add = async (target: object, name: string, content: object) => {
+      pids.push((await createPillar(target, name, content)).pid);
+      await run('viewer', 'pull estate --yes');
+    };
+    const removeLast = () => asAdmin(`DELETE /pillars/${pids.pop()}`, undefined, IF_MATCH_ANY);
+    const render = (id: string, expected = 0) =>
+      run('viewer', `render estate --out pillar --minion ${id}`, expected);
+    try {
+      await add(inCollection('m1.secrets'), 'relay', { outline: 'private', hidden: true });
+      await render('web-1');
+      await render('web-2');
+
+      // Only web-2 is in `edge`.
+      await add(inCollection('edge'), 'mail', { outline: { '!ref': 'relay' } });
+      await render('web-1');
+      assert.match(await render('web-2', 4), /may not read m1\.secrets/u);
+      await removeLast();
+
+      await add({ tgt_type: 'root' }, 'relay', { value: 'overridden' });
+      assert.match(await render('web-1', 4), /may not read m1\.secrets/u);
+    } finally {
+      while (pids.length > 0) await removeLast();
+    }
+  });
+
   test("render refuses a team's folder without inherited/", async () => {
     rmSync(resolve('estate/inherited'), { recursive: true });
     assert.match(await run('viewer', 'render estate --out pillar', 2), /lacks inherited\/.*colonnade pull/u);

@@ -3,19 +3,22 @@
 import {
   collectionEnv,
   type EstateFileRecord,
+  formatFileScope,
+  getLookupName,
   type Rights,
   readOutline,
   TEAM_ENV_PREFIX,
   type Team,
 } from '@colonnade/contracts';
-import { getExplicitCollections, type RepositoryRecord } from '@colonnade/estate-store';
-import { BASE_ENV } from '@colonnade/merge';
+import { getExplicitCollections, type MinionRecord, type RepositoryRecord } from '@colonnade/estate-store';
+import { BASE_ENV, type CollectionTree } from '@colonnade/merge';
 import { batchKeys } from '../effects/key-batches.ts';
+import { findReferenceTargets } from '../effects/reference-graph.ts';
 import { indexCollections } from '../estate/collection-index.ts';
 import type { Estate } from '../estate/estate.ts';
 import { createMergeAccess, type MergeAccess } from '../minions/merge-access.ts';
 import { toCollectionFile, toPillarFileForm } from './file-form.ts';
-import { findPillarScope, type OwnedEstate, readOwnedEstate } from './owned-estate.ts';
+import { findPillarScope, type OwnedEstate, type OwnedPillar, readOwnedEstate } from './owned-estate.ts';
 import { encodeFileRecords } from './pull.ts';
 
 /**
@@ -35,18 +38,12 @@ export async function pullInheritedFiles(
     scoped: [],
     teams: [{ ...team, role: 'viewer', team: '' }],
   };
-  const access = await createMergeAccess(store, rights, indexCollections(collections).tree);
+  const { tree } = indexCollections(collections);
+  const access = await createMergeAccess(store, rights, tree);
   const { owned = [], inherited = [] } = Object.groupBy(
     collections.filter(({ id }) => access.canRead({ tgtType: 'collection', tgtId: id })),
     ({ id }) => (estate.isOwned({ kind: 'collection', id }) ? 'owned' : 'inherited'),
   );
-  const records: EstateFileRecord[] = [
-    ...inherited.map(toCollectionFile),
-    ...owned
-      .filter(({ rule }) => rule !== undefined)
-      .map((collection) => toCollectionFile({ ...collection, name: collection.id, parentId: undefined })),
-    ...listUnreadableMemberships(estate, access),
-  ];
   const scopes = new Set([
     BASE_ENV,
     ...team.uses.flatMap((entry) =>
@@ -54,23 +51,85 @@ export async function pullInheritedFiles(
     ),
     ...inherited.map(({ id, owner }) => collectionEnv(id, owner)),
   ]);
+  const pillars: OwnedPillar[] = [];
   for await (const pillarenv of batchKeys(scopes))
     for (const pillar of await store.pickPillars({ pillarenv })) {
       const scope = findPillarScope(pillar, estate);
       if (scope !== undefined && access.canRead(pillar) && readOutline(pillar.value)?.generated !== true)
-        records.push({ kind: 'pillar', scope, name: pillar.name, ...toPillarFileForm(pillar) });
+        pillars.push({ scope, pillar });
     }
+  const needs = await findLookupCollectionNeeds(store, access, tree, [
+    ...estate.pillars.values(),
+    ...pillars,
+  ]);
+  const records: EstateFileRecord[] = [
+    ...inherited.map(toCollectionFile),
+    ...owned
+      .filter(({ rule }) => rule !== undefined)
+      .map((collection) => toCollectionFile({ ...collection, name: collection.id, parentId: undefined })),
+    ...listUnreadableMemberships(estate, access, needs),
+    ...pillars.map(
+      ({ scope, pillar }) =>
+        ({ kind: 'pillar', scope, name: pillar.name, ...toPillarFileForm(pillar) }) as const,
+    ),
+  ];
   return encodeFileRecords(records, estate.clock.tick);
 }
 
-function listUnreadableMemberships(estate: OwnedEstate, access: MergeAccess): EstateFileRecord[] {
+type NeedsCollection = (minion: MinionRecord, collection: string) => boolean;
+
+/**
+ * A minion needs its `MASTER.secrets` if one of its pillars has, or refers to, the name of a pillar there that isn't a
+ * lookup secret. The files alone could then give it the wrong value.
+ */
+async function findLookupCollectionNeeds(
+  store: Estate['store'],
+  { lookupCollections }: MergeAccess,
+  tree: CollectionTree,
+  pillars: readonly OwnedPillar[],
+): Promise<NeedsCollection> {
+  const dependentScopes = new Map<string, ReadonlySet<string>>();
+  for (const id of lookupCollections) {
+    const hidden = await store.pickPillars({ pillarenv: [collectionEnv(id, tree.get(id)?.owner)] });
+    const names = new Set(hidden.map(({ name }) => name).filter((name) => getLookupName(name) === undefined));
+    if (names.size === 0) continue;
+    const scopes = pillars
+      .filter(({ pillar }) =>
+        [pillar.name, ...((pillar.isSecret && findReferenceTargets(pillar)) || [])].some((name) =>
+          names.has(name),
+        ),
+      )
+      // Any minion can be rendered with any environment.
+      .map(({ scope }) => (scope.kind === 'env' ? BASE_ENV : formatFileScope(scope)));
+    dependentScopes.set(id, new Set(scopes));
+  }
+  return ({ master, id, collections }, collection) => {
+    const dependent = dependentScopes.get(collection);
+    if (dependent === undefined) return false;
+    const branches = collections.flatMap((member) => (tree.get(member) ? tree.branch(member) : []));
+    return [
+      BASE_ENV,
+      formatFileScope({ kind: 'minion', master, id }),
+      ...branches.map((member) => formatFileScope({ kind: 'collection', id: member })),
+    ].some((scope) => dependent.has(scope));
+  };
+}
+
+function listUnreadableMemberships(
+  estate: OwnedEstate,
+  access: MergeAccess,
+  needs: NeedsCollection,
+): EstateFileRecord[] {
   const minions = [...estate.minions.values()];
   // A minion's own file can name a collection of lookup secrets, which must then exist, although it adds nothing.
   const named = new Set(minions.flatMap(getExplicitCollections)).intersection(access.lookupCollections);
   return [
     ...[...named].map((id) => ({ kind: 'collection', id, name: id }) as const),
-    ...minions.flatMap(({ master, id, collections: all }) => {
-      const collections = all.filter((collection) => access.listUnreadable([collection]).length > 0);
+    ...minions.flatMap((minion) => {
+      const { master, id } = minion;
+      const collections = minion.collections.filter(
+        (collection) => access.listUnreadable([collection]).length > 0 || needs(minion, collection),
+      );
       return collections.length === 0 ? [] : ({ kind: 'minion', master, id, collections } as const);
     }),
   ];
