@@ -175,6 +175,9 @@ export function testOutlines(cli: () => TestCli): void {
       /warning: this brought back the earlier secret at pin/u,
     );
     assert.equal(await run('pillar reveal back --field pin'), 'one');
+    await create('back_whole', '!secret one');
+    await run('pillar replace back_whole', { stdin: 'two' });
+    await assertRefused('pillar undo back_whole', 2, /bring back the earlier secret, which/u);
   });
 
   test('explain shows a row for each field, including in a preview', async () => {

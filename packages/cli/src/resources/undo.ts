@@ -145,9 +145,9 @@ async function findRevivedSecrets(
   return (restored = outline) => {
     const renewed = new Set(findSupersededSecretMarkers(outline, restored).map(({ marker }) => marker));
     const restoredMarkers = revivedMarkers.filter(({ marker }) => !renewed.has(marker));
-    return restoredMarkers.length === 0
-      ? undefined
-      : `the earlier secret at ${formatMarkerPaths(restoredMarkers)}, ${caveat}`;
+    if (restoredMarkers.length === 0) return undefined;
+    const place = restoredMarkers[0]?.path.length === 0 ? '' : ` at ${formatMarkerPaths(restoredMarkers)}`;
+    return `the earlier secret${place}, ${caveat}`;
   };
 }
 
