@@ -47,10 +47,11 @@ function formatDirective({
 export function formatGenerationLines({ generation }: Pick<Explanation, 'generation'>): string[] {
   if (generation === undefined) return [];
   if ('error' in generation) return [`its generation is unknown: ${generation.error}`];
-  const { id, waiting, reason } = generation;
+  const { id, waiting, withheld, reason } = generation;
   const pillars = waiting.filter((name) => name !== LOOKUP_DIGEST_KEY);
   const pending = [
     pillars.length > 0 && `not accepted yet: ${formatValue(pillars)}`,
+    withheld && 'changes to pillars that are not shown here have not been accepted yet',
     pillars.length < waiting.length && 'lookups already get the current colonnade_secret/ values',
   ];
   const pendingText = pending.filter(Boolean).join('; ') || 'nothing pending';

@@ -103,8 +103,6 @@ export type BridgeErrorCode = (typeof BRIDGE_ERROR_CODES)[number];
  * that a change of membership counts as a change of the pillar.
  */
 export const COLLECTIONS_PILLAR_PATH = 'colonnade:collections';
-/** The key of a minion's policies that holds the digest of its lookup secrets. No pillar can have this name. */
-export const LOOKUP_DIGEST_KEY = 'colonnade';
 
 /** The minion's collections and their ancestors, sorted. */
 const zCollections = z.array(z.string()).optional();

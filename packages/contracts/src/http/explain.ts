@@ -89,7 +89,15 @@ export const zExplainResponse = zExplanation.extend({
    * Set for `serve: generation`, or while a change waits for hooks. `keys` always shows the current values, even if they are still
    * waiting for a generation.
    */
-  generation: z.union([zMinionGenerationStatus, z.strictObject({ error: z.string() })]).optional(),
+  generation: z
+    .union([
+      zMinionGenerationStatus.extend({
+        /** For a team: pillars that `keys` doesn't have are waiting too, and `waiting` leaves out their names. */
+        withheld: z.literal(true).optional(),
+      }),
+      z.strictObject({ error: z.string() }),
+    ])
+    .optional(),
   keys: z.array(
     zExplainedKey.extend({
       /** Set with `at`: whether the value was purged from the history. */

@@ -15,3 +15,6 @@ export function getLookupName(pillarName: string): string | undefined {
 
 /** Starts the path of an effect on a lookup secret, which has no path in any minion's pillar. */
 export const LOOKUP_EFFECT_PREFIX = 'lookup of ';
+
+/** The key of a minion's policies that holds the digest of its lookup secrets. No pillar can have this name. */
+export const LOOKUP_DIGEST_KEY = 'colonnade';

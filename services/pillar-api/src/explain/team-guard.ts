@@ -3,6 +3,7 @@ import {
   ColonnadeError,
   collectionEnv,
   type ExplainResponse,
+  LOOKUP_DIGEST_KEY,
   minionEnv,
   minionTarget,
   type PreviewChange,
@@ -114,10 +115,14 @@ export async function createExplainGuard(store: Estate['store'], principal: Prin
 export function redactGeneration(explanation: ExplainResponse): ExplainResponse {
   const { generation, keys } = explanation;
   if (generation === undefined || 'error' in generation) return explanation;
-  const names = new Set(keys.map(({ name }) => name));
+  const names = new Set([LOOKUP_DIGEST_KEY, ...keys.map(({ name }) => name)]);
   const waiting = generation.waiting.filter((name) => names.has(name));
   const reason = generation.reason && 'a recent generation failed for this minion';
-  return { ...explanation, generation: { id: generation.id, waiting, ...(reason && { reason }) } };
+  const withheld = waiting.length < generation.waiting.length;
+  return {
+    ...explanation,
+    generation: { id: generation.id, waiting, ...(withheld && { withheld }), ...(reason && { reason }) },
+  };
 }
 
 /** Returns undefined for a scope that no team may read. */

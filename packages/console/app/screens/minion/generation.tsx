@@ -1,4 +1,5 @@
 import type { ExplainResponse } from '@colonnade/contracts';
+import { LOOKUP_DIGEST_KEY } from '@colonnade/contracts/lookup-names';
 import { useMemo, useState } from 'preact/hooks';
 import { callApi } from '../../api/client.ts';
 import { useLoad } from '../../api/load.ts';
@@ -9,6 +10,12 @@ type Generation = ExplainResponse['generation'];
 
 const POLL_INTERVAL_MS = 3000;
 
+/** Lookups never wait for a generation, so their digest doesn't count. */
+function listWaitingPillars(generation: Generation): string[] {
+  const names = generation && 'waiting' in generation ? generation.waiting : [];
+  return names.filter((name) => name !== LOOKUP_DIGEST_KEY);
+}
+
 /**
  * Returns the minion's generation and the pillars waiting for the next one. Generations are not in the change stream,
  * so this polls while any pillars are waiting.
@@ -16,11 +23,9 @@ const POLL_INTERVAL_MS = 3000;
 export function useGeneration(current: ExplainResponse | undefined) {
   const [polled, setPolled] = useState<{ source: ExplainResponse; generation: Generation }>();
   const generation = (polled?.source === current ? polled : current)?.generation;
-  const waiting = useMemo(
-    () => new Set(generation && 'waiting' in generation ? generation.waiting : []),
-    [generation],
-  );
-  const isPending = waiting.size > 0 || (generation !== undefined && 'error' in generation);
+  const waiting = useMemo(() => new Set(listWaitingPillars(generation)), [generation]);
+  const isPending =
+    waiting.size > 0 || (generation !== undefined && ('error' in generation || generation.withheld === true));
   useLoad(
     async (signal) => {
       if (current === undefined || !isPending) return;
@@ -44,15 +49,17 @@ export function GenerationLagNotice({ generation }: { generation: NonNullable<Ge
         <b>The minion may not get these values.</b> Its generation is unknown: {generation.error}.
       </p>
     );
-  const { id, waiting, reason } = generation;
+  const { id, withheld, reason } = generation;
+  const waiting = listWaitingPillars(generation);
+  const isWaiting = waiting.length > 0 || withheld;
   return (
     <p class={`generation ${reason ? 'failed' : ''}`} role="status">
       <b>
-        {waiting.length > 0
-          ? `${formatCount(waiting.length, 'pillar')} not accepted yet.`
-          : 'No pillars are waiting.'}
+        {waiting.length > 0 && `${formatCount(waiting.length, 'pillar')} not accepted yet.`}
+        {withheld && ' Changes to pillars that are not shown here are waiting.'}
+        {!isWaiting && 'No pillars are waiting.'}
       </b>{' '}
-      The minion {waiting.length > 0 && id !== null && 'still '}gets{' '}
+      The minion {isWaiting && id !== null && 'still '}gets{' '}
       {id === null ? 'no pillar before its first ' : 'the '}
       <GenerationsLink>generation</GenerationsLink>
       {id !== null && ` of ${formatDateTime(id)}`}. {reason && `Cause: ${reason}`}
