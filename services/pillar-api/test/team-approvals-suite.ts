@@ -464,6 +464,13 @@ export function defineTeamApprovalTests(prepareEnv?: () => Promise<Record<string
     await deleteUrgently(pid);
   });
 
+  test('a scoped author is told that the effects are not shown', async () => {
+    const { id } = await writePillar(scoped, 'web-prod', '?propose=true', { name: 'unseen' });
+    assert.match((await run(scoped, `proposal get ${id}`)).stdout, /whole estate to see the effects/u);
+    assert.doesNotMatch((await run(lead, `proposal get ${id}`)).stdout, /whole estate to see the effects/u);
+    await sendOk(scoped, `POST /proposals/${id}/close`);
+  });
+
   test("a move that only reorders a foreign host's collections counts it as reached", async () => {
     for (const id of ['first', 'second']) {
       await sendOk(admin, 'POST /collections', { id, name: id, parent_id: 'web' });

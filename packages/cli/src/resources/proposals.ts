@@ -254,6 +254,7 @@ function summarizeProposal(proposal: Proposal, plan: ProposalPlan): string {
       : [];
   return [
     ...impactLines,
+    ...(effects ? [] : ['You need a role for the whole estate to see the effects on minions.']),
     ...(lines.length === 0 ? ['No protection holds it.'] : [...lapsed, ...reasons, ...lines]),
   ].join('\n');
 }
