@@ -141,6 +141,9 @@ export async function runGeneration(
   for (const name of store.lookupRefreshes.keys())
     if (!store.failedMinions.has(name)) store.lookupRefreshes.delete(name);
   const staleLookups = planLookupRefreshes(id, step.failed, volatileNames, store);
+  // These minions hold newer secrets than their accepted policies, so even a return to those must count as an update.
+  const ahead = minions.filter((minion) => store.lookupRefreshes.has(formatMinionName(minion)));
+  if (ahead.length > 0) store.invalidateDigests(ahead);
   const work = { pending, checked: [...minions, ...pending.gone], retries, staleLookups };
   try {
     return await finishGeneration(id, { failed, reason, causes }, work, { config, deps, hooks, watch });

@@ -28,7 +28,15 @@ const ID = '2026-01-31T12:00:00.000Z';
 const FOLDER = 'policy-generation-finished';
 
 /** A generation's touches, or something that happens before the next generation. */
-type Round = TouchedTarget[] | 'restart' | 'veto' | 'power failure' | 'serve' | 'change' | 'rotate';
+type Round =
+  | TouchedTarget[]
+  | 'restart'
+  | 'veto'
+  | 'power failure'
+  | 'serve'
+  | 'change'
+  | 'rotate'
+  | 'revert';
 type Message = { generation?: string; touched?: { id?: string }; minions: unknown[] };
 
 /**
@@ -85,6 +93,7 @@ async function generateWith(
     if (round === 'serve') estate.isServed = true;
     if (round === 'change') estate.a += 1;
     if (round === 'rotate') estate.secrets += 1;
+    if (round === 'revert') Object.assign(estate, { a: 1, secrets: 1 });
     if (round === 'restart') generations.skippedRefreshes.clear();
     if (round === 'veto') await writeFile(vetoHook, '#!/bin/sh\nrm "$0"; exit 1\n', { mode: 0o755 });
     if (round === 'power failure') {
@@ -192,6 +201,14 @@ test('a rejected minion is refreshed once for each change to its lookup secrets'
   const rounds: Round[] = ['serve', ...REJECTED, 'rotate', [MINION], [MINION], 'rotate', [MINION]];
   const { told, lastUpdatedCount, isLastFullyQueued } = await generateWith(ACCEPTS_FIRST, rounds);
   assert.deepEqual([told.length, lastUpdatedCount, isLastFullyQueued], [3, 0, true]);
+});
+
+test('a revert to the accepted pillar refreshes a minion only if it got other lookup secrets meanwhile', async () => {
+  const countRefreshes = async (...rounds: Round[]) =>
+    (await generateWith(ACCEPTS_FIRST, ['serve', ...REJECTED, ...rounds, 'revert', [MINION], [MINION]])).told
+      .length;
+  assert.equal(await countRefreshes(), 1);
+  assert.equal(await countRefreshes('rotate', [MINION]), 3);
 });
 
 test('a rejected minion is not refreshed if it would get rejected values or none, or in a loop', async () => {
