@@ -26,6 +26,12 @@ test("a team is shown neither a hook's output nor the waiting keys that its mini
 });
 
 test('nothing is marked as withheld if a team is shown every waiting key', () => {
-  for (const waiting of [[], ['ntp'], ['colonnade', 'ntp']])
-    assert.deepEqual(redact({ id: 'g1', waiting }), { id: 'g1', waiting });
+  for (const waiting of [[], ['ntp']]) assert.deepEqual(redact({ id: 'g1', waiting }), { id: 'g1', waiting });
+});
+
+test("a team isn't told whether its minion's lookup secrets have changed", () => {
+  assert.deepEqual(
+    redact({ id: 'g1', waiting: ['colonnade', 'ntp'] }),
+    redact({ id: 'g1', waiting: ['ntp'] }),
+  );
 });

@@ -115,10 +115,12 @@ export async function createExplainGuard(store: Estate['store'], principal: Prin
 export function redactGeneration(explanation: ExplainResponse): ExplainResponse {
   const { generation, keys } = explanation;
   if (generation === undefined || 'error' in generation) return explanation;
-  const names = new Set([LOOKUP_DIGEST_KEY, ...keys.map(({ name }) => name)]);
-  const waiting = generation.waiting.filter((name) => names.has(name));
+  const names = new Set(keys.map(({ name }) => name));
+  // Lookups never wait, and their digest would show when `MASTER.secrets` changes.
+  const pillars = generation.waiting.filter((name) => name !== LOOKUP_DIGEST_KEY);
+  const waiting = pillars.filter((name) => names.has(name));
   const reason = generation.reason && 'a recent generation failed for this minion';
-  const withheld = waiting.length < generation.waiting.length;
+  const withheld = waiting.length < pillars.length;
   return {
     ...explanation,
     generation: { id: generation.id, waiting, ...(withheld && { withheld }), ...(reason && { reason }) },
