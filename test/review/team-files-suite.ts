@@ -351,6 +351,13 @@ export function testTeamFiles(getStoreEnv: () => Promise<Record<string, string>>
       assert.match(await render('web-2', 4), /may not read m1\.secrets/u);
       await removeLast();
 
+      await add(inCollection('edge'), 'login', {
+        outline: { '!secret-ref': 'colonnade_secret/db/password' },
+      });
+      await render('web-1');
+      assert.match(await render('web-2', 7), /db\/password in these files\. It may be in m1\.secrets/u);
+      await removeLast();
+
       await add({ tgt_type: 'root' }, 'relay', { value: 'overridden' });
       assert.match(await render('web-1', 4), /may not read m1\.secrets/u);
     } finally {

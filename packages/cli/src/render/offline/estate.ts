@@ -47,6 +47,7 @@ export type FileEstate = {
   /** Sorted by ID, which is the order in which a minion joins them. */
   rules: { id: string; rule: CollectionRule }[];
   minions: FileRecordOfKind<'minion'>[];
+  isForTeam: boolean;
   /** For a team's minions, by `master/id`: the collections that the team may not read, and that the files therefore lack. */
   unreadable: ReadonlyMap<string, readonly string[]>;
   pillars: FilePillar[];
@@ -98,6 +99,7 @@ export function readFileEstate(folder: string): FileEstate {
     ),
     rules: collections.flatMap(({ id, rule }) => (rule === undefined ? [] : { id, rule })),
     minions: records.filter((record) => record.kind === 'minion'),
+    isForTeam: marker?.part === 'team',
     unreadable,
     pillars,
     byScope: Map.groupBy(pillars, ({ scope }) => toPillarenv(scope)),

@@ -1,6 +1,11 @@
 import path from 'node:path';
 import { isLookupPillar } from '@colonnade/api-client/lookups';
-import { ColonnadeError, formatQuantity } from '@colonnade/contracts';
+import {
+  ColonnadeError,
+  formatQuantity,
+  LOOKUP_COLLECTION_SUFFIX,
+  LOOKUP_PILLAR_PREFIX,
+} from '@colonnade/contracts';
 import type { FileProblem } from '@colonnade/estate-files';
 import { fromPlain } from '@colonnade/value';
 import { EXIT, usageErrorWithoutHelp } from '../../errors.ts';
@@ -61,12 +66,14 @@ export async function renderOffline(
   for (const warning of fleet.warnings) out.note(`warning: ${warning}`);
 
   const compiler = createPillarCompiler(estate, options.env, getTestValue);
-  const count = await writePillarTree(options.out, compileAll(fleet, compiler, out.note), {
+  const noteFailure = (line: string) =>
+    out.note(estate.isForTeam ? explainTeamFailure(line, fleet.master) : line);
+  const count = await writePillarTree(options.out, compileAll(fleet, compiler, noteFailure), {
     signal,
     note: out.note,
     renderLookups: () =>
       estate.pillars.some(isLookupPillar)
-        ? renderLookups(compiler.toLookupSource(fleet), out.note)
+        ? renderLookups(compiler.toLookupSource(fleet), noteFailure)
         : undefined,
   });
   const wholePillars = [...compiler.guessedPaths.wholePillars].sort();
@@ -87,6 +94,13 @@ export async function renderOffline(
     ? out.json(fromPlain(result))
     : out.line(`Wrote the pillars of ${formatQuantity(count, 'minion')} to ${options.out}.`));
   return EXIT.ok;
+}
+
+/** A team may not learn which lookup secrets its master has, so its files can't tell whether a reference is broken. */
+function explainTeamFailure(line: string, master: string): string {
+  return line.includes(`the minion has no ${LOOKUP_PILLAR_PREFIX}`)
+    ? `${line} in these files. It may be in ${master}${LOOKUP_COLLECTION_SUFFIX}, which only a pull of the whole estate includes`
+    : line;
 }
 
 /**
