@@ -12,6 +12,7 @@ import { waitForVetoHook } from '@colonnade/test-support/veto-hook';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import { stringifyOrdered } from '@colonnade/value';
 import { findSaltSkipReason } from './full-stack.ts';
+import { createLookupSecret } from './lookup-secrets.ts';
 import { checkSync, checkSyncWithoutMaster } from './sync.ts';
 
 const MASTER = 'm1';
@@ -120,6 +121,13 @@ describe('the engines of a sealed master with an identity refresh pillars and de
     assert.equal(await readCachedValue(DB, 'motd'), 'hello');
     const { value, text } = await salt.saltTo(DB, 'pillar.items');
     assert.partialDeepStrictEqual(value, { [DB]: { witness: 'third', motd: 'hello' } }, text);
+  });
+
+  test('a rejected minion is refreshed for a lookup secret, once it has compiled its accepted pillar', async () => {
+    await createLookupSecret(world.api, 'late', { '!secret': 'new' }, minionTarget(DB));
+    await waitForCachedValue(DB, 'witness', 'third');
+    assert.equal(await readCachedValue(DB, 'motd'), 'hello');
+    assert.match(await readMasterLog(), /holding the refresh.*hooks have not accepted/u);
   });
 
   test('a refresh that was due while Redis was down happens once it is back', async () => {

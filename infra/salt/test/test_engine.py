@@ -28,7 +28,7 @@ class Engine(ModuleCase):
         exec(importlib.machinery.SourceFileLoader("engine", str(ENGINE)).get_code("engine"), self.module.__dict__)
         self.module.__opts__ = self.opts()
         self.module._publish = lambda minions: self.calls.append(minions)
-        self.module.probe_bridge = lambda *_: {}
+        self.module.probe_bridge = lambda *_, **__: {}
         self.module._start_threads = lambda *_: None
         self.module.log.addHandler(self.log)
         self.module.log.setLevel("DEBUG")
@@ -70,6 +70,18 @@ class Engine(ModuleCase):
         self.assertEqual([sent["minion_id"] for _, sent in merger.requests].count("secret"), 1)
         kinds = {(sent["event"], sent["register"]) for _, sent in merger.requests}
         self.assertEqual(kinds, {("master_compare_pillar_data", False)})
+
+    def test_the_refresh_of_a_minion_that_hooks_reject_is_held(self):
+        def answer(sent, _):
+            return {"$error": "forbidden"} if sent["minion_id"] == "rejected" and sent.get("require_accepted") else {}
+
+        self.module.__opts__ = {"cachedir": self.cachedir, "colonnade": self.options()}
+        self.module.probe_bridge = probe.probe_bridge
+        self.add("rejected", "plain")
+        with FakeMerger(self.redis.connection(), MASTER, answer):
+            self.turn()
+        self.assertEqual(self.calls, [["plain"]])
+        self.assertEqual([mark.minion for mark in Marks(self.cachedir, HELD).read_all()], ["rejected"])
 
     def test_a_probe_that_hangs_holds_no_other_refresh(self):
         self.module.__opts__ = {"cachedir": self.cachedir, "colonnade": self.options()}

@@ -18,7 +18,7 @@ RELOAD, PROBE, REFRESH = "saltutil.refresh_modules", "pillar.ls", "saltutil.refr
 class Retrying(ModuleCase):
     def setUp(self) -> None:
         super().setUp()
-        self.answer = {"$error": "overloaded"}
+        self.answer, self.is_rejected = {"$error": "overloaded"}, False
         merger = FakeMerger(self.redis.connection(), MASTER, self.reply).__enter__()
         self.addCleanup(merger.__exit__)
         self.keys = pathlib.Path(self.cachedir, "minions")
@@ -36,6 +36,11 @@ class Retrying(ModuleCase):
         self.retries = retries.Retries(self.opts, self.run_job, 2, 0)
 
     def reply(self, request: dict, entry: str) -> dict:
+        if self.is_rejected and request.get("require_accepted"):
+            return {"$error": "forbidden"}
+        if self.is_rejected and request["event"] == "master_get_pillar_data" and request["minion_id"] == "a":
+            # Unlike the engine, this minion asks for an environment that its accepted pillar can't answer.
+            return {"$error": "forbidden"}
         return self.lookup_answer if "probe_secrets" in request else self.answer
 
     def ask(self, minion: str, **opts: object) -> list[str]:
@@ -84,6 +89,13 @@ class Retrying(ModuleCase):
         self.lookup_answer = {"$error": "unknown_secret"}
         self.wait(10)
         self.assertEqual((self.jobs[1:], note.read()), ([(PROBE, ["a"]), (REFRESH, ["a"])], []))
+
+    def test_a_rejected_minion_is_refreshed_only_if_it_can_compile_its_own_pillar(self) -> None:
+        self.answer, self.is_rejected = {}, True
+        for minion in "ab":
+            Marks(self.cachedir, HELD).write(minion, HELD)
+        self.wait(5)
+        self.assertEqual(self.jobs, [(PROBE, ["a", "b"]), (REFRESH, ["b"])])
 
     def test_a_mark_that_cannot_be_written_changes_no_error(self) -> None:
         pathlib.Path(self.cachedir, "colonnade-marks").touch()

@@ -215,7 +215,7 @@ def _hold_unsafe(minions: list[str]) -> list[str]:
     """Leave the minions whose refresh may fail to the retries, and return the others."""
     marks, holds = Marks(__opts__["cachedir"]), Marks(__opts__["cachedir"], HELD)
     unsafe = {minion for minion in minions if marks.read(minion)}
-    unsafe.update(probe_bridge(__opts__, [minion for minion in minions if minion not in unsafe]))
+    unsafe.update(probe_bridge(__opts__, [minion for minion in minions if minion not in unsafe], require_accepted=True))
     for minion in unsafe:
         holds.write(minion, HELD)
     return [minion for minion in minions if minion not in unsafe]

@@ -34,12 +34,17 @@ SECRETS_PER_PROBE = 25
 RunJob = Callable[[list[str], str], dict[str, object]]
 
 
-def probe_bridge(opts: dict[str, Any], minions: list[str]) -> dict[str, str]:
-    """Return the error code of each minion that Colonnade cannot serve right now. This involves no Salt job."""
-    failures = _find_failures(opts, minions)
+def probe_bridge(opts: dict[str, Any], minions: list[str], *, require_accepted: bool = False) -> dict[str, str]:
+    """
+    Return the error code of each minion that Colonnade cannot serve right now. This involves no Salt job.
+
+    With ``require_accepted``, a minion is also ``forbidden`` while hooks hold back a change. Its accepted pillar may
+    not answer its own ``pillarenv``, which only the minion knows.
+    """
+    failures = _find_failures(opts, minions, require_accepted)
     if failures:
         # Failures can be slow, so the successes may be from before an outage.
-        failures |= _find_failures(opts, [minion for minion in minions if minion not in failures])
+        failures |= _find_failures(opts, [minion for minion in minions if minion not in failures], require_accepted)
     return {minion: error.code for minion, error in failures.items()}
 
 
@@ -60,11 +65,13 @@ def _is_whole(names: object) -> bool:
     return isinstance(names, list) and MARKER in names and "_errors" not in names
 
 
-def _find_failures(opts: dict[str, Any], minions: list[str]) -> dict[str, ColonnadeError]:
+def _find_failures(opts: dict[str, Any], minions: list[str], require_accepted: bool) -> dict[str, ColonnadeError]:
     # A probe is not repeated, because the pause before each second attempt would delay the other minions.
     conf = {**read_options(opts, (), given_options(opts)), "register": False, "is_probe": True}
     conf["event"] = "master_compare_pillar_data"
     merge = {**conf, "pillarenv": environments(opts.get("pillarenv"), conf["pillarenv"])}
+    if require_accepted:
+        merge["require_accepted"] = True
     cachedir = opts["cachedir"]
 
     def probe(minion: str) -> ColonnadeError | None:

@@ -123,7 +123,8 @@ class Retries:
 
     def _probe(self, marks: list[Mark]) -> list[Mark]:
         """Return the marks of the minions that can be refreshed."""
-        codes = probe_bridge(self._opts, [mark.minion for mark in marks if mark.cause in (HELD, _BEHIND)])
+        unfailed = [mark.minion for mark in marks if mark.cause in (HELD, _BEHIND)]
+        codes = probe_bridge(self._opts, unfailed, require_accepted=True)
         # A minion's own environment may avoid a problem in its data. If not, its failed request shows in `health`.
         marks = [mark for mark in marks if mark.minion not in codes or codes[mark.minion] in DATA_CODES]
         served = {mark.minion for mark in marks if mark.cause == HELD and mark.minion not in codes}
