@@ -358,6 +358,16 @@ export function testTeamFiles(getStoreEnv: () => Promise<Record<string, string>>
       assert.match(await render('web-2', 7), /db\/password in these files\. It may be in m1\.secrets/u);
       await removeLast();
 
+      // A stand-in for the overridden secret is right, unless the two differ in shape.
+      const secret = { '!secret': 'private' };
+      await add({ tgt_type: 'root' }, 'colonnade_secret/smtp', { outline: secret, hidden: true });
+      await add(inCollection('m1.secrets'), 'colonnade_secret/smtp', { outline: secret, hidden: true });
+      await render('web-1');
+      await removeLast();
+      await add(inCollection('m1.secrets'), 'colonnade_secret/smtp', { outline: { secret }, hidden: true });
+      assert.match(await render('web-1', 4), /may not read m1\.secrets/u);
+      await removeLast();
+
       await add({ tgt_type: 'root' }, 'relay', { value: 'overridden' });
       assert.match(await render('web-1', 4), /may not read m1\.secrets/u);
     } finally {

@@ -10,8 +10,14 @@ import {
   TEAM_ENV_PREFIX,
   type Team,
 } from '@colonnade/contracts';
-import { getExplicitCollections, type MinionRecord, type RepositoryRecord } from '@colonnade/estate-store';
+import {
+  getExplicitCollections,
+  type MinionRecord,
+  type PillarRecord,
+  type RepositoryRecord,
+} from '@colonnade/estate-store';
 import { BASE_ENV, type CollectionTree } from '@colonnade/merge';
+import { valuesEqualWithKeyOrder } from '@colonnade/value';
 import { batchKeys } from '../effects/key-batches.ts';
 import { findReferenceTargets } from '../effects/reference-graph.ts';
 import { indexCollections } from '../estate/collection-index.ts';
@@ -80,7 +86,8 @@ type NeedsCollection = (minion: MinionRecord, collection: string) => boolean;
 
 /**
  * A minion needs its `MASTER.secrets` if one of its pillars has, or refers to, the name of a pillar there that isn't a
- * lookup secret. The files alone could then give it the wrong value.
+ * lookup secret, or if a secret there overrides one of another shape in `base`. The files alone could then give it the
+ * wrong value.
  */
 async function findLookupCollectionNeeds(
   store: Estate['store'],
@@ -89,9 +96,23 @@ async function findLookupCollectionNeeds(
   pillars: readonly OwnedPillar[],
 ): Promise<NeedsCollection> {
   const dependentScopes = new Map<string, ReadonlySet<string>>();
+  const inBase = new Map(
+    pillars.filter(({ pillar }) => pillar.pillarenv === BASE_ENV).map(({ pillar }) => [pillar.name, pillar]),
+  );
+  const reshapesBase = (pillar: PillarRecord) => {
+    const overridden = inBase.get(pillar.name);
+    return (
+      overridden !== undefined &&
+      !valuesEqualWithKeyOrder(toPillarFileForm(overridden).form, toPillarFileForm(pillar).form)
+    );
+  };
   for (const id of lookupCollections) {
     const hidden = await store.pickPillars({ pillarenv: [collectionEnv(id, tree.get(id)?.owner)] });
-    const names = new Set(hidden.map(({ name }) => name).filter((name) => getLookupName(name) === undefined));
+    const names = new Set(
+      hidden
+        .filter((pillar) => getLookupName(pillar.name) === undefined || reshapesBase(pillar))
+        .map(({ name }) => name),
+    );
     if (names.size === 0) continue;
     const scopes = pillars
       .filter(({ pillar }) =>
