@@ -535,7 +535,8 @@ export function definePillarAccessTests(prepareEnv?: () => Promise<Record<string
     const imported = await runInProcess(['import', 'hosts.ndjson', '--yes'], buildCliContext(admin));
     assert.equal(imported.code, 0, imported.stderr);
     const { count, cut, entries } = (await fetchAccess('web_key')).minions;
-    assert.deepEqual([count, cut, entries.length], [1003, 3, 1000]);
+    // The other two are m1/web-1 and m2/far, since m1/web-2 has left the collection.
+    assert.deepEqual([count, cut, entries.length], [1002, 2, 1000]);
   });
 
   soakTest('with PILLARENV_POLICY=trust, every minion gets it and is listed', async () => {
