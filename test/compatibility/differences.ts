@@ -29,4 +29,14 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
       },
     ],
   },
+  {
+    reason: 'Reviews are always on, and the changelog says to remove `review disable` from scripts.',
+    tests: [
+      {
+        file: 'test/examples/stack.long.test.ts',
+        name: 'review disable',
+        error: /"colonnade review" has no command "disable"/u,
+      },
+    ],
+  },
 ];
