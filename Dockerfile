@@ -1,11 +1,11 @@
 # One image for all services and the CLI: docker build -t colonnade:0.8.0 .
-FROM node:24-bookworm-slim AS release
+FROM node:26-bookworm-slim AS release
 COPY . /checkout
 RUN node /checkout/scripts/release.ts --folder /opt/colonnade
 
 FROM debian:bookworm-slim
-# tls-rotator uses OpenSSH for nodes with host certificates, and OpenSSH needs an account.
-RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates openssh-client && rm -rf /var/lib/apt/lists/*
+# Node.js needs libatomic. tls-rotator uses OpenSSH for nodes with host certificates, and OpenSSH needs an account.
+RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates libatomic1 openssh-client && rm -rf /var/lib/apt/lists/*
 RUN useradd --uid 10001 --no-create-home --no-log-init --shell /usr/sbin/nologin colonnade
 # The backup and notify jobs use kubectl in Kubernetes.
 COPY --from=registry.k8s.io/kubectl:v1.34.13 /bin/kubectl /usr/local/bin/kubectl

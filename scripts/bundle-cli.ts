@@ -1,4 +1,4 @@
-// Bundles the CLI into a single file that needs only Node.js 24: `node scripts/bundle-cli.ts [FILE]`.
+// Bundles the CLI into a single file that needs only Node.js 26: `node scripts/bundle-cli.ts [FILE]`.
 import { chmod, mkdir, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { build } from 'esbuild';
@@ -10,8 +10,8 @@ import { BUNDLE_OPTIONS, RELOCATE_PATHS_PLUGIN } from './bundle/options.ts';
  */
 const TARGET = 'node18';
 const BANNER = `#!/usr/bin/env node
-if (Number(process.versions.node.split('.')[0]) < 24) {
-  console.error('colonnade: this needs Node.js 24 or later, and this is ' + process.version);
+if (Number(process.versions.node.split('.')[0]) < 26) {
+  console.error('colonnade: this needs Node.js 26 or later, and this is ' + process.version);
   process.exit(2);
 }`;
 

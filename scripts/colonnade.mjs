@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// Starts the CLI. This file is plain JavaScript so that it runs on Node.js 18 and later, and it installs Node.js 24 if
+// Starts the CLI. This file is plain JavaScript so that it runs on Node.js 18 and later, and it installs Node.js 26 if
 // necessary. In a checkout (`npx . pillar list`), it first brings the bundles up to date.
 import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -10,7 +10,7 @@ import { fileURLToPath } from 'node:url';
 const bundle = fileURLToPath(new URL('../lib/colonnade.cjs', import.meta.url));
 const isCheckout = existsSync(new URL('./bundle', import.meta.url));
 const isStart = process.argv[2] === 'start';
-const canRunDirectly = !isCheckout && !isStart && Number.parseInt(process.versions.node, 10) >= 24;
+const canRunDirectly = !isCheckout && !isStart && Number.parseInt(process.versions.node, 10) >= 26;
 const { node, program, cache } = canRunDirectly
   ? { node: process.execPath, program: bundle, cache: undefined }
   : await (await import('./bootstrap/bundle.mjs')).ensureBundle();

@@ -1,4 +1,4 @@
-// Finds or installs Node.js 24, and rebuilds the bundles in `lib/` if any source file is newer.
+// Finds or installs Node.js 26, and rebuilds the bundles in `lib/` if any source file is newer.
 import { existsSync, statSync } from 'node:fs';
 import { readdir, readFile } from 'node:fs/promises';
 import path from 'node:path';

@@ -1,5 +1,5 @@
 // Finds a Node.js that can run our TypeScript, or installs this platform's build from npm.
-import { execFile } from 'node:child_process';
+import { execFile, spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { rename } from 'node:fs/promises';
 import path from 'node:path';
@@ -10,10 +10,10 @@ import { NODE_PACKAGES } from './node-packages.mjs';
 import { npmInstall } from './npm.mjs';
 import { runStep, StepError } from './steps.mjs';
 
-/** The first LTS release line that runs TypeScript without a flag. */
-const requiredMajor = 24;
-/** Earlier versions ship a SQLite that can corrupt a database with multiple writers. */
-const requiredMinor = 15;
+const requiredMajor = 26;
+/** Node.js's Linux builds need this library, which a minimal system lacks. */
+const LIBATOMIC_FIX =
+  'As root, run "apt-get install libatomic1" (or "dnf install libatomic"). Then run the same command again.';
 
 /**
  * @param {string} cache the tools cache
@@ -28,12 +28,9 @@ export async function ensureNode(cache, env, { needsTypeScript }) {
   if (onPath) return onPath;
   const platform = `${process.platform}-${process.arch}`;
   const nodePackage = NODE_PACKAGES[platform];
-  const fix = `Install an official build of Node.js ${requiredMajor}.${requiredMinor} or later as "node" on your PATH, then run the same command again.`;
+  const fix = `Install an official build of Node.js ${requiredMajor} or later as "node" on your PATH, then run the same command again.`;
   if (!nodePackage)
-    throw new StepError(
-      `Node.js ${requiredMajor}.${requiredMinor} cannot be installed automatically on ${platform}`,
-      { fix },
-    );
+    throw new StepError(`Node.js ${requiredMajor} cannot be installed automatically on ${platform}`, { fix });
   const dir = path.join(cache, `node-${nodePackage.version}-${platform}`);
   const binary = path.join(dir, 'bin', 'node');
   if (existsSync(binary)) return binary;
@@ -58,8 +55,12 @@ async function installNode(dir, nodePackage, env, fix) {
   await npmInstall(dir, nodePackage, env);
   await rename(path.join(dir, 'node_modules', nodePackage.name, 'bin'), path.join(dir, 'bin'));
   const binary = path.join(dir, 'bin', 'node');
-  if (isNewEnough(await runNode(binary, ['--version']))) return;
-  throw new StepError(`${nodePackage.name} does not run on this system`, { where: binary, fix });
+  const { status, stderr, error } = spawnSync(binary, ['--version'], { encoding: 'utf8' });
+  if (status === 0) return;
+  throw new StepError(`${nodePackage.name} does not run on this system`, {
+    detail: error?.message ?? stderr,
+    fix: stderr?.includes('libatomic.so') ? LIBATOMIC_FIX : fix,
+  });
 }
 
 /**
@@ -92,6 +93,5 @@ async function runNode(binary, args) {
 
 /** @param {string} version */
 function isNewEnough(version) {
-  const [major = 0, minor = 0] = version.slice(1).split('.').map(Number);
-  return major > requiredMajor || (major === requiredMajor && minor >= requiredMinor);
+  return Number.parseInt(version.slice(1), 10) >= requiredMajor;
 }

@@ -6,8 +6,8 @@ const { createRequire } = require('node:module');
 const { basename, dirname } = require('node:path');
 const { Script } = require('node:vm');
 
-/** The first Node.js that can parse the bundles. This file must also parse on earlier ones. */
-const MIN_NODE_MAJOR = 24;
+/** This file must also parse on earlier versions, to tell their users what they need. */
+const MIN_NODE_MAJOR = 26;
 
 /**
  * @param {string} file an ASCII function expression without `import()`, whose file name changes with its contents

@@ -53,13 +53,14 @@ npm install --global --prefix node npm@11
 cp node-*/bin/node node/bin
 cat >node/Dockerfile <<END
 FROM debian:bookworm-slim
+RUN apt-get update && apt-get install -y --no-install-recommends libatomic1
 COPY . /usr/local
 ENV NODE_EXTRA_CA_CERTS=${TRUSTED_CAS} NPM_CONFIG_REGISTRY=$REGISTRY
 END
-build --tag node:24-bookworm-slim node
+build --tag node:26-bookworm-slim node
 install -D -t kubectl/bin "$KUBECTL/kubectl"
 tar -c -C kubectl . | podman import - "$KUBECTL_IMAGE"
-podman save --multi-image-archive --output "$OUT/bases.tar" debian:bookworm-slim node:24-bookworm-slim "$KUBECTL_IMAGE"
+podman save --multi-image-archive --output "$OUT/bases.tar" debian:bookworm-slim node:26-bookworm-slim "$KUBECTL_IMAGE"
 
 cp nats-server-*/bin/nats-server servers
 cat >servers/Dockerfile <<END

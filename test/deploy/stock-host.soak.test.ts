@@ -56,7 +56,7 @@ until ss -Hltn | grep -q :8443; do sleep 0.2; done`);
 
   test('one command installs it, and Salt gets a secret', async () => {
     const { run } = site.operator;
-    assert.match(await run(DRY_RUN), /runtime\/node-24\S+ +unpack\n.*runtime\/nats-server-2\S+ +unpack$/mu);
+    assert.match(await run(DRY_RUN), /runtime\/node-26\S+ +unpack\n.*runtime\/nats-server-2\S+ +unpack$/mu);
     await run(`printf '#!/usr/bin/env node\\nrequire("fs").writeFileSync("${HOOK_LOG}", process.execPath)\\n' >hooks.d/pillar-changed/10-note
 colonnade deploy apply; . ./cli.env; colonnade deploy master salt-east
 printf first | colonnade pillar create password --root --secret`);

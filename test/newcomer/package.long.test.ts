@@ -127,7 +127,7 @@ describe('the npm package', { timeout: 900_000 }, () => {
     await followTutorial(createFolder('try'), { ...buildEnv(), LANG: 'C.UTF-8' });
   });
 
-  test('finds Node.js 24 on the PATH when it appears to be running on an older version', async () => {
+  test('finds Node.js 26 on the PATH when it appears to be running on an older version', async () => {
     const command = path.join(dir, 'tarball', 'node_modules', '.bin', 'colonnade');
     // An older Node.js also has another path. Otherwise the CLI would run in this process, and refuse its version.
     const fakeOldNode = `--import=data:text/javascript,Object.defineProperty(process.versions,'node',{value:'20.0.0'});Object.defineProperty(process,'version',{value:'v20.0.0'});process.execPath='/old/node'`;

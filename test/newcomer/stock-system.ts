@@ -1,5 +1,6 @@
-// A minimal Debian or Ubuntu, made by debootstrap from this machine's mirror, with only Node.js and npm added.
+// A minimal Debian or Ubuntu, made by debootstrap from this machine's mirror, with only Node.js, its libatomic and npm added.
 import assert from 'node:assert/strict';
+import { hash } from 'node:crypto';
 import { realpathSync } from 'node:fs';
 import { mkdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
@@ -28,7 +29,7 @@ const NAMESPACES = ['--mount', '--pid', '--fork', '--kill-child', '--mount-proc'
 
 const BUILD_SCRIPT = `umask 022
 export DEBOOTSTRAP_DIR="$TOOLS/root/usr/share/debootstrap" PATH="$PATH:/usr/sbin:$TOOLS/root/usr/bin"
-"$TOOLS/bin/debootstrap" --variant=minbase --components="$COMPONENTS" "$RELEASE" "$ROOT" "$MIRROR"
+"$TOOLS/bin/debootstrap" --variant=minbase --include=libatomic1 --components="$COMPONENTS" "$RELEASE" "$ROOT" "$MIRROR"
 chmod 755 "$ROOT"
 rm -r "$ROOT"/var/cache/apt/archives/*.deb "$ROOT"/var/lib/apt/lists/*`;
 
@@ -54,7 +55,8 @@ cd ~/"My Project"`;
 
 /** Builds the root file system once, in the tools cache. */
 async function buildRoot(release: string): Promise<string> {
-  const root = path.join(getToolsCacheDir(process.env), `stock-${release}-${process.arch}`);
+  const key = hash('sha256', BUILD_SCRIPT).slice(0, 8);
+  const root = path.join(getToolsCacheDir(process.env), `stock-${release}-${key}-${process.arch}`);
   const build = async (partial: string) => {
     const mirror = await findAptMirror(process.env);
     assert.ok(mirror, "apt's sources include no mirror of Debian or Ubuntu");

@@ -19,10 +19,6 @@ const LATE_ERROR = /^Error: .* generated asynchronous activity after the test en
 const PRELOAD = new URL('./preload.ts', import.meta.url).href;
 const SHARED_PROCESS = path.join(import.meta.dirname, 'shared-process.ts');
 
-/** Returns a module that sets the seed, because `run()` lacks an `env` option in some versions of Node.js 24. */
-const buildSeedModule = (seed: number) =>
-  `data:text/javascript,process.env.COLONNADE_TEST_SEED=${Number(seed)}`;
-
 /** The subset of node:test events that the runner uses. */
 type RunEvent =
   | TestEvent
@@ -75,12 +71,12 @@ export async function runProcess(files: readonly string[], options: ProcessOptio
       files: [entry],
       argv: isShared ? files : [],
       cwd: root,
+      ...(seed !== undefined && { env: { ...process.env, COLONNADE_TEST_SEED: String(seed) } }),
       isolation: 'process',
       signal: controller.signal,
       execArgv: [
         `--test-timeout=${TEST_TIMEOUT_MS}`,
         '--disable-warning=ExperimentalWarning',
-        ...(seed === undefined ? [] : [`--import=${buildSeedModule(seed)}`]),
         `--import=${PRELOAD}`,
       ],
     });

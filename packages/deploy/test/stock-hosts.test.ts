@@ -41,7 +41,7 @@ const BASE = { systemctl: 'systemd 252 (252.39)', tar: 'tar 1.34', gzip: 'gzip 1
 const STOCK = { ...BASE, 'redis-server': 'Redis server v=7.0.15', haproxy: 'HAProxy version 2.6.12' };
 const COMPLETE = {
   ...STOCK,
-  node: 'v24.1.0',
+  node: 'v26.0.0',
   'nats-server': 'nats-server: v2.11.4',
   mongod: 'db version v7.0.3',
 };
@@ -57,7 +57,14 @@ async function createSite(t: TestContext, text: string): Promise<Installation> {
 function evaluate(site: Installation, programs: HostSurvey['programs'], overrides: Partial<HostSurvey> = {}) {
   const system = { id: 'debian', version: '12', machine: 'x86_64' };
   const empty = { addresses: new Map(), runtimes: [], started: [], listeners: [], firewall: '' };
-  const report = evaluateHost(site, 'a', { system, kernel: '6.1.0', programs, ...empty, ...overrides });
+  const report = evaluateHost(site, 'a', {
+    system,
+    kernel: '6.1.0',
+    hasLibatomic: true,
+    programs,
+    ...empty,
+    ...overrides,
+  });
   site.facts.set('a', report.facts);
   return report;
 }
@@ -85,13 +92,13 @@ test('a host gets only the programs that are missing or too old, for its archite
   assert.deepEqual(listUploads(singleHost), ['node arm64', 'nats-server arm64']);
   assert.match(
     getStartScript(singleHost, 'crypto-kms'),
-    /^export PATH=\/opt\/colonnade\/runtime\/node-24.* node .* node /msu,
+    /^export PATH=\/opt\/colonnade\/runtime\/node-26.* node .* node /msu,
   );
   evaluate(cluster, COMPLETE);
   assert.deepEqual(listUploads(cluster), ['nats-server x64']);
   assert.match(getStartScript(cluster, 'nats'), /^export PATH=\/opt\/colonnade\/runtime\/nats-server-2/u);
   const { problems } = evaluate(singleHost, STOCK, { system: { ...system, machine: 's390x' } });
-  assert.match(problems.join(), /a needs node 24 or later, which is not installed/u);
+  assert.match(problems.join(), /a needs node 26 or later, which is not installed/u);
 });
 
 test('a host that has one of our programs follows the pin, even after it gets its own', async (t) => {
@@ -125,18 +132,34 @@ test("the kernel warning depends on MongoDB's patch version", async (t) => {
   assert.match(evaluate(compose, {}, { kernel: '7.0.14' }).notes.join(), /refuse every kernel/u);
 });
 
-test("a host keeps a Node.js that ignores the audit webhook's proxy, with a warning", async (t) => {
+test('a host on Node.js 24 gets 26, whether the old one is its own or ours', async (t) => {
   const site = await createSite(t, ONE_HOST);
-  const { problems, notes } = evaluate(site, { ...COMPLETE, node: 'v24.4.1' });
-  assert.deepEqual([problems, listUploads(site)], [[], []]);
-  assert.match(notes.join(), /a has Node\.js 24\.4\.1, which ignores the proxy-url/u);
-  assert.deepEqual(evaluate(site, { ...COMPLETE, node: 'v24.5.0' }).notes, []);
-  assert.deepEqual(evaluate(site, { ...COMPLETE, node: 'v24.4.1' }, { runtimes: ['node-24.0.0'] }).notes, []);
+  for (const [node, runtimes] of [
+    ['v24.24.0', []],
+    ['', ['node-24.24.0']],
+  ] as const) {
+    assert.deepEqual(evaluate(site, { ...COMPLETE, node }, { runtimes }).problems, []);
+    assert.deepEqual(listUploads(site), ['node x64']);
+  }
+});
+
+test('a host needs libatomic before it gets our Node.js', async (t) => {
+  const site = await createSite(t, ONE_HOST);
+  const check = (node: string, id: string, version: string) =>
+    evaluate(
+      site,
+      { ...COMPLETE, node },
+      { hasLibatomic: false, system: { id, version, machine: 'x86_64' } },
+    );
+  assert.deepEqual(check('v24.24.0', 'debian', '12').problems, ['a needs libatomic']);
+  assert.match(check('', 'ubuntu', '24.04').advice.join(), /apt-get install -y libatomic1$/u);
+  assert.match(check('', 'rocky', '9.4').advice.join(), /dnf install -y libatomic$/u);
+  assert.deepEqual(check(COMPLETE.node, 'debian', '12').problems, []);
 });
 
 test('without an archive or Go, the error says where the archive belongs', async (t) => {
   const site = await createSite(t, ONE_HOST);
-  evaluate(site, { ...STOCK, node: 'v24.1.0' });
+  evaluate(site, { ...STOCK, node: 'v26.0.0' });
   t.mock.property(process, 'env', { PATH: '', COLONNADE_CACHE: site.dir });
   await assert.rejects(
     assertShippedProgramsAvailable(site, { folder: '/', archive: '/downloads/r.tar.gz' }),

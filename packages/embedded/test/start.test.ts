@@ -91,12 +91,12 @@ test('a service on an old Node.js says which version it needs', async () => {
   const bundle = path.join(dir.path, 'tls-rotator.0123abcd.js');
   await writeFile(bundle, 'syntax of a later version');
   const launcher = path.join(PACKAGE_ROOT, 'scripts', 'bundle', 'warm-start.cjs');
-  const script = `Object.defineProperty(process.versions, 'node', { value: '20.20.2' });
+  const script = `Object.defineProperty(process.versions, 'node', { value: '24.24.0' });
     require(process.argv[1])(process.argv[2]);`;
   const { status, stderr } = spawnSync(process.execPath, ['-e', script, launcher, bundle], {
     encoding: 'utf8',
   });
-  assert.match(stderr, /^tls-rotator needs Node\.js 24 or later, but this is 20\.20\.2\./u);
+  assert.match(stderr, /^tls-rotator needs Node\.js 26 or later, but this is 24\.24\.0\./u);
   assert.equal(status, 1);
 });
 

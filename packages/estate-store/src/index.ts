@@ -85,4 +85,3 @@ export { listApprovalExemptUsers } from './rules/trust.ts';
 export { CLAIM_ALL, LINK_CLAIM_PREFIX, type WriteBasis } from './rules/write-conflict-claims.ts';
 export { openSqliteSource } from './sqlite/archive.ts';
 export { openSqliteReader, openSqliteStore, type SqliteStoreOptions } from './sqlite/store.ts';
-export { findSqliteVersionProblem } from './sqlite/version.ts';

@@ -5,12 +5,12 @@ const LOOPBACK_HOSTS = 'localhost,127.0.0.1,[::1]';
 export async function configureProxy(env: NodeJS.ProcessEnv): Promise<void> {
   const getVariable = (name: string) => env[name.toLowerCase()] || env[name] || '';
   if (getVariable('HTTPS_PROXY') === '' && getVariable('HTTP_PROXY') === '') return;
-  // Added in Node.js 24.14.
-  const http = (await import('node:http')) as { setGlobalProxyFromEnv?(env: NodeJS.ProcessEnv): unknown };
+  // Import it only now, because most runs have no proxy.
+  const { setGlobalProxyFromEnv } = await import('node:http');
   const withScheme = (url: string) => (url === '' || url.includes('://') ? url : `http://${url}`);
   const noProxy = getVariable('NO_PROXY');
   try {
-    http.setGlobalProxyFromEnv?.({
+    setGlobalProxyFromEnv({
       HTTPS_PROXY: withScheme(getVariable('HTTPS_PROXY')),
       HTTP_PROXY: withScheme(getVariable('HTTP_PROXY')),
       NO_PROXY: noProxy === '*' ? noProxy : [LOOPBACK_HOSTS, noProxy].filter(Boolean).join(','),

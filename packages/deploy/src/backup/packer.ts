@@ -1,5 +1,6 @@
 // Packs the state folder of a running service. The program travels to the host or pod as text, so that it works with
-// whichever release is installed there. docs/decisions/backups.md explains why each copy is consistent.
+// whichever release is installed there. Before an upgrade, it runs on that release's Node.js, which may be 24.
+// docs/decisions/backups.md explains why each copy is consistent.
 import type { Stats } from 'node:fs';
 
 export type PackerOptions = { part: 'pillar-api' | 'audit-sink' | 'hook-runner'; dir: string };

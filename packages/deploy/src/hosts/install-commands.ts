@@ -21,6 +21,7 @@ const COMMON_PACKAGES = {
   gzip: 'gzip',
   flock: 'util-linux',
 };
+const APT_PACKAGES = { ...COMMON_PACKAGES, 'redis-server': 'redis-server', libatomic: 'libatomic1' };
 
 const buildAptInstallCommand = (packages: readonly string[]) =>
   `apt-get update && apt-get install -y ${packages.join(' ')}`;
@@ -38,7 +39,7 @@ const RHEL_9: Distribution = {
   matches: ({ id, version }) =>
     ['rhel', 'rocky', 'almalinux', 'centos', 'ol'].includes(id) && version.split('.')[0] === '9',
   install: (packages) => `dnf install -y ${packages.join(' ')}`,
-  packages: { ...COMMON_PACKAGES, 'redis-server': 'valkey' },
+  packages: { ...COMMON_PACKAGES, 'redis-server': 'valkey', libatomic: 'libatomic' },
   prepare(program, { machine }) {
     if (program !== 'mongod') return [];
     const url = `${MONGODB_REPOSITORIES}/yum/redhat/9/mongodb-org/8.0/${machine}/`;
@@ -52,7 +53,7 @@ const DISTRIBUTIONS: readonly Distribution[] = [
   {
     matches: ({ id, version }) => id === 'debian' && Number(version) >= 12,
     install: buildAptInstallCommand,
-    packages: { ...COMMON_PACKAGES, 'redis-server': 'redis-server' },
+    packages: APT_PACKAGES,
     prepare(program, { version, machine }) {
       if (program !== 'mongod') return [];
       const isPublished = version === '12' && machine === 'x86_64';
@@ -62,7 +63,7 @@ const DISTRIBUTIONS: readonly Distribution[] = [
   {
     matches: ({ id, version }) => id === 'ubuntu' && Number(version) >= 24,
     install: buildAptInstallCommand,
-    packages: { ...COMMON_PACKAGES, 'redis-server': 'redis-server' },
+    packages: APT_PACKAGES,
     prepare(program, { version }) {
       if (program !== 'mongod') return [];
       return version === '24.04'
@@ -74,7 +75,7 @@ const DISTRIBUTIONS: readonly Distribution[] = [
     ...RHEL_9,
     // Valkey came with 9.7. Before that, the default stream has Redis 6.
     matches: (system) => RHEL_9.matches(system) && /^9\.[0-6]$/u.test(system.version),
-    packages: { ...COMMON_PACKAGES, 'redis-server': 'redis' },
+    packages: { ...RHEL_9.packages, 'redis-server': 'redis' },
     prepare: (program, system) =>
       program === 'redis-server' ? ['dnf module enable -y redis:7'] : RHEL_9.prepare(program, system),
   },

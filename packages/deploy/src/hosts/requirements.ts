@@ -57,7 +57,8 @@ export function evaluateHost(site: Installation, host: string, survey: HostSurve
   const unmet = required.filter((requirement) => !isMet(requirement));
   const shipped = chooseShippedPrograms(survey, required, unmet);
   const missing = unmet.filter(({ program }) => !shipped.some(({ name }) => name === program));
-  const shipsNode = shipped.some(({ name }) => name === 'node');
+  const installsNode = shipped.some(({ name, isUnpacked }) => name === 'node' && !isUnpacked);
+  if (installsNode && !survey.hasLibatomic) missing.push({ program: 'libatomic' });
   const problems = missing.map(({ program, minVersion }) =>
     minVersion === undefined
       ? `${host} needs ${program}`
@@ -69,7 +70,6 @@ export function evaluateHost(site: Installation, host: string, survey: HostSurve
     notes: [
       ...shipped.flatMap((pin) => listKeptProgramNotes(host, pin)),
       ...listKernelWarnings(site, host, survey),
-      ...(shipsNode ? [] : listNodeWarnings(site, host, survey)),
       ...adviseOnFirewall(site, host, survey),
     ],
     facts: {
@@ -99,7 +99,7 @@ function listRequirements(site: Installation, host: string): Requirement[] {
   const hasTpm = site.config.root_key?.tpm && parts.includes('crypto-kms');
   return [
     { program: 'systemctl', minVersion: hasTpm ? '250' : '247' },
-    { program: 'node', minVersion: '24' },
+    { program: 'node', minVersion: '26' },
     ...servers,
     ...['tar', 'gzip', 'flock'].map((program) => ({ program })),
   ];
@@ -168,15 +168,6 @@ function adviseOnPrograms(
           'To use a replica set that you already have, set "mongodb" in colonnade.yaml instead of installing mongod.',
         ]
       : []),
-  ];
-}
-
-/** Everything else works on these versions, so this is only a warning. */
-function listNodeWarnings(site: Installation, host: string, { programs }: HostSurvey): string[] {
-  const version = extractDottedNumber(programs.node) ?? '';
-  if (!/^24\.[0-4]\./u.test(version) || !listPartsOnHost(site, host).includes('audit-sink')) return [];
-  return [
-    `warning: ${host} has Node.js ${version}, which ignores the proxy-url of an audit webhook. If you use one, install Node.js 24.5 or later`,
   ];
 }
 

@@ -15,6 +15,8 @@ export type HostSurvey = {
   addresses: ReadonlyMap<string, string>;
   /** The folders in `SHIPPED_PROGRAMS_ROOT`. */
   runtimes: readonly string[];
+  /** Whether the host has libatomic, which our Node.js needs and a minimal system lacks. */
+  hasLibatomic: boolean;
   /** The names of the processes that `apply` has installed. */
   started: readonly string[];
   /** The TCP listeners as `ADDRESS:PORT`, in the notation of `ss`. Empty if the host has no `ss`. */
@@ -31,6 +33,7 @@ const SURVEY_COMMANDS = {
   system: `for f in /usr/lib/os-release /etc/os-release; do [ ! -r $f ] || . $f; done; echo "$(uname -m) $ID $VERSION_ID"`,
   kernel: 'uname -r',
   runtimes: `ls ${SHIPPED_PROGRAMS_ROOT} | tr '\\n' ' '`,
+  libatomic: 'PATH=$PATH:/usr/sbin:/sbin ldconfig -p | grep -F libatomic.so.1',
   started: `ls ${STARTED_DIGESTS_DIR} | tr '\\n' ' '`,
   listeners: `ss -Hltn | while read -r state received sent address rest; do printf '%s ' "$address"; done`,
   firewall: `if LC_ALL=C ufw status | grep -q '^Status: active'; then echo ufw; fi
@@ -67,6 +70,7 @@ export async function surveyHost(
     programs: Object.fromEntries(programs.map((program) => [program, getOutput(program)])),
     addresses: new Map(addresses),
     runtimes: getFields('runtimes'),
+    hasLibatomic: getOutput('libatomic') !== '',
     started: getFields('started'),
     listeners: getFields('listeners'),
     firewall: getOutput('firewall'),

@@ -1,11 +1,6 @@
 import { openAuditor } from '@colonnade/audit';
 import { type Bus, connectService, createBusFitnessChecks, type RunningBusService } from '@colonnade/bus';
-import {
-  createEstateDateStore,
-  type EstateStore,
-  findSqliteVersionProblem,
-  openEstateStore,
-} from '@colonnade/estate-store';
+import { createEstateDateStore, type EstateStore, openEstateStore } from '@colonnade/estate-store';
 import { getEstateLocation } from '@colonnade/estate-store/settings';
 import { createKmsPublicKeyCache, isBootstrapRetired } from '@colonnade/identity';
 import {
@@ -108,10 +103,7 @@ export async function openBaseContext(stack: AsyncDisposableStack, config: Pilla
 }
 
 function openStore(config: PillarApiConfig, logger: Logger): Promise<EstateStore> {
-  const location = getEstateLocation(config);
-  const problem = location.kind === 'sqlite' ? findSqliteVersionProblem() : undefined;
-  if (problem !== undefined) logger.warn({}, problem);
-  return openEstateStore(location, {
+  return openEstateStore(getEstateLocation(config), {
     newIncarnation: config.storeRestored,
     onMigrate: (schema) => logger.info({ schema }, 'migrating the store'),
     onWarning: (warning) => logger.warn({}, warning),
