@@ -56,6 +56,7 @@ describe('the queue', () => {
     const store = {
       recordRefresh: (list: string, outcome: string) => void outcomes.push(`${list} ${outcome}`),
       skippedRefreshes: new Map(),
+      lookupRefreshes: new Map(),
     };
     const config = { stateDir: dir.path, refreshKeepMs: keepMs };
     const deps = {
