@@ -11,9 +11,9 @@ import { readNpmSettings } from './npm-settings.mjs';
 import { writePnpmSettings } from './pnpm-settings.mjs';
 import { runStep } from './steps.mjs';
 
-const pnpmVersion = '12.21.0';
+const pnpmVersion = '12.31.0';
 const pnpmIntegrity =
-  'sha512-Zv2CeO4ok1zpUXktNDZ/869cQyonVkRYIwKVM4NbjaUpu+C+UTCv1W7QcT+4eJ5Hutgtk71a4v5UsVVi1idu8A==';
+  'sha512-kM3+6MZe+YIIFSUmk7DKFNFrsVKD+1cp2Cs33DPEb2mg3CU5wMyop/c3paHiCjUdYwYRzggJUE+CTap+NvS50A==';
 
 /**
  * @param {string} root the checkout

@@ -103,7 +103,7 @@ export async function interleaveCalls<T extends string>(
   const rates = Object.fromEntries(names.map((name) => [name, [] as number[]])) as Record<T, number[]>;
   for (let round = 0; round <= repeats; round++) {
     const times = new Map(names.map((name) => [name, [] as number[]]));
-    for (const untilMs = performance.now() + ms * names.length; performance.now() < untilMs; ) {
+    for (const untilMs = performance.now() + ms * names.length; performance.now() < untilMs;) {
       for (const name of names) {
         const callStartMs = performance.now();
         await trials[name]();

@@ -23,7 +23,7 @@ test('a restore that is killed at any step can be run again', {
     );
   const estate = await readEstate();
   let step = 0;
-  for (let isKilled = true; isKilled; ) {
+  for (let isKilled = true; isKilled;) {
     step += 1;
     isKilled = false;
     await t.test(`step ${step}`, async () => {

@@ -104,7 +104,7 @@ age -d -i recovery secrets/root-key.age >secrets/root-key; rm secrets/root-key.*
 colonnade deploy apply; mv protected.yaml colonnade.yaml; mkdir path`);
     await writeFile(operator.resolvePath('path/ssh'), INTERRUPTING_SSH, { mode: 0o755 });
     let lastCall = 0;
-    for (let isKilled = true; isKilled; ) {
+    for (let isKilled = true; isKilled;) {
       lastCall += 1;
       const { code, stderr } = await operator.attempt(
         `: >calls; export LAST=${lastCall} PATH=$PWD/path:$PATH; ${APPLY}`,

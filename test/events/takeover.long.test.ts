@@ -52,7 +52,7 @@ async function startFixture(resources: AsyncDisposableStack) {
   const readInbox = async (id: string): Promise<string[]> => {
     const range = { limit: 500, subject: `colonnade.inbox.v1.${id}.event` };
     const eventIds = new Set<string>();
-    for (let afterSeq: number | undefined = 0; afterSeq !== undefined; ) {
+    for (let afterSeq: number | undefined = 0; afterSeq !== undefined;) {
       const page = await readStream(nats, `INBOX_${id}`, { ...range, from: { afterSeq } });
       for (const event of page.map(({ payload }) => JSON.parse(Buffer.from(payload).toString())))
         eventIds.add(event.type === GAP ? GAP : event.id);

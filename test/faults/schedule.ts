@@ -96,7 +96,7 @@ export function planFaults(seed: number, count: number, targets: FaultTargets): 
   const steps: FaultStep[] = [];
   const sustainedChoices = shuffle(createRandom(seed + 1), listSustainableChoices(targets));
   let deck: FaultChoice[] = [];
-  for (let remaining = count; remaining > 0; ) {
+  for (let remaining = count; remaining > 0;) {
     if ((steps.length + 1) % SUSTAINED_EVERY === 0) {
       const index = Math.floor(steps.length / SUSTAINED_EVERY) % sustainedChoices.length;
       steps.push(toSustainedStep(sustainedChoices[index] as FaultChoice));

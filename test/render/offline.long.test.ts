@@ -34,7 +34,7 @@ for (let index = 0; index < getCaseCount(10); index += 1)
   );
 
 async function compareEstate(estateSeed: number): Promise<void> {
-  const { records, grains, secrets } = createRandomEstate(estateSeed);
+  const { records, grains, secrets } = await createRandomEstate(estateSeed);
   await using world = await startTestStack();
   const environment = getStackEnv(world);
   await using cli = await createBundledCli(environment);

@@ -58,9 +58,9 @@ export type RandomEstate = {
   secrets: ValueObject;
 };
 
-export function createRandomEstate(seed: number): RandomEstate {
+export async function createRandomEstate(seed: number): Promise<RandomEstate> {
   const random = createRandom(seed);
-  const values = fc.sample(arbitraryValue(2), { seed, numRuns: 200 }).map(valueToOutline);
+  const values = (await fc.sample(arbitraryValue(2), { seed, numRuns: 200 })).map(valueToOutline);
   const minionsWithFiles = MINIONS.slice(0, -2);
   const base = { tgt_type: 'root' };
   const scopes = [

@@ -14,8 +14,7 @@ import { browserSkipReason, type ConsoleTab, launchBrowser, openTab } from '../c
 import { addUser } from '../console/estate.ts';
 
 type Edit =
-  | { host: string; collections: string[] }
-  | { scope: string; name: string; shape: keyof typeof SHAPES };
+  { host: string; collections: string[] } | { scope: string; name: string; shape: keyof typeof SHAPES };
 /** Files can't rename, move or delete a minion, so these steps have no Markdown review. */
 type Departure = { leaves: keyof typeof DEPARTURES; collections: string[] };
 type Step = Edit | Departure;
@@ -161,7 +160,7 @@ test('the CLI, Markdown and the console show or count all that a protected minio
   const seen = new Set<string>();
   for (const [i, step] of [
     ...FIRST_STEPS,
-    ...fc.sample(arbitraryStep, isSoakTest ? 200 : 10),
+    ...(await fc.sample(arbitraryStep, { numRuns: isSoakTest ? 200 : 10 })),
     ...LAST_STEPS,
   ].entries()) {
     if ('leaves' in step) {

@@ -168,7 +168,7 @@ export function assertMutantsRefused(
   runs = 2500,
 ): Promise<void> {
   const refusal = { codes: ['unauthorized'], secrets: genuine };
-  const property = fc.asyncProperty(arbitraryMutants(genuine), async (token) => {
+  const property = fc.property(arbitraryMutants(genuine), async (token) => {
     if (!genuine.includes(token)) await assertRefused(() => use(token), refusal);
   });
   return fc.assert(property, getFuzzOptions(runs));

@@ -102,7 +102,7 @@ async function openLog(logPath: string, from?: number): Promise<LogReader | unde
       // The writer has truncated lines that were not in the journal yet.
       if (currentSize < position) position = currentSize;
       let rest = Buffer.alloc(0);
-      for (let offset = position; ; ) {
+      for (let offset = position; ;) {
         const { bytesRead, buffer } = await handle.read(Buffer.alloc(CHUNK_BYTES), 0, CHUNK_BYTES, offset);
         if (bytesRead === 0) return;
         offset += bytesRead;
@@ -121,7 +121,7 @@ async function openLog(logPath: string, from?: number): Promise<LogReader | unde
 
 async function findLastLineEnd(handle: FileHandle, size: number): Promise<number> {
   const buffer = Buffer.alloc(CHUNK_BYTES);
-  for (let end = size; end > 0; ) {
+  for (let end = size; end > 0;) {
     const start = Math.max(0, end - CHUNK_BYTES);
     const { bytesRead } = await handle.read(buffer, 0, end - start, start);
     const newlineIndex = buffer.subarray(0, bytesRead).lastIndexOf(NEWLINE);

@@ -41,7 +41,7 @@ export function listEntries(
   const { bytes, start } = block;
   const entries: JournalEntry[] = [];
   let before = findPrevious(block, from - start);
-  for (let offset = from - start; offset < Math.min(bytes.length, to - start); ) {
+  for (let offset = from - start; offset < Math.min(bytes.length, to - start);) {
     const next = bytes.indexOf(NEWLINE, offset) + 1;
     const record = parseRecord(bytes.toString('latin1', offset, next - 1));
     if (record !== undefined && before !== undefined)

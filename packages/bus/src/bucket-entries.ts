@@ -41,7 +41,7 @@ export async function readEntries(
   const prefixes = getStreamSubjects(stream).map((pattern) => pattern.replace(/[*>].*/u, ''));
   try {
     const { direct } = await jetstreamManager(connection, { checkAPI: false });
-    for (let seq = afterSeq + 1; ; ) {
+    for (let seq = afterSeq + 1; ;) {
       const batch = await direct.getBatch(stream, { seq, batch: FETCH_BATCH_SIZE, next_by_subj: '>' });
       let count = 0;
       for await (const { subject, seq: entrySeq, data: payload } of batch) {

@@ -2,8 +2,8 @@ import { createPublicKey, type KeyObject, randomBytes, sign } from 'node:crypto'
 import { type BusUser, ColonnadeError } from '@colonnade/contracts';
 import { createEd25519Key } from '@colonnade/service-kit/ed25519';
 import { Prefix } from '@nats-io/nkeys';
-import { Codec } from '@nats-io/nkeys/lib/codec.js';
 import type { Authenticator } from '@nats-io/transport-node';
+import { decodeSeed, encodePublicKey, encodeSeed } from './nkey-codec.ts';
 
 /** An Ed25519 key of one NATS user. The server knows only the public key, so its configuration holds no secret. */
 export type UserNkey = {
@@ -18,14 +18,14 @@ export type UserNkey = {
  * @throws Error if the string is not an nkey seed
  */
 export function deriveKeysFromSeed(seed: string): { privateKey: KeyObject; publicKey: string } {
-  const { prefix, buf } = Codec.decodeSeed(Buffer.from(seed));
-  const privateKey = createEd25519Key(buf);
+  const { role, seed: rawSeed } = decodeSeed(seed);
+  const privateKey = createEd25519Key(rawSeed);
   const raw = createPublicKey(privateKey).export({ format: 'der', type: 'spki' }).subarray(-32);
-  return { privateKey, publicKey: Buffer.from(Codec.encode(prefix, raw)).toString() };
+  return { privateKey, publicKey: encodePublicKey(role, raw) };
 }
 
 export function createUserNkey(): UserNkey {
-  return parseUserNkey(Buffer.from(Codec.encodeSeed(Prefix.User, randomBytes(32))).toString());
+  return parseUserNkey(encodeSeed(Prefix.User, randomBytes(32)));
 }
 
 /** @throws ColonnadeError `misconfigured` if this is not a user's nkey seed; the error never includes the seed */

@@ -148,7 +148,7 @@ function getSharedShape(value: Value, model: Value | undefined): Value {
   return shared.map(([key, member]) => [key, getSharedShape(member, inModel.get(key))]);
 }
 
-test('changes to different fields are all kept, and the base fields keep their order', () => {
+test('changes to different fields are all kept, and the base fields keep their order', async () => {
   const property = fc.property(mapping, (plan) => {
     const after = (...sides: Side[]) => applyChanges(plan, sides) ?? null;
     const base = after();
@@ -157,7 +157,7 @@ test('changes to different fields are all kept, and the base fields keep their o
     assert.deepEqual(merged, { outline: expected, conflicts: [] });
     assert.deepEqual(getSharedShape(merged?.outline ?? null, base), getSharedShape(expected, base));
   });
-  fc.assert(property, { numRuns: getCaseCount(6000) });
+  await fc.assert(property, { numRuns: getCaseCount(6000) });
 });
 
 test('an override holds only the fields that differ', () => {

@@ -111,8 +111,7 @@ export type MinionSample = { count: number; rows: readonly MinionStateRow[] };
  * report is missing.
  */
 export type UnknownStatesReason =
-  | { kind: 'absent' | 'failed' }
-  | { kind: 'overdue' | 'unreported'; forMs: number };
+  { kind: 'absent' | 'failed' } | { kind: 'overdue' | 'unreported'; forMs: number };
 
 export type ExportStoppedMinion = {
   minion: string;

@@ -130,7 +130,7 @@ const arbitraryValue = fc.oneof(
 test('rejects arbitrary claim values unless the token is still valid', async () => {
   const field = fc.constantFrom(...Object.keys(CLAIMS), 'sid');
   await fc.assert(
-    fc.asyncProperty(field, arbitraryValue, async (name, value) => {
+    fc.property(field, arbitraryValue, async (name, value) => {
       const isUnchanged = JSON.stringify((CLAIMS as Record<string, unknown>)[name]) === JSON.stringify(value);
       const token = await sign({ [name]: value });
       const identity = await verify(token).catch((error: unknown) => error as ColonnadeError);
@@ -150,7 +150,7 @@ test('rejects arbitrary claim values unless the token is still valid', async () 
 test('never resolves to another workload, whatever its fields contain', async () => {
   const field = fc.constantFrom('kind', 'task', 'template', 'owner', 'master', 'extra');
   await fc.assert(
-    fc.asyncProperty(field, arbitraryValue, async (name, value) => {
+    fc.property(field, arbitraryValue, async (name, value) => {
       const colonnade = { ...WORKLOAD, [name]: value };
       const identity = await verify(await sign({ colonnade })).catch(
         (error: unknown) => error as ColonnadeError,
@@ -169,7 +169,7 @@ test('rejects any change to the header', async () => {
   const validToken = await sign();
   const [, payload, signature] = validToken.split('.');
   await fc.assert(
-    fc.asyncProperty(field, arbitraryValue, async (name, value) => {
+    fc.property(field, arbitraryValue, async (name, value) => {
       const header = { ...HEADER, [name]: value };
       if (JSON.stringify(header) === JSON.stringify(HEADER)) return;
       await assertRefused(`${text(header)}.${payload}.${signature}`, name);
@@ -190,7 +190,7 @@ test('rejects arbitrary strings without any other kind of error', async () => {
     fc.constantFrom('e30', '', text(HEADER)),
   );
   await fc.assert(
-    fc.asyncProperty(fc.array(part, { maxLength: 5 }), async (segments) =>
+    fc.property(fc.array(part, { maxLength: 5 }), async (segments) =>
       assertRefused(segments.join('.'), 'text'),
     ),
     { numRuns: 300 },

@@ -73,7 +73,7 @@ test('round-trips a value and never produces the same ciphertext twice', () => {
     assert.notEqual(first[field], second[field]);
 });
 
-test('decrypts any value with its own context and with no other', () => {
+test('decrypts any value with its own context and with no other', async () => {
   const scalar = fc.oneof(
     fc.constant(null),
     fc.boolean(),
@@ -93,7 +93,7 @@ test('decrypts any value with its own context and with no other', () => {
       ),
     ),
   })).value;
-  fc.assert(
+  await fc.assert(
     fc.property(
       value,
       fc.string({ unit: 'binary', minLength: 1 }),

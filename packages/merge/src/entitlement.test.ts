@@ -90,8 +90,8 @@ function checkRequest(forest: Forest, pillarenv: string, tasks: Readonly<Record<
   };
 }
 
-test('never reads a scope that the minion is not entitled to', () => {
-  fc.assert(
+test('never reads a scope that the minion is not entitled to', async () => {
+  await fc.assert(
     fc.property(arbitraryForest, arbitraryRequest, (forest, pillarenv) => {
       const { envs, forbidden, scopes } = checkRequest(forest, pillarenv);
       const entitledScopes = listEntitledScopes(forest);
@@ -108,8 +108,8 @@ test('never reads a scope that the minion is not entitled to', () => {
   );
 });
 
-test("auto expands to base and the minion's collections, and is always allowed", () => {
-  fc.assert(
+test("auto expands to base and the minion's collections, and is always allowed", async () => {
+  await fc.assert(
     fc.property(arbitraryForest, (forest) => {
       const { envs, forbidden } = checkRequest(forest, 'auto');
       assert.equal(forbidden, undefined);
@@ -124,8 +124,8 @@ test("auto expands to base and the minion's collections, and is always allowed",
   );
 });
 
-test('the trust policy allows any request', () => {
-  fc.assert(
+test('the trust policy allows any request', async () => {
+  await fc.assert(
     fc.property(
       arbitraryForest,
       arbitraryRequest,

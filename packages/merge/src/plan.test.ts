@@ -117,8 +117,8 @@ const arbitraryRequest = fc
   .map((envs) => envs.join(','))
   .filter((text) => text !== 'auto');
 
-test('merges like Salt.Box for any estate and request', () => {
-  fc.assert(
+test('merges like Salt.Box for any estate and request', async () => {
+  await fc.assert(
     fc.property(arbitraryEstate, arbitraryRequest, (estate, pillarenv) => {
       const winners = [...merge(estate, pillarenv)].map(([name, { winner }]) => [name, winner.pid]);
       assert.deepEqual(new Map(winners as [string, string][]), getMerged(estate, pillarenv));
@@ -127,8 +127,8 @@ test('merges like Salt.Box for any estate and request', () => {
   );
 });
 
-test('lists overridden values in the order in which they would win', () => {
-  fc.assert(
+test('lists overridden values in the order in which they would win', async () => {
+  await fc.assert(
     fc.property(arbitraryEstate, arbitraryRequest, (estate, pillarenv) => {
       for (const [name, { winner, overrode }] of merge(estate, pillarenv)) {
         let rows = estate.rows;

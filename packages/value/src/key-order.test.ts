@@ -28,13 +28,13 @@ test('keys keep their order at every depth, but are sorted in the canonical text
   assert.equal(stringifyOrdered(parseValue(SORTED)), SORTED);
 });
 
-test('preserves any order of arbitrary keys', () => {
+test('preserves any order of arbitrary keys', async () => {
   const key = fc.oneof(
     fc.nat(30).map(String),
     fc.constantFrom('4294967294', '4294967295', '01', ''),
     fc.string(),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uniqueArray(key), (keys) => {
       const text = `{${keys.map((name) => `${JSON.stringify(name)}:0`).join(',')}}`;
       const value = parseValue(text) as ValueObject;

@@ -11,15 +11,15 @@ import { valueToYaml } from './yaml-write.ts';
 
 const RUNS = { numRuns: 1000 };
 
-test('every generated value is valid', () => {
-  fc.assert(
+test('every generated value is valid', async () => {
+  await fc.assert(
     fc.property(arbitraryValue(), (value) => isValue(value)),
     RUNS,
   );
 });
 
-test('parse(canonical(v)) is v, from text and from bytes', () => {
-  fc.assert(
+test('parse(canonical(v)) is v, from text and from bytes', async () => {
+  await fc.assert(
     fc.property(arbitraryValue(), (value) => {
       assert.ok(valuesEqual(parseValue(stringifyCanonical(value)), value));
       assert.ok(valuesEqual(parseValue(toCanonicalBytes(value)), value));
@@ -28,8 +28,8 @@ test('parse(canonical(v)) is v, from text and from bytes', () => {
   );
 });
 
-test('canonical(parse(canonical(v))) is canonical(v)', () => {
-  fc.assert(
+test('canonical(parse(canonical(v))) is canonical(v)', async () => {
+  await fc.assert(
     fc.property(arbitraryValue(), (value) => {
       const text = stringifyCanonical(value);
       assert.equal(stringifyCanonical(parseValue(text)), text);
@@ -38,8 +38,8 @@ test('canonical(parse(canonical(v))) is canonical(v)', () => {
   );
 });
 
-test('two values are equal exactly when their canonical texts are', () => {
-  fc.assert(
+test('two values are equal exactly when their canonical texts are', async () => {
+  await fc.assert(
     fc.property(arbitraryValue(1), arbitraryValue(1), (a, b) => {
       assert.equal(valuesEqual(a, b), stringifyCanonical(a) === stringifyCanonical(b));
     }),
@@ -47,8 +47,8 @@ test('two values are equal exactly when their canonical texts are', () => {
   );
 });
 
-test('every value round-trips through YAML', () => {
-  fc.assert(
+test('every value round-trips through YAML', async () => {
+  await fc.assert(
     fc.property(arbitraryValue(), (value) => {
       assert.ok(valuesEqual(valueFromYaml(valueToYaml(value)), value));
     }),
@@ -56,7 +56,7 @@ test('every value round-trips through YAML', () => {
   );
 });
 
-test('corrupted input either parses or is rejected with a position inside it', () => {
+test('corrupted input either parses or is rejected with a position inside it', async () => {
   const corruptedJson = fc
     .tuple(
       arbitraryValue().map(stringifyCanonical),
@@ -68,7 +68,7 @@ test('corrupted input either parses or is rejected with a position inside it', (
       const start = position % (text.length + 1);
       return text.slice(0, start) + insertion + text.slice(start + deleteCount);
     });
-  fc.assert(
+  await fc.assert(
     fc.property(corruptedJson, (text) => checkRefusalOrValue(text)),
     { numRuns: 5000 },
   );

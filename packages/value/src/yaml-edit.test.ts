@@ -92,7 +92,7 @@ const { mapping } = fc.letrec<{ mapping: ValueObject; value: Value }>((tie) => (
     .map(([keys, values]) => toOrderedObject(keys.map((key, i) => [key, values[i] as Value]))),
 }));
 
-test('an edited document has the desired value, whatever its original style', () => {
+test('an edited document has the desired value, whatever its original style', async () => {
   const toCommentedYaml = (value: Value) =>
     outlineToYaml(value).replaceAll(/(: (?:\d|x|null|!secret))\s*$/gmu, '$1 # c');
   const styles = [
@@ -106,7 +106,7 @@ test('an edited document has the desired value, whatever its original style', ()
         .replaceAll(/- null$/gmu, '-'),
     (value: Value) => `${outlineToFlowYaml(value)}\n`,
   ];
-  fc.assert(
+  await fc.assert(
     fc.property(mapping, mapping, fc.constantFrom(...styles), (before, after, write) => {
       const edited = editOutlineYaml(write(before), after);
       assert.equal(

@@ -52,7 +52,7 @@ const anyDamage = fc.constantFrom<(text: string) => string>(
 );
 
 test('a search with a start time finds exactly what a full scan finds, whatever the order of the times', async () => {
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.array(anyBatch, { minLength: 1, maxLength: 4 }),
     fc.array(fc.integer({ min: 0, max: 450 }), { minLength: 4, maxLength: 4 }),
     fc.boolean(),

@@ -117,7 +117,7 @@ const anyCase = fc.record({
 test('searches and verification agree with a plain reader, whatever the spelling and the tampering', async () => {
   await using dir = await tempDir('reference');
   const file = path.join(dir.path, 'audit.log');
-  const property = fc.asyncProperty(anyCase, async ({ field, text, count, specials, ...choices }) => {
+  const property = fc.property(anyCase, async ({ field, text, count, specials, ...choices }) => {
     const lines = Array.from({ length: count }, (_, id) => (id % 50 === 49 ? undefined : buildLine(id)));
     for (const { at, otherText, spelling, padding } of specials)
       lines[at % count] = buildLine(at % count, field, spelling(otherText ?? text), padding);

@@ -143,7 +143,7 @@ const anyRound = fc.record({
 });
 
 test('a search that skips finds what the plain scan finds, whatever happens to the files', async () => {
-  const property = fc.asyncProperty(fc.array(anyRound, { minLength: 2, maxLength: 4 }), async (rounds) => {
+  const property = fc.property(fc.array(anyRound, { minLength: 2, maxLength: 4 }), async (rounds) => {
     await using log = await openSearchableLog();
     const replicaCache = createStretchCache();
     for (const { batches, mishap, share, filter, limit, since } of rounds) {

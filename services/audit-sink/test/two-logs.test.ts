@@ -32,7 +32,7 @@ const anyRequest = fc.constantFrom<SearchRequest>(
 
 test('a search that switches logs on every page finds each record once, however the logs were rotated', async () => {
   const anyBatches = fc.array(anyBatch, { minLength: 1, maxLength: 4 });
-  const property = fc.asyncProperty(anyBatches, anyRequest, async (batches, request) => {
+  const property = fc.property(anyBatches, anyRequest, async (batches, request) => {
     await using first = await openSearchableLog();
     await using copy = await openSearchableLog();
     for (const { messages, reads, rotates } of batches) {

@@ -10,8 +10,7 @@ import {
 import type { Value } from '@colonnade/value';
 
 export type ItemResult<R> =
-  | { ok: true; result: R }
-  | { ok: false; error: { code: ErrorCode; message: string } };
+  { ok: true; result: R } | { ok: false; error: { code: ErrorCode; message: string } };
 
 /** How long a batch may block the event loop before yielding. */
 const SLICE_MS = 5;

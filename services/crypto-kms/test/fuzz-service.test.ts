@@ -75,7 +75,7 @@ describe('fuzzing a running KMS', () => {
     genuine: readonly string[],
     buildBody: (token: string) => object,
   ) {
-    const property = fc.asyncProperty(arbitraryMutants(genuine), async (token) => {
+    const property = fc.property(arbitraryMutants(genuine), async (token) => {
       if (genuine.includes(token)) return;
       const { code, text } = await sendRaw(connection, subject, JSON.stringify(buildBody(token)));
       assert.ok(['unauthorized', 'bad_request'].includes(code), `${code}: ${text}`);
@@ -139,7 +139,7 @@ describe('fuzzing a running KMS', () => {
       ).items;
     };
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(arbitraryEncMutants(genuine), { minLength: 1, maxLength: BATCH }),
         async (texts) => {
           const small = texts.filter((text) => text.length < 20_000 && isMessage(text));
@@ -180,7 +180,7 @@ describe('fuzzing a running KMS', () => {
     );
     const codes = ['ok', 'bad_request', 'unauthorized', 'too_large'];
     await fc.assert(
-      fc.asyncProperty(mutant, async (text) => {
+      fc.property(mutant, async (text) => {
         const reply = await sendRaw(rawMerger, kmsDecryptForMerger.subject, text);
         assert.ok(codes.includes(reply.code), `${reply.code}: ${reply.text}`);
         assertNoSecretIn(reply.text, [SECRET, master]);

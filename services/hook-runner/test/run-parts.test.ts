@@ -70,7 +70,7 @@ test('for any folder, runs the same hooks in the same order as run-parts, and st
 }, async () => {
   const counts = { stopped: 0, ran: 0 };
   await fc.assert(
-    fc.asyncProperty(entries, async (folder) => {
+    fc.property(entries, async (folder) => {
       await using hooks = await createHookFolder();
       for (const entry of folder) await createEntry(hooks, entry);
       const [expected, actual] = await Promise.all([runParts(hooks.path), hooks.run()]);

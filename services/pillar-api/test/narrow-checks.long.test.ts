@@ -271,7 +271,7 @@ test('the narrow checks find exactly what the full ones do, while another proces
   const checkReferences = createBrokenReferenceCheck(store, references);
   const seen = new Set<string>();
 
-  for (const sampledStep of fc.sample(step, getCaseCount(3000))) {
+  for (const sampledStep of await fc.sample(step, { numRuns: getCaseCount(3000) })) {
     const completed = await addRuleMembershipChanges(store, await toMutations(store, sampledStep), {});
     const mutations = [...completed.mutations, ...completed.ruled.mutations];
     if (mutations.length === 0) continue;

@@ -31,7 +31,7 @@ const explain = (id: string, extraQuery = '') =>
 /** Reads a list in pages of two. */
 async function list<T>(url: string): Promise<T[]> {
   const items: T[] = [];
-  for (let cursor = ''; ; ) {
+  for (let cursor = ''; ;) {
     const page = await get<{ items: T[]; next_cursor: string | null }>(`${url}&limit=2${cursor}`);
     items.push(...page.items);
     if (page.next_cursor === null) return items;

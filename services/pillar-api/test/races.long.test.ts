@@ -98,7 +98,7 @@ describe('concurrent requests', () => {
       assert.deepEqual([toPlainBody(current).value, requireEtag(current)], [toPlainBody(winner).value, etag]);
     }
     let versions = 0;
-    for (let cursor: unknown = ''; cursor !== null; ) {
+    for (let cursor: unknown = ''; cursor !== null;) {
       const cursorQuery = cursor === '' ? '' : `&cursor=${encodeURIComponent(String(cursor))}`;
       const page = toPlainBody(await ann.send('GET', `${url}/versions?limit=500${cursorQuery}`));
       versions += (page.items as unknown[]).length;

@@ -394,7 +394,7 @@ export function defineTeamHostTests(prepareEnv?: () => Promise<Record<string, st
     const toKey = ({ master, id, minion_id }: JsonRow) => `${master}/${id ?? minion_id}`;
     for (const path of ['/minions?', '/minions?collection=monitoring&', '/inventories?']) {
       const keys: string[] = [];
-      for (let cursor: unknown = ''; cursor !== null; ) {
+      for (let cursor: unknown = ''; cursor !== null;) {
         const page = await sendOk(web, `GET ${path}limit=1${cursor && `&cursor=${cursor}`}`);
         assert.equal((page.items as JsonRow[]).length, 1, path);
         keys.push(...(page.items as JsonRow[]).map(toKey));

@@ -5,7 +5,7 @@ import { startCall } from '@colonnade/contracts';
 import { createLowPriorityQueue } from './low-priority-queue.ts';
 
 const blockFor = (ms: number) => {
-  for (const deadlineMs = performance.now() + ms; performance.now() < deadlineMs; );
+  for (const deadlineMs = performance.now() + ms; performance.now() < deadlineMs;);
 };
 
 test('tasks run one at a time and in order, and a failure does not block the next', async () => {

@@ -58,7 +58,7 @@ const compile = (ids: readonly string[]) =>
 
 test('a response holds as many minions as fit, and further requests return the rest', async () => {
   const results = new Map<string, number | string>();
-  for (let rest: readonly string[] = MINIONS; rest.length > 0; ) {
+  for (let rest: readonly string[] = MINIONS; rest.length > 0;) {
     const { items } = await compile(rest);
     assert.ok(items.length >= 1 && items.length < MINIONS.length);
     items.forEach((item, i) => {

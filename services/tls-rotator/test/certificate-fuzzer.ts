@@ -94,7 +94,7 @@ export function mutateCertificate(sample: Buffer, pick: PickRandom): Buffer {
 
 function decode(bytes: Buffer): Element[] {
   const elements: Element[] = [];
-  for (const der = new DerReader(bytes, 'sample'); !der.isEmpty; ) {
+  for (const der = new DerReader(bytes, 'sample'); !der.isEmpty;) {
     const { tag, body } = der.readAny();
     const isExtensionValue = tag === TAG.octets && der.isEmpty && elements[0]?.tag === TAG.oid;
     elements.push({ tag, content: tag & 0x20 || isExtensionValue ? decode(body.rest) : body.rest });

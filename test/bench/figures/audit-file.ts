@@ -133,7 +133,7 @@ async function appendMessages(
   batchSize: number,
 ): Promise<void> {
   await using log = await open(file, 'a');
-  for (let remaining = count; remaining > 0; ) {
+  for (let remaining = count; remaining > 0;) {
     const batch = await Array.fromAsync(
       await consumer.fetch({ max_messages: Math.min(batchSize, remaining) }),
     );

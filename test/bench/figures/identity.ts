@@ -1,4 +1,4 @@
-import { generateKeyPairSync, randomUUID } from 'node:crypto';
+import { generateKeyPairSync, type KeyObject, randomUUID } from 'node:crypto';
 import path from 'node:path';
 import {
   encode,
@@ -73,7 +73,7 @@ async function assertTaskActive(store: Pick<EstateStore, 'getTask'>, sub: string
   if (task?.state !== 'created') throw new Error('the task is not active');
 }
 
-function sign(privateKey: ReturnType<typeof generateKeyPairSync>['privateKey']): Promise<string> {
+function sign(privateKey: KeyObject): Promise<string> {
   return new SignJWT({ colonnade: { kind: 'task', task: TASK, template: 'deploy', owner: 'ann' } })
     .setProtectedHeader({ alg: 'EdDSA', kid: 'k', typ: WORKLOAD_TOKEN_TYP })
     .setIssuer(ISSUER)

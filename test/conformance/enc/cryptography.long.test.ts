@@ -36,9 +36,9 @@ before(async () => {
   python = await ensureVenv('cryptography', ['cryptography==48.0.0']);
 });
 
-describe(`$enc and Python's cryptography, seed ${seed}`, () => {
-  const values = fc.sample(arbitraryValue(), { numRuns: COUNT, seed });
-  const contexts = fc.sample(arbitraryContext(), { numRuns: COUNT, seed });
+describe(`$enc and Python's cryptography, seed ${seed}`, async () => {
+  const values = await fc.sample(arbitraryValue(), { numRuns: COUNT, seed });
+  const contexts = await fc.sample(arbitraryContext(), { numRuns: COUNT, seed });
 
   test(`${COUNT} values encrypted by Python decrypt here`, () => {
     const sealed = runPython('seal', (index) => ({

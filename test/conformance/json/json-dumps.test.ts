@@ -15,8 +15,8 @@ const SCRIPT = fileURLToPath(new URL('json_dumps.py', import.meta.url));
 const COUNT = getCaseCount(12_000);
 
 describe(`canonical JSON and Python's json.dumps, seed ${seed}`, { skip }, () => {
-  test(`${COUNT} values written here come back from Python as the same bytes`, () => {
-    const values = fc.sample(arbitraryValue(), { numRuns: COUNT, seed });
+  test(`${COUNT} values written here come back from Python as the same bytes`, async () => {
+    const values = await fc.sample(arbitraryValue(), { numRuns: COUNT, seed });
     const ourLines = values.map((value) => Buffer.from(toCanonicalBytes(value)));
     const python = splitLines(runPython(['rewrite'], joinLines(ourLines)));
     assert.equal(python.length, COUNT, withSeedHint('lines from Python'));
@@ -75,7 +75,7 @@ function joinLines(lines: Buffer[]): Buffer {
 // Split on bytes, so that U+2028 and U+0085 in a string do not end a line.
 function splitLines(output: Buffer): Buffer[] {
   const lines: Buffer[] = [];
-  for (let start = 0; start < output.length; ) {
+  for (let start = 0; start < output.length;) {
     const end = output.indexOf(0x0a, start);
     lines.push(output.subarray(start, end));
     start = end + 1;

@@ -18,14 +18,14 @@ const REQUIREMENTS_DIR = path.join(import.meta.dirname, '..', '..', 'salt');
 
 for (const version of isSoakTest ? ['3006', '3008'] : ['3008']) {
   describe(`valueFromSaltYaml and the loader of Salt ${version}, seed ${seed}`, { skip }, () => {
-    test('scalars, as values, keys, items, aliases and in quotes', () =>
-      compare(version, sample(scalarDocument, 6000)));
-    test('documents with anchors, merge keys and colliding keys', () =>
-      compare(version, sample(mergeDocument, 3000)));
-    test('malformed YAML is never read as a different value', () =>
-      compareFuzzed(version, sample(fuzzedDocument, 3000)));
+    test('scalars, as values, keys, items, aliases and in quotes', async () =>
+      compare(version, await sample(scalarDocument, 6000)));
+    test('documents with anchors, merge keys and colliding keys', async () =>
+      compare(version, await sample(mergeDocument, 3000)));
+    test('malformed YAML is never read as a different value', async () =>
+      compareFuzzed(version, await sample(fuzzedDocument, 3000)));
     test('Salt reads values written here unchanged', async () => {
-      const values = sample(arbitraryValue(), 4000);
+      const values = await sample(arbitraryValue(), 4000);
       const saltResults = await parseWithSalt(version, values.map(valueToYaml));
       for (const [index, value] of values.entries()) {
         assert.equal(
@@ -38,7 +38,7 @@ for (const version of isSoakTest ? ['3006', '3008'] : ['3008']) {
   });
 }
 
-function sample<T>(arbitrary: fc.Arbitrary<T>, fullCount: number): T[] {
+function sample<T>(arbitrary: fc.Arbitrary<T>, fullCount: number): Promise<T[]> {
   return fc.sample(arbitrary, { numRuns: getCaseCount(fullCount, 300), seed });
 }
 

@@ -49,7 +49,7 @@ async function readFinalState(
   const acknowledgedTicks = history.operations
     .filter((operation) => operation.kind !== 'read')
     .map((operation) => operation.tick ?? 0);
-  for (let lastTick = Math.max(0, ...acknowledgedTicks); ; ) {
+  for (let lastTick = Math.max(0, ...acknowledgedTicks); ;) {
     const events = await readEventsUpTo(lastTick, system, history);
     const truth = await readGroundTruth(system.directApi, history, events);
     const newestTick = Math.max(lastTick, ...[...truth.values()].flat().map(({ tick }) => tick));

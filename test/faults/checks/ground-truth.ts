@@ -73,7 +73,7 @@ type ApiVersion = { op: 'create' | 'update' | 'delete'; value: Value; is_secret:
 
 async function readVersions(api: ApiClient, pid: string, history: RunHistory): Promise<RegisterVersion[]> {
   const versions: RegisterVersion[] = [];
-  for (let cursor = ''; ; ) {
+  for (let cursor = ''; ;) {
     const query = cursor === '' ? '' : `&cursor=${encodeURIComponent(cursor)}`;
     const response = await api.call('GET', `/pillars/${pid}/versions?limit=500${query}`);
     const page = response.value as unknown as { items: ApiVersion[]; next_cursor: string | null };

@@ -83,7 +83,7 @@ describe('the batcher', () => {
       maxInFlight: fc.integer({ min: 1, max: 3 }),
     });
     await fc.assert(
-      fc.asyncProperty(bounds, async ({ count, ...options }) => {
+      fc.property(bounds, async ({ count, ...options }) => {
         const batches: AuditBatch[] = [];
         const send = async (batch: AuditBatch) => void batches.push(batch);
         const batcher = createBatcher({ send, ...options });

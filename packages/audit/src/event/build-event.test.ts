@@ -35,8 +35,8 @@ const anyOutcome: fc.Arbitrary<AuditOutcome> = fc.record({
 });
 
 describe('an event', () => {
-  test('fits in a message and can be decoded, whatever the client sends', () => {
-    fc.assert(
+  test('fits in a message and can be decoded, whatever the client sends', async () => {
+    await fc.assert(
       fc.property(anyRequest, anyOutcome, (request, outcome) => {
         const bytes = encodeEvent(buildEvent(request, { ...facts, outcome }));
         assert.ok(bytes.length <= MAX_EVENT_BYTES && bytes.length < LIMITS.natsPayloadBytes);
@@ -81,8 +81,8 @@ describe('an event', () => {
     assert.ok(!longEvent.requestURI.includes('SS'));
   });
 
-  test('without bodies is encoded exactly as its schema would encode it', () => {
-    fc.assert(
+  test('without bodies is encoded exactly as its schema would encode it', async () => {
+    await fc.assert(
       fc.property(
         anyRequest,
         anyOutcome,

@@ -209,7 +209,7 @@ test('masks hook output, search terms and previewed values', () => {
   });
 });
 
-test('never leaks a value marked secret, wherever it appears', () => {
+test('never leaks a value marked secret, wherever it appears', async () => {
   const zInner = z.strictObject({ open: zValue, closed: secretField(zValue) });
   const zOuter = z.strictObject({
     list: z.array(zInner.nullable()),
@@ -222,7 +222,7 @@ test('never leaks a value marked secret, wherever it appears', () => {
     one: inner,
     either: fc.oneof(inner, fc.record({ other: arbitraryValue() })),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(outer, (body) => {
       const marked = markSecrets(body as unknown as Value);
       const masked = maskBody(zOuter, marked, true);

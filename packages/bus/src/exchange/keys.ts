@@ -1,8 +1,8 @@
 import { createHmac, randomUUID, sign } from 'node:crypto';
 import { ColonnadeError } from '@colonnade/contracts';
 import { fromSeed, Prefix } from '@nats-io/nkeys';
-import { Codec } from '@nats-io/nkeys/lib/codec.js';
 import { deriveKeysFromSeed } from '../nkey.ts';
+import { encodeSeed } from '../nkey-codec.ts';
 
 /** The accounts in which pillar-api has a user: for inboxes, for logins, and for disconnecting clients. */
 export type InternalAccount = 'EXCHANGE' | 'AUTH' | 'SYS';
@@ -23,13 +23,13 @@ export function deriveExchangeSecret(key: string, purpose: string): Buffer {
 
 /** The nkey of pillar-api's user in an account. */
 export function deriveExchangeUserKey(key: string, account: InternalAccount) {
-  return fromSeed(Codec.encodeSeed(Prefix.User, deriveExchangeSecret(key, account)));
+  return fromSeed(Buffer.from(encodeSeed(Prefix.User, deriveExchangeSecret(key, account))));
 }
 
 /** Signs the JWTs that admit a client. */
 export function createJwtIssuer(key: string) {
-  const seed = Codec.encodeSeed(Prefix.Account, deriveExchangeSecret(key, 'issuer'));
-  const { privateKey, publicKey } = deriveKeysFromSeed(Buffer.from(seed).toString());
+  const seed = encodeSeed(Prefix.Account, deriveExchangeSecret(key, 'issuer'));
+  const { privateKey, publicKey } = deriveKeysFromSeed(seed);
   return {
     publicKey,
     signJwt(claims: object): string {

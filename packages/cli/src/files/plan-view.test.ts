@@ -66,7 +66,7 @@ test('a diff does not say that a moved secret has changed', () => {
   assert.equal(formatDiff({ hidden: false }, true), 'the value has changed');
 });
 
-test('two different values never look the same, in any format', () => {
+test('two different values never look the same, in any format', async () => {
   const version = (clock: bigint) => ({
     clock,
     name: 'key',
@@ -106,7 +106,7 @@ test('two different values never look the same, in any format', () => {
       else assert.ok(output.includes(formatInlineChange(view)) && view.inline.before !== view.inline.after);
     }
   };
-  fc.assert(fc.property(pairs, check), { numRuns: getCaseCount(4000) });
+  await fc.assert(fc.property(pairs, check), { numRuns: getCaseCount(4000) });
 });
 
 test('in Markdown, a huge value neither escapes its fence nor hides the rows after it', () => {

@@ -58,7 +58,7 @@ async function readStream(stopSignal: AbortSignal): Promise<void> {
   };
   const { body } = await withIdleTimeout(sendRequest('/changes', init));
   const reader = body?.pipeThrough(new TextDecoderStream()).getReader();
-  for (let buffer = ''; reader !== undefined; ) {
+  for (let buffer = ''; reader !== undefined;) {
     const { done, value } = await withIdleTimeout(reader.read());
     if (done) return;
     const events = (buffer + value).split('\n\n');

@@ -53,7 +53,7 @@ test('every string survives a round trip, and no nonce repeats', async () => {
   const { sender, recipient } = await setUp();
   const nonces = new Set<string>();
   const numRuns = getCaseCount(5000, 300);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string({ unit: 'grapheme' }), (text) => {
       const request = sealRequest(sender, text);
       const reply = sealReply(recipient, request, text);
@@ -95,7 +95,7 @@ test('fuzz: damaged or forged messages never decrypt, and no parser throws', asy
       )
       .filter((message) => !message.equals(original));
   };
-  fc.assert(
+  await fc.assert(
     fc.property(arbitraryCorruption(request), arbitraryCorruption(reply), (badRequest, badReply) => {
       assert.equal(
         readSealedHeader(badRequest) !== undefined,

@@ -35,8 +35,8 @@ const validRequest = {
 };
 
 describe('the handwritten codec for bridge messages', () => {
-  test('writes and reads a request exactly as the schema does', () => {
-    fc.assert(
+  test('writes and reads a request exactly as the schema does', async () => {
+    await fc.assert(
       fc.property(request, (bridgeRequest) => {
         const json = encodeBridgeRequest(bridgeRequest);
         assert.equal(json, encodeText(zBridgeRequest, bridgeRequest));

@@ -109,8 +109,8 @@ test("each role has only its own permissions, and none has an admin's or an inve
   for (const team of ['gone', 'constructor']) assert.deepEqual(listGranted('editor', team), []);
 });
 
-test('roles together allow exactly what one of them allows alone', () => {
-  fc.assert(
+test('roles together allow exactly what one of them allows alone', async () => {
+  await fc.assert(
     fc.property(
       anyTeamRoles,
       anyScopedRoles,
@@ -129,8 +129,8 @@ test('roles together allow exactly what one of them allows alone', () => {
   );
 });
 
-test('whoever may change or reveal a place in a team may also read it, and no other team may change it', () => {
-  fc.assert(
+test('whoever may change or reveal a place in a team may also read it, and no other team may change it', async () => {
+  await fc.assert(
     fc.property(
       anyPlace,
       fc.constantFrom<Permission>('pillar:write', 'secret:reveal'),
@@ -146,9 +146,9 @@ test('whoever may change or reveal a place in a team may also read it, and no ot
   );
 });
 
-test('the fields that only teams need make no difference to a scope', () => {
+test('the fields that only teams need make no difference to a scope', async () => {
   const teamFields = { teamBranch: ['db'], isFormer: true, member: { master: 'm1', id: 'db-1' } };
-  fc.assert(
+  await fc.assert(
     fc.property(anyScopedRoles, anyPermission, anyPlace, (scoped, permission, place) => {
       const isAllowed = (candidate: Place) => may(toRights([], scoped), permission, candidate, getBranch);
       assert.equal(isAllowed({ ...place, ...teamFields }), isAllowed(place));
@@ -157,9 +157,9 @@ test('the fields that only teams need make no difference to a scope', () => {
   );
 });
 
-test("a minion's pattern matches its prefix and suffix without letting them overlap", () => {
+test("a minion's pattern matches its prefix and suffix without letting them overlap", async () => {
   const part = fc.string({ unit: fc.constantFrom('a', 'b'), maxLength: 3 });
-  fc.assert(
+  await fc.assert(
     fc.property(part, part, part, part, (prefix, suffix, start, end) => {
       const id = `${start}${end}` || 'a';
       const teams = [{ ...withAllRolesIn('web').teams[0], minions: [`m1/${prefix}*${suffix}`] }];

@@ -77,7 +77,7 @@ export function resolveTeamRoles(teams: Teams, teamRoles: readonly TeamRole[] = 
 export function createBranchLookup(parents: ReadonlyMap<string, string | undefined>): BranchLookup {
   return (id) => {
     const branch: string[] = [];
-    for (let currentId: string | undefined = id; currentId !== undefined && branch.length <= parents.size; ) {
+    for (let currentId: string | undefined = id; currentId !== undefined && branch.length <= parents.size;) {
       branch.push(currentId);
       currentId = parents.get(currentId);
     }

@@ -40,8 +40,8 @@ const result = fc.oneof(
 );
 
 describe('the handwritten codec for decryption requests', () => {
-  test('writes and reads exactly as the schema does', () => {
-    fc.assert(
+  test('writes and reads exactly as the schema does', async () => {
+    await fc.assert(
       fc.property(anyRequest, fc.array(result, { maxLength: 5 }), (message, items) => {
         const bytes = Buffer.from(encode(kmsDecryptForMerger.request, message));
         for (const _ of ['first', 'with its texts at hand']) {

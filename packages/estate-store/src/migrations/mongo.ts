@@ -1,5 +1,5 @@
 import { ColonnadeError } from '@colonnade/contracts';
-import type { CreateIndexesOptions, Db, IndexSpecification } from 'mongodb';
+import type { Db, IndexDescriptionInfo, IndexOptions, IndexSpecification } from 'mongodb';
 import type { Tables } from '../mongo/connection.ts';
 import { INDEX_CONFLICT_MESSAGE } from '../mongo/errors.ts';
 import { BACKFILL_CHUNK, backfillKids, INDEX, type IndexKeys } from '../mongo/schema.ts';
@@ -13,7 +13,7 @@ import { noteRankClock } from './mongo-secrets-rank.ts';
 /** How long the record of an unclosed writer session is kept. A running writer keeps renewing its record. */
 const WRITER_TTL_SECONDS = 24 * 60 * 60;
 
-type IndexPlan = { table: keyof Tables; keys: IndexKeys; options?: CreateIndexesOptions };
+type IndexPlan = { table: keyof Tables; keys: IndexKeys; options?: IndexOptions };
 
 const INITIAL_INDEXES: readonly IndexPlan[] = [
   { table: 'pillars', keys: INDEX.pillarKey, options: { unique: true } },
@@ -144,10 +144,6 @@ function ignoreNamespaceExists(error: { code?: unknown }): void {
   if (error.code !== NAMESPACE_EXISTS) throw error;
 }
 
-/** The index options that affect which documents a query finds. */
-type ExistingIndex = Pick<CreateIndexesOptions, 'unique' | 'sparse' | 'hidden'> &
-  Pick<CreateIndexesOptions, 'partialFilterExpression' | 'collation'> & { key: object };
-
 /**
  * Reuses an equivalent index that another program created under a different name, because two indexes on the same keys
  * would make our hints ambiguous.
@@ -155,7 +151,7 @@ type ExistingIndex = Pick<CreateIndexesOptions, 'unique' | 'sparse' | 'hidden'> 
  */
 async function ensureIndex(db: Db, { table, keys, options = {} }: IndexPlan): Promise<void> {
   const collection = db.collection(COLLECTION_NAME_BY_TABLE[table]);
-  const indexes = (await collection.indexes()) as unknown as ExistingIndex[];
+  const indexes = await collection.indexes();
   const existing = indexes.find((index) => JSON.stringify(index.key) === JSON.stringify(keys));
   if (existing === undefined) await collection.createIndex(keys as IndexSpecification, options);
   else if (!hasSameOptions(existing, options))
@@ -163,7 +159,7 @@ async function ensureIndex(db: Db, { table, keys, options = {} }: IndexPlan): Pr
 }
 
 /** Whether an index on `pillars` would keep the first migration from creating one of ours. */
-export function isConflictingIndex(existing: ExistingIndex): boolean {
+export function isConflictingIndex(existing: IndexDescriptionInfo): boolean {
   return INITIAL_INDEXES.some(
     ({ table, keys, options = {} }) =>
       table === 'pillars' &&
@@ -172,7 +168,8 @@ export function isConflictingIndex(existing: ExistingIndex): boolean {
   );
 }
 
-function hasSameOptions(existing: ExistingIndex, options: CreateIndexesOptions): boolean {
+/** Compares the options that affect which documents a query finds. */
+function hasSameOptions(existing: IndexDescriptionInfo, options: IndexOptions): boolean {
   const isPlain = [existing.partialFilterExpression, existing.collation].every(
     (option) => option === undefined,
   );

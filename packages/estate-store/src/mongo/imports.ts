@@ -92,7 +92,7 @@ export function createStagedImport(group: SharedTransaction, id: string): Staged
   const { tables, queryOptions } = group;
   const rowOptions = { ...queryOptions, hint: INDEX.importRow };
   async function* readChanges(condition: Document): AsyncGenerator<Document[]> {
-    for (let after = 0; ; ) {
+    for (let after = 0; ;) {
       const options = { ...rowOptions, sort: INDEX.importRow, limit: BATCH_SIZE };
       const filter = { import_id: id, seq: { $gt: after }, ...condition };
       const documents = await tables.imports.find(filter, options).toArray();

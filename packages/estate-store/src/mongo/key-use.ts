@@ -66,7 +66,7 @@ async function countSealed(
   const count = async (filter: object) =>
     Number(await table.countDocuments({ is_secret: true, kid, ...filter }, options));
   let total = 0;
-  for (let pid = { $gt: '' }; ; ) {
+  for (let pid = { $gt: '' }; ;) {
     const last = await table.findOne({ is_secret: true, kid, pid }, lastOfStep);
     // Another program's pillars have no pid until they are adopted.
     if (last === null) return total + (await count({ pid })) + (await count({ pid: null }));

@@ -69,8 +69,8 @@ test('a value that BSON would alter is stored as text, without a value field', (
   }
 });
 
-test('every value survives a round trip', () => {
-  fc.assert(
+test('every value survives a round trip', async () => {
+  await fc.assert(
     fc.property(arbitraryValue(), (value) => {
       assert.equal(roundTrip(stringifyCanonical(value)).text, stringifyCanonical(value));
     }),

@@ -27,8 +27,7 @@ export type WriteBatch = WriteHeader & {
  * Reusing a scope with a different fingerprint throws `idempotency_mismatch`.
  */
 export type WriteBatchResult =
-  | { replayed: false; clock: Clock }
-  | { replayed: true; clock: Clock; response: Value; tick: number };
+  { replayed: false; clock: Clock } | { replayed: true; clock: Clock; response: Value; tick: number };
 
 /** A batch whose values are in stored form. */
 export type PackedBatch = BatchHeader & {

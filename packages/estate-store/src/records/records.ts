@@ -223,8 +223,7 @@ export type RecordTable = keyof RecordByTable;
  * when it is unset.
  */
 export type FieldKind =
-  | ('text' | 'number' | 'count' | 'flag' | 'time')
-  | ('list' | 'plain' | 'minions' | 'json' | 'value');
+  ('text' | 'number' | 'count' | 'flag' | 'time') | ('list' | 'plain' | 'minions' | 'json' | 'value');
 type Field = FieldKind | `${FieldKind}?` | `${FieldKind}??`;
 /** Unlike `keyof`, includes the fields that only some members of a union have. */
 type FieldName<Row> = Row extends unknown ? keyof Row : never;

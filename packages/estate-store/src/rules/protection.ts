@@ -128,7 +128,7 @@ export async function findProtectionHits(
 
 async function readDescendants(fleet: FleetLookup, rootIds: readonly string[]): Promise<Collection[]> {
   const descendants = new Map<string, Collection>();
-  for (let parents = rootIds; parents.length > 0; ) {
+  for (let parents = rootIds; parents.length > 0;) {
     const children = (await fleet.listChildren(parents)).filter(({ id }) => !descendants.has(id));
     for (const child of children) descendants.set(child.id, child);
     parents = children.map(({ id }) => id);

@@ -15,8 +15,7 @@ import type { PackedError } from './errors.ts';
  */
 
 export type PackedWriteBatchResult =
-  | { replayed: false; clock: Clock }
-  | { replayed: true; clock: Clock; response: string; tick: number };
+  { replayed: false; clock: Clock } | { replayed: true; clock: Clock; response: string; tick: number };
 
 export type WriterJobs = {
   write: { ask: PackedBatch; answer: PackedWriteBatchResult };

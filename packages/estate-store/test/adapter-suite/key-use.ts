@@ -16,7 +16,7 @@ const readKeyUse = async (store: EstateStore) => Object.fromEntries(await store.
 
 async function listAllSealed(store: EstateStore, kid: string, limit = 2): Promise<SealedRow[]> {
   const rows: SealedRow[] = [];
-  for (let after: string | undefined; ; ) {
+  for (let after: string | undefined; ;) {
     const page = await store.listSealed(kid, { after, limit });
     rows.push(...page.rows);
     after = page.next;
@@ -27,7 +27,7 @@ async function listAllSealed(store: EstateStore, kid: string, limit = 2): Promis
 /** Rewraps all values encrypted with one kid, as pillar-api does. */
 async function rewrapAll(store: EstateStore, from: string, to: string): Promise<number> {
   let swapped = 0;
-  for (let after: string | undefined; ; ) {
+  for (let after: string | undefined; ;) {
     const page = await store.listSealed(from, { after, limit: 3 });
     const swaps = page.rows.map(({ pid, value }) => ({ pid, from: value, to: rewrapValue(value, to) }));
     swapped += await store.swapSealed(swaps);

@@ -64,7 +64,7 @@ export async function openReplica(options: ReplicaOptions): Promise<StateReplica
     snapshot: () => snapshot,
     async update(decide) {
       await refresh();
-      for (const deadlineMs = performance.now() + CHANGE_TIMEOUT_MS; performance.now() < deadlineMs; ) {
+      for (const deadlineMs = performance.now() + CHANGE_TIMEOUT_MS; performance.now() < deadlineMs;) {
         const changes = decide(snapshot);
         if (changes === undefined) return;
         const next = createNextSnapshot(snapshot, changes);

@@ -129,10 +129,10 @@ function getOutcome(run: () => Mapping, isRefusal: (error: unknown) => boolean):
   }
 }
 
-test('agrees with a reference resolver on overrides, deep merges, cycles and hidden pillars', () => {
+test('agrees with a reference resolver on overrides, deep merges, cycles and hidden pillars', async () => {
   const counts = { refused: 0, resolved: 0 };
   const isInvalid = (error: unknown) => (error as { code?: string }).code === 'value_invalid';
-  fc.assert(
+  await fc.assert(
     fc.property(fc.record({ a: name, b: name, c: name }), (names) => {
       const expected = getOutcome(
         () => deliverNaively(names),

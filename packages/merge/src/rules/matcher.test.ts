@@ -35,10 +35,13 @@ const candidate = fc.record({
   facts: fc.option(facts, { nil: undefined }),
 });
 
-test('the matcher finds exactly the rules that hold', () => {
-  const rules = fc.sample(rule, 500).map((sample, i) => ({ id: `c${i}`, rule: sample as CollectionRule }));
+test('the matcher finds exactly the rules that hold', async () => {
+  const rules = (await fc.sample(rule, { numRuns: 500 })).map((sample, i) => ({
+    id: `c${i}`,
+    rule: sample as CollectionRule,
+  }));
   const match = createRuleMatcher(rules);
-  for (const minion of fc.sample(candidate, getCaseCount(4000)) as CandidateMinion[])
+  for (const minion of (await fc.sample(candidate, { numRuns: getCaseCount(4000) })) as CandidateMinion[])
     assert.deepEqual(
       match(minion),
       rules.filter(({ rule }) => matchesRule(rule, minion)).map(({ id }) => id),

@@ -45,8 +45,8 @@ test('tags, numeric keys, bytes and large integers round-trip as markers', () =>
   assert.equal(outlineToYaml(read(YAML)), YAML);
 });
 
-test('any string round-trips after a tag', () => {
-  fc.assert(
+test('any string round-trips after a tag', async () => {
+  await fc.assert(
     fc.property(fc.string({ unit: 'grapheme' }), (text) => {
       const outline = { a: [{ '!secret': text }], b: { '!text': text } };
       assert.equal(stringifyOrdered(read(outlineToYaml(outline))), stringifyOrdered(outline));
@@ -86,12 +86,12 @@ test('a plain value keeps keys that begin with "!"', () => {
   assert.equal(outlineToValue(read('5: a')), undefined);
 });
 
-test('a path can name any key, and distinguishes 6379 from "6379"', () => {
+test('a path can name any key, and distinguishes 6379 from "6379"', async () => {
   const key = fc.oneof(
     fc.bigInt(-5n, 5n),
     fc.string({ unit: fc.constantFrom(...":\\'}!-01a "), maxLength: 4 }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(key.map(encodeOutlineKey)), (keys) =>
       assert.deepEqual(parsePath(formatFieldPath(keys)), keys),
     ),

@@ -44,7 +44,7 @@ test('the same seed gives the same keys, and a different seed gives different on
   }
 });
 
-test('a scalar is between 1 and n-1, even for boundary inputs', () => {
+test('a scalar is between 1 and n-1, even for boundary inputs', async () => {
   for (const [wide, scalar] of [
     [0n, 1n],
     [1n, 2n],
@@ -54,7 +54,7 @@ test('a scalar is between 1 and n-1, even for boundary inputs', () => {
     [2n ** 320n - 1n, ((2n ** 320n - 1n) % (N - 1n)) + 1n],
   ] as const)
     assert.equal(toNumber(toP256PrivateScalar(toBytes(wide))), scalar);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ minLength: 40, maxLength: 40 }), (wide) => {
       const scalar = toP256PrivateScalar(wide);
       assert.equal(scalar.length, 32);

@@ -90,7 +90,7 @@ async function compileBatch(
   signal: AbortSignal,
   fresh: boolean,
 ): Promise<void> {
-  for (let rest = minions; rest.length > 0 && !signal.aborted; ) {
+  for (let rest = minions; rest.length > 0 && !signal.aborted;) {
     const results = await requestCompile(bus, rest, fresh);
     await onBatch(results);
     rest = rest.slice(results.length);

@@ -29,14 +29,7 @@ const FOLDER = 'policy-generation-finished';
 
 /** A generation's touches, or something that happens before the next generation. */
 type Round =
-  | TouchedTarget[]
-  | 'restart'
-  | 'veto'
-  | 'power failure'
-  | 'serve'
-  | 'change'
-  | 'rotate'
-  | 'revert';
+  TouchedTarget[] | 'restart' | 'veto' | 'power failure' | 'serve' | 'change' | 'rotate' | 'revert';
 type Message = { generation?: string; touched?: { id?: string }; minions: unknown[] };
 
 /**

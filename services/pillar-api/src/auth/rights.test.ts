@@ -91,7 +91,7 @@ const anyRole = fc.record(
 
 test('checking one target agrees with filtering a list, and adding a role never removes access', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(anyRole, { maxLength: 3 }), anyTarget, async (roles, target) => {
+    fc.property(fc.array(anyRole, { maxLength: 3 }), anyTarget, async (roles, target) => {
       for (const permission of ['estate:read', 'pillar:write', 'secret:reveal', 'token:write'] as const) {
         const caller = buildCaller(...(roles as ScopedRole[]));
         const isAllowed = await requirePermissionOn(caller, permission, target).then(

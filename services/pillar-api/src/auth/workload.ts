@@ -18,8 +18,7 @@ type StateStore = Pick<EstateStore, 'getTask' | 'getMaster' | 'listMasters' | 'g
 
 /** A workload's identity, or the one-time token or host key that it uses to get one. */
 export type WorkloadCredential =
-  | { kind: 'identity'; identity: WorkloadIdentity; token: string }
-  | { kind: 'enrolment'; token: string };
+  { kind: 'identity'; identity: WorkloadIdentity; token: string } | { kind: 'enrolment'; token: string };
 
 export type WorkloadAuthenticator = {
   /**

@@ -434,7 +434,7 @@ test('the effects match the difference between full merges before and after the 
     fc.constantFrom(undefined, 'eu', 'db').map((parent) => putCollection('web', parent)),
   );
   let appliedCount = 0;
-  for (const sample of fc.sample(step, getCaseCount(1500))) {
+  for (const sample of await fc.sample(step, { numRuns: getCaseCount(1500) })) {
     let mutation = sample as Mutation;
     if (Array.isArray(sample)) {
       const [scopeName, pillarName, plain, hidden] = sample;

@@ -23,7 +23,7 @@ export function checkSimulatedTree(
 
 function checkPosition(collections: CollectionIndex['collections'], collection: CollectionRecord): void {
   const ancestors: string[] = [];
-  for (let id = collection.parentId; id !== undefined && ancestors.length <= LIMITS.collectionDepth; ) {
+  for (let id = collection.parentId; id !== undefined && ancestors.length <= LIMITS.collectionDepth;) {
     ancestors.push(id);
     id = collections.get(id)?.parentId;
   }

@@ -119,7 +119,7 @@ export function createOutboxRelay(options: RelayOptions): OutboxRelay {
     async finish() {
       const deadline = AbortSignal.timeout(options.drainMs ?? DRAIN_MS);
       try {
-        for (let hasMore = true; hasMore && !deadline.aborted; )
+        for (let hasMore = true; hasMore && !deadline.aborted;)
           hasMore = (await publishBatch(deadline)) === 'more';
       } finally {
         await leadership.release();

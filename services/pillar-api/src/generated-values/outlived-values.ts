@@ -44,7 +44,7 @@ export async function findValuesOutlivingMinion(
   let older = excludeValuesInUse(generated, inUse).filter(
     ({ marker }) => (getMarkerTimeMs(marker, 'made_at') ?? 0) < deletion.atMs,
   );
-  for (let after = deletion.tick; pillar.pid !== undefined && older.length > 0; ) {
+  for (let after = deletion.tick; pillar.pid !== undefined && older.length > 0;) {
     const versions = await store.listVersions(pillar.pid, { after, limit: VERSIONS_PER_PAGE });
     older = excludeValuesInUse(older, versions);
     if (versions.length < VERSIONS_PER_PAGE) break;

@@ -257,7 +257,7 @@ async function isInRepository(store: Store, estate: OwnedEstate, version: Pillar
 }
 
 async function* iterateVersionsAfter(store: Store, pid: string, tick: number): AsyncGenerator<PillarVersion> {
-  for (let after: number | undefined = tick; after !== undefined; ) {
+  for (let after: number | undefined = tick; after !== undefined;) {
     const page: readonly PillarVersion[] = await store.listVersions(pid, { after, limit: VERSIONS_PER_PAGE });
     yield* page;
     after = page.at(-1)?.tick;

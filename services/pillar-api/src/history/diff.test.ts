@@ -54,8 +54,8 @@ test('truncates a diff that would be too long', () => {
   assert.ok(wideDiff.more && wideDiff.changes.length < 10);
 });
 
-test('there is a change exactly when the values differ', () => {
-  fc.assert(
+test('there is a change exactly when the values differ', async () => {
+  await fc.assert(
     fc.property(arbitraryValue(), arbitraryValue(), (a, b) => {
       assert.equal(diffValues(a, b).changes.length > 0, !valuesEqualWithKeyOrder(a, b));
       assert.deepEqual(diffValues(a, a).changes, []);

@@ -4,8 +4,8 @@ import { ColonnadeError } from '@colonnade/contracts';
 import { fc } from '@colonnade/test-support/property';
 import { decodeCursor, encodeCursor, fillPage, parsePageOptions, slicePage } from './pagination.ts';
 
-test('a cursor survives a round trip', () => {
-  fc.assert(
+test('a cursor survives a round trip', async () => {
+  await fc.assert(
     fc.property(
       fc.string({ unit: 'grapheme' }),
       (key) => decodeCursor(encodeCursor(key) ?? undefined) === key,
@@ -30,8 +30,8 @@ test('an invalid cursor is refused', () => {
   }
 });
 
-test('paging through a changing list returns each remaining row exactly once', () => {
-  fc.assert(
+test('paging through a changing list returns each remaining row exactly once', async () => {
+  await fc.assert(
     fc.property(
       fc.uniqueArray(fc.string(), { minLength: 1 }),
       fc.integer({ min: 1, max: 5 }),

@@ -143,7 +143,7 @@ async function* readSelectedDeadLetters(
       throw new ColonnadeError('not_found', 'the subscriber has no dead letter with this number');
     return yield page;
   }
-  for (let remaining = (await inbox.readUsage()).dead, afterSeq = 0; remaining > 0; ) {
+  for (let remaining = (await inbox.readUsage()).dead, afterSeq = 0; remaining > 0;) {
     const page = await inbox.readDeadLetters(afterSeq, Math.min(remaining, LIMITS.eventsPerRequest));
     const last = page.at(-1);
     if (last === undefined) return;

@@ -148,9 +148,9 @@ function createUnfold(index: SchemaValidator['index']) {
 
 const digest = (value: unknown) => createHash('sha256').update(JSON.stringify(value)).digest('hex');
 
-test('the result accepts exactly the same instances as the original schema', () => {
+test('the result accepts exactly the same instances as the original schema', async () => {
   let runCount = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(
       schemaArbitrary,
       defaultsArbitrary,
@@ -176,8 +176,8 @@ test('the result accepts exactly the same instances as the original schema', () 
   assert.ok(runCount >= 100);
 });
 
-test('referenced schemas look the same to their other users, and the input is not mutated', () => {
-  fc.assert(
+test('referenced schemas look the same to their other users, and the input is not mutated', async () => {
+  await fc.assert(
     fc.property(schemaArbitrary, defaultsArbitrary, ({ schema: plain }, saved) => {
       const before = tryCompile(plain);
       fc.pre(before !== undefined);

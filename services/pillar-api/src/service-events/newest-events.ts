@@ -53,7 +53,7 @@ async function* readBackward(
     const page = await bus.readStream(SERVICE_EVENTS_STREAM, { from: { afterSeq }, limit, subject });
     return page.filter(({ seq }) => seq <= endSeq);
   };
-  for (let span = batchSize; endSeq >= Math.max(1, firstSeq); ) {
+  for (let span = batchSize; endSeq >= Math.max(1, firstSeq);) {
     const afterSeq = Math.max(0, endSeq - span);
     const page = await read(afterSeq, Math.min(span, batchSize));
     const lastReadSeq = page.at(-1)?.seq ?? endSeq;

@@ -64,7 +64,7 @@ test('feeds that catch up together from different positions share their reads', 
   const pages = createPageCache(createFakeBus(seqs, log), SOURCE);
   const catchUp = async (start: number) => {
     let count = 0;
-    for (let afterSeq = start; afterSeq < seqs.length; ) {
+    for (let afterSeq = start; afterSeq < seqs.length;) {
       const { page, untilSeq } = await pages.read({ afterSeq, endSeq: seqs.length, limit: 500 });
       count = count + page.length;
       afterSeq = untilSeq;

@@ -56,7 +56,7 @@ export function createPageCache(bus: PageBus, source: SourceStream): PageCache {
   const getCachedPage = ({ afterSeq, endSeq, limit }: PageRange): StreamPage | undefined => {
     if (afterSeq < removedUntil) return undefined;
     const page: StoredMessage[] = [];
-    for (let bytes = 0; bytes < MAX_PAGE_BYTES && page.length < Math.min(limit, endSeq - afterSeq); ) {
+    for (let bytes = 0; bytes < MAX_PAGE_BYTES && page.length < Math.min(limit, endSeq - afterSeq);) {
       const message = cache.get(afterSeq + page.length + 1)?.message;
       if (message === undefined) break;
       page.push(message);

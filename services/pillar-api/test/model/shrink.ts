@@ -26,7 +26,7 @@ export async function shrink(
   await tryKeeping((step) => step.isAccepted && !listWords(step).isDisjointFrom(lastWords));
   await tryKeeping(({ isAccepted }) => isAccepted);
   for (let size = smallest.steps.length; size >= 1; size = size === 1 ? 0 : Math.ceil(size / 2))
-    for (let start = 0; start < smallest.steps.length - 1; )
+    for (let start = 0; start < smallest.steps.length - 1;)
       if (!(await tryKeeping((_, index) => index < start || index >= start + size))) start += size;
   return smallest;
 }

@@ -42,13 +42,14 @@ export function defineNonInterferenceTests(prepareEnv?: () => Promise<Record<str
   let first: TwinEstate;
   let second: TwinEstate;
   let foreignBefore: string[];
-  const extras = fc.sample(fc.array(fc.constantFrom(...EXTRA_KINDS), { maxLength: MAX_EXTRAS }), 1)[0] ?? [];
   const firstPart = { word: 'first', guessable: GUESS, extras: EXTRA_KINDS };
   const start = async (hiddenPart: Parameters<typeof startTwinEstate>[0]) =>
     resources.use(await startTwinEstate(hiddenPart, await prepareEnv?.()));
 
   before(async () => {
     first = await start(firstPart);
+    const anyExtras = fc.array(fc.constantFrom(...EXTRA_KINDS), { maxLength: MAX_EXTRAS });
+    const [extras = []] = await fc.sample(anyExtras, { numRuns: 1 });
     second = await start({ word: 'other', guessable: 'another', extras: extras.slice(1) });
     foreignBefore = await readForeignState(first);
   });
@@ -138,7 +139,9 @@ export function defineNonInterferenceTests(prepareEnv?: () => Promise<Record<str
       ...[...READS, ...WRITES].filter(({ team }) => team === 'own').map(arbitraryRequest),
     );
     const count = isExhaustive ? 2000 : 200;
-    await assertSameAnswers(fc.sample(fc.tuple(fc.constantFrom(...MEMBERS), requests), count));
+    await assertSameAnswers(
+      await fc.sample(fc.tuple(fc.constantFrom(...MEMBERS), requests), { numRuns: count }),
+    );
   });
 
   test("foreign records are unchanged, and the team's hosts gained no foreign secret", async () => {

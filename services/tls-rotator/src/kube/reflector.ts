@@ -106,7 +106,7 @@ async function listAndWatch<T>(
   sink: Sink,
   stop: AbortSignal,
 ): Promise<void> {
-  for (let failures = 0; !stop.aborted; ) {
+  for (let failures = 0; !stop.aborted;) {
     try {
       const { version, objects } = await listAll(client, options, stop);
       sink.replace(objects, version);
@@ -166,7 +166,7 @@ async function watchFrom<T>(
     else if (type !== 'BOOKMARK') sink.put(object);
     sink.advanceTo(version);
   };
-  for (let shortWatches = 0; !stop.aborted && performance.now() < relistAtMs; ) {
+  for (let shortWatches = 0; !stop.aborted && performance.now() < relistAtMs;) {
     const startMs = performance.now();
     const previousVersion = version;
     const endReason = await watchOnce(client, options, { version, onEvent, untilMs: relistAtMs }, stop);

@@ -45,8 +45,7 @@ export type ValidatedSourceMaterial = {
 };
 
 export type SourceVerdict =
-  | { ok: true; facts: ValidatedSourceMaterial }
-  | { ok: false; faults: readonly SourceProblem[] };
+  { ok: true; facts: ValidatedSourceMaterial } | { ok: false; faults: readonly SourceProblem[] };
 
 /**
  * A problem with the source. `check` is a stable identifier. `reason` is human-readable and never quotes the Secret's

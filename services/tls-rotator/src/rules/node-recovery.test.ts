@@ -58,7 +58,7 @@ function assertStopMessage(message: string, node: ModelNode): string {
   return message;
 }
 
-test('whatever stops a rollout, the message is true, and one retry completes it once the cause is fixed', () => {
+test('whatever stops a rollout, the message is true, and one retry completes it once the cause is fixed', async () => {
   const stepIndex = fc.integer({ min: 0, max: 60 });
   const cases = fc.record({
     faults: fc.array(fc.tuple(stepIndex, fc.constantFrom(...NODE_FAULTS)), { maxLength: 3 }),
@@ -91,7 +91,7 @@ test('whatever stops a rollout, the message is true, and one retry completes it 
     }
     assert.deepEqual([node.process?.loaded, node.ca.hash, node.isReady()], ['new', 'new', true]);
   });
-  fc.assert(property, { numRuns: getCaseCount(6000) });
+  await fc.assert(property, { numRuns: getCaseCount(6000) });
 });
 
 test('a CA that crashes the API server costs at most two minutes on the simulated clock, each time', () => {

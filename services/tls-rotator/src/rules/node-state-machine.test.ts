@@ -187,8 +187,8 @@ describe('a node', () => {
     }
   });
 
-  test('is never without its manifest unless a restorer is armed', () => {
-    fc.assert(
+  test('is never without its manifest unless a restorer is armed', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.integer({ min: 0, max: 12 }), { maxLength: 6 }),
         fc.constantFrom('-', 'new'),

@@ -20,7 +20,7 @@ test('rejects a node with no common key exchange, and names the setting that fix
     connectSsh({ host: '127.0.0.1', port, user: 'root', privateKey: key.private, knownHosts }),
     {
       code: 'unavailable',
-      message: /add curve25519-sha256 to KexAlgorithms/u,
+      message: /add mlkem768x25519-sha256 or curve25519-sha256 to KexAlgorithms/u,
     },
   );
 });

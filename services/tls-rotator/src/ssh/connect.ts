@@ -114,8 +114,7 @@ function toSshError(cause: Error & { level?: string }, endpoint: string, user: s
   if (cause.level === 'client-authentication')
     return new ColonnadeError('unauthorized', `${endpoint} does not accept the key for ${user}`, { cause });
   if (/no matching key exchange/iu.test(cause.message)) {
-    const fix =
-      'add curve25519-sha256 to KexAlgorithms in its sshd_config, because tls-rotator has no post-quantum key exchange';
+    const fix = 'add mlkem768x25519-sha256 or curve25519-sha256 to KexAlgorithms in its sshd_config';
     return new ColonnadeError('unavailable', `${endpoint} offers no usable key exchange: ${fix}`, { cause });
   }
   if (/no matching.*host key/iu.test(cause.message))

@@ -78,6 +78,7 @@ export async function connectOpenSsh(target: SshTarget, program = 'ssh'): Promis
         }),
       async forward(address, targetPort) {
         const child = startViaMaster(['-W', joinHostPort(address, targetPort), host]);
+        // @ts-expect-error Node.js accepts a pair of its own streams, but its types list only web streams.
         const stream = Duplex.from({ readable: child.stdout, writable: child.stdin });
         stream.on('close', () => child.kill());
         return stream;

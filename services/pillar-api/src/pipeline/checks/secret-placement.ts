@@ -97,7 +97,7 @@ async function authorizeFieldMoves(
       ...(isRestored ? listGeneratedNames(value) : []),
     ]);
   let fields = markers.flatMap((field) => [...collectIds(field.marker)].map((id) => ({ ...field, id })));
-  for (let version = last; version !== undefined && fields.length > 0; ) {
+  for (let version = last; version !== undefined && fields.length > 0;) {
     const versionIds = collectIds(getOutlineValue(version));
     const findEarlier = createMatcher(version, after);
     const isElsewhere = pillarAad(version) !== pillarAad(after);

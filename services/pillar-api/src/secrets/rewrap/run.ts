@@ -36,7 +36,7 @@ export async function rewrapAll(
   let currentProgress = progress;
   let savedAtMs = performance.now();
   for (const kid of kids) {
-    for (let after: string | undefined; !deps.signal.aborted; ) {
+    for (let after: string | undefined; !deps.signal.aborted;) {
       const startedMs = performance.now();
       deps.checkLease();
       const page = await deps.store.listSealed(kid, { after, limit });

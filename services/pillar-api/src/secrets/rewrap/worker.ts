@@ -171,7 +171,7 @@ async function rewrapIfDue(key: KmsKey, lastRun: RewrapProgress | undefined, dep
   const span = deps.auditor.begin(toAuditRequest(startedRun));
   // Values written during one pass are picked up by the next.
   let run = startedRun;
-  for (let before = -1; run.rewrapped > before && !signal.aborted; ) {
+  for (let before = -1; run.rewrapped > before && !signal.aborted;) {
     before = run.rewrapped;
     run = await rewrapAll(listKidsToRewrap(key, await store.countKeyUse()), { ...run, failed: 0 }, deps);
   }

@@ -83,7 +83,7 @@ export const exposureIsComplete: Invariant = (run) => {
         .map(({ pillar }) => getAddress(pillar));
       const compare = async () => {
         const listed = new Set<string>();
-        for (let page = {}; ; ) {
+        for (let page = {}; ;) {
           const { status, body } = await run.world.send('admin', {
             route: 'GET /exposure',
             query: { ...query, ...page },
