@@ -26,7 +26,7 @@ jobs:
           node-version: 26
       - uses: actions/setup-go@924ae3a1cded613372ab5595356fb5720e22ba16 # v6.5.0
         with:
-          go-version: '1.26'
+          go-version: '1.27'
           cache: false
       - name: The tag is the version of package.json
         run: test "$GITHUB_REF_NAME" = "v$(jq -r .version package.json)"

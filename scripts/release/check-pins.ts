@@ -15,9 +15,9 @@ const PIN_CHECKS: Readonly<Record<string, PinCheck>> = {
   'redis:7.4.12': { date: '2027-01-02', source: PUBLIC_USE },
   'haproxy:3.2.26': { date: '2027-01-02', source: PUBLIC_USE },
   'registry.k8s.io/kubectl:v1.34.13': { date: '2027-01-04', source: PUBLIC_USE },
-  // 2.15.4 exists, but needs Go 1.27. The image follows the version that we compile and test.
-  'nats-server 2.15.3': { date: '2027-01-02', source: "the Go module's versions" },
-  'nats:2.15.3-alpine': { date: '2027-01-02', source: "the Go module's versions" },
+  // The image follows the version that we compile and test.
+  'nats-server 2.15.4': { date: '2027-01-08', source: "the Go module's versions" },
+  'nats:2.15.4-alpine': { date: '2027-01-08', source: "the Go module's versions" },
   // The export and the pillar cache depend on Salt's internals, which change even in patch releases.
   'salt==3006.30': { date: '2027-01-05', source: 'PyPI' },
   'salt==3007.17': { date: '2027-01-05', source: 'PyPI' },

@@ -5,7 +5,7 @@ import { findOnPath, getToolsCacheDir, installOnce, runCommand } from '@colonnad
 
 /** Returns the reason to skip tests that build Go programs, or false if they can run. */
 export function skipWithoutGo(): false | string {
-  return findOnPath('go', process.env).length > 0 ? false : 'no go on the PATH: install Go 1.26 or later';
+  return findOnPath('go', process.env).length > 0 ? false : 'no go on the PATH: install Go 1.27 or later';
 }
 
 /**

@@ -74,8 +74,8 @@ export { MIN_CLUSTER_NATS_VERSION } from '@colonnade/contracts';
  * only once, so it gets patches only if these versions are raised. Record each check in scripts/release/check-pins.ts.
  */
 export const SERVER_PROGRAMS = {
-  nats: { program: 'nats-server', minVersion: '2.11', image: 'nats:2.15.3-alpine' },
-  exchange: { program: 'nats-server', minVersion: '2.11', image: 'nats:2.15.3-alpine' },
+  nats: { program: 'nats-server', minVersion: '2.11', image: 'nats:2.15.4-alpine' },
+  exchange: { program: 'nats-server', minVersion: '2.11', image: 'nats:2.15.4-alpine' },
   mongodb: { program: 'mongod', minVersion: '5.0', image: 'mongo:8.0.38' },
   redis: { program: 'redis-server', minVersion: '7.0', image: 'redis:7.4.12' },
   sentinel: { program: 'redis-server', minVersion: '7.0', image: 'redis:7.4.12' },

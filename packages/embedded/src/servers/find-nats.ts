@@ -17,12 +17,10 @@ import { findPip, type Pip, unpackPip } from './pip.ts';
 import { findOnPath, isOnPath, runCommand } from './tools.ts';
 
 const WHEEL_VERSION = '2.15.1';
-/**
- * Earlier versions can lose all messages in a replica of AUDIT when its leader changes. Later versions need Go 1.27.
- */
-const MODULE_VERSION = '2.15.3';
+/** Must not fall below `MIN_CLUSTER_NATS_VERSION`, because `deploy` installs it on hosts. */
+const MODULE_VERSION = '2.15.4';
 /** Go's checksum of that version's source, which in turn pins its dependencies. */
-const MODULE_SUM = 'h1:IgHIKL4DYN9mEfwtPcdM39muvXG8v9FBADQn0f4Whs0=';
+const MODULE_SUM = 'h1:raDsEeQGONl5JugX7oBRZO2YyJdixI9cmbS6WmhU9Uo=';
 /** The SHA-256 hashes of the wheels, in this order: Linux x64, Linux arm64, and the same two for macOS. */
 const WHEEL_HASHES = [
   '8595a93c4e85df893ce394f6570781730775d3c793e199da8f5131ca97147b79',
