@@ -20,7 +20,7 @@ const MINUTE_MS = 60_000;
 const DRIVER = path.join(import.meta.dirname, 'report_driver.py');
 const MINIONS = ['db', 'old', 'web'];
 
-const python = await ensureVenv('cryptography', ['cryptography==50.0.2', 'redis==8.1.0'], '3.14');
+const python = await ensureVenv('cryptography', ['cryptography==50.0.2', 'redis==8.2.1'], '3.14');
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
 const dir = resources.use(await tempDir('master-reports')).path;

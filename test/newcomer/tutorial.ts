@@ -13,7 +13,8 @@ import { startAsUser } from './start-as-user.ts';
 export async function followTutorial(cwd: string, env: NodeJS.ProcessEnv): Promise<void> {
   await using resources = new AsyncDisposableStack();
   const requirements = path.join(import.meta.dirname, '..', 'salt', 'requirements-3008.txt');
-  const python = await ensureVenv('salt-3008', await readRequirements(requirements));
+  // The page installs Salt with the reader's own Python.
+  const python = await ensureVenv('salt-3008', await readRequirements(requirements), '3.15');
   const publishPort = String(await findFreePort());
   const returnPort = String(await findFreePort());
   // Salt's daemons are slow to exit, and the page stops them only if every earlier step has passed.

@@ -90,7 +90,7 @@ const resolveSibling = (file: string) => fileURLToPath(new URL(file, import.meta
 
 /** Returns a Python interpreter that has `cryptography` and FastStream. */
 export async function ensureSaltBoxPython(): Promise<string> {
-  return await ensureVenv('salt-box', await readRequirements(resolveSibling('requirements.txt')));
+  return await ensureVenv('salt-box', await readRequirements(resolveSibling('requirements.txt')), '3.11');
 }
 
 const toDate = (day: number) => new Date(Date.UTC(2026, 0, day));

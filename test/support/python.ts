@@ -11,12 +11,18 @@ import { skipWithoutPrograms } from './programs.ts';
 
 const run = promisify(execFile);
 
-/** The versions that the tests run on. */
-const VERSIONS = ['3.10', '3.11', '3.12', '3.13', '3.14'];
-/** The Pythons in the official packages of Salt 3008, and of 3006 and 3007, with the versions that can stand in. */
-const BUNDLED = { '3.14': VERSIONS, '3.11': ['3.10', '3.11', '3.12'] };
+/**
+ * The Pythons that the tests run on, each with the versions that can stand in for it. Salt 3008's official packages
+ * bundle 3.14, and those of 3006 and 3007 bundle 3.11. Everything that doesn't run inside Salt uses the latest.
+ */
+const VERSIONS = {
+  '3.15': ['3.15'],
+  '3.14': ['3.10', '3.11', '3.12', '3.13', '3.14'],
+  '3.11': ['3.10', '3.11', '3.12'],
+};
+const LATEST = '3.15';
 
-type BundledVersion = keyof typeof BUNDLED;
+type Version = keyof typeof VERSIONS;
 type Python = { command: string; version: string };
 
 /** Salt needs timelib, which pip compiles with Python's headers. */
@@ -26,20 +32,17 @@ print("%d.%d.%d" % sys.version_info[:3])`;
 
 /**
  * Finds a Python that can create virtual environments.
- * @param preferredVersion a version to get from conda-forge. Without micromamba, an installed Python has to do
+ * @param version the version to look for. Salt's come from conda-forge if possible, and the latest only if it is missing
  * @throws Error that says what to install
  */
-export async function findPython(preferredVersion?: BundledVersion): Promise<Python> {
-  const versions = preferredVersion === undefined ? VERSIONS : BUNDLED[preferredVersion];
-  const best =
-    preferredVersion && ((await findInConda(preferredVersion)) ?? (await findInstalled([preferredVersion])));
-  const python = best ?? (await findInstalled(versions));
+export async function findPython(version: Version = LATEST): Promise<Python> {
+  const python =
+    (version === LATEST ? await findInstalled([version]) : undefined) ??
+    (await findInConda(version)) ??
+    (await findInstalled([version])) ??
+    (await findInstalled(VERSIONS[version]));
   if (python !== undefined) return python;
-  // The distribution's own Python may be too new for an older Salt.
-  const advice = `install ${preferredVersion === undefined ? '' : 'micromamba, or '}the packages python3-venv and python3-dev`;
-  throw new Error(
-    `no Python ${versions[0]} to ${versions.at(-1)} with venv and headers was found; ${advice}`,
-  );
+  throw new Error(`no Python ${version} with venv and headers was found; install it, or micromamba`);
 }
 
 /** Returns the reason to skip tests that install Salt, or false if they can run. */
@@ -62,7 +65,7 @@ async function findInstalled(versions: readonly string[]): Promise<Python | unde
   return undefined;
 }
 
-async function findInConda(version: BundledVersion): Promise<Python | undefined> {
+async function findInConda(version: Version): Promise<Python | undefined> {
   if (findOnPath('micromamba', process.env).length === 0) return undefined;
   return await probe(path.join(await installFromConda(`python${version}`), 'python3'));
 }
@@ -76,17 +79,13 @@ async function probe(command: string): Promise<Python | undefined> {
  * Creates a virtual environment with exactly these pinned requirements, once and atomically, in the tools cache. If
  * several processes call this at the same time, one builds it and the others wait.
  * @param name a readable prefix for the folder name, which ends in a hash of the Python version and the requirements
- * @param preferredVersion see `findPython`. An environment with Salt gets the version that Salt's official packages bundle
+ * @param version see `findPython`. By default, an environment with Salt gets the one that Salt's official packages bundle
  * @returns the path of its Python
  * @throws Error with the end of pip's output
  */
-export async function ensureVenv(
-  name: string,
-  pins: readonly string[],
-  preferredVersion?: BundledVersion,
-): Promise<string> {
+export async function ensureVenv(name: string, pins: readonly string[], version?: Version): Promise<string> {
   const salt = pins.find((pin) => pin.startsWith('salt=='));
-  const python = await findPython(salt === undefined ? preferredVersion : getBundledPython(salt));
+  const python = await findPython(version ?? (salt === undefined ? LATEST : getBundledPython(salt)));
   // Some of the pinned dependencies of Salt need Python 3.11, so let pip choose older ones.
   const requirements = salt !== undefined && python.version.startsWith('3.10.') ? [salt] : pins;
   // Salt's pins are complete, and its newest patch can ask for a certifi that a mirror doesn't have yet.
@@ -104,7 +103,7 @@ export async function ensureVenv(
   return path.join(await realpath(link), 'bin', 'python');
 }
 
-function getBundledPython(salt: string): BundledVersion {
+function getBundledPython(salt: string): Version {
   return /^salt==300[67]\./u.test(salt) ? '3.11' : '3.14';
 }
 

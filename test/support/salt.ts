@@ -137,13 +137,12 @@ export async function startSalt(options: SaltOptions): Promise<Salt> {
 
 /** Copies the redis package to `lib`. It is kept out of Salt's own environment so that a test can remove it. */
 export async function copyRedisLibrary(lib: string): Promise<void> {
-  const python = await ensureVenv('redis', ['redis==8.1.0']);
-  // Before Python 3.11.3, the library needs an extra dependency.
+  // redis needs async-timeout if Salt runs on a Python before 3.11.3.
+  const python = await ensureVenv('redis', ['redis==8.2.1', 'async-timeout==5.0.1'], '3.14');
   const program = `
-import importlib.util, redis
+import async_timeout, redis
 print(redis.__path__[0])
-spec = importlib.util.find_spec('async_timeout')
-if spec: print(spec.submodule_search_locations[0])`;
+print(async_timeout.__path__[0])`;
   const { stdout } = await run(python, ['-c', program]);
   for (const folder of stdout.trim().split('\n')) {
     // Python compiles a module again if its timestamp has changed.

@@ -13,11 +13,11 @@ runs:
         check-latest: true
     - uses: actions/setup-python@ece7cb06caefa5fff74198d8649806c4678c61a1 # v6.3.0
       with:
-        python-version: '3.11'
+        python-version: '3.15'
     # Go builds Kubernetes' own audit policy evaluator, which the conformance tests compare against.
     - uses: actions/setup-go@924ae3a1cded613372ab5595356fb5720e22ba16 # v6.5.0
       with:
-        go-version: '1.26'
+        go-version: '1.27'
         cache-dependency-path: test/conformance/*/go.sum
     # MongoDB and a kube-apiserver come from conda-forge.
     - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0

@@ -36,7 +36,7 @@ class RedisCopy(unittest.TestCase):
         (cls.root / "sitecustomize.py").write_text(HOOKS)
         pip = [sys.executable, "-m", "pip", "--quiet", "--disable-pip-version-check"]
         subprocess.run([*pip, "install", "--no-compile", f"--target={cls.root}/extras", "redis==7.1.0"], check=True)
-        subprocess.run([*pip, "download", f"--dest={cls.root}/wheels", "redis==8.1.0"], check=True)
+        subprocess.run([*pip, "download", f"--dest={cls.root}/wheels", "redis==8.2.1"], check=True)
         cls.wheels = list(cls.root.glob("wheels/*"))
         cls.extras = sorted(cls.root.glob("extras/**/*"))
 
@@ -55,7 +55,7 @@ class RedisCopy(unittest.TestCase):
         self.assertIn('__version__ = "7.1.0"', self.build(PIP_NO_INDEX="1"))
 
     def test_a_wheel_leaves_salts_package_alone(self):
-        self.assertIn('__version__ = "8.1.0"', self.build(*self.wheels))
+        self.assertIn('__version__ = "8.2.1"', self.build(*self.wheels))
 
     def test_a_wheel_must_contain_the_package(self):
         self.assertIn("is not a wheel", self.build(self.root / "sitecustomize.py"))

@@ -20,8 +20,8 @@ const CRYPTOGRAPHY_VERSIONS = ['50.0.2', ...(isSoakTest ? ['42.0.5'] : [])];
 /** The newest client library, the oldest one that the package allows, and Salt itself for the files of minions. */
 const runs = [
   {
-    title: 'the ext_pillar module with redis 8.1.0',
-    findPython: () => ensureVenv('redis', ['redis==8.1.0'], '3.14'),
+    title: 'the ext_pillar module with redis 8.2.1',
+    findPython: () => ensureVenv('redis', ['redis==8.2.1'], '3.14'),
     modules: [
       'test_answers',
       'test_breaker',
@@ -43,7 +43,7 @@ const runs = [
   },
   {
     title: 'the ext_pillar module with redis 4.5.5',
-    findPython: () => ensureVenv('redis', ['redis==4.5.5']),
+    findPython: () => ensureVenv('redis', ['redis==4.5.5'], '3.11'),
     modules: isSoakTest ? ['test_engine', 'test_failures', 'test_transport'] : ['test_transport'],
   },
   {
@@ -69,7 +69,7 @@ const runs = [
   },
   ...CRYPTOGRAPHY_VERSIONS.map((version) => ({
     title: `the seal with cryptography ${version}`,
-    findPython: () => ensureVenv('cryptography', [`cryptography==${version}`, 'redis==8.1.0'], '3.14'),
+    findPython: () => ensureVenv('cryptography', [`cryptography==${version}`, 'redis==8.2.1'], '3.14'),
     modules: ['test_seal'],
   })),
 ];

@@ -7,7 +7,7 @@ import { ensureVenv } from '@colonnade/test-support/python';
 import { startTestStack } from '@colonnade/test-support/stack';
 import { setUpClientProject } from './generated-client/project.ts';
 
-const PINS = ['openapi-python-client==0.26.2', 'mypy==2.5.0'];
+const PINS = ['openapi-python-client==0.29.1', 'mypy==2.5.0'];
 const MAX_MODELS = 500;
 
 async function countModules(dir: string): Promise<number> {

@@ -14,7 +14,7 @@ import { ensureVenv } from '@colonnade/test-support/python';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import { decodeJwt, decodeProtectedHeader, generateKeyPair, SignJWT } from 'jose';
 
-const REQUIREMENTS = ['pyjwt==2.15.1', 'joserfc==1.8.0', 'cryptography==50.0.2'];
+const REQUIREMENTS = ['pyjwt==2.16.0', 'joserfc==1.8.0', 'cryptography==51.0.1'];
 const ISSUER = 'https://colonnade.example';
 
 /** Uses PyJWT and joserfc, which are given only the issuer's URL. */

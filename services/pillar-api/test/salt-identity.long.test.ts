@@ -37,7 +37,7 @@ except engine.IdentityError as error:
 
 test('the engine enrolls with a real pillar-api even after a lost response, keeps its own file, renews, recovers, and learns of a revocation', async () => {
   await using world = await startApiWorld();
-  const { command } = await findPython();
+  const { command } = await findPython('3.14');
   await world.admin.call('POST', '/masters', { id: 'salt-east' });
   const enrollment = toPlainBody(await world.admin.call('POST', '/masters/salt-east/enrolments'));
   const identityFile = path.join(world.dir, 'salt-identity');

@@ -15,11 +15,11 @@ import { SALTEXT_VAULT } from './vault.ts';
 const run = promisify(execFile);
 const LIBRARIES = [
   'saltext-redis==1.0.2',
-  'redis==8.1.0',
+  'redis==8.2.1',
   // redis needs this before Python 3.11.3.
   'async-timeout==5.0.1',
   SALTEXT_VAULT,
-  'pymongo==4.20.0',
+  'pymongo==4.21.0',
 ];
 const ROUNDS = 5;
 /** The number of consecutive compiles before the next module gets its turn. */

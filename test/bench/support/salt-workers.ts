@@ -29,7 +29,7 @@ export async function startSaltWorkers(
 ): Promise<SaltWorkers> {
   const saltRequirements = await readRequirements(path.join(root, 'test/salt/requirements-3008.txt'));
   const cryptography = saltRequirements.filter((line) => line.startsWith('cryptography=='));
-  const python = await ensureVenv('cryptography', ['redis==8.1.0', ...cryptography]);
+  const python = await ensureVenv('cryptography', ['redis==8.2.1', ...cryptography], '3.14');
   const child = spawn(python, [path.join(import.meta.dirname, 'ask_bridge.py')], {
     env: { ...process.env, PYTHONPATH: path.join(root, 'infra/salt'), PYTHONDONTWRITEBYTECODE: '1' },
     stdio: ['pipe', 'pipe', 'inherit'],

@@ -33,7 +33,7 @@ const keys = createFixedKeys({ kid: KID, key: createSecretKey(key) });
 
 let python: string;
 before(async () => {
-  python = await ensureVenv('cryptography', ['cryptography==48.0.0']);
+  python = await ensureVenv('cryptography', ['cryptography==51.0.1']);
 });
 
 describe(`$enc and Python's cryptography, seed ${seed}`, async () => {

@@ -33,7 +33,7 @@ export async function startMasterHost(
   servers: FleetServers,
   { bridgeKey, release = REPO_ROOT, ...changes }: HostOptions = {},
 ) {
-  const python = await ensureVenv('cryptography', ['cryptography==50.0.2', 'redis==8.1.0'], '3.14');
+  const python = await ensureVenv('cryptography', ['cryptography==50.0.2', 'redis==8.2.1'], '3.14');
   const keys = path.join(dir, 'minions');
   await mkdir(keys, { recursive: true });
   const defaults = await configure(dir, servers, bridgeKey);

@@ -24,7 +24,7 @@ done
 printf '#!/bin/sh\\nexit 3\\n' >venv/bin/systemctl
 chmod +x venv/bin/s*
 mkdir -p var/cache/salt/master/proc var/log/salt var/run var/pki/minions; chown -R nobody var
-"$1/bin/python" -m pip download --quiet --disable-pip-version-check --dest wheels redis==8.1.0`;
+"$1/bin/python" -m pip download --quiet --disable-pip-version-check --dest wheels redis==8.2.1`;
 
 const COMPILE_PILLAR = `import json, os, sys, salt.config, salt.pillar, salt.utils.verify
 opts = salt.config.master_config(os.environ["SALT_CONFIG_DIR"] + "/master")
