@@ -103,7 +103,7 @@ export function createChangeStreams(store: Pick<EstateStore, 'snapshot'>): Chang
       const event = await toVisibleEvent(principal, initialChange);
       if (event !== undefined && (initialChange.changed === 'all' || initialChange.changed.length > 0))
         stream.send(event);
-      return String(stream.body.read() ?? '');
+      return stream.drain();
     },
     poll: feed.poll,
     sendHeartbeats() {

@@ -7,6 +7,8 @@ export type EventStream = {
   body: Readable;
   send(event: { name: string; id: string; data: unknown }): void;
   sendHeartbeat(): void;
+  /** Takes all the text that the client hasn't read yet. */
+  drain(): string;
   /** Sends the reason and ends the stream. A client that does not read it within five seconds is disconnected. */
   end(code: ErrorCode): void;
 };
@@ -36,6 +38,7 @@ export function createEventStream(maxBytes: number): EventStream {
     // Neither field can contain a line break: JSON escapes them in the data, and we generate the ID.
     send: ({ name, id, data }) => write(`id: ${id}\nevent: ${name}\ndata: ${JSON.stringify(data)}\n\n`),
     sendHeartbeat: () => write(': beat\n\n'),
+    drain: () => String(body.read(body.readableLength) ?? ''),
     end,
   };
 }
