@@ -14,11 +14,11 @@ test('a streamed request outlasts the default timeout of fetch', async (t) => {
   await once(server.listen(0, '127.0.0.1'), 'listening');
   // Load the default dispatcher, so that its five-minute timeout can be shortened.
   await fetch('data:,');
-  const Agent = Reflect.get(globalThis, Symbol.for('undici.globalDispatcher.1')).constructor;
+  const dispatcherKey = Symbol.for('undici.globalDispatcher.2');
+  const Agent = Reflect.get(globalThis, dispatcherKey).constructor;
   const shortTimeoutAgent = new Agent({ headersTimeout: 100 });
   t.after(() => shortTimeoutAgent.destroy());
-  for (const version of [1, 2])
-    Reflect.set(globalThis, Symbol.for(`undici.globalDispatcher.${version}`), shortTimeoutAgent);
+  Reflect.set(globalThis, dispatcherKey, shortTimeoutAgent);
 
   const api = createApiClient(`http://127.0.0.1:${(server.address() as AddressInfo).port}`, 'token');
   const streamed = api.stream('POST', '/import', { body: new Blob(['{}']).stream() });

@@ -3,13 +3,9 @@ type Dispatcher = NonNullable<RequestInit['dispatcher']>;
 /** Matches the timeout of the proxy that `colonnade deploy` installs. */
 const RESPONSE_TIMEOUT_MS = 3_600_000;
 
-/**
- * Returns the dispatcher that `fetch` uses by default, with its proxy settings. Older versions of Node.js define only
- * the first symbol.
- */
+/** Returns the dispatcher that `fetch` uses by default, with its proxy settings. */
 function getDefaultDispatcher(): Dispatcher {
-  const find = (version: number) => Reflect.get(globalThis, Symbol.for(`undici.globalDispatcher.${version}`));
-  return find(2) ?? find(1);
+  return Reflect.get(globalThis, Symbol.for('undici.globalDispatcher.2'));
 }
 
 /**
