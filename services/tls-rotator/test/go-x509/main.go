@@ -8,7 +8,23 @@ import (
 	"fmt"
 	"log"
 	"os"
+	"slices"
 )
+
+// check also refuses a name with a value that is not a string. Go accepts one from 1.27 on, but the clusters and
+// clients that get our certificates may have been built with an earlier version.
+func check(der []byte) error {
+	certificate, err := x509.ParseCertificate(der)
+	if err != nil {
+		return err
+	}
+	for _, name := range slices.Concat(certificate.Subject.Names, certificate.Issuer.Names) {
+		if _, ok := name.Value.(string); !ok {
+			return fmt.Errorf("the value of %v is not a string", name.Type)
+		}
+	}
+	return nil
+}
 
 func main() {
 	lines := bufio.NewScanner(os.Stdin)
@@ -17,7 +33,7 @@ func main() {
 		if err != nil {
 			log.Fatal(err)
 		}
-		if _, err := x509.ParseCertificate(der); err != nil {
+		if err := check(der); err != nil {
 			fmt.Printf("%q\n", err)
 		} else {
 			fmt.Println("ok")

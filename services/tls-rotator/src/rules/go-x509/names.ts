@@ -11,7 +11,7 @@ const IP = primitiveTag(7);
 
 const isAscii = ({ text }: DerReader) => /^\p{ASCII}*$/u.test(text);
 
-/** The string types that Go supports in a subject or issuer, by tag. */
+/** The string types that Go supports in a subject or issuer, by tag. Before 1.27, it refuses any other value. */
 const STRING_TYPES: Rules = {
   12: ({ rest }) => isUtf8(rest),
   18: ({ text }) => /^[\d ]*$/u.test(text),
@@ -80,9 +80,9 @@ function isDomainSuffix(text: string): boolean {
 }
 
 function isMailbox(text: string): boolean {
-  const quoted = /^"(?:[^\0\t\n\r"\\]|\\[^\0\n\r])*"@(.*)$/su.exec(text);
+  const quoted = /^"(?:[^\0\t\n\r"\\]|\\[^\0\n\r])*"@([^@]*)$/su.exec(text);
   if (quoted !== null) return isDomain(quoted[1] ?? '');
-  const [, local = '', domain = ''] = /^((?:[\w!#$%&'*+\-/=?^`{|}~.]|\\.)+)@(.*)$/su.exec(text) ?? [];
+  const [, local = '', domain = ''] = /^((?:[\w!#$%&'*+\-/=?^`{|}~.]|\\.)+)@([^@]*)$/su.exec(text) ?? [];
   return !local.replaceAll(/\\(.)/gsu, '$1').split('.').includes('') && isDomain(domain);
 }
 
