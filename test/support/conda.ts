@@ -22,7 +22,7 @@ const ENVIRONMENTS = {
   workflowLinters: ['actionlint=1.7.12', 'shellcheck=0.11.0'],
   'python3.11': ['python=3.11'],
   'python3.14': ['python=3.14.8', 'python-gil'],
-  'python3.15': ['python=3.15.1', 'python_abi=3.15=*_cp315'],
+  'python3.15': ['python=3.15.1'],
 } as const;
 
 const MICROMAMBA = 'https://mamba.readthedocs.io/en/latest/installation/micromamba-installation.html';
