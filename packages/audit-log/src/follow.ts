@@ -91,8 +91,11 @@ async function openLog(logPath: string, from?: number): Promise<LogReader | unde
     throw error;
   });
   if (handle === undefined) return undefined;
+  await using onFailure = new AsyncDisposableStack();
+  onFailure.use(handle);
   const { ino: inode, size } = await handle.stat();
   const end = from ?? (await findLastLineEnd(handle, size));
+  onFailure.move();
   let position = end;
   return {
     inode,

@@ -1,4 +1,5 @@
-import { open, stat } from 'node:fs/promises';
+import { createReadStream } from 'node:fs';
+import { stat } from 'node:fs/promises';
 import { createInterface } from 'node:readline';
 import { Readable } from 'node:stream';
 import { ColonnadeError, LIMITS } from '@colonnade/contracts';
@@ -93,15 +94,15 @@ async function countRecords(file: string, format: ImportSource['format']): Promi
 
 /** Returns the file's text in UTF-8, which is what the API takes. */
 async function openFile(file: string): Promise<AsyncIterable<Uint8Array>> {
-  if (file === '-') return toUtf8(process.stdin, file);
-  const handle = await open(file).catch(createFileErrorHandler(file));
-  if (!(await handle.stat()).isDirectory()) return toUtf8(handle.createReadStream(), file);
-  await handle.close();
-  throw usageError(`${file} is a folder`);
+  if (file !== '-' && (await stat(file).catch(createFileErrorHandler(file))).isDirectory())
+    throw usageError(`${file} is a folder`);
+  return readAsUtf8(file);
 }
 
-async function* toUtf8(chunks: AsyncIterable<Uint8Array>, file: string): AsyncGenerator<Uint8Array> {
+async function* readAsUtf8(file: string): AsyncGenerator<Uint8Array> {
   try {
+    // Callers may stop halfway, and an abandoned FileHandle would end the process when it is garbage-collected.
+    const chunks = file === '-' ? process.stdin : createReadStream(file);
     for await (const text of decodeTextStream(chunks, describeSource(file)))
       if (text !== '') yield Buffer.from(text);
   } catch (error) {

@@ -1,22 +1,20 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, readFile, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, test } from 'node:test';
 import { getLogFileNames } from '@colonnade/audit-log';
 import type { ConsumerState, Delivery } from '@colonnade/bus';
 import type { AuditEvent } from '@colonnade/contracts';
 import { createLogger, createMetrics } from '@colonnade/service-kit';
+import { tempDir } from '@colonnade/test-support/temp';
 import { createTelemetry } from '../telemetry.ts';
 import { createBatchWriter } from './batch-writer.ts';
 import { createLogOperationQueue } from './log-operation-queue.ts';
 import { recoverLog } from './recover.ts';
 import { createLogWriter } from './writer.ts';
 
-const folders: string[] = [];
-after(async () => {
-  for (const dir of folders) await rm(dir, { recursive: true, force: true });
-});
+const resources = new AsyncDisposableStack();
+after(() => resources.disposeAsync());
 
 const buildDelivery = (seq: number, storedAtNs = seq): Delivery => ({
   seq,
@@ -31,9 +29,8 @@ const buildBatch = (...seqs: number[]) => seqs.map((seq) => buildDelivery(seq));
 
 /** Creates a log with records 1 to 20 of a stream that has lost 21 to 25. */
 async function prepare(acceptGapTo: number, state: Partial<ConsumerState> = {}) {
-  const dir = await mkdtemp(path.join(tmpdir(), 'colonnade-take-batch-'));
-  folders.push(dir);
-  const log = path.join(dir, 'audit.log');
+  const dir = resources.use(await tempDir('take-batch'));
+  const log = path.join(dir.path, 'audit.log');
   const names = getLogFileNames(log);
   const { files } = await recoverLog(log, names, { stream: 'made', seq: 20, storedAtNs: 20n });
   const writer = createLogWriter(files, {
@@ -45,6 +42,7 @@ async function prepare(acceptGapTo: number, state: Partial<ConsumerState> = {}) 
     onReplaced: () => {},
     buildLossEntries: async () => [],
   });
+  resources.defer(() => writer.close());
   const telemetry = createTelemetry(
     createLogger({ service: 'test', level: 'silent' }),
     createMetrics('test'),

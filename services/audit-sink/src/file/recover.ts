@@ -107,14 +107,16 @@ async function resumeLog(
   end: number,
   inode: string,
 ): Promise<OpenLogAndJournal> {
-  const log = await openForWriting(logPath);
-  const handle = await openForWriting(names.journal);
+  await using onFailure = new AsyncDisposableStack();
+  const log = onFailure.use(await openForWriting(logPath));
+  const handle = onFailure.use(await openForWriting(names.journal));
   await log.truncate(end);
   await handle.truncate(journal.size);
   await log.sync();
   await handle.sync();
   const { previous } = journal.header;
   const point = toChainPoint(journal);
+  onFailure.move();
   return { log, journal: handle, inode, end, journalEnd: journal.size, point, previous };
 }
 
