@@ -144,6 +144,9 @@ importers:
         specifier: workspace:*
         version: link:../value
     devDependencies:
+      '@colonnade/test-support':
+        specifier: workspace:*
+        version: link:../../test/support
       zod:
         specifier: 'catalog:'
         version: 4.7.4
