@@ -1,6 +1,7 @@
 import http from 'node:http';
 import https from 'node:https';
 import { ColonnadeError } from '@colonnade/contracts';
+import { expectServerName } from '@colonnade/service-kit/server-name';
 import { buildErrorExcerpt, ERROR_BODY_BYTES } from './error-excerpt.ts';
 import type { WebhookBody } from './formats.ts';
 import type { WebhookTarget } from './kubeconfig.ts';
@@ -22,12 +23,17 @@ const MAX_RETRY_AFTER_MS = 10 * 60 * 1000;
 
 export function createWebhookClient(target: WebhookTarget): WebhookClient {
   const isHttps = target.url.protocol === 'https:';
-  const { ca, ...tls } = target.tls ?? {};
+  const { ca, servername, ...tls } = target.tls ?? {};
   const { proxyUrl } = target;
   const proxy = proxyUrl === undefined ? {} : { proxyEnv: { HTTP_PROXY: proxyUrl, HTTPS_PROXY: proxyUrl } };
   const options = { keepAlive: true, maxSockets: 2, ...proxy };
   const agent = isHttps
-    ? new https.Agent({ ...options, ...tls, ...(ca === undefined ? {} : { ca: [...ca] }) })
+    ? new https.Agent({
+        ...options,
+        ...tls,
+        ...expectServerName(servername),
+        ...(ca === undefined ? {} : { ca: [...ca] }),
+      })
     : new http.Agent(options);
   const request = isHttps ? https.request : http.request;
   return {

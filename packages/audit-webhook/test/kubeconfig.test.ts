@@ -113,6 +113,13 @@ describe('a kubeconfig file', { skip }, () => {
     await assert.rejects(post(wrongNameFile), { code: 'unavailable' });
   });
 
+  test('can expect an IP address as tls-server-name, instead of the host in the URL', async () => {
+    const postFor = async (address: string) =>
+      post(await writeKubeconfig(dir.path, { ...withCa(), 'tls-server-name': address }));
+    assert.equal((await postFor('127.0.0.1'))?.servername, false);
+    await assert.rejects(postFor('127.0.0.2'), /ERR_TLS_CERT_ALTNAME_INVALID/u);
+  });
+
   test('supports client certificates, tokens, token files and passwords', async () => {
     const { certFile, keyFile } = client;
     const certificate = { 'client-certificate': certFile, 'client-key': keyFile };

@@ -1,5 +1,6 @@
 import https from 'node:https';
 import { ColonnadeError, type ErrorCode, toColonnadeError } from '@colonnade/contracts';
+import { expectServerName } from '@colonnade/service-kit/server-name';
 import { VERSION } from '@colonnade/service-kit/version';
 import { KubeConfig } from '@kubernetes/client-node';
 
@@ -85,7 +86,7 @@ export function createKubeClient(kubeconfigFile: string | undefined): KubeClient
     const agent =
       access?.tlsSignature === tlsSignature
         ? access.agent
-        : new https.Agent({ keepAlive: true, maxSockets: 64, ...tls });
+        : new https.Agent({ keepAlive: true, maxSockets: 64, ...tls, ...expectServerName(servername) });
     access = { options, agent, tlsSignature, atMs: performance.now() };
     return access;
   };

@@ -1,5 +1,6 @@
 import { type IncomingMessage, request } from 'node:http';
 import { connect as connectTls, type TLSSocket } from 'node:tls';
+import { expectServerName } from '@colonnade/service-kit/server-name';
 import { parseLoadedHash } from '../rules/auth-config.ts';
 import { sha256Hex } from '../rules/certificates.ts';
 import type { RotationRefusal } from '../spec.ts';
@@ -126,7 +127,11 @@ async function queryApiServer<T>(
   const timer = setTimeout(() => reject(new Error('the request timed out')), timeoutMs);
   const runRequest = async () => {
     const channel = await ssh.forward(host, port);
-    socket = connectTls({ socket: channel, servername: serverName, ...(ca === undefined ? {} : { ca }) });
+    socket = connectTls({
+      socket: channel,
+      ...expectServerName(serverName),
+      ...(ca === undefined ? {} : { ca }),
+    });
     let fingerprint = '';
     socket.once('secureConnect', () => {
       fingerprint = sha256Hex(socket?.getPeerCertificate().raw ?? '');
