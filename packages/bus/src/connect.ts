@@ -84,17 +84,20 @@ export async function openConnection(options: BusOptions): Promise<NatsConnectio
       ...tls,
     });
   } catch (error) {
-    const hints =
-      error instanceof errors.TimeoutError ? listTimeoutHints(options, hasSentLogin && 'tls' in tls) : [];
-    const message = [describeConnectError(error, options, timeout), ...hints].join('. ');
-    throw new ColonnadeError('bus_unavailable', message, {
+    const hints = hasSentLogin ? listHangUpHints(options, 'tls' in tls) : [];
+    throw new ColonnadeError('bus_unavailable', describeConnectError(error, options, timeout, hints), {
       cause: error,
     });
   }
 }
 
 /** Distinguishes a hung server, a rejected login and an unreachable server, because each needs a different fix. */
-function describeConnectError(error: unknown, options: BusOptions, timeoutMs: number): string {
+function describeConnectError(
+  error: unknown,
+  options: BusOptions,
+  timeoutMs: number,
+  hangUpHints: readonly string[],
+): string {
   const { servers, user, caSetting = `${getSettingPrefix(user)}_CA_FILE` } = options;
   if (error instanceof errors.TimeoutError)
     return `NATS at ${servers} does not answer within ${timeoutMs} ms`;
@@ -108,15 +111,15 @@ function describeConnectError(error: unknown, options: BusOptions, timeoutMs: nu
     error instanceof errors.AuthorizationError || error instanceof errors.UserAuthenticationExpiredError;
   return isRefused
     ? `NATS at ${servers} does not accept user ${user}: ${message}`
-    : `NATS at ${servers} cannot be reached: ${message}`;
+    : [`NATS at ${servers} cannot be reached: ${message}`, ...hangUpHints].join('. ');
 }
 
-/** Lists the likely causes of a timeout. If the server hangs up during the login, the client discards its reason. */
-function listTimeoutHints({ user, nkeySeed }: BusOptions, isAfterTlsHandshake: boolean): string[] {
+/** Lists the likely reasons for a server to hang up during the login, because its own often doesn't reach the client. */
+function listHangUpHints({ user, nkeySeed }: BusOptions, hasTls: boolean): string[] {
   const certificateHint = `If it requires a client certificate, check ${describeCertificateSettings(user)}`;
   const lengthHint = `The JWT of ${user} may be too long for it: set max_control_line to 16384 on every server`;
   return [
-    ...(isAfterTlsHandshake ? [certificateHint] : []),
+    ...(hasTls ? [certificateHint] : []),
     ...(nkeySeed.length >= LONG_CREDENTIALS_CHARS ? [lengthHint] : []),
   ];
 }

@@ -8,8 +8,8 @@ import type { BusLogger } from './logger.ts';
 type Handshake = { servername?: string; socket?: Socket };
 
 /**
- * Adds a check of each server's name to a NATS client's TLS options. The client does not tell Node.js which IP address
- * it has dialed, so without this, Node.js would expect a certificate for `localhost` there.
+ * Adds a check of each server's name to a NATS client's TLS options. Unlike Node.js's own check, it accepts a certificate
+ * for `localhost` at an IP address, with a warning.
  */
 export function withTlsHostnameCheck(tls: TlsOptions, logger: Pick<BusLogger, 'warn'>): TlsOptions {
   const warned = new Set<string>();
@@ -19,7 +19,7 @@ export function withTlsHostnameCheck(tls: TlsOptions, logger: Pick<BusLogger, 'w
     const address = this.socket?.remoteAddress;
     if (address === undefined) return new Error('the connection closed during the TLS handshake');
     if (new X509Certificate(certificate.raw).checkIP(address) !== undefined) return undefined;
-    // Node.js alone would demand this name, so a certificate may have no other.
+    // Releases up to 0.4.0 demanded this name, so a certificate may have no other.
     if (checkServerIdentity('localhost', certificate) !== undefined) {
       const names = certificate.subjectaltname ?? 'no address';
       return new Error(

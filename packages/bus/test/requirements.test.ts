@@ -94,8 +94,8 @@ describe('in operator mode', () => {
   const configText = `max_payload: 4MB\n${operator.configText}`;
   const warnings: string[] = [];
   const logger = { info() {}, error() {}, warn: (_: object, text: string) => void warnings.push(text) };
-  const login = (servers: string, nkeySeed: string, timeoutMs = 20_000) =>
-    connectBus({ servers, nkeySeed, timeoutMs, user: 'provisioner', name: 'test', logger });
+  const login = (servers: string, nkeySeed: string) =>
+    connectBus({ servers, nkeySeed, user: 'provisioner', name: 'test', logger });
 
   test("a .creds file works even if it was saved on Windows, and the account's limits are checked", async () => {
     await using nats = await startTestNats({ configText });
@@ -107,13 +107,14 @@ describe('in operator mode', () => {
   });
 
   test('credentials that are incomplete, too long or from another operator each get their own message', async () => {
-    await using nats = await startTestNats({ configText });
+    // From 2.15.4 on, NATS accepts long logins in operator mode, unless this limit is below its default.
+    await using nats = await startTestNats({ configText: `max_control_line: 4095\n${configText}` });
     const { publish, subscribe } = getBusPermissions('pillar-api');
     const longCreds = operator.issueCreds('any', {
       publish: { allow: publish },
       subscribe: { allow: subscribe },
     });
-    await assert.rejects(login(nats.url, longCreds, 1000), /set max_control_line to 16384/u);
+    await assert.rejects(login(nats.url, longCreds), /set max_control_line to 16384/u);
     await assert.rejects(login(nats.url, longCreds.slice(0, -60)), /use the whole \.creds file/u);
     await assert.rejects(login(nats.url, createNatsOperator().issueCreds('any')), /does not accept user/u);
   });
