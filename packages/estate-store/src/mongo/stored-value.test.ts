@@ -4,7 +4,7 @@ import { ColonnadeError } from '@colonnade/contracts';
 import { arbitraryValue } from '@colonnade/test-support/arbitrary-value';
 import { fc } from '@colonnade/test-support/property';
 import { parseValue, stringifyCanonical } from '@colonnade/value';
-import { BSON, Decimal128, Int32, Long, ObjectId } from 'mongodb';
+import { BSON, Decimal128, Int32, Long, ObjectId, Timestamp } from 'mongodb';
 import { packStoredValue, readStoredValue } from './stored-value.ts';
 
 const roundTripBson = (document: object) =>
@@ -76,6 +76,10 @@ test('every value survives a round trip', async () => {
     }),
     { numRuns: 1000 },
   );
+});
+
+test("reads another program's Timestamp as an integer", () => {
+  assert.equal(readStoredValue(roundTripBson({ value: new Timestamp({ t: 1, i: 3 }) })), 2n ** 32n + 3n);
 });
 
 test('rejects non-JSON types and NaN', () => {
