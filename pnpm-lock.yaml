@@ -109,8 +109,8 @@ catalogs:
       specifier: 2.9.1
       version: 2.9.1
     zod:
-      specifier: 4.7.4
-      version: 4.7.4
+      specifier: 4.7.3
+      version: 4.7.3
 
 overrides:
   '@nats-io/nats-core': 3.5.0
@@ -149,7 +149,7 @@ importers:
         version: link:../../test/support
       zod:
         specifier: 'catalog:'
-        version: 4.7.4
+        version: 4.7.3
 
   packages/audit:
     dependencies:
@@ -173,7 +173,7 @@ importers:
         version: 2.9.1
       zod:
         specifier: 'catalog:'
-        version: 4.7.4
+        version: 4.7.3
     devDependencies:
       '@colonnade/test-support':
         specifier: workspace:*
@@ -192,7 +192,7 @@ importers:
         version: link:../value
       zod:
         specifier: 'catalog:'
-        version: 4.7.4
+        version: 4.7.3
     devDependencies:
       '@colonnade/test-support':
         specifier: workspace:*
@@ -214,7 +214,7 @@ importers:
         version: link:../value
       zod:
         specifier: 'catalog:'
-        version: 4.7.4
+        version: 4.7.3
     devDependencies:
       '@colonnade/test-support':
         specifier: workspace:*
@@ -245,7 +245,7 @@ importers:
         version: 2.5.1
       zod:
         specifier: 'catalog:'
-        version: 4.7.4
+        version: 4.7.3
     devDependencies:
       '@colonnade/embedded':
         specifier: workspace:*
@@ -330,7 +330,7 @@ importers:
         version: 9.0.0
       zod:
         specifier: 'catalog:'
-        version: 4.7.4
+        version: 4.7.3
     devDependencies:
       '@colonnade/test-support':
         specifier: workspace:*
@@ -404,7 +404,7 @@ importers:
         version: link:../../test/support
       zod:
         specifier: 'catalog:'
-        version: 4.7.4
+        version: 4.7.3
 
   packages/contracts:
     dependencies:
@@ -416,7 +416,7 @@ importers:
         version: 1.10.1
       zod:
         specifier: 'catalog:'
-        version: 4.7.4
+        version: 4.7.3
     devDependencies:
       '@colonnade/test-support':
         specifier: workspace:*
@@ -483,7 +483,7 @@ importers:
         version: 2.9.1
       zod:
         specifier: 'catalog:'
-        version: 4.7.4
+        version: 4.7.3
     devDependencies:
       '@colonnade/test-support':
         specifier: workspace:*
@@ -524,7 +524,7 @@ importers:
         version: link:../value
       zod:
         specifier: 'catalog:'
-        version: 4.7.4
+        version: 4.7.3
 
   packages/estate-store:
     dependencies:
@@ -558,7 +558,7 @@ importers:
         version: link:../estate-store
       zod:
         specifier: 'catalog:'
-        version: 4.7.4
+        version: 4.7.3
 
   packages/identity:
     dependencies:
@@ -573,7 +573,7 @@ importers:
         version: 6.3.3
       zod:
         specifier: 'catalog:'
-        version: 4.7.4
+        version: 4.7.3
     devDependencies:
       '@colonnade/test-support':
         specifier: workspace:*
@@ -595,7 +595,7 @@ importers:
         version: link:../value
       zod:
         specifier: 'catalog:'
-        version: 4.7.4
+        version: 4.7.3
     devDependencies:
       '@colonnade/test-support':
         specifier: workspace:*
@@ -627,7 +627,7 @@ importers:
         version: link:../value
       zod:
         specifier: 'catalog:'
-        version: 4.7.4
+        version: 4.7.3
 
   packages/service-kit:
     dependencies:
@@ -738,7 +738,7 @@ importers:
         version: 0.2.2
       zod:
         specifier: 'catalog:'
-        version: 4.7.4
+        version: 4.7.3
     devDependencies:
       '@colonnade/test-support':
         specifier: workspace:*
@@ -769,7 +769,7 @@ importers:
         version: link:../../packages/value
       zod:
         specifier: 'catalog:'
-        version: 4.7.4
+        version: 4.7.3
     devDependencies:
       '@colonnade/embedded':
         specifier: workspace:*
@@ -827,7 +827,7 @@ importers:
         version: 6.9.1
       zod:
         specifier: 'catalog:'
-        version: 4.7.4
+        version: 4.7.3
     devDependencies:
       '@colonnade/embedded':
         specifier: workspace:*
@@ -876,7 +876,7 @@ importers:
         version: 11.6.12
       zod:
         specifier: 'catalog:'
-        version: 4.7.4
+        version: 4.7.3
     devDependencies:
       '@colonnade/embedded':
         specifier: workspace:*
@@ -919,7 +919,7 @@ importers:
         version: 2.9.1
       zod:
         specifier: 'catalog:'
-        version: 4.7.4
+        version: 4.7.3
     devDependencies:
       '@colonnade/embedded':
         specifier: workspace:*
@@ -1076,7 +1076,7 @@ importers:
         version: 2.9.1
       zod:
         specifier: 'catalog:'
-        version: 4.7.4
+        version: 4.7.3
 
 packages:
 
@@ -3248,9 +3248,6 @@ packages:
   zod@4.7.3:
     resolution: {integrity: sha512-N4x3/CJyZ+SUb0j05mCS8dRe/mL6/w+GfKgDUOInZ1SodEziD5XvzyuvjafW3T1zQsOFm0BFiXnY+DzH99U79g==}
 
-  zod@4.7.4:
-    resolution: {integrity: sha512-Zg2ELt04O4gl2YtJPEsC5je428+/edPpaegUxHdqZ39kj+NrVK3wQVhm10bcAXkr5fRwSLjLrExl6IiUnJnJyA==}
-
 snapshots:
 
   '@biomejs/biome@2.6.13':
@@ -5333,5 +5330,3 @@ snapshots:
       yargs-parser: 21.1.1
 
   zod@4.7.3: {}
-
-  zod@4.7.4: {}

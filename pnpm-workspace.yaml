@@ -41,7 +41,7 @@ catalog:
   string-width: 9.0.0
   tar-stream: 3.3.0
   yaml: 2.9.1
-  zod: 4.7.4
+  zod: 4.7.3
 # @nats-io/services pins an older nats-core; two copies of it do not recognize each other's errors.
 overrides:
   "@nats-io/nats-core": 3.5.0
