@@ -90,10 +90,13 @@ export function createFileBackend(
   });
   let writer: LogWriter | undefined;
   let isReopened = false;
-  const stepDown = async () => {
+  const closeWriter = async () => {
     await persister.waitUntilIdle();
     await writer?.close();
     writer = undefined;
+  };
+  const stepDown = async () => {
+    await closeWriter();
     heldLock?.[Symbol.dispose]();
     heldLock = undefined;
   };
@@ -120,6 +123,8 @@ export function createFileBackend(
       }
       const state = await bus.readConsumerState(consumer);
       const sync = options.fsync !== 'never';
+      // The job runs again after its consumer has failed.
+      await closeWriter();
       writer = await openLog(
         { ...options, names, sync, isReopened, onRotated: housekeeping.onRotated },
         state,
