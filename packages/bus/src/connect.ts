@@ -6,7 +6,6 @@ import { connect, errors, type NatsConnection, type TlsOptions } from '@nats-io/
 import type { BusLogger } from './logger.ts';
 import { createAuthenticator } from './nkey.ts';
 import { PING_SETTINGS } from './ping-settings.ts';
-import { withTlsHostnameCheck } from './server-identity.ts';
 import { orderServersLocalFirst, parseServerUrl } from './server-order.ts';
 
 export type BusOptions = {
@@ -126,10 +125,10 @@ function listHangUpHints({ user, nkeySeed }: BusOptions, hasTls: boolean): strin
 
 /** These options reject a server without TLS, so that an attacker cannot downgrade the connection. */
 function buildTlsOptions(servers: readonly string[], options: BusOptions) {
-  const { caFile, logger } = options;
+  const { caFile } = options;
   const certificate = resolveClientCertificate(options);
   if (caFile === undefined && certificate === undefined && servers.every(isOnThisHost)) return {};
-  return { tls: withTlsHostnameCheck({ ...(caFile !== undefined && { caFile }), ...certificate }, logger) };
+  return { tls: { ...(caFile !== undefined && { caFile }), ...certificate } };
 }
 
 /** @throws ColonnadeError `misconfigured` */

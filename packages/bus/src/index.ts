@@ -53,7 +53,6 @@ export {
 } from './read-stream.ts';
 export { findNatsVersionProblem } from './requirements/server.ts';
 export { type BusRoute, type BusServiceOptions, createBusRoute, type RunningBusService } from './serve.ts';
-export { withTlsHostnameCheck } from './server-identity.ts';
 export { isStreamFull, type StreamSpace } from './stream-space.ts';
 export type { StreamSettings } from './streams.ts';
 export { collectVitals } from './vitals.ts';

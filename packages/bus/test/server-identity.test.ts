@@ -1,15 +1,12 @@
 import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { readFile, writeFile } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { promisify } from 'node:util';
 import { connectBus, createUserNkey } from '@colonnade/bus';
 import { findNatsServer, startChild } from '@colonnade/embedded/servers';
-import { getCliPath } from '@colonnade/test-support/bundles';
 import { createTestAuthority } from '@colonnade/test-support/certificates';
 import { findFreePort } from '@colonnade/test-support/free-port';
 import { skipWithoutPrograms } from '@colonnade/test-support/programs';
@@ -77,7 +74,7 @@ ${extraConfig}`,
     const unreachableUrl = `tls://127.0.0.3:${await findFreePort()}`;
     await assert.rejects(connectTo(`${unreachableUrl},${nats.url}`, '127.0.0.3'), {
       code: 'bus_unavailable',
-      message: /its certificate is not for 127\.0\.0\.2 but for IP Address:127\.0\.0\.3/u,
+      message: /IP: 127\.0\.0\.2 is not in the cert's list: 127\.0\.0\.3/u,
     });
   });
 
@@ -86,23 +83,11 @@ ${extraConfig}`,
     await assert.rejects(connectTo(nats.url.replace('127.0.0.1', 'localhost')), { message: /altnames/u });
   });
 
-  test('may still be localhost at an IP address, with a warning in services and the CLI', async () => {
-    const warning = /The certificate of NATS at 127\.0\.0\.2 is accepted only because it names localhost/u;
-    await using nats = await serve('127.0.0.2', ['DNS:localhost']);
-    await using bus = await connectTo(nats.url);
-    assert.match(bus.logged.join(), warning);
-    const keyFile = path.join(dir.path, 'operator.nk');
-    await writeFile(keyFile, seed, { mode: 0o600 });
-    const env = {
-      HOME: dir.path,
-      COLONNADE_NATS_URL: nats.url,
-      COLONNADE_NATS_CA_FILE: ca.certFile,
-      COLONNADE_NATS_NKEY_FILE: keyFile,
-    };
-    // The command itself fails, because no tls-rotator is running.
-    await assert.rejects(promisify(execFile)(process.execPath, [getCliPath(), 'tls', 'status'], { env }), {
-      stderr: warning,
-    });
+  test('may be localhost only if the URL says so', async () => {
+    await using nats = await serve('127.0.0.1', ['DNS:localhost']);
+    await assert.rejects(connectTo(nats.url), { message: /altnames: IP: 127\.0\.0\.1 is not in/u });
+    await using bus = await connectTo(nats.url.replace('127.0.0.1', 'localhost'));
+    assert.ok(bus.isConnected());
   });
 
   test('is checked against the address of an advertised server after a reconnect', async () => {

@@ -118,8 +118,8 @@ ${renderExchangeAccounts(site.secrets.get('exchange-key'))}`;
 function buildServerFiles(site: Installation, part: NatsPart, host: string, serverConfig: string): FileMap {
   const { config } = site;
   const dir = getConfigDir(part);
-  // At an IP address, nats.js expects "localhost" in the certificate. Other people's clients of the exchange need
-  // that name.
+  // At an IP address, nats.js before 3.5 expects "localhost" in the certificate. Other people's clients of the exchange
+  // need that name.
   const names = [
     host,
     ...(isIP(host) ? ['localhost'] : []),

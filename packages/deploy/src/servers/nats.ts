@@ -5,7 +5,6 @@ import {
   deriveExchangeUserKey,
   findNatsVersionProblem,
   INBOX_STREAM_PREFIX,
-  withTlsHostnameCheck,
 } from '@colonnade/bus';
 import {
   ColonnadeError,
@@ -62,7 +61,7 @@ export async function withNats<T>(
     servers: host === undefined ? listServerUrls(site, part) : `${host}:${site.ports[part]}`,
     authenticator: nkeyAuthenticator(nkey),
     inboxPrefix: `_INBOX.${user}`,
-    tls: withTlsHostnameCheck({ ca: site.secrets.get('ca.crt') }, SILENT_LOGGER),
+    tls: { ca: site.secrets.get('ca.crt') },
     timeout: site.timeoutMs ?? 5000,
     reconnect: false,
   }).catch((cause: unknown) => {
@@ -139,7 +138,7 @@ export async function removePeer(
     servers: `${spare}:${site.ports[part]}`,
     authenticator: nkeyAuthenticator(seed),
     inboxPrefix: `_INBOX.${user}`,
-    tls: withTlsHostnameCheck({ ca: site.secrets.get('ca.crt') }, SILENT_LOGGER),
+    tls: { ca: site.secrets.get('ca.crt') },
     timeout: 5000,
     reconnect: false,
   });
