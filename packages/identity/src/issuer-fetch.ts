@@ -1,5 +1,7 @@
 // Bounded requests to an OpenID Connect issuer, with errors that tell the operator what went wrong.
+
 import { clipText } from '@colonnade/contracts';
+import { DISPATCHER } from '@colonnade/contracts/dispatchers';
 import type { z } from 'zod';
 
 export const ISSUER_TIMEOUT_MS = 3000;
@@ -67,7 +69,7 @@ export async function fetchBounded(
   timeoutMs = ISSUER_TIMEOUT_MS,
 ): Promise<Response> {
   const signal = AbortSignal.timeout(timeoutMs);
-  const response = await fetch(url, { ...init, signal, redirect: 'error' });
+  const response = await fetch(url, { ...init, signal, redirect: 'error', dispatcher: DISPATCHER });
   const chunks: Uint8Array[] = [];
   let bytes = 0;
   for await (const chunk of response.body ?? []) {

@@ -1,5 +1,6 @@
 import { createHmac } from 'node:crypto';
 import { ColonnadeError, clipText, eventMsgId, LIMITS, readTraceContext } from '@colonnade/contracts';
+import { DISPATCHER } from '@colonnade/contracts/dispatchers';
 import { annotateSpan, getCurrentTrace } from '@colonnade/service-kit/spans';
 
 const MAX_REASON_CHARS = 300;
@@ -69,6 +70,7 @@ export async function postWebhookEvent(
       headers,
       body,
       redirect: 'manual',
+      dispatcher: DISPATCHER,
       signal: AbortSignal.any([signal, timeoutSignal]),
     });
     annotateSpan(response.ok ? undefined : String(response.status), {

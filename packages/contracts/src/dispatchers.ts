@@ -10,7 +10,7 @@ function getDefaultDispatcher(): Dispatcher {
 
 /**
  * Keeps `fetch` on HTTP/1.1. Over HTTP/2, it takes a response that a proxy cancels for a complete one, so an export
- * could be cut off unnoticed.
+ * could be cut off unnoticed. It also keeps using a connection that has gone silent, however many requests time out.
  */
 function createDispatcher(timeouts: { headersTimeout?: number } = {}): Dispatcher {
   const overrides = { ...timeouts, allowH2: false };
