@@ -464,6 +464,32 @@ export function defineTeamApprovalTests(prepareEnv?: () => Promise<Record<string
     await deleteUrgently(pid);
   });
 
+  test("a move to another master is shown with the rank of each master's secrets", async () => {
+    await sendOk(admin, 'POST /masters', { id: 'far' });
+    await sendOk(admin, 'POST /collections', { id: 'early', name: 'early' });
+    const name = 'colonnade_secret/ranked';
+    const pids: unknown[] = [];
+    for (const collection_id of ['m1.secrets', 'early']) {
+      const secret = { name, outline: { '!secret': collection_id }, hidden: true };
+      pids.push((await createUrgently({ ...IN_SECRETS, collection_id, ...secret })).pid);
+    }
+    const changesSecret = async (from: string, master: string) => {
+      const minion = `/masters/${from}/minions/mover`;
+      await sendOk(admin, `PUT ${minion}`, { collections: ['early', 'm1.secrets'] }, IF_ABSENT);
+      const to = { master, id: 'moved' };
+      const { id } = await sendOk(admin, `POST ${minion}/move?propose=true`, to, IF_MATCH_ANY);
+      const { changes } = (await readPlan(admin, id)).effects as { changes: JsonRow[] };
+      await sendOk(admin, `POST /proposals/${id}/close`);
+      await sendOk(admin, `DELETE ${minion}`, undefined, IF_MATCH_ANY);
+      return changes.some((row) => row.path === `lookup of ${name}`);
+    };
+    // Only on m1 does `early` override m1.secrets.
+    assert.equal(await changesSecret('m1', 'm1'), false);
+    assert.equal(await changesSecret('far', 'm1'), true);
+    assert.equal(await changesSecret('m1', 'far'), true);
+    for (const pid of pids) await deleteUrgently(pid);
+  });
+
   test('a scoped author is told that the effects are not shown', async () => {
     const { id } = await writePillar(scoped, 'web-prod', '?propose=true', { name: 'unseen' });
     assert.match((await run(scoped, `proposal get ${id}`)).stdout, /whole estate to see the effects/u);

@@ -34,6 +34,7 @@ export async function withMinionRemovalEffects(
   const hostEffects = await findEffects(store, references, mutations, {
     viewer,
     minionScopes: [minionEnv(departed.id, departed.master)],
+    newMaster: successor?.master,
   });
   // A minion that already has the new name may be another host, so its rows stay.
   const shownEffects = replaced === undefined ? hostEffects : joinEffects(effects, hostEffects);

@@ -118,7 +118,7 @@ export async function compareAll(
 function createComparers(plan: ComparisonPlan, { sides, loaded }: ScopeLoader): Comparers {
   const { change, names, graphs, onlyBroken, watcher } = plan;
   const changed = plan.options.againstEmpty ? loaded : plan.changed;
-  const comparerOptions = { sides, names, graphs, changed, onlyBroken };
+  const comparerOptions = { sides, names, graphs, changed, onlyBroken, newMaster: plan.options.newMaster };
   // A move changes a secret's ciphertext but not its value. The exact rows keep the difference, as approvals expect.
   const toDisplayLayer = (layer: PillarRecord) => change.reencrypted.get(layer) ?? layer;
   const comparer = createPillarComparer({

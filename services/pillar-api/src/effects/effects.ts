@@ -33,7 +33,7 @@ export async function findEffects(
   options: EffectsOptions = {},
 ): Promise<Effects> {
   await using view = await store.openView();
-  const change = await readEstateDiff(view, mutations);
+  const change = await readEstateDiff(view, mutations, options.newMaster);
   const schemaChange = options.schemas && (await readSchemaChange(view, mutations, change));
   const graphs = [await references(), buildChangeGraph(change)];
   options.onDependencies?.(findValidationDependencies(change, graphs, schemaChange));

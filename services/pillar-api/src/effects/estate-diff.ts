@@ -61,7 +61,12 @@ export async function readStoredPillars(
   return stored;
 }
 
-export async function readEstateDiff(view: EstateView, mutations: readonly Mutation[]): Promise<EstateDiff> {
+/** @param newMaster see `EffectsOptions` */
+export async function readEstateDiff(
+  view: EstateView,
+  mutations: readonly Mutation[],
+  newMaster?: string,
+): Promise<EstateDiff> {
   const pillars = computePillarChanges(mutations, await readStoredPillars(view, mutations));
   const masters = (await Array.fromAsync(view.pages('masters'))).flat();
   const fleet = {
@@ -85,7 +90,9 @@ export async function readEstateDiff(view: EstateView, mutations: readonly Mutat
   const joined = [...minions[1]].flatMap(([key, after]) => {
     if (after === undefined) return [];
     const previousIds = stored.get(key)?.collections ?? [];
-    return previousIds.join() === after.collections.join() ? [] : [...previousIds, ...after.collections];
+    const keepsOrder =
+      previousIds.join() === after.collections.join() && (newMaster ?? after.master) === after.master;
+    return keepsOrder ? [] : [...previousIds, ...after.collections];
   });
   const branches = listBranchScopes(fleets, [...moved, ...joined]);
   const names = new Set(listAffectedNames([...pillars.removed, ...pillars.added]));

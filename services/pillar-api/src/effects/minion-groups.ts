@@ -28,8 +28,13 @@ export type MinionGroups = readonly MinionGroup[];
 /**
  * Sorts minions into groups. Equal groups are the same object, so that each is compared only once.
  * @param changed the scopes whose pillars or schemas change
+ * @param newMaster the master of every minion after the change, if they move
  */
-export function createMinionGrouper(sides: BeforeAfter<ComparisonSide>, changed: ReadonlySet<string>) {
+export function createMinionGrouper(
+  sides: BeforeAfter<ComparisonSide>,
+  changed: ReadonlySet<string>,
+  newMaster?: string,
+) {
   const byMemberships = new Map<string, MinionGroups>();
   const byScopes = new Map<string, MinionGroup>();
   const hasLayers = (scope: string) =>
@@ -43,7 +48,7 @@ export function createMinionGrouper(sides: BeforeAfter<ComparisonSide>, changed:
   ): MinionGroup {
     const [before, after] = mapBeforeAfter(sides, ({ tree, envs }, i) => {
       const minion = {
-        master: master ?? '',
+        master: (i === 1 ? newMaster : undefined) ?? master ?? '',
         id: '',
         collections: collections[i].filter((id) => tree.get(id)),
       };

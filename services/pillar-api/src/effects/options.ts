@@ -52,6 +52,8 @@ export type EffectsOptions = {
   checksAllPillars?: boolean;
   /** Compares only the minions with these scopes. */
   minionScopes?: readonly string[] | undefined;
+  /** The master that those minions move to, which decides whose `MASTER.secrets` ranks lowest after the change. */
+  newMaster?: string | undefined;
   signal?: AbortSignal | undefined;
 };
 
