@@ -466,6 +466,25 @@ export function definePillarAccessTests(prepareEnv?: () => Promise<Record<string
     );
   });
 
+  test("a task's secret stays with the team whose collection it named, even if the ID is reused", async () => {
+    await sendOk(admin, 'POST /collections', { id: 'reused', name: 'reused', parent_id: 'db' });
+    const body = { tpl_id: TEMPLATE.id, collections: ['reused'], pillars: [TASK_SECRET] };
+    const task = await sendOk(admin, 'POST /tasks', body);
+    pids.set('orphan', getFirst(task.pillars).pid);
+    await sendOk(admin, `POST /tasks/${task.id}/state`, { state: 'succeeded' });
+    const listTeams = async () =>
+      listNames((await fetchAccess('orphan')).readers).filter((name) => /^token\/(?:db|web)$/u.test(name));
+    assert.deepEqual(await listTeams(), ['token/db']);
+    await sendOk(admin, 'DELETE /collections/reused', undefined, IF_MATCH_ANY);
+    assert.deepEqual(await listTeams(), ['token/db']);
+    await sendOk(admin, 'POST /collections', { id: 'reused', name: 'reused', parent_id: 'web' });
+    assert.deepEqual(await listTeams(), ['token/db']);
+    const ask = async (name: 'db' | 'web') =>
+      (await sendAs(users[name], `GET /pillars/${pids.get('orphan')}/access`)).status;
+    assert.deepEqual([await ask('db'), await ask('web')], [200, 403]);
+    await sendOk(admin, 'DELETE /collections/reused', undefined, IF_MATCH_ANY);
+  });
+
   test("a team's editor is listed for the lookup secrets that any new host gets", async () => {
     await sendOk(users.web, `PUT ${toMinionPath('m1/web-3')}`, { collections: [] }, IF_ABSENT);
     assert.ok((await obtainSecrets('m1/web-3')).includes('colonnade_secret/token'));

@@ -53,7 +53,7 @@ export async function findGainedScopesAndTasks(
   mutations: readonly Mutation[],
   watch: WatcherFactory,
   secretIds: SecretVersionResolver,
-  includesTask: (task: TaskRecord) => boolean = () => true,
+  includesTask: (task: TaskRecord) => Promise<boolean> = async () => true,
 ): Promise<GainedScopesAndTasks> {
   await using view = await store.openView();
   const change = await readEstateDiff(view, mutations);
@@ -62,7 +62,7 @@ export async function findGainedScopesAndTasks(
   for await (const page of streamAffectedMinions(view, change, []))
     members.push(...page.filter(watcher.shouldWatch));
 
-  const tasks = members.length === 0 ? [] : (await readLiveTasks(store)).filter(includesTask);
+  const tasks = members.length === 0 ? [] : await readLiveTasks(store, includesTask);
   const finders = protections.map((protection) => createGainFinder(protection, change, tasks));
   const contents = new Map<Source, SourceContent | undefined>();
   const minions: GainedScopesAndTasks['minions'] = [];
@@ -90,11 +90,17 @@ export async function findGainedScopesAndTasks(
   };
 }
 
-export async function readLiveTasks(store: Store): Promise<TaskRecord[]> {
+export async function readLiveTasks(
+  store: Store,
+  includesTask: (task: TaskRecord) => Promise<boolean>,
+): Promise<TaskRecord[]> {
   const lists = (['created', 'running'] as const).map((state) =>
     Array.fromAsync(iterateRows((page) => store.listTasks({ state }, page))),
   );
-  return (await Promise.all(lists)).flat().filter((task) => isLiveTask(task, Date.now()));
+  const tasks: TaskRecord[] = [];
+  for (const task of (await Promise.all(lists)).flat())
+    if (isLiveTask(task, Date.now()) && (await includesTask(task))) tasks.push(task);
+  return tasks;
 }
 
 /**

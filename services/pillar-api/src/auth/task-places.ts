@@ -39,13 +39,24 @@ async function resolveTargets({ access, sub }: Caller, task: TaskRecord): Promis
     return undefined;
   for (const { master, id } of createdBy === sub ? [] : minions)
     if (findDeletion(await tree.readStates('minions', `${master}/${id}`), createdAtMs)) return undefined;
+  return await resolveCollectionHeirs(tree, task);
+}
+
+/**
+ * Returns the targets that decide which team may own a task, whoever asks.
+ * @returns undefined if one of its collections was deleted, along with all of its ancestors
+ */
+export async function resolveCollectionHeirs(
+  tree: CallerAccess['tree'],
+  task: TaskRecord,
+): Promise<TaskTargets | undefined> {
   const collections: string[] = [];
   for (const id of task.collections) {
-    const heir = await findHeir(tree, id, createdAtMs);
+    const heir = await findHeir(tree, id, task.createdAtMs);
     if (heir === undefined) return undefined;
     collections.push(heir);
   }
-  return { minions, collections };
+  return { minions: task.minions, collections };
 }
 
 /** Returns the collection that had this ID at the time or, if it was deleted, its closest surviving ancestor. */

@@ -17,7 +17,8 @@ export type Estate = {
   /** Each inventory's only grain. */
   sites: Record<string, string>;
   masters: Record<string, { envs: string[] }>;
-  tasks: Record<string, { minions: string[]; collections: string[]; isLive: boolean }>;
+  /** `heirs` decides who owns a task. It has the last parent in place of each collection that was deleted. */
+  tasks: Record<string, { minions: string[]; collections: string[]; heirs: string[]; isLive: boolean }>;
   /** The schemas of `port`, by collection. */
   schemas: Record<string, { maximum: number }>;
   /** By collection. */

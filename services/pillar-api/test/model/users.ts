@@ -48,7 +48,7 @@ export function findOwner(estate: Estate, scope: string): string | undefined {
   if (task === undefined) return undefined;
   const targets = [
     ...task.minions.map((key) => `minion ${key}`),
-    ...task.collections.map((collection) => `collection ${collection}`),
+    ...task.heirs.map((collection) => `collection ${collection}`),
   ];
   return TEAMS.find((team) => targets.every((target) => findOwner(estate, target) === team));
 }

@@ -99,6 +99,9 @@ export const COLLECTION_OPERATIONS = {
     ],
     change(estate, { id }) {
       need(estate.collections[id]);
+      const parent = estate.collections[id]?.parent ?? '';
+      for (const [label, task] of Object.entries(estate.tasks))
+        estate.tasks[label] = { ...task, heirs: task.heirs.map((heir) => (heir === id ? parent : heir)) };
       delete estate.collections[id];
       delete estate.schemas[id];
     },

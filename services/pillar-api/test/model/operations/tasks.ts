@@ -32,7 +32,7 @@ export const TASK_OPERATIONS = {
       return { ...targets, host: unique('h'), key: unique('s') };
     },
     change(estate, { minions, collections, host, key }, { n }) {
-      estate.tasks[`t${n}`] = { minions, collections, isLive: true };
+      estate.tasks[`t${n}`] = { minions, collections, heirs: collections, isLive: true };
       const fields = { scope: `task t${n}`, hidden: false };
       putPillar(estate, { ...fields, id: `p${n}host`, name: 'host', value: host, isWhole: false });
       putPillar(estate, { ...fields, id: `p${n}key`, name: 'key', value: { '!secret': key }, isWhole: true });
