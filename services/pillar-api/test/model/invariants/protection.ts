@@ -8,7 +8,7 @@ import type { Invariant } from './invariant.ts';
 
 export const protectedMinionsNeedApproval: Invariant =
   (run) =>
-  async ({ before, after, step, applied, count }) => {
+  async ({ before, after, previous, step, applied, count }) => {
     for (const [id, { approvers }] of Object.entries(before.protections)) {
       const changes = describeChanges(before, after, id);
       const keys = Object.keys(changes);
@@ -20,8 +20,9 @@ export const protectedMinionsNeedApproval: Invariant =
       } else if (step.way === 'emergency' && step.user === 'admin') {
         const { body } = await run.world.send('lead', { route: 'GET /proposals', query: { limit: '1' } });
         const [{ state, clock, protections }] = body.items;
+        // An apply may then close proposals, which moves the clock again.
         assert.ok(
-          state === 'overridden' && clock === run.clock.tick && protections.includes(id),
+          state === 'overridden' && clock > previous.tick && protections.includes(id),
           'the emergency left no record',
         );
         count('protected changes by emergency');
