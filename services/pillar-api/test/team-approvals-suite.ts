@@ -21,7 +21,12 @@ import {
   sendOk,
   writePillar,
 } from '@colonnade/test-support/pillar-api/review-requests';
-import { moveSecrets, startTeamsWorld, type TeamsWorld } from '@colonnade/test-support/pillar-api/teams';
+import {
+  moveSecrets,
+  SAMPLE_TEAMS,
+  startTeamsWorld,
+  type TeamsWorld,
+} from '@colonnade/test-support/pillar-api/teams';
 
 const FOREIGN = /db-prod|db-1|db-value|dblead|colonnade_secret/u;
 const IN_SECRETS = { tgt_type: 'collection', collection_id: 'm1.secrets' };
@@ -71,7 +76,8 @@ export function defineTeamApprovalTests(prepareEnv?: () => Promise<Record<string
     (await sendOk(admin, 'POST /pillars?propose=true', { tgt_type: 'root', name, value: 1 })).id;
 
   before(async () => {
-    teams = await startTeamsWorld({ env: await prepareEnv?.() });
+    const web = { ...SAMPLE_TEAMS.web, minions: ['m1/web-*', 'far/web-*'] };
+    teams = await startTeamsWorld({ env: await prepareEnv?.(), signIn: { teams: { ...SAMPLE_TEAMS, web } } });
     ({ admin } = teams);
     for (const [id, parent_id] of [
       ['web-prod', 'web'],
@@ -466,7 +472,7 @@ export function defineTeamApprovalTests(prepareEnv?: () => Promise<Record<string
 
   test("a move to another master is shown with the rank of each master's secrets", async () => {
     await sendOk(admin, 'POST /masters', { id: 'far' });
-    await sendOk(admin, 'POST /collections', { id: 'early', name: 'early' });
+    await sendOk(admin, 'POST /collections', { id: 'early', name: 'early', parent_id: 'web' });
     const name = 'colonnade_secret/ranked';
     const pids: unknown[] = [];
     for (const collection_id of ['m1.secrets', 'early']) {
@@ -474,19 +480,20 @@ export function defineTeamApprovalTests(prepareEnv?: () => Promise<Record<string
       pids.push((await createUrgently({ ...IN_SECRETS, collection_id, ...secret })).pid);
     }
     const changesSecret = async (from: string, master: string) => {
-      const minion = `/masters/${from}/minions/mover`;
+      const minion = `/masters/${from}/minions/web-mover`;
       await sendOk(admin, `PUT ${minion}`, { collections: ['early', 'm1.secrets'] }, IF_ABSENT);
-      const to = { master, id: 'moved' };
+      const to = { master, id: 'web-moved' };
       const { id } = await sendOk(admin, `POST ${minion}/move?propose=true`, to, IF_MATCH_ANY);
       const { changes } = (await readPlan(admin, id)).effects as { changes: JsonRow[] };
+      const { withheld = 0 } = await readPlan(lead, id);
       await sendOk(admin, `POST /proposals/${id}/close`);
       await sendOk(admin, `DELETE ${minion}`, undefined, IF_MATCH_ANY);
-      return changes.some((row) => row.path === `lookup of ${name}`);
+      return [changes.some((row) => row.path === `lookup of ${name}`), withheld];
     };
-    // Only on m1 does `early` override m1.secrets.
-    assert.equal(await changesSecret('m1', 'm1'), false);
-    assert.equal(await changesSecret('far', 'm1'), true);
-    assert.equal(await changesSecret('m1', 'far'), true);
+    // Only on m1 does `early` override m1.secrets, which the team may not read.
+    assert.deepEqual(await changesSecret('m1', 'm1'), [false, 0]);
+    assert.deepEqual(await changesSecret('far', 'm1'), [true, 1]);
+    assert.deepEqual(await changesSecret('m1', 'far'), [true, 1]);
     for (const pid of pids) await deleteUrgently(pid);
   });
 

@@ -82,7 +82,8 @@ export async function compareAll(
   const pause = createPause(options.signal);
   const validator = createBatchSchemaValidator(options.schemas, tally, pause);
   const watcher = options.watch?.(change);
-  const viewer = options.viewer && (await createEffectsViewer(view, options.viewer, change));
+  const viewer =
+    options.viewer && (await createEffectsViewer(view, options.viewer, change, options.newMaster));
   const plan = planComparison({ view, change, graphs, options, schemaChange, watcher, viewer });
   if (plan === undefined) return tally.result();
 

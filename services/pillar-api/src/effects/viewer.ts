@@ -12,7 +12,14 @@ import { findUnreadableScopes, type UnreadableScopes } from './unreadable-layers
 
 export type EffectsViewer = Awaited<ReturnType<typeof createEffectsViewer>>;
 
-export async function createEffectsViewer(view: EstateView, rights: Rights, { fleets, grains }: EstateDiff) {
+/** @param newMaster see `EffectsOptions` */
+export async function createEffectsViewer(
+  view: EstateView,
+  rights: Rights,
+  { fleets, grains }: EstateDiff,
+  newMaster?: string,
+) {
+  const getMaster = (master: string, side: number) => (side === 1 ? newMaster : undefined) ?? master;
   const before = await createMergeAccess(view, rights, fleets[0].tree);
   const after =
     fleets[0].tree === fleets[1].tree ? before : await createMergeAccess(view, rights, fleets[1].tree);
@@ -46,7 +53,7 @@ export async function createEffectsViewer(view: EstateView, rights: Rights, { fl
     isReached({ minion, collections }: ComparedMinion, changed: ReadonlySet<string>): boolean {
       const [previous, current] = mapBeforeAfter(fleets, ({ tree, envs }, i) => [
         ...collections[i],
-        ...listSharedScopes(minion.master, collections[i], tree),
+        ...listSharedScopes(getMaster(minion.master, i), collections[i], tree),
         ...(envs.get(minion.master) ?? []),
       ]);
       return (
@@ -62,7 +69,7 @@ export async function createEffectsViewer(view: EstateView, rights: Rights, { fl
       const result =
         unreadableByMemberships.get(key) ??
         mapBeforeAfter(fleets, ({ tree }, i) => {
-          const scopes = listSharedScopes(minion.master, collections[i], tree);
+          const scopes = listSharedScopes(getMaster(minion.master, i), collections[i], tree);
           return findUnreadableScopes(scopes, (scope) => lookupScopes.has(scope));
         });
       unreadableByMemberships.set(key, result);
