@@ -218,6 +218,36 @@ export function defineTeamServiceTests(createStoreEnv: () => Promise<Record<stri
     assert.doesNotMatch(JSON.stringify(received), /foreign|elsewhere|"db"/u);
   });
 
+  test("a task's later events stay with the team whose collection it named", async () => {
+    const host = await client.register('web-tasks', {});
+    assert.equal((await subscribe(web, 'web-tasks', { events: ['task.*', 'pillar.*'] })).status, 200);
+    const names = new Map<unknown, string>();
+    for (const [name, parent_id, nextParent] of [
+      ['lost', 'web', 'db'],
+      ['taken', 'db', 'web'],
+    ] as const) {
+      await ok(admin, 'POST /collections', { id: name, name, parent_id });
+      const { id } = await ok(admin, 'POST /tasks', { pillars: [], tpl_id: 'deploy', collections: [name] });
+      names.set(id, name);
+      await ok(admin, `DELETE /collections/${name}`, {}, IF_EXISTS);
+      await ok(admin, 'POST /collections', { id: name, name, parent_id: nextParent });
+      await ok(admin, `POST /tasks/${id}/state`, { state: 'succeeded' });
+    }
+    const describe = async () =>
+      (await drain(host)).map(({ type, data }) => `${type.slice(10, -3)} ${names.get(data.id)}`);
+    assert.deepEqual(await describe(), ['task.created lost', 'task.state_changed lost']);
+
+    const { id } = await ok(admin, 'POST /tasks', { pillars: [], tpl_id: 'deploy', collections: ['web'] });
+    names.set(id, 'ordinary');
+    await ok(admin, `POST /tasks/${id}/state`, { state: 'succeeded' });
+    for (const task of names.keys()) await ok(admin, `DELETE /tasks/${task}`, {}, IF_EXISTS);
+    assert.deepEqual(await describe(), [
+      'task.created ordinary',
+      'task.state_changed ordinary',
+      'task.deleted ordinary',
+    ]);
+  });
+
   test("a team keeps an admin's selection only while it leaves it unchanged", async () => {
     const subscription = { events: ['pillar.*'] };
     const host = await client.register('web-wide', { subscription });

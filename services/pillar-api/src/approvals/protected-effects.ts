@@ -12,7 +12,7 @@ import {
 import { matchesRule } from '@colonnade/merge';
 import { compareCodePoints } from '@colonnade/value';
 import { createPermissionFilter } from '../auth/rights.ts';
-import { locateStoredTask } from '../auth/task-places.ts';
+import { resolveCollectionHeirs } from '../auth/task-places.ts';
 import { type ComparedMinion, findAffectedCollections } from '../effects/affected-minions.ts';
 import { type BeforeAfter, mapBeforeAfter } from '../effects/before-after.ts';
 import type { PillarComparison } from '../effects/compare.ts';
@@ -99,11 +99,14 @@ export async function previewProtectedMinionEffects(
 type TeamFilter = Awaited<ReturnType<typeof readTeamFilter>>;
 
 async function readTeamFilter(store: Estate['store'], viewer: Rights, mutations: ChangeRequest['mutations']) {
-  const team = { access: buildTeamAccess(store, viewer.teams) };
-  const canRead = await createPermissionFilter(team, 'estate:read');
+  const canRead = await createPermissionFilter(
+    { access: buildTeamAccess(store, viewer.teams) },
+    'estate:read',
+  );
   await using view = await store.openView();
   const { canSee } = await createEffectsViewer(view, viewer, await readEstateDiff(view, mutations));
-  const canReadTask = async (task: TaskRecord) => canRead(await locateStoredTask(team, task));
+  const canReadTask = async (task: TaskRecord) =>
+    canRead({ tgtType: 'task', tgtId: task.id, targets: await resolveCollectionHeirs(store, task) });
   return { viewer, canSee, canReadTask };
 }
 

@@ -1,7 +1,7 @@
 // A member of a team approves only what they can review in full.
 import type { TeamGrant } from '@colonnade/contracts';
 import type { ProtectionRecord, TaskRecord } from '@colonnade/estate-store';
-import { locateStoredTask } from '../auth/task-places.ts';
+import { resolveCollectionHeirs } from '../auth/task-places.ts';
 import { type ComparedMinion, streamAffectedMinions } from '../effects/affected-minions.ts';
 import { readEstateDiff } from '../effects/estate-diff.ts';
 import { readSchemaChange } from '../effects/read-schemas.ts';
@@ -41,13 +41,17 @@ export async function findReviewableProtections(
   const protections = await visibility.protections.filter(outcome.held);
   const reviewable = new Set(protections.map(({ id }) => id));
   const { mutations, records } = withRuleMemberships(outcome);
-  const access = buildTeamAccess(store, teams);
-  const isForeign = async (task: TaskRecord) => !visibility.canRead(await locateStoredTask({ access }, task));
+  const isForeign = async (task: TaskRecord) =>
+    !visibility.canRead({
+      tgtType: 'task',
+      tgtId: task.id,
+      targets: await resolveCollectionHeirs(store, task),
+    });
   const foreignTasks = canChangeMinionScopes(records) ? await readLiveTasks(store, isForeign) : [];
 
   await using view = await store.openView();
   const change = await readEstateDiff(view, mutations);
-  const viewer = await createEffectsViewer(view, access, change);
+  const viewer = await createEffectsViewer(view, buildTeamAccess(store, teams), change);
   const changed = new Set([
     ...[...change.pillars.removed, ...change.pillars.added].map(({ pillarenv }) => pillarenv),
     ...(await readSchemaChange(view, mutations, change)).changed,

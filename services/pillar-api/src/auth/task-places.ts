@@ -4,6 +4,7 @@ import type { RecordState, TaskRecord, TaskTargets } from '@colonnade/estate-sto
 import type { CallerAccess } from './caller-access.ts';
 
 type Caller = { access: CallerAccess; sub?: string };
+type History = Pick<CallerAccess['tree'], 'readStates'>;
 
 /** Adds the targets to the place of a task or of its pillar. Any other place is returned as it is. */
 export async function locateTask<P extends Place>(caller: Caller, place: P): Promise<P> {
@@ -47,8 +48,8 @@ async function resolveTargets({ access, sub }: Caller, task: TaskRecord): Promis
  * @returns undefined if one of its collections was deleted, along with all of its ancestors
  */
 export async function resolveCollectionHeirs(
-  tree: CallerAccess['tree'],
-  task: TaskRecord,
+  tree: History,
+  task: TaskTargets & Pick<TaskRecord, 'createdAtMs'>,
 ): Promise<TaskTargets | undefined> {
   const collections: string[] = [];
   for (const id of task.collections) {
@@ -60,11 +61,7 @@ export async function resolveCollectionHeirs(
 }
 
 /** Returns the collection that had this ID at the time or, if it was deleted, its closest surviving ancestor. */
-async function findHeir(
-  tree: CallerAccess['tree'],
-  firstId: string,
-  atMs: number,
-): Promise<string | undefined> {
+async function findHeir(tree: History, firstId: string, atMs: number): Promise<string | undefined> {
   let id: string | undefined = firstId;
   let sinceMs = atMs;
   for (let level = 0; id !== undefined && level <= LIMITS.collectionDepth; level += 1) {

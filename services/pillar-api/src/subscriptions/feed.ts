@@ -27,11 +27,12 @@ import { SOURCE_STREAMS, type SourceStream, type Subscriber } from './subscriber
 import { readTeamProposals, type TeamProposalStore } from './team-proposal-events.ts';
 import { dropPredecessorEvents, type PredecessorStore } from './team-replay.ts';
 import { getTeamRights } from './team-rights.ts';
+import { readTaskHeirs, type TeamTaskStore } from './team-task-events.ts';
 import { serializeWithTrace, traceEnqueue } from './trace.ts';
 
 export type InboxFeedDeps = CollectionAncestryDeps & {
   bus: PageBus;
-  store: PredecessorStore & TeamProposalStore;
+  store: PredecessorStore & TeamProposalStore & TeamTaskStore;
   teams: Teams;
   telemetry: DeliveryTelemetry;
   /** The maximum number of events and dead letters in one inbox. */
@@ -94,7 +95,8 @@ export async function openInboxFeed(
         ? await readCollectionAncestryLookup({ bus, store }, position[source].seq, { isReplay })
         : () => [];
       const proposals = teamRights && (await readTeamProposals(store, teamRights, messages));
-      const events = selectEvents(wants, messages, getBranch, teamRights, proposals);
+      const heirs = teamRights && (await readTaskHeirs(store, messages));
+      const events = selectEvents(wants, messages, getBranch, teamRights, proposals, heirs);
       selected.push(...(isReplay && teamRights ? await dropPredecessorEvents(store, events) : events));
     }
     return selected.map(({ message, event }) => ({

@@ -18,6 +18,7 @@ import { parseEnvTarget } from '@colonnade/merge';
 import { isMapping, type Value, type ValueObject } from '@colonnade/value';
 import { filterMinionEventToTeam } from './team-minion-events.ts';
 import { isProposalEvent, type TeamProposals } from './team-proposal-events.ts';
+import type { TaskHeirs } from './team-task-events.ts';
 
 export type SelectedEvent = { message: StoredMessage; event: ValueObject };
 
@@ -85,6 +86,7 @@ export function selectEvents(
   getBranch: CollectionAncestryLookup,
   teamRights?: Rights,
   teamProposals?: TeamProposals,
+  taskHeirs?: TaskHeirs,
 ): SelectedEvent[] {
   return messages.flatMap((message) => {
     const { service, type } = parseEventSubject(message.subject);
@@ -94,8 +96,10 @@ export function selectEvents(
     if (service !== undefined)
       return !teamRights || may(teamRights, 'estate:read', { service }, () => []) ? [{ message, event }] : [];
     const getClock = (when?: 'before') => Number(event.clock) - (when === 'before' ? 1 : 0);
+    const heirs = type === 'task.created' ? undefined : taskHeirs;
     const mayRead: VisibilityCheck = (target, when) =>
-      !teamRights || may(teamRights, 'estate:read', target, (id) => getBranch(id, getClock(when)));
+      !teamRights ||
+      may(teamRights, 'estate:read', withHeirs(target, heirs), (id) => getBranch(id, getClock(when)));
     const isSelected: VisibilityCheck = (target, when) => {
       const branch = target.tgtType === 'collection' ? getBranch(target.tgtId, getClock(when)) : [];
       return isInScope(scope ?? {}, 'estate:read', target, branch);
@@ -116,6 +120,12 @@ export function selectEvents(
     const visibleData = filterToScope(type, data, type === 'estate.imported' ? canSeePillars : canSee);
     return visibleData === undefined ? [] : [{ message, event: { ...event, data: visibleData } }];
   });
+}
+
+function withHeirs(target: TargetPlace, heirs: TaskHeirs | undefined): TargetPlace {
+  if (target.targets === undefined || !heirs?.has(target.tgtId)) return target;
+  const collections = heirs.get(target.tgtId);
+  return { ...target, targets: collections && { ...target.targets, collections } };
 }
 
 /** Whether an event of this type has a target. The others, such as those of keys and proposals, are in no scope. */
