@@ -12,7 +12,7 @@ import {
 import { matchesRule } from '@colonnade/merge';
 import { compareCodePoints } from '@colonnade/value';
 import { createPermissionFilter } from '../auth/rights.ts';
-import { resolveCollectionHeirs } from '../auth/task-places.ts';
+import { createTaskLocator } from '../auth/task-places.ts';
 import { type ComparedMinion, findAffectedCollections } from '../effects/affected-minions.ts';
 import { type BeforeAfter, mapBeforeAfter } from '../effects/before-after.ts';
 import type { PillarComparison } from '../effects/compare.ts';
@@ -105,8 +105,8 @@ async function readTeamFilter(store: Estate['store'], viewer: Rights, mutations:
   );
   await using view = await store.openView();
   const { canSee } = await createEffectsViewer(view, viewer, await readEstateDiff(view, mutations));
-  const canReadTask = async (task: TaskRecord) =>
-    canRead({ tgtType: 'task', tgtId: task.id, targets: await resolveCollectionHeirs(store, task) });
+  const locate = createTaskLocator(store);
+  const canReadTask = async (task: TaskRecord) => canRead(await locate(task));
   return { viewer, canSee, canReadTask };
 }
 

@@ -1,7 +1,7 @@
 // A member of a team approves only what they can review in full.
 import type { TeamGrant } from '@colonnade/contracts';
 import type { ProtectionRecord, TaskRecord } from '@colonnade/estate-store';
-import { resolveCollectionHeirs } from '../auth/task-places.ts';
+import { createTaskLocator } from '../auth/task-places.ts';
 import { type ComparedMinion, streamAffectedMinions } from '../effects/affected-minions.ts';
 import { readEstateDiff } from '../effects/estate-diff.ts';
 import { readSchemaChange } from '../effects/read-schemas.ts';
@@ -41,12 +41,8 @@ export async function findReviewableProtections(
   const protections = await visibility.protections.filter(outcome.held);
   const reviewable = new Set(protections.map(({ id }) => id));
   const { mutations, records } = withRuleMemberships(outcome);
-  const isForeign = async (task: TaskRecord) =>
-    !visibility.canRead({
-      tgtType: 'task',
-      tgtId: task.id,
-      targets: await resolveCollectionHeirs(store, task),
-    });
+  const locate = createTaskLocator(store);
+  const isForeign = async (task: TaskRecord) => !visibility.canRead(await locate(task));
   const foreignTasks = canChangeMinionScopes(records) ? await readLiveTasks(store, isForeign) : [];
 
   await using view = await store.openView();

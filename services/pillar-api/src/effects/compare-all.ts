@@ -82,8 +82,7 @@ export async function compareAll(
   const pause = createPause(options.signal);
   const validator = createBatchSchemaValidator(options.schemas, tally, pause);
   const watcher = options.watch?.(change);
-  const viewer =
-    options.viewer && (await createEffectsViewer(view, options.viewer, change, options.newMaster));
+  const viewer = options.viewer && (await createEffectsViewer(view, options.viewer, change));
   const plan = planComparison({ view, change, graphs, options, schemaChange, watcher, viewer });
   if (plan === undefined) return tally.result();
 
@@ -119,7 +118,7 @@ export async function compareAll(
 function createComparers(plan: ComparisonPlan, { sides, loaded }: ScopeLoader): Comparers {
   const { change, names, graphs, onlyBroken, watcher } = plan;
   const changed = plan.options.againstEmpty ? loaded : plan.changed;
-  const comparerOptions = { sides, names, graphs, changed, onlyBroken, newMaster: plan.options.newMaster };
+  const comparerOptions = { sides, names, graphs, changed, onlyBroken };
   // A move changes a secret's ciphertext but not its value. The exact rows keep the difference, as approvals expect.
   const toDisplayLayer = (layer: PillarRecord) => change.reencrypted.get(layer) ?? layer;
   const comparer = createPillarComparer({

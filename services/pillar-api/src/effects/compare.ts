@@ -36,8 +36,6 @@ export type ComparerOptions = {
   convert?: LayerConverter | undefined;
   /** Produces rows that are unmasked and uncut, for hashing rather than display. */
   isExact?: boolean;
-  /** See `EffectsOptions`. */
-  newMaster?: string | undefined;
 };
 
 /** A merged value that must fit a schema. Minions with the same layers share the object. */
@@ -80,9 +78,8 @@ export function createPillarComparer({
   onlyBroken,
   convert,
   isExact = false,
-  newMaster,
 }: ComparerOptions) {
-  const { getGroup, getGroups } = createMinionGrouper(sides, changed, newMaster);
+  const { getGroup, getGroups } = createMinionGrouper(sides, changed);
   const state: ComparerState = {
     names,
     graphs,

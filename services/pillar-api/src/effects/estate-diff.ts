@@ -30,6 +30,8 @@ export type EstateDiff = {
   fleets: BeforeAfter<CollectionsAndEnvs>;
   /** The changed minions before and after, keyed by `master/id`. */
   minions: BeforeAfter<ReadonlyMap<string, MinionMemberships | undefined>>;
+  /** Returns the master that a minion of this master has before and after the change. */
+  getMasters(master: string): BeforeAfter<string>;
   /** The grains in the new inventories, keyed by `master/id`. */
   grains: ReadonlyMap<string, ValueObject>;
   /** Whether a collection's ancestors or a master's environments change. */
@@ -80,6 +82,7 @@ export async function readEstateDiff(
   );
   const minions = [stored, computeMinionChanges(mutations, stored)] as const;
 
+  const getMasters = (master: string) => [master, newMaster ?? master] as const;
   const moved = [...computeCollectionChanges(mutations, fleet.collections)].flatMap(([id, after]) => {
     const before = fleet.collections.get(id);
     return before === undefined || before.parentId === after?.parentId ? [] : id;
@@ -91,7 +94,7 @@ export async function readEstateDiff(
     if (after === undefined) return [];
     const previousIds = stored.get(key)?.collections ?? [];
     const keepsOrder =
-      previousIds.join() === after.collections.join() && (newMaster ?? after.master) === after.master;
+      previousIds.join() === after.collections.join() && getMasters(after.master)[1] === after.master;
     return keepsOrder ? [] : [...previousIds, ...after.collections];
   });
   const branches = listBranchScopes(fleets, [...moved, ...joined]);
@@ -113,7 +116,17 @@ export async function readEstateDiff(
   const movesScopes = moved.length + envs.length > 0;
   const reencrypted = findReencrypted(mutations, pillars);
   const movedCollections = envs.length > 0 ? 'all' : moved;
-  return { pillars, reencrypted, fleets, minions, grains, movesScopes, movedCollections, names: [...names] };
+  return {
+    pillars,
+    reencrypted,
+    fleets,
+    minions,
+    getMasters,
+    grains,
+    movesScopes,
+    movedCollections,
+    names: [...names],
+  };
 }
 
 function findReencrypted(mutations: readonly Mutation[], { removed, added }: PillarChanges) {

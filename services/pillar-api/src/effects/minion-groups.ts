@@ -10,6 +10,7 @@ import type { ScopePillars } from './merging.ts';
 export type ComparisonSide = {
   tree: CollectionTree;
   envs: ReadonlyMap<string, readonly string[]>;
+  getMaster(storedMaster: string): string;
   scopes: ReadonlyMap<string, ScopePillars>;
   schemas: ReadonlyMap<string, readonly SchemaDraft[]>;
 };
@@ -28,13 +29,8 @@ export type MinionGroups = readonly MinionGroup[];
 /**
  * Sorts minions into groups. Equal groups are the same object, so that each is compared only once.
  * @param changed the scopes whose pillars or schemas change
- * @param newMaster the master of every minion after the change, if they move
  */
-export function createMinionGrouper(
-  sides: BeforeAfter<ComparisonSide>,
-  changed: ReadonlySet<string>,
-  newMaster?: string,
-) {
+export function createMinionGrouper(sides: BeforeAfter<ComparisonSide>, changed: ReadonlySet<string>) {
   const byMemberships = new Map<string, MinionGroups>();
   const byScopes = new Map<string, MinionGroup>();
   const hasLayers = (scope: string) =>
@@ -46,9 +42,9 @@ export function createMinionGrouper(
     env: string | undefined,
     master?: string,
   ): MinionGroup {
-    const [before, after] = mapBeforeAfter(sides, ({ tree, envs }, i) => {
+    const [before, after] = mapBeforeAfter(sides, ({ tree, envs, getMaster }, i) => {
       const minion = {
-        master: (i === 1 ? newMaster : undefined) ?? master ?? '',
+        master: getMaster(master ?? ''),
         id: '',
         collections: collections[i].filter((id) => tree.get(id)),
       };

@@ -25,6 +25,7 @@ export function createScopeLoader({
   const sides = mapBeforeAfter(change.fleets, ({ tree, envs }, i) => ({
     tree,
     envs,
+    getMaster: (master: string) => change.getMasters(master)[i],
     scopes: new Map<string, ScopePillars>(),
     schemas: schemaChange.sides[i],
   }));

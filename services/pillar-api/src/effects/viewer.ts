@@ -12,14 +12,11 @@ import { findUnreadableScopes, type UnreadableScopes } from './unreadable-layers
 
 export type EffectsViewer = Awaited<ReturnType<typeof createEffectsViewer>>;
 
-/** @param newMaster see `EffectsOptions` */
 export async function createEffectsViewer(
   view: EstateView,
   rights: Rights,
-  { fleets, grains }: EstateDiff,
-  newMaster?: string,
+  { fleets, grains, getMasters }: EstateDiff,
 ) {
-  const getMaster = (master: string, side: number) => (side === 1 ? newMaster : undefined) ?? master;
   const before = await createMergeAccess(view, rights, fleets[0].tree);
   const after =
     fleets[0].tree === fleets[1].tree ? before : await createMergeAccess(view, rights, fleets[1].tree);
@@ -53,7 +50,7 @@ export async function createEffectsViewer(
     isReached({ minion, collections }: ComparedMinion, changed: ReadonlySet<string>): boolean {
       const [previous, current] = mapBeforeAfter(fleets, ({ tree, envs }, i) => [
         ...collections[i],
-        ...listSharedScopes(getMaster(minion.master, i), collections[i], tree),
+        ...listSharedScopes(getMasters(minion.master)[i], collections[i], tree),
         ...(envs.get(minion.master) ?? []),
       ]);
       return (
@@ -69,7 +66,7 @@ export async function createEffectsViewer(
       const result =
         unreadableByMemberships.get(key) ??
         mapBeforeAfter(fleets, ({ tree }, i) => {
-          const scopes = listSharedScopes(getMaster(minion.master, i), collections[i], tree);
+          const scopes = listSharedScopes(getMasters(minion.master)[i], collections[i], tree);
           return findUnreadableScopes(scopes, (scope) => lookupScopes.has(scope));
         });
       unreadableByMemberships.set(key, result);

@@ -1,7 +1,7 @@
 import { ColonnadeError, missingRecordErrorOptions, type Permission } from '@colonnade/contracts';
 import { findPillarAccess } from '../access/pillar-access.ts';
 import { createPermissionFilter } from '../auth/rights.ts';
-import { locateTask, resolveCollectionHeirs } from '../auth/task-places.ts';
+import { createTaskLocator, ownsTaskMinions } from '../auth/task-places.ts';
 import { implement, type Route } from '../http/route.ts';
 import type { RouteDeps } from './deps.ts';
 
@@ -30,12 +30,14 @@ export function pillarAccessRoutes({
       if (pillar === undefined)
         throw new ColonnadeError('not_found', 'there is no such pillar', missingRecordErrorOptions('pillar'));
       const task = pillar.tgtType === 'task' ? await estate.store.getTask(pillar.tgtId) : undefined;
-      const place = { ...pillar, targets: task && (await resolveCollectionHeirs(access.tree, task)) };
-      // A team owns the places where its editors may write, whatever this caller's role in it.
-      const teams = access.teams.map((grant) => ({ ...grant, role: 'editor' as const }));
-      const owner = { access: { ...access, estateWide: new Set<Permission>(), scoped: [], teams } };
-      const isOwned = await createPermissionFilter(owner, 'pillar:write');
-      if (!isAuditor && !isOwned(await locateTask(principal, pillar))) throw createRefusal();
+      const place = { ...pillar, ...(task && (await createTaskLocator(access.tree)(task))) };
+      if (!isAuditor) {
+        // A team owns the places where its editors may write, whatever this caller's role in it.
+        const teams = access.teams.map((grant) => ({ ...grant, role: 'editor' as const }));
+        const owner = { access: { ...access, estateWide: new Set<Permission>(), scoped: [], teams } };
+        const isOwned = await createPermissionFilter(owner, 'pillar:write');
+        if (!isOwned(place) || (task && !(await ownsTaskMinions(principal, task)))) throw createRefusal();
+      }
       const canRead = await createPermissionFilter(principal, permission);
       return { body: await findPillarAccess(deps, { pillar, place }, { isAuditor, canRead }) };
     }),
