@@ -1,38 +1,26 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { readFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
-import { constants, createSecureServer } from 'node:http2';
+import { constants } from 'node:http2';
 import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
-import { getCACertificates, setDefaultCACertificates } from 'node:tls';
-import { createTestAuthority } from '@colonnade/test-support/certificates';
 import { skipWithoutPrograms } from '@colonnade/test-support/programs';
-import { tempDir } from '@colonnade/test-support/temp';
+import { startTrustedHttp2Server } from '@colonnade/test-support/trusted-http2';
 import { createApiClient } from './api-client.ts';
 
 test('a download that is cut off fails, even if the server offers HTTP/2', {
   skip: skipWithoutPrograms('openssl'),
 }, async (t) => {
-  await using dir = await tempDir('http2');
-  const authority = await createTestAuthority(dir.path, 'ca');
-  const { certFile, keyFile } = await authority.issue('proxy');
-  const trusted = getCACertificates();
-  t.after(() => setDefaultCACertificates(trusted));
-  setDefaultCACertificates([await readFile(authority.certFile)]);
   const cut = Promise.withResolvers<void>();
-  const options = { cert: await readFile(certFile), key: await readFile(keyFile), allowHTTP1: true };
-  const server = createSecureServer(options, async (request, response) => {
+  const url = await startTrustedHttp2Server(t, async (request, response) => {
     response.write('the first half');
     await cut.promise;
     // This is what HAProxy does when pillar-api goes away.
     if (request.httpVersionMajor === 2) request.stream.close(constants.NGHTTP2_CANCEL);
     else response.destroy();
   });
-  t.after(() => server.close());
-  await once(server.listen(0, '127.0.0.1'), 'listening');
 
-  const api = createApiClient(`https://127.0.0.1:${(server.address() as AddressInfo).port}`, 'token');
+  const api = createApiClient(url, 'token');
   const response = await api.stream('GET', '/export');
   cut.resolve();
   await assert.rejects(response.text(), /terminated/u);
