@@ -202,6 +202,8 @@ export const LIMITS = {
   bridgeRequestBytes: 16 * 1024,
   /** One reply on the Redis bridge (a minion's merged pillar), including encryption overhead. */
   bridgeReplyBytes: 8 * 1024 * 1024,
+  /** Secrets that one request on the Redis bridge tests, or fetches ahead of their lookups. */
+  bridgeSecrets: 100,
   /** Clock skew between a sealed request and the merger. Beyond this, the request fails with `expired`. */
   bridgeClockDifferenceMs: 300_000,
   /** Pending requests per master. Further requests fail with `overloaded`. */

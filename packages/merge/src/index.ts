@@ -11,6 +11,7 @@ export {
 } from './delivery.ts';
 export { createScopeFilter, PILLARENV_POLICIES, type PillarenvPolicy } from './entitlement.ts';
 export { type LayeredPillarKey, resolveMergeStrategy, toLayeredPillarKeys } from './layers.ts';
+export { type LookupResolution, resolveLookup } from './lookups.ts';
 export { type MergedKey, type MergedRecords, mergeScopes } from './merge-scopes.ts';
 export {
   assertOutlineAllowed,

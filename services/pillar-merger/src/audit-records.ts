@@ -1,5 +1,5 @@
 import { type Auditor, buildMergeAuditRequest, MAX_PILLARENV_CHARS } from '@colonnade/audit';
-import { type BridgeErrorCode, LOOKUP_ANNOTATION } from '@colonnade/contracts';
+import { type BridgeErrorCode, buildLookupAnnotations } from '@colonnade/contracts';
 import { createRateLimiter } from '@colonnade/service-kit/rate-limiter';
 
 /** A request that was refused or failed. */
@@ -11,6 +11,7 @@ export type MergeRefusal = {
   pillarenv: string | undefined;
   /** The name that a lookup asked for. */
   secret?: string | undefined;
+  saltenv?: string | undefined;
   /** When this merger received the request, in milliseconds since the epoch. Absent if no request was read. */
   receivedAtMs?: number;
 };
@@ -132,12 +133,12 @@ async function writeRecord(
 
 /** Includes the requested pillarenv, which is not a secret and is what an auditor looks for. */
 function buildAnnotations(
-  { reason, pillarenv, secret }: MergeRefusal,
+  { reason, pillarenv, secret, saltenv }: MergeRefusal,
   suppressed: SuppressedRefusals,
 ): Record<string, string> {
   return {
     'colonnade/reason': reason,
-    ...(secret === undefined ? {} : { [LOOKUP_ANNOTATION]: secret }),
+    ...(secret === undefined ? {} : buildLookupAnnotations({ name: secret, env: saltenv })),
     ...(pillarenv === undefined
       ? {}
       : { 'colonnade/pillarenv': pillarenv.slice(0, MAX_PILLARENV_CHARS).toWellFormed() }),

@@ -1,5 +1,5 @@
 // pillar-merger records merges without secrets, and crypto-kms records those with secrets. Both write the same record.
-import { LOOKUP_ANNOTATION } from '@colonnade/contracts';
+import { buildLookupAnnotations, type SentSecret } from '@colonnade/contracts';
 import type { Auditor } from './auditor.ts';
 import { type AuditRequest, buildMergedPillarObjectRef } from './request.ts';
 
@@ -39,8 +39,14 @@ export type MergeAuditSpan = {
 /** Begins the record of a successful merge. */
 export function beginMergeAuditSpan(
   auditor: Auditor,
-  request: Merge & { minionId: string; pillarenv: string },
+  request: Merge & {
+    minionId: string;
+    pillarenv: string;
+    saltenv?: string | undefined;
+    sentAhead?: readonly SentSecret[] | undefined;
+  },
 ): MergeAuditSpan {
+  const { secret: name, saltenv: env, sentAhead } = request;
   const span = auditor.begin(buildMergeAuditRequest(request));
   return {
     store: ({ clock, secrets, generation }) =>
@@ -50,7 +56,7 @@ export function beginMergeAuditSpan(
           'colonnade/pillarenv': request.pillarenv.slice(0, MAX_PILLARENV_CHARS).toWellFormed(),
           'colonnade/clock': String(clock),
           'colonnade/secrets': String(secrets),
-          ...(request.secret === undefined ? {} : { [LOOKUP_ANNOTATION]: request.secret }),
+          ...(name === undefined ? {} : buildLookupAnnotations({ name, env }, sentAhead)),
           ...(generation === undefined ? {} : { 'colonnade/generation': generation }),
         },
       }),

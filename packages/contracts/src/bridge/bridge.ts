@@ -49,6 +49,9 @@ const zLookupName = z
     'is too long, or contains a control character',
   );
 
+/** A minion can invent an environment, so this allows more than a master can list. */
+const zSaltenv = zPillarName;
+
 /** A master's request: the fields of Salt.Box's BridgePillarDataRequest, plus our own. */
 export const zBridgeRequest = z.strictObject({
   v: int({ min: 1, max: 1 }),
@@ -63,10 +66,17 @@ export const zBridgeRequest = z.strictObject({
    * stored inventory does, the reply is `stale_inventory`.
    */
   grains: z.string().min(1).max(LIMITS.bridgeRequestBytes).optional(),
-  /** Looks a secret up. The reply's pillar then has only the key `colonnade_secret/NAME`. */
+  /** Looks a secret up. The reply's pillar then has the key `colonnade_secret/NAME`, and no ordinary pillars. */
   secret: zLookupName.optional(),
+  /** The environment of the file that looks up `secret` or `probe_secrets`. */
+  saltenv: zSaltenv.optional(),
+  /** Further lookups to answer along with `secret`, each under its index in this list. Those that fail are left out. */
+  expected_secrets: z
+    .array(z.strictObject({ name: zLookupName, env: zSaltenv.optional() }))
+    .max(LIMITS.bridgeSecrets)
+    .optional(),
   /** Tests whether these secrets could be looked up. The reply's pillar is then empty. */
-  probe_secrets: z.array(zLookupName).min(1).max(100).optional(),
+  probe_secrets: z.array(zLookupName).min(1).max(LIMITS.bridgeSecrets).optional(),
   /** If false, an unknown minion gets the same reply as a new one but is not registered. */
   register: z.boolean().optional(),
   /** If true, the reply is `forbidden` if the minion, once registered, would have to wait for hooks. */

@@ -128,8 +128,14 @@ async function sendReply(
   let error: ColonnadeError | undefined;
   try {
     const text = await attempt().catch(async (cause) => {
-      const { minion_id: minionId, pillarenv, secret } = request ?? {};
-      const context = { master: entry.master, minionId, pillarenv, receivedAtMs, ...(secret && { secret }) };
+      const { minion_id: minionId, pillarenv, secret, saltenv } = request ?? {};
+      const context = {
+        master: entry.master,
+        minionId,
+        pillarenv,
+        receivedAtMs,
+        ...(secret && { secret, saltenv }),
+      };
       error = await auditRefusal(toColonnadeError(cause), context, deps);
       return serializeErrorReply(entry.id, error);
     });
@@ -159,6 +165,8 @@ async function mergeBeforeDeadline(
   const { token, master, minion_id: minionId, pillarenv, register, inventory, grains } = request;
   const options = {
     secret: request.secret,
+    saltenv: request.saltenv,
+    expectedSecrets: request.expected_secrets,
     probeSecrets: request.probe_secrets,
     requireAccepted: request.require_accepted,
   };
