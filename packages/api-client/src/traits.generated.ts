@@ -51,6 +51,14 @@ export const FORCEABLE: ReadonlySet<string> = new Set([
   'POST /pillars/:pid/restore',
   'POST /scopes/restore',
   'POST /pillars/:pid/purge',
+  'POST /import',
+  'PATCH /collections/:id',
+  'PUT /collections/:id/rule',
+  'DELETE /collections/:id/rule',
+  'PUT /masters/:id',
+  'PUT /masters/:master/minions/:id',
+  'POST /estate-files/plan',
+  'POST /estate-files/apply',
 ]);
 
 /** For each operation that takes If-Match, the path of the record with that ETag. */

@@ -150,6 +150,7 @@ const LOG_REPORT_PHRASES = new Map([
 ]);
 const CAUSE_PHRASES: ReadonlyMap<string, string> = new Map<ErrorReason, string>([
   ['breaks_certificates', 'it would break a certificate'],
+  ['breaks_lookups', 'minions would lose a secret that they use'],
   ['breaks_references', 'it would break a reference'],
   ['breaks_schema', 'it would break a schema'],
   ['in_use', 'it is still in use'],

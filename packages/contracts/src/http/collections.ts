@@ -5,6 +5,7 @@ import { LIMITS } from '../limits.ts';
 import { zCollectionId, zUserSub } from '../names.ts';
 import { type CollectionRule, listRuleConditions, RULE_COMPARISONS } from '../pillars/rules.ts';
 import { pageSchema, zPageQuery, zWarnings } from './common.ts';
+import { zForceQuery } from './effects.ts';
 import { defineOperation } from './operation.ts';
 
 /** A collection's display name. Unlike the ID, it has no effect on behavior. */
@@ -231,6 +232,7 @@ export const COLLECTION_OPERATIONS = [
     scope: 'target',
     team: 'own',
     reviewable: true,
+    query: zForceQuery,
     body: zCollectionPatch,
     answer: zCollectionView.extend({ warnings: zWarnings }),
     fields: { name: 'Display name. This or `parent_id` is required.' },
@@ -253,6 +255,7 @@ export const COLLECTION_OPERATIONS = [
     scope: 'target',
     team: 'never',
     reviewable: true,
+    query: zForceQuery,
     body: zCollectionRule,
     answer: zCollectionView.extend({ warnings: zWarnings }),
     ifMatch: '/collections/:id',
@@ -286,6 +289,7 @@ export const COLLECTION_OPERATIONS = [
     scope: 'target',
     team: 'never',
     reviewable: true,
+    query: zForceQuery,
     answer: zCollectionView.extend({ warnings: zWarnings }),
     ifMatch: '/collections/:id',
     example: { params: { id: 'web' } },

@@ -99,6 +99,23 @@ export const zPlanOutcome = z.strictObject({
 export type PlanOutcome = z.output<typeof zPlanOutcome>;
 export type MergeWarning = NonNullable<PlanOutcome['warnings']>[number];
 
+/** The minions whose lookups get one value of a secret, among those that the caller may see. */
+export const zLookupAudience = z.strictObject({
+  /** The Salt environments whose files get this value on at least one minion, starting with `base`. */
+  envs: z.array(z.string()),
+  /** Whether environments that the master doesn't list get it too, as they do while the name has only shared values. */
+  other_envs: z.boolean(),
+  /** The number of minions that can look it up. */
+  reached: int(),
+  /** The number of minions that are known to look it up, or a secret that refers to it. */
+  users: int(),
+  /** The number of other minions that count as users, because the record of their lookups is incomplete. */
+  assumed_users: int(),
+  /** The first 20 known users, as `master/id`. */
+  minions: z.array(z.string()),
+});
+export type LookupAudience = z.output<typeof zLookupAudience>;
+
 const zWrittenPillar = z.strictObject({
   name: z.string(),
   tgt_type: zTgtType,
@@ -123,6 +140,8 @@ export const zWriteOutcome = z.strictObject({
   affected: zEffectCollectionCoverage.extend({ count: int() }).optional(),
   /** For a team: the other minions that may change, in values that it may not read. Omitted if there are none. */
   withheld: int().optional(),
+  /** For a lookup secret: who gets it after the write or, if it was deleted, before. Omitted if counting takes too long. */
+  lookup: zLookupAudience.optional(),
   /** Set if the pillar now differs from a repository's files. Callers with scoped roles don't get its ID. */
   repository: z.strictObject({ id: z.string().optional() }).optional(),
   warnings: z.array(z.string()),

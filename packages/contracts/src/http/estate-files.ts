@@ -4,7 +4,7 @@ import { LIMITS } from '../limits.ts';
 import { zCollectionId, zMasterId, zMinionId, zPillarName } from '../names.ts';
 import { zMovedEntries } from '../pillars/moved.ts';
 import { zCollectionName, zCollectionRule } from './collections.ts';
-import { zEffects, zPlanOutcome, zSchemaViolationRow } from './effects.ts';
+import { zEffects, zForceQuery, zPlanOutcome, zSchemaViolationRow } from './effects.ts';
 import { zFileScope } from './file-scope.ts';
 import { BULK_MEDIA_TYPES } from './import.ts';
 import { defineOperation } from './operation.ts';
@@ -156,6 +156,8 @@ export type Plan = z.output<typeof zPlan>;
 export const zPlanDigest = z.string().regex(/^[0-9a-f]{64}$/u, 'is not the digest of a plan');
 
 const accepts = [BULK_MEDIA_TYPES.json];
+const FORCE_DESCRIPTION =
+  'Allow minions to lose a secret that they look up. Broken references are still refused. Default: `false`.';
 const ACCESS_NOTE =
   "for the whole estate or in the repository's team, or a CI job that the repository trusts";
 
@@ -191,8 +193,8 @@ export const ESTATE_FILE_OPERATIONS = [
     team: 'own',
     floor: false,
     audited: { verb: 'get', resource: 'pillars', subresource: 'plan' },
-    query: z.strictObject({ check: z.enum(['true', 'false'], 'must be true or false').optional() }),
-    fields: { check: 'Also report existing schema violations. Default: `false`.' },
+    query: zForceQuery.extend({ check: z.enum(['true', 'false'], 'must be true or false').optional() }),
+    fields: { check: 'Also report existing schema violations. Default: `false`.', force: FORCE_DESCRIPTION },
     accepts,
     answer: zPlan,
     example: { text: { type: BULK_MEDIA_TYPES.json, body: '{"kind":"head","records":0,"seen":0}\n' } },
@@ -204,10 +206,13 @@ export const ESTATE_FILE_OPERATIONS = [
     team: 'own',
     reviewable: true,
     audited: { resource: 'pillars', subresource: 'apply' },
-    query: z.strictObject({ confirm: zPlanDigest.optional() }),
+    query: zForceQuery.extend({ confirm: zPlanDigest.optional() }),
     accepts,
     answer: zPlan,
-    fields: { confirm: 'The `digest` of a plan. The apply fails with 412 if the plan has changed.' },
+    fields: {
+      confirm: 'The `digest` of a plan. The apply fails with 412 if the plan has changed.',
+      force: FORCE_DESCRIPTION,
+    },
     example: {
       text: {
         type: BULK_MEDIA_TYPES.json,

@@ -13,7 +13,8 @@ const FIELD_DESCRIPTIONS: Readonly<Record<string, string>> = {
   limit: 'Rows per page, up to 500.',
   cursor: '`next_cursor` from the previous page.',
   at: 'A clock, or a time such as `2026-01-31T12:00:00Z`.',
-  force: 'Write even if references break. This is noted in the audit record. Default: `false`.',
+  force:
+    'Write even if references break, or minions lose a secret that they look up. This is noted in the audit record. Default: `false`.',
   propose:
     "Create a proposal (202) instead of writing. Requires a reason. With `git`, it only holds new secrets for a repository's files. Default: `false`.",
   emergency:

@@ -15,7 +15,7 @@ import {
 import { KEY_ORDER_PATTERN } from '../pillars/secret-order.ts';
 import { zCollectionName, zCollectionRule } from './collections.ts';
 import { secretField, secretIfMarked, zTimeInput } from './common.ts';
-import { zEffects, zPlanOutcome } from './effects.ts';
+import { zEffects, zForceQuery, zPlanOutcome } from './effects.ts';
 import { zInventoryFacts } from './inventories.ts';
 import { zMasterUpdate } from './masters.ts';
 import { zMinionPut } from './minions.ts';
@@ -141,7 +141,7 @@ export type BulkRecord = z.infer<typeof zBulkRecord>;
 
 const zFlag = z.enum(['true', 'false'], 'must be true or false');
 
-export const zImportQuery = z.strictObject({
+export const zImportQuery = zForceQuery.extend({
   dry_run: zFlag.optional(),
   effects: zFlag.optional(),
   /** The value returned by a dry run. The import fails with 412 unless it makes exactly the same changes. */

@@ -3,6 +3,7 @@ import { int } from '../bus/codec.ts';
 import { LIMITS } from '../limits.ts';
 import { zEnvName, zMasterId } from '../names.ts';
 import { pageSchema, secretField, zPageQuery, zTime, zWarnings } from './common.ts';
+import { zForceQuery } from './effects.ts';
 import { zEnrollment, zEnrollmentCreate } from './identity.ts';
 import { defineOperation } from './operation.ts';
 
@@ -124,6 +125,7 @@ export const MASTER_OPERATIONS = [
     scope: 'estate',
     team: 'never',
     reviewable: true,
+    query: zForceQuery,
     body: zMasterUpdate,
     answer: zMasterView.extend({ warnings: zWarnings }),
     ifMatch: '/masters/:id',

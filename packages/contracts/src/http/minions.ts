@@ -4,6 +4,7 @@ import { MINION_STATES } from '../health/minion-states.ts';
 import { LIMITS } from '../limits.ts';
 import { zCollectionId, zMasterId, zMinionId } from '../names.ts';
 import { pageSchema, zCursor, zPageLimitText, zPageQuery, zTime, zWarnings } from './common.ts';
+import { zForceQuery } from './effects.ts';
 import { defineOperation, UPSERT_PRECONDITION_HEADER_DOCS } from './operation.ts';
 
 /** `PUT /masters/{master}/minions/{id}`. Lists the direct memberships in merge order, so later ones win. */
@@ -127,6 +128,7 @@ export const MINION_OPERATIONS = [
     scope: 'target',
     team: 'own',
     reviewable: true,
+    query: zForceQuery,
     params: zMinionPathParams,
     body: zMinionPut,
     answer: zMinionView.extend({ warnings: zWarnings }),

@@ -9,6 +9,7 @@ import {
   zPageQuery,
   zTimeInput,
 } from './common.ts';
+import { zLookupAudience } from './effects.ts';
 import { defineOperation } from './operation.ts';
 import { zPillarPage } from './pillars.ts';
 
@@ -60,8 +61,13 @@ export const zReachedMinionPage = pageSchema(
     minion_id: z.string(),
     /** The collection through which the minion gets the pillar, or null if it gets it directly. */
     collection: z.string().nullable(),
+    /** For a lookup secret: whether the minion uses this value. It is `assumed` while the record of its lookups is incomplete. */
+    use: z.enum(['known', 'assumed', 'none']).optional(),
   }),
-);
+).extend({
+  /** For a lookup secret, on the first page: a summary of all pages. */
+  lookup: zLookupAudience.optional(),
+});
 
 /**
  * `GET /pillars/for-target`. Selects exactly one environment: `pillarenv` if given, and otherwise
@@ -114,7 +120,8 @@ export const SEARCH_OPERATIONS = [
     example: { query: { tgt_type: 'task', tgt_id: '$task' } },
   }),
   defineOperation('GET /pillars/:pid/reach', {
-    summary: 'Lists the minions that a pillar applies to',
+    summary:
+      'Lists the minions that a pillar applies to. For a lookup secret, these are the minions whose lookups can get this value',
     permission: 'estate:read',
     scope: 'target',
     team: 'own',
