@@ -5,6 +5,7 @@ import {
   type Content,
   type Estate,
   getAddress,
+  getField,
   isLookupName,
   listSecrets,
   mapMarkers,
@@ -80,6 +81,14 @@ function replacePillar(records: FileRecord[], address: string, pillar: Pillar | 
   return [...others, { kind: 'pillar', scope: toFileScope(scope), name, form, hidden }];
 }
 
+/** Listing any other path would make a revert generate a new value, instead of restoring the earlier one. */
+function listDroppedGenerated({ before, after }: NonNullable<Commit['edit']>): string[] {
+  if (before === undefined) return [];
+  return listSecrets(before)
+    .filter(({ tag, text, path }) => tag === '!generate' && getField(after?.value, [...path, tag]) !== text)
+    .map(({ path }) => [before.name, ...path].join(':'));
+}
+
 async function applyCommit(
   { run, step, after, evidence, read, write }: Performer,
   repository: string,
@@ -91,9 +100,6 @@ async function applyCommit(
   const [{ seen }, ...unedited] = pulled.body;
   const records = editFiles(unedited);
   const commit = hash('sha1', String(step.n));
-  const drop_generated = edit?.before
-    ? listSecrets(edit.before).map(({ path }) => [edit.before?.name, ...path].join(':'))
-    : [];
   const { body: view } = await read({ route: 'GET /repositories/:id', params: { id: repository } });
   const head = {
     kind: 'head',
@@ -102,7 +108,7 @@ async function applyCommit(
     repository,
     commit,
     after: view.applied?.commit,
-    drop_generated,
+    drop_generated: edit ? listDroppedGenerated(edit) : [],
   };
   const response = await write({ route: 'POST /estate-files/apply', body: [head, ...records] });
   if (response.status !== 200) return response;
