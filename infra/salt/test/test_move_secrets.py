@@ -66,7 +66,7 @@ class MoveSecrets(unittest.TestCase):
             (self.root / name).write_bytes(text.encode())
         self.files = read_tree_files([(env, str(self.root / folder)) for env, folder in roots], "jinja|yaml")
         self.finder = SecretFinder(Selection(secrets, plain, secret_files, decrypted_keys), decrypt)
-        self.secrets = self.finder.find(self.files)
+        self.secrets = [secret for secret in self.finder.find(self.files) if secret.answer != "keep"]
         assign_names(self.secrets, self.finder.known, lambda name, _: name in taken)
         return {secret.name: secret.value for secret in self.secrets}
 

@@ -15,6 +15,9 @@ from ..export.secret_guess import embedded_secrets, is_doubtful_path, looks_rand
 from ..export.values import ENCRYPTED, matches_any
 from ..export.wording import some_of
 from ..outline import NoOutline, to_outline
+from .copies import link_copies
+from .guesses import may_be_secret
+from .occurrence import Occurrence as Occurrence
 from .scalars import (
     EXPRESSION,
     JINJA_TAG,
@@ -32,23 +35,6 @@ _PRINTED_LITERAL = re.compile(
     r"""(?:default\(|get\W*\([^(),]*,|\belse|\bor)\s*["'][^"']+["']|\{\{\s*["'][^"']+["']\s*(?:if\b|\}\})"""
 )
 _PRIVATE_KEY = re.compile(r"-----BEGIN [A-Z ]*PRIVATE KEY")
-
-
-@dataclasses.dataclass(eq=False)
-class Occurrence:
-    """A secret at one place in a file."""
-
-    file: TreeFile
-    scalar: Scalar
-    value: Any = dataclasses.field(repr=False)
-    was_encrypted: bool
-    # If it is one of several branches in a block scalar, the span of that block's `|`.
-    block_header: tuple[int, int] | None = None
-    name: str = ""
-
-    @property
-    def location(self) -> str:
-        return self.file.locate(self.scalar.start)
 
 
 @dataclasses.dataclass
@@ -76,27 +62,38 @@ class SecretFinder:
         self._paths: set[tuple[str, ...]] = set()
         # The reason for each location.
         self.not_moved: dict[str, str] = {}
-        self.looks_random: list[str] = []
         self._handled: dict[TreeFile, list[Scalar]] = {}
 
     def find(self, files: list[TreeFile]) -> list[Occurrence]:
+        """Return the certain secrets and the guesses, each with its ``answer``."""
         candidates = [candidate for file in files for candidate in self._read_file(file)]
-        secrets = {found for found in candidates if self._is_secret(found.file, found.scalar, found.value)}
-        secrets.update(found for found in candidates if found.was_encrypted)
-        for found in secrets:
-            self.known.add(found.scalar.keys[-1], str(found.value), found.was_encrypted)
+        secrets = set()
+        for found in candidates:
+            file, scalar, text = found.file, found.scalar, str(found.value)
+            is_certain = self._is_named_secret(file, scalar) or found.was_encrypted
+            if found.answer != "keep":
+                found.answer = "move" if is_certain else "?"
+            # Nobody can review a value that the runner can't move, so only a likely secret is reported there.
+            is_guess = may_be_secret(file.blanked, scalar, text) if file.is_patchable else _is_likely(scalar, text)
+            if is_certain or is_guess or (file.is_patchable and looks_random(scalar.keys[-1], text)):
+                secrets.add(found)
+            if found.answer != "keep" and (is_certain or is_guess):
+                self.known.add(scalar.keys[-1], text, found.was_encrypted)
         movable = []
         for found in candidates:
             if found in secrets or self.known.is_in_key(str(found.value)):
                 self._handled[found.file].append(found.scalar)
                 if found.file.is_patchable:
                     movable.append(found)
-                else:
+                elif found.answer != "keep":
                     self.not_moved[found.location] = _describe_unpatchable(found.file)
-            elif found.file.is_patchable and looks_random(found.scalar.keys[-1], str(found.value)):
-                self.looks_random.append(f"{found.location}: {':'.join(found.scalar.keys).replace(EXPRESSION, '')}")
         for file in files:
             self._report_leftovers(file)
+        link_copies([found for found in movable if found.answer != "keep"])
+        for found in movable:
+            # The rest of the value becomes readable.
+            if found.parts and found.was_encrypted:
+                found.answer = "?"
         return movable
 
     def describe_unmatched(self) -> Iterator[str]:
@@ -132,6 +129,8 @@ class SecretFinder:
             is_plain = self._is_named_plain(scalar) and not _match_keys(scalar, self._selection.secrets)
             if is_plain and not ENCRYPTED.search(file.text, scalar.start, scalar.end):
                 self._handled[file].append(scalar)
+                with contextlib.suppress(_Unmovable):
+                    yield from (dataclasses.replace(found, answer="keep") for found in self._read_scalar(file, scalar))
             elif scalar.keys != ("include",):
                 try:
                     yield from self._read_scalar(file, scalar)
@@ -197,12 +196,15 @@ class SecretFinder:
             branches.append(Occurrence(file, branch, value, True, (scalar.start, scalar.start + len(header))))
         return branches
 
-    def _is_secret(self, file: TreeFile, scalar: Scalar, value: object) -> bool:
+    def _is_secret(self, file: TreeFile, scalar: Scalar, text: str) -> bool:
+        return self._is_named_secret(file, scalar) or _is_likely(scalar, text)
+
+    def _is_named_secret(self, file: TreeFile, scalar: Scalar) -> bool:
         globs = _match_keys(scalar, self._selection.secrets)
         for name in (file.name, file.stem, file.stem.replace("/", ".")) if not scalar.is_jinja_string else ():
             globs.update(glob for glob in self._selection.secret_files if matches_any(name, [glob]))
         self._unmatched_globs -= globs
-        return bool(globs) or looks_secret(scalar.keys, str(value)) or is_doubtful_path(scalar.keys, str(value))
+        return bool(globs)
 
     def _report_leftovers(self, file: TreeFile) -> None:
         """Report secrets outside any scalar, as in a comment, a key or a file of another format."""
@@ -219,6 +221,10 @@ class SecretFinder:
                 reason = "a secret appears outside a YAML value: remove it, or write its lookup by hand"
                 reason = reason if file.is_patchable else _describe_unpatchable(file)
                 self.not_moved.setdefault(file.locate(line.start()), reason)
+
+
+def _is_likely(scalar: Scalar, text: str) -> bool:
+    return looks_secret(scalar.keys, text) or is_doubtful_path(scalar.keys, text)
 
 
 def _describe_unpatchable(file: TreeFile) -> str:

@@ -3,7 +3,7 @@
 import re
 from collections.abc import Iterator
 
-from .finder import Occurrence
+from .occurrence import Occurrence
 from .scalars import JINJA_TAG
 from .tree_files import TreeFile
 

@@ -64,7 +64,7 @@ def _find_secrets(
     files: list[TreeFile], selection: Selection, decrypt: Callable[[Any], Any], store: SecretStore
 ) -> Plan:
     finder = SecretFinder(selection, decrypt)
-    plan = Plan(files, finder, finder.find(files))
+    plan = Plan(files, finder, [secret for secret in finder.find(files) if secret.answer != "keep"])
     in_use = {name for file in files for _, name in find_lookups(file)}
     assign_names(plan.secrets, finder.known, lambda name, value: name in in_use and not store.has_value(name, value))
     for secret in list(plan.secrets):

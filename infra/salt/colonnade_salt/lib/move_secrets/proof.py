@@ -9,7 +9,7 @@ from typing import Any
 
 from ..export.render import run_all
 from ..outline import to_outline
-from .finder import Occurrence
+from .occurrence import Occurrence
 from .patches import split_lines
 from .rewrite import group_by_file, rewrite
 from .tree_files import TreeFile

@@ -18,7 +18,6 @@ def describe_move(plan: Plan, proof: Proof, stored: Collection[str]) -> dict[str
         "not_moved": [f"{location}: {reason}" for location, reason in plan.finder.not_moved.items()],
         "not_proved": list(_list_unproved(plan, proof)),
         "unsafe_to_rotate": list(_list_unsafe(plan, proof)),
-        "looks_random": plan.finder.looks_random,
         "warnings": list(_list_warnings(plan, proof, stored)),
     }
 

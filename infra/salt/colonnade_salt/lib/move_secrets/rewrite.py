@@ -12,10 +12,12 @@ import yaml
 
 from ..export.values import ENCRYPTED
 from ..lookup_names import LOOKUP_FUNCTION
-from .finder import Occurrence
+from .occurrence import Copy, Occurrence
 from .scalars import JINJA_TAG
 from .tree_files import SHEBANG, TreeFile
 
+# Jinja's urlencode leaves slashes alone.
+URL_FILTERS = " | urlencode | replace('/', '%2F')"
 _HEADER_COMMENT = re.compile(r"(?:!\S+ +)?[|>][-+\d]*( +#[^\r\n]*)")
 
 
@@ -39,7 +41,8 @@ def keeps_values(file: TreeFile, secrets: list[Occurrence], decrypt: Callable[[A
     environment = jinja2.Environment(keep_trailing_newline=True)
     environment.filters["yaml_encode"] = salt.utils.yamlencoding.yaml_encode
     environment.filters["base64_encode"] = salt.utils.hashutils.base64_b64encode
-    functions = {LOOKUP_FUNCTION: {secret.name: secret.value for secret in secrets}.get}
+    sources = (source for secret in secrets for source in secret.sources or [secret])
+    functions = {LOOKUP_FUNCTION: {source.name: source.value for source in sources}.get}
 
     def load(text: str) -> str:
         if "gpg" in file.renderers[: file.renderers.index("yaml")]:
@@ -52,14 +55,38 @@ def keeps_values(file: TreeFile, secrets: list[Occurrence], decrypt: Callable[[A
         return False
 
 
+def write_lookup(secret: Occurrence) -> str:
+    """Return what replaces a YAML scalar."""
+    template = "!!binary {{ %s | base64_encode }}" if isinstance(secret.value, bytes) else "{{ %s | yaml_encode }}"
+    return template % _write_expression(secret)
+
+
+def write_string(text: str) -> str:
+    """Return a Jinja literal. Its braces are escaped, so that no reader of the source takes them for a tag's end."""
+    return re.sub(r"\{(?=[{%#])|(?<=[}%#])\}", lambda brace: f"\\x{ord(brace[0]):x}", ascii(text))
+
+
+def _write_expression(secret: Occurrence) -> str:
+    expression = " ~ ".join(map(_write_part, secret.parts or [Copy(secret, False)]))
+    if secret.reader is None:
+        return f"({expression})" if secret.parts else expression
+    # Unlike the grain, a minion can't choose its opts.id.
+    other = "''" if isinstance(secret.value, bytes) else "none"
+    return f"({expression} if opts.id == {write_string(secret.reader)} else {other})"
+
+
+def _write_part(part: str | Copy) -> str:
+    if isinstance(part, str):
+        return write_string(part)
+    return f"salt['{LOOKUP_FUNCTION}']('{part.source.name}')" + URL_FILTERS * part.is_url_encoded
+
+
 def _list_edits(secret: Occurrence) -> Iterator[tuple[int, int, str]]:
     file, start, end = secret.file, secret.scalar.start, secret.scalar.end
-    call = f"salt['{LOOKUP_FUNCTION}']('{secret.name}')"
     if secret.scalar.is_jinja_string:
-        yield start, end, call
+        yield start, end, _write_expression(secret)
         return
-    template = "!!binary {{ %s | base64_encode }}" if isinstance(secret.value, bytes) else "{{ %s | yaml_encode }}"
-    lookup = template % call
+    lookup = write_lookup(secret)
     if file.is_template and any(tag.start("raw") <= start < tag.end("raw") for tag in JINJA_TAG.finditer(file.text)):
         lookup = "{% endraw %}" + lookup + "{% raw %}"
     if comment := _HEADER_COMMENT.match(file.text, start):
