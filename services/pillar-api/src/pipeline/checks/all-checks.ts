@@ -2,6 +2,7 @@ import { protectedCertificateNameCheck } from './certificate-names.ts';
 import type { ChangeCheck } from './check.ts';
 import { referenceCheck, schemaCheck } from './effects.ts';
 import { likelySecretCheck } from './likely-secrets.ts';
+import { lookupNameCheck } from './lookup-names.ts';
 import { lookupStorageCheck } from './lookup-storage.ts';
 import { lookupCheck } from './lookups.ts';
 import { missingFieldCheck } from './missing-fields.ts';
@@ -27,6 +28,7 @@ export const CHANGE_CHECKS: readonly ChangeCheck[] = [
   lookupStorageCheck,
   likelySecretCheck,
   valueOutlivingMinionCheck,
+  lookupNameCheck,
   referenceCheck,
   schemaCheck,
   recipeLimitCheck,

@@ -34,7 +34,7 @@ export const lookupStorageCheck: ChangeCheck = {
 };
 
 /** Whether a rename or a move makes the pillar exactly what it was before its last change. */
-async function undoesRelocation(
+export async function undoesRelocation(
   store: ChangeCheckDeps['store'],
   { before }: PillarRecordChange,
   after: PillarDraft,
