@@ -98,14 +98,13 @@ class Lookups(unittest.TestCase):
     def test_the_check_limits_its_requests_in_a_large_fleet(self) -> None:
         secrets = {f"app-{number}": [] for number in range(150)} | {"web-1": ["db"]}
         self.assertRegex(self.check_tree(secrets), "^warning: .* 100 of 151 minions")
-        LookupNote(str(self.root), "web-1").add("db")
+        LookupNote(str(self.root), "web-1").replace("null", [("db", "base")])
         self.assertEqual(self.check_tree(secrets), "")
 
     def test_the_check_tests_names_that_are_in_use_together(self) -> None:
         names = ["db", *(f"name-{number}" for number in range(150))]
         self.write({"tree/b.sls": "".join(build_line(name, name) for name in names)})
-        for name in names:
-            LookupNote(str(self.root), "web-1").add(name)
+        LookupNote(str(self.root), "web-1").replace("null", [(name, "base") for name in names])
         self.assertEqual(self.check_tree({"web-1": names}), "")
         self.assertLess(len(self.requests), 10)
         self.assertRegex(self.check_tree({"web-1": names[1:]}), "^warning: .* looks up 'db'.*$")
@@ -130,7 +129,7 @@ class Lookups(unittest.TestCase):
         result = self.create_compiler("dev", id="db-1", note=note).compile_pillar()
         self.assertEqual((result["a"], result["b"], result["note"]), ("db of web-1", "mail of web-1", note))
         self.assertEqual(self.requests[:-1], [(name, "web-1", "auto", "digest") for name in ("db", "mail")])
-        self.assertEqual(LookupNote(str(self.root), "web-1").read(), ["db", "mail"])
+        self.assertEqual(LookupNote(str(self.root), "web-1").read(), [("db", "dev"), ("mail", "dev")])
 
     def test_a_value_is_cached_for_one_compilation_and_is_unavailable_outside_it(self) -> None:
         self.write({"tree/b.sls": "{% import_yaml 'a.sls' as other %}b: {{ other.a }}"})

@@ -81,7 +81,7 @@ class Retrying(ModuleCase):
     def test_a_failing_lookup_holds_a_refresh_unless_the_tree_has_dropped_it(self) -> None:
         self.answer, self.lookup_answer = {}, {"$error": "kms_unavailable"}
         note = LookupNote(self.cachedir, "a")
-        note.add("db")
+        note.replace("null", [("db", "base")])
         for minion in "ab":
             Marks(self.cachedir, HELD).write(minion, HELD)
         self.wait(5)

@@ -59,6 +59,7 @@ const runs = [
       'test_pillar_cache',
       'test_setup_checks',
       'test_lookup',
+      'test_lookup_requests',
       'test_move_secrets',
     ],
   },

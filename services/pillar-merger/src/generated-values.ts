@@ -95,7 +95,7 @@ function findMissingValues(
 }
 
 /** A quick check that runs for every merge, and parses each record only once. */
-function hasUngeneratedReferences(merged: MergedRecords): boolean {
+export function hasUngeneratedReferences(merged: MergedRecords): boolean {
   const hasMissingValue = (record: PillarRecord) =>
     record.isSecret && listGeneratedNames(record).some((name) => !merged.has(name));
   for (const { winner, overrode } of merged.values())

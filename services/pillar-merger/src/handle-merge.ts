@@ -5,6 +5,8 @@ import {
   type ErrorCode,
   type estateRegisterMinion,
   LOOKUP_PILLAR_PREFIX,
+  type Lookup,
+  type SentSecret,
   toColonnadeError,
 } from '@colonnade/contracts';
 import type { EstateLookup } from '@colonnade/merge';
@@ -12,7 +14,6 @@ import {
   buildMinionNameFacts,
   buildPillar,
   dropUnreferencedHiddenKeys,
-  type MergePlan,
   type PillarenvPolicy,
   toLayeredPillarKeys,
   withPolicies,
@@ -27,7 +28,8 @@ import { type CachedView, estimateMergeBytes } from './estate-view.ts';
 import { planMergeWithGeneratedValues, type RequestGeneratedValues } from './generated-values.ts';
 import { findCurrentAcceptance, findGenerationGate, type ReadMinionState } from './generation-gate.ts';
 import type { KmsBreaker } from './kms-breaker.ts';
-import { type LookupPlan, planLookup, planPillar, UnknownSecretError } from './lookups/plan.ts';
+import { type LookupPlan, planLookup, planPillar } from './lookups/plan.ts';
+import { buildSentAhead, type PlannedSecret, planSentAhead } from './lookups/send-ahead.ts';
 import { readReferencedGrains } from './read-grains.ts';
 import {
   type FetchAcceptedPillar,
@@ -51,6 +53,10 @@ export type MergeRequest = {
   requireAccepted?: boolean | undefined;
   /** The name of the secret to return instead of the pillar. */
   secret?: string | undefined;
+  /** See `zBridgeRequest`. */
+  saltenv?: string | undefined;
+  /** See `zBridgeRequest`. */
+  expectedSecrets?: readonly Lookup[] | undefined;
   /** The names of the secrets to test instead of the pillar. None of them is returned. */
   probeSecrets?: readonly string[] | undefined;
   /** True if no minion is waiting for this pillar. */
@@ -67,6 +73,8 @@ export type MergeResult = {
   collections?: string[];
   /** The generation that the pillar comes from, if the master serves generations. */
   generation?: string;
+  /** For a lookup: the secrets that its audit record names. */
+  sent?: readonly Lookup[];
 };
 
 export type MergeDeps = {
@@ -81,19 +89,22 @@ export type MergeDeps = {
   /** Asks pillar-api to register an unknown minion, or just to report which collections it would join. */
   registerMinion: (request: NewMinion, call: CallContext) => Promise<RegistrationReply>;
   policy: PillarenvPolicy;
-  beginRecord: (request: MergeRequest & { pid?: string | undefined }) => MergeAuditSpan;
+  beginRecord: (
+    request: MergeRequest & { pid?: string | undefined; sentAhead: readonly SentSecret[] },
+  ) => MergeAuditSpan;
   /** Waits until there is room for a merge of about this size. */
   reserve?: (bytes: number) => Promise<void>;
 };
 
 type NewMinion = Pick<MergeRequest, 'token' | 'master' | 'minionId' | 'register'>;
 type RegistrationReply = z.output<typeof estateRegisterMinion.response>;
-type MergedPlan = Extract<MergePlan, { kind: 'merged' }> & {
+type MergedPlan = Extract<LookupPlan, { kind: 'merged' }> & {
   /** Set if the hooks have not accepted the current pillar, so that it must come from a generation. */
   closedGate: GenerationGate | undefined;
   /** The generation that accepted the current pillar. */
   generation?: string;
   grains: ValueObject | undefined;
+  ahead: readonly PlannedSecret[];
 };
 
 /**
@@ -116,7 +127,7 @@ export async function handleMerge(
     deps.requestGeneratedValues,
     call,
   );
-  await deps.reserve?.(estimateMergeBytes(plan.merged));
+  await deps.reserve?.(plan.ahead.reduce((sum, { bytes }) => sum + bytes, estimateMergeBytes(plan.merged)));
   const {
     keys,
     grains,
@@ -133,19 +144,20 @@ export async function handleMerge(
         ...(plan.generation !== undefined && { generation: plan.generation }),
       };
   const requiredKeys = dropUnreferencedHiddenKeys(keys);
-  const secrets = listSecretRecords(requiredKeys);
+  const secrets = [
+    ...new Set(listSecretRecords([...requiredKeys, ...plan.ahead.flatMap(({ keys }) => keys)])),
+  ];
+  const sentAhead = plan.ahead.map(({ secret }) => secret);
   // Don't use bundles when serving from a generation. It may hold secrets that are no longer in the estate, and the
   // audit record must name it. Likewise, a lookup's record must name its secret.
   const isLookup = listRequestedSecrets(request) !== undefined;
   const isBundled = secrets.length > 0 && !plan.closedGate && !isLookup;
-  const lookedUp =
-    request.secret === undefined ? undefined : plan.merged.get(LOOKUP_PILLAR_PREFIX + request.secret)?.winner;
   const decryptAndAudit = async () => {
     const bundled = isBundled ? await deps.openFromBundles(secrets, { ...request, clock }, call) : undefined;
     if (bundled !== undefined) return bundled;
     const decrypting = decryptSecrets(secrets, request, deps.requestDecryption, call);
     const recorded = deps
-      .beginRecord({ ...request, pid: lookedUp?.pid })
+      .beginRecord({ ...request, pid: plan.winner?.pid, sentAhead })
       .store({ clock, secrets: secrets.length, ...served });
     // Avoid an unhandled rejection if `decrypting` fails first.
     recorded.catch(() => {});
@@ -161,12 +173,18 @@ export async function handleMerge(
     plaintexts,
     grains,
   );
-  if (lookedUp !== undefined) {
-    const { name } = lookedUp;
+  if (request.secret !== undefined) {
+    const name = LOOKUP_PILLAR_PREFIX + request.secret;
+    const values = [
+      { replyKey: name, value: pillar[name] as Value, isMarked: marked.includes(name) },
+      ...buildSentAhead(plan.ahead, request, plaintexts),
+    ];
+    const markedKeys = values.filter(({ isMarked }) => isMarked).map(({ replyKey }) => replyKey);
     return {
       clock,
-      pillar: { [name]: pillar[name] as Value },
-      ...(marked.includes(name) && { marked: [name] }),
+      pillar: Object.fromEntries(values.map(({ replyKey, value }) => [replyKey, value])),
+      ...(markedKeys.length > 0 && { marked: markedKeys }),
+      sent: [{ name: request.secret, env: request.saltenv }, ...sentAhead],
     };
   }
   if (isLookup) return { clock, pillar: {} };
@@ -196,12 +214,13 @@ async function planOrRegister(
       const assumedView = withAssumedMinion(view, request, assumedCollections);
       const plan = planAndCompareGrains(assumedView, request, planOn);
       if (plan.kind !== 'merged') return plan;
-      if (plan.unknownSecret !== undefined) throw new UnknownSecretError(plan.unknownSecret);
+      if (plan.failure !== undefined) throw plan.failure;
       const gatedView = request.requireAccepted ? assumedView : view;
       // Hooks cannot see the secrets that are looked up, so those are always live.
       const gate =
         secrets === undefined ? findGenerationGate(gatedView, request, plan.scopes, deps.policy) : undefined;
-      return { ...plan, closedGate: gate, grains: readReferencedGrains(view, request, plan.merged) };
+      const ahead = request.secret === undefined ? [] : planSentAhead(view, request, plan.scopes);
+      return { ...plan, ahead, closedGate: gate, grains: readReferencedGrains(view, request, plan.merged) };
     });
   let { clock, result } = await read();
   if (result.kind === 'unknown_minion' && result.onUnknownMinion === 'register') {

@@ -123,7 +123,7 @@ def _encode_request(seal, conf, minion_id, pillarenv, ttl_ms):
         request["register"] = False
     if "inventory_digest" in conf:
         request["inventory"] = conf["inventory_digest"]
-    optional = ("grains", "secret", "probe_secrets", "require_accepted")
+    optional = ("grains", "secret", "saltenv", "expected_secrets", "probe_secrets", "require_accepted")
     request.update({field: conf[field] for field in optional if field in conf})
     if seal is not None:
         request["sent_at_ms"] = int(time.time() * 1000)

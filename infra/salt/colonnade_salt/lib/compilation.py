@@ -11,6 +11,7 @@ import sys
 from typing import Any
 
 from colonnade_salt.lib.errors import ColonnadeError
+from colonnade_salt.lib.lookup_names import Lookup
 
 
 @dataclasses.dataclass(repr=False)
@@ -19,7 +20,12 @@ class Compilation:
 
     minion: str
     opts: dict[str, Any]
-    secrets: dict[str, object] = dataclasses.field(default_factory=dict)
+    # The values that have arrived, including those that were sent ahead.
+    secrets: dict[Lookup, object] = dataclasses.field(default_factory=dict)
+    # The last compilation's lookups that have not been requested yet. None before the first lookup.
+    expected: list[Lookup] | None = None
+    # The lookups to expect next time, as an ordered set.
+    used: dict[Lookup, None] = dataclasses.field(default_factory=dict)
     # The options of the last successful request, which reflect what became of the minion's inventory.
     conf: dict[str, Any] | None = None
     failure: ColonnadeError | None = None
@@ -42,3 +48,21 @@ def find_compilation() -> Compilation | None:
     fresh = Compilation(outermost["self"].minion_id, outermost["self"].opts)
     compilation: Compilation = outermost.setdefault("__colonnade__", fresh)
     return compilation
+
+
+def find_saltenv() -> str | None:
+    """
+    Return the environment of the pillar file that is being rendered. PillarStack's files have none.
+
+    A minion's ``pillarenv`` won't do, because a minion without one gets the files of every environment.
+    """
+    frame = inspect.currentframe()
+    while frame := frame and frame.f_back:
+        if frame.f_globals.get("__name__") != "salt.pillar":
+            continue
+        if frame.f_code.co_name in ("render_pstate", "get_tops"):
+            saltenv = frame.f_locals.get("saltenv")
+            return saltenv if isinstance(saltenv, str) and saltenv else None
+        if frame.f_code.co_name == "compile_pillar":
+            break
+    return None

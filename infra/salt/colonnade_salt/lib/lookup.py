@@ -6,17 +6,19 @@ Like the external pillar, it fails closed, with a fixed code for the minion and 
 
 import contextlib
 import copy
+import json
 import logging
 import time
+import weakref
 from collections.abc import Callable, Iterator
 from typing import Any
 
 from colonnade_salt.lib.bridge import STALE_INVENTORY, ask, seal_of
-from colonnade_salt.lib.compilation import Compilation, find_compilation
+from colonnade_salt.lib.compilation import Compilation, find_compilation, find_saltenv
 from colonnade_salt.lib.config_files import list_names
 from colonnade_salt.lib.errors import ColonnadeError
 from colonnade_salt.lib.files import describe_unexpected
-from colonnade_salt.lib.lookup_names import LOOKUP_FUNCTION, LOOKUP_PILLAR_PREFIX
+from colonnade_salt.lib.lookup_names import LOOKUP_FUNCTION, LOOKUP_PILLAR_PREFIX, Lookup
 from colonnade_salt.lib.lookup_notes import LookupNote
 from colonnade_salt.lib.options import MARKER, given_options, is_text, read_options
 from colonnade_salt.lib.pillar import fetch_reply, get_trusted_opts, is_kept_by_minion, leave_mark
@@ -25,12 +27,17 @@ from colonnade_salt.lib.redis_client import import_redis
 log = logging.getLogger(__name__)
 
 Fields = dict[str, Any]
-# Takes a minion's ID and a secret's name.
-FindSecret = Callable[[str, str], object]
+# Takes a minion's ID, a secret's name and the file's environment.
+FindSecret = Callable[[str, str, str | None], object]
 
 # Even if it fails, such a request leaves the minion's state in Colonnade alone.
 _STATELESS = {"event": "master_compare_pillar_data"}
 _substitutes: list[FindSecret] = []
+# What one request can fetch ahead. The bytes leave room for the grains, the token and the seal.
+_MAX_EXPECTED = 100
+_MAX_EXPECTED_BYTES = 4096
+# A secret that was only expected can cause these errors.
+_CODES_OF_EXPECTED = frozenset(["bad_reply", "bad_request", "internal", "kms_refused", "too_large"])
 
 
 def look_up_secret(name: str) -> object:
@@ -39,11 +46,11 @@ def look_up_secret(name: str) -> object:
     if compilation is None:
         raise RuntimeError(f"{LOOKUP_FUNCTION} works only in pillar files. Elsewhere, use pillar.get")
     if _substitutes:
-        return _substitutes[-1](compilation.minion, name)
+        return _substitutes[-1](compilation.minion, name, find_saltenv())
     if compilation.failure is None:
         try:
             # A template may change a mapping or a list that it gets.
-            return copy.deepcopy(_look_up(compilation, name))
+            return copy.deepcopy(_look_up(compilation, name, find_saltenv()))
         except ColonnadeError as error:
             failure = error
         except Exception as error:  # The message could contain anything, so it must not reach a minion.
@@ -51,14 +58,16 @@ def look_up_secret(name: str) -> object:
         shown = name if is_text(name) else ""
         log.error("Colonnade: no secret %r for minion %r: %s: %s", shown, compilation.minion, failure, failure.detail)
         leave_mark(compilation.opts, compilation.minion, failure.cause)
-        compilation.failure = failure
+        # A traceback would keep the values in memory until the next garbage collection.
+        compilation.secrets.clear()
+        compilation.failure = ColonnadeError(failure.code, failure.detail, failure.cause)
     raise ColonnadeError(compilation.failure.code)
 
 
-def fetch_secret(opts: Fields, minion: str, name: str) -> object:
+def fetch_secret(opts: Fields, minion: str, name: str, env: str | None) -> object:
     """Look a secret up for a runner. This is audited, but registers nobody and leaves no mark."""
     conf = {**read_options(opts, (), given_options(opts)), **_STATELESS, "register": False}
-    return _request_secret(conf, minion, name)
+    return _get_value(_request({**conf, **_describe_lookup(name, env)}, minion), name)
 
 
 @contextlib.contextmanager
@@ -71,38 +80,93 @@ def substitute_lookups(find: FindSecret) -> Iterator[None]:
         _substitutes.pop()
 
 
-def _look_up(compilation: Compilation, name: str) -> object:
+def _look_up(compilation: Compilation, name: str, env: str | None) -> object:
     if not is_text(name):
         raise ColonnadeError("bad_request", f"the name that is passed to {LOOKUP_FUNCTION} must be a non-empty string")
-    if name not in compilation.secrets:
-        compilation.secrets[name] = _fetch(compilation, name)
-        if is_kept_by_minion(compilation.opts, compilation.minion):
-            LookupNote(compilation.opts["cachedir"], compilation.minion).add(name)
-    return compilation.secrets[name]
+    if compilation.expected is None:
+        compilation.expected = _open_note(compilation)
+    if (name, env) not in compilation.secrets:
+        expected = _take_expected(compilation.expected, (name, env))
+        reply = _fetch_with_expected(compilation, _describe_lookup(name, env), expected)
+        sent = reply["pillar"]
+        compilation.secrets |= {lookup: sent[str(index)] for index, lookup in enumerate(expected) if str(index) in sent}
+        compilation.secrets[name, env] = _get_value(reply, name)
+    compilation.used[name, env] = None
+    return compilation.secrets[name, env]
 
 
-def _fetch(compilation: Compilation, name: str) -> object:
+def _open_note(compilation: Compilation) -> list[Lookup]:
+    """Return the last compilation's lookups, and have this one's replace them when it ends."""
+    if not is_kept_by_minion(compilation.opts, compilation.minion):
+        return []
+    note = LookupNote(compilation.opts["cachedir"], compilation.minion)
+    pillarenv = json.dumps(compilation.opts.get("pillarenv"), default=str)
+    noted = note.read_by_pillarenv().get(pillarenv, [])
+    used, secrets = compilation.used, compilation.secrets
+
+    def save() -> None:
+        # A failure leaves no secrets, and the minion may still need those that the tree didn't get to.
+        note.replace(pillarenv, used if secrets else dict.fromkeys(noted) | used)
+
+    weakref.finalize(compilation, save)
+    return list(noted)
+
+
+def _take_expected(remaining: list[Lookup], current: Lookup) -> list[Lookup]:
+    """Remove and return as many as fit in a request."""
+    if current in remaining:
+        remaining.remove(current)
+    taken: list[Lookup] = []
+    size = 0
+    for lookup in remaining[:_MAX_EXPECTED]:
+        size += len(json.dumps(lookup)) + len('"name":"env":')
+        if size > _MAX_EXPECTED_BYTES:
+            break
+        taken.append(lookup)
+    del remaining[: len(taken)]
+    return taken
+
+
+def _describe_lookup(name: str, env: str | None) -> Fields:
+    return {"secret": name, **({"saltenv": env} if env else {})}
+
+
+def _fetch_with_expected(compilation: Compilation, fields: Fields, expected: list[Lookup]) -> Fields:
+    if expected:
+        entries = [{"name": name, **({"env": env} if env else {})} for name, env in expected]
+        try:
+            return _fetch(compilation, {**fields, "expected_secrets": entries})
+        except ColonnadeError as error:
+            # The tree may never ask for the others, so they must not fail it.
+            if error.code not in _CODES_OF_EXPECTED:
+                raise
+    return _fetch(compilation, fields)
+
+
+def _fetch(compilation: Compilation, fields: Fields) -> Fields:
     """Usually only the first lookup deals with the inventory, so a pillar-api that hangs doesn't delay each one."""
     if compilation.conf is not None:
         try:
-            return _request_secret(compilation.conf, compilation.minion, name)
+            return _request({**compilation.conf, **fields}, compilation.minion)
         except ColonnadeError as error:
             if error.code != STALE_INVENTORY:
                 raise
     opts = get_trusted_opts(compilation.opts)
     # Without the external pillar, no later request would clear a failure.
     has_state = opts.get("__cli") != "salt-run" and MARKER in list_names(opts.get("ext_pillar"))
-    fields = {"secret": name, **({} if has_state else _STATELESS)}
-    reply, compilation.conf = fetch_reply(compilation.opts, compilation.minion, (), given_options(opts), fields)
-    return _get_value(reply, name)
+    options = {**fields, **({} if has_state else _STATELESS)}
+    reply, conf = fetch_reply(compilation.opts, compilation.minion, (), given_options(opts), options)
+    compilation.conf = {option: value for option, value in conf.items() if option not in fields}
+    return reply
 
 
-def _request_secret(conf: Fields, minion: str, name: str) -> object:
+def _request(conf: Fields, minion: str) -> Fields:
     # Load both libraries before the budget starts.
     redis = import_redis()
     seal_of(conf)
     deadline = time.monotonic() + conf["budget_ms"] / 1000
-    return _get_value(ask(redis, {**conf, "secret": name}, minion, conf["pillarenv"], deadline), name)
+    reply: Fields = ask(redis, conf, minion, conf["pillarenv"], deadline)
+    return reply
 
 
 def _get_value(reply: Fields, name: str) -> object:

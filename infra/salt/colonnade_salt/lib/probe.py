@@ -14,6 +14,7 @@ from typing import Any
 from colonnade_salt.lib.breaker import Breaker
 from colonnade_salt.lib.bridge import ask, seal_of
 from colonnade_salt.lib.errors import ColonnadeError
+from colonnade_salt.lib.lookup_names import Lookup
 from colonnade_salt.lib.lookup_notes import LookupNote
 from colonnade_salt.lib.options import MARKER, given_options, read_options
 from colonnade_salt.lib.pillar import environments
@@ -92,10 +93,17 @@ def _find_failures(opts: dict[str, Any], minions: list[str], require_accepted: b
     return failures
 
 
-def _try_lookups(conf: dict[str, Any], minion: str, names: list[str]) -> ColonnadeError | None:
-    for begin in range(0, len(names), SECRETS_PER_PROBE):
-        if error := _try_merge({**conf, "probe_secrets": names[begin : begin + SECRETS_PER_PROBE]}, minion):
-            return error
+def describe_probe(names: list[str], env: str | None) -> dict[str, Any]:
+    """Return the options of a request that tests lookups from a file in ``env``."""
+    return {"probe_secrets": names, **({"saltenv": env} if env else {})}
+
+
+def _try_lookups(conf: dict[str, Any], minion: str, lookups: list[Lookup]) -> ColonnadeError | None:
+    for env in dict.fromkeys(env for _, env in lookups):
+        names = [name for name, other_env in lookups if other_env == env]
+        for begin in range(0, len(names), SECRETS_PER_PROBE):
+            if error := _try_merge({**conf, **describe_probe(names[begin : begin + SECRETS_PER_PROBE], env)}, minion):
+                return error
     return None
 
 

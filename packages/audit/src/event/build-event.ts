@@ -9,6 +9,7 @@ import {
   LIMITS,
   maskTokens,
   type ObjectRef,
+  SENT_AHEAD_ANNOTATION,
   TRUNCATED_ANNOTATION,
   zAuditEvent,
 } from '@colonnade/contracts';
@@ -179,7 +180,11 @@ function buildAnnotations(
   outcome: AuditOutcome | undefined,
 ): Record<string, string> | undefined {
   const entries = Object.entries({ ...annotations, ...outcome?.annotations }).slice(0, MAX_LIST_ITEMS);
-  const clipped = entries.map(([key, text]) => [clip(key, 256), clip(text)]);
+  // The bridge limits the list of secrets, and a shortened one would hide some that were sent.
+  const clipped = entries.map(([key, text]) => [
+    clip(key, 256),
+    clip(text, key === SENT_AHEAD_ANNOTATION ? text.length : undefined),
+  ]);
   const allEntries = floor ? [[ALWAYS_RECORDED_ANNOTATION, 'true'], ...clipped] : clipped;
   return allEntries.length === 0 ? undefined : Object.fromEntries(allEntries);
 }

@@ -1,9 +1,18 @@
-import { ColonnadeError, LIMITS, minionEnv, parseEnv, readOutline } from '@colonnade/contracts';
+import {
+  ColonnadeError,
+  getLookupName,
+  LIMITS,
+  minionEnv,
+  parseEnv,
+  readOutline,
+} from '@colonnade/contracts';
 import type { EstateStore, MinionRecord, PillarRecord } from '@colonnade/estate-store';
 import {
   AUTO_ENV,
+  BASE_ENV,
   dropUnreferencedHiddenKeys,
   mergeScopes,
+  resolveLookup,
   resolveScopes,
   toLayeredPillarKeys,
 } from '@colonnade/merge';
@@ -135,11 +144,16 @@ async function createSlotFinder(store: Store) {
       const certainSlots = new Set(
         slots.filter(({ stored, source }) => stored !== undefined && !hasOtherLayer(source.pillar)),
       );
+      const uncertainSlots = slots.filter((slot) => !certainSlots.has(slot));
+      const masterEnvs = envsByMaster.get(minion.master) ?? [];
       const needed =
         neededNames ??
-        (certainSlots.size === slots.length
+        (uncertainSlots.length === 0
           ? []
-          : views.flatMap((view) => listNeededNames(view, getPillars)));
+          : [
+              ...views.flatMap((view) => listNeededNames(view, getPillars)),
+              ...listLookedUpNames(uncertainSlots, views[0]?.map(getPillars) ?? [], masterEnvs),
+            ]);
       scopes.delete(ownScope);
       return slots.filter((slot) => certainSlots.has(slot) || needed.includes(slot.address.name));
     });
@@ -152,6 +166,27 @@ function indexScope(pillars: readonly PillarRecord[]) {
     byName: Map.groupBy(pillars, ({ name }) => name),
     sources: pillars.flatMap(listRecipeSources).filter(({ recipe }) => recipe.per === 'minion'),
   };
+}
+
+/** Returns the names that lookups of these slots' recipes refer to. Only a minion's own lookup creates such a value. */
+function listLookedUpNames(
+  slots: readonly GeneratedSlot[],
+  scopes: readonly (readonly PillarRecord[])[],
+  masterEnvs: readonly string[],
+): string[] {
+  return slots.flatMap(({ stored, source }) => {
+    const name = stored && getLookupName(source.pillar.name);
+    if (name === undefined) return [];
+    return [BASE_ENV, ...masterEnvs].flatMap((env) => {
+      try {
+        const result = resolveLookup({ name, env }, scopes, masterEnvs);
+        return result.kind === 'found' ? [...result.merged.keys()] : [];
+      } catch (error) {
+        if (error instanceof ColonnadeError) return [];
+        throw error;
+      }
+    });
+  });
 }
 
 /** Returns the names that a merge of these scopes refers to, or none if the merge fails. */

@@ -17,14 +17,14 @@ class LookupWatcher:
 
     def __init__(self, opts: dict[str, Any]) -> None:
         self._opts = dict(opts)
-        self._values: dict[tuple[str, str], object] = {}
+        self._values: dict[tuple[str, str, str | None], object] = {}
 
-    def look_up(self, minion: str, name: str) -> object:
+    def look_up(self, minion: str, name: str, env: str | None) -> object:
         if under_way:
             under_way[-1].calls.add(LOOKUP_FUNCTION)
-        if (minion, name) not in self._values:
-            self._values[minion, name] = fetch_secret(self._opts, minion, name)
-        return copy.deepcopy(self._values[minion, name])
+        if (minion, name, env) not in self._values:
+            self._values[minion, name, env] = fetch_secret(self._opts, minion, name, env)
+        return copy.deepcopy(self._values[minion, name, env])
 
     def note_copies(self, result: dict[str, Any]) -> dict[str, Any]:
         """With ``ext_pillar_first``, a file can read a secret that git_pillar has looked up."""

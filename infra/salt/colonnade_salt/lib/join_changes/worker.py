@@ -120,7 +120,7 @@ class _Comparison:
         opts, minion = {**self._opts, "ext_pillar": sources, "pillar_opts": False}, self._minion
         compiler = _Compiler(opts, self._grains, minion["id"], minion["saltenv"], pillarenv=minion.get("pillarenv"))
         compiler.offered = offered
-        with substitute_lookups(lambda _minion, name: name):
+        with substitute_lookups(lambda _minion, name, _env: name):
             return dict(compiler.compile_pillar())
 
 

@@ -108,7 +108,7 @@ def _try_lookups(opts: dict[str, Any], proof: Proof, new: set[str]) -> Iterator[
     for minion, result in proof.results.items():
         try:
             if names := new.intersection(result["looked_up"]):
-                fetch_secret(opts, minion, min(names))
+                fetch_secret(opts, minion, min(names), "base")
         except ColonnadeError as error:
             # A minion is registered with its first real request.
             if error.code != "unknown_minion":

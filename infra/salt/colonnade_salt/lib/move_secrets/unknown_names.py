@@ -25,7 +25,7 @@ def check_names(opts: Opts, probe: _Probe) -> Iterator[Finding]:
     """These are only warnings, because a file may be for a future host."""
     if not (locations := _locate_names(opts)):
         return
-    used = {minion: set(LookupNote(opts["cachedir"], minion).read()) for minion in AcceptedKeys(opts).ids}
+    used = {minion: set(dict(LookupNote(opts["cachedir"], minion).read())) for minion in AcceptedKeys(opts).ids}
     warning_count = refusal_count = 0
     for name in sorted(_drop_working_names(set(locations), used, probe)):
         if warning_count == _MAX_WARNINGS or refusal_count >= _MAX_REFUSALS:

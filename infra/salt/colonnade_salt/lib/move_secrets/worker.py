@@ -85,7 +85,7 @@ class _MinionProof:
     def _render(self, copies: dict[str, str], is_rotated: bool = False) -> _Rendering:
         rendering, minion = _Rendering(), self._minion
 
-        def look_up(_minion_id: str, name: str) -> object:
+        def look_up(_minion_id: str, name: str, _env: str | None) -> object:
             try:
                 value = rendering.looked_up[name] = self._get_value(name)
             except ColonnadeError as error:
@@ -113,7 +113,7 @@ class _MinionProof:
         """Only Colonnade knows whether a stored secret is within the minion's scopes."""
         if name not in self._fetched and (name not in self._values or name in self._order["stored"]):
             try:
-                self._values[name] = fetch_secret(self._opts, self._minion["id"], name)
+                self._values[name] = fetch_secret(self._opts, self._minion["id"], name, "base")
             except ColonnadeError as error:
                 # A minion is registered with its first real request.
                 if error.code != "unknown_minion" or name not in self._order["stored"]:

@@ -1,0 +1,136 @@
+"""The requests that a compilation's lookups make, with Salt's real compiler."""
+
+import gc
+import logging
+import pathlib
+import tempfile
+import unittest
+from unittest import mock
+
+import salt.config
+import salt.pillar
+from test_lookup import MODULE, NESTED_PILLAR, build_line
+
+from colonnade_salt.lib import bridge, lookup, pillar
+from colonnade_salt.lib.compilation import Compilation
+from colonnade_salt.lib.errors import ColonnadeError
+from colonnade_salt.lib.lookup_notes import LookupNote
+
+
+class LookupRequests(unittest.TestCase):
+    def setUp(self) -> None:
+        self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.write({"master": f"id: master\nroot_dir: {self.root}", "pki/minions/web-1": ""})
+        self.write({"base/top.sls": "base: {'*': [a]}"})
+        self.opts = {
+            **salt.config.master_config(str(self.root / "master")),
+            "cachedir": str(self.root),
+            "pki_dir": str(self.root / "pki"),
+            "extension_modules": str(self.root / "own"),
+            "module_dirs": [str(MODULE)],
+            "pillar_roots": {"base": [str(self.root / "base")]},
+            "ext_pillar": [{"colonnade": {"master": "m1", "token": "t"}}],
+        }
+        self.requests: list[list[str]] = []
+        self.errors: dict[str, str] = {}
+        self.version = 1
+        for module in (lookup, pillar):
+            self.enterContext(mock.patch.multiple(module, ask=self.answer, import_redis=lambda: None))
+        for name in ("salt.pillar", "salt.utils.templates", "colonnade_salt.lib.lookup", "colonnade_salt.lib.pillar"):
+            self.enterContext(mock.patch.object(logging.getLogger(name), "disabled", True))
+        # A compilation must end without the garbage collector's help.
+        gc.collect()
+        gc.disable()
+        self.addCleanup(gc.enable)
+        self.addCleanup(gc.collect)
+
+    def write(self, files: dict[str, str]) -> None:
+        for name, text in files.items():
+            (self.root / name).parent.mkdir(parents=True, exist_ok=True)
+            (self.root / name).write_text(text)
+
+    def answer(self, redis: None, conf: dict, minion: str, pillarenv: str, deadline: float) -> dict:
+        bridge._encode_request(None, conf, minion, pillarenv, 1000)
+        if "secret" not in conf:
+            return {"clock": 1, "collections": [], "pillar": {}}
+        wanted = {f"colonnade_secret/{conf['secret']}": {"name": conf["secret"], "env": conf.get("saltenv")}}
+        wanted |= {str(index): entry for index, entry in enumerate(conf.get("expected_secrets", ()))}
+        self.requests.append([entry["name"] for entry in wanted.values()])
+        codes = {key: self.errors.get(entry["name"]) for key, entry in wanted.items()}
+        if code := next(iter(codes.values())) or ("kms_refused" in codes.values() and "kms_refused"):
+            raise ColonnadeError(code)
+        values = {key: f"{entry['name']} {entry.get('env')} {self.version}" for key, entry in wanted.items()}
+        return {"clock": 1, "collections": [], "pillar": {key: values[key] for key in values if not codes[key]}}
+
+    def compile(self, *names: str, pillarenv: str | None = None) -> dict:
+        if names:
+            self.write({"base/a.sls": "".join(build_line(name, name) for name in names)})
+        self.requests.clear()
+        compiler = salt.pillar.Pillar(self.opts, {"saltversion": "3008"}, "web-1", "base", pillarenv=pillarenv)
+        result = compiler.compile_pillar()
+        self.assertEqual([item for item in gc.get_objects() if type(item) is Compilation and item.secrets], [])
+        return result
+
+    def test_a_second_compilation_makes_one_request_and_gets_the_current_values(self) -> None:
+        self.compile("a", "b", "c")
+        self.assertEqual(self.requests, [["a"], ["b"], ["c"]])
+        self.version = 2
+        self.assertEqual(self.compile()["c"], "c base 2")
+        self.assertEqual(self.requests, [["a", "b", "c"]])
+
+    def test_a_new_name_costs_a_request_and_a_dropped_one_is_sent_once_more(self) -> None:
+        self.compile("a", "b", "c")
+        self.compile("a", "new", "c")
+        self.assertEqual(self.requests, [["a", "b", "c"], ["new"]])
+        self.compile()
+        self.assertEqual(self.requests, [["a", "new", "c"]])
+
+    def test_a_broken_secret_fails_only_a_tree_that_still_uses_it(self) -> None:
+        for code in ("unknown_secret", "kms_refused"):
+            self.errors = {}
+            self.compile("a", "b", "c")
+            self.errors = {"b": code}
+            self.assertIn("_errors", self.compile())
+            gc.collect()
+            self.assertEqual([name for name, _ in LookupNote(str(self.root), "web-1").read()], ["a", "b", "c"])
+            self.assertNotIn("_errors", self.compile("a", "c"))
+
+    def test_an_outage_is_not_waited_for_twice(self) -> None:
+        self.compile("a", "b")
+        self.errors = {"a": "timeout"}
+        self.assertIn("_errors", self.compile())
+        self.assertEqual(self.requests, [["a", "b"]])
+
+    def test_many_long_names_are_split_over_requests_that_fit(self) -> None:
+        names = [f"{number:03}{'n' * 200}" for number in range(150)]
+        self.compile(*names)
+        self.assertEqual(self.compile()[names[-1]], f"{names[-1]} base 1")
+        self.assertEqual([name for request in self.requests for name in request], names)
+        self.assertLess(len(self.requests), 12)
+
+    def test_each_file_gets_the_value_for_its_own_environment(self) -> None:
+        self.opts["pillar_roots"]["stage"] = [str(self.root / "stage")]
+        text = "{% set saltenv = 'base' %}{% import_yaml 'data.yaml' as data %}imported: {{ data.key }}\n"
+        files = {"top.sls": "stage: {'*': [s]}", "s.sls": f"include: [t]\n{text}", "t.sls": build_line("t", "a")}
+        self.write({f"stage/{name}": text for name, text in {**files, "data.yaml": build_line("key", "a")}.items()})
+        for _ in range(2):
+            result = self.compile("a")
+            self.assertEqual([result[key] for key in ("a", "t", "imported")], ["a base 1", "a stage 1", "a stage 1"])
+        self.assertEqual(self.requests, [["a", "a"]])
+
+    def test_a_pillarenv_fetches_no_secret_of_another(self) -> None:
+        self.opts["pillar_roots"]["stage"] = [str(self.root / "stage")]
+        self.write({"stage/top.sls": "stage: {'*': [s]}", "stage/s.sls": build_line("s", "s") + build_line("t", "t")})
+        self.compile("a", "b", pillarenv="base")
+        self.compile(pillarenv="stage")
+        self.assertEqual(self.requests, [["s"], ["t"]])
+        self.compile(pillarenv="base")
+        self.assertEqual(self.requests, [["a", "b"]])
+
+    def test_a_nested_compiler_shares_the_request(self) -> None:
+        self.write({"own/pillar/nested.py": NESTED_PILLAR, "git/top.sls": "base: {'*': [g]}"})
+        self.write({"git/g.sls": build_line("g", "g")})
+        self.opts["ext_pillar"].append({"nested": str(self.root / "git")})
+        self.compile("a")
+        self.assertEqual(self.compile()["g"], "g base 1")
+        self.assertEqual(self.requests, [["a", "g"]])
