@@ -90,6 +90,8 @@ export const LIMITS = {
   httpBodyBytes: 512 * 1024,
   /** Minions whose last request one merger has not yet reported to pillar-api. Further ones are counted as dropped. */
   unsentOutcomes: 100_000,
+  /** Lookups in one minion's record of use. A minion that reaches this counts as using every secret in its scopes. */
+  usedLookups: 1000,
   /** Rows in one page of a list. */
   pageRows: 500,
   /** Recipes with `per: minion` that a change may give one minion. */

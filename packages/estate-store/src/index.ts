@@ -34,6 +34,7 @@ export type { Mutation } from './mutations/mutations.ts';
 export type { DeferredSecretMove, DeferredSecretStep, DeferredUnseal } from './mutations/pillars.ts';
 export type { ProtectionDraft } from './mutations/protections.ts';
 export type { MinionEvidence } from './mutations/record-minion-evidence.ts';
+export { voidSecretUses } from './mutations/record-secret-uses.ts';
 export { requireAllFields } from './mutations/require-all-fields.ts';
 export type { RepositoryDraft } from './mutations/reviews.ts';
 export type { SchemaDraft } from './mutations/schemas.ts';
@@ -64,6 +65,7 @@ export {
 export type { RecordState, RecordsWithHistory } from './records/record-history.ts';
 export type * from './records/records.ts';
 export type { MasterReportRow, RefusedMinion } from './records/reports.ts';
+export { type SecretUse, usesEverything } from './records/secret-uses.ts';
 export { checkTreePosition } from './rules/collection-tree.ts';
 export { checkNoDependents } from './rules/expect.ts';
 export { digestInventory } from './rules/inventory-digest.ts';
@@ -81,6 +83,7 @@ export {
   type ProtectionClearance,
   type ProtectionExemption,
 } from './rules/protection.ts';
+export { toLookupKey } from './rules/secret-use.ts';
 export { listApprovalExemptUsers } from './rules/trust.ts';
 export { CLAIM_ALL, LINK_CLAIM_PREFIX, type WriteBasis } from './rules/write-conflict-claims.ts';
 export { openSqliteSource } from './sqlite/archive.ts';

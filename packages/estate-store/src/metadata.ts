@@ -9,6 +9,7 @@ export type MetadataName =
   | 'veto-hook'
   | 'secrets-ranked-since'
   | 'last-date'
+  | 'secret-use-epoch'
   | `${typeof EXPECTED_SERVICE_PREFIX}${string}`;
 
 export interface MetadataStore {

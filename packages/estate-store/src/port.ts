@@ -10,6 +10,7 @@ import type { HistoryStore } from './port-history.ts';
 import type { KeyRotationStore } from './port-keys.ts';
 import type { MinionStateReads } from './reads/minion-states.ts';
 import type { RecordReads } from './reads/records.ts';
+import type { SecretUseReads } from './reads/secret-uses.ts';
 import type { ChangeKey, Clock, OutboxRow, StoredLease } from './records/bookkeeping.ts';
 import type { PillarRecord } from './records/pillars.ts';
 import type {
@@ -79,6 +80,8 @@ export interface EstateReader extends AsyncDisposable {
   /** Lists all masters. The mergers read one Redis stream for each. */
   listMasters(): Promise<readonly MasterRecord[]>;
   getMinionStates: MinionStateReads['getMinionStates'];
+  /** Fails on a store that has not been migrated. */
+  getSecretUses: SecretUseReads['getSecretUses'];
   /** Rejects with `unavailable` when the store cannot answer. */
   ping(): Promise<void>;
 }
@@ -95,6 +98,7 @@ export interface EstateStore
   extends EstateReader,
     RecordReads,
     MinionStateReads,
+    SecretUseReads,
     BulkStore,
     HistoryStore,
     MetadataStore,

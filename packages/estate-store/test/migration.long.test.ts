@@ -102,7 +102,7 @@ async function createOldEstate<L extends EstateLocation>(location: L, hasReviews
 function fillOldFile(file: string, schema: number): void {
   using db = new DatabaseSync(file);
   db.exec(
-    `DROP TABLE metadata; ALTER TABLE outbox DROP COLUMN trace; UPDATE meta SET schema_version = ${schema}`,
+    `DROP TABLE metadata; DROP TABLE secret_uses; ALTER TABLE outbox DROP COLUMN trace; UPDATE meta SET schema_version = ${schema}`,
   );
   db.exec('ALTER TABLE repositories DROP COLUMN hidden_pids');
   db.prepare("INSERT INTO notes VALUES ('installation', ?, 0)").run(MARK);

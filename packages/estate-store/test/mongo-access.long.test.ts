@@ -119,6 +119,7 @@ describe('access to the database', { skip: await skipWithoutMongod() }, () => {
     await reader.snapshot({ ...query, inventories: ['m1/web-1'] });
     await reader.listMasters();
     await reader.getMinionStates('any', [{ master: 'm1', id: 'web-1' }]);
+    await reader.getSecretUses([{ master: 'm1', id: 'web-1' }]);
     await reader.ping();
     assert.match(
       await captureRefusal(openMongoStore(getUserOptions('merger'))),

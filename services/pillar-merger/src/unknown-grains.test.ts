@@ -62,7 +62,9 @@ async function openEstate(t: TestContext, { isMigrated }: { isMigrated: boolean 
   if (!isMigrated) {
     using db = new DatabaseSync(path);
     db.exec('ALTER TABLE repositories DROP COLUMN hidden_pids');
-    db.exec('DROP TABLE metadata; ALTER TABLE outbox DROP COLUMN trace; UPDATE meta SET schema_version = 10');
+    db.exec(
+      'DROP TABLE metadata; DROP TABLE secret_uses; ALTER TABLE outbox DROP COLUMN trace; UPDATE meta SET schema_version = 10',
+    );
   }
   const reader = resources.use(await openEstateReader(location));
   const estate = createEstateCache({ reader, mode: 'on', maxBytes: 2 ** 20, readTimeoutMs: 60_000 });

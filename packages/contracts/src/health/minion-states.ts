@@ -3,6 +3,7 @@ import { zMasterStatus, zStatusReply } from '../bridge/status.ts';
 import { encodePlainJson, int } from '../bus/codec.ts';
 import { buildSubject, defineEndpoint } from '../bus/endpoints.ts';
 import { LIMITS } from '../limits.ts';
+import { zSecretUseReport } from '../pillars/secret-use.ts';
 
 /** Whether a minion has its current pillar. The first state that matches applies. */
 export const MINION_STATES = ['failed', 'rejected', 'unknown', 'behind', 'current'] as const;
@@ -42,6 +43,8 @@ export const estateRecordRequestOutcomes = defineEndpoint({
   request: z.object({
     outcomes: z.array(zMinionRequestOutcome).max(LIMITS.pageRows),
     served: z.array(z.object({ master: z.string(), at_ms: int() })),
+    /** Sent by themselves. */
+    uses: z.array(zSecretUseReport).max(LIMITS.pageRows).optional(),
     /** A master's own report, which is sent by itself. Without one, the response is empty. */
     status: zMasterStatus.optional(),
   }),

@@ -108,6 +108,11 @@ export const MIGRATIONS: Readonly<Record<number, (db: Db) => Promise<void>>> = {
   12: moveHiddenData,
   13: addAbsentGrains,
   14: noteRankClock,
+  15: async (db) => {
+    await ensureCollection(db, 'secret_uses');
+    for (const keys of [INDEX.useEpoch, INDEX.useNames, INDEX.useUnchecked])
+      await ensureIndex(db, { table: 'secret_uses', keys });
+  },
 };
 
 /** The schema that this release reads and writes. */

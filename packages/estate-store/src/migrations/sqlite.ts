@@ -288,6 +288,23 @@ export const MIGRATIONS: Readonly<Record<number, string | ((db: Db) => void)>> =
   18: `INSERT INTO metadata SELECT '${RANKED_SINCE_KEY}', CAST(tick AS TEXT) FROM meta`,
   // hidden_pids: a JSON list.
   19: 'ALTER TABLE repositories ADD COLUMN hidden_pids TEXT',
+  // names and lookups: JSON lists.
+  20: `
+  CREATE TABLE secret_uses (
+    master TEXT NOT NULL,
+    id TEXT NOT NULL,
+    epoch TEXT,
+    names TEXT NOT NULL,
+    day TEXT NOT NULL,
+    base_digest TEXT,
+    previous_digest TEXT,
+    unchecked_at_ms INTEGER,
+    lookups TEXT NOT NULL,
+    PRIMARY KEY (master, id)
+  ) STRICT;
+  CREATE INDEX secret_users ON secret_uses (epoch, master, id, names);
+  CREATE INDEX unchecked_uses ON secret_uses (master, id) WHERE unchecked_at_ms IS NOT NULL;
+  `,
 };
 
 /** The schema that this release reads and writes. */

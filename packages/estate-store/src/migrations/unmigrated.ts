@@ -13,7 +13,7 @@ import { listMissingParts } from './sqlite-14.ts';
 export const UNMIGRATED_SCHEMA = { sqlite: 10, mongodb: 7 } as const;
 const REVIEWS_OFFSET = 2;
 /** The later SQLite migrations that change the shape of tables, and move no data. */
-const SQLITE_SHAPE_MIGRATIONS = [14, 15, 19];
+const SQLITE_SHAPE_MIGRATIONS = [14, 15, 19, 20];
 
 type StoreKind = keyof typeof UNMIGRATED_SCHEMA;
 
@@ -43,7 +43,7 @@ export function addTodaysTables(db: Db): void {
 
 /** Turns a new file that has been filled with unmigrated rows into one that 0.7.0 could have written. */
 export function removeTodaysTables(db: Db, format: UnmigratedFormat): void {
-  db.exec('DROP TABLE metadata; ALTER TABLE outbox DROP COLUMN trace');
+  db.exec('DROP TABLE metadata; DROP TABLE secret_uses; ALTER TABLE outbox DROP COLUMN trace');
   db.exec('ALTER TABLE repositories DROP COLUMN hidden_pids');
   db.run('UPDATE meta SET schema_version = ?', toUnmigratedSchema('sqlite', format));
 }

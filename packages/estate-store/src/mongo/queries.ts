@@ -49,6 +49,7 @@ const INDEXES: { readonly [T in Table]?: Readonly<Record<string, IndexKeys>> } =
     state: INDEX.minionState,
     rekeyedAtMs: INDEX.minionRekeyed,
   },
+  secret_uses: { epoch: INDEX.useEpoch, names: INDEX.useNames, uncheckedAtMs: INDEX.useUnchecked },
   tasks: { templateId: INDEX.taskTemplate, state: INDEX.taskState },
   proposals: { state: INDEX.proposalState },
   pillars: {

@@ -43,6 +43,7 @@ const MERGER_ACTIONS: Actions = {
   meta: READ_ACTIONS,
   tasks: READ_ACTIONS,
   minion_states: READ_ACTIONS,
+  secret_uses: READ_ACTIONS,
 };
 
 /** The minimum privileges for `openMongoStore` (pillar-api), which also creates collections and indexes. */

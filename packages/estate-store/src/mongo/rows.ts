@@ -144,6 +144,13 @@ export function createRowStore(tables: Tables, queryOptions: object) {
         .toArray();
       return documents.map(({ _id }) => String(_id));
     },
+    async findSecretUseKeys(query) {
+      const options = { ...queryOptions, hint: chooseIndex('secret_uses', query), projection: { _id: 1 } };
+      const documents = await getCollection('secret_uses')
+        .find(buildFilter('secret_uses', query), options)
+        .toArray();
+      return documents.map(({ _id }) => String(_id));
+    },
     async count(table, where, max) {
       const options = {
         ...queryOptions,

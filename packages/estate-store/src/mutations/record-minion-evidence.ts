@@ -14,21 +14,23 @@ import { toMinionKey } from '../rules/page.ts';
 import { type CredentialUsageUpdate, recordCredentialUsage } from './record-credential-usage.ts';
 import { type MasterStatusUpdate, recordMasterStatus } from './record-master-status.ts';
 import { recordRefusedMinions } from './record-refused-minions.ts';
+import { recordSecretUses, type SecretUseEvidence } from './record-secret-uses.ts';
 
 /** Evidence about minions. An unregistered master is ignored, and of an unregistered minion only a failure is kept. */
-export type MinionEvidence = MasterStatusUpdate & {
-  /** The estate's current clock. */
-  clock: Clock;
-  nowMs: number;
-  outcomes?: readonly MinionRequestOutcome[];
-  /** Masters that were seen. `servedAtMs` is when one last got a pillar. */
-  masters?: readonly { id: string; servedAtMs?: number }[];
-  credentials?: readonly CredentialUsageUpdate[];
-  /** See `estateRecordGenerationVerdicts`. */
-  generation?: { id: string; verdicts: readonly MinionGenerationVerdict[]; end?: { follows?: string } };
-  /** Minions whose rows are removed if they are no longer registered. */
-  doubted?: readonly { master: string; id: string }[];
-};
+export type MinionEvidence = MasterStatusUpdate &
+  SecretUseEvidence & {
+    /** The estate's current clock. */
+    clock: Clock;
+    nowMs: number;
+    outcomes?: readonly MinionRequestOutcome[];
+    /** Masters that were seen. `servedAtMs` is when one last got a pillar. */
+    masters?: readonly { id: string; servedAtMs?: number }[];
+    credentials?: readonly CredentialUsageUpdate[];
+    /** See `estateRecordGenerationVerdicts`. */
+    generation?: { id: string; verdicts: readonly MinionGenerationVerdict[]; end?: { follows?: string } };
+    /** Minions whose rows are removed if they are no longer registered. */
+    doubted?: readonly { master: string; id: string }[];
+  };
 
 /** Stores evidence in the caller's transaction, with the same few queries for any number of minions. */
 export async function recordMinionEvidence(rows: RowStore, evidence: MinionEvidence): Promise<void> {
@@ -37,6 +39,7 @@ export async function recordMinionEvidence(rows: RowStore, evidence: MinionEvide
   await recordMasterStatus(rows, evidence);
   await recordGenerationEnd(rows, evidence);
   await recordCredentialUsage(rows, evidence);
+  await recordSecretUses(rows, evidence);
 }
 
 async function recordStates(rows: RowStore, evidence: MinionEvidence): Promise<void> {

@@ -21,11 +21,13 @@ import { listNewestChanges } from './newest-changes.ts';
 import { findMoves, readReasons, readStates } from './record-history.ts';
 import { createRecordReads, type ReadRunner, type RecordReads, readPage } from './records.ts';
 import { findScopeChange, listScopePids, readScopePage } from './scope-history.ts';
+import { createSecretUseReads, type SecretUseReads } from './secret-uses.ts';
 
 /** The reads that are implemented the same way on every database. */
 type Reads = RecordReads &
   Omit<BatchLookups, 'listCollections'> &
   MinionStateReads &
+  SecretUseReads &
   Pick<
     EstateStore,
     | ('getPillar' | 'findPillar' | 'listPillars' | 'searchPillars' | 'listVersions' | 'getVersion')
@@ -47,6 +49,7 @@ export function createReads(
     ...createRecordReads(read),
     ...createBatchLookups(read),
     ...createMinionStateReads(read),
+    ...createSecretUseReads(read),
     getPillar: (pid) => read((rows) => rows.get('pillars', pid)),
     findPillar: (tgtType, tgtId, name, pillarenv) =>
       read(async (rows) => (await rows.find('pillars', { where: { tgtType, tgtId, name, pillarenv } }))[0]),

@@ -18,6 +18,7 @@ import type { OutboxRow, PreviousStateRow, SavedResponse, StoredLease, TickNoteR
 import type { MinionStateRow } from './minion-states.ts';
 import type { PillarRecord, PillarVersion, VersionMetadata } from './pillars.ts';
 import type { EvidenceReportRow } from './reports.ts';
+import type { SecretUseRow } from './secret-uses.ts';
 
 /**
  * The single definition of what an estate stores: first the records, then how each field is stored. Columns, documents,
@@ -199,6 +200,7 @@ export type RecordByTable = {
   notes: TickNoteRow;
   minion_states: MinionStateRow;
   reports: EvidenceReportRow;
+  secret_uses: SecretUseRow;
 };
 
 /** Everything that makes up an estate, apart from its clock. */
@@ -411,6 +413,17 @@ const TABLES = {
     expiresAtMs: 'time??',
     usedAtMs: 'time??',
   },
+  secret_uses: {
+    master: 'text',
+    id: 'text',
+    epoch: 'text??',
+    names: 'list',
+    day: 'text',
+    baseDigest: 'text??',
+    previousDigest: 'text??',
+    uncheckedAtMs: 'time??',
+    lookups: 'plain',
+  },
   marks: {
     ...locationFields,
     isSecret: 'flag',
@@ -435,6 +448,7 @@ const KEY_FIELDS: { readonly [T in Table]?: readonly string[] } = {
   minions: ['master', 'id'],
   inventories: ['master', 'id'],
   minion_states: ['master', 'id'],
+  secret_uses: ['master', 'id'],
   pillars: ['pid'],
   versions: ['pid', 'tick'],
   marks: ['pid', 'tick'],

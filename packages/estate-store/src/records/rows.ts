@@ -46,11 +46,16 @@ export type RowStore = VersionQueries & {
   has(table: Table, where: Where): Awaitable<boolean>;
   hasMinion(query: MembershipQuery): Awaitable<boolean>;
   findMinionKeys(selector: MinionSelector): Awaitable<string[]>;
+  /** Returns the keys of the records of use that have this epoch, or any of these names. */
+  findSecretUseKeys(query: { epoch: string } | { names: readonly string[] }): Awaitable<string[]>;
   /** Stops counting at `max`. Without one, MongoDB spends less time on each row. */
   count(table: Table, where: Where, max?: number): Awaitable<number>;
   /** Inserts or replaces a whole record. */
   put<T extends RecordTable | 'answers'>(table: T, record: PackedRow<RowByTable[T]>): Awaitable<void>;
-  putAll<T extends 'minion_states' | 'reports'>(table: T, records: readonly RowByTable[T][]): Awaitable<void>;
+  putAll<T extends 'minion_states' | 'reports' | 'secret_uses'>(
+    table: T,
+    records: readonly RowByTable[T][],
+  ): Awaitable<void>;
   /** Updates some fields of a record, if it exists and matches `where`. */
   set<T extends RecordTable>(
     table: T,

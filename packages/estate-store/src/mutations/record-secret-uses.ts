@@ -1,0 +1,41 @@
+import { randomUUID } from 'node:crypto';
+import type { SecretUseReport } from '@colonnade/contracts';
+import type { MetadataStore } from '../metadata.ts';
+import { readSecretUseEpoch } from '../reads/secret-uses.ts';
+import type { Clock } from '../records/bookkeeping.ts';
+import type { RowStore } from '../records/rows.ts';
+import { SECRET_USE_EPOCH_KEY, type SecretUseRow } from '../records/secret-uses.ts';
+import { toMinionKey } from '../rules/page.ts';
+import { applySecretUseReport } from '../rules/secret-use.ts';
+
+export type SecretUseEvidence = {
+  uses?: readonly SecretUseReport[];
+  /** The records that hook-runner has heard of. One that has changed since stays unchecked. */
+  checkedUses?: readonly Pick<SecretUseRow, 'master' | 'id' | 'uncheckedAtMs'>[];
+};
+
+/** Makes every minion count as using everything until it compiles again, because a report may have been lost. */
+export const voidSecretUses = (store: Pick<MetadataStore, 'writeMetadata'>): Promise<void> =>
+  store.writeMetadata(SECRET_USE_EPOCH_KEY, randomUUID());
+
+export async function recordSecretUses(
+  rows: RowStore,
+  { clock, nowMs, uses = [], checkedUses = [] }: SecretUseEvidence & { clock: Clock; nowMs: number },
+): Promise<void> {
+  if (uses.length + checkedUses.length === 0) return;
+  const registered = await rows.filterExistingKeys('minions', [...uses, ...checkedUses].map(toMinionKey));
+  const stored = await rows.getAll('secret_uses', [...registered]);
+  const context = { epoch: await readSecretUseEpoch(rows), tick: clock.tick, nowMs };
+  const changed = new Map<string, SecretUseRow>();
+  for (const checked of checkedUses) {
+    const row = stored.get(toMinionKey(checked));
+    if (row !== undefined && row.uncheckedAtMs === checked.uncheckedAtMs)
+      changed.set(toMinionKey(row), { ...row, uncheckedAtMs: undefined });
+  }
+  for (const report of uses) {
+    const key = toMinionKey(report);
+    if (registered.has(key))
+      changed.set(key, applySecretUseReport(changed.get(key) ?? stored.get(key), report, context));
+  }
+  await rows.putAll('secret_uses', [...changed.values()]);
+}

@@ -1,0 +1,46 @@
+import type { RowStore } from '../records/rows.ts';
+import { SECRET_USE_EPOCH_KEY, type SecretUse } from '../records/secret-uses.ts';
+import { toMinionKey } from '../rules/page.ts';
+import type { ReadRunner } from './records.ts';
+
+export type SecretUseReads = ReturnType<typeof createSecretUseReads>;
+
+export const readSecretUseEpoch = async (rows: RowStore) =>
+  (await rows.readMetadata(SECRET_USE_EPOCH_KEY)) ?? 'first';
+
+export function createSecretUseReads(read: ReadRunner) {
+  return {
+    /** Returns the record of each minion, in the same order. */
+    getSecretUses: (minions: readonly { master: string; id: string }[]) =>
+      read(async (rows): Promise<SecretUse[]> => {
+        const stored = await rows.getAll('secret_uses', minions.map(toMinionKey));
+        const storeEpoch = await readSecretUseEpoch(rows);
+        return minions.map(({ master, id }) => {
+          const {
+            epoch,
+            lookups = [],
+            day,
+            baseDigest,
+            previousDigest,
+          } = stored.get(`${master}/${id}`) ?? {};
+          const isComplete = epoch === storeEpoch;
+          return { master, id, lookups, day, baseDigest, previousDigest, isComplete, storeEpoch };
+        });
+      }),
+    /** Lists the minions whose records have any of these names, in any environment, as sorted `master/id` keys. */
+    listSecretUserKeys: (names: readonly string[]) =>
+      read(async (rows) => (await rows.findSecretUseKeys({ names })).sort()),
+    /**
+     * Lists the minions that count as using everything, as sorted `master/id` keys.
+     * @param collections only the direct members of these
+     */
+    listUnknownUseKeys: (collections?: readonly string[]) =>
+      read(async (rows) => {
+        const complete = new Set(await rows.findSecretUseKeys({ epoch: await readSecretUseEpoch(rows) }));
+        return (await rows.findMinionKeys({ collections })).filter((key) => !complete.has(key)).sort();
+      }),
+    /** Returns some of the records that hook-runner has yet to hear of. */
+    findUncheckedSecretUses: (limit: number) =>
+      read((rows) => rows.find('secret_uses', { where: { uncheckedAtMs: { from: 0 } }, limit })),
+  };
+}

@@ -1,0 +1,52 @@
+import type { SecretUseReport } from '@colonnade/contracts';
+import { LIMITS } from '@colonnade/contracts/basics';
+import type { SecretUseRow, UsedLookup } from '../records/secret-uses.ts';
+
+const EXPIRY_MS = 7 * 86_400_000;
+
+export const toLookupKey = ({ name, env }: Pick<UsedLookup, 'name' | 'env'>): string =>
+  JSON.stringify([name, env]);
+
+/** Returns the row after a report. Reports may be repeated, and arrive in any order. */
+export function applySecretUseReport(
+  row: SecretUseRow | undefined,
+  report: SecretUseReport,
+  { epoch, tick, nowMs }: { epoch: string; tick: number; nowMs: number },
+): SecretUseRow {
+  const { master, id, day, restart } = report;
+  // A compile that began before the epoch did may have made lookups whose reports were lost.
+  const completes = restart?.epoch === epoch && row?.epoch !== epoch;
+  const earlier = row?.lookups ?? [];
+  const kept = earlier.filter((lookup) => !hasExpired(lookup, row?.day ?? day, day));
+  const byKey = new Map(kept.map((lookup) => [toLookupKey(lookup), lookup]));
+  for (const current of completes ? restart.lookups : []) {
+    const lookup = byKey.get(toLookupKey(current));
+    if (lookup !== undefined) byKey.set(toLookupKey(current), { ...lookup, digest: current.digest });
+  }
+  for (const { name, env, digest } of report.lookups) {
+    const key = toLookupKey({ name, env });
+    byKey.set(key, { name, ...(env !== undefined && { env }), digest, ...byKey.get(key), day });
+  }
+  const lookups = [...byKey.values()].slice(0, LIMITS.usedLookups);
+  const next: SecretUseRow = {
+    ...row,
+    ...(completes && { epoch, baseDigest: restart.digest, previousDigest: restart.previous_digest }),
+    master,
+    id,
+    names: [...new Set(lookups.map(({ name }) => name))],
+    lookups,
+    day: report.is_served ? day : (row?.day ?? day),
+  };
+  if (lookups.length === LIMITS.usedLookups) next.epoch = undefined;
+  // A write between the lookup and its report may have been a rotation that skipped this minion.
+  const isLate = byKey.size > kept.length && report.clock !== tick;
+  const isRebased = completes && (report.clock !== tick || !restart.is_checked);
+  if (isLate || isRebased || kept.length < earlier.length || (row?.epoch === epoch && next.epoch !== epoch))
+    next.uncheckedAtMs = Math.max(nowMs, (row?.uncheckedAtMs ?? 0) + 1);
+  return next;
+}
+
+/** More lookups of the same compile may follow a report, so only a day that is over shows that one was left out. */
+function hasExpired({ day }: UsedLookup, lastCompileDay: string, today: string): boolean {
+  return today > lastCompileDay && Date.parse(lastCompileDay) - Date.parse(day) >= EXPIRY_MS;
+}
