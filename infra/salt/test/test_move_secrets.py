@@ -8,18 +8,19 @@ import tempfile
 import textwrap
 import types
 import unittest
+from unittest import mock
 
 import salt.utils.templates
 import salt.utils.yaml
 
 from colonnade_salt.lib.errors import ColonnadeError
-from colonnade_salt.lib.move_secrets.finder import SecretFinder, Selection
+from colonnade_salt.lib.move_secrets.finder import Selection
 from colonnade_salt.lib.move_secrets.lint import find_lookups, find_unquoted
-from colonnade_salt.lib.move_secrets.names import assign_names
 from colonnade_salt.lib.move_secrets.patches import require_patch_path, write_patches
 from colonnade_salt.lib.move_secrets.plan import _find_secrets
 from colonnade_salt.lib.move_secrets.report import _list_warnings
 from colonnade_salt.lib.move_secrets.rewrite import group_by_file, keeps_values, rewrite
+from colonnade_salt.lib.move_secrets.store import SecretStore
 from colonnade_salt.lib.move_secrets.tree_files import read_tree_files
 
 MESSAGE = re.compile(r"-----BEGIN PGP MESSAGE-----\s+([0-9a-f]+)\s+-----END PGP MESSAGE-----")
@@ -53,6 +54,30 @@ def render(text, values, site):
     return repr(result)
 
 
+def create_store(stored=None, envs=()):
+    """``stored`` has each secret's value by its name, which may be followed by a space and a collection or scope."""
+    pillars = []
+    for key in stored or {}:
+        name, _, scope = key.partition(" ")
+        kind = "root" if scope in ("base", "stage") else "minion" if ";" in scope else "collection"
+        place = {"tgt_type": kind, "tgt_id": scope or "north.secrets", "pillarenv": scope}
+        outline = {"outline": stored[key]} if isinstance(stored[key], dict) else {}
+        pillars.append({"pid": key, "name": f"colonnade_secret/{name}", "hidden": True, **place, **outline})
+    lists = {
+        "/collections": [{"id": "web", "parent_id": "prod"}, {"id": "south", "parent_id": None}],
+        "/masters/north/minions": [{"collections": [], "rule_collections": ["web"]}],
+    }
+    module = "colonnade_salt.lib.move_secrets.store"
+    with (
+        mock.patch(f"{module}.call_api", return_value={"envs": envs}),
+        mock.patch(f"{module}.search_all", return_value=pillars),
+        mock.patch(f"{module}.list_all", lambda _options, _token, route: lists[route]),
+    ):
+        store = SecretStore({"master": "north"}, "token")
+    store._call = lambda _, route: {"envs": envs, "value": (stored or {}).get(route[9 : -len("/reveal")])}
+    return store
+
+
 class MoveSecrets(unittest.TestCase):
     def setUp(self):
         folder = tempfile.TemporaryDirectory()
@@ -60,14 +85,14 @@ class MoveSecrets(unittest.TestCase):
         self.folder = pathlib.Path(folder.name)
         self.root, self.patch = self.folder / "pillar", self.folder / "patch"
 
-    def find(self, texts, roots=(("base", ""),), taken=(), secrets=(), plain=(), secret_files=(), decrypted_keys=()):
+    def find(self, texts, roots=(("base", ""),), secrets=(), plain=(), secret_files=(), decrypted_keys=()):
         for name, text in texts.items():
             (self.root / name).parent.mkdir(parents=True, exist_ok=True)
             (self.root / name).write_bytes(text.encode())
         self.files = read_tree_files([(env, str(self.root / folder)) for env, folder in roots], "jinja|yaml")
-        self.finder = SecretFinder(Selection(secrets, plain, secret_files, decrypted_keys), decrypt)
-        self.secrets = [secret for secret in self.finder.find(self.files) if secret.answer != "keep"]
-        assign_names(self.secrets, self.finder.known, lambda name, _: name in taken)
+        selection = Selection(secrets, plain, secret_files, decrypted_keys)
+        plan = _find_secrets(self.files, selection, decrypt, create_store(), {})
+        self.finder, self.secrets = plan.finder, plan.secrets
         return {secret.name: secret.value for secret in self.secrets}
 
     def write_patches(self):
@@ -141,13 +166,6 @@ class MoveSecrets(unittest.TestCase):
         text = "{% set password = 'abc' %}\na: {{ password }}\nb: {{ password | yaml_encode }}\n"
         self.assert_moves(text, {"password": "abc"})
         self.assertEqual(list(find_unquoted(self.files[0], [])), ["my app.sls:2"])
-
-    def test_names_tell_only_different_values_apart(self):
-        users = "users:\n  - name: ann\n    password: a\n  - name: bob\n    password: b\n"
-        texts = {"a/web.sls": "token: x", "a/db/init.sls": "token: y", "a/www.sls": "token: x", "b/web.sls": "token: x"}
-        found = self.find({**texts, "a/u.sls": f"{users}psk: z"}, (("base", "a"), ("dev", "b")), taken=["psk"])
-        expected = {"users/ann/password", "users/bob/password", "u/psk", "web/token", "db/token", "dev/token"}
-        self.assertEqual(set(found), expected)
 
     def test_arguments_correct_the_guess(self):
         texts = {"a.sls": "a: {license: x, token: y}", "private/b.sls": "include: [a]\nb: z"}
@@ -225,15 +243,6 @@ class MoveSecrets(unittest.TestCase):
 
     def test_a_secret_never_becomes_part_of_a_name(self):
         self.assertEqual(set(self.find({"a.sls": "token: Xy7-kq29zz\nXy7-kq29zz: {psk: abc}"})), {"token", "psk"})
-
-    def test_a_stored_secret_is_reused_but_never_overwritten(self):
-        text = "psk: same\ntoken: old\npassword: old\nb: {{ salt['colonnade.secret']('password') }}\n"
-        self.find({"a.sls": text})
-        stored = {"psk": "same", "token": "rotated", "password": "rotated"}
-        store = types.SimpleNamespace(pids=stored, has_value=lambda name, value: stored.get(name) == value)
-        plan = _find_secrets(self.files, Selection([], [], [], []), decrypt, store)
-        self.assertEqual([secret.name for secret in plan.secrets], ["psk", "a/password"])
-        self.assertEqual(list(plan.finder.not_moved), ["a.sls:2"])
 
     def test_a_computed_name_is_recognized(self):
         self.find({"a.sls": "a: {{ salt['colonnade.secret']('a/' ~ site) }}\nb: {{ salt.colonnade.secret('b') }}"})

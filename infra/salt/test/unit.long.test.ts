@@ -60,6 +60,7 @@ const runs = [
       'test_setup_checks',
       'test_lookup',
       'test_lookup_requests',
+      'test_move_plans',
       'test_move_secrets',
     ],
   },

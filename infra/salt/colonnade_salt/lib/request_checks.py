@@ -134,9 +134,9 @@ def _check_lookups(opts: Opts) -> list[Finding]:
         return [Finding("undetermined", "advice", f"Could not check the pillar tree's lookups: {reason}.")]
 
 
-def _try_lookups(conf: Opts, minion: str, names: list[str]) -> ColonnadeError | None:
+def _try_lookups(conf: Opts, minion: str, names: list[str], env: str) -> ColonnadeError | None:
     try:
-        _send_probe({**conf, "probe_secrets": names}, minion, conf["pillarenv"])
+        _send_probe({**conf, "probe_secrets": names, "saltenv": env}, minion, conf["pillarenv"])
     except ColonnadeError as error:
         if error.code not in (*_DEPENDS_ON_INVENTORY, "unknown_secret"):
             raise

@@ -70,26 +70,31 @@ def move_secrets(
     pillarenv=None,
     cached=False,
     workers=None,
+    review=None,
 ):
     """
-    Import the secrets of this master's pillar files, and write a patch that replaces them with lookups.
+    Import the secrets of this master's pillar files, and replace them with lookups.
 
-    Without ``apply=True``, nothing is imported. It never edits the files or overwrites a stored secret. See ``export``
-    for the other arguments.
+    Without ``apply=True``, nothing is imported or edited. It never overwrites a stored secret. See ``export`` for the
+    other arguments.
+
+    review
+        Where to keep the list of what moves, and under which name. Each ``?`` in it needs an answer.
 
     patch
-        Where to write the patch. It contains the old values, so it gets mode 0600.
+        Write a patch there instead of editing the files. It contains the old values, so it gets mode 0600.
 
     CLI Example:
 
     .. code-block:: bash
 
-        salt-run colonnade.move_secrets /etc/salt/colonnade/api-token
-        salt-run colonnade.move_secrets /etc/salt/colonnade/api-token patch=FILE apply=True
+        salt-run colonnade.move_secrets /etc/salt/colonnade/api-token review=FILE
+        salt-run colonnade.move_secrets /etc/salt/colonnade/api-token review=FILE apply=True
     """
     rendering = {"skip": skip, "cached": cached, "workers": workers, "hosts": hosts, "pillarenv": pillarenv}
     marking = {"secrets": secrets, "plain": plain, "secret_files": secret_files}
-    return _report(_of_move("move_secrets", "move_secrets"), token_file, patch, apply=apply, **rendering, **marking)
+    move = _of_move("move_secrets", "move_secrets")
+    return _report(move, token_file, patch, review, apply=apply, **rendering, **marking)
 
 
 @_checked

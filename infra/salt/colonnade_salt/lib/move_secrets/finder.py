@@ -66,7 +66,7 @@ class SecretFinder:
 
     def find(self, files: list[TreeFile]) -> list[Occurrence]:
         """Return the certain secrets and the guesses, each with its ``answer``."""
-        candidates = [candidate for file in files for candidate in self._read_file(file)]
+        self.candidates = candidates = [candidate for file in files for candidate in self._read_file(file)]
         secrets = set()
         for found in candidates:
             file, scalar, text = found.file, found.scalar, str(found.value)

@@ -1,84 +1,119 @@
-"""Names each secret after its keys, adding its branch, file or environment only to tell different values apart."""
+"""Names each place after its keys, adding its file or Jinja condition only to tell different secrets apart."""
 
+import collections
+import dataclasses
 import itertools
+import os
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Collection, Iterator, Mapping
 
 from ..export.known_secrets import KnownSecrets
-from .finder import Occurrence
+from .places import Place
 
-_MAX_NAME_LENGTH = 200
+MAX_NAME_LENGTH = 200
 _FILLER_WORDS = ("lookup", "secrets")
-_CONDITION = re.compile(r"\{%[-+]?\s*(if|elif|else|endif)\b(.*?)%\}", re.S)
-_ITEM_NAME = re.compile(r"""( *)- (?:name|user|username|id): +["']?([\w.@-]+)""")
 
 
-def assign_names(secrets: list[Occurrence], known: KnownSecrets, is_taken: Callable[[str, object], bool]) -> None:
-    """Equal values under the same keys share a name. ``is_taken`` says if a name belongs to another value."""
+@dataclasses.dataclass(eq=False)
+class Group:
+    """Places that can share a name, because they are equal wherever more than one exists."""
+
+    places: list[Place] = dataclasses.field(default_factory=list)
+    values: dict[str, object] = dataclasses.field(default_factory=dict, repr=False)
+
+    def accepts(self, values: Mapping[str, object]) -> bool:
+        return all(repr(self.values.get(env, value)) == repr(value) for env, value in values.items())
+
+    def add(self, place: Place) -> None:
+        self.places.append(place)
+        self.values.update(place.values)
+
+
+def assign_names(
+    places: list[Place],
+    known: KnownSecrets,
+    envs: Collection[str],
+    is_taken: Callable[[str, Mapping[str, object]], bool],
+) -> None:
+    """Name the places that have no name yet. ``is_taken`` says if a name belongs to a secret with other values."""
 
     def join(*parts: str) -> str:
         words = (re.sub(r"[^A-Za-z0-9_.-]+", "-", part).strip("-.") for part in parts if not known.is_in_key(part))
-        return "/".join(word for word, _ in itertools.groupby(filter(None, words)))[-_MAX_NAME_LENGTH:].lstrip("/")
+        return "/".join(word for word, _ in itertools.groupby(filter(None, words)))[-MAX_NAME_LENGTH:].lstrip("/")
 
-    by_keys: dict[str, dict[tuple[str, str], list[Occurrence]]] = {}
-    for secret in secrets:
-        *parents, key = secret.scalar.keys
-        name = join(*(word for word in parents if word not in _FILLER_WORDS), _find_item_name(secret), key) or "secret"
-        # Rotating a secret of one environment must not affect another.
-        by_keys.setdefault(name, {}).setdefault((secret.file.env, repr(secret.value)), []).append(secret)
-    assigned = set()
-    for name, by_value in by_keys.items():
-        groups = list(by_value.values())
-        for group, prefix in zip(groups, _choose_prefixes([group[0] for group in groups]), strict=True):
-            if not prefix and is_taken(name, group[0].value):
-                prefix = group[0].file.stem.split("/")[-1:]
-            wanted = join(*prefix, *name.split("/"))
-            options = itertools.chain([wanted], (f"{wanted}-{number}" for number in itertools.count(2)))
-            free = next(option for option in options if option not in assigned and not is_taken(option, group[0].value))
-            assigned.add(free)
-            for secret in group:
-                secret.name = free
-
-
-def _choose_prefixes(secrets: list[Occurrence]) -> list[list[str]]:
-    qualifiers: list[Callable[[Occurrence], str]] = [
-        lambda secret: "" if secret.file.env == "base" else secret.file.env,
-        lambda secret: secret.file.stem.rpartition("/")[2],
-        lambda secret: secret.file.stem.rpartition("/")[0],
-        _find_branch_name,
-    ]
-    prefixes: list[list[str]] = [[] for _ in secrets]
-    for qualifier in qualifiers:
-        words = list(map(qualifier, secrets))
-        rivals: dict[tuple[str, ...], set[str]] = {}
-        for prefix, word in zip(prefixes, words, strict=True):
-            rivals.setdefault(tuple(prefix), set()).add(word)
-        for prefix, word in zip(prefixes, words, strict=True):
-            if len(rivals[tuple(prefix)]) > 1:
-                prefix.append(word)
-    return prefixes
+    by_keys: dict[str, list[Place]] = {}
+    for place in places:
+        *parents, key = place.address.keys
+        name = join(*(word for word in parents if word not in _FILLER_WORDS), place.address.item, key) or "secret"
+        by_keys.setdefault(name, []).append(place)
+    assigned = {place.name for place in places}
+    numbers: dict[str, Iterator[int]] = collections.defaultdict(lambda: itertools.count(2))
+    for name, rivals in by_keys.items():
+        groups = _group(rivals)
+        for group, prefix in zip(groups, _choose_prefixes(groups, envs), strict=True):
+            if not (chosen := next((place.name for place in group.places if place.name), "")):
+                if not prefix and is_taken(name, group.values):
+                    prefix = [word for word in [_find_shared_word(group, _get_file_word)] if word not in envs]
+                chosen = wanted = join(*prefix, *name.split("/"))
+                while chosen in assigned or is_taken(chosen, group.values):
+                    chosen = f"{wanted}-{next(numbers[wanted])}"
+                assigned.add(chosen)
+            for place in group.places:
+                place.name = place.name or chosen
 
 
-def _find_branch_name(secret: Occurrence) -> str:
-    """Return ``prod`` for a secret inside ``{% if grains['stage'] == 'prod' %}``."""
-    conditions: list[str] = []
-    for keyword, condition in _CONDITION.findall(secret.file.text, 0, secret.scalar.start):
-        if keyword != "if":
-            del conditions[-1:]
-        if keyword != "endif":
-            conditions.append(condition)
-    condition = "".join(conditions[-1:])
-    literal = re.search(r"""(?:[=!]=|^|with\(|glob\W*\()\s*["']([^"']+)["']""", condition)
-    negation = "not-" if re.search(r"!=|\bnot\b", condition) else ""
-    return negation + literal[1] if literal else ""
+def _group(places: list[Place]) -> list[Group]:
+    groups: list[Group] = []
+    by_value: dict[str, dict[Group, None]] = {}
+    for place in places:
+        values = list(dict.fromkeys(map(repr, place.values.values())))
+        similar = (group for value in values for group in by_value.get(value, ()))
+        if (group := next((group for group in similar if group.accepts(place.values)), None)) is None:
+            groups.append(group := Group())
+        group.add(place)
+        for value in values:
+            by_value.setdefault(value, {})[group] = None
+    envs = [env for group in groups for env in group.values]
+    if len(envs) > len(set(envs)):
+        return groups
+    # No environment has two secrets under these keys, so there is no doubt which belong together.
+    whole = Group()
+    for place in places:
+        whole.add(place)
+    return [whole]
 
 
-def _find_item_name(secret: Occurrence) -> str:
-    """Return ``ann`` for a secret in the list item that starts with ``- name: ann``."""
-    *earlier, own = secret.file.blanked[: secret.scalar.start].split("\n")
-    # The item's name may be the secret itself.
-    if own.lstrip().startswith("-"):
-        return ""
-    parent = next((line for line in reversed(earlier) if line[: secret.scalar.indent].strip()), "")
-    item = _ITEM_NAME.match(parent)
-    return item[2] if item and len(item[1]) + 2 == secret.scalar.indent else ""
+def _choose_prefixes(groups: list[Group], envs: Collection[str]) -> list[list[str]]:
+    prefixes: dict[Group, list[str]] = {group: [] for group in groups}
+    for get_word in (_get_file_word, _get_folder_word, _get_condition_word):
+        by_prefix: dict[tuple[str, ...], list[Group]] = {}
+        for group in groups:
+            by_prefix.setdefault(tuple(prefixes[group]), []).append(group)
+        for rivals in by_prefix.values():
+            words = {group: _find_shared_word(group, get_word) for group in rivals}
+            # A word that is also true of a rival without one would mislead.
+            unusable = {*envs, *(get_word(place) for group in rivals if not words[group] for place in group.places)}
+            if len(set(words.values())) > 1:
+                for group, word in words.items():
+                    prefixes[group] += [word] if word and word not in unusable else []
+    return list(prefixes.values())
+
+
+def _find_shared_word(group: Group, get_word: Callable[[Place], str]) -> str:
+    return os.path.commonpath([get_word(place).strip("/") for place in group.places])
+
+
+def _get_file_word(place: Place) -> str:
+    return place.secrets[0].file.stem.rpartition("/")[2]
+
+
+def _get_folder_word(place: Place) -> str:
+    return place.secrets[0].file.stem.rpartition("/")[0]
+
+
+def _get_condition_word(place: Place) -> str:
+    """Return ``prod`` for a place inside ``{% if grains['stage'] == 'prod' %}``."""
+    keyword, _, test = "".join(place.address.conditions[-1:]).partition(" ")
+    literal = re.search(r"""(?:[=!]=|^|with\(|glob\W*\()\s*["']([^"']+)["']""", test)
+    negation = "not-" if re.search(r"!=|\bnot\b", test) else ""
+    return negation + literal[1] if literal and keyword == "if" else ""

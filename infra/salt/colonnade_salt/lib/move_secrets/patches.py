@@ -15,10 +15,17 @@ _HEADER = "Look secrets up in Colonnade. This patch contains their old values, s
 _PATCH_COMMAND = "patch -p1 --no-backup-if-mismatch -r -"
 
 
-def require_patch_path(path: str) -> None:
-    """Raise ``misconfigured`` unless a patch can be written there without replacing another kind of file."""
+def require_writable_folder(path: str, what: str) -> None:
     try:
         tempfile.TemporaryFile(dir=os.path.dirname(path)).close()
+    except OSError as error:
+        raise misconfigured(f"{what} cannot be written: {describe_fault(path, error)}") from None
+
+
+def require_patch_path(path: str) -> None:
+    """Raise ``misconfigured`` unless a patch can be written there without replacing another kind of file."""
+    require_writable_folder(path, "the patch")
+    try:
         content = pathlib.Path(path).read_bytes() if os.path.isfile(path) else None
     except OSError as error:
         raise misconfigured(f"the patch cannot be written: {describe_fault(path, error)}") from None
@@ -38,8 +45,9 @@ def write_patches(path: str, texts: dict[TreeFile, str], cache_dir: str) -> list
         base = repository or os.path.commonpath([part for file in files for part in (file.root, file.path)])
         target = path if number == 1 else f"{path}.{number}"
         diffs = (_format_diff(file, texts[file], base, repository is not None) for file in files)
-        _write_private_file(target, _HEADER + "".join(diffs))
-        if pathlib.Path(base).is_relative_to(os.path.realpath(cache_dir)):
+        require_patch_path(target)
+        write_private_file(target, _HEADER + "".join(diffs))
+        if files[0].is_checkout(cache_dir):
             clone = f"your clone of the git_pillar repository that has {files[0].name} for {files[0].env}"
             instructions.append(f"in {clone}, run: git apply {target}")
         else:
@@ -61,8 +69,7 @@ def _format_diff(file: TreeFile, text: str, base: str, is_repository: bool) -> s
     return header + "".join(line if line[-1] == "\n" else f"{line}\n\\ No newline at end of file\n" for line in lines)
 
 
-def _write_private_file(path: str, text: str) -> None:
-    require_patch_path(path)
+def write_private_file(path: str, text: str) -> None:
     with tempfile.NamedTemporaryFile(dir=os.path.dirname(path), delete=False) as file:
         file.write(text.encode())
     os.replace(file.name, path)

@@ -8,73 +8,141 @@ from typing import Any
 import salt.exceptions
 import salt.loader
 
+from ..errors import misconfigured
 from ..export.move import Choices
-from .finder import Occurrence, SecretFinder, Selection
-from .lint import find_lookups
-from .names import assign_names
+from .answers import TreeLookups, list_envs, settle_places
+from .copies import link_copies
+from .finder import SecretFinder, Selection
+from .occurrence import Occurrence
+from .places import Place
 from .proof import Proof, prove
+from .review import Answer
 from .rewrite import group_by_file, keeps_values
 from .store import SecretStore
 from .tree_files import TreeFile, list_roots, read_tree_files
+from .values import PlannedValues, can_hold
 
 
 @dataclasses.dataclass
 class Plan:
     files: list[TreeFile]
     finder: SecretFinder
+    # All that the review lists, including what stays in the tree.
+    places: list[Place]
     secrets: list[Occurrence]
+    store: SecretStore
+    lookups: TreeLookups
 
     def leave(self, reasons: dict[Occurrence, str]) -> None:
-        """Leave secrets in their files. The branches of a block scalar can only stay or move together."""
-        by_block = {(secret.file, secret.block_header or secret): reason for secret, reason in reasons.items()}
-        for secret in list(self.secrets):
-            if reason := by_block.get((secret.file, secret.block_header or secret)):
-                self.finder.not_moved[secret.location] = reason
-                self.secrets.remove(secret)
+        """Leave secrets in their files, along with everything that can only move together with them."""
+        places = {secret: place for place in self.places for secret in place.secrets}
+        while reasons:
+            self.finder.not_moved.update({secret.location: reason for secret, reason in reasons.items()})
+            self.secrets = [secret for secret in self.secrets if secret not in reasons]
+            by_block = {(secret.file, secret.block_header): reason for secret, reason in reasons.items()}
+            by_place = {places[secret]: secret for secret in reasons}
+            followers = {}
+            for secret in self.secrets:
+                if secret.block_header and (reason := by_block.get((secret.file, secret.block_header))):
+                    followers[secret] = reason
+                elif twin := by_place.get(places[secret]):
+                    followers[secret] = f"it stays at {twin.location}, and branches must remain alike: fix that first"
+                elif any(source in reasons for source in secret.sources):
+                    followers[secret] = "it contains a secret that stays in the tree: fix that first"
+            reasons = followers
+
+    def plan_values(self) -> PlannedValues:
+        values = PlannedValues(self.store, list_envs(self.files))
+        for name, secrets in self.group_by_name().items():
+            values.add(name, _collect_values(name, secrets), self.lookups.envs.get(name, ()))
+        return values
+
+    def group_by_name(self) -> dict[str, list[Occurrence]]:
+        by_name: dict[str, list[Occurrence]] = {}
+        for secret in (secret for secret in self.secrets if secret.is_stored):
+            by_name.setdefault(secret.name, []).append(secret)
+        return by_name
 
 
 def plan_move(
-    opts: dict[str, Any], choices: Choices, minions: list[dict[str, Any]], trees: list[Any], store: SecretStore
+    opts: dict[str, Any],
+    choices: Choices,
+    minions: list[dict[str, Any]],
+    trees: list[Any],
+    store: SecretStore,
+    review: dict[str, Answer],
 ) -> tuple[Plan, Proof]:
-    files = read_tree_files(list_roots(opts, trees), opts["renderer"])
+    requested_envs = sorted({env for minion in minions if (env := minion["pillarenv"] or minion["saltenv"])})
+    files = read_tree_files(list_roots(opts, trees, requested_envs), opts["renderer"])
     selection = Selection(choices.secrets, choices.plain, choices.secret_files, _list_decrypted_keys(opts, trees))
     decrypt = _load_gpg(opts)
-    plan = _find_secrets(files, selection, decrypt, store)
+    # The review may have lines for a file that only the proof shows to be imported.
+    reviewed = {label.partition(" > ")[0] for label in review}
+    files = [_mark_imported(file) if file.name in reviewed and not file.renderers else file for file in files]
+    plan = _find_secrets(files, selection, decrypt, store, review)
     while True:
-        proof = prove(opts["conf_file"], minions, plan.secrets, store.pids, choices.workers)
+        proof = prove(opts["conf_file"], minions, files, plan.secrets, plan.plan_values(), choices.workers)
         if proof.group_errors():
             return plan, proof
         if missed := _find_missed_imports(plan, proof):
-            files = [dataclasses.replace(file, is_imported=True) if file in missed else file for file in files]
-            plan = _find_secrets(files, selection, decrypt, store)
+            files = [_mark_imported(file) if file in missed else file for file in files]
+            plan = _find_secrets(files, selection, decrypt, store, review)
         elif culprits := proof.find_culprits(plan.secrets):
             plan.leave(culprits)
         else:
             return plan, proof
 
 
+def _mark_imported(file: TreeFile) -> TreeFile:
+    return dataclasses.replace(file, is_imported=True)
+
+
 def _find_missed_imports(plan: Plan, proof: Proof) -> list[TreeFile]:
-    """Return the YAML files with unmoved secrets that a template has imported by a computed name."""
+    """Return the YAML files with unmoved secrets that a template has imported by a computed name, and their twins."""
     imported = {path for path in proof.collect("imported") if path.endswith((".yaml", ".yml", ".sls", ".jinja"))}
     labels = {location.rpartition(":")[0] for location in plan.finder.not_moved}
-    return [file for file in plan.files if file.path in imported and file.label in labels and not file.is_imported]
+    names = {file.name for file in plan.files if file.path in imported and file.label in labels}
+    return [file for file in plan.files if file.name in names and not file.is_imported]
 
 
 def _find_secrets(
-    files: list[TreeFile], selection: Selection, decrypt: Callable[[Any], Any], store: SecretStore
+    files: list[TreeFile],
+    selection: Selection,
+    decrypt: Callable[[Any], Any],
+    store: SecretStore,
+    review: dict[str, Answer],
 ) -> Plan:
-    finder = SecretFinder(selection, decrypt)
-    plan = Plan(files, finder, [secret for secret in finder.find(files) if secret.answer != "keep"])
-    in_use = {name for file in files for _, name in find_lookups(file)}
-    assign_names(plan.secrets, finder.known, lambda name, value: name in in_use and not store.has_value(name, value))
-    for secret in list(plan.secrets):
-        if secret.name in store.pids and not store.has_value(secret.name, secret.value):
-            advice = "write the lookup by hand to use that, or delete the stored secret to use this one"
-            plan.leave({secret: f"Colonnade has another value for {secret.name}: {advice}"})
+    finder, lookups = SecretFinder(selection, decrypt), TreeLookups(files)
+    places = settle_places(files, finder, review, store, lookups)
+    plan = Plan(files, finder, places, [secret for place in places for secret in place.secrets], store, lookups)
+    kept = [secret for secret in plan.secrets if secret.answer == "keep"]
+    plan.secrets = [secret for secret in plan.secrets if secret.answer != "keep"]
+    reasons = link_copies(plan.secrets)
+    plan.leave({**reasons, **{secret: "the review keeps this gpg block" for secret in kept if secret.was_encrypted}})
+    same_place = {name for place in places if (name := place.name) in lookups.list_twin_names(place)}
+    conflicts = {}
+    for name, secrets in plan.group_by_name().items():
+        if not can_hold(store, name, _collect_values(name, secrets), lookups.envs.get(name, ()), name in same_place):
+            advice = "write the lookup by hand to use that, or give this one another name with review="
+            conflicts.update(dict.fromkeys(secrets, f"{name} already stands for another value: {advice}"))
+    plan.leave(conflicts)
+    changed = {}
     for file, secrets in group_by_file(plan.secrets).items():
         if not file.is_template and not keeps_values(file, secrets, decrypt):
-            plan.leave(dict.fromkeys(secrets, "the patched file wouldn't give the same values: check its YAML"))
+            changed.update(dict.fromkeys(secrets, "the patched file wouldn't give the same values: check its YAML"))
+    plan.leave(changed)
     return plan
+
+
+def _collect_values(name: str, secrets: list[Occurrence]) -> dict[str, object]:
+    """Return a name's value in each environment."""
+    by_env: dict[str, Occurrence] = {}
+    for secret in secrets:
+        for env in secret.file.envs:
+            if repr((first := by_env.setdefault(env, secret)).value) != repr(secret.value):
+                conflict = f"{first.location} and {secret.location} have different values, but are both named {name}"
+                raise misconfigured(f"{conflict}: give one of them another name in the file of review=")
+    return {env: secret.value for env, secret in by_env.items()}
 
 
 def _list_decrypted_keys(opts: dict[str, Any], trees: list[Any]) -> list[str]:

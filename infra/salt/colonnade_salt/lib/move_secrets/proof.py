@@ -4,15 +4,14 @@ import dataclasses
 import difflib
 import pathlib
 import tempfile
-from collections.abc import Collection
 from typing import Any
 
 from ..export.render import run_all
-from ..outline import to_outline
 from .occurrence import Occurrence
 from .patches import split_lines
 from .rewrite import group_by_file, rewrite
 from .tree_files import TreeFile
+from .values import PlannedValues
 
 
 @dataclasses.dataclass
@@ -62,14 +61,18 @@ class Proof:
 
 
 def prove(
-    config: str, minions: list[dict[str, Any]], secrets: list[Occurrence], stored: Collection[str], workers: int
+    config: str,
+    minions: list[dict[str, Any]],
+    files: list[TreeFile],
+    secrets: list[Occurrence],
+    values: PlannedValues,
+    workers: int,
 ) -> Proof:
     texts = {file: rewrite(file, found) for file, found in group_by_file(secrets).items()}
-    values = {secret.name: to_outline(secret.value) for secret in secrets}
     with tempfile.TemporaryDirectory(prefix="colonnade-") as folder:
         copies = {file.path: f"{folder}/{number}" for number, file in enumerate(texts)}
         for file, text in texts.items():
             pathlib.Path(copies[file.path]).write_bytes(text.encode())
-        order = {"package": "move_secrets", "config": config, "copies": copies, "values": values, "stored": [*stored]}
+        order = {"package": "move_secrets", "config": config, "copies": copies, "values": values.to_order()}
         results = run_all(order, minions, workers, "compared", "minion")
     return Proof(texts, {minion["id"]: result for minion, result in zip(minions, results, strict=True)})

@@ -6,7 +6,7 @@ import glob
 import os
 import pathlib
 import re
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from typing import Any
 
 from .scalars import blank_jinja
@@ -29,6 +29,12 @@ class TreeFile:
     is_imported: bool = False
     # How reports name the file.
     label: str = ""
+    # The environments besides `env` whose roots contain this very file.
+    other_envs: list[str] = dataclasses.field(default_factory=list)
+
+    @property
+    def envs(self) -> list[str]:
+        return [self.env, *self.other_envs]
 
     @functools.cached_property
     def renderers(self) -> list[str]:
@@ -64,17 +70,23 @@ class TreeFile:
         """Whether a Jinja statement names the other file. Only rendering reveals a fully computed name."""
         return f"/{other.name}".endswith(self._import_suffixes)
 
+    def is_checkout(self, cache_dir: str) -> bool:
+        """Whether the file is in git_pillar's own copy of a repository."""
+        return pathlib.Path(self.path).is_relative_to(os.path.realpath(f"{cache_dir}/git_pillar"))
+
     def locate(self, offset: int) -> str:
         line = self.text.count("\n", 0, offset) + 1
         return f"{self.label}:{line}"
 
 
-def list_roots(opts: dict[str, Any], trees: list[Any]) -> list[tuple[str, str]]:
+def list_roots(opts: dict[str, Any], trees: list[Any], requested_envs: Collection[str] = ()) -> list[tuple[str, str]]:
+    """A root of ``__env__`` serves any environment, of which only ``base`` and ``requested_envs`` are known."""
     roots = []
     for by_env in (opts["pillar_roots"], *(tree["roots"] for tree in trees)):
         for env, folder in ((env, folder) for env, folders in by_env.items() for folder in folders):
             if env != "__env__" or env not in folder:
-                roots.append(("base" if env == "__env__" else env, folder))
+                dynamic = [name for name in ("base", *requested_envs) if name not in by_env]
+                roots += [(name, folder) for name in (dynamic or ["base"] if env == "__env__" else [env])]
                 continue
             for path in sorted(glob.glob(glob.escape(folder).replace(env, "*"))):
                 roots.append((re.sub(re.escape(folder).replace(env, "([^/]*)"), r"\1", path), path))
@@ -84,11 +96,21 @@ def list_roots(opts: dict[str, Any], trees: list[Any]) -> list[tuple[str, str]]:
 def read_tree_files(roots: list[tuple[str, str]], default_renderer: str) -> list[TreeFile]:
     """``roots`` are pairs of an environment and a folder. A file that several of them contain is read once."""
     by_path: dict[str, TreeFile] = {}
-    for env, root in roots:
-        for path in _walk(root):
-            if (real_path := os.path.realpath(path)) not in by_path and (text := _read_text(path)):
-                name = os.path.relpath(path, root)
-                by_path[real_path] = TreeFile(real_path, os.path.realpath(root), env, name, text, default_renderer)
+    real_roots = [(env, os.path.realpath(root)) for env, root in roots]
+    served: set[tuple[str, str]] = set()
+    # The first environment of a file labels it, and names are chosen in the order of the files.
+    for env, root in sorted(real_roots, key=lambda pair: pair[0] != "base"):
+        own = {folder for other, folder in real_roots if other == env}
+        nested = tuple(f"{folder}/" for _, folder in real_roots if folder not in own and folder.startswith(f"{root}/"))
+        for path in (path for path in _walk(root) if not str(path).startswith(nested)):
+            name, real_path = os.path.relpath(path, root), os.path.realpath(path)
+            if file := by_path.get(real_path):
+                # An earlier root of the environment may override this file.
+                if env not in file.envs and (env, name) not in served:
+                    file.other_envs.append(env)
+            elif text := _read_text(path):
+                by_path[real_path] = TreeFile(real_path, root, env, name, text, default_renderer)
+            served.add((env, name))
     files, labels = list(by_path.values()), set()
     importers = [file for file in files if _IMPORT.search(file.text)]
     for file in files:

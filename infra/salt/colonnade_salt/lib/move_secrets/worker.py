@@ -15,8 +15,8 @@ from ..config_files import list_other_sources
 from ..errors import ColonnadeError
 from ..export import worker as export_worker
 from ..export.compiler import Compiler, prepare_salt
-from ..lookup import fetch_secret, substitute_lookups
-from ..outline import from_outline
+from ..lookup import substitute_lookups
+from .values import StandIn
 from .watch import ROTATED, Watch
 
 _AWKWARD_SUFFIX = " #'\": {\\\nend"
@@ -28,6 +28,7 @@ class _Rendering:
     leaves: dict[_KeyPath, object] = dataclasses.field(default_factory=dict)
     errors: list[str] = dataclasses.field(default_factory=list)
     looked_up: dict[str, object] = dataclasses.field(default_factory=dict)
+    lookups: set[tuple[str, str | None]] = dataclasses.field(default_factory=set)
     unavailable: set[str] = dataclasses.field(default_factory=set)
 
     def find_differences(self, other: "_Rendering") -> set[_KeyPath]:
@@ -38,8 +39,7 @@ class _Rendering:
 class _MinionProof:
     def __init__(self, opts: dict[str, Any], order: dict[str, Any], minion: dict[str, Any], watch: Watch) -> None:
         self._opts, self._order, self._minion, self._watch = opts, order, minion, watch
-        self._values = {name: from_outline(outline) for name, outline in order["values"].items()}
-        self._fetched: set[str] = set()
+        self._stand_in = StandIn(order["values"])
 
     def run(self) -> dict[str, Any]:
         """Return names and locations, but never a value."""
@@ -53,12 +53,13 @@ class _MinionProof:
         unsteady = original.find_differences(self._render({})) if differences else set()
         result = {
             "looked_up": list(patched.looked_up),
+            "lookups": list(patched.lookups),
             "imported": list(self._watch.imported),
             "unsteady": [str(path[1]) for path in unsteady if path[1:]],
         }
         if patched.errors or differences - unsteady:
             lost = [str(original.leaves.get(path)) for path in differences - unsteady]
-            names = [name for name, value in self._values.items() if any(str(value) in text for text in lost)]
+            names = [name for name, value in self._stand_in.list_values() if any(str(value) in text for text in lost)]
             files = list(self._watch.opened & copies.keys())
             return {**result, "suspects": {"unavailable": list(patched.unavailable), "names": names, "files": files}}
         return {**result, **(self._try_rotation(patched) if patched.looked_up else {})}
@@ -85,9 +86,12 @@ class _MinionProof:
     def _render(self, copies: dict[str, str], is_rotated: bool = False) -> _Rendering:
         rendering, minion = _Rendering(), self._minion
 
-        def look_up(_minion_id: str, name: str, _env: str | None) -> object:
+        def look_up(_minion_id: str, name: str, env: str | None) -> object:
+            rendering.lookups.add((name, env))
             try:
-                value = rendering.looked_up[name] = self._get_value(name)
+                value = rendering.looked_up[name] = self._stand_in.get(
+                    self._opts, minion["id"], name, env, bool(copies)
+                )
             except ColonnadeError as error:
                 rendering.unavailable.add(name)
                 rendering.errors.append(f"the lookup of {name} failed with {error}")
@@ -108,19 +112,6 @@ class _MinionProof:
                 rendering.errors += [str(error).splitlines()[0].partition(": ")[0] for error in errors]
                 rendering.leaves.update(_flatten(compiler.of_files, (index,)))
         return rendering
-
-    def _get_value(self, name: str) -> object:
-        """Only Colonnade knows whether a stored secret is within the minion's scopes."""
-        if name not in self._fetched and (name not in self._values or name in self._order["stored"]):
-            try:
-                self._values[name] = fetch_secret(self._opts, self._minion["id"], name, "base")
-            except ColonnadeError as error:
-                # A minion is registered with its first real request.
-                if error.code != "unknown_minion" or name not in self._order["stored"]:
-                    raise
-                self._values.setdefault(name, "stand-in")
-            self._fetched.add(name)
-        return self._values[name]
 
 
 def _make_marker(name: str) -> str:
