@@ -64,10 +64,6 @@ export function testPillars(getContext: () => { world: TestStack; tab: ConsoleTa
       await tab.button('Undo').click();
       await tab.waitForText('Undone');
     }
-    async function startRiskyUndo(warning: RegExp): Promise<void> {
-      await tab.button('Undo').click();
-      await tab.page.locator('.toast', { hasText: warning }).waitFor();
-    }
     async function copy(label: string): Promise<string> {
       await tab.button(label).click();
       await tab.button(label).getByText('Copied').waitFor({ state: 'attached' });
@@ -80,52 +76,55 @@ export function testPillars(getContext: () => { world: TestStack; tab: ConsoleTa
         LONG_WAIT,
       );
 
-    test('a lookup secret shows the line to paste, and warns before it is taken away', async () => {
-      const name = 'colonnade_secret/db/password';
+    test("a lookup secret is created, found and renamed by the tree's name, with an environment's value", async () => {
+      const { page } = tab;
+      const saveSecret = async (expectedText: string) => {
+        await getEditorField(page).fill('hunter2');
+        await tab.button(/^Save/u).click();
+        await tab.waitForText(expectedText);
+      };
+      const listNames = async () =>
+        ((await callApi('POST', '/pillars/search', { name_prefix: 'colonnade_secret/' })).items as Row[])
+          .map(({ name }) => name)
+          .sort();
+      const setEnvs = (envs: string[]) => callApi('PUT', `/masters/${MASTER}`, { envs }, { 'if-match': '*' });
+      await setEnvs(['stage']);
       await tab.goTo('collections/sites');
-      await tab.button('New pillar').click();
-      await tab.page.getByLabel('Name', { exact: true }).fill(name);
-      await tab.waitForText('is a lookup secret, so choose');
-      await tab.page.getByLabel('Secret', { exact: true }).check();
-      await getEditorField(tab.page).fill('hunter2');
-      await tab.button(/^Save/u).click();
-      await tab.waitForText('was created');
-      await startRiskyUndo(/may look up db\/password/u);
-      await tab.button('Cancel').click();
-      const [pillar] = (await callApi('POST', '/pillars/search', { name })).items as Row[];
-      await tab.goTo(`pillars/${pillar?.pid}`);
-      await tab.waitForText('May be looked up by');
+      await tab.button('New lookup secret').click();
+      await page.getByLabel('Name in the tree').fill('db/password');
+      await saveSecret('db/password was created');
+      await page.keyboard.press('Control+k');
+      await page.keyboard.type('db/pass');
+      await page.getByRole('option', { name: /db\/password.*secret in sites/u }).click();
+      await page.getByRole('heading', { name: 'db/password', exact: true }).waitFor();
       assert.equal(
         await copy('Copy the lookup'),
         "{{ salt['colonnade.secret']('db/password') | yaml_encode }}",
       );
-      for (const action of ['Rename', 'Move', 'Delete']) {
-        await tab.button(action).click();
-        await form()
-          .getByText(/may look up db\/password.*No lookup was found/u)
-          .waitFor();
-        if (action !== 'Delete') await tab.button('Cancel').click();
-      }
-      await confirm('Delete', '', 'was deleted');
-      await undo();
 
-      await tab.goTo(`pillars/${pillar?.pid}`);
+      await tab.button('Add a value for an environment').click();
+      await page.getByLabel('Environment', { exact: true }).fill('stage');
+      await saveSecret('db/password (stage) was created');
+      await page.locator('.version').getByRole('link', { name: 'stage' }).click();
+      await page.getByRole('heading', { name: 'db/password stage' }).waitFor();
+      await tab.waitForText('Served to stage');
+      assert.deepEqual(await findAccessibilityProblems(page), []);
+
       await tab.button('Rename').click();
-      await tab.page.getByLabel('New name').fill('colonnade_secret/db/login');
+      await page.getByLabel('New name').fill('db/login');
+      await tab.waitForText('are renamed too: the shared value');
       await confirm('Rename', '', 'was renamed');
-      await startRiskyUndo(/may look up db\/login/u);
-      await tab.button('Undo anyway').click();
-      await tab.waitForText('Undone');
-      assert.deepEqual(await fetchNewestFields(String(pillar?.pid), 'name'), [name]);
+      assert.deepEqual(await listNames(), [
+        'colonnade_secret/db/login',
+        'colonnade_secret/db/login;env=stage',
+      ]);
 
       await tab.goTo('collections/sites');
       await tab.button('Put all pillars back…').click();
       const yesterday = new Date(Date.now() - 86_400_000).toISOString().slice(0, 16);
-      await tab.page.getByLabel('As they were at').fill(yesterday);
-      await form()
-        .getByText(/may look up db\/password/u)
-        .waitFor();
-      await confirm('Save 1 change', '', '1 pillar put back');
+      await page.getByLabel('As they were at').fill(yesterday);
+      await confirm('Save 2 changes', '', '2 pillars put back');
+      await setEnvs([]);
     });
 
     test('a pillar is renamed, moved, deleted and restored, each with a reason, and Undo reverses it', async () => {
@@ -459,27 +458,30 @@ export function testPillars(getContext: () => { world: TestStack; tab: ConsoleTa
         await callApi('DELETE', `/masters/stated${path}`, undefined, { 'if-match': '*' });
     });
 
-    test('a lookup secret lists the minions that looked it up', async () => {
+    test('a lookup secret lists its users, and is taken from them only on purpose', async () => {
       const bridge = world.bridge(await world.addMaster('asking'));
       const secret = { name: 'colonnade_secret/mail', outline: { '!secret': 'x' }, hidden: true };
       const { pid } = await callApi('POST', '/pillars', { ...ROOT, ...secret });
       await waitFor(
-        'a record of the lookup',
+        'the record of use',
         async () => {
           await bridge.requestPillar({ minionId: 'mail-1', pillarenv: 'auto', secret: 'mail' });
-          return (
-            ((await callApi('GET', `/audit?resource=minions/secret&uid=${pid}`)).items as Row[]).length > 0
-          );
+          return ((await callApi('GET', `/pillars/${pid}/reach`)).lookup as Row).users === 1;
         },
         LONG_WAIT,
       );
       await tab.goTo(`pillars/${pid}`);
-      await tab.waitForText('It was looked up by asking/mail-1.');
+      await tab.waitForText('used by 1 of');
       await tab.page.locator('.version').getByRole('link', { name: 'mail-1' }).waitFor();
       await tab.waitForText("!!binary {{ salt['colonnade.secret']('mail') | base64_encode }}");
       await tab.button('Delete').click();
-      await form().getByText('It was looked up by asking/mail-1.').waitFor();
-      await confirm('Delete', '', 'was deleted');
+      await confirm('Delete', '', 'Minions use this secret');
+      const question = tab.page.getByRole('dialog', { name: 'Minions use this secret' });
+      await question.getByText('asking/mail-1').waitFor();
+      assert.equal(await tab.button('Save anyway').isEnabled(), false);
+      await question.getByLabel('They no longer need it').check();
+      await tab.button('Save anyway').click();
+      await tab.waitForText('was deleted');
       for (const path of ['/minions/mail-1', ''])
         await callApi('DELETE', `/masters/asking${path}`, undefined, { 'if-match': '*' });
     });

@@ -33,10 +33,7 @@ const ROWS: Readonly<Record<string, Row>> = {
   'collection delete': { refuses: ['spare'] },
   'collection rule delete': { refuses: ['debian'] },
   'collection rule set': { refuses: ['debian --file rule.yaml'], allows: 'spare --file rule.yaml' },
-  'collection set': {
-    refuses: ['vault-a --top', 'vault-a --parent web'],
-    allows: 'vault-a --parent vault-b-1',
-  },
+  'collection set': { losesNothing: 'it ignores --yes' },
   'deploy apply': { onHost: ['--file changed/colonnade.yaml'] },
   'deploy recover': { onHost: ['--file empty/colonnade.yaml'] },
   'deploy uninstall': { onHost: ['', '--delete-data'] },
@@ -58,13 +55,10 @@ const ROWS: Readonly<Record<string, Row>> = {
   },
   'pillar delete': { refuses: ['motd --base'] },
   'pillar edit': { refuses: ['edited --base'], allows: 'motd --base' },
-  'pillar move': {
-    refuses: ['colonnade_secret/moved --base --to-collection web'],
-    allows: 'spare-a --base --to-collection web',
-  },
+  'pillar move': { losesNothing: 'it ignores --yes' },
   'pillar purge': { refuses: ['motd --base'] },
   'pillar purge-history': { refuses: ['motd --base'] },
-  'pillar rename': { refuses: ['colonnade_secret/renamed other --base'], allows: 'spare-b spare-c --base' },
+  'pillar rename': { losesNothing: 'it ignores --yes' },
   'pillar replace': {
     refuses: ['pin --base --value-file rule.yaml'],
     allows: 'word --base --value-file ann.txt',
@@ -93,6 +87,9 @@ const ROWS: Readonly<Record<string, Row>> = {
   },
   'schema delete': { refuses: ['motd --base'] },
   'scope restore': { refuses: ['collection:web --at 0'] },
+  'secret delete': { refuses: ['kept'] },
+  'secret replace': { refuses: ['pin --as json --value-file yes.json'], allows: 'kept --value-file ann.txt' },
+  'secret restore': { refuses: ['rotated --clock $secretClock'] },
   'service delete': { refuses: ['shop'] },
   'service set': { refuses: ['shop --type paid', 'shop --clear-types'], allows: 'billing --type billed' },
   'service unenrol': { refuses: ['shop $enrolment'] },
@@ -124,13 +121,8 @@ const inBase = (name: string, value: unknown) => ({ kind: 'pillar', tgt_type: 'r
 const ESTATE = [
   ...['web', 'db', 'spare', 'prod', 'lab'].map((id) => ({ kind: 'collection', id, name: id })),
   { kind: 'collection', id: 'debian', name: 'debian', rule: RULE },
-  { kind: 'collection', id: 'vault', name: 'vault' },
-  ...['vault-a', 'vault-b'].map((id) => ({ kind: 'collection', id, name: id, parent_id: 'vault' })),
-  { kind: 'collection', id: 'vault-b-1', name: 'vault-b-1', parent_id: 'vault-b' },
-  { ...inBase('colonnade_secret/kept', 'one'), tgt_type: 'collection', collection_id: 'vault' },
-  ...['colonnade_secret/moved', 'colonnade_secret/renamed', 'spare-a', 'spare-b'].map((name) =>
-    inBase(name, 'one'),
-  ),
+  inBase('colonnade_secret/kept', 'one'),
+  inBase('colonnade_secret/pin', 1234),
   { kind: 'master', id: 'east', envs: ['dev', 'stage'] },
   { kind: 'master', id: 'west' },
   ...['web-1', 'web-2'].map((id) => ({ kind: 'minion', master: 'east', id, collections: ['db', 'web'] })),
@@ -150,6 +142,7 @@ const FILES = {
   'schema.yaml': 'type: string',
   'fields.yaml': 'port: 1\npin: !secret one\n',
   'ann.txt': 'ann',
+  'yes.json': 'true',
   'colonnade.yaml': 'hosts: [127.0.0.1]',
   'motd/technique.yaml': 'instances: one',
   'motd/init.sls': '{}',
@@ -215,6 +208,8 @@ await run(`subscription set shop pillar.* task.* --collection web --webhook ${WE
 await run('pillar create edited --base --value-file fields.yaml');
 ids.clock = String((await runJson('pillar create rotated --base --value-file fields.yaml')).clock);
 await run('pillar replace rotated --base --field pin --value-file ann.txt');
+ids.secretClock = String((await runJson('secret create rotated --base --value-file ann.txt')).clock);
+await run('secret replace rotated --value-file ann.txt');
 ids.motd = (await runJson('pillar set motd --base --value again')).pid;
 await run('rule set base --collection web --directive a --directive b');
 await run('schema set motd --base --schema schema.yaml');
@@ -290,6 +285,13 @@ echo other >changed/secrets/redis-merger`);
       assert.equal(code, 2, stderr);
       assert.deepEqual(await readState(), state, `${command} ${line}`);
     }
+});
+
+test('the commands that used to ask about lookup secrets still take --yes', async () => {
+  await run('pillar create spare --base --value 1');
+  await run('pillar rename spare spare-b --base --yes');
+  await run('pillar move spare-b --base --to-collection spare --yes');
+  await run('collection set spare --name Spare --yes');
 });
 
 test('a proposal needs no --yes, because it changes nothing yet', async () => {

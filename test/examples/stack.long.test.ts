@@ -20,7 +20,8 @@ import { addKubernetes, startExampleServers } from './servers.ts';
 /** Pipes and redirections. */
 const REDIRECTS = /[|<>]/u;
 /** Commands that prompt for more than a "yes" or start an editor. */
-const INTERACTIVE_COMMANDS = /^colonnade (?:login|.*\bedit\b|pillar (?:create|replace)(?!.*--value))/u;
+const INTERACTIVE_COMMANDS =
+  /^colonnade (?:login|.*\bedit\b|(?:pillar|secret) (?:create|replace)(?!.*--value))/u;
 
 const skipKube = await skipWithoutKube();
 
@@ -47,7 +48,7 @@ describe('the examples in --help', { skip: await skipWithoutMongod(), timeout: 2
   function getPromptAnswers(example: string) {
     if (example.startsWith('login'))
       return [{ expect: '[Tt]oken.*: ', send: `${world.stack.secrets.adminToken}\r` }];
-    if (/^pillar (?:create|replace)(?!.*--value-file)/u.test(example))
+    if (/^(?:pillar|secret) (?:create|replace)(?!.*--value-file)/u.test(example))
       return ['Secret: ', 'again: '].map((expect) => ({ expect, send: 'two\r' }));
     return [{ expect: 'Type "yes"', send: 'yes\r' }];
   }

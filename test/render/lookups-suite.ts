@@ -135,32 +135,12 @@ export async function testLookupSecrets(
   );
 
   await t.test("the manual's commands add, rotate and show a secret", async () => {
-    await run(getExample('colonnade pillar create'), { stdin: 'first' });
-    await run(getExample('colonnade pillar replace'), { stdin: 'second' });
+    await run(getExample('colonnade secret create'), { stdin: 'first' });
+    await run(getExample('colonnade secret replace'), { stdin: 'second' });
     assert.match(
-      await runOnTerminal(getExample('colonnade pillar get')),
+      await runOnTerminal(getExample('colonnade secret get')),
       /\('mail\/password'\) \| yaml_encode.*!!binary .*base64_encode/su,
     );
-  });
-
-  await t.test("undoing a secret's creation gets a warning", async () => {
-    const pillar = 'colonnade_secret/plain --collection spare';
-    const { clock } = JSON.parse(await run('collection create spare --json'));
-    await run(`pillar create ${pillar}`, { stdin: '5' });
-    for (const line of [`pillar undo ${pillar}`, `scope restore collection:spare --at ${clock}`])
-      assert.match(await runOnTerminal(line, 'no\n'), /may look up plain,.*nothing was done/su);
-    await run(`pillar replace ${pillar}`, { stdin: '6' });
-    assert.doesNotMatch(await run(`pillar undo ${pillar} --yes`), /may look up/u);
-  });
-
-  await t.test("restoring a scope warns before it takes back a secret's name", async () => {
-    await run('pillar create draft --collection spare --hidden --secret', { stdin: '5' });
-    const { clock } = JSON.parse(await run('pillar get draft --collection spare --json'));
-    const restore = () => runOnTerminal(`scope restore collection:spare --at ${clock}`, 'no\n');
-    await run('pillar replace colonnade_secret/plain --collection spare', { stdin: '7' });
-    assert.doesNotMatch(await restore(), /may look up/u);
-    await run('pillar rename draft colonnade_secret/pin --collection spare');
-    assert.match(await restore(), /may look up pin, and.*nothing was done/su);
   });
 
   await t.test('render warns of a misspelled master, even if only a rule names the right one', async () => {
@@ -181,19 +161,11 @@ export async function testLookupSecrets(
     });
   });
 
-  await t.test('reports say who may look a secret up, and tell auditors who did', async () => {
-    const showsLookup = async () =>
-      /looked up by north\/mail-1, north\/app-1\./u.test(
-        await runOnTerminal(`pillar get colonnade_secret/ssh ${SCOPE}`),
-      );
-    await waitFor('the lookups in the audit log', showsLookup, { limitMs: 45_000, everyMs: 500 });
-    assert.match(await runOnTerminal(`pillar get ${DB}`), /It was looked up by north\/app-1\./u);
-    await run('token create reader --role viewer --save reader');
-    const asViewer = await runOnTerminal(`pillar get ${DB}`, undefined, {
-      COLONNADE_TOKEN_FILE: resolvePath('reader/token'),
-    });
-    assert.match(asViewer, /Only an auditor/u);
-    assert.doesNotMatch(asViewer, /app-1/u);
+  await t.test('reports say who may look a secret up, and who does', async () => {
+    const showsUsers = async () =>
+      /used by 2 of 2 minions: north\/app-1, north\/mail-1/u.test(await runOnTerminal('secret get ssh'));
+    await waitFor('the records of use', showsUsers, { limitMs: 45_000, everyMs: 500 });
+    assert.match(await runOnTerminal(`pillar get ${DB}`), /used by 1 of 1 minion: north\/app-1\n/u);
     assert.match(await runOnTerminal(`pillar reach ${DB}`), /may be looked up by.*app-1/su);
     assert.match(await run('explain app-1'), /colonnade_secret\/db .*may be looked up by/u);
     assert.match(
@@ -211,37 +183,18 @@ export async function testLookupSecrets(
     );
   });
 
-  await t.test('a person is warned before a secret can be taken away', async () => {
-    assert.match(
-      await runOnTerminal(`pillar delete ${DB}`, 'no\n'),
-      /may look up db,.*north\/app-1.*nothing was done/su,
-    );
-    for (const command of ['rule delete', 'delete'])
-      assert.match(
-        await runOnTerminal(`collection ${command} north.secrets`, 'no\n'),
-        /may look up .*nothing was done/su,
-      );
-  });
-
-  await t.test('a rename or a move warns, and asks', async () => {
-    await write.collection('child', 'apps');
+  await t.test('taking a secret from its users needs --force', async () => {
+    await write.collection('mail');
     for (const line of [
-      'collection set child --top',
-      `pillar move colonnade_secret/mail/password ${SCOPE} --to-collection child`,
-    ]) {
-      const { code, output } = await runAsOnTerminal(line.split(' '), {
-        env: cli.env,
-        cwd: cli.dir,
-        typed: 'yes\n',
-      });
-      assert.equal(code, 0, output);
-      assert.match(output, /warning: .*may look up.*Type "yes"/su);
-    }
-    assert.match(
-      await run(`pillar rename colonnade_secret/ssh colonnade_secret/key ${SCOPE} --yes`),
-      /warning: .*may look up ssh/u,
-    );
-    await run(`pillar rename colonnade_secret/key colonnade_secret/ssh ${SCOPE} --yes`);
+      'secret delete db --master north --yes',
+      'secret move ssh --to-collection mail',
+      'secret rename ssh key',
+      'collection rule delete north.secrets --yes',
+    ])
+      assert.match(await run(line, { expected: 5 }), /north\/app-1.*--force/su);
+    await run('secret rename ssh key --force');
+    await run('secret rename key ssh --force');
+    await run(`${getExample('colonnade secret move')} --force`);
   });
 
   await t.test('CI gets stand-ins from the files, and a plan shows who gains a secret', async () => {

@@ -1,34 +1,23 @@
 // Describes the secrets that pillar trees look up, for the CLI and the console. This file also runs in the browser.
-import type { AuditEntry, ExplainResponse } from '@colonnade/contracts';
-import { getLookupName } from '@colonnade/contracts/lookup-names';
+import type { ExplainResponse } from '@colonnade/contracts';
+import {
+  getLookupName,
+  type Lookup,
+  parseLookupPillarName,
+  toLookupPillarName,
+} from '@colonnade/contracts/lookup-names';
+import { formatQuantity } from '@colonnade/contracts/plural';
 import { formatShortList } from '@colonnade/contracts/short-list';
 import { formatName, type Value } from '@colonnade/value/json';
 import { createMarker, getMarkerContent, getMarkerTag, getRecipe, isMarker } from '@colonnade/value/outline';
 
 type NamedPillar = { name: string; hidden?: boolean | undefined };
-type AuditPage = {
-  items: Pick<AuditEntry, 'namespace' | 'name' | 'at'>[];
-  next_cursor: string | null;
-  unverified: number | bigint;
-  complete_until?: unknown;
-  missing_files?: unknown;
-};
-type LookupQuery = Record<'resource' | 'uid' | 'limit', string> & { cursor: string | undefined };
+type Audience = { envs: readonly string[]; other_envs: boolean } & Record<
+  'reached' | 'users' | 'assumed_users',
+  number | bigint
+>;
 
-export type ScopeRestorePreview = Record<'update' | 'delete', readonly { pid: string; name: string }[]>;
-
-export type RecentLookups = {
-  /** Each minion's latest lookup, newest first. */
-  minions: { master: string; id: string; at: string }[];
-  /** Whether some of the audit log was not searched. */
-  isPartial: boolean;
-};
-
-/** A page can take a second, and someone is waiting. */
-const MAX_AUDIT_PAGES = 3;
 const MAX_NAMES_SHOWN = 5;
-
-export const LOOKUPS_NEED_AUDITOR = 'Only an auditor or an admin can see who looked it up.';
 
 export function isLookupPillar({ name, hidden }: NamedPillar): boolean {
   return hidden === true && getLookupName(name) !== undefined;
@@ -54,7 +43,7 @@ export function formatLookupExpression(pillarName: string, outline: Value = null
     [outline, getMarkerContent(outline)].some((part) => getMarkerTag(part) === '!binary')
   )
     return `!!binary {{ ${call} | base64_encode }}`;
-  return `{{ ${call} | ${isScalar(outline) ? 'yaml_encode' : 'json'} }}`;
+  return `{{ ${call} | ${isScalar(outline) ? 'yaml_encode' : 'yaml'} }}`;
 }
 
 /** Returns the Jinja for bytes if the secret may be binary. Encryption hides its type. */
@@ -71,50 +60,41 @@ function isScalar(outline: Value): boolean {
   return type === 'password' && previous !== true;
 }
 
-/** @param fetchPage calls `GET /audit` */
-export async function fetchRecentLookups(
-  pid: string,
-  fetchPage: (query: LookupQuery) => Promise<AuditPage>,
-): Promise<RecentLookups> {
-  const minions = new Map<string, RecentLookups['minions'][number]>();
-  let hasGaps = false;
-  let cursor: string | undefined;
-  for (let count = 0; count < MAX_AUDIT_PAGES; count++) {
-    const page = await fetchPage({ resource: 'minions/secret', uid: pid, limit: '500', cursor });
-    for (const { namespace: master, name: id, at } of page.items)
-      if (!minions.has(`${master}/${id}`)) minions.set(`${master}/${id}`, { master, id, at });
-    hasGaps ||= page.unverified > 0 || (page.complete_until ?? page.missing_files) !== undefined;
-    cursor = page.next_cursor ?? undefined;
-    if (cursor === undefined) break;
-  }
-  return { minions: [...minions.values()], isPartial: hasGaps || cursor !== undefined };
+/** Returns the tree's name and the environment of a lookup secret's value, or undefined for any other pillar. */
+export function toLookup(pillar: NamedPillar): Lookup | undefined {
+  return pillar.hidden ? parseLookupPillarName(pillar.name) : undefined;
 }
 
-export function describeRecentLookups({ minions, isPartial }: RecentLookups): string {
-  const names = minions.map(({ master, id }) => formatName(`${master}/${id}`));
-  const sentence =
-    names.length === 0
-      ? 'No lookup was found in the audit log, but a tree may still need it.'
-      : `It was looked up by ${formatShortList(names, MAX_NAMES_SHOWN)}.`;
-  return isPartial ? `${sentence} Only part of the audit log was searched.` : sentence;
+/** Names a pillar in a sentence. A lookup secret has the tree's name, as in `pay/key (stage)`. */
+export function formatPillarName(pillarName: string): string {
+  const { name = pillarName, env } = parseLookupPillarName(pillarName) ?? {};
+  return formatName(name) + (env === undefined ? '' : ` (${formatName(env)})`);
 }
 
-/** Whether a scope's restore deletes this pillar, or gives it an earlier name. */
-export function isLostInRestore(
-  pillar: { pid: string; name: string },
-  preview: ScopeRestorePreview,
-): boolean {
-  return (
-    preview.delete.some(({ pid }) => pid === pillar.pid) ||
-    preview.update.some(({ pid, name }) => pid === pillar.pid && name !== pillar.name)
-  );
+/**
+ * Finds a name's values in all scopes. The shared ones come first, and then each environment's.
+ * @param search lists the pillars whose names have a prefix
+ */
+export async function findSecretValues<Pillar extends NamedPillar & { pillarenv: string }>(
+  name: string,
+  search: (prefix: string) => Promise<Pillar[]>,
+): Promise<Pillar[]> {
+  const pillars = await search(toLookupPillarName({ name }));
+  return pillars
+    .filter((pillar) => toLookup(pillar)?.name === name)
+    .sort((a, b) => a.name.localeCompare(b.name) || a.pillarenv.localeCompare(b.pillarenv));
 }
 
-/** Warns before a change that can take these pillars away from minions. Undefined if none is a lookup secret. */
-export function describeLookupRisk(pillars: readonly NamedPillar[]): string | undefined {
-  const names = new Set(
-    pillars.filter(isLookupPillar).map(({ name }) => formatName(getLookupName(name) ?? '')),
-  );
-  if (names.size === 0) return undefined;
-  return `A pillar tree may look up ${formatShortList([...names], MAX_NAMES_SHOWN)}, and a minion whose lookup fails cannot run states.`;
+/** Returns a phrase such as `base, stage` for the Salt environments whose files get a value. */
+export function describeServedEnvs({ envs, other_envs }: Audience): string {
+  return other_envs
+    ? 'every environment'
+    : formatShortList(envs.map(formatName), MAX_NAMES_SHOWN) || 'no environment';
+}
+
+/** Returns a phrase such as `used by 2 of 40 minions`. */
+export function describeUsers({ reached, users, assumed_users: assumed }: Audience): string {
+  if (Number(reached) === 0) return 'no minion can look it up';
+  const known = `used by ${users} of ${formatQuantity(Number(reached), 'minion')}`;
+  return Number(assumed) === 0 ? known : `${known}, and perhaps by ${assumed} whose use is not known yet`;
 }

@@ -76,8 +76,6 @@ type ApiCommand<
   ) => SideEffect | undefined;
   /** Describes a risk, which a person sees before any question. */
   warning?: (session: Session, before: EtagRecord<Name>, input: Input) => Promise<string | undefined>;
-  /** Names what is lost if there is a `warning`, which must then be confirmed. */
-  warnedLoss?: string;
   /** Allows the resource to be missing, in which case the request succeeds only if it is still missing. */
   allowMissing?: true;
   /** The field name under which to show the ID when the response is empty. Default: `id`. */
@@ -125,7 +123,6 @@ export function defineApiCommand<
     command;
   const {
     idField = 'id',
-    warnedLoss,
     createsToken,
     columns,
     listNote,
@@ -148,7 +145,7 @@ export function defineApiCommand<
       ...(columns === undefined ? {} : LIMIT_OPTION),
       ...(ifMatch === undefined ? {} : IF_MATCH_OPTION),
       ...(confirmation === undefined ? {} : YES_OPTION),
-      ...((effect ?? warnedLoss) === undefined ? {} : ACCEPT_LOSS_OPTION),
+      ...(effect === undefined ? {} : ACCEPT_LOSS_OPTION),
       ...(createsToken === undefined ? {} : SAVE_OPTION),
     },
     async run(session, untypedInput) {
@@ -180,13 +177,11 @@ export function defineApiCommand<
       const question = confirmation?.(input.args, id, input.options);
       const warnsFirst = warning !== undefined && canAsk();
       if (question !== undefined && !warnsFirst) await confirm(question, yes === true);
-      const needsRecord = etag === undefined || (keep ?? effect ?? warnedLoss) !== undefined || warnsFirst;
+      const needsRecord = etag === undefined || (keep ?? effect) !== undefined || warnsFirst;
       const before = needsRecord ? await fetchEtagRecord(api, calls, params, allowMissing) : undefined;
       const risk = before && (await warning?.(session, before, input));
       if (risk !== undefined) session.out.note(`warning: ${risk}`);
       if (question !== undefined && warnsFirst) await confirm(question, yes === true);
-      if (risk !== undefined && warnedLoss !== undefined)
-        await confirmLoss(session, { text: warnedLoss, isLoss: true }, yes === true);
       const headers =
         ifMatch === undefined && etag === undefined ? {} : buildConditionalHeaders(etag ?? before?.etag);
       const requestBody = keep?.(before ?? {}, input, givenBody) ?? givenBody;

@@ -60,6 +60,7 @@ export const COMMAND_SOURCES: readonly Source[] = [
   [['review', 'repository'], async () => (await import('./resources/repositories.ts')).REPOSITORY_COMMANDS],
   [['schema'], async () => (await import('./resources/schemas.ts')).SCHEMA_COMMANDS],
   [['scope'], async () => (await import('./resources/scope-restore.ts')).scopeRestoreCommand],
+  [['secret'], async () => (await import('./resources/secrets.ts')).SECRET_COMMANDS],
   [['service'], async () => (await import('./resources/services.ts')).SERVICE_COMMANDS],
   [['task'], async () => (await import('./resources/tasks.ts')).TASK_COMMANDS],
   [['template'], async () => (await import('./resources/templates.ts')).TEMPLATE_COMMANDS],

@@ -13,7 +13,13 @@ export const REVIEW_OPTIONS = {
 } as const;
 
 /** The commands that can give a pillar a new secret. */
-const SECRET_WRITING_COMMANDS: readonly string[] = ['pillar create', 'pillar replace', 'pillar set'];
+const SECRET_WRITING_COMMANDS: readonly string[] = [
+  'pillar create',
+  'pillar replace',
+  'pillar set',
+  'secret create',
+  'secret replace',
+];
 const FOR_GIT_OPTION = {
   'for-git': { help: 'propose a new secret for a pull request, without asking for approval' },
 };

@@ -15,6 +15,7 @@ import { HOOK_STEPS } from './steps/hooks.ts';
 import { OPERATE_STEPS } from './steps/operate.ts';
 import { PILLAR_STEPS } from './steps/pillars.ts';
 import { POLICY_STEPS } from './steps/policies.ts';
+import { SECRET_STEPS } from './steps/secrets.ts';
 import { TASK_STEPS } from './steps/tasks.ts';
 import { TLS_STEPS } from './steps/tls.ts';
 
@@ -29,6 +30,7 @@ describe('the command table', () => {
         ...ESTATE_STEPS,
         ...EVENT_STEPS,
         ...PILLAR_STEPS,
+        ...SECRET_STEPS,
         ...OPERATE_STEPS,
         ...BULK_STEPS,
         ...TASK_STEPS,
@@ -115,8 +117,12 @@ describe('the command table', () => {
         listCommandApiOperations(command).some((name) => writes.test(name)) &&
         !('not-secret' in command.options),
     );
-    // Rules and techniques hold no values of their own.
-    assert.deepEqual(unguessed.map(({ path }) => path.join(' ')).sort(), ['rule set', 'technique reload']);
+    // Rules and techniques hold no values of their own, and a lookup secret is always encrypted.
+    assert.deepEqual(unguessed.map(({ path }) => path.join(' ')).sort(), [
+      'rule set',
+      'secret create',
+      'technique reload',
+    ]);
   });
 
   test('no option takes a secret', () => {

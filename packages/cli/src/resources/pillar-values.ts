@@ -1,5 +1,5 @@
 import { formatLookupExpression, isLookupPillar } from '@colonnade/api-client/lookups';
-import { ColonnadeError, hasEncMarker } from '@colonnade/contracts';
+import { ColonnadeError, getLookupName, hasEncMarker } from '@colonnade/contracts';
 import { describeValueShape, stringifyOrdered, type Value } from '@colonnade/value';
 import {
   formatOutline,
@@ -12,6 +12,7 @@ import {
 } from '@colonnade/value/outline';
 import { defineApiCommand, IF_MATCH_OPTION } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
+import { describePillarWithUsers } from '../descriptions/secrets.ts';
 import { usageError } from '../errors.ts';
 import { NOT_SECRET_OPTION } from '../not-secret.ts';
 import { escapeLine } from '../terminal/escape.ts';
@@ -23,10 +24,10 @@ import {
 } from '../terminal/input.ts';
 import { YES_OPTION } from '../terminal/prompt.ts';
 import { getPillarFields, isWholeSecret, type Pillar, showResult } from '../terminal/results.ts';
-import { describePillarWithLookups, withLookupInput } from './lookup-secrets.ts';
 import {
   asSecretFields,
   buildNewPillarContent,
+  type ContentOptions,
   FIELD_OPTION,
   listContentOptions,
   MARKER_OPTIONS,
@@ -53,7 +54,7 @@ const HIDDEN_OPTION = { hidden: { help: 'minions get the pillar only through ref
 export const PILLAR_VALUE_COMMANDS = [
   defineApiCommand('pillar create', {
     summary: 'create a pillar, plain or secret',
-    details: `${VALUE_INPUT_HELP} ${TAG_DETAILS} A value that looks like a password needs --secret or --not-secret. A pillar named colonnade_secret/NAME is a secret that a pillar tree can look up, and is always hidden and encrypted.`,
+    details: `${VALUE_INPUT_HELP} ${TAG_DETAILS} A value that looks like a password needs --secret or --not-secret. For a secret that a pillar tree looks up, use "secret create".`,
     args: { name: { help: 'the key under which minions receive it' } },
     options: {
       ...TARGET_OPTIONS,
@@ -114,7 +115,7 @@ export const PILLAR_VALUE_COMMANDS = [
     calls: 'GET /pillars/:pid',
     async print(session, pillar, { options: { field, 'value-only': isValueOnly } }) {
       if (field === undefined && !isValueOnly)
-        return await showResult(session, pillar, getPillarFields, describePillarWithLookups);
+        return await showResult(session, pillar, getPillarFields, describePillarWithUsers);
       const text =
         field === undefined
           ? stringifyOrdered(
@@ -200,6 +201,17 @@ export const PILLAR_VALUE_COMMANDS = [
     },
   }),
 ];
+
+/** pillar-api encrypts every lookup secret, so its value is read as with --secret: without an echo, and as it is typed. */
+function withLookupInput<Options extends ContentOptions & { hidden: boolean }>(
+  name: string,
+  options: Options,
+): Options {
+  const isInline = listContentOptions(options).some(
+    (option) => option === 'value' || option in MARKER_OPTIONS,
+  );
+  return getLookupName(name) === undefined || isInline ? options : { ...options, hidden: true, secret: true };
+}
 
 /**
  * Formats one field. The path may lead into a generated value, for example to read a public key.

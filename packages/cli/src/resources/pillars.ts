@@ -9,6 +9,7 @@ import { NOT_SECRET_OPTION } from '../not-secret.ts';
 import type { Session } from '../session.ts';
 import { warnIfConfusableName } from '../terminal/input.ts';
 import { parseTimeOption, TIME_RANGE_OPTIONS, toOptionalList } from '../terminal/option-values.ts';
+import { IGNORED_YES_OPTION } from '../terminal/prompt.ts';
 import {
   getPillarFields,
   LIMIT_OPTION,
@@ -19,9 +20,9 @@ import {
   showTable,
   TARGET_COLUMN,
 } from '../terminal/results.ts';
-import { describePillarLookupRisk, LOOKUP_LOSS } from './lookup-secrets.ts';
 import {
   DESTINATION_OPTION_NAMES,
+  DESTINATION_OPTIONS,
   describeTarget,
   PILLAR_ARGUMENT,
   PILLAR_LOOKUP,
@@ -45,7 +46,6 @@ export const PILLAR_COMMANDS = [
       return `delete pillar ${pillar}${target === undefined ? '' : ` from ${describeTarget(target)}`}`;
     },
     calls: 'DELETE /pillars/:pid',
-    warning: describePillarLookupRisk,
   }),
   defineApiCommand('pillar for-target', {
     summary: 'list the pillars in exactly one environment of a target',
@@ -101,18 +101,7 @@ export const PILLAR_COMMANDS = [
   defineApiCommand('pillar move', {
     ...PILLAR_LOOKUP,
     summary: 'move a pillar to another target',
-    options: {
-      ...TARGET_OPTIONS,
-      'to-base': { alias: 'to-root', help: 'to base: every minion' },
-      'to-env': { value: 'NAME', help: 'to this Salt environment' },
-      'to-collection': { value: 'ID', help: 'to this collection' },
-      'to-minion': { value: 'ID', help: 'to this minion' },
-      'to-master': {
-        value: 'ID',
-        minionOption: 'to-minion',
-        help: 'that minion’s master; needed only if several masters have it',
-      },
-    },
+    options: { ...TARGET_OPTIONS, ...DESTINATION_OPTIONS, ...IGNORED_YES_OPTION },
     examples: [
       ['pillar move motd --base --to-collection shop', 'from base to a collection'],
       [
@@ -121,8 +110,6 @@ export const PILLAR_COMMANDS = [
       ],
     ],
     calls: 'POST /pillars/:pid/move',
-    warning: describePillarLookupRisk,
-    warnedLoss: LOOKUP_LOSS,
     body({ options }) {
       const { 'to-base': base, 'to-env': env, 'to-collection': collection, 'to-minion': minion } = options;
       return requireTarget(
@@ -147,7 +134,7 @@ export const PILLAR_COMMANDS = [
     async listNote(api, pid) {
       const pillar = await api.tryCall('GET /pillars/:pid', { params: { pid } });
       if (pillar === undefined || !isLookupPillar(pillar)) return undefined;
-      return 'This secret may be looked up by these minions. "colonnade pillar get" shows which of them did.';
+      return 'This secret may be looked up by these minions. "colonnade secret get" shows which of them use it.';
     },
     columns: { MASTER: 'master', MINION: 'minion_id', THROUGH: 'collection' },
   }),
@@ -155,12 +142,9 @@ export const PILLAR_COMMANDS = [
     ...PILLAR_LOOKUP,
     summary: 'rename a pillar',
     args: { ...PILLAR_ARGUMENT, name: { help: 'the new name' } },
-    options: { ...TARGET_OPTIONS, ...NOT_SECRET_OPTION },
+    options: { ...TARGET_OPTIONS, ...NOT_SECRET_OPTION, ...IGNORED_YES_OPTION },
     examples: [['pillar rename motd banner --base', 'by name and target']],
     calls: 'POST /pillars/:pid/rename',
-    warning: async (session, pillar, { args: { name } }) =>
-      name === pillar.name ? undefined : await describePillarLookupRisk(session, pillar),
-    warnedLoss: LOOKUP_LOSS,
     body({ args: { name } }, out) {
       warnIfConfusableName(out, name);
       return { name };

@@ -17,16 +17,12 @@ import { assertValidDigest } from '../files/digest.ts';
 import { formatPlanText, formatReviewSections, getPlanWarning } from '../files/plan-view.ts';
 import type { Session } from '../session.ts';
 import { escapeLine } from '../terminal/escape.ts';
-import { canAsk, confirm, YES_OPTION } from '../terminal/prompt.ts';
+import { canAsk, confirm, IGNORED_YES_OPTION, YES_OPTION } from '../terminal/prompt.ts';
 import { formatValue, type OutputField, showLines, showResult } from '../terminal/results.ts';
 
 type Proposal = OperationResponse<'GET /proposals/:id'>;
 
 const args = { id: { help: 'proposal' } } as const;
-/** Lets scripts pass --yes to every decision on a proposal. */
-const IGNORED_YES_OPTION = {
-  yes: { short: 'y', help: 'has no effect, because this command does not ask' },
-} as const;
 
 export const PROPOSAL_COMMANDS = [
   defineApiCommand('proposal list', {

@@ -7,7 +7,6 @@ import { parseClockOrTime } from '../terminal/option-values.ts';
 import { createProgress } from '../terminal/output.ts';
 import { confirm, YES_OPTION } from '../terminal/prompt.ts';
 import { showTableIfAny } from '../terminal/results.ts';
-import { describeRestoreLookupRisk } from './lookup-secrets.ts';
 
 type RestoreRequest = OperationBody<'POST /scopes/restore'>;
 type RestorePage = OperationResponse<'POST /scopes/restore'>;
@@ -45,8 +44,6 @@ export const scopeRestoreCommand = defineCommand({
     const isBlocked = preview.conflicts.length > 0;
     if (!session.json || options['dry-run'] || isBlocked) await showPlan(session, preview);
     for (const warning of preview.warnings ?? []) session.out.note(`warning: ${warning}`);
-    const risk = await describeRestoreLookupRisk(session, preview);
-    if (risk !== undefined) session.out.note(`warning: ${risk}`);
     if (preview.refusal !== undefined)
       session.out.note(`warning: this restore would be refused: ${preview.refusal}`);
     if (isBlocked) return EXIT.differs;

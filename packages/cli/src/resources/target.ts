@@ -19,6 +19,18 @@ export const TARGET_OPTIONS = {
   },
 } satisfies Record<string, OptionSpec>;
 
+export const DESTINATION_OPTIONS = {
+  'to-base': { alias: 'to-root', help: 'to base: every minion' },
+  'to-env': { value: 'NAME', help: 'to this Salt environment' },
+  'to-collection': { value: 'ID', help: 'to this collection' },
+  'to-minion': { value: 'ID', help: 'to this minion' },
+  'to-master': {
+    value: 'ID',
+    minionOption: 'to-minion',
+    help: 'that minion’s master; needed only if several masters have it',
+  },
+} satisfies Record<string, OptionSpec>;
+
 /** The option names to use in errors about a missing or ambiguous target. */
 const TARGET_OPTION_NAMES = {
   base: '--base',
@@ -137,7 +149,7 @@ export async function resolvePid(
 }
 
 /** Lists the deleted pillars with this name, most recent first. A caller who may not list them gets none. */
-async function findDeleted(
+export async function findDeleted(
   api: TypedApiClient,
   name: string,
 ): Promise<ListResponseItem<'GET /history/deleted'>[]> {
@@ -188,7 +200,7 @@ async function rejectBareName(api: TypedApiClient, name: string): Promise<void> 
 }
 
 /** Returns the options that, together with its name, identify a pillar. */
-function formatTargetOptions(pillar: PillarTargetFields & { pid: string }): string {
+export function formatTargetOptions(pillar: PillarTargetFields & { pid: string }): string {
   const target = getPillarTarget(pillar);
   if (target === undefined) return `${pillar.pid} instead of the name`;
   if (target.tgt_type === 'minion') return `--minion ${target.minion_id} --master ${target.master}`;

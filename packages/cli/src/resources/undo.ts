@@ -15,7 +15,6 @@ import {
   showResult,
 } from '../terminal/results.ts';
 import { formatPillarDiff, type PillarDiff } from './history.ts';
-import { describePillarLookupRisk } from './lookup-secrets.ts';
 import { findSupersededSecretMarkers, formatMarkerPaths } from './outline-losses.ts';
 import { getPillarTarget, PILLAR_ARGUMENT, resolvePid, TARGET_OPTIONS } from './target.ts';
 
@@ -95,8 +94,6 @@ export const UNDO_COMMANDS = [
           : ['the last change:', ...formatPillarDiff(diff)];
       for (const line of lines) session.out.note(line);
       const isRestore = pillar !== undefined && post?.name === 'POST /pillars/:pid/restore';
-      const risk = pillar && !isRestore ? await describePillarLookupRisk(session, pillar) : undefined;
-      if (risk !== undefined) session.out.note(`warning: ${risk}`);
       const describeRevived = isRestore
         ? await findRevivedSecrets(session, params.pid, diff.from.clock)
         : undefined;

@@ -1,6 +1,16 @@
 /** The top-level commands, grouped by task, with everyday work first. */
 export const HELP_SECTIONS: Readonly<Record<string, readonly string[]>> = {
-  'Work with pillars': ['pillar', 'explain', 'history', 'diff', 'minion', 'collection', 'scope', 'changes'],
+  'Work with pillars': [
+    'pillar',
+    'secret',
+    'explain',
+    'history',
+    'diff',
+    'minion',
+    'collection',
+    'scope',
+    'changes',
+  ],
   'Get started': ['start', 'login', 'logout', 'whoami', 'profile', 'master', 'completion'],
   'Review changes': ['pull', 'plan', 'apply', 'proposal', 'protection', 'schema', 'repository', 'review'],
   'Move data in and out': ['import', 'export', 'render', 'adopt', 'inventory'],

@@ -31,6 +31,11 @@ export const YES_OPTION = {
   yes: { short: 'y', help: 'do not ask for confirmation; required without a terminal' },
 } satisfies Record<string, OptionSpec>;
 
+/** Lets scripts pass --yes to a command that never asks, as they do to similar ones. */
+export const IGNORED_YES_OPTION = {
+  yes: { short: 'y', help: 'has no effect, because this command does not ask' },
+} satisfies Record<string, OptionSpec>;
+
 /**
  * Asks for confirmation before an irreversible action.
  * @throws ColonnadeError `misconfigured` if there is no terminal or the user declines

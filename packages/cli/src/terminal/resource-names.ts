@@ -1,5 +1,5 @@
 import type { TypedApiClient } from '@colonnade/api-client';
-import { LIMITS } from '@colonnade/contracts';
+import { getLookupName, LIMITS, LOOKUP_PILLAR_PREFIX } from '@colonnade/contracts';
 import type { Command } from '../command.ts';
 
 type NamedItemsPage = { items: readonly { id?: string; name?: string }[] };
@@ -33,6 +33,11 @@ export async function fetchResourceNames(
   const fetchPage = async (): Promise<NamedItemsPage | undefined> => {
     if (kind === 'pillar')
       return api().call('POST /pillars/search', { body: { name_prefix: prefix, limit: BigInt(limit) } });
+    if (kind === 'secret') {
+      const body = { name_prefix: LOOKUP_PILLAR_PREFIX + filter.prefix, limit: BigInt(limit) };
+      const { items } = await api().call('POST /pillars/search', { body });
+      return { items: items.map(({ name }) => ({ name: getLookupName(name) })) };
+    }
     if (kind === 'minion')
       return api().call('GET /minions', {
         query: { master: filter.master, search: prefix, limit: String(limit) },

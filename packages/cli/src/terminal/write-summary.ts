@@ -1,5 +1,10 @@
 // Tells a person what a write did, in a line or two.
-import { isLookupPillar } from '@colonnade/api-client/lookups';
+import {
+  describeServedEnvs,
+  describeUsers,
+  formatPillarName,
+  isLookupPillar,
+} from '@colonnade/api-client/lookups';
 import {
   decodeTree,
   formatQuantity,
@@ -14,7 +19,7 @@ import {
   escapeName,
   formatInlineChange,
 } from '@colonnade/value/changes';
-import { getMarkerTag } from '@colonnade/value/outline';
+import { describeFieldPath, getMarkerTag } from '@colonnade/value/outline';
 import type { Session } from '../session.ts';
 import { escapeLine } from './escape.ts';
 
@@ -22,6 +27,7 @@ type WrittenPillar = WriteOutcome['pillar'];
 
 /** If the changes need more characters than this, they are only counted. */
 const MAX_CHANGES_CHARS = 140;
+const LOOKUP_VERBS = { created: 'Created', changed: 'Changed', restored: 'Restored', rotated: 'Rotated' };
 
 /**
  * @param details lines that follow the sentence, such as a new credential. They are never wrapped.
@@ -63,11 +69,17 @@ function describeWithheld({ affected, withheld }: WriteOutcome): string {
 
 function describeAction(outcome: WriteOutcome): string {
   const { verb, pillar, former: previous = pillar, changes } = outcome;
-  const name = escapeName(pillar.name);
+  const name = formatWrittenName(pillar);
   const location = formatLocation(pillar);
   if (verb === 'deleted') return `Deleted ${name} from ${location}`;
   if (verb === 'moved') return `Moved ${name} from ${formatLocation(previous)} to ${location}`;
-  if (verb === 'renamed') return `Renamed ${escapeName(previous.name)} to ${name} in ${location}`;
+  if (verb === 'renamed') return `Renamed ${formatWrittenName(previous)} to ${name} in ${location}`;
+  if (
+    isLookupPillar(pillar) &&
+    isLookupPillar(previous) &&
+    changes.every(({ path }) => path === describeFieldPath([], pillar.name))
+  )
+    return `${LOOKUP_VERBS[verb]} the secret ${name} in ${location}`;
   if (verb === 'rotated')
     return `Rotated ${changes.map(({ path }) => escapeName(path)).join(', ')} in ${location}`;
   if (outcome.former !== undefined)
@@ -80,6 +92,10 @@ function describeAction(outcome: WriteOutcome): string {
         ? 'the hidden pillar '
         : '';
   return `${verb === 'restored' ? 'Restored' : 'Created'} ${kind}${name}${value ? ` = ${value}` : ''} in ${location}`;
+}
+
+function formatWrittenName(pillar: WrittenPillar): string {
+  return isLookupPillar(pillar) ? formatPillarName(pillar.name) : escapeName(pillar.name);
 }
 
 function describeChanges(
@@ -114,7 +130,11 @@ function describeChange(change: WriteOutcome['changes'][number]): string {
   return `${path} changed (+${count('added')} -${count('removed')} lines)`;
 }
 
-function describeAffected({ affected, withheld, pillar, verb }: WriteOutcome): string {
+function describeAffected({ affected, lookup, withheld, pillar, verb }: WriteOutcome): string {
+  if (lookup !== undefined)
+    return verb === 'deleted'
+      ? `; it had ${formatQuantity(lookup.users, 'known user')} in ${describeServedEnvs(lookup)}`
+      : `${lookup.reached === 0 ? '' : `, for ${describeServedEnvs(lookup)}`}; ${describeUsers(lookup)}`;
   if (affected === undefined) return '';
   if (affected.count === 0) return withheld === undefined ? '; no minion is affected' : '';
   if (pillar.tgt_type === 'minion' && verb !== 'moved' && affected.count === 1) return '';

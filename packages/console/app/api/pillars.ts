@@ -1,5 +1,6 @@
+import { formatPillarName } from '@colonnade/api-client/lookups';
 import type { PillarView } from '@colonnade/contracts';
-import { formatName, type Value } from '@colonnade/value/json';
+import type { Value } from '@colonnade/value/json';
 import { describeScope, toApiTarget } from '../lib/scopes.ts';
 import { ApiError, callApi, type ListItem } from './client.ts';
 import { useLoad } from './load.ts';
@@ -106,19 +107,28 @@ type PillarSnapshot = Pick<PillarView, 'pid' | 'clock' | 'pillarenv' | 'name'>;
 
 /**
  * Renames or moves a pillar, provided that it has not changed since the user saw it.
+ * @param otherValues the pids of a lookup secret's other values, which follow in the same change
  * @throws the errors of `restorePillar`
  */
 export async function relocatePillar(
   pillar: PillarSnapshot,
   { pillarenv, name }: Pick<PillarSnapshot, 'pillarenv' | 'name'>,
   reason = '',
+  otherValues: readonly string[] = [],
 ): Promise<PillarView> {
+  const others = otherValues.length > 0 && { other_values: [...otherValues] };
   const request = { params: { pid: pillar.pid }, headers: await readIfMatchHeader(pillar.pid, pillar.clock) };
   const moved =
     name === pillar.name
-      ? submitWrite('POST /pillars/:pid/move', { ...request, body: toApiTarget(pillarenv) }, pillar, reason)
-      : submitWrite('POST /pillars/:pid/rename', { ...request, body: { name } }, pillar, reason);
-  return await moved.catch(explainNameConflict({ pillarenv, name }));
+      ? submitWrite(
+          'POST /pillars/:pid/move',
+          { ...request, body: { ...toApiTarget(pillarenv), ...others } },
+          pillar,
+          reason,
+        )
+      : submitWrite('POST /pillars/:pid/rename', { ...request, body: { name, ...others } }, pillar, reason);
+  // The conflict may be that of another value, which the API names.
+  return await (others ? moved : moved.catch(explainNameConflict({ pillarenv, name })));
 }
 
 /** Returns a `catch` handler that names the conflicting pillar, because the API's error gives only its pid. */
@@ -131,7 +141,7 @@ export function explainNameConflict({
     const scope = describeScope(pillarenv).name;
     throw new ApiError(
       409,
-      `${scope} already has a pillar named ${formatName(name)}, which was left unchanged`,
+      `${scope} already has a pillar named ${formatPillarName(name)}, which was left unchanged`,
     );
   };
 }

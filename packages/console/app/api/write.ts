@@ -1,5 +1,6 @@
 // The shared code path for writes that may be held by a protection or that affect a scope owned by a repository.
 import type { OperationRequest } from '@colonnade/api-client/operations';
+import { FORCEABLE } from '@colonnade/api-client/traits';
 import type { OperationName, ProposalView, WriteOutcome } from '@colonnade/contracts';
 import { signal } from '@preact/signals';
 import { type ApiResponse, callApi, getErrorDetails, user, withReasonHeader } from './client.ts';
@@ -20,6 +21,8 @@ export type WritePrompt = {
   schemaViolation?: string;
   /** Names the plain values that look like secrets. An answer means that they are not. */
   likelySecrets?: string;
+  /** Says which minions would lose a secret that they use. An answer forces it. */
+  brokenLookups?: string;
   /** The initial text of the reason field. */
   reason: string;
   /** Calling this without a decision cancels the write. */
@@ -67,7 +70,7 @@ let lastFailedWrite: { attempt: string; reason: string } | undefined;
 
 /**
  * Calls an operation that accepts `propose` and `emergency`. It asks the user for a reason if a repository owns the
- * scope, and how to proceed if a protection holds the write or a schema refuses it.
+ * scope, and how to proceed if a protection holds the write, a schema refuses it, or it takes a secret from its users.
  * @throws Proposed; ApiError; Error if the user cancels
  */
 export async function submitWrite<N extends OperationName>(
@@ -85,10 +88,17 @@ export async function submitWrite<N extends OperationName>(
     return decision;
   };
   let isMarkedPlain = false;
+  let isForced = false;
   const sendOnce = async ({ mode, reason }: WritePromptAnswer) => {
-    const query = { ...(request.query as object), ...(mode !== 'write' && { [mode]: 'true' }) };
+    const query = {
+      ...(request.query as object),
+      ...(mode !== 'write' && { [mode]: 'true' }),
+      ...(isForced && { force: 'true' }),
+    };
     const headers = withReasonHeader(reason, {
       ...request.headers,
+      // Forcing also waives the check of references, whose findings then come back as warnings.
+      ...(isForced && name.includes(' /pillars') && WARNINGS_HEADER),
       ...(OPERATIONS_WITH_WARNINGS.includes(name) && {
         ...WARNINGS_HEADER,
         ...(!isMarkedPlain && GUESS_HEADER),
@@ -103,12 +113,17 @@ export async function submitWrite<N extends OperationName>(
     try {
       return await sendOnce(answer);
     } catch (error) {
+      const prompt = { target, repository: undefined, reason: answer.reason };
       const likelySecrets = getErrorDetails(error, 'likely_secret')?.summary;
-      if (likelySecrets === undefined) throw error;
-      const prompt = { target, repository: undefined, likelySecrets, reason: answer.reason };
-      await showPrompt(prompt, new Error(`${likelySecrets}. ${ENCRYPTION_ADVICE}`));
-      isMarkedPlain = true;
-      return await sendOnce(answer);
+      const brokenLookups = getErrorDetails(error, 'breaks_lookups')?.summary;
+      if (likelySecrets !== undefined && !isMarkedPlain) {
+        await showPrompt({ ...prompt, likelySecrets }, new Error(`${likelySecrets}. ${ENCRYPTION_ADVICE}`));
+        isMarkedPlain = true;
+      } else if (brokenLookups !== undefined && !isForced && FORCEABLE.has(name)) {
+        await showPrompt({ ...prompt, brokenLookups }, error as Error);
+        isForced = true;
+      } else throw error;
+      return await send(answer);
     }
   };
   // A failed lookup must never stop someone from fixing a value.

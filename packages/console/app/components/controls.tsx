@@ -1,3 +1,4 @@
+import { toLookup } from '@colonnade/api-client/lookups';
 import { formatName } from '@colonnade/value/json';
 import type { ComponentChildren } from 'preact';
 import { canCall, hasCollectionPermission, hasPermissionOn } from '../api/permissions.ts';
@@ -67,14 +68,25 @@ export function Time({ at, format = formatShortTime }: { at: string; format?: (t
   );
 }
 
-/** Shows a pillar's name. Rules, directives and techniques are labeled with their kind. */
+/** Shows a pillar's name. Lookup secrets, rules, directives and techniques are labeled with their kind. */
 export function PillarNameLabel({
   name,
+  hidden = true,
   definition,
 }: {
   name: string;
+  /** False for a visible pillar, which isn't a lookup secret, whatever its name. */
+  hidden?: boolean;
   definition: PolicyDefinitionSummary | undefined;
 }) {
+  const lookup = toLookup({ name, hidden });
+  if (lookup !== undefined)
+    return (
+      <>
+        <small class="kind">secret</small> {formatName(lookup.name)}{' '}
+        {lookup.env !== undefined && <small class="env">{formatName(lookup.env)}</small>}
+      </>
+    );
   if (definition === undefined) return formatName(name);
   return (
     <>

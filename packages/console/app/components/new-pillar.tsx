@@ -2,6 +2,7 @@ import { parseEnv } from '@colonnade/contracts/pillarenv';
 import type { Value } from '@colonnade/value/json';
 import { useState } from 'preact/hooks';
 import { canWriteInScope } from '../api/permissions.ts';
+import type { CreatePillarTask } from '../editor/task.ts';
 import { Button } from './controls.tsx';
 import { OpenEditorOnMount } from './editor.tsx';
 
@@ -13,6 +14,7 @@ type NewPillarProps = {
   name?: string;
   /** The outline that the scope inherits. */
   start?: Value;
+  lookup?: CreatePillarTask['lookup'];
   onClose: () => void;
 };
 
@@ -36,6 +38,21 @@ export function NewPillarButton({ pillarenv, scopes = [] }: Pick<NewPillarProps,
       <Button onClick={() => setOpen(true)}>New pillar</Button>
       {isOpen && (
         <NewPillarEditor pillarenv={defaultScope} scopes={allowedScopes} onClose={() => setOpen(false)} />
+      )}
+    </>
+  );
+}
+
+/** Creates a secret by the name that a pillar tree looks up. Salt environments other than `base` can't hold one. */
+export function NewSecretButton({ pillarenv }: { pillarenv: string }) {
+  const [isOpen, setOpen] = useState(false);
+  const canHold = pillarenv === 'base' || ['collection', 'minion'].includes(parseEnv(pillarenv).kind);
+  if (!canHold || !canWriteInScope(pillarenv)) return null;
+  return (
+    <>
+      <Button onClick={() => setOpen(true)}>New lookup secret</Button>
+      {isOpen && (
+        <NewPillarEditor pillarenv={pillarenv} lookup={{ name: '' }} onClose={() => setOpen(false)} />
       )}
     </>
   );

@@ -1,5 +1,4 @@
-import { describeLookupRisk } from '@colonnade/api-client/lookups';
-import { formatName } from '@colonnade/value/json';
+import { formatPillarName } from '@colonnade/api-client/lookups';
 import { listSealedFields } from '@colonnade/value/outline';
 import { useState } from 'preact/hooks';
 import { type PillarVersionView, restorePillar, toVersionClockOrDeleted } from '../api/pillars.ts';
@@ -43,19 +42,14 @@ export function RestoreForm({
   const [{ pid, current, desired, inherited }] = useState(request);
   const from = toVersionClockOrDeleted(current);
   const to = toVersionClockOrDeleted(desired);
-  const name = formatName(current.name);
+  const name = formatPillarName(current.name);
   const scope = describeScope(current.pillarenv).name;
   const action = useMinionCountSaveLabel(from === 'deleted' ? undefined : pid);
-  const risk = to === 'deleted' && describeLookupRisk([current]);
-  const undoRisk =
-    from === 'deleted' && desired ? describeLookupRisk([{ ...desired, name: current.name }]) : undefined;
   const save = async (reason: string) => {
     const pillar = { pid, name: current.name, pillarenv: current.pillarenv };
     const newState = await restorePillar(pillar, from, to, reason);
-    showToast(
-      `${name} was ${to === 'deleted' ? 'removed from' : 'put back for'} ${scope}.`,
-      () => restorePillar(pillar, newState, from),
-      undoRisk,
+    showToast(`${name} was ${to === 'deleted' ? 'removed from' : 'put back for'} ${scope}.`, () =>
+      restorePillar(pillar, newState, from),
     );
     onClose(true);
   };
@@ -66,7 +60,6 @@ export function RestoreForm({
         before={from === 'deleted' ? inherited : current}
         after={to === 'deleted' ? inherited : desired}
       />
-      {risk && <p class="alarm">{risk}</p>}
       {restoresOldSecrets(current, desired) && (
         <p class="alarm">
           This restores an earlier secret, which may have been exposed or be overdue for rotation.

@@ -13,17 +13,14 @@ type Write = () => Promise<unknown>;
 type Message = {
   text: string;
   undo?: Write | readonly Write[];
-  /** A warning that the user must confirm before the undo runs. */
-  undoRisk?: string;
-  isConfirming?: boolean;
   link?: { href: string; text: string };
 };
 
 const message = signal<Message | undefined>(undefined);
 
 /** Shows a confirmation with the write's warnings and an optional Undo button, and refreshes the screen. */
-export function showToast(text: string, undo?: Message['undo'], undoRisk?: string): void {
-  message.value = { text: withWarnings(text), undo, undoRisk };
+export function showToast(text: string, undo?: Message['undo']): void {
+  message.value = { text: withWarnings(text), undo };
   refreshScreen();
 }
 
@@ -71,7 +68,7 @@ async function undoAll(undos: readonly Write[]): Promise<void> {
 }
 
 export function Toast() {
-  const { text, undo = [], undoRisk, isConfirming, link } = message.value ?? {};
+  const { text, undo = [], link } = message.value ?? {};
   const undos = [undo].flat();
   // The previous message's timer must stop before it can dismiss this one.
   useLayoutEffect(() => {
@@ -84,10 +81,6 @@ export function Toast() {
   }, [message.value]);
   useEffect(() => dismiss, []);
   const onUndo = () => undoAll(undos).catch((error: Error) => showToast(`Undo failed: ${error.message}.`));
-  const askFirst = () => {
-    message.value = { text: `Warning: ${undoRisk}`, undo, isConfirming: true };
-  };
-  const startUndo = undoRisk === undefined ? onUndo : askFirst;
   return (
     <div class="toast" role="status">
       {text}
@@ -96,15 +89,9 @@ export function Toast() {
           {link.text}
         </a>
       )}
-      {isConfirming && (
-        <Button class="link" onClick={onUndo}>
-          Undo anyway
-        </Button>
-      )}
-      {/* Cancel keeps the focus, so pressing Enter twice doesn't skip the warning. */}
       {undos.length > 0 && (
-        <Button class="link" onClick={isConfirming ? dismiss : startUndo}>
-          {isConfirming ? 'Cancel' : 'Undo'}
+        <Button class="link" onClick={onUndo}>
+          Undo
         </Button>
       )}
     </div>

@@ -1,5 +1,5 @@
-import { describeLookupRisk } from '@colonnade/api-client/lookups';
-import { getLookupName } from '@colonnade/contracts/lookup-names';
+import { formatPillarName } from '@colonnade/api-client/lookups';
+import { getLookupName, toLookupPillarName } from '@colonnade/contracts/lookup-names';
 import { describeValueShape, formatName, type Value } from '@colonnade/value/json';
 import {
   createMarker,
@@ -63,7 +63,7 @@ export function CreatePillarForm({
   // Compare a saved draft with the value it started from, or it would undo changes that others have made since.
   const task = draft.task as CreatePillarTask;
   const { name, pillarenv, entry, choices = DEFAULT_CHOICES } = draft;
-  const isLookup = getLookupName(name) !== undefined;
+  const isLookup = draft.lookup !== undefined || getLookupName(name) !== undefined;
   const hidden = draft.hidden || isLookup;
   const initialValue = useMemo(() => getInitialValue(task), []);
   const isSecret = choices.sort === 'secret';
@@ -91,6 +91,8 @@ export function CreatePillarForm({
   const reorderedPaths = merge.appends ? findReorderedLists(initialValue, typedValue) : [];
   const isReady =
     name !== '' &&
+    // An existing secret's page adds only values for environments, unless the user types base.
+    !(task.lookup?.name && draft.lookup?.env === '') &&
     nameProblem === undefined &&
     merge.isKnown &&
     typeWarning.isSettled &&
@@ -103,11 +105,9 @@ export function CreatePillarForm({
   const save = async (newPillar: PillarCreation, reason: string) => {
     const undo = await createPillar(newPillar, reason);
     const valueSuffix = isSecret ? `: ${describeValueShape(value ?? null)}` : '';
-    const undoRisk = describeLookupRisk([{ name, ...newPillar.body }]);
     showToast(
-      `${formatName(name)} was created for ${describeScope(pillarenv).name}${valueSuffix}.`,
+      `${formatPillarName(name)} was created for ${describeScope(pillarenv).name}${valueSuffix}.`,
       undo,
-      undoRisk,
     );
     dropDraftAndCloseEditor(task);
   };
@@ -116,7 +116,7 @@ export function CreatePillarForm({
       draft={draft}
       title={
         task.name === undefined
-          ? `New pillar for ${describeScope(pillarenv).name}`
+          ? `New ${task.lookup ? 'lookup secret' : 'pillar'} for ${describeScope(pillarenv).name}`
           : `Set ${describeDraft(draft)}`
       }
       action={useCreateLabel(pillarenv, task.name !== undefined)}
@@ -195,7 +195,8 @@ function FormHeader({ draft, task, update }: { draft: Draft; task: CreatePillarT
     });
   return (
     <div class="head">
-      {task.name === undefined && (
+      {draft.lookup && <LookupFields lookup={draft.lookup} isNew={!task.lookup?.name} update={update} />}
+      {task.name === undefined && !draft.lookup && (
         <label class="field">
           Name
           <input
@@ -228,12 +229,63 @@ function FormHeader({ draft, task, update }: { draft: Draft; task: CreatePillarT
   );
 }
 
+function LookupFields({
+  lookup,
+  isNew,
+  update,
+}: {
+  lookup: NonNullable<Draft['lookup']>;
+  isNew: boolean;
+  update: UpdateDraft;
+}) {
+  const change = (next: typeof lookup) =>
+    update({
+      lookup: next,
+      name: next.name && toLookupPillarName({ name: next.name, env: next.env || undefined }),
+    });
+  const common = { class: 'mono', autocomplete: 'off', autocapitalize: 'off', spellcheck: false } as const;
+  return (
+    <>
+      <label class="field">
+        Name in the tree
+        <input
+          {...common}
+          placeholder="db/password"
+          disabled={!isNew}
+          value={lookup.name}
+          onInput={({ currentTarget }) => change({ ...lookup, name: currentTarget.value })}
+        />
+      </label>
+      <label class="field">
+        Environment
+        <input
+          {...common}
+          placeholder={isNew ? 'none: the shared value' : 'stage'}
+          value={lookup.env}
+          onInput={({ currentTarget }) => change({ ...lookup, env: currentTarget.value })}
+        />
+      </label>
+    </>
+  );
+}
+
 function createDraft(task: CreatePillarTask): Draft {
-  const { name = '', pillarenv, inherits, hidden = false, start = null } = task;
-  const sort = inherits === 'secret' ? 'secret' : 'plain';
+  const { pillarenv, inherits, hidden = false, start = null } = task;
+  const lookup = task.lookup && { ...task.lookup, env: '' };
+  const name = task.name ?? (lookup?.name ? toLookupPillarName({ name: lookup.name }) : '');
+  const sort = inherits === 'secret' || lookup ? 'secret' : 'plain';
   const entry = sort === 'secret' ? toEditorContent('') : getInitialEntry(task);
-  const isSecret = inherits !== undefined || hasSecretFields(start);
-  return { task, name, pillarenv, entry, hidden, isSecret, choices: { ...DEFAULT_CHOICES, sort } };
+  const isSecret = inherits !== undefined || lookup !== undefined || hasSecretFields(start);
+  return {
+    task,
+    name,
+    ...(lookup && { lookup }),
+    pillarenv,
+    entry,
+    hidden,
+    isSecret,
+    choices: { ...DEFAULT_CHOICES, sort },
+  };
 }
 
 /** Stored secrets cannot be copied from another pillar, so each becomes an empty `!secret`. */

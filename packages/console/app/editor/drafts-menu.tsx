@@ -1,4 +1,4 @@
-import { formatName } from '@colonnade/value/json';
+import { formatPillarName } from '@colonnade/api-client/lookups';
 import { Button } from '../components/controls.tsx';
 import { Icon } from '../components/icon.tsx';
 import { formatCount } from '../lib/format.ts';
@@ -46,5 +46,5 @@ export function DraftsMenu() {
 
 /** Returns a label such as `nginx for shops`. */
 export function describeDraft({ name, pillarenv }: Pick<Draft, 'name' | 'pillarenv'>): string {
-  return `${formatName(name) || 'a new pillar'} for ${describeScope(pillarenv).name}`;
+  return `${formatPillarName(name) || 'a new pillar'} for ${describeScope(pillarenv).name}`;
 }

@@ -11,6 +11,8 @@ import { type EditorTask, getDraftKey, type MasterAndMinionId } from './task.ts'
 export type Draft = {
   task: EditorTask;
   name: string;
+  /** The fields from which a new lookup secret's `name` is built. */
+  lookup?: { name: string; env: string };
   pillarenv: string;
   entry: EditorContent;
   hidden: boolean;

@@ -1,6 +1,6 @@
-import { isLookupPillar } from '@colonnade/api-client/lookups';
+import { formatPillarName, isLookupPillar } from '@colonnade/api-client/lookups';
 import type { PillarView } from '@colonnade/contracts';
-import { describeValueShape, formatName, type Value } from '@colonnade/value/json';
+import { describeValueShape, type Value } from '@colonnade/value/json';
 import {
   markScalarsSecret,
   outlineToValue,
@@ -110,7 +110,7 @@ function Form({
       const valueSuffix = isSecret ? `: ${describeValueShape(submittedChange.value)}` : '';
       // Encrypting a field may have purged the previous version, so there is no undo.
       const undo = sealsField ? undefined : () => restorePillar(pillar, clock, pillar.clock);
-      showToast(`${formatName(pillar.name)} was saved${valueSuffix}.`, undo);
+      showToast(`${formatPillarName(pillar.name)} was saved${valueSuffix}.`, undo);
       dropDraftAndCloseEditor(task);
     } catch (error) {
       if (!isApiErrorWithStatus(error, 412)) throw error;

@@ -10,6 +10,8 @@ export type CreatePillarTask = {
   scopes?: readonly string[];
   /** Set for an override, whose name is fixed. */
   name?: string;
+  /** Set for a lookup secret, which is entered by the tree's name. The name is empty unless the secret exists. */
+  lookup?: { name: string };
   /** The outline that the scope inherits. */
   start?: Value;
   /** Set if the inherited value is wholly or partly secret. */
@@ -47,6 +49,6 @@ export function closeEditor(): void {
 
 /** Tasks with the same key share a draft. */
 export function getDraftKey(task: EditorTask): string {
-  if (task.kind === 'create') return JSON.stringify([task.pillarenv, task.name ?? null]);
+  if (task.kind === 'create') return JSON.stringify([task.pillarenv, task.name ?? task.lookup ?? null]);
   return task.kind === 'field' ? `${task.pid} ${task.field}` : task.pid;
 }

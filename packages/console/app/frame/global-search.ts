@@ -1,3 +1,5 @@
+import { toLookup } from '@colonnade/api-client/lookups';
+import { LOOKUP_PILLAR_PREFIX } from '@colonnade/contracts/lookup-names';
 import { stringifyOrdered, type Value } from '@colonnade/value/json';
 import { valueToOutline } from '@colonnade/value/outline';
 import { callApi, canReadEstate } from '../api/client.ts';
@@ -19,7 +21,7 @@ const DEBOUNCE_MS = 100;
 export type SearchHit = { icon: IconName; kind: string; name: string; note: string; link: string };
 
 /**
- * Finds screens, minions, collections and pillars by name, with exact matches first. A query that starts with `=`
+ * Finds screens, minions, collections, pillars and lookup secrets by name, with exact matches first. A query that starts with `=`
  * searches plain values instead. Such a query may be a secret, so it is sent only in the request body, which the audit
  * log masks.
  * @throws ApiError
@@ -34,6 +36,7 @@ export async function searchEverything(text: string, signal: AbortSignal): Promi
     findMinions(text, signal),
     findCollections(searchTerm, signal),
     findPillars({ name_prefix: text }, signal),
+    findPillars({ name_prefix: LOOKUP_PILLAR_PREFIX + text }, signal),
   ]);
   const rank = ({ name }: SearchHit) =>
     [getShortHostname(name), name].findLastIndex((candidate) => candidate.toLowerCase() === searchTerm);
@@ -95,14 +98,19 @@ async function findPillars(
     (cursor) => callApi('POST /pillars/search', { body: { ...filter, cursor, limit: 30n }, signal }),
     1,
   );
+  // Otherwise, a search for "colon" would list every lookup secret.
+  const skipsLookups = 'name_prefix' in filter && !filter.name_prefix.startsWith(LOOKUP_PILLAR_PREFIX);
   return pillars
+    .filter((pillar) => !(skipsLookups && toLookup(pillar)))
     .sort((a, b) => a.name.localeCompare(b.name))
     .map((pillar) => {
       const definition = toPolicyDefinitionSummary(pillar.name, pillar);
+      const lookup = toLookup(pillar);
+      const lookupKind = lookup && (lookup.env === undefined ? 'secret' : `secret for ${lookup.env}`);
       return {
         icon: definition ? 'run' : pillar.is_secret ? 'lock' : 'key',
-        kind: `${definition?.kind ?? 'pillar'} in ${describeScope(pillar.pillarenv).short}`,
-        name: pillar.name,
+        kind: `${definition?.kind ?? lookupKind ?? 'pillar'} in ${describeScope(pillar.pillarenv).short}`,
+        name: lookup?.name ?? pillar.name,
         note:
           ('value' in filter ? formatMatch(pillar.value, filter.value) : definition?.summary) ??
           formatShortValue(pillar),

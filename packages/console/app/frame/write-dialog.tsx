@@ -1,5 +1,7 @@
+import { formatPillarName } from '@colonnade/api-client/lookups';
 import { pluralize } from '@colonnade/contracts/plural';
 import { escapeInvisible, formatName } from '@colonnade/value/json';
+import type { ComponentChildren } from 'preact';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import {
   ENCRYPTION_ADVICE,
@@ -28,15 +30,44 @@ export function WritePromptDialog() {
     [],
   );
   if (prompt === undefined) return null;
-  const Question = prompt.likelySecrets === undefined ? Dialog : LikelySecretDialog;
-  return <Question key={prompt} prompt={prompt} />;
+  if (prompt.likelySecrets !== undefined)
+    return (
+      <OverrideDialog
+        key={prompt}
+        prompt={prompt}
+        title="This looks like a secret"
+        claim="It is not a secret"
+        action="Save it readable"
+      >
+        <p class="alarm">{prompt.likelySecrets}.</p>
+        <p>{ENCRYPTION_ADVICE}. Cancel takes you back to your draft.</p>
+      </OverrideDialog>
+    );
+  if (prompt.brokenLookups !== undefined)
+    return (
+      <OverrideDialog
+        key={prompt}
+        prompt={prompt}
+        title="Minions use this secret"
+        claim="They no longer need it"
+        action="Save anyway"
+      >
+        <p class="alarm">{escapeInvisible(prompt.brokenLookups)}.</p>
+        <p>A minion whose lookup fails can’t run states.</p>
+      </OverrideDialog>
+    );
+  return <Dialog key={prompt} prompt={prompt} />;
 }
 
-/** Saving takes a checkbox, so that pressing Enter once too often doesn't store a password. */
-function LikelySecretDialog({ prompt }: { prompt: WritePrompt }) {
-  const title = 'This looks like a secret';
+type OverrideProps = Record<'title' | 'claim' | 'action', string> & {
+  prompt: WritePrompt;
+  children: ComponentChildren;
+};
+
+/** Overriding a refusal takes a checkbox, so that pressing Enter once too often doesn't do it. */
+function OverrideDialog({ prompt, title, claim, action, children }: OverrideProps) {
   const dialog = useRef<HTMLDialogElement>(null);
-  const [isPlain, setIsPlain] = useState(false);
+  const [isClaimed, setIsClaimed] = useState(false);
   useLayoutEffect(() => dialog.current?.showModal(), []);
   const finish = (answer?: WritePromptAnswer) => {
     dialog.current?.close();
@@ -53,18 +84,15 @@ function LikelySecretDialog({ prompt }: { prompt: WritePrompt }) {
     >
       <ConfirmForm
         title={title}
-        action="Save it readable"
-        onConfirm={isPlain ? async () => finish({ mode: 'write', reason: prompt.reason }) : undefined}
+        action={action}
+        onConfirm={isClaimed ? async () => finish({ mode: 'write', reason: prompt.reason }) : undefined}
         asksReason={false}
         onCancel={() => finish()}
       >
-        <div id="asked">
-          <p class="alarm">{prompt.likelySecrets}.</p>
-          <p>{ENCRYPTION_ADVICE}. Cancel takes you back to your draft.</p>
-        </div>
+        <div id="asked">{children}</div>
         <label class="check">
-          <input type="checkbox" checked={isPlain} onChange={() => setIsPlain(!isPlain)} />
-          It is not a secret
+          <input type="checkbox" checked={isClaimed} onChange={() => setIsClaimed(!isClaimed)} />
+          {claim}
         </label>
       </ConfirmForm>
     </dialog>
@@ -144,7 +172,7 @@ function TargetName({ pillarenv, name, what }: WriteTarget) {
   if (what !== undefined) return <b>{what}</b>;
   return (
     <>
-      <b>{name === undefined ? 'the pillars' : formatName(name)}</b> for{' '}
+      <b>{name === undefined ? 'the pillars' : formatPillarName(name)}</b> for{' '}
       <b>{formatName(describeScope(pillarenv).name)}</b>
     </>
   );

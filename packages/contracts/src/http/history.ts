@@ -88,7 +88,14 @@ export const zPillarRestore = z.strictObject({ tick: zTick });
 /** `POST /pillars/{pid}/replace`: the new value of a secret. */
 export const zPillarReplace = z.strictObject({ value: secretField(zValue) });
 
-export const zPillarRename = z.strictObject({ name: zPillarName });
+const OTHER_VALUES_HELP =
+  'For a lookup secret: the pids of its values for other environments in the same scope. They follow in the same change.';
+const zOtherValues = z
+  .array(zPid)
+  .max(LIMITS.batchPillars - 1, `more than ${LIMITS.batchPillars - 1} pillars`)
+  .optional();
+
+export const zPillarRename = z.strictObject({ name: zPillarName, other_values: zOtherValues });
 
 /**
  * `POST /pillars/{pid}/move`. The target is specified as in `POST /pillars`. Tasks and templates are excluded, because
@@ -101,6 +108,7 @@ export const zPillarMove = zPillarCreate
       ['root', 'collection', 'minion'],
       'must be "root", "collection" or "minion"; pillars cannot be moved to tasks or templates, which are checked against a schema',
     ),
+    other_values: zOtherValues,
   });
 
 /** `POST /scopes/restore`. Unless `dry_run` is set, If-Match must contain the ETag of a preview. */
@@ -186,6 +194,7 @@ export const HISTORY_OPERATIONS = [
     reviewable: true,
     query: zForceQuery,
     body: zPillarRename,
+    fields: { other_values: OTHER_VALUES_HELP },
     answer: zPillarView,
     ifMatch: '/pillars/:pid',
     example: { params: { pid: '$key' }, body: { name: 'db_password' } },
@@ -198,6 +207,7 @@ export const HISTORY_OPERATIONS = [
     reviewable: true,
     query: zForceQuery,
     body: zPillarMove,
+    fields: { other_values: OTHER_VALUES_HELP },
     answer: zPillarView,
     ifMatch: '/pillars/:pid',
     example: {

@@ -10,7 +10,6 @@ import { TextField } from '../../components/form-fields.tsx';
 import { Modal } from '../../components/modal.tsx';
 import { showToast } from '../../components/toast.tsx';
 import { findInvisibleCharacterProblem } from './create.tsx';
-import { LostLookupsWarning } from './lookup-warning.tsx';
 import { listAllowedParents, ParentChoice } from './parent-choice.tsx';
 import { BrokenReferenceCheckNotice, checkMoveForBrokenReferences } from './references.tsx';
 import { type CollectionsById, getPathFromRoot } from './tree.ts';
@@ -116,7 +115,6 @@ function MoveSummary({ from, to }: { from: string[]; to: string[] }) {
   return (
     <div role="status">
       {lost && <p class="was">Its minions no longer get the pillars of {lost} through it.</p>}
-      {lost && <LostLookupsWarning collections={from.filter((id) => !to.includes(id))} />}
       {gained && <p class="is">Its minions get the pillars of {gained}, including secrets.</p>}
     </div>
   );

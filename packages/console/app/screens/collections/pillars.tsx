@@ -4,7 +4,7 @@ import { PAGE_SIZE, readPages, useLoad } from '../../api/load.ts';
 import { hasPermissionOn } from '../../api/permissions.ts';
 import { PillarNameLabel } from '../../components/controls.tsx';
 import { VirtualList } from '../../components/list.tsx';
-import { NewPillarButton } from '../../components/new-pillar.tsx';
+import { NewPillarButton, NewSecretButton } from '../../components/new-pillar.tsx';
 import { Await, describeCurrentUserRoles } from '../../components/states.tsx';
 import { formatNumber } from '../../lib/format.ts';
 import { toPolicyDefinitionSummary } from '../../lib/policies.ts';
@@ -51,6 +51,7 @@ export function ScopePillars({ pillarenv }: { pillarenv: string }) {
         <h3>
           Pillars <em class="faint">{coversAll && loaded.data && formatNumber(plain.length)}</em>
         </h3>
+        <NewSecretButton pillarenv={pillarenv} />
         <NewPillarButton pillarenv={pillarenv} />
       </header>
       {!coversAll && (
@@ -77,7 +78,7 @@ function PillarList({ label, pillars }: { label: string; pillars: ListItem<'GET 
         return (
           <div class="pair">
             <b class="mono">
-              <PillarNameLabel name={pillar.name} definition={definition} />
+              <PillarNameLabel name={pillar.name} hidden={pillar.hidden === true} definition={definition} />
             </b>
             <span class={definition ? undefined : 'mono'}>
               {definition?.summary ?? formatShortValue(pillar)}

@@ -4,7 +4,6 @@ import { useMemo, useState } from 'preact/hooks';
 import { callApi } from '../../api/client.ts';
 import { type Collection, saveMembershipRule } from '../../api/fleet.ts';
 import { useLoad } from '../../api/load.ts';
-import { getCollectionAncestry } from '../../api/permissions.ts';
 import { useIsHeldByProtection } from '../../api/safeguards.ts';
 import { ConfirmForm } from '../../components/confirm.tsx';
 import { Button } from '../../components/controls.tsx';
@@ -13,7 +12,6 @@ import { showToast } from '../../components/toast.tsx';
 import { useDebounced } from '../../lib/debounced.ts';
 import { formatCount, formatNumber } from '../../lib/format.ts';
 import { isSameValue } from '../../lib/values.ts';
-import { LostLookupsWarning } from './lookup-warning.tsx';
 import { BrokenReferenceCheckNotice, checkRuleForBrokenReferences } from './references.tsx';
 import { RuleGroup } from './rule-form.tsx';
 import { describeRule, parseRuleDraft, toRuleDraft, usesInventory } from './rules.ts';
@@ -90,9 +88,6 @@ export function MembershipRuleDialog({
             preview.data && <Matches {...preview.data} />
           )}
         </div>
-        {matches && matches.leaving.count > 0 && (
-          <LostLookupsWarning collections={getCollectionAncestry(id)} />
-        )}
         {matches && <BrokenReferenceCheckNotice dryRun={dryRun} />}
       </ConfirmForm>
     </Modal>

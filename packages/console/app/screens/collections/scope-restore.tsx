@@ -9,7 +9,6 @@ import { ActionError } from '../../components/states.tsx';
 import { showToast } from '../../components/toast.tsx';
 import { formatCount, fromDateTimeLocalInput, toDateTimeLocalInput } from '../../lib/format.ts';
 import { describeScope } from '../../lib/scopes.ts';
-import { RestoreLookupsWarning } from './lookup-warning.tsx';
 
 const GROUPS = [
   ['update', 'Will be reverted'],
@@ -62,7 +61,6 @@ export function ScopeRestore({ pillarenv, onClose }: { pillarenv: string; onClos
           <span class="mono">{plan?.[group].map(({ name }) => formatName(name)).join(', ')}</span>
         </p>
       ))}
-      {plan && <RestoreLookupsWarning preview={plan} />}
       {plan && !isBlocked && (
         <p class="faint">
           {count === 0

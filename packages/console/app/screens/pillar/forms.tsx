@@ -1,5 +1,6 @@
 // Forms for renaming, moving, sealing and deleting a pillar.
-import { describeLookupRisk, isLookupPillar } from '@colonnade/api-client/lookups';
+import { formatPillarName, isLookupPillar, toLookup } from '@colonnade/api-client/lookups';
+import { toLookupPillarName } from '@colonnade/contracts/lookup-names';
 import { parseEnv } from '@colonnade/contracts/pillarenv';
 import { formatName, getNameWarning } from '@colonnade/value/json';
 import { useState } from 'preact/hooks';
@@ -11,6 +12,7 @@ import {
   sealPillar,
   usePillarMinionCounts,
 } from '../../api/pillars.ts';
+import { useOtherValues } from '../../api/secrets.ts';
 import { ConfirmForm } from '../../components/confirm.tsx';
 import { useScopeChoice } from '../../components/scope-choice.tsx';
 import { showToast } from '../../components/toast.tsx';
@@ -18,26 +20,30 @@ import { markDraftsAsSecret } from '../../editor/drafts.ts';
 import { formatCount } from '../../lib/format.ts';
 import { linkTo } from '../../lib/router.ts';
 import { describeScope } from '../../lib/scopes.ts';
-import { LookupWarning } from './lookups.tsx';
+import { SecretUsers } from './lookups.tsx';
 
 type FormProps = { pillar: PillarVersionView & { pid: string }; onClose: () => void };
+type OtherValue = Pick<FormProps['pillar'], 'pid' | 'name' | 'hidden'>;
 type Destination = Pick<PillarVersionView, 'pillarenv' | 'name'>;
 
 export function Rename({ pillar: opened, onClose }: FormProps) {
   const [pillar] = useState(opened);
-  const [name, setName] = useState(pillar.name);
+  const lookup = toLookup(pillar);
+  const [text, setText] = useState(lookup?.name ?? pillar.name);
+  const name = lookup && text ? toLookupPillarName({ ...lookup, name: text }) : text;
+  const others = useValuesBeside(pillar);
   const destination = { pillarenv: pillar.pillarenv, name };
   const isNew = name !== '' && name !== pillar.name;
-  const warning = getNameWarning(name);
+  const warning = getNameWarning(text);
   const isCovered = hasPermissionOn('pillar:write', destination);
-  const successMessage = `${formatName(pillar.name)} was renamed to ${formatName(name)}.`;
+  const successMessage = `${formatPillarName(pillar.name)} was renamed to ${formatPillarName(name)}.`;
   return (
     <ConfirmForm
-      title={`Rename ${formatName(pillar.name)}`}
+      title={`Rename ${formatPillarName(pillar.name)}`}
       action="Rename"
       onConfirm={
-        isNew && isCovered
-          ? (reason) => relocateWithUndo(pillar, destination, reason, successMessage).then(onClose)
+        isNew && isCovered && others
+          ? (reason) => relocateWithUndo(pillar, destination, others, reason, successMessage).then(onClose)
           : undefined
       }
       onCancel={onClose}
@@ -48,11 +54,12 @@ export function Rename({ pillar: opened, onClose }: FormProps) {
           class="mono"
           autocomplete="off"
           spellcheck={false}
-          value={name}
+          value={text}
           onFocus={({ currentTarget }) => currentTarget.select()}
-          onInput={({ currentTarget }) => setName(currentTarget.value)}
+          onInput={({ currentTarget }) => setText(currentTarget.value)}
         />
       </label>
+      {others && others.length > 0 && <p>Its other values here are renamed too: {formatEnvs(others)}.</p>}
       {warning && <p class="alarm">Warning: {warning}.</p>}
       {isNew && !isCovered && <p class="alarm">Your role does not cover this name.</p>}
       <ImpactSummary pillar={pillar} text="Their states must read the new name." />
@@ -63,22 +70,33 @@ export function Rename({ pillar: opened, onClose }: FormProps) {
 export function Move({ pillar: opened, onClose }: FormProps) {
   const [pillar] = useState(opened);
   const { pillarenv, field } = useScopeChoice('Move it to');
+  const others = useValuesBeside(pillar);
+  const [movesOthers, setMovesOthers] = useState(true);
   const destination =
     pillarenv && pillarenv !== pillar.pillarenv ? { pillarenv, name: pillar.name } : undefined;
   const isCovered = destination !== undefined && hasPermissionOn('pillar:write', destination);
-  const successMessage = `${formatName(pillar.name)} was moved to ${describeScope(pillarenv ?? '').name}.`;
+  const successMessage = `${formatPillarName(pillar.name)} was moved to ${describeScope(pillarenv ?? '').name}.`;
   return (
     <ConfirmForm
-      title={`Move ${formatName(pillar.name)} from ${describeScope(pillar.pillarenv).name}`}
+      title={`Move ${formatPillarName(pillar.name)} from ${describeScope(pillar.pillarenv).name}`}
       action="Move"
       onConfirm={
-        isCovered
-          ? (reason) => relocateWithUndo(pillar, destination, reason, successMessage).then(onClose)
+        isCovered && others
+          ? (reason) =>
+              relocateWithUndo(pillar, destination, movesOthers ? others : [], reason, successMessage).then(
+                onClose,
+              )
           : undefined
       }
       onCancel={onClose}
     >
       {field}
+      {others && others.length > 0 && (
+        <label class="check">
+          <input type="checkbox" checked={movesOthers} onChange={() => setMovesOthers(!movesOthers)} />
+          Move its other values too: {formatEnvs(others)}
+        </label>
+      )}
       {destination && !isCovered && <p class="alarm">Your role does not cover this scope.</p>}
       {destination && (
         <p class={pillar.is_secret ? 'alarm' : undefined} role="status">
@@ -94,6 +112,16 @@ export function Move({ pillar: opened, onClose }: FormProps) {
   );
 }
 
+/** Loads a lookup secret's other values in its own scope. Undefined until they are known. */
+function useValuesBeside(pillar: FormProps['pillar']): OtherValue[] | undefined {
+  const { data } = useOtherValues(pillar);
+  return isLookupPillar(pillar) ? data?.filter(({ pillarenv }) => pillarenv === pillar.pillarenv) : [];
+}
+
+function formatEnvs(values: readonly OtherValue[]): string {
+  return values.map((value) => formatName(toLookup(value)?.env ?? 'the shared value')).join(', ');
+}
+
 function describeReach(pillarenv: string): string {
   const { name } = describeScope(pillarenv);
   if (parseEnv(pillarenv).kind === 'minion') return `Only ${name}`;
@@ -103,11 +131,13 @@ function describeReach(pillarenv: string): string {
 async function relocateWithUndo(
   pillar: FormProps['pillar'],
   destination: Destination,
+  others: readonly OtherValue[],
   reason: string,
   successMessage: string,
 ): Promise<void> {
-  const moved = await relocatePillar(pillar, destination, reason);
-  showToast(successMessage, () => relocatePillar(moved, pillar), describeLookupRisk([moved]));
+  const pids = others.map(({ pid }) => pid);
+  const moved = await relocatePillar(pillar, destination, reason, pids);
+  showToast(successMessage, () => relocatePillar(moved, pillar, '', pids));
 }
 
 export function Seal({ pillar: opened, onClose }: FormProps) {
@@ -115,12 +145,12 @@ export function Seal({ pillar: opened, onClose }: FormProps) {
   const save = async (reason: string) => {
     await sealPillar(pillar, reason);
     markDraftsAsSecret(pillar.name);
-    showToast(`${formatName(pillar.name)} is now a secret.`);
+    showToast(`${formatPillarName(pillar.name)} is now a secret.`);
     onClose();
   };
   return (
     <ConfirmForm
-      title={`Make ${formatName(pillar.name)} a secret`}
+      title={`Make ${formatPillarName(pillar.name)} a secret`}
       action="Seal"
       onConfirm={save}
       onCancel={onClose}
@@ -136,14 +166,14 @@ export function Delete({ pillar: opened, onClose }: FormProps) {
   const scope = describeScope(pillar.pillarenv).name;
   const save = async (reason: string) => {
     await restorePillar(pillar, pillar.clock, 'deleted', reason);
-    showToast(`${formatName(pillar.name)} was deleted from ${scope}.`, () =>
+    showToast(`${formatPillarName(pillar.name)} was deleted from ${scope}.`, () =>
       restorePillar(pillar, 'deleted', pillar.clock),
     );
     onClose();
   };
   return (
     <ConfirmForm
-      title={`Delete ${formatName(pillar.name)} from ${scope}`}
+      title={`Delete ${formatPillarName(pillar.name)} from ${scope}`}
       action="Delete"
       onConfirm={save}
       onCancel={onClose}
@@ -165,7 +195,7 @@ function ImpactSummary({ pillar, text }: { pillar: FormProps['pillar']; text: st
   return (
     <>
       {isLookup ? (
-        <LookupWarning pid={pillar.pid} pillar={pillar} />
+        <SecretUsers pid={pillar.pid} />
       ) : (
         <p>
           {reached === overridden

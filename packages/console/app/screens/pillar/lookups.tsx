@@ -1,27 +1,27 @@
 import {
-  describeLookupRisk,
-  describeRecentLookups,
-  fetchRecentLookups,
+  describeServedEnvs,
+  describeUsers,
   formatBinaryAlternative,
   formatLookupExpression,
-  LOOKUPS_NEED_AUDITOR,
+  toLookup,
 } from '@colonnade/api-client/lookups';
 import { formatName } from '@colonnade/value/json';
-import { callApi } from '../../api/client.ts';
-import { useLoad } from '../../api/load.ts';
-import { hasGlobalPermission } from '../../api/permissions.ts';
+import { useState } from 'preact/hooks';
+import { canOpenMinion } from '../../api/merge-access.ts';
+import { hasPermissionOn } from '../../api/permissions.ts';
 import type { PillarVersionView } from '../../api/pillars.ts';
-import { Time } from '../../components/controls.tsx';
+import { useAudience, useOtherValues } from '../../api/secrets.ts';
+import { Button } from '../../components/controls.tsx';
 import { CopyButton } from '../../components/copy.tsx';
+import { NewPillarEditor } from '../../components/new-pillar.tsx';
+import { formatNumber } from '../../lib/format.ts';
 import { linkTo } from '../../lib/router.ts';
-
-const MAX_LOOKUPS_SHOWN = 20;
+import { describeScope } from '../../lib/scopes.ts';
 
 type Props = { pid: string; pillar: PillarVersionView };
 
-/** Shows how a pillar tree looks a secret up, and which minions did so. */
+/** Shows how a pillar tree looks a secret up, who uses this value, and the name's other values. */
 export function LookupDetails({ pid, pillar }: Props) {
-  const { summary, minions = [] } = useRecentLookups(pid);
   const expression = formatLookupExpression(pillar.name, pillar.outline);
   const binaryExpression = formatBinaryAlternative(pillar.name, pillar.outline);
   return (
@@ -36,40 +36,71 @@ export function LookupDetails({ pid, pillar }: Props) {
           If the secret is binary: <span class="mono">{binaryExpression}</span>
         </p>
       )}
-      <h3>Lookups</h3>
-      <p>{summary}</p>
-      <div>
-        {minions.slice(0, MAX_LOOKUPS_SHOWN).map(({ master, id, at }) => (
-          <div key={`${master}/${id}`} class="member">
-            <a href={linkTo(['minions', master, id])}>{formatName(id)}</a>
-            <em>
-              <Time at={at} />
-            </em>
-          </div>
-        ))}
-      </div>
+      <h3>Users</h3>
+      <SecretUsers pid={pid} />
+      <h3>Other values</h3>
+      <OtherValues pid={pid} pillar={pillar} />
     </>
   );
 }
 
-export function LookupWarning({ pid, pillar }: Props) {
-  const { summary } = useRecentLookups(pid);
+export function SecretUsers({ pid }: { pid: string }) {
+  const { data: audience, error } = useAudience(pid);
+  if (error) return <p class="faint">Could not count its users: {error.message}.</p>;
+  if (audience === undefined) return null;
+  const unnamedCount = audience.users - audience.minions.length;
   return (
-    <p class="alarm" role="alert">
-      {describeLookupRisk([pillar])} {summary}
-    </p>
+    <>
+      <p>
+        Served to {describeServedEnvs(audience)}; {describeUsers(audience)}.
+      </p>
+      {audience.minions.length > 0 && (
+        <p class="lookup-line">
+          {audience.minions.map((key) => {
+            const [master = '', ...rest] = key.split('/');
+            const id = rest.join('/');
+            return canOpenMinion({ master, id }) ? (
+              <a key={key} href={linkTo(['minions', master, id])}>
+                {formatName(id)}
+              </a>
+            ) : (
+              <span key={key}>{formatName(id)}</span>
+            );
+          })}
+          {unnamedCount > 0 && <span>and {formatNumber(unnamedCount)} more</span>}
+        </p>
+      )}
+    </>
   );
 }
 
-function useRecentLookups(pid: string) {
-  const canRead = hasGlobalPermission('audit:read');
-  const { data, error } = useLoad(
-    (signal) =>
-      canRead ? fetchRecentLookups(pid, (query) => callApi('GET /audit', { query, signal })) : undefined,
-    [pid, canRead],
+function OtherValues({ pid, pillar }: Props) {
+  const [isAdding, setAdding] = useState(false);
+  const { data: others, error } = useOtherValues({ ...pillar, pid });
+  return (
+    <>
+      {error && <p class="faint">Could not list them: {error.message}.</p>}
+      {others?.length === 0 && <p class="faint">This name has no other values that you can see.</p>}
+      <div>
+        {others?.map((other) => (
+          <div key={other.pid} class="member">
+            <a href={linkTo(['pillars', other.pid])}>{formatName(toLookup(other)?.env ?? 'Shared value')}</a>
+            <em>{describeScope(other.pillarenv).short}</em>
+          </div>
+        ))}
+      </div>
+      {hasPermissionOn('pillar:write', pillar) && (
+        <div class="row">
+          <Button onClick={() => setAdding(true)}>Add a value for an environment</Button>
+        </div>
+      )}
+      {isAdding && (
+        <NewPillarEditor
+          pillarenv={pillar.pillarenv}
+          lookup={{ name: toLookup(pillar)?.name ?? '' }}
+          onClose={() => setAdding(false)}
+        />
+      )}
+    </>
   );
-  if (!canRead) return { summary: LOOKUPS_NEED_AUDITOR };
-  if (error) return { summary: `The audit log could not be searched: ${error.message}.` };
-  if (data === undefined) return { summary: 'Searching the audit log…' };
-  return { summary: describeRecentLookups(data), minions: data.minions };
 }

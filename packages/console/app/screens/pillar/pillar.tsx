@@ -1,4 +1,4 @@
-import { isLookupPillar } from '@colonnade/api-client/lookups';
+import { formatPillarName, isLookupPillar, toLookup } from '@colonnade/api-client/lookups';
 import { formatName } from '@colonnade/value/json';
 import { useEffect } from 'preact/hooks';
 import { callApi } from '../../api/client.ts';
@@ -46,10 +46,14 @@ export function PillarScreen({ pid }: { pid: string }) {
   }, [loaded.data, version]);
   const index = Math.max(0, requestedIndex);
   const selected = versions[index];
+  const lookup = current && toLookup(current);
   return (
     <div class="page pillar">
       <div class="title">
-        <h1 class="mono">{formatName(current?.name ?? 'Pillar')}</h1>
+        <h1 class="mono">
+          {formatName(lookup?.name ?? current?.name ?? 'Pillar')}{' '}
+          {lookup?.env !== undefined && <small class="env">{formatName(lookup.env)}</small>}
+        </h1>
         {current && (
           <p class="facts">
             <span>
@@ -149,7 +153,7 @@ function VersionDetail({
       <Actions pid={pid} current={current} selected={selected} before={before}>
         {before && selected.op === 'move' ? (
           <p>
-            Previously, it was <b class="mono">{formatName(before.name)}</b> in{' '}
+            Previously, it was <b class="mono">{formatPillarName(before.name)}</b> in{' '}
             <ScopeLink pillarenv={before.pillarenv} />.
           </p>
         ) : (
@@ -175,7 +179,11 @@ function VersionDetail({
 }
 
 function describeKind(version: PillarVersionView): string {
-  if (isLookupPillar(version)) return 'lookup secret';
+  const lookup = toLookup(version);
+  if (lookup !== undefined)
+    return lookup.env === undefined
+      ? 'lookup secret’s shared value'
+      : `lookup secret’s value for ${formatName(lookup.env)}`;
   if (version.outline === undefined) return version.is_secret ? 'secret' : 'plain value';
   return version.hidden ? 'hidden value' : 'value with markers';
 }

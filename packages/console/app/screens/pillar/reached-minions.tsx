@@ -84,7 +84,7 @@ export function ReachedMinionList({ pid, name, isLookup }: { pid: string; name: 
                 <div class="member">
                   <i class={winners.has(linkToMinion(minion)) ? '' : otherMark} />
                   <span>{minion.minion_id}</span>
-                  <em>{winners.get(linkToMinion(minion))}</em>
+                  <em>{minion.use === 'known' ? 'uses it' : winners.get(linkToMinion(minion))}</em>
                 </div>
               )}
             </VirtualList>
