@@ -61,6 +61,15 @@ test('the previous pillar-api gets the audit fields that it asks for, and can re
   assert.deepEqual(items, [{ ...detailed, pillarenv: '' }]);
 });
 
+test('the previous pillar-api gets neither the secrets of a lookup nor the start of the kept lookups', async () => {
+  const entry = { audit_id: 'a', secrets: [{ name: 'db' }] };
+  const reply = { items: [entry], coverage: { kept_since: 'then', lookups_since: 'later' } };
+  assert.deepEqual(
+    await handleWithRetiredFlags(current.auditSearch.subject, { with_position: true }, async () => reply),
+    { items: [{ audit_id: 'a' }], coverage: { kept_since: 'then' } },
+  );
+});
+
 test('only the retired flags are dropped from a request', async () => {
   await using nats = await startRealBus();
   const runner = await nats.connectAs('hook-runner');

@@ -1,8 +1,8 @@
 // A search by name also finds the records that a renamed pillar left under its other names.
 import { buildPillarObjectRef } from '@colonnade/audit';
-import { LOOKUP_PILLAR_PREFIX, parseEnv } from '@colonnade/contracts';
+import { getLookupName, LOOKUP_PILLAR_PREFIX, parseEnv } from '@colonnade/contracts';
 import type { ParsedEvent } from './parse-message.ts';
-import { getEventCluster, getPillarId } from './summarize.ts';
+import { getEventCluster, getPillarId, listEventSecrets } from './summarize.ts';
 
 type PillarLocation = { pillarenv: string; name: string };
 
@@ -22,10 +22,10 @@ type NameSpan = { name: string; namespace: string | undefined; startMs: number; 
 export function buildPillarAliases(name: string, renames: readonly Rename[], anyCase = false): PillarAliases {
   const fold = (text: string) => (anyCase ? text.toLowerCase() : text);
   const names = [name, `${LOOKUP_PILLAR_PREFIX}${name}`].map(fold);
+  const hasName = (end: PillarLocation) =>
+    names.includes(fold(end.name)) || fold(getLookupName(end.name) ?? '') === fold(name);
   const histories = [...Map.groupBy(renames, ({ pid }) => pid)].filter(([, history]) =>
-    history.some(
-      ({ from, to }) => from.name !== to.name && [from, to].some((end) => names.includes(fold(end.name))),
-    ),
+    history.some(({ from, to }) => from.name !== to.name && [from, to].some(hasName)),
   );
   const pids = new Set(histories.map(([pid]) => pid));
   const spans = histories.flatMap(([, history]) => listNameSpans(history));
@@ -35,7 +35,8 @@ export function buildPillarAliases(name: string, renames: readonly Rename[], any
       const pid = getPillarId(event);
       if (pid !== '') return pids.has(pid);
       const object = (event.objectRef ?? {}) as Record<string, unknown>;
-      if (object.subresource === 'secret') return typeof object.uid === 'string' && pids.has(object.uid);
+      if (object.subresource === 'secret')
+        return listEventSecrets(event).some((secret) => pids.has(secret.pid ?? ''));
       // crypto-kms doesn't know IDs, so its record of a reveal has only the name that the pillar had at the time.
       if (object.resource !== 'pillars' || getEventCluster(event).cluster) return false;
       const atMs = Date.parse(String(event.stageTimestamp));

@@ -23,6 +23,8 @@ export async function readLogCoverage(
     const lastMissing = index.files.findLast((file) => !isKeptFilePresent(getLogFileNames(logPath), file));
     const keptMs = Math.max(index.since_ms, lastMissing?.end_ms ?? 0);
     if (keptMs < startMs) coverage.kept_since = new Date(keptMs).toISOString();
+    const lookupsMs = Math.min(startMs, index.lookups_since_ms ?? index.overflow?.rotated_ms ?? 0);
+    if (keptMs < lookupsMs) coverage.lookups_since = new Date(lookupsMs).toISOString();
   }
   return { coverage, wasPruned: header.previous !== '' };
 }

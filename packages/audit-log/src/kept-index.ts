@@ -48,6 +48,8 @@ const zKeptIndex = z.object({
   previous: z.string(),
   /** The files hold every change and reveal from this time to the end of `source`. */
   since_ms: int(),
+  /** The size limit has cost lookups up to this time. Unlike `overflow`, it outlasts a change of the limit. */
+  lookups_since_ms: int().optional(),
   /** The rotated file that was copied last, and the point at which it ended. */
   source: z.object({ stamp: z.string(), head: z.string(), end_ms: int() }).optional(),
   /** When audit-sink found that the index had been changed or deleted. */

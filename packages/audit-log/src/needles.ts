@@ -16,6 +16,8 @@ const SAMPLE_BYTES = 4096;
 const MAX_PROBE_BYTES = 7;
 /** A shorter probe would match too often. */
 const MIN_PROBE_BYTES = 3;
+/** A needle of this length is rare enough without the character that follows it. */
+const MIN_UNTERMINATED_CHARS = 8;
 const NEWLINE = 0x0a;
 const LOWERCASE_BIT = 0x20;
 
@@ -27,6 +29,17 @@ export function getStringNeedle(text: string): string {
 /** Like `getStringNeedle`, but the text may also be the last segment of a path, where it may be percent-encoded. */
 export function getSegmentNeedle(text: string): string {
   return pickLongestPart(text, URI_ESCAPABLE, '');
+}
+
+/**
+ * Like `getSegmentNeedle`, but the text may also be followed by the rest of a summary, by a secret's environment, or by
+ * the escape that separates the secrets of a lookup.
+ */
+export function listItemNeedles(text: string): string[] {
+  const needle = getSegmentNeedle(text);
+  if (!needle.endsWith('"')) return [needle];
+  const stem = needle.slice(0, -1);
+  return stem.length >= MIN_UNTERMINATED_CHARS ? [stem] : ['"', ',', ';', '\\'].map((end) => stem + end);
 }
 
 function pickLongestPart(text: string, separator: RegExp, opening: string): string {

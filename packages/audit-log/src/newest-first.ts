@@ -22,6 +22,8 @@ const CATCH_UP_POLL_MS = 50;
 
 export type NewestEventsSearch<T> = BlockSearch<T> & {
   limit: number;
+  /** Also ends the page with the item that brings it to `maxBytes`. */
+  size?: { maxBytes: number; measure: (item: T) => number } | undefined;
   /** The previous page's `next` cursor, which stays valid when the log is rotated. */
   after?: string | undefined;
   /** Where to continue if `after` is missing or does not name a file of this log. */
@@ -86,7 +88,8 @@ async function readPage<T>(
   search: NewestEventsSearch<T>,
   deadlineMs: number,
 ): Promise<NewestEventsPage<T>> {
-  const { limit, sinceMs = 0 } = search;
+  const { limit, size, sinceMs = 0 } = search;
+  let freeBytes = size?.maxBytes ?? Number.POSITIVE_INFINITY;
   const page: NewestEventsPage<T> = { items: [], unverified: 0, oldest: '' };
   const files = await readHeaders(listing);
   const journals = files.map(({ journal }) => journal);
@@ -118,8 +121,10 @@ async function readPage<T>(
       for (const { from, line } of (await readLines()).reverse()) {
         if (line === undefined) page.unverified += 1;
         else page.oldest = pickEarlierTimestamp(page.oldest, line.timestamp);
-        if (line?.item !== undefined) page.items.push(line.item);
-        if (page.items.length === limit) return stopAt(file, from);
+        if (line?.item === undefined) continue;
+        page.items.push(line.item);
+        freeBytes -= size?.measure(line.item) ?? 0;
+        if (page.items.length === limit || freeBytes <= 0) return stopAt(file, from);
       }
       if (performance.now() > deadlineMs) return stopAt(file, start);
     }

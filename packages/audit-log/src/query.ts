@@ -2,19 +2,20 @@ import {
   CLUSTER_ANNOTATION,
   ENVIRONMENT_ANNOTATION,
   getLookupName,
-  LOOKUP_ANNOTATION,
   LOOKUP_PILLAR_PREFIX,
+  type Lookup,
   MINION_ANNOTATION,
   PARENT_REQUEST_ANNOTATION,
+  parseLookupPillarName,
   SIGN_IN_ID_ANNOTATION,
   SUMMARY_ANNOTATION,
   TOKEN_ID_ANNOTATION,
 } from '@colonnade/contracts';
 import type { PillarAliases } from './aliases.ts';
 import { expandResource, expandVerb, isDescribedAs, isExactVerb } from './filter-words.ts';
-import { buildNeedles, getSegmentNeedle, getStringNeedle, type Needles } from './needles.ts';
+import { buildNeedles, getSegmentNeedle, getStringNeedle, listItemNeedles, type Needles } from './needles.ts';
 import type { ParsedEvent } from './parse-message.ts';
-import { getCreatedId } from './summarize.ts';
+import { getCreatedId, listEventSecrets } from './summarize.ts';
 
 /** Search criteria. An omitted field matches everything. Times are RFC 3339 and inclusive. */
 export type AuditLogQuery = {
@@ -61,10 +62,14 @@ export function createEventMatcher(
     isSame(annotations[MINION_ANNOTATION], text) ||
     isSame(parseSubject(annotations).master, text) ||
     (object.namespace === 'root' && isSame(annotations[ENVIRONMENT_ANNOTATION] ?? 'base', text));
+  const lookup = parseLookupQuery(name ?? '');
+  const isWantedSecret = (secret: Lookup) =>
+    isSame(secret.name, lookup.name) && (lookup.env === undefined || isSame(secret.env, lookup.env));
   const hasName = (event: ParsedEvent, object: Fields, annotations: Fields, text: string) =>
     isSame(object.name || getCreatedId(event), text) ||
     isSame(object.name, `${LOOKUP_PILLAR_PREFIX}${text}`) ||
-    isSame(annotations[LOOKUP_ANNOTATION], getLookupName(text) ?? text) ||
+    (typeof object.name === 'string' && isSame(getLookupName(object.name), text)) ||
+    listEventSecrets(event).some(isWantedSecret) ||
     (MINION_RESOURCES.includes(object.resource) && isSame(joinFields(object.namespace, object.name), text)) ||
     parseSubject(annotations).names.some((subject) => isSame(subject, text));
   const isExact = verb !== undefined && isExactVerb(verb);
@@ -98,6 +103,11 @@ export function createEventMatcher(
   };
 }
 
+/** Reads a name as that of a lookup secret, with or without the prefix and the environment. */
+function parseLookupQuery(name: string): Lookup {
+  return parseLookupPillarName(name) ?? parseLookupPillarName(LOOKUP_PILLAR_PREFIX + name) ?? { name };
+}
+
 /** If a request's path doesn't name its minion or user, the summary does: `minion: m1/n2`, or `user: bob, token: ID`. */
 function parseSubject(annotations: Fields): { names: string[]; master?: string } {
   const summary = annotations[SUMMARY_ANNOTATION];
@@ -127,11 +137,8 @@ export function buildQueryNeedles(
   const criteria = [
     auditID && [getSegmentNeedle(stripUrnPrefix(auditID))],
     tokenId && [getSegmentNeedle(tokenId)],
-    uid && [getSegmentNeedle(uid)],
-    name && [
-      ...listSummaryNeedles(getLookupName(name) ?? name, ','),
-      ...(aliases?.texts ?? []).map(getSegmentNeedle),
-    ],
+    uid && listItemNeedles(uid),
+    name && [parseLookupQuery(name).name, ...(aliases?.texts ?? [])].flatMap(listItemNeedles),
     user && [getStringNeedle(user)],
     resource &&
       expandResource(resource).map((text) => getSegmentNeedle(text.slice(text.lastIndexOf('/') + 1))),

@@ -10,6 +10,8 @@ import {
   ENVIRONMENT_ANNOTATION,
   ERROR_REASON_ANNOTATION,
   LIMITS,
+  LOOKUP_ANNOTATION,
+  listSentSecrets,
   MINION_ANNOTATION,
   MOVE_ANNOTATIONS,
   PROPOSAL_ANNOTATION,
@@ -20,6 +22,7 @@ import {
   RESULT_ANNOTATION,
   REVEALED_CLOCK_ANNOTATION,
   REVEALED_FIELDS_ANNOTATION,
+  type SentSecret,
   SUMMARY_ANNOTATION,
   UNCHANGED_INVENTORY_ANNOTATION,
 } from '@colonnade/contracts';
@@ -54,6 +57,7 @@ export function canSkipRoutineEvents(kind: string | undefined, resource: string 
 export function summarizeEvent(event: ParsedEvent): AuditEntry {
   const { objectRef: object } = event;
   const createdId = getCreatedId(event);
+  const secrets = listEventSecrets(event);
   return {
     audit_id: getStringField(event, 'auditID'),
     at: getStringField(event, 'stageTimestamp'),
@@ -68,7 +72,22 @@ export function summarizeEvent(event: ParsedEvent): AuditEntry {
     status: getStatusCode(event),
     reason: getStringField(event.responseStatus, 'reason'),
     kind: classifyEvent(event),
+    ...(secrets.length > 0 && { secrets }),
   };
+}
+
+/** Lists the secrets that the record of a lookup names. A cluster's record names none, whatever its annotations say. */
+export function listEventSecrets(event: ParsedEvent): SentSecret[] {
+  if (typeof getField(event.annotations, LOOKUP_ANNOTATION) !== 'string') return [];
+  const annotations = event.annotations as Record<string, string>;
+  if (getEventCluster(event).cluster || Object.values(annotations).some((text) => typeof text !== 'string'))
+    return [];
+  const uid = getStringField(event.objectRef, 'uid');
+  return listSentSecrets({ objectRef: { uid }, annotations }).map(({ name, env, pid }) => ({
+    name: clipText(name, LIMITS.auditSearchChars),
+    ...(env && { env: clipText(env, LIMITS.auditSearchChars) }),
+    ...(pid && { pid: clipText(pid, LIMITS.auditSearchChars) }),
+  }));
 }
 
 /** The ID of a newly created object appears only in the response's location. */

@@ -71,8 +71,12 @@ export async function handleWithRetiredFlags(
   const unasked = Object.entries(AUDIT_FIELDS_BY_FLAG).flatMap(([flag, fields]) =>
     Object.hasOwn(request, flag) ? [] : fields,
   );
-  const page = reply as { items: object[] };
-  return { ...page, items: page.items.map((entry) => omitFields(entry, unasked)) };
+  const { items, coverage, ...page } = reply as { items: object[]; coverage?: object };
+  return {
+    ...page,
+    ...(coverage && { coverage: omitFields(coverage, ['lookups_since']) }),
+    items: items.map((entry) => omitFields(entry, [...unasked, 'secrets'])),
+  };
 }
 
 const omitFields = (object: object, names: readonly string[]): object =>

@@ -43,6 +43,10 @@ export type RequestPillar = (request: {
   register?: boolean;
   /** Looks this secret up instead. */
   secret?: string;
+  /** The environment of the file that looks it up. */
+  saltenv?: string;
+  /** Further secrets for the same reply. */
+  expectedSecrets?: { name: string; env?: string }[];
 }) => Promise<BridgeReply>;
 
 /** Acts as a Salt master on the bridge, for tests and demos. It uses the same Redis function, stream and reply key. */
@@ -99,7 +103,8 @@ export function connectBridge(options: BridgeClientOptions): BridgeClient {
       const reply = await pop(entryId, waitMs);
       return reply && readReply(reply.toString());
     },
-    async requestPillar({ minionId, pillarenv, ttlMs = DEFAULT_TTL_MS, register, secret }) {
+    async requestPillar({ minionId, pillarenv, ttlMs = DEFAULT_TTL_MS, register, ...lookup }) {
+      const { secret, saltenv, expectedSecrets } = lookup;
       if (bridgeKey !== undefined) sealPromise ??= setUpSender(bridgeKey, master);
       const seal = sealPromise && (await sealPromise);
       const text = encodeBridgeRequest({
@@ -112,6 +117,8 @@ export function connectBridge(options: BridgeClientOptions): BridgeClient {
         ttl_ms: ttlMs,
         ...(register === undefined ? {} : { register }),
         ...(secret === undefined ? {} : { secret }),
+        ...(saltenv === undefined ? {} : { saltenv }),
+        ...(expectedSecrets === undefined ? {} : { expected_secrets: expectedSecrets }),
         ...(seal === undefined ? {} : { sent_at_ms: Date.now() }),
       });
       const sealed = seal && sealRequest(seal, text);

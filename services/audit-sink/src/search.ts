@@ -25,6 +25,7 @@ import {
 } from '@colonnade/audit-log';
 import { type Bus, type BusRoute, createBusRoute } from '@colonnade/bus';
 import {
+  type AuditEntry,
   auditCopyConsumer,
   auditFileConsumer,
   auditSearch,
@@ -50,6 +51,11 @@ const MAX_STRETCHES = 80_000;
 const MAX_RENAME_FILES = 10_000;
 /** About 10 MB, or 12 GB of log. Rotated files need none once `audit.log.times` has them. */
 const MAX_TIME_MARKS = 200_000;
+/** A lookup can name hundreds of secrets, and a page must fit in one message. */
+const PAGE_SIZE = {
+  maxBytes: LIMITS.natsPayloadBytes / 4,
+  measure: ({ secrets }: AuditEntry) => (secrets ? Buffer.byteLength(JSON.stringify(secrets)) : 0),
+};
 
 /** Creates the cache of log ranges that hold only routine records. The writer and the searches share it. */
 export function createStretchCache(): StretchCache {
@@ -141,7 +147,8 @@ export async function searchLog(
     if (!isFinalEvent(event) || !matches(event)) return undefined;
     const entry = summarizeEvent(event);
     const isWanted = kind === 'notable' ? entry.kind !== 'read' : (kind ?? entry.kind) === entry.kind;
-    if (!isWanted || (uid ?? entry.uid) !== entry.uid) return undefined;
+    const hasUid = uid === undefined || uid === entry.uid || entry.secrets?.some(({ pid }) => pid === uid);
+    if (!isWanted || !hasUid) return undefined;
     if (omitsRecurring && isRecurringWrite(event)) return undefined;
     return {
       ...entry,
@@ -157,6 +164,7 @@ export async function searchLog(
     position: parseAuditPosition(cursor.position),
     pick,
     limit,
+    size: PAGE_SIZE,
     sinceMs,
     timeCache,
     budgetMs: deadlineMs - performance.now(),

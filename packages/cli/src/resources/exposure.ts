@@ -1,4 +1,5 @@
 import type { ListResponseItem, OperationQuery, TypedApiClient } from '@colonnade/api-client';
+import { formatQuantity, getLookupName } from '@colonnade/contracts';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
 import { resolveMinion } from '../find-master.ts';
@@ -19,7 +20,7 @@ export const secretExposureCommand = defineCommand({
     },
     minion: {
       value: 'ID',
-      help: 'secrets that this minion could get, including through former collections and names; use MASTER/ID if it was deleted or several masters have it',
+      help: 'secrets that this minion may have got, including through former collections and names; use MASTER/ID if it was deleted or several masters have it',
     },
     collection: {
       value: 'ID',
@@ -46,9 +47,25 @@ export const secretExposureCommand = defineCommand({
       session.out.note(
         'No current or proposed secret was found. Earlier versions matter only if they are restored.',
       );
+    const unsent = countUnsentSecrets(report);
+    if (unsent > 0)
+      session.out.note(
+        `Not listed: ${formatQuantity(unsent, 'lookup secret')} in its scopes that it was never sent, according to the audit log.`,
+      );
     for (const limit of report.limits) session.out.note(limit);
   },
 });
+
+function countUnsentSecrets({
+  items,
+  lookup_secrets = 0,
+}: {
+  items: Row[];
+  lookup_secrets?: number;
+}): number {
+  const listed = items.filter(({ name }) => getLookupName(name) !== undefined);
+  return lookup_secrets - new Set(listed.map(({ pid }) => pid)).size;
+}
 
 /** @throws ColonnadeError `misconfigured` */
 async function buildQuery(
@@ -78,6 +95,7 @@ async function readExposure(
 ) {
   const rows = new Map<string, Row>();
   const limits = new Set<string>();
+  let lookupSecrets = 0;
   let cursor: string | undefined;
   do {
     const page = await api.call('GET /exposure', { query: { ...query, cursor } });
@@ -86,10 +104,16 @@ async function readExposure(
       rows.set(key, { ...row, why: [...new Set([...(rows.get(key)?.why ?? []), ...row.why])] });
     }
     for (const limit of page.limits) limits.add(limit);
+    lookupSecrets = Math.max(lookupSecrets, Number(page.lookup_secrets ?? 0));
     if (cursor === undefined && page.next_cursor !== null)
       note('Searching the history and the audit log. This can take a few minutes.');
     cursor = page.next_cursor ?? undefined;
   } while (cursor !== undefined);
   const items = [...rows.values()].sort((a, b) => (a.command < b.command ? -1 : 1));
-  return { items, limits: [...limits], next_cursor: null };
+  return {
+    items,
+    limits: [...limits],
+    ...(lookupSecrets > 0 && { lookup_secrets: lookupSecrets }),
+    next_cursor: null,
+  };
 }

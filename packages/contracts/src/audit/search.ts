@@ -47,6 +47,13 @@ export const zAuditEntry = z.strictObject({
   /** The HTTP status, or 0 if the record has none. */
   status: int({ min: 0 }),
   reason: z.string(),
+  /**
+   * For a lookup: the secret that was asked for, followed by those that were sent with it. `env` is the environment of
+   * the file that looks it up, and `pid` is the pillar that answered.
+   */
+  secrets: z
+    .array(z.strictObject({ name: z.string(), env: z.string().optional(), pid: z.string().optional() }))
+    .optional(),
   /** Included with `notes`, if a Kubernetes cluster sent the record. Its users are not Colonnade's. */
   cluster: z.string().optional(),
   /** Included only on request: a summary of the write, the caller's reason and, for a minion's pillar, `MASTER/ID`. */
@@ -110,7 +117,11 @@ export const auditSearch = defineEndpoint({
      * says so only on its last page, because the other log may have them.
      */
     coverage: z
-      .strictObject({ complete_since: z.string().optional(), kept_since: z.string().optional() })
+      .strictObject({
+        complete_since: z.string().optional(),
+        kept_since: z.string().optional(),
+        lookups_since: z.string().optional(),
+      })
       .optional(),
     next: z.string().optional(),
     /**

@@ -2,10 +2,11 @@
 import { formatName } from '@colonnade/value/json';
 import type { ErrorReason } from '../error-reasons.ts';
 import { parseEnv } from '../pillars/pillarenv.ts';
+import { formatShortList } from '../text/short-list.ts';
 import type { AuditEntry } from './search.ts';
 
 type AuditAction = Pick<AuditEntry, 'kind' | 'verb' | 'resource' | 'name' | 'uri' | 'status'> &
-  Partial<Pick<AuditEntry, 'namespace' | 'cluster' | 'reason' | 'notes' | 'outcome' | 'facts'>>;
+  Partial<Pick<AuditEntry, 'namespace' | 'cluster' | 'reason' | 'notes' | 'outcome' | 'facts' | 'secrets'>>;
 
 /** The parts of a sentence that follows the user's name. `where` and `rest` bring their own leading separator. */
 export type AuditSentence = { action: string; object: string; where: string; rest: string };
@@ -166,6 +167,7 @@ const TARGET_LABELS = new Map([
   ['task_tpl', 'a task template'],
 ]);
 const WRITE_VERBS = new Set(['create', 'update', 'patch', 'delete', 'deletecollection']);
+const MAX_SECRETS_SHOWN = 3;
 
 /** Describes a record in one line, with the ID of its proposal. */
 export function formatAuditAction(record: AuditAction): string {
@@ -188,7 +190,7 @@ export function describeAuditAction(rawRecord: AuditAction): AuditSentence {
   const phrase = buildActionPhrase(record);
   const [verb = '', ...words] = phrase.split(' ').filter((word) => word !== '*');
   const action = [conjugateVerb(verb, record), ...words].join(' ');
-  const summary = resource === 'review' ? '' : (getLookedUpName(record) ?? notes?.summary ?? '');
+  const summary = resource === 'review' ? '' : (formatLookedUpNames(record) ?? notes?.summary ?? '');
   // After a bare verb, the summary is the object: "put back 1 pillar of collection web".
   const detail = summary && (phrase === getActionVerb(record) ? ` ${summary}` : ` (${summary})`);
   const rest = `${detail}${describeObstacle(record)}`;
@@ -205,11 +207,11 @@ export function listActionWordings(record: AuditAction): string[] {
   return [describeAuditAction(record).action, ...plainWordings];
 }
 
-function getLookedUpName({ resource, uri }: AuditAction): string | undefined {
-  if (resource !== 'minions/secret') return undefined;
-  // Unlike `decodeURIComponent`, this accepts a long URI that was clipped in the middle of an escape.
-  const name = new URLSearchParams(`name=${uri.split('/')[5] ?? ''}`).get('name');
-  return name ? formatName(name) : undefined;
+function formatLookedUpNames({ secrets }: AuditAction): string | undefined {
+  const names = secrets?.map(
+    ({ name, env = 'base' }) => formatName(name) + (env === 'base' ? '' : ` in ${formatName(env)}`),
+  );
+  return names && formatShortList(names, MAX_SECRETS_SHOWN);
 }
 
 type PillarLocation = { name: string; pillarenv: string };
@@ -286,6 +288,8 @@ function buildActionPhrase(record: AuditAction): string {
   if (record.resource === 'review' && notes?.summary)
     return notes.summary === 'enabled' ? 'enable reviews' : 'disable reviews';
   if (record.resource === 'sign-in' && record.status === 202) return 'check a pending sign-in';
+  const secretCount = record.secrets?.length ?? 0;
+  if (secretCount > 1) return `look up ${secretCount} secrets for minion *`;
   const [resource = '', subresource] = record.resource.split('/');
   // An import's record includes the minion's name. For a direct request, the name is at most the last path segment.
   if (resource === 'inventories' && verb !== 'list' && !record.uri.startsWith('/inventories'))

@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { int } from '../bus/codec.ts';
 import { zCollectionId, zMasterId, zMinionId, zTgtType } from '../names.ts';
 import { pageSchema, zCursor } from './common.ts';
 import { defineOperation } from './operation.ts';
@@ -24,12 +25,14 @@ export type ExposedSecret = z.infer<typeof zExposedSecret>;
 const zExposure = pageSchema(zExposedSecret).extend({
   /** Sentences that describe what could not be checked for this page. */
   limits: z.array(z.string()),
+  /** How many lookup secrets a minion could have got, if any. Those that no page lists were never sent to it. */
+  lookup_secrets: int({ min: 1 }).optional(),
 });
 
 export const EXPOSURE_OPERATIONS = [
   defineOperation('GET /exposure', {
     summary:
-      'Lists the current secrets that a user or a minion may know. An empty page can still have a `next_cursor`, and a secret can appear on several pages',
+      'Lists the current secrets that a user or a minion may know. An empty page can still have a `next_cursor`, and a secret can appear on several pages. For a minion, `lookup_secrets` counts the lookup secrets that it could have got, and only those that may have been sent are listed',
     permission: 'audit:read',
     scope: 'estate',
     team: 'never',

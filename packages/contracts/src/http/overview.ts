@@ -109,7 +109,7 @@ export type HealthReport = z.infer<typeof zHealthReport>;
 export const OVERVIEW_OPERATIONS = [
   defineOperation('GET /audit', {
     summary:
-      'Searches the audit log for completed requests, newest first, without their bodies. A short or empty page can still have a `next_cursor`. If the log is behind, the first page has `complete_until`, after which records may be missing. It has `missing_files` if log files were moved or deleted. If the period begins before the full log does, the last page has `complete_since`, and also `kept_since` if changes and reveals go back further. If nothing matches, `filter_note` on the last page says which filter is the cause',
+      'Searches the audit log for completed requests, newest first, without their bodies. A short or empty page can still have a `next_cursor`. If the log is behind, the first page has `complete_until`, after which records may be missing. It has `missing_files` if log files were moved or deleted. If the period begins before the full log does, the last page has `complete_since`, and also `kept_since` if changes and reveals go back further, with `lookups_since` if lookups do not go back as far. If nothing matches, `filter_note` on the last page says which filter is the cause',
     permission: 'audit:read',
     scope: 'estate',
     team: 'never',
@@ -121,6 +121,7 @@ export const OVERVIEW_OPERATIONS = [
       missing_files: zCount.optional(),
       complete_since: zTime.optional(),
       kept_since: zTime.optional(),
+      lookups_since: zTime.optional(),
       searched_back_to: zTime.optional(),
       /** Says which filter matched nothing, or that the results match only in another letter case. */
       filter_note: secretField(z.string()).optional(),
@@ -132,7 +133,7 @@ export const OVERVIEW_OPERATIONS = [
       resource: 'Only this kind of object, such as `pillars` or `pillars/reveal`.',
       namespace: 'Only objects in this namespace, such as `base`, `web` or `collection:web`.',
       name: "Only objects with this name. A pillar's records from before and after a rename are included, and so are a secret's lookups.",
-      uid: "Only objects with this UID. With `resource=minions/secret`, a secret's pid finds its lookups.",
+      uid: "Only objects with this UID. With `resource=minions/secret`, a secret's pid finds the lookups that sent it.",
       cluster: 'Only records from this Kubernetes cluster.',
       audit_id: 'Only the request with this Audit-ID, which may begin with `urn:uuid:`.',
       kind: 'Only requests with this outcome. `notable`: all but `read`.',

@@ -6,7 +6,6 @@ import {
   minionEnv,
   missingRecordErrorOptions,
   parseEnv,
-  readOutline,
 } from '@colonnade/contracts';
 import {
   type CollectionRecord,
@@ -17,12 +16,19 @@ import {
   type RecordState,
   splitMinionKey,
 } from '@colonnade/estate-store';
-import { BASE_ENV, listRequestableRecords, withReferencedRecords } from '@colonnade/merge';
+import { BASE_ENV } from '@colonnade/merge';
 import { iterateRows } from '../estate/estate.ts';
 import { formatMinionKey, type MinionKey } from '../minions/reach.ts';
+import {
+  countLookupSecrets,
+  filterDelivered,
+  type LookupEvidence,
+  type ReasonByPillar,
+  WITHOUT_EVIDENCE,
+} from './delivered-pillars.ts';
+import { type MinionRequests, readMinionRequests } from './minion-requests.ts';
 import { createMovedFieldFinder } from './moved-fields.ts';
 import { type PastVersions, readPastVersions } from './past-versions.ts';
-import { readRequestedEnvs } from './requested-envs.ts';
 import {
   type ExposureFinding,
   type ExposureReason,
@@ -51,11 +57,11 @@ type MinionQuery = MinionKey & { collections: readonly string[] };
 type TickRange = { from: number; until: number };
 /** Maps each scope that the minion ever had to whether it still has it. */
 type ReachedScopes = Map<string, boolean>;
-type DeliveredPillars = ReadonlyMap<PillarRecord, ExposureReason>;
 
 /**
  * Finds the secrets in every scope that a minion has or had under any of its names, including overridden secrets and
- * those that have since moved. Further pages add the environments that it requested.
+ * those that have since moved. Of the lookup secrets, it finds those that were sent or may have been. Further pages add
+ * the environments and secrets that it requested earlier.
  * @throws ColonnadeError `not_found` for an unknown master | `unprocessable` for an unknown collection or cursor
  */
 export async function findMinionExposure(
@@ -96,7 +102,7 @@ export async function findMinionExposure(
   envs.set(BASE_ENV, exists);
 
   const tasks: ReachedScopes = new Map();
-  const requested = await readRequestedEnvs(deps, histories, cursor);
+  const requested = await readMinionRequests(deps, histories, cursor);
   for await (const task of iterateRows((page) => store.listTasks({}, page))) {
     const isNamed = task.minions.some((target) =>
       histories.some((history) => formatMinionKey(history) === formatMinionKey(target)),
@@ -128,29 +134,74 @@ export async function findMinionExposure(
     pillarenvs.add(collectionEnv(id));
     for (const { record } of await ancestors.readStates(id)) pillarenvs.add(collectionEnv(id, record.owner));
   }
+  const { limits: lookupLimits, ...exposure } = await findExposedSecrets(
+    store,
+    pillars,
+    pillarenvs,
+    requested,
+  );
+  const limits = [...describeHistories(histories), ...ancestors.gaps, ...requested.limits, ...lookupLimits];
+  return { ...exposure, limits: [...new Set(limits)], next: requested.next };
+}
+
+const GAP_NOTE =
+  'The audit log may lack some lookups, so the list has every lookup secret in its scopes that existed at the time.';
+
+/** @param inScope the secrets that are now in the scopes `pillarenvs` */
+async function findExposedSecrets(
+  store: Store,
+  inScope: ReasonByPillar,
+  pillarenvs: ReadonlySet<string>,
+  requested: MinionRequests,
+): Promise<Omit<ExposureResults, 'next'>> {
+  const lookups = [...requested.lookups.values()];
+  const sentPids = new Set(lookups.flatMap(({ pid }) => pid ?? []));
   const past = await readPastVersions(
     store,
     pillarenvs,
-    new Set(Array.from(filterDelivered(pillars).keys(), ({ pid }) => pid)),
+    new Set(Array.from(filterDelivered(inScope, WITHOUT_EVIDENCE).keys(), ({ pid }) => pid)),
   );
-  const everDelivered = filterDelivered(
-    new Map([
-      ...pillars,
-      ...Array.from(past.fieldIdsByVersion.keys(), (version) => [version, 'former-scope'] as const),
-    ]),
-  );
-  const exposed = withPreviouslyDelivered(pillars, everDelivered, past);
-  const moved = await createMovedFieldFinder(store)(findRemovedFields(everDelivered, past));
-  const findings: ExposureFinding[] = [
-    ...[...exposed.values()].flatMap(([pillar, reason]) =>
-      listPillarSecrets(pillar).map((secret) => ({ pillar, secret, reasons: [reason] })),
-    ),
-    ...mergeFindings(moved.filter(({ pillar }) => !exposed.has(pillar.pid))),
-  ];
+  const pillars = new Map(inScope);
+  // A secret that was sent counts even if the history doesn't show how the minion came to have its scope.
+  for (const pid of sentPids.difference(new Set(Array.from(inScope.keys(), (pillar) => pillar.pid)))) {
+    const pillar = past.currentByPid.has(pid) ? undefined : await store.getPillar(pid);
+    if (pillar?.isSecret) pillars.set(pillar, 'former-scope');
+  }
+  const versions: ReasonByPillar = new Map([
+    ...pillars,
+    ...Array.from(past.fieldIdsByVersion.keys(), (version) => [version, 'former-scope'] as const),
+  ]);
+  const findMoved = createMovedFieldFinder(store);
+  const find = async (evidence: LookupEvidence): Promise<ExposureFinding[]> => {
+    const everDelivered = filterDelivered(versions, evidence);
+    const exposed = withPreviouslyDelivered(filterDelivered(pillars, evidence), everDelivered, past);
+    const moved = await findMoved(findRemovedFields(everDelivered, past));
+    return [
+      ...[...exposed.values()].flatMap(([pillar, reason]) =>
+        listPillarSecrets(pillar).map((secret) => ({ pillar, secret, reasons: [reason] })),
+      ),
+      ...mergeFindings(moved.filter(({ pillar }) => !exposed.has(pillar.pid))),
+    ];
+  };
+  const findPlaced = createPlacementFinder(pillars, past);
+  const { gapUntilMs } = requested;
+  const findings = await find({ lookups, gapUntilMs, findPlaced });
   for (const finding of findings)
-    if (requested.lookedUpPids.has(finding.pillar.pid)) finding.reasons = [...finding.reasons, 'looked-up'];
-  const limits = [...describeHistories(histories), ...ancestors.gaps, ...requested.limits];
-  return { findings, limits: [...new Set(limits)], next: requested.next };
+    if (sentPids.has(finding.pillar.pid)) finding.reasons = [...finding.reasons, 'looked-up'];
+  const reachable = [...findings, ...(await find(WITHOUT_EVIDENCE))].map(({ pillar }) => pillar);
+  const isGapRelevant =
+    countLookupSecrets(reachable.filter(({ createdAtMs }) => createdAtMs <= gapUntilMs)) > 0;
+  return { findings, lookupSecrets: countLookupSecrets(reachable), limits: isGapRelevant ? [GAP_NOTE] : [] };
+}
+
+function createPlacementFinder(pillars: ReasonByPillar, past: PastVersions): LookupEvidence['findPlaced'] {
+  const byPlace = new Map(
+    Array.from(pillars.keys(), (pillar) => [`${pillar.pillarenv}\n${pillar.name}`, pillar]),
+  );
+  return (pillarenv, name) => {
+    const pillar = byPlace.get(`${pillarenv}\n${name}`);
+    return pillar && { pid: pillar.pid, sinceMs: past.placedAtMsByPid.get(pillar.pid) ?? pillar.updatedAtMs };
+  };
 }
 
 const TASKS_PER_QUERY = 250;
@@ -200,11 +251,11 @@ function describeHistories(histories: readonly MinionHistory[]): string[] {
  * @param everDelivered all versions that the scopes have delivered
  */
 function withPreviouslyDelivered(
-  current: DeliveredPillars,
-  everDelivered: DeliveredPillars,
+  current: ReasonByPillar,
+  everDelivered: ReasonByPillar,
   past: PastVersions,
 ): Map<string, [PillarRecord, ExposureReason]> {
-  const byPid = new Map([...filterDelivered(current)].map((entry) => [entry[0].pid, entry]));
+  const byPid = new Map([...current].map((entry) => [entry[0].pid, entry]));
   for (const [version, reason] of everDelivered) {
     const pillar = past.currentByPid.has(version.pid) ? past.currentByPid.get(version.pid) : version;
     if (pillar === undefined || byPid.has(pillar.pid)) continue;
@@ -215,7 +266,7 @@ function withPreviouslyDelivered(
 
 /** Returns the fields that the scopes once delivered, and that have since left their pillars. */
 function findRemovedFields(
-  everDelivered: DeliveredPillars,
+  everDelivered: ReasonByPillar,
   { currentByPid, fieldIdsByVersion }: PastVersions,
 ): Map<string, ExposureReason[]> {
   const removedFields = new Map<string, ExposureReason[]>();
@@ -277,22 +328,4 @@ function createAncestorCollector(store: Store) {
       if (record.parentId !== undefined) await addWithAncestors(record.parentId, span);
   };
   return { reached, gaps, readStates, addWithAncestors };
-}
-
-/** Drops hidden pillars that no delivered pillar refers to. Per-minion generated values outlive their recipes, so they stay. */
-function filterDelivered(
-  pillars: ReadonlyMap<PillarRecord, ExposureReason>,
-): Map<PillarRecord, ExposureReason> {
-  const records = [...pillars.keys()];
-  const requestable = new Set(listRequestableRecords(records).map(([pillar]) => pillar));
-  const roots = new Set(
-    records.filter((pillar) => requestable.has(pillar) || readOutline(pillar.value)?.generated),
-  );
-  const byName = Map.groupBy(records, ({ name }) => name);
-  return new Map(
-    Array.from(
-      withReferencedRecords(roots, (name) => byName.get(name) ?? []),
-      (pillar) => [pillar, (roots.has(pillar) && pillars.get(pillar)) || 'referred'],
-    ),
-  );
 }

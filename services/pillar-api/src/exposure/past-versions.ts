@@ -13,6 +13,8 @@ export type PastVersions = {
   fieldIdsByVersion: Map<PillarRecord, Set<string>>;
   /** The current state of those pillars by pid, or undefined if deleted. */
   currentByPid: Map<string, PillarRecord | undefined>;
+  /** The time since which each of them has had its current name and scope, as far as the history shows. */
+  placedAtMsByPid: Map<string, number>;
 };
 
 const PAGE_SIZE = 250;
@@ -27,7 +29,11 @@ export async function readPastVersions(
   pillarenvs: ReadonlySet<string>,
   deliveredPids: ReadonlySet<string>,
 ): Promise<PastVersions> {
-  const past: PastVersions = { fieldIdsByVersion: new Map(), currentByPid: new Map() };
+  const past: PastVersions = {
+    fieldIdsByVersion: new Map(),
+    currentByPid: new Map(),
+    placedAtMsByPid: new Map(),
+  };
   for await (const marks of readChanged(store, pillarenvs)) {
     const outlined = new Set(await store.filterEverOutlined(marks.map(({ pid }) => pid)));
     for (const { pid, op, isSecret } of marks) {
@@ -63,12 +69,16 @@ async function* readVersions(store: Store, pid: string): AsyncGenerator<PillarVe
 }
 
 async function addVersions(
-  { fieldIdsByVersion }: PastVersions,
+  { fieldIdsByVersion, placedAtMsByPid }: PastVersions,
   versions: AsyncIterable<PillarVersion>,
   pillarenvs: ReadonlySet<string>,
 ): Promise<void> {
   const idsByKey = new Map<string, Set<string>>();
+  let before: PillarVersion | undefined;
   for await (const version of versions) {
+    if (before?.op === 'delete' || before?.name !== version.name || before.pillarenv !== version.pillarenv)
+      placedAtMsByPid.set(version.pid, version.updatedAtMs);
+    before = version;
     if (!pillarenvs.has(version.pillarenv)) continue;
     const { hidden, generated, refersTo = [] } = readOutline(version.value) ?? {};
     const key = JSON.stringify([version.name, hidden, generated, ...refersTo]);

@@ -34,7 +34,13 @@ export type ExposureFinding = {
 };
 
 /** One page of findings. `limits` are sentences about what the page could not account for. */
-export type ExposureResults = { findings: ExposureFinding[]; limits: string[]; next: string | undefined };
+export type ExposureResults = {
+  findings: ExposureFinding[];
+  limits: string[];
+  /** For a minion: how many lookup secrets it could have got, including those among the findings. */
+  lookupSecrets?: number;
+  next: string | undefined;
+};
 
 /** Describes what a page of the audit log lacks. */
 export function describeAuditGaps(page: {

@@ -31,7 +31,7 @@ export function exposureRoutes({ estate, bus, retention }: RouteDeps): readonly 
   };
   return [
     implement('GET /exposure', async (input) => {
-      const { findings, limits, next } = await find(input);
+      const { findings, limits, lookupSecrets, next } = await find(input);
       const { keepDays } = retention.settings;
       if (keepDays !== undefined) limits.push(`The history is kept for ${keepDays} days.`);
       if (next === undefined && input.query.user !== undefined)
@@ -42,6 +42,7 @@ export function exposureRoutes({ estate, bus, retention }: RouteDeps): readonly 
         body: {
           items: await toExposedSecrets(estate.store, findings),
           limits,
+          ...(lookupSecrets !== undefined && lookupSecrets > 0 && { lookup_secrets: lookupSecrets }),
           next_cursor: encodeCursor(next),
         },
       };

@@ -175,10 +175,15 @@ function applyRewrite(
   const overflow = lastOverflowed
     ? { max_bytes: maxBytes, rotated_ms: lastOverflowed.origin.rotated_ms }
     : previousOverflow;
+  const lookupsSinceMs = Math.max(
+    index.lookups_since_ms ?? previousOverflow?.rotated_ms ?? 0,
+    lastOverflowed?.origin.end_ms ?? 0,
+  );
   return {
     ...index,
     files,
     since_ms: Math.max(index.since_ms, lastRemoved?.origin.end_ms ?? 0),
+    ...(lookupsSinceMs > 0 && { lookups_since_ms: lookupsSinceMs }),
     ...(overflow?.max_bytes === maxBytes && matters(overflow.rotated_ms) && { overflow }),
     ...(tamperedMs !== undefined && matters(tamperedMs) && { tampered_ms: tamperedMs }),
   };

@@ -8,7 +8,7 @@ import {
   type ParsedEvent,
   summarizeEvent,
 } from '@colonnade/audit-log';
-import { type AuditEntry, DRY_RUN_ANNOTATION, LOOKUP_ANNOTATION } from '@colonnade/contracts';
+import { type AuditEntry, DRY_RUN_ANNOTATION } from '@colonnade/contracts';
 
 /** With `latestKey`, a record is kept only until there is a later one with the same key. */
 export type KeepRule = { latestKey?: string };
@@ -35,9 +35,7 @@ export function findKeepRule(event: ParsedEvent): KeepRule | undefined {
   const { cluster } = getEventCluster(event);
   if (cluster === undefined && verb === 'gap') return {};
   if (cluster === undefined && resource === 'minions/secret')
-    return status === 200
-      ? keepLatest(resource, entry.namespace, entry.name, entry.uid, annotations[LOOKUP_ANNOTATION])
-      : undefined;
+    return status === 200 ? keepLatestLookup(entry) : undefined;
   if ((status >= 400 && status < 500) || annotations[DRY_RUN_ANNOTATION]) return undefined;
   if (cluster === undefined && isWorkloadRead(event)) return keepLatest(resource, user, entry.uid);
   if (!isChangeOrReveal(event, entry, cluster !== undefined)) return undefined;
@@ -52,6 +50,11 @@ function isChangeOrReveal(event: ParsedEvent, entry: AuditEntry, isFromCluster: 
   const isNodeRotation = resource.startsWith('nodes/') && uri.startsWith('/nodes/');
   if (resource === 'pillars/reveal' || verb === 'reveal' || isNodeRotation) return true;
   return CHANGE_VERBS.test(verb) && !isRecurringWrite({ ...event, responseStatus: undefined });
+}
+
+/** A record is kept whole, so only one that names the same secrets, in any order, can replace it. */
+function keepLatestLookup({ resource, namespace, name, secrets = [] }: AuditEntry): KeepRule {
+  return keepLatest(resource, namespace, name, secrets.map((secret) => JSON.stringify(secret)).sort());
 }
 
 /** The key is hashed because audit-sink holds every key in memory. */
