@@ -165,7 +165,7 @@ class MoveSecrets(unittest.TestCase):
     def test_a_jinja_variable_moves_and_its_unquoted_use_is_named(self):
         text = "{% set password = 'abc' %}\na: {{ password }}\nb: {{ password | yaml_encode }}\n"
         self.assert_moves(text, {"password": "abc"})
-        self.assertEqual(list(find_unquoted(self.files[0], [])), ["my app.sls:2"])
+        self.assertEqual(list(find_unquoted(self.files[0])), ["my app.sls:2"])
 
     def test_arguments_correct_the_guess(self):
         texts = {"a.sls": "a: {license: x, token: y}", "private/b.sls": "include: [a]\nb: z"}

@@ -61,6 +61,7 @@ const runs = [
       'test_lookup',
       'test_lookup_requests',
       'test_move_plans',
+      'test_move_rewrites',
       'test_move_secrets',
     ],
   },

@@ -1,6 +1,7 @@
 """Finds the values that contain another secret, such as a URL with a password, so that they follow its rotation."""
 
-import os
+import itertools
+import operator
 import re
 from collections.abc import Iterator
 
@@ -33,7 +34,17 @@ def link_copies(secrets: list[Occurrence]) -> dict[Occurrence, str]:
     for secret in texts:
         if secret.parts and (problem := _find_problem(secret)):
             reasons[secret] = f"the value contains the secret at {secret.sources[0].location}, {problem}"
-    return reasons
+    return add_relatives(reasons, secrets)
+
+
+def add_relatives(reasons: dict[Occurrence, str], secrets: list[Occurrence]) -> dict[Occurrence, str]:
+    """A secret stays everywhere if it stays anywhere, because that copy wouldn't follow a rotation."""
+    holders = {one.name: secret for secret in reasons for one in secret.list_lookups()}
+    relatives = {}
+    for secret in secrets:
+        if holder := next((holders[one.name] for one in secret.list_lookups() if one.name in holders), None):
+            relatives[secret] = f"a rotation wouldn't reach the copy that stays at {holder.location}: fix that first"
+    return {**relatives, **reasons}
 
 
 def is_url_password(before: str, after: str) -> bool:
@@ -70,7 +81,7 @@ def _is_copy_at(text: str, position: int, form: str) -> bool:
 
 
 def _rate_closeness(secret: Occurrence, source: Occurrence) -> tuple[bool, int, int]:
-    shared_keys = len(os.path.commonprefix([secret.scalar.keys, source.scalar.keys]))
+    shared_keys = sum(itertools.takewhile(bool, map(operator.eq, secret.scalar.keys, source.scalar.keys)))
     is_same_file = source.file is secret.file
     return is_same_file, shared_keys, -abs(source.scalar.start - secret.scalar.start) * is_same_file
 
@@ -80,7 +91,7 @@ def _find_problem(secret: Occurrence) -> str:
     if "".join(built) != secret.value:
         return "but not as a URL must encode it: percent-encode it there, and run this again"
     rest = "".join(part if isinstance(part, str) else _PLACEHOLDER for part in secret.parts)
-    if looks_secret([""], rest) or looks_random("", rest):
+    if looks_secret([""], rest) or (secret.was_encrypted and looks_random("", rest)):
         return "and maybe another one: give that a key of its own, and run this again"
     return ""
 

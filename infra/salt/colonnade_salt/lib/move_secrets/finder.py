@@ -17,7 +17,7 @@ from ..export.wording import some_of
 from ..outline import NoOutline, to_outline
 from .copies import link_copies
 from .guesses import may_be_secret
-from .occurrence import Occurrence as Occurrence
+from .occurrence import Occurrence
 from .scalars import (
     EXPRESSION,
     JINJA_TAG,
@@ -92,7 +92,7 @@ class SecretFinder:
         link_copies([found for found in movable if found.answer != "keep"])
         for found in movable:
             # The rest of the value becomes readable.
-            if found.parts and found.was_encrypted:
+            if found.parts and found.was_encrypted and ":".join(found.scalar.keys) not in self._selection.secrets:
                 found.answer = "?"
         return movable
 

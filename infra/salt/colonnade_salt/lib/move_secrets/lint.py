@@ -21,16 +21,26 @@ def find_lookups(file: TreeFile) -> Iterator[tuple[str, str | None]]:
             yield file.locate(call.start()), call[1]
 
 
-def find_unquoted(file: TreeFile, secrets: list[Occurrence]) -> Iterator[str]:
-    """Yield each location that prints a secret without any filter."""
+def find_unquoted(file: TreeFile) -> Iterator[str]:
+    """Yield each location that prints an existing lookup without any filter."""
     variables = set(_ASSIGNED_LOOKUP.findall(file.text))
-    for secret in secrets:
-        if secret.scalar.is_jinja_string if secret.file is file else file.imports(secret.file):
-            variables.add(secret.scalar.keys[-1])
     for tag in _find_code(file):
         variable = _PRINTED_VARIABLE.fullmatch(tag[0])
         if _PRINTED_LOOKUP.fullmatch(tag[0]) or (variable and variable[1] in variables):
             yield file.locate(tag.start())
+
+
+def find_bare_prints(file: TreeFile, by_file: dict[TreeFile, list[Occurrence]]) -> Iterator[tuple[int, Occurrence]]:
+    """Yield the offset of each expression that seems to print one of the secrets without any filter."""
+    if not (
+        prints := [match for tag in _find_code(file) if (match := _PRINTED_VARIABLE.match(file.text, *tag.span()))]
+    ):
+        return
+    visible = [secret for secret in by_file.get(file, ()) if secret.scalar.is_jinja_string]
+    for other, secrets in by_file.items():
+        visible += secrets if other is not file and other.env == file.env and file.imports(other) else ()
+    for match in prints:
+        yield from ((match.start(), secret) for secret in visible if secret.scalar.keys[-1] == match[1])
 
 
 def _find_code(file: TreeFile) -> list[re.Match[str]]:

@@ -36,6 +36,10 @@ class Occurrence:
     def sources(self) -> list["Occurrence"]:
         return [part.source for part in self.parts if isinstance(part, Copy)]
 
+    def list_lookups(self) -> list["Occurrence"]:
+        """Return the stored secrets that the patched line looks up."""
+        return self.sources or [self]
+
 
 @dataclasses.dataclass(frozen=True)
 class Copy:

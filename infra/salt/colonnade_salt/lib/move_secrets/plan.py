@@ -12,6 +12,7 @@ from ..errors import misconfigured
 from ..export.move import Choices
 from .answers import TreeLookups, list_envs, settle_places
 from .copies import link_copies
+from .culprits import find_culprits
 from .finder import SecretFinder, Selection
 from .occurrence import Occurrence
 from .places import Place
@@ -87,7 +88,7 @@ def plan_move(
         if missed := _find_missed_imports(plan, proof):
             files = [_mark_imported(file) if file in missed else file for file in files]
             plan = _find_secrets(files, selection, decrypt, store, review)
-        elif culprits := proof.find_culprits(plan.secrets):
+        elif culprits := find_culprits(proof, plan.secrets):
             plan.leave(culprits)
         else:
             return plan, proof

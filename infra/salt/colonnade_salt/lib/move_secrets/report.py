@@ -44,8 +44,8 @@ def _list_unproved(plan: Plan, proof: Proof) -> Iterator[str]:
 
 
 def _list_unsafe(plan: Plan, proof: Proof) -> Iterator[str]:
-    unquoted = [location for file in plan.files if file.is_template for location in find_unquoted(file, plan.secrets)]
-    for location in dict.fromkeys([*proof.locate_unsafe_lines(plan.files), *unquoted]):
+    unquoted = [location for file in plan.files if file.is_template for location in find_unquoted(file)]
+    for location in dict.fromkeys([*proof.locate_unsafe_lines(), *unquoted]):
         yield f"{location}: a secret is printed without escaping: pass the whole value through yaml_encode or tojson"
     names = set(proof.collect("unsafe_names"))
     lookups = [lookup for file in plan.files for lookup in find_lookups(file)]

@@ -1,7 +1,8 @@
 """Replaces the secrets in a file with lookups, and leaves everything else as it was."""
 
+import dataclasses
 import re
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
 import jinja2
@@ -16,6 +17,8 @@ from .occurrence import Copy, Occurrence
 from .scalars import JINJA_TAG
 from .tree_files import SHEBANG, TreeFile
 
+# A span of a file, and what replaces it.
+Edit = tuple[int, int, str]
 # Jinja's urlencode leaves slashes alone.
 URL_FILTERS = " | urlencode | replace('/', '%2F')"
 _HEADER_COMMENT = re.compile(r"(?:!\S+ +)?[|>][-+\d]*( +#[^\r\n]*)")
@@ -28,9 +31,18 @@ def group_by_file(secrets: list[Occurrence]) -> dict[TreeFile, list[Occurrence]]
     return by_file
 
 
-def rewrite(file: TreeFile, secrets: list[Occurrence]) -> str:
+def group_by_lookup(secrets: list[Occurrence]) -> dict[str, list[Occurrence]]:
+    by_name: dict[str, list[Occurrence]] = {}
+    for secret in secrets:
+        for source in secret.list_lookups():
+            by_name.setdefault(source.name, []).append(secret)
+    return by_name
+
+
+def rewrite(file: TreeFile, secrets: list[Occurrence], other_edits: Iterable[Edit] = ()) -> str:
     parts, position = [], 0
-    for start, end, replacement in sorted({edit for secret in secrets for edit in _list_edits(secret)}):
+    edits = {edit for secret in secrets for edit in _list_edits(secret)}
+    for start, end, replacement in sorted(edits.union(other_edits)):
         parts += [_escape(file, file.text[position:start]), replacement]
         position = end
     return _update_renderers(file, "".join(parts) + _escape(file, file.text[position:]))
@@ -41,7 +53,9 @@ def keeps_values(file: TreeFile, secrets: list[Occurrence], decrypt: Callable[[A
     environment = jinja2.Environment(keep_trailing_newline=True)
     environment.filters["yaml_encode"] = salt.utils.yamlencoding.yaml_encode
     environment.filters["base64_encode"] = salt.utils.hashutils.base64_b64encode
-    sources = (source for secret in secrets for source in secret.sources or [secret])
+    # A row's condition depends on how other files use it, which the proof checks.
+    secrets = [dataclasses.replace(secret, reader=None) for secret in secrets]
+    sources = (source for secret in secrets for source in secret.list_lookups())
     functions = {LOOKUP_FUNCTION: {source.name: source.value for source in sources}.get}
 
     def load(text: str) -> str:
@@ -81,13 +95,14 @@ def _write_part(part: str | Copy) -> str:
     return f"salt['{LOOKUP_FUNCTION}']('{part.source.name}')" + URL_FILTERS * part.is_url_encoded
 
 
-def _list_edits(secret: Occurrence) -> Iterator[tuple[int, int, str]]:
+def _list_edits(secret: Occurrence) -> Iterator[Edit]:
     file, start, end = secret.file, secret.scalar.start, secret.scalar.end
     if secret.scalar.is_jinja_string:
         yield start, end, _write_expression(secret)
         return
     lookup = write_lookup(secret)
-    if file.is_template and any(tag.start("raw") <= start < tag.end("raw") for tag in JINJA_TAG.finditer(file.text)):
+    tags = JINJA_TAG.finditer(file.text) if file.is_template and "endraw" in file.text else ()
+    if any(tag.start("raw") <= start < tag.end("raw") for tag in tags):
         lookup = "{% endraw %}" + lookup + "{% raw %}"
     if comment := _HEADER_COMMENT.match(file.text, start):
         lookup += _escape(file, comment[1])

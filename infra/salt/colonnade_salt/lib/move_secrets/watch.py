@@ -6,12 +6,21 @@ import io
 import os
 import sys
 from types import FrameType
-from typing import Any
+from typing import Any, NamedTuple
 
 import jinja2
 
 # Starts each made-up value of a trial rotation.
 ROTATED = "Rotated0Secret"
+
+
+class Print(NamedTuple):
+    """An expression that printed a made-up value."""
+
+    path: str
+    line: int
+    text: str
+    is_collection: bool
 
 
 @dataclasses.dataclass
@@ -20,8 +29,7 @@ class Watch:
     copies: dict[str, str] = dataclasses.field(default_factory=dict)
     opened: set[str] = dataclasses.field(default_factory=set)
     imported: set[str] = dataclasses.field(default_factory=set)
-    # The file, line and text of each expression that printed a made-up value.
-    printed: list[tuple[str, int, str]] = dataclasses.field(default_factory=list)
+    printed: list[Print] = dataclasses.field(default_factory=list)
 
     def install(self) -> None:
         real_open, initialize = open, jinja2.Environment.__init__
@@ -36,7 +44,7 @@ class Watch:
             initialize(environment, *args, **kwargs)
             # Salt has a finalizer of its own.
             finalize = environment.finalize or (lambda value: value)
-            environment.finalize = lambda value: self._record_print(finalize(value), sys._getframe(1))
+            environment.finalize = lambda value: self._record_print(finalize(value), value, sys._getframe(1))
 
         for module in (builtins, io):
             vars(module)["open"] = open_copy
@@ -50,9 +58,10 @@ class Watch:
 
         jinja2.Environment.get_template = get_watched_template
 
-    def _record_print(self, value: object, frame: FrameType) -> object:
+    def _record_print(self, value: object, original: object, frame: FrameType) -> object:
         if (template := frame.f_globals.get("__jinja_template__")) and ROTATED in str(value):
             # Salt compiles an SLS from a string, so only imported templates have a name.
             path = template.filename if template.name else template.globals.get("tplpath", "")
-            self.printed.append((os.path.realpath(path), template.get_corresponding_lineno(frame.f_lineno), str(value)))
+            line, is_collection = template.get_corresponding_lineno(frame.f_lineno), isinstance(original, (dict, list))
+            self.printed.append(Print(os.path.realpath(path), line, str(value), is_collection))
         return value
