@@ -403,6 +403,7 @@ describe('collections, memberships and tokens in the console', { skip: browserSk
     assert.deepEqual(await listButtons('collections/web-shop', 'Your role does not cover minions'), [
       'New…',
       'Rename or move…',
+      'New lookup secret',
       'New pillar',
     ]);
     await tab.waitForText('An editor for the whole estate can delete it');

@@ -87,7 +87,9 @@ export function testPillars(getContext: () => { world: TestStack; tab: ConsoleTa
         ((await callApi('POST', '/pillars/search', { name_prefix: 'colonnade_secret/' })).items as Row[])
           .map(({ name }) => name)
           .sort();
-      const setEnvs = (envs: string[]) => callApi('PUT', `/masters/${MASTER}`, { envs }, { 'if-match': '*' });
+      const { on_unknown_minion } = await callApi('GET', `/masters/${MASTER}`);
+      const setEnvs = (envs: string[]) =>
+        callApi('PUT', `/masters/${MASTER}`, { envs, on_unknown_minion }, { 'if-match': '*' });
       await setEnvs(['stage']);
       await tab.goTo('collections/sites');
       await tab.button('New lookup secret').click();

@@ -103,10 +103,12 @@ export async function testLookupSecrets(
     'a new secret is hidden and encrypted without flags, and comes with the line to paste',
     async () => {
       save('word.txt', 'first');
+      save('map.json', '{"tiny": 1e-7, "text": "a\\u0085b"}');
       save('bytes', Buffer.from([255, 0, 10]));
       for (const [file, key, args] of [
         ['common', 'db', `${DB} --hidden --secret --value-file word.txt`],
         ['common', 'bytes', `colonnade_secret/it's ${SCOPE} --value-file bytes --as binary`],
+        ['common', 'map', `colonnade_secret/map ${SCOPE} --value-file map.json`],
         ['common', 'ssh', `colonnade_secret/ssh ${SCOPE} --generate ssh-key`],
         [
           'app',
@@ -157,7 +159,7 @@ export async function testLookupSecrets(
     served = await compile(connected, ['app-1', 'mail-1']);
     assert.partialDeepStrictEqual(served, {
       'app-1': { db: ROTATED, bytes: [255, 0, 10], url: `app-1:${ROTATED}`, failed: false },
-      'mail-1': { db: 'mine', failed: true },
+      'mail-1': { db: 'mine', map: { tiny: 1e-7, text: 'a\u0085b' }, failed: true },
     });
   });
 

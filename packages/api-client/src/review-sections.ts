@@ -284,7 +284,8 @@ function buildValueSections(id: 'effects' | 'entering', effects: Effects | undef
           : secret && (id === 'entering' ? 'secret' : describeSecret(secret, after));
         const row: MinionEffectRow = { kind: 'effect', path, env, affected: affectedMinions, sides, remark };
         if (!path.startsWith(LOOKUP_EFFECT_PREFIX + LOOKUP_PILLAR_PREFIX)) return row;
-        return { ...row, path: path.slice(LOOKUP_EFFECT_PREFIX.length), isLookup: true };
+        const name = path.slice(LOOKUP_EFFECT_PREFIX.length).replace(/;env=\*$/u, ' in other environments');
+        return { ...row, path: name, isLookup: true };
       },
     );
   const title =

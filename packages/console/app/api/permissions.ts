@@ -175,10 +175,12 @@ export function hasServicePermission(permission: Permission, service: string): b
   return hasPermissionAt(permission, { service });
 }
 
-/** Whether the user may write at least one pillar name in a scope. */
-export function canWriteInScope(pillarenv: string): boolean {
+/** Whether the user may write at least one pillar name with this prefix in a scope. */
+export function canWriteInScope(pillarenv: string, prefix = ''): boolean {
   const prefixes = rights.value.scoped.flatMap(({ name_prefixes }) => name_prefixes ?? []);
-  return ['', ...prefixes].some((name) => hasPermissionOn('pillar:write', { pillarenv, name }));
+  return [prefix, ...prefixes].some(
+    (name) => name.startsWith(prefix) && hasPermissionOn('pillar:write', { pillarenv, name }),
+  );
 }
 
 function hasPermissionAt(permission: Permission, place: Place): boolean {

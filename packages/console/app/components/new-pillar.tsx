@@ -1,3 +1,4 @@
+import { LOOKUP_PILLAR_PREFIX } from '@colonnade/contracts/lookup-names';
 import { parseEnv } from '@colonnade/contracts/pillarenv';
 import type { Value } from '@colonnade/value/json';
 import { useState } from 'preact/hooks';
@@ -47,7 +48,7 @@ export function NewPillarButton({ pillarenv, scopes = [] }: Pick<NewPillarProps,
 export function NewSecretButton({ pillarenv }: { pillarenv: string }) {
   const [isOpen, setOpen] = useState(false);
   const canHold = pillarenv === 'base' || ['collection', 'minion'].includes(parseEnv(pillarenv).kind);
-  if (!canHold || !canWriteInScope(pillarenv)) return null;
+  if (!canHold || !canWriteInScope(pillarenv, LOOKUP_PILLAR_PREFIX)) return null;
   return (
     <>
       <Button onClick={() => setOpen(true)}>New lookup secret</Button>

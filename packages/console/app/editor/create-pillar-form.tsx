@@ -114,11 +114,7 @@ export function CreatePillarForm({
   return (
     <DraftForm
       draft={draft}
-      title={
-        task.name === undefined
-          ? `New ${task.lookup ? 'lookup secret' : 'pillar'} for ${describeScope(pillarenv).name}`
-          : `Set ${describeDraft(draft)}`
-      }
+      title={describeTitle(draft, task)}
       action={useCreateLabel(pillarenv, task.name !== undefined)}
       onSave={creation && isReady ? (reason) => save(creation, reason) : undefined}
       head={
@@ -185,6 +181,13 @@ export function CreatePillarForm({
   );
 }
 
+function describeTitle(draft: Draft, { name, lookup }: CreatePillarTask): string {
+  if (name !== undefined) return `Set ${describeDraft(draft)}`;
+  const subject =
+    lookup === undefined ? 'pillar' : lookup.name ? `value of ${formatName(lookup.name)}` : 'lookup secret';
+  return `New ${subject} for ${describeScope(draft.pillarenv).name}`;
+}
+
 function FormHeader({ draft, task, update }: { draft: Draft; task: CreatePillarTask; update: UpdateDraft }) {
   const { choices = DEFAULT_CHOICES } = draft;
   const chooseKind = (sort: Choices['sort']) =>
@@ -246,21 +249,21 @@ function LookupFields({
   const common = { class: 'mono', autocomplete: 'off', autocapitalize: 'off', spellcheck: false } as const;
   return (
     <>
-      <label class="field">
-        Name in the tree
-        <input
-          {...common}
-          placeholder="db/password"
-          disabled={!isNew}
-          value={lookup.name}
-          onInput={({ currentTarget }) => change({ ...lookup, name: currentTarget.value })}
-        />
-      </label>
+      {isNew && (
+        <label class="field">
+          Name in the tree
+          <input
+            {...common}
+            value={lookup.name}
+            onInput={({ currentTarget }) => change({ ...lookup, name: currentTarget.value })}
+          />
+        </label>
+      )}
       <label class="field">
         Environment
         <input
           {...common}
-          placeholder={isNew ? 'none: the shared value' : 'stage'}
+          placeholder={isNew ? 'shared by all' : undefined}
           value={lookup.env}
           onInput={({ currentTarget }) => change({ ...lookup, env: currentTarget.value })}
         />
