@@ -49,7 +49,7 @@ export function testSecretScopes(getContext: () => { cli: TestCli; stack: TestSt
     ])
       assert.match(
         await run(`secret ${line} db/password`, 2),
-        /add one of these:\n +--master north\n +--master salt\n +--minion web-1 --master salt\n$/u,
+        /add one of these:\n +--collection north\.secrets\n +--collection salt\.secrets\n +--minion web-1 --master salt\n$/u,
       );
     await run('secret replace db/password --master north');
     assert.equal((await listPlaces('db/password')).length, 3);
@@ -87,6 +87,12 @@ export function testSecretScopes(getContext: () => { cli: TestCli; stack: TestSt
         /must list other values of this secret/u,
       );
     }
+  });
+
+  test("--minion rotates one host's value of a secret in a wider scope", async () => {
+    await run('secret create backup --master salt --generate {"type":"password","per":"minion"}');
+    const { stderr } = await getContext().cli.pipe(['secret', 'rotate', 'backup', '--minion', 'web-1']);
+    assert.match(stderr, /is replaced for salt\/web-1 only/u);
   });
 
   test('a narrow role works with the values that it sees, and says where a new name goes', async () => {

@@ -135,9 +135,7 @@ export function formatEnvChoices(values: readonly StoredValue[]): string {
 }
 
 function formatScopeOptions(value: StoredValue): string {
-  const { tgt_type, tgt_id, pillarenv, pid } = value;
-  if (tgt_type === 'collection' && tgt_id.endsWith(LOOKUP_COLLECTION_SUFFIX))
-    return `--master ${tgt_id.slice(0, -LOOKUP_COLLECTION_SUFFIX.length)}`;
+  const { tgt_type, pillarenv, pid } = value;
   const hasOptions = tgt_type === 'collection' || tgt_type === 'minion' || pillarenv === 'base';
   return hasOptions
     ? formatTargetOptions(value)

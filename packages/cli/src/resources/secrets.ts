@@ -269,11 +269,7 @@ export const SECRET_COMMANDS = [
         ...input,
         options: { ...options, minion: undefined, master: undefined },
       });
-      await runOriginal(
-        session,
-        { pillar },
-        { minion: master === undefined ? minion : `${master}/${minion}` },
-      );
+      await runOriginal(session, { pillar }, { minion: `${master}/${minion}` });
     },
   }),
 ];
