@@ -12,6 +12,7 @@ from test_move_secrets import create_store, decrypt, encrypt
 from colonnade_salt.lib.export.move import Choices
 from colonnade_salt.lib.export.sources import Sources
 from colonnade_salt.lib.lookup import substitute_lookups
+from colonnade_salt.lib.move_secrets.consumers import Consumer
 from colonnade_salt.lib.move_secrets.copies import link_copies
 from colonnade_salt.lib.move_secrets.finder import SecretFinder, Selection
 from colonnade_salt.lib.move_secrets.occurrence import Occurrence
@@ -78,7 +79,7 @@ class Guesses(TreeCase):
                 self.assertNotIn(self.secrets[0].value, ("http", "db"))
 
     def test_settings_are_not_guessed(self) -> None:
-        text = "a: {auth: true, pin: 100, keytab: /etc/krb5.keytab, motd: Basic settings, salt: {master: salt}}"
+        text = "a: {auth: true, pin: 100, keytab: /etc/krb5.keytab, motd: Basic settings, salt: stable, ssh_auth: ann}"
         self.assertEqual(self.find({"a.sls": text}), {})
 
 
@@ -158,9 +159,23 @@ class Rows(TreeCase):
             "{% from 'a.sls' import hosts as all %}b: {{ all }}",
             "{% import 'a.sls' as map %}b: {{ map.hosts }}",
             "{% include 'hosts.yaml' %}",
+            "{% import_yaml grains.get('table', 'hosts') ~ '.yaml' as all %}b: {{ all }}",
+            "b: {{ salt['slsutil.renderer']('/srv/pillar/hosts.yaml') }}",
         ):
             with self.subTest(other):
                 self.assertEqual(self.list_readers(IMPORT + own, b=other), [None, None])
+
+    def test_a_line_is_not_encoded_if_that_changes_the_row_of_a_future_host(self) -> None:
+        for source, value, is_simple in (
+            ("{{ row }}", "word", True),
+            ("{{ row }}", "'1234'", False),
+            ("'{{ row }}'", "'1234'", True),
+            ("db://a:{{ row }}@db", "a!b", False),
+            ("{{ rows.get(grains.id, '') }}", "word", False),
+        ):
+            with self.subTest(source):
+                self.find({"a.sls": f"password: {value}"})
+                self.assertEqual(Consumer("b.sls", ("b",), source).is_simple(self.secrets), is_simple)
 
     def test_a_default_or_shared_row_is_for_everyone(self) -> None:
         template = IMPORT + "a: {{ hosts.get(grains.id, hosts.web0) }}"

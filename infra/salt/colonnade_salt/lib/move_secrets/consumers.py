@@ -8,7 +8,7 @@ import salt.utils.yaml
 import yaml
 
 from .copies import is_url_password
-from .occurrence import Occurrence
+from .occurrence import Occurrence, encode_for_url
 from .patches import split_lines
 from .rewrite import URL_FILTERS, Edit, write_string
 from .scalars import EXPRESSION, JINJA_TAG, Scalar, find_scalars
@@ -55,6 +55,8 @@ class Consumer:
 
     def _prints_unchanged(self, value: str) -> bool:
         blanked = _blank(self.source)
+        if value != encode_for_url(value) and URL_FILTERS in self.encode(is_collection=False):
+            return False
         try:
             expected = yaml.compose(blanked, yaml.SafeLoader).value.replace(EXPRESSION, value)
             return bool(salt.utils.yaml.safe_load(f"- {blanked.replace(EXPRESSION, value)}") == [expected])

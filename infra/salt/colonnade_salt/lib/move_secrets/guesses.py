@@ -7,8 +7,8 @@ from .scalars import Scalar
 
 # The export encrypts its guesses without asking, so it doesn't know these.
 _OFTEN_SECRET = re.compile(
-    r"(^|_)(cookie|(ro|rw|snmp)?_?communit(y|ies)(_?string)?|licen[cs]e_?(key|code)|pin|seed|salt|otp|totp|hmac"
-    r"|keytab|auth|authorization|bearer|(auth|priv)_?pass|encrypt|passcode|pwhash)$"
+    r"(^|_)(cookie|(ro|rw|snmp)?_?communit(y|ies)(_?string)?|licen[cs]e_?(key|code)|pin|seed|otp|totp|hmac"
+    r"|keytab|(?<!ssh_)auth|authorization|bearer|(auth|priv)_?pass|encrypt|passcode|pwhash)$"
 )
 _NOT_A_VALUE = re.compile(r"none|true|false|yes|no|on|off|[0-9]{1,3}|(/|\w+://)[\w./:-]*|\$\{\w+\}", re.I)
 _CREDENTIALS = re.compile(r"\b(Bearer|Basic) +(?=[A-Za-z]*[0-9_=.-]|\w{16})[\w.~+/=-]{8,}|^Bearer +\S+$")

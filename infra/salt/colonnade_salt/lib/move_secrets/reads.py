@@ -130,9 +130,7 @@ class _Reader:
         if isinstance(template, nodes.Const):
             suffix = "/" + re.sub(r"^(\.*/)+", "", str(template.value))
             return (file.name for file in self._imported if f"/{file.name}".endswith(suffix))
-        keys = {id(item.arg) for item in template.find_all(nodes.Getitem)}
-        constants = (str(item.value) for item in template.find_all(nodes.Const) if id(item) not in keys)
-        parts = [part.strip("./") for text in constants for part in re.split(r"%s|\{\w*\}", text)]
+        parts = [part.strip("./") for text in _list_constants(template) for part in re.split(r"%s|\{\w*\}", text)]
         return (file.name for file in self._imported if all(part in file.name for part in parts))
 
     def _to_step(self, key: nodes.Expr) -> object:
@@ -163,6 +161,17 @@ class _Reader:
 
     def _read_value_only(self, references: set[_Reference]) -> None:
         self._reads.update((name, (*path, Step.SCALAR)) for name, path in references)
+
+
+def _list_constants(node: nodes.Node) -> Iterator[str]:
+    match node:
+        case nodes.Const():
+            yield str(node.value)
+        case nodes.Concat() | nodes.Add():
+            for child in node.iter_child_nodes():
+                yield from _list_constants(child)
+        case nodes.Mod(left=pattern) | nodes.Call(node=nodes.Getattr(attr="format", node=pattern)):
+            yield from _list_constants(pattern)
 
 
 def _find_id_variables(template: nodes.Template) -> set[str]:

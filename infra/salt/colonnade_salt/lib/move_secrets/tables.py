@@ -12,6 +12,7 @@ from .rewrite import group_by_file
 from .scalars import EXPRESSION
 from .tree_files import TreeFile
 
+_IMPORT = re.compile(r"\{%[-+]?\s*(?:import|from|include).*?%\}", re.S)
 # A scalar, and the only minion that can read it by some path. None stands for any minion.
 _Read = tuple[yaml.Node, str | None]
 
@@ -24,7 +25,7 @@ def mark_rows(files: list[TreeFile], secrets: list[Occurrence]) -> None:
     reads = find_reads(files) if tables else {}
     for table, rows in tables.items():
         paths = reads.get(table.name, set())
-        if any(Step.OWN_ID in path for path in paths) and not _is_rendered_itself(table, files):
+        if any(Step.OWN_ID in path for path in paths) and not _is_read_without_import(table, files):
             _mark_table(table, rows, paths)
 
 
@@ -73,8 +74,12 @@ def _list_entries(mapping: yaml.Node) -> Iterator[tuple[yaml.Node, yaml.Node]]:
             yield from _list_entries(merged)
 
 
-def _is_rendered_itself(table: TreeFile, files: list[TreeFile]) -> bool:
-    """Whether a top file or an include may list the table as an SLS, which gives a minion all of its rows."""
+def _is_read_without_import(table: TreeFile, files: list[TreeFile]) -> bool:
+    """Whether a function may load the table, or a top file or an include may list it as an SLS."""
+    name = re.escape(table.name.rpartition("/")[2])
+    quoted = re.compile(rf"""["'/]{name}["']""")
+    if any(quoted.search(_IMPORT.sub("", file.text)) for file in files if file.renderers):
+        return True
     if not table.name.endswith(".sls"):
         return False
     word = re.escape(table.stem.rpartition("/")[2])

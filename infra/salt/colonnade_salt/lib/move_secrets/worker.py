@@ -51,6 +51,7 @@ class _Rendering:
 class _MinionProof:
     def __init__(self, opts: dict[str, Any], order: dict[str, Any], stand_in: StandIn, watch: Watch) -> None:
         self._opts, self._copies, self._stand_in, self._watch = opts, order["copies"], stand_in, watch
+        self._minion: dict[str, Any] = {}
 
     def run(self, minion: dict[str, Any]) -> dict[str, Any]:
         """Return names, keys and locations, but never a value."""
