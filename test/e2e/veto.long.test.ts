@@ -172,11 +172,11 @@ test('a rejected minion is refreshed for a lookup secret, and keeps its accepted
   const redis = new Redis({ host, port, username, password: adminPassword });
   t.after(() => redis.disconnect());
   await redis.del(bridgeRefreshKey('m1'));
-  await createLookupSecret(world.api, 'late', { '!secret': 'new' }, WEB);
+  await createLookupSecret(world.api, 'shared', { '!secret': 'new' }, WEB);
   const readRefreshes = async () => String(await redis.xrange(bridgeRefreshKey('m1'), '-', '+'));
   await waitFor('the refresh', async () => (await readRefreshes()).includes('"minions":["web-1"]'), WAIT);
   assert.deepEqual(await ask(), ACCEPTED);
-  assert.deepEqual(await ask({ secret: 'late' }), { 'colonnade_secret/late': 'new' });
+  assert.deepEqual(await ask({ secret: 'shared' }), { 'colonnade_secret/shared': 'new' });
 });
 
 test('a hook that loses its execute bit releases nothing', async () => {
@@ -260,7 +260,7 @@ test('a runner that has lost its hooks lifts no veto, and catches up once they a
     await hooks.restart();
   }
   await waitForPillar({ workers: 9 });
-  assert.doesNotMatch(JSON.stringify(await get('/health')), advice);
+  await waitFor('the advice to go', async () => !advice.test(JSON.stringify(await get('/health'))), WAIT);
   await write.update(workers, 999n);
   await waitForState('web-1', true);
 });

@@ -135,11 +135,12 @@ test("a lookup stays within the minion's scopes, where the nearest secret wins",
   await assertRefused({ probe_secrets: [secret, 'app'] }, /^unknown_secret/u);
 });
 
-test('a rotation changes the policies in its scope, and a rewrap changes none', async () => {
+test("a rotation changes its users' policies, and a rewrap changes none", async () => {
   const user = await write.pillar(WEB, 'user', 'ann');
   await createLookupSecret(world.api, 'login', { user: { '!ref': 'user' }, pin: { '!secret': 7n } }, WEB);
   assert.deepEqual(await ask({ secret: 'login' }), { 'colonnade_secret/login': { user: 'ann', pin: 7n } });
   const generated = await createLookupSecret(world.api, 'key', { '!generate': { type: 'password' } }, WEB);
+  await ask({ secret: 'key' });
   const first = await readDigest('web-1');
   await write.update(user.pid, 'bob');
   const second = await readDigest('web-1');

@@ -37,9 +37,11 @@ export type EstateViewRowByTable = Omit<
   'tokens' | 'former' | 'notes' | 'protections' | 'proposals' | 'proposed'
 > & { pillars: PillarRecord };
 
-/** Selects pillars by pid or by scope. */
+/** Selects pillars by pid, name or scope. */
 type PillarSelector =
   | { pid: readonly string[] }
+  /** SQLite has an index for this only if `begins` contains a slash. */
+  | { tgtType: readonly TgtType[]; name: { from: string; upTo: string; begins: string } }
   | { pillarenv: readonly string[]; name?: readonly string[] | undefined; isSecret?: true }
   /** Only the outlines that users wrote, which have an index of their own. */
   | { pillarenv: readonly string[]; hasOutline: true; tick?: { above: number } };

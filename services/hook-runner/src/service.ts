@@ -54,6 +54,7 @@ import { createVetoHookHandler } from './run-handler.ts';
 import { createRunner, type Runner, type RunnerDeps } from './runner.ts';
 import { openDispatcher } from './standbys/dispatcher.ts';
 import { openStandbyWorker } from './standbys/standby-worker.ts';
+import { toMinionTarget } from './store/touched-targets.ts';
 import { createTelemetry } from './telemetry.ts';
 import { acceptedPolicyRoutes } from './views/accepted.ts';
 import { hookInspectionBusRoutes } from './views/routes.ts';
@@ -267,7 +268,13 @@ async function runAsLeader(
   using _stopping = addAbortListener(stop.intake, () => void jobs[Symbol.asyncDispose]());
   const routes = [
     createBusRoute(hooksRunVetoEvent, createVetoHookHandler(runner, stop.hooks, randomUUID)),
-    createBusRoute(hooksRequestGeneration, async ({ all, barring }, { user = 'a user' }) => {
+    createBusRoute(hooksRequestGeneration, async ({ all, barring, minions }, { user = 'a user' }) => {
+      if (minions !== undefined) {
+        recordTouched(
+          minions.map((minion) => ({ ...toMinionTarget(minion), cause: 'new or dropped lookups' })),
+        );
+        return {};
+      }
       const use = barring && (await findOldKeyUse(bus, config.stateDir, barring, stop.intake));
       if (use?.isUsed !== false)
         recordTouched([{ kind: 'all', cause: `asked for by ${user}` }], { rewrite: all });

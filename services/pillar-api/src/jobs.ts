@@ -27,6 +27,7 @@ import type { DenialLimit } from './http/denials.ts';
 import { sweepSignIns } from './identity/sign-ins.ts';
 import type { InstallationMonitor } from './installation/monitor.ts';
 import type { MembershipRepair } from './minions/membership/repair.ts';
+import type { SecretUseKeeper } from './minions/secret-use-keeper.ts';
 import type { StateReliabilityMonitor } from './minions/states/reliability.ts';
 import type { RewrapWorker } from './secrets/rewrap/worker.ts';
 import type { StreamCapacityManager } from './service-events/stream-capacity.ts';
@@ -75,6 +76,7 @@ export type JobDeps = {
   denials: DenialLimit;
   auditor: Auditor;
   examine: HealthExaminer;
+  uses: SecretUseKeeper;
   evidence: StateReliabilityMonitor;
   telemetry: Telemetry;
   wakeDelivery(): void;
@@ -87,6 +89,7 @@ type PickDeps<Name extends keyof JobDeps> = Pick<JobDeps, Name>;
 
 export type JobName =
   | keyof ReturnType<typeof estateJobs>
+  | keyof ReturnType<typeof secretUseJobs>
   | keyof ReturnType<typeof maintenanceJobs>
   | keyof ReturnType<typeof expiryJobs>
   | keyof ReturnType<typeof identityJobs>
@@ -149,6 +152,18 @@ export function estateJobs(
       everyMs: 1000,
       run: () => measureOutbox(store, telemetry),
       logFailure: (error) => telemetry.jobFailed('measureOutbox', error),
+    },
+  } satisfies JobTable;
+}
+
+export function secretUseJobs({ uses, telemetry }: PickDeps<'uses' | 'telemetry'>) {
+  return {
+    // Every process runs this without a lease, because a second request to hook-runner does no harm.
+    checkSecretUses: {
+      everyMs: 2000,
+      waitsFirst: true,
+      run: uses.requestGenerations,
+      logFailure: (error) => telemetry.jobFailed('checkSecretUses', error),
     },
   } satisfies JobTable;
 }

@@ -23,6 +23,8 @@ export async function createPillarApi(
   const eventsFeature = addEventsFeature(base);
   const api = config.apiRole === 'events' ? undefined : addApiFeature(base, eventsFeature);
   const denials = addDenialLimit(base);
+  // If the store can't be written, this is repeated before anything relies on it.
+  await api?.uses.voidIfDoubtful().catch((error) => base.telemetry.jobFailed('checkSecretUses', error));
   stack.use(base.jobs.start());
   await serveBus(base, api);
   await waitingServer[Symbol.asyncDispose]();

@@ -5,6 +5,8 @@ import { createCollectionTree } from '@colonnade/merge';
 import { compilePillars } from './compile.ts';
 import type { EstateCache } from './estate-cache.ts';
 
+const getSecretUses = async () => [];
+
 test('only a request with fresh bypasses the cache', async () => {
   const readOptions: unknown[] = [];
   const estate = {
@@ -15,7 +17,11 @@ test('only a request with fresh bypasses the cache', async () => {
   } as unknown as Pick<EstateCache, 'read'>;
   const minions = [{ master: 'east', minion_id: 'web-1' }];
   for (const overrides of [{ fresh: true }, { fresh: false }, {}]) {
-    await compilePillars({ minions, ...overrides }, { estate, policy: undefined as never }, startCall(1000));
+    await compilePillars(
+      { minions, ...overrides },
+      { estate, policy: undefined as never, getSecretUses },
+      startCall(1000),
+    );
   }
   assert.deepEqual(readOptions, [{ fresh: true }, { fresh: false }, { fresh: false }]);
 });
@@ -39,7 +45,7 @@ test('hooks get merged values, and the parts of a merged value with a secret', a
     clock: {},
     result: compute(view),
   });
-  const deps = { estate: { read } as never, policy: 'entitled' } as const;
+  const deps = { estate: { read } as never, policy: 'entitled', getSecretUses } as const;
   const { items } = await compilePillars(
     { minions: [{ master: 'east', minion_id: 'web-1' }] },
     deps,

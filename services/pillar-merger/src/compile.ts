@@ -9,10 +9,11 @@ import {
   type mergerCompile,
   splitKeyOrder,
 } from '@colonnade/contracts';
-import type { PillarRecord } from '@colonnade/estate-store';
+import type { EstateReader, PillarRecord, SecretUse } from '@colonnade/estate-store';
 import {
   buildMinionNameFacts,
   createOutlineResolver,
+  type EstateLookup,
   hasOutlineLayer,
   hasPolicyDefinitions,
   isHiddenKey,
@@ -30,8 +31,8 @@ import { stringifyCanonical, type Value, type ValueObject } from '@colonnade/val
 import type { z } from 'zod';
 import type { EstateCache } from './estate-cache.ts';
 import type { CachedView } from './estate-view.ts';
-import { digestLookupSecrets } from './lookups/digest.ts';
 import { planPillar } from './lookups/plan.ts';
+import { digestMinionLookups } from './lookups/used-digest.ts';
 import { buildProvenance } from './provenance.ts';
 import { readReferencedGrains } from './read-grains.ts';
 import { snapshotSecretLayers } from './serve-generation.ts';
@@ -40,7 +41,11 @@ type CompileRequest = z.output<typeof mergerCompile.request>;
 type CompileResponse = z.output<typeof mergerCompile.response>;
 type CompileItem = CompileResponse['items'][number];
 
-type Deps = { estate: Pick<EstateCache, 'read'>; policy: PillarenvPolicy };
+type Deps = {
+  estate: Pick<EstateCache, 'read'>;
+  policy: PillarenvPolicy;
+  getSecretUses: EstateReader['getSecretUses'];
+};
 /** The values that references can read under `colonnade`. */
 type MinionContext = { facts: MinionNameFacts; grains: ValueObject | undefined };
 /** An item and its size in the response. */
@@ -53,18 +58,26 @@ type SizedItem = { item: CompileItem; bytes: number };
  */
 export async function compilePillars(
   { minions, fresh = false }: CompileRequest,
-  { estate, policy }: Deps,
+  { estate, policy, getSecretUses }: Deps,
   call: CallContext,
 ): Promise<CompileResponse> {
+  const { uses = [], error }: { uses?: SecretUse[]; error?: unknown } = await getSecretUses(
+    minions.map(({ master, minion_id: id }) => ({ master, id })),
+  ).then(
+    (uses) => ({ uses }),
+    (error) => ({ error }),
+  );
   const compute = (view: CachedView) => {
+    // An unmigrated store has no such records.
+    if (error !== undefined && !view.isUnmigrated?.()) throw error;
     const items: CompileItem[] = [];
     let totalBytes = 0;
     let largestBytes = 0;
-    for (const minion of minions) {
+    for (const [index, minion] of minions.entries()) {
       // Stop if another pillar the size of the largest so far wouldn't fit. Compiling it for nothing would delay
       // masters' requests.
       if (items.length > 0 && totalBytes + largestBytes > LIMITS.compileBytes) break;
-      const { item, bytes } = compileMinion(view, minion, policy);
+      const { item, bytes } = compileMinion(view, minion, policy, uses[index]);
       totalBytes += bytes;
       if (items.length > 0 && totalBytes > LIMITS.compileBytes) break;
       largestBytes = Math.max(largestBytes, bytes);
@@ -83,12 +96,14 @@ export async function compilePillars(
 
 /**
  * Compiles a minion's pillar as hooks see it.
+ * @param use without it, the minion counts as using every secret
  * @throws ColonnadeError
  */
 export function compileForHooks(
-  view: CachedView,
+  view: EstateLookup,
   { master, minionId }: { master: string; minionId: string },
   policy: PillarenvPolicy,
+  use?: SecretUse,
 ) {
   const request = { master, minionId, pillarenv: 'auto', tokenId: undefined };
   const plan = planPillar(view, request, policy);
@@ -105,7 +120,7 @@ export function compileForHooks(
   // hook must not change the policies.
   if (collections.length > 0 || view.master(master)?.serve === 'generation')
     compiled.pillar[COLLECTIONS_PILLAR_PATH] = collections;
-  const lookupDigest = digestLookupSecrets(view, request, plan.scopes);
+  const lookupDigest = digestMinionLookups({ view, master, minionId, scopes: plan.scopes }, use);
   if (lookupDigest !== undefined) compiled.pillar[LOOKUP_DIGEST_KEY] = { secrets: lookupDigest };
   return { compiled, merged, keys, collections, grains };
 }
@@ -114,10 +129,11 @@ function compileMinion(
   view: CachedView,
   { master, minion_id: minionId }: CompileRequest['minions'][number],
   policy: PillarenvPolicy,
+  use: SecretUse | undefined,
 ): SizedItem {
   try {
     const minion = { master, minionId };
-    return buildSizedItem(compileForHooks(view, minion, policy), view, minion);
+    return buildSizedItem(compileForHooks(view, minion, policy, use), view, minion);
   } catch (error) {
     // Pass other errors on. If the view was missing data, the cache fetches it and runs this again.
     if (!(error instanceof ColonnadeError)) throw error;

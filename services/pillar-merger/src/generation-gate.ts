@@ -1,18 +1,22 @@
 // Decides whether a request may be answered from the estate, or needs the generation that the hooks last accepted.
-import { ColonnadeError } from '@colonnade/contracts';
-import type { Clock, MinionStateRow } from '@colonnade/estate-store';
+import { ColonnadeError, LOOKUP_DIGEST_KEY } from '@colonnade/contracts';
+import type { Clock, MinionStateRow, SecretUse } from '@colonnade/estate-store';
 import { AUTO_ENV, type PillarenvPolicy, resolveScopes } from '@colonnade/merge';
 import { digestPolicyContent } from '@colonnade/policies/text';
 import { compileForHooks } from './compile.ts';
 import type { CachedView } from './estate-view.ts';
+import { captureMinionScopes } from './lookups/minion-scopes.ts';
+import { digestUsedLookups } from './lookups/used-digest.ts';
 import type { GenerationGate } from './serve-generation.ts';
 
 type Minion = { master: string; minionId: string };
 
+/** `withUse` also reads the record of the minion's lookups. */
 export type ReadMinionState = (
   incarnation: string,
   minion: { master: string; id: string },
-) => Promise<MinionStateRow | undefined>;
+  withUse?: boolean,
+) => Promise<(MinionStateRow & { use?: SecretUse | undefined }) | undefined>;
 
 /**
  * Returns undefined if no hook has a say in the request: its master serves live pillars, the minion is unregistered, or
@@ -37,6 +41,7 @@ export function findGenerationGate(
     key: isDefault ? view.generationKey(master) : undefined,
     omitsEmptyCollections: isDefault,
     compiled: tryCompile(view, { master, minionId }, policy),
+    scopes: captureMinionScopes(view, { master, minionId }),
   };
 }
 
@@ -54,15 +59,29 @@ function tryCompile(view: CachedView, minion: Minion, policy: PillarenvPolicy): 
  * hook-runner's report in the store, so it works while hook-runner is down.
  */
 export async function findCurrentAcceptance(
-  { compiled }: GenerationGate,
+  { compiled, scopes }: GenerationGate,
   { master, minionId: id }: Minion,
   { incarnation }: Clock,
   readState: ReadMinionState,
 ): Promise<{ generation?: string } | undefined> {
   if (compiled === undefined) return undefined;
   // Without the report, hook-runner can still answer.
-  const state = await readState(incarnation, { master, id }).catch(() => undefined);
-  if (state === undefined || state.isRejected || state.digest !== digestPolicyContent(compiled))
-    return undefined;
+  const read = (withUse: boolean) => readState(incarnation, { master, id }, withUse).catch(() => undefined);
+  const hasLookups = LOOKUP_DIGEST_KEY in compiled.pillar;
+  const state = await read(hasLookups);
+  if (state === undefined || state.isRejected) return undefined;
+  if (state.digest !== digestPolicyContent(compiled)) {
+    const use = hasLookups ? state.use : (await read(true))?.use;
+    if (use === undefined || scopes === undefined) return undefined;
+    // Lookups are live, so it doesn't matter which of these the generation has.
+    const digests = [digestUsedLookups(scopes, use), use.baseDigest, use.previousDigest];
+    if (!digests.some((digest) => state.digest === digestWithLookups(compiled, digest))) return undefined;
+  }
   return state.acceptedGeneration === undefined ? {} : { generation: state.acceptedGeneration };
+}
+
+function digestWithLookups(compiled: NonNullable<GenerationGate['compiled']>, secrets: string | undefined) {
+  const { [LOOKUP_DIGEST_KEY]: _, ...pillar } = compiled.pillar;
+  if (secrets !== undefined) pillar[LOOKUP_DIGEST_KEY] = { secrets };
+  return digestPolicyContent({ ...compiled, pillar });
 }

@@ -11,6 +11,7 @@ import type { RefusedMasterWatch } from './bridge/redis-refusals.ts';
 import type { UnregisteredMasterWatch } from './bridge/unregistered-masters.ts';
 import type { EstateCache, MasterListWatch } from './estate-cache.ts';
 import type { ForeignStoreWatch } from './foreign-store.ts';
+import type { UseReporter } from './lookups/use-reporter.ts';
 import { OUTCOME_SEND_INTERVAL_MS, type OutcomeReporter } from './outcomes.ts';
 import type { SaltBoxListener } from './salt-box/listener.ts';
 import type { Telemetry } from './telemetry.ts';
@@ -25,6 +26,7 @@ type Deps = {
   masters: MasterListWatch;
   refusals: RefusalRecorder;
   outcomes: OutcomeReporter;
+  uses: UseReporter;
   telemetry: Telemetry;
 };
 
@@ -104,6 +106,14 @@ export function mergerJobs(deps: Deps) {
       run: outcomes.sendIfDue,
       finish: () => outcomes.send(1000),
       logFailure: (error) => telemetry.jobFailed('reportOutcomes', error),
+    },
+    // Sends the daily reports of use, and repeats the urgent ones that failed.
+    reportUses: {
+      everyMs: OUTCOME_SEND_INTERVAL_MS,
+      waitsFirst: true,
+      run: () => deps.uses.send(),
+      finish: () => deps.uses.send(1000),
+      logFailure: (error) => telemetry.jobFailed('reportUses', error),
     },
     recordRefusals: {
       everyMs: 10_000,

@@ -22,6 +22,7 @@ import {
 import { toComparableContent } from '@colonnade/policies/text';
 import { orderedKeys, type Value, type ValueObject, valuesEqualWithKeyOrder } from '@colonnade/value';
 import { mergeAcceptedScopes, type RequestedScopes } from './accepted-scopes.ts';
+import type { MinionScopes } from './lookups/used-digest.ts';
 import { getCiphertext, isSignedFor } from './provenance.ts';
 import { listUncheckedKeys } from './unchecked-keys.ts';
 
@@ -46,6 +47,8 @@ export type GenerationGate = {
   omitsEmptyCollections: boolean;
   /** The current pillar as hooks would see it, unless it doesn't compile. */
   compiled: { pillar: ValueObject; secrets: string[] } | undefined;
+  /** What the digest of the minion's lookups is computed from. */
+  scopes?: MinionScopes | undefined;
 };
 
 /**

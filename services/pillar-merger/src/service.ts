@@ -47,6 +47,8 @@ import { handleMergeWithRetry, type MergeDeps, registerMinion } from './handle-m
 import { withHedgedRequests } from './hedged-requests.ts';
 import { mergerJobs, saltBoxJobs } from './jobs.ts';
 import { createKmsBreaker } from './kms-breaker.ts';
+import { withUseTracking } from './lookups/track-use.ts';
+import { createUseReporter, type UseReporter } from './lookups/use-reporter.ts';
 import { createLowPriorityQueue } from './low-priority-queue.ts';
 import type { MergeHandler } from './merge-handler.ts';
 import {
@@ -115,6 +117,7 @@ export async function createMerger(config: MergerConfig, deps: { logger: Logger 
     onDropped: telemetry.outcomeDropped,
     onWaiting: telemetry.outcomesWaiting,
   });
+  const uses = createUseReporter(bus);
   const readChannelVitals = (): ServiceVitals => ({
     members: members.list(),
     bridge_fault: bridge.session.getLastingFailure(),
@@ -131,6 +134,7 @@ export async function createMerger(config: MergerConfig, deps: { logger: Logger 
     refusals,
     telemetry,
     vitals,
+    uses,
   });
   const wakeSession = (): void => jobs.beat.wake();
   const isStandingDown = (): boolean => fitness.isStandingDown();
@@ -159,6 +163,7 @@ export async function createMerger(config: MergerConfig, deps: { logger: Logger 
     masters,
     refusals,
     outcomes,
+    uses,
     telemetry,
   };
   const jobs = resources.use(startJobs(mergerJobs(jobDeps), metrics));
@@ -169,7 +174,9 @@ export async function createMerger(config: MergerConfig, deps: { logger: Logger 
     requests: await telemetry.countRequests(),
     installation_fault: storeWatch.getFault(),
   }));
-  resources.use(await serveBus(config, { bus, estate, telemetry, readVitals, fitness, storeWatch }, bridge));
+  resources.use(
+    await serveBus(config, { bus, reader, estate, telemetry, readVitals, fitness, storeWatch }, bridge),
+  );
   health.addCheck('nats', () => bus.ping());
   health.addCheck('store', () => reader.ping());
   health.addCheck('bridge', () => bridge.check());
@@ -203,15 +210,21 @@ type BridgeDeps = {
   isStandingDown(): boolean;
 };
 
-type MergeHandlerDeps = Omit<BridgeDeps, 'outcomes' | 'wakeSession' | 'isStandingDown'>;
+type MergeHandlerDeps = Omit<BridgeDeps, 'outcomes' | 'wakeSession' | 'isStandingDown'> & {
+  uses: UseReporter;
+};
 
 type BridgeHandlers = MergeHandler & { forwardStatus: ForwardMasterStatus };
 
 function createRequestHandlers(config: MergerConfig, deps: MergeHandlerDeps): BridgeHandlers {
   const mergeDeps = createMergeDeps(config, deps);
+  const merge = withUseTracking(handleMergeWithRetry, {
+    readUse: async (minion) => (await deps.reader.getSecretUses([minion]))[0],
+    reporter: deps.uses,
+  });
   return {
     budget: createByteBudget(LIMITS.mergerWorkBytes),
-    merge: (request, call, { reserve }) => handleMergeWithRetry(request, { ...mergeDeps, reserve }, call),
+    merge: (request, call, { reserve }) => merge(request, { ...mergeDeps, reserve }, call),
     forwardStatus: createMasterStatusForwarder({
       ...mergeDeps,
       send: (status, call) =>
@@ -318,7 +331,14 @@ function createMergeDeps(
     requestDecryption: (request, call) => kms.request(kmsDecryptForMerger, request, call),
     kmsBreaker: createKmsBreaker(),
     fetchAcceptedPillar: (minion, call) => bus.request(hooksGetAcceptedPillar, minion, call),
-    readMinionState: async (incarnation, minion) => (await reader.getMinionStates(incarnation, [minion]))[0],
+    async readMinionState(incarnation, minion, withUse) {
+      const [[state], uses] = await Promise.all([
+        reader.getMinionStates(incarnation, [minion]),
+        // An unmigrated store has no such records.
+        withUse ? reader.getSecretUses([minion]).catch(() => []) : [],
+      ]);
+      return state && { ...state, use: uses[0] };
+    },
     requestGeneratedValues: (request, call) => bus.request(estateGenerateMinionValues, request, call),
     registerMinion: (request, call) =>
       registerMinion(
@@ -335,19 +355,20 @@ function serveBus(
   config: MergerConfig,
   {
     bus,
+    reader,
     estate,
     telemetry,
     readVitals,
     fitness,
     storeWatch,
-  }: Pick<BridgeDeps, 'bus' | 'estate' | 'telemetry'> & {
+  }: Pick<BridgeDeps, 'bus' | 'reader' | 'estate' | 'telemetry'> & {
     readVitals(): Promise<ServiceVitals>;
     fitness: FitnessMonitor;
     storeWatch: ForeignStoreWatch;
   },
   bridge: Pick<Bridge, 'addRefresh'>,
 ) {
-  const deps = { estate, policy: config.pillarenvPolicy };
+  const deps = { estate, policy: config.pillarenvPolicy, getSecretUses: reader.getSecretUses };
   const queueCompile = createLowPriorityQueue();
   const queueExplanation = createLowPriorityQueue();
   return bus.serve(

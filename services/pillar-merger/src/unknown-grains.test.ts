@@ -85,7 +85,9 @@ test('a pillar, a lookup, a generation and an explanation fail alike', async (t)
     UNKNOWN,
   );
   const minion = { master: 'mute', minion_id: 'web' };
-  const [item] = (await compilePillars({ minions: [minion] }, deps, startCall(60_000))).items;
+  const [item] = (
+    await compilePillars({ minions: [minion] }, { ...deps, getSecretUses: async () => [] }, startCall(60_000))
+  ).items;
   assert.match(item?.ok === false ? item.error.message : '', UNKNOWN.message);
   const explain = (fields: object) =>
     explainMerge({ ...minion, pillarenv: 'auto', ...fields }, deps, startCall(60_000));

@@ -75,6 +75,11 @@ export const hooksRequestGeneration = defineEndpoint({
   callers: ['pillar-api'],
   request: z.strictObject({
     all: z.boolean(),
+    /** Compiles only these, because their records of use have changed. */
+    minions: z
+      .array(z.strictObject({ master: z.string(), id: z.string() }))
+      .max(LIMITS.pageRows)
+      .optional(),
     /** Key versions that are about to be barred. A generation starts only if these masters' accepted pillars use one. */
     barring: z.strictObject({ kids: z.array(z.string()), masters: z.array(z.string()) }).optional(),
   }),

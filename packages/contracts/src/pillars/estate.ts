@@ -42,11 +42,19 @@ export const estateGenerateMinionValues = defineEndpoint({
   response: z.strictObject({ refused: z.array(z.strictObject({ name: z.string(), reason: z.string() })) }),
 });
 
-/** The minions that a change affects: all of them, the members of a collection and its descendants, or one minion. */
+/**
+ * The minions that a change affects: all of them, the members of a collection and its descendants, or one minion.
+ * `users` narrows a collection, or else all minions, down to those that some changed secrets can reach.
+ */
 export const zAffectedTarget = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('all') }),
   z.strictObject({ kind: z.literal('collection'), id: zCollectionId }),
   z.strictObject({ kind: z.literal('minion'), master: zMasterId, id: zMinionId }),
+  z.strictObject({
+    kind: z.literal('users'),
+    collection: zCollectionId.optional(),
+    changes: z.array(z.strictObject({ pid: z.string(), clock: int() })).max(LIMITS.pageRows),
+  }),
 ]);
 export type AffectedTarget = z.infer<typeof zAffectedTarget>;
 

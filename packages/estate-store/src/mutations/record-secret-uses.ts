@@ -6,24 +6,33 @@ import type { Clock } from '../records/bookkeeping.ts';
 import type { RowStore } from '../records/rows.ts';
 import { SECRET_USE_EPOCH_KEY, type SecretUseRow } from '../records/secret-uses.ts';
 import { toMinionKey } from '../rules/page.ts';
-import { applySecretUseReport } from '../rules/secret-use.ts';
+import { applySecretUseReport, markUnchecked } from '../rules/secret-use.ts';
 
 export type SecretUseEvidence = {
   uses?: readonly SecretUseReport[];
+  /** Minions whose stored reports a write has overtaken. */
+  overtakenUses?: readonly Pick<SecretUseRow, 'master' | 'id'>[];
   /** The records that hook-runner has heard of. One that has changed since stays unchecked. */
   checkedUses?: readonly Pick<SecretUseRow, 'master' | 'id' | 'uncheckedAtMs'>[];
 };
 
 /** Makes every minion count as using everything until it compiles again, because a report may have been lost. */
-export const voidSecretUses = (store: Pick<MetadataStore, 'writeMetadata'>): Promise<void> =>
-  store.writeMetadata(SECRET_USE_EPOCH_KEY, randomUUID());
+export const voidSecretUses = (store: Pick<MetadataStore, 'writeMetadata'>, tick = 0): Promise<void> =>
+  store.writeMetadata(SECRET_USE_EPOCH_KEY, `${tick}:${randomUUID()}`);
 
 export async function recordSecretUses(
   rows: RowStore,
-  { clock, nowMs, uses = [], checkedUses = [] }: SecretUseEvidence & { clock: Clock; nowMs: number },
+  {
+    clock,
+    nowMs,
+    uses = [],
+    checkedUses = [],
+    overtakenUses = [],
+  }: SecretUseEvidence & { clock: Clock; nowMs: number },
 ): Promise<void> {
-  if (uses.length + checkedUses.length === 0) return;
-  const registered = await rows.filterExistingKeys('minions', [...uses, ...checkedUses].map(toMinionKey));
+  const keys = [...uses, ...checkedUses, ...overtakenUses].map(toMinionKey);
+  if (keys.length === 0) return;
+  const registered = await rows.filterExistingKeys('minions', keys);
   const stored = await rows.getAll('secret_uses', [...registered]);
   const context = { epoch: await readSecretUseEpoch(rows), tick: clock.tick, nowMs };
   const changed = new Map<string, SecretUseRow>();
@@ -31,6 +40,10 @@ export async function recordSecretUses(
     const row = stored.get(toMinionKey(checked));
     if (row !== undefined && row.uncheckedAtMs === checked.uncheckedAtMs)
       changed.set(toMinionKey(row), { ...row, uncheckedAtMs: undefined });
+  }
+  for (const key of overtakenUses.map(toMinionKey)) {
+    const row = stored.get(key);
+    if (row !== undefined) changed.set(key, markUnchecked(row, nowMs));
   }
   for (const report of uses) {
     const key = toMinionKey(report);

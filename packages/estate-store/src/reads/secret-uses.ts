@@ -1,3 +1,4 @@
+import type { MinionRecord } from '../records/records.ts';
 import type { RowStore } from '../records/rows.ts';
 import { SECRET_USE_EPOCH_KEY, type SecretUse } from '../records/secret-uses.ts';
 import { toMinionKey } from '../rules/page.ts';
@@ -15,6 +16,7 @@ export function createSecretUseReads(read: ReadRunner) {
       read(async (rows): Promise<SecretUse[]> => {
         const stored = await rows.getAll('secret_uses', minions.map(toMinionKey));
         const storeEpoch = await readSecretUseEpoch(rows);
+        const voidedTick = Number.parseInt(storeEpoch, 10) || 0;
         return minions.map(({ master, id }) => {
           const {
             epoch,
@@ -24,7 +26,7 @@ export function createSecretUseReads(read: ReadRunner) {
             previousDigest,
           } = stored.get(`${master}/${id}`) ?? {};
           const isComplete = epoch === storeEpoch;
-          return { master, id, lookups, day, baseDigest, previousDigest, isComplete, storeEpoch };
+          return { master, id, lookups, day, baseDigest, previousDigest, isComplete, storeEpoch, voidedTick };
         });
       }),
     /** Lists the minions whose records have any of these names, in any environment, as sorted `master/id` keys. */
@@ -38,6 +40,18 @@ export function createSecretUseReads(read: ReadRunner) {
       read(async (rows) => {
         const complete = new Set(await rows.findSecretUseKeys({ epoch: await readSecretUseEpoch(rows) }));
         return (await rows.findMinionKeys({ collections })).filter((key) => !complete.has(key)).sort();
+      }),
+    /** Returns the `master/id` keys of the minions that were registered after a tick. This scans their history. */
+    listMinionsNewSince: (tick: number) =>
+      read(async (rows) => {
+        const changed = await rows.find('minions', { where: { tick: { above: tick } } });
+        // Without its history, a minion that has changed would pass for a new one.
+        if (changed.length === 0 || (await rows.readHistoryFloor()).tick > tick) return new Set<string>();
+        const where = { id: { above: 'minions:', below: 'minions;' }, tick: { above: tick } };
+        const older = (await rows.find('former', { where }))
+          .map(({ was }): MinionRecord => JSON.parse(was))
+          .filter((minion) => minion.tick <= tick);
+        return new Set(changed.map(toMinionKey)).difference(new Set(older.map(toMinionKey)));
       }),
     /** Returns some of the records that hook-runner has yet to hear of. */
     findUncheckedSecretUses: (limit: number) =>

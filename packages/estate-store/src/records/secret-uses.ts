@@ -36,6 +36,8 @@ export type SecretUse = Pick<SecretUseRow, 'master' | 'id' | 'lookups' | 'baseDi
   isComplete: boolean;
   /** The store's epoch when this was read. */
   storeEpoch: string;
+  /** The clock when that epoch began. No report about a minion that was registered later can have been lost. */
+  voidedTick: number;
 };
 
 export const SECRET_USE_EPOCH_KEY = 'secret-use-epoch';

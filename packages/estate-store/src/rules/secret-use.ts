@@ -41,9 +41,14 @@ export function applySecretUseReport(
   // A write between the lookup and its report may have been a rotation that skipped this minion.
   const isLate = byKey.size > kept.length && report.clock !== tick;
   const isRebased = completes && (report.clock !== tick || !restart.is_checked);
-  if (isLate || isRebased || kept.length < earlier.length || (row?.epoch === epoch && next.epoch !== epoch))
-    next.uncheckedAtMs = Math.max(nowMs, (row?.uncheckedAtMs ?? 0) + 1);
-  return next;
+  const hasOverflowed = row?.epoch === epoch && next.epoch !== epoch;
+  const mayChangeDigest = isLate || isRebased || hasOverflowed || kept.length < earlier.length;
+  return mayChangeDigest ? markUnchecked(next, nowMs) : next;
+}
+
+/** The time always changes, so that an earlier request to hook-runner doesn't clear the mark. */
+export function markUnchecked(row: SecretUseRow, nowMs: number): SecretUseRow {
+  return { ...row, uncheckedAtMs: Math.max(nowMs, (row.uncheckedAtMs ?? 0) + 1) };
 }
 
 /** More lookups of the same compile may follow a report, so only a day that is over shows that one was left out. */

@@ -44,9 +44,7 @@ export async function findTouchedMinions(
   touched: readonly AffectedTarget[],
 ): Promise<AffectedMinionInfo[]> {
   const minionsByName = new Map<string, AffectedMinionInfo>();
-  const targets = touched.some(({ kind }) => kind === 'all') ? [{ kind: 'all' } as const] : touched;
-  // An import can touch thousands of minions individually.
-  await forEachConcurrently(targets, CONCURRENCY, async (target) => {
+  const list = async (target: AffectedTarget) => {
     let after: string | undefined;
     do {
       const cursor = after === undefined ? {} : { after };
@@ -55,9 +53,36 @@ export async function findTouchedMinions(
       for (const minion of page.minions) minionsByName.set(formatMinionName(minion), minion);
       after = page.next;
     } while (after !== undefined);
-  });
+  };
+  // An import can touch thousands of minions individually.
+  await forEachConcurrently(combineTargets(touched), CONCURRENCY, (target) =>
+    list(target).catch((error) => {
+      // hook-runner is upgraded first, so pillar-api may not know this kind yet.
+      if (target.kind !== 'users' || !(error instanceof ColonnadeError) || error.code !== 'bad_request')
+        throw error;
+      return list(toWholeScope(target.collection));
+    }),
+  );
   return [...minionsByName.values()];
 }
+
+/** Asks once for the users of all the secrets of a scope, or for all of its minions if very many have changed. */
+function combineTargets(touched: readonly AffectedTarget[]): AffectedTarget[] {
+  if (touched.some(({ kind }) => kind === 'all')) return [{ kind: 'all' }];
+  const byScope = Map.groupBy(
+    touched.filter((target) => target.kind === 'users'),
+    ({ collection }) => collection,
+  );
+  const combined = Array.from(byScope, ([collection, targets]): AffectedTarget => {
+    const changes = targets.flatMap((target) => target.changes);
+    if (changes.length > LIMITS.pageRows) return toWholeScope(collection);
+    return { kind: 'users', ...(collection !== undefined && { collection }), changes };
+  });
+  return [...touched.filter(({ kind }) => kind !== 'users'), ...combined];
+}
+
+const toWholeScope = (id: string | undefined): AffectedTarget =>
+  id === undefined ? { kind: 'all' } : { kind: 'collection', id };
 
 /**
  * Compiles minions across the mergers and passes each batch of results to `onBatch`. A minion's error is a result, and

@@ -3,6 +3,7 @@ import {
   type CloudEvent,
   cloudEventType,
   EVENT_DATA_SCHEMAS,
+  getLookupName,
   parseEnv,
   zAffectedTarget,
   zPillarEventLocation,
@@ -17,6 +18,7 @@ const zPillarData = zPillarEventLocation.omit({ name: true });
 const zMinionData = EVENT_DATA_SCHEMAS['minion.updated'].pick({ master: true, id: true });
 const zMovedData = EVENT_DATA_SCHEMAS['minion.moved'].pick({ id: true, from_master: true });
 const zNamedData = zPillarEventLocation.pick({ name: true });
+const zChangedPillar = EVENT_DATA_SCHEMAS['pillar.updated'].pick({ pid: true, name: true });
 const zCollectionData = EVENT_DATA_SCHEMAS['collection.updated'].pick({ id: true });
 const zMasterData = EVENT_DATA_SCHEMAS['master.updated'].pick({ serve: true });
 const zImportData = EVENT_DATA_SCHEMAS['estate.imported'].pick({ scopes: true });
@@ -31,7 +33,7 @@ export const ALL_MINIONS: readonly AffectedTarget[] = [{ kind: 'all' }];
 export function listTargetsTouchedByEvent(event: CloudEvent): readonly AffectedTarget[] {
   try {
     if (event.type === IMPORTED) return listTouchedByScopes(zImportData.parse(event.data).scopes);
-    return readTouched(event);
+    return narrowToUsers(event, readTouched(event));
   } catch {
     return ALL_MINIONS;
   }
@@ -52,6 +54,21 @@ export function findRemovedMinion({ type, data }: Pick<CloudEvent, 'type' | 'dat
   if (type !== MOVED) return undefined;
   const moved = zMovedData.safeParse(data).data;
   return moved === undefined ? undefined : { master: moved.from_master, id: moved.id };
+}
+
+/** pillar-api decides whether the pillar really was only a lookup secret. */
+function narrowToUsers(
+  { data, clock }: CloudEvent,
+  targets: readonly AffectedTarget[],
+): readonly AffectedTarget[] {
+  const pillar = zChangedPillar.safeParse(data).data;
+  if (pillar === undefined || getLookupName(pillar.name) === undefined) return targets;
+  const changes = [{ pid: pillar.pid, clock: Number(clock) }];
+  return targets.map((target) => {
+    if (target.kind === 'minion') return target;
+    const scope = target.kind === 'collection' && { collection: target.id };
+    return { kind: 'users', ...scope, changes };
+  });
 }
 
 function readTouched({ type, data }: CloudEvent): readonly AffectedTarget[] {

@@ -4,8 +4,10 @@ import { createIdempotentRequestRunner } from '../http/idempotency.ts';
 import { guardRoute, guardWritingBusRoute } from '../installation/guard-routes.ts';
 import { guardBusRoute } from '../installation/guards.ts';
 import { createIncarnationBusRoute } from '../installation/incarnation-route.ts';
+import { secretUseJobs } from '../jobs.ts';
 import { createAffectedMinionsBusRoute } from '../minions/list-affected.ts';
 import { createRegisterMinionBusRoute } from '../minions/register-minion.ts';
+import { createSecretUseKeeper, type SecretUseKeeper } from '../minions/secret-use-keeper.ts';
 import { createMinionReportBusRoutes } from '../minions/states/record.ts';
 import { allRoutes } from '../routes/index.generated.ts';
 import type { BaseContext } from './base.ts';
@@ -28,21 +30,27 @@ export function addApiFeature(base: BaseContext, eventsFeature: EventsFeature) {
     ...addHealthFeature(base, estate, eventsFeature),
     idempotency: createIdempotentRequestRunner(base.store, base.kms),
   }).map((route) => guardRoute(route, base.installation));
-  return { ...estate, routes, busRoutes: listBusRoutes(base, estate) };
+  const uses = createSecretUseKeeper({
+    ...base,
+    canWrite: () => base.installation.getFault()?.place !== 'store',
+  });
+  base.jobs.add(secretUseJobs({ ...base, uses }));
+  return { ...estate, routes, uses, busRoutes: listBusRoutes(base, estate, uses) };
 }
 
 function listBusRoutes(
   { config, store, bus, kms, keys, auditor, telemetry, installation }: BaseContext,
-  { estate, lifecycle }: EstateFeature,
+  { estate, lifecycle, references }: EstateFeature,
+  uses: SecretUseKeeper,
 ) {
   const { minionsPerMaster, minionsPerMinute, minionsAtOnce } = config;
   const limits = { minionsPerMaster, minionsPerMinute, minionsAtOnce };
   const register = createRegisterMinionBusRoute({ estate, keys, lifecycle, auditor, telemetry, ...limits });
   const generate = createGenerateValuesBusRoute({ estate, kms, keys, auditor });
-  const writingRoutes = [register, generate, ...createMinionReportBusRoutes(store, bus, estate)];
+  const writingRoutes = [register, generate, ...createMinionReportBusRoutes(store, bus, estate, uses.record)];
   return [
     ...writingRoutes.map((route) => guardWritingBusRoute(route, installation)),
-    guardBusRoute(createAffectedMinionsBusRoute(store), installation),
+    guardBusRoute(createAffectedMinionsBusRoute({ store, references, uses }), installation),
     createTotalsBusRoute(store),
     guardBusRoute(createIncarnationBusRoute(store), installation),
   ];

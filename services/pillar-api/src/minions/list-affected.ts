@@ -7,35 +7,57 @@ import {
   zInventoryFacts,
 } from '@colonnade/contracts';
 import type { EstateStore, MinionRecord } from '@colonnade/estate-store';
+import type { ReferenceCache } from '../effects/reference-cache.ts';
 import { includeDescendants } from './reach.ts';
+import type { SecretUseKeeper } from './secret-use-keeper.ts';
+import { compareMinionKeys, listPossibleUserKeys } from './secret-users.ts';
 
-type Store = Pick<EstateStore, 'getMinion' | 'listMinions' | 'listCollections' | 'getInventory'>;
+type Deps = { store: EstateStore; references: ReferenceCache; uses: Pick<SecretUseKeeper, 'voidIfDoubtful'> };
+type PageRequest = { after: string | undefined; limit: number };
+type MinionPage = { rows: readonly MinionRecord[]; next: string | undefined };
 
 /** The bus endpoint that tells hook-runner which minions a change affects, along with the facts to pass to hooks. */
-export function createAffectedMinionsBusRoute(store: Store): BusRoute {
+export function createAffectedMinionsBusRoute(deps: Deps): BusRoute {
+  const { store } = deps;
   return createBusRoute(estateListAffectedMinions, async ({ touched, after, limit }) => {
-    const { rows, next } = await readPage(store, touched, { after, limit });
+    const { rows, next } = await readPage(deps, touched, { after, limit });
     const minions = await Promise.all(rows.map((minion) => readAffectedMinionInfo(store, minion)));
     return { minions, ...(next === undefined ? {} : { next }) };
   });
 }
 
-async function readPage(
-  store: Store,
-  target: AffectedTarget,
-  page: { after: string | undefined; limit: number },
-): Promise<{ rows: readonly MinionRecord[]; next: string | undefined }> {
+async function readPage(deps: Deps, target: AffectedTarget, page: PageRequest): Promise<MinionPage> {
+  const { store } = deps;
   if (target.kind === 'minion') {
     const minion = await store.getMinion(target.master, target.id);
     return { rows: minion === undefined ? [] : [minion], next: undefined };
   }
-  const filter =
-    target.kind === 'all' ? {} : { collections: [...(await includeDescendants(store, [target.id]))] };
-  return await store.listMinions(filter, page);
+  const id = target.kind === 'users' ? target.collection : target.kind === 'all' ? undefined : target.id;
+  const collections = id === undefined ? undefined : [...(await includeDescendants(store, [id]))];
+  if (target.kind === 'users') {
+    await deps.uses.voidIfDoubtful();
+    const keys = await listPossibleUserKeys(deps, target.changes, collections);
+    if (keys !== undefined) return await pickPage(store, keys, collections, page);
+  }
+  return await store.listMinions(collections === undefined ? {} : { collections }, page);
+}
+
+async function pickPage(
+  store: EstateStore,
+  keys: readonly string[],
+  collections: readonly string[] | undefined,
+  { after, limit }: PageRequest,
+): Promise<MinionPage> {
+  const rest = after === undefined ? keys : keys.filter((key) => compareMinionKeys(key, after) > 0);
+  const wanted = collections && new Set(collections);
+  const rows = [...(await store.pickMinions(rest.slice(0, limit))).values()]
+    .filter((minion) => minion !== undefined)
+    .filter((minion) => wanted === undefined || minion.collections.some((id) => wanted.has(id)));
+  return { rows, next: rest.length > limit ? rest[limit - 1] : undefined };
 }
 
 async function readAffectedMinionInfo(
-  store: Store,
+  store: EstateStore,
   { master, id }: MinionRecord,
 ): Promise<AffectedMinionInfo> {
   const inventory = await store.getInventory(master, id);

@@ -27,8 +27,8 @@ import {
 type Minion = { master: string; minionId: string };
 
 /**
- * Returns a digest that changes along with any value that a minion can look up, so that a rotation refreshes it. It is
- * undefined if the minion has no lookup secrets. Records determine all values but those that depend on a grain, so only
+ * Returns a digest that changes along with any value that a minion can look up, for as long as its use is unknown. It
+ * is undefined if the minion has no lookup secrets. Records determine all values but those that depend on a grain, so only
  * those are resolved for each minion.
  * @param mergeOrder the minion's scopes under `auto`
  */
@@ -147,13 +147,13 @@ const summarizeScope = memoize((scope: Scope) => {
 });
 
 /** A secret field gets a new ID with each value. A rewrap changes neither these IDs nor a whole secret's ciphertext. */
-const digestRecord = memoize(({ name, value, isSecret }: PillarRecord) => {
+export const digestRecord = memoize(({ name, value, isSecret }: PillarRecord) => {
   if (!isSecret) return digestValue([name, value]);
   const outline = readOutline(value);
   const envelope = (value as ValueObject | null)?.[ENC_MARKER] as ValueObject | undefined;
   return digestValue([name, outline ? outline.value : (envelope?.ct_b64 ?? null)]);
 });
 
-function digestValue(value: Value): string {
+export function digestValue(value: Value): string {
   return hash('sha256', stringifyOrdered(value)).slice(0, 32);
 }

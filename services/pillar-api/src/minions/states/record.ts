@@ -3,6 +3,7 @@ import {
   clipText,
   estateRecordGenerationVerdicts,
   estateRecordRequestOutcomes,
+  type SecretUseReport,
   zMinionPathParams,
 } from '@colonnade/contracts';
 import { type EstateStore, type MinionEvidence, readHasVetoHook } from '@colonnade/estate-store';
@@ -36,10 +37,12 @@ export function createMinionReportBusRoutes(
   store: EstateStore,
   bus: Pick<Bus, 'request'>,
   estate: Estate,
+  recordUses: (uses: readonly SecretUseReport[]) => Promise<void>,
 ): readonly BusRoute[] {
   const findLost = createLostRefreshFinder({ store, bus });
   return [
-    createBusRoute(estateRecordRequestOutcomes, async ({ outcomes, served, status }) => {
+    createBusRoute(estateRecordRequestOutcomes, async ({ outcomes, served, status, uses }) => {
+      if (uses !== undefined) return await recordUses(uses).then(() => ({}));
       if (status !== undefined) {
         const droppedGrains = await listDroppedGrains(estate, status);
         const reply = await handleMasterStatus({ store, findLost }, status, await readClock(store));

@@ -1,0 +1,36 @@
+import { AUTO_ENV, type EstateLookup, listPillarGrainPaths, resolveScopes } from '@colonnade/merge';
+import { memoize, type Scope } from './scope-index.ts';
+import type { MinionScopes } from './used-digest.ts';
+
+const refersToGrains = memoize((scope: Scope) =>
+  scope.some((record) => listPillarGrainPaths(record).length > 0),
+);
+
+/**
+ * Copies what a minion's digests depend on, because a view of the cache is valid only during its read.
+ * @returns undefined if the minion is not registered
+ */
+export function captureMinionScopes(
+  view: EstateLookup,
+  { master, minionId }: { master: string; minionId: string },
+): MinionScopes | undefined {
+  const minion = view.minion(master, minionId);
+  if (minion === undefined) return undefined;
+  const masterRecord = view.master(master);
+  const tree = view.tree();
+  const isUnmigrated = view.isUnmigrated?.() === true;
+  const { scopes } = resolveScopes(AUTO_ENV, minion, tree, undefined, !isUnmigrated);
+  const records = new Map(scopes.map((scope) => [scope, view.scope(scope)]));
+  const needsGrains = [...records.values()].some(refersToGrains);
+  const inventory = needsGrains ? view.inventory(master, minionId) : undefined;
+  const captured: EstateLookup = {
+    master: () => masterRecord,
+    minion: () => minion,
+    inventory: () => inventory,
+    task: () => undefined,
+    tree: () => tree,
+    scope: (pillarenv) => records.get(pillarenv) ?? [],
+    isUnmigrated: () => isUnmigrated,
+  };
+  return { view: captured, master, minionId, scopes };
+}

@@ -1,0 +1,212 @@
+// Which minions a rotation refreshes. A minion is only ever skipped if its record of use is complete.
+import assert from 'node:assert/strict';
+import { copyFile, readFile, rm } from 'node:fs/promises';
+import path from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
+import { after, before, test } from 'node:test';
+import {
+  type BridgeRequest,
+  bridgeRefreshKey,
+  COMPARE_PILLAR_EVENT,
+  encodeBridgeRequest,
+  GET_PILLAR_EVENT,
+} from '@colonnade/contracts';
+import type { BridgeClient } from '@colonnade/embedded';
+import { openSqliteStore } from '@colonnade/estate-store';
+import { areGenerationsIdle } from '@colonnade/test-support/generations-idle';
+import { createEstateWriter, startTestStack, type TestStack } from '@colonnade/test-support/stack';
+import { waitFor } from '@colonnade/test-support/wait-for';
+import { toPlain } from '@colonnade/value';
+import { Redis } from 'ioredis';
+import { createLookupSecret } from '../salt/lookup-secrets.ts';
+
+const WAIT = { limitMs: 120_000, everyMs: 100 };
+const FLEET = { tgt_type: 'collection', collection_id: 'fleet' };
+const FEW = { tgt_type: 'collection', collection_id: 'few' };
+const HOSTS = Array.from({ length: 100 }, (_, index) => `host-${index}`);
+const resources = new AsyncDisposableStack();
+let world: TestStack;
+let write: ReturnType<typeof createEstateWriter>;
+let bridge: BridgeClient;
+let token: string;
+let redis: Redis;
+let witness: string;
+
+before(async () => {
+  world = resources.use(await startTestStack({ mergers: 1, env: { GENERATION_DEBOUNCE_MS: '50' } }));
+  const credentials = await world.addMaster('m1', ['stage']);
+  ({ token } = credentials);
+  bridge = world.bridge(credentials);
+  const { host, port, adminUser: username, adminPassword: password } = world.stack.redis;
+  redis = resources.adopt(new Redis({ host, port, username, password }), (client) => client.disconnect());
+  write = createEstateWriter(world.api);
+  for (const id of ['fleet', 'few']) await write.collection(id);
+  await Promise.all(HOSTS.map((id) => write.minion('m1', id, ['fleet'])));
+  for (const id of ['a', 'b']) await write.minion('m1', id, ['few']);
+  await write.minion('m1', 'witness', []);
+  witness = (await write.pillar({ tgt_type: 'minion', master: 'm1', minion_id: 'witness' }, 'round', '')).pid;
+});
+after(() => resources.disposeAsync());
+
+async function ask(minion_id: string, fields: Partial<BridgeRequest> = {}): Promise<boolean> {
+  const defaults = { v: 1, master: 'm1', minion_id, pillarenv: 'auto', token, ttl_ms: 20_000 };
+  const id = await bridge.sendRaw(encodeBridgeRequest({ event: GET_PILLAR_EVENT, ...defaults, ...fields }));
+  return (await bridge.receive(id, 20_000))?.ok === true;
+}
+const compile = async (id: string, fields?: Partial<BridgeRequest>) => assert.ok(await ask(id, fields));
+const create = (name: string, place = FEW) =>
+  createLookupSecret(world.api, name, { '!secret': 'first' }, place);
+const waitUntilIdle = () => waitFor('the generations', () => areGenerationsIdle(world.api), WAIT);
+
+const readHookLog = async () => (await readFile(world.stack.hooks.logFile, 'utf8')).trim().split('\n');
+
+function countUnchecked(): unknown {
+  using db = new DatabaseSync(world.stack.storePath, { readOnly: true, timeout: 5000 });
+  return db.prepare('SELECT count(*) AS n FROM secret_uses WHERE unchecked_at_ms IS NOT NULL').get()?.n;
+}
+
+/** Returns the minions that have been refreshed since the last call. A change to the witness marks the end. */
+async function takeRefreshed(): Promise<string[]> {
+  await waitFor('the reports', () => countUnchecked() === 0, WAIT);
+  await waitUntilIdle();
+  await write.update(witness, crypto.randomUUID());
+  let ids: string[] = [];
+  await waitFor(
+    'the refresh',
+    async () => {
+      const text = String(await redis.xrange(bridgeRefreshKey('m1'), '-', '+'));
+      ids = [...text.matchAll(/"minions":(\[.*?\])/gu)].flatMap(([, list]) => JSON.parse(list as string));
+      return ids.includes('witness');
+    },
+    WAIT,
+  );
+  await waitUntilIdle();
+  await redis.del(bridgeRefreshKey('m1'));
+  return ids.filter((id) => id !== 'witness').sort();
+}
+
+/** Waits for the services, and for whatever their start has caused. */
+async function settle(): Promise<void> {
+  await waitFor('the merger', () => ask('witness'), WAIT);
+  await takeRefreshed();
+  await takeRefreshed();
+}
+
+test('rotating a secret that one of 100 hosts uses refreshes one, even just after its first lookup', async () => {
+  const secret = await create('pay/key', FLEET);
+  await create('common', FLEET);
+  await settle();
+  // As after an upgrade, no minion has a record yet.
+  await secret.rotate('second');
+  assert.deepEqual(await takeRefreshed(), HOSTS.toSorted());
+
+  await Promise.all(HOSTS.map((id, index) => compile(id, index % 2 ? {} : { secret: 'common' })));
+  const probe = { event: COMPARE_PILLAR_EVENT, register: false } as const;
+  await compile('host-1', { ...probe, secret: 'pay/key' });
+  await compile('host-2', { ...probe, probe_secrets: ['pay/key'] });
+  assert.deepEqual(await takeRefreshed(), []);
+  const { value } = await world.api.call('GET', '/masters/m1/minions/host-1');
+  assert.notEqual(Object(toPlain(value ?? null)).state, 'behind');
+
+  await compile('host-7', { secret: 'pay/key' });
+  const logged = (await readHookLog()).length;
+  await secret.rotate('third');
+  assert.deepEqual(await takeRefreshed(), ['host-7']);
+  const compiledCounts = (await readHookLog())
+    .slice(logged)
+    .filter((line) => line.includes('Touched nodes'))
+    .map((line) => JSON.parse(line).nodes);
+  assert.equal(Math.max(...compiledCounts), 1, 'the others are not even compiled');
+  await world.api.call('POST', '/generations');
+  assert.deepEqual(await takeRefreshed(), [], 'the policies of the others are still current');
+});
+
+test('a rotation follows environments, references, values sent ahead and failed lookups', async () => {
+  const shared = await create('db');
+  const stage = await create('db;env=stage');
+  const ahead = await create('ahead');
+  await createLookupSecret(world.api, 'url', { '!secret-ref': 'colonnade_secret/db' }, FEW);
+  await settle();
+  await compile('a', { secret: 'db', saltenv: 'base', expected_secrets: [{ name: 'ahead', env: 'base' }] });
+  await compile('b', { secret: 'url', saltenv: 'stage' });
+  assert.equal(await ask('b', { secret: 'missing', saltenv: 'base' }), false);
+  const steps: [() => Promise<unknown>, string[]][] = [
+    [() => shared.rotate('second'), ['a']],
+    [() => stage.rotate('second'), ['b']],
+    [() => ahead.rotate('second'), ['a']],
+    [() => create('missing'), ['b']],
+    [() => create('unused'), []],
+  ];
+  for (const [change, expected] of steps) {
+    await change();
+    assert.deepEqual(await takeRefreshed(), expected, String(change));
+  }
+
+  const outline = { '!secret-ref': 'colonnade_secret/ahead' };
+  await world.api.call('POST', '/pillars', {
+    tgt_type: 'minion',
+    master: 'm1',
+    minion_id: 'b',
+    name: 'app',
+    outline,
+  });
+  await takeRefreshed();
+  await ahead.rotate('third');
+  assert.deepEqual(await takeRefreshed(), ['a', 'b']);
+});
+
+test('a merger that is killed has lost no first use, even if pillar-api hung', async () => {
+  const secret = await create('killed');
+  await settle();
+  const [merger] = world.stack.mergers;
+  assert.ok(merger);
+  await world.stack.api.kill('SIGSTOP');
+  try {
+    await compile('a', { secret: 'killed' });
+    await merger.kill('SIGKILL');
+  } finally {
+    await world.stack.api.kill('SIGCONT');
+  }
+  await merger.restart();
+  await secret.rotate('second');
+  assert.ok((await takeRefreshed()).includes('a'));
+});
+
+test('after pillar-api was down, a minion counts as using everything until it compiles again', async () => {
+  const secret = await create('down');
+  await settle();
+  const [merger] = world.stack.mergers;
+  assert.ok(merger);
+  await world.stack.api.kill('SIGKILL');
+  await compile('a', { secret: 'down' });
+  await compile('a');
+  await merger.kill('SIGKILL');
+  await Promise.all([merger.restart(), world.stack.api.restart()]);
+  await secret.rotate('second');
+  assert.deepEqual(await takeRefreshed(), ['a', 'b']);
+  await compile('a');
+  await compile('a', { secret: 'down' });
+  await compile('b');
+  await secret.rotate('third');
+  assert.deepEqual(await takeRefreshed(), ['a']);
+});
+
+test('a restore forgets a first use, and so every minion counts as using everything', async () => {
+  const secret = await create('restored');
+  await settle();
+  const { api, mergers, storePath, dir } = world.stack;
+  const backup = path.join(dir, 'backup.sqlite');
+  {
+    using db = new DatabaseSync(storePath, { readOnly: true, timeout: 5000 });
+    db.prepare('VACUUM INTO ?').run(backup);
+  }
+  await compile('b', { secret: 'restored' });
+  await Promise.all([api, ...mergers].map((service) => service.kill('SIGTERM')));
+  for (const suffix of ['-wal', '-shm']) await rm(storePath + suffix, { force: true });
+  await copyFile(backup, storePath);
+  await (await openSqliteStore({ path: storePath, newIncarnation: true }))[Symbol.asyncDispose]();
+  await Promise.all([api, ...mergers].map((service) => service.restart()));
+  await settle();
+  await secret.rotate('second');
+  assert.deepEqual(await takeRefreshed(), ['a', 'b']);
+});
