@@ -40,6 +40,7 @@ import { policiesFigure } from './figures/policies.ts';
 import { realShapeFigure } from './figures/real-shape.ts';
 import { renderFigure } from './figures/render.ts';
 import { rewrapFigure } from './figures/rewrap.ts';
+import { rotationFigure } from './figures/rotation.ts';
 import { saltExportFigure } from './figures/salt-export.ts';
 import { scaleFigure } from './figures/scale.ts';
 import { sizeFigure } from './figures/size.ts';
@@ -63,6 +64,7 @@ const figures: readonly BenchFigure[] = [
   realShapeFigure,
   peersFigure,
   lookupsFigure,
+  rotationFigure,
   teamsFigure,
   saltExportFigure,
   openFigure,

@@ -1,17 +1,20 @@
 import { execFile } from 'node:child_process';
-import { mkdir, readFile, writeFile } from 'node:fs/promises';
+import { createReadStream } from 'node:fs';
+import { mkdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
+import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
-import { LOOKUP_PILLAR_PREFIX } from '@colonnade/contracts';
-import type { ApiClient, BridgeClient } from '@colonnade/embedded';
+import { type AuditEvent, listSentSecrets } from '@colonnade/contracts';
+import type { BridgeClient } from '@colonnade/embedded';
 import { startOpenBao } from '@colonnade/test-support/openbao';
 import { tempDir } from '@colonnade/test-support/temp';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import { type BenchFigure, type BenchRow, withRatioGoal } from '../figure.ts';
-import { computeSpread, type Spread } from '../measure.ts';
-import { importRecords, requestPillar, startBenchStack } from '../support/bench-stack.ts';
+import { computeSpread, repeatConcurrently, type Spread } from '../measure.ts';
+import { requestPillar, startBenchStack } from '../support/bench-stack.ts';
 import { startWorker, timeInterleaved } from '../support/compile-workers.ts';
 import { createGpgKey } from '../support/gpg.ts';
+import { fillLookupEstate, getSecretValue, LOOKUP_MASTER, requestSecrets } from '../support/lookup-estate.ts';
 import { setUpSaltMaster } from '../support/salt-master.ts';
 import { configureVault, SALTEXT_VAULT } from '../support/vault.ts';
 
@@ -24,8 +27,29 @@ const MINION = 'host-0.example';
 const WORKERS = 32;
 /** The number of compiles per round. */
 const PASSES = 10;
-
-const getValue = (name: string) => `the secret ${name}`;
+const MAX_AUDIT_BYTES = 3000;
+/** Without `saltversion`, the module takes a request for a runner's, and skips the inventory and its note of lookups. */
+const GRAINS = {
+  id: MINION,
+  saltversion: '3008.4',
+  fqdn: MINION,
+  host: 'host-0',
+  domain: 'example',
+  os: 'Debian',
+  os_family: 'Debian',
+  osrelease: '13',
+  oscodename: 'trixie',
+  osarch: 'amd64',
+  kernel: 'Linux',
+  kernelrelease: '6.12.0-1-amd64',
+  cpuarch: 'x86_64',
+  num_cpus: 4,
+  mem_total: 16_000,
+  virtual: 'kvm',
+  ipv4: ['127.0.0.1', '192.0.2.10'],
+  ipv6: ['::1', '2001:db8::10'],
+  roles: ['web'],
+};
 
 export const lookupsFigure: BenchFigure = {
   name: 'lookups',
@@ -33,18 +57,27 @@ export const lookupsFigure: BenchFigure = {
   async measure({ repeats, report }) {
     // An empty value restores the default limit.
     await using bench = await startBenchStack('sqlite', 1, { KMS_OPENS_PER_SECOND: '' });
-    const credentials = await bench.addMaster('m1');
-    await fillEstate(bench.api);
+    const credentials = await bench.addMaster(LOOKUP_MASTER);
+    await fillLookupEstate(bench.api, STORED, FLEET);
     report(`refreshing ${FLEET.length} minions`);
-    const fleetRows = await refreshFleet(bench.connectSealed(credentials), bench.stack.auditLog);
+    const bridge = bench.connectSealed(credentials);
+    const fleetRows = [
+      await refreshFleet(
+        bridge,
+        USED.map((name) => [name]),
+        'for the first time',
+      ),
+      await refreshFleet(bridge, [USED], 'again'),
+    ];
 
     report('setting up gpg and OpenBao');
     await using folder = await tempDir('lookups');
     const dir = folder.path;
     await using key = await createGpgKey(path.join(dir, 'gpg'));
     await using bao = await startOpenBao('raft');
-    for (const name of STORED) await bao.call(`secret/data/${name}`, { data: { value: getValue(name) } });
-    const options = { dir, minions: { [MINION]: { id: MINION } }, grains: [], config: {} };
+    for (const name of STORED)
+      await bao.call(`secret/data/${name}`, { data: { value: getSecretValue(name) } });
+    const options = { dir, minions: { [MINION]: GRAINS }, grains: [], config: {} };
     const master = await setUpSaltMaster(bench.stack, credentials, options);
     const pip = ['-m', 'pip', 'install', '--quiet', '--no-deps', '--target', path.join(dir, 'lib')];
     await run(master.python, [...pip, SALTEXT_VAULT]);
@@ -54,11 +87,11 @@ export const lookupsFigure: BenchFigure = {
     };
     const print = (expression: (name: string) => string) =>
       USED.map((name) => `{{ ${expression(name)} | yaml_encode }}`);
-    const literals = print((name) => `'${getValue(name)}'`);
+    const literals = print((name) => `'${getSecretValue(name)}'`);
     const lookups = print((name) => `salt['colonnade.secret']('${name}')`);
     const reads = print((name) => `salt['vault.read_secret']('secret/${name}', 'value')`);
     const blocks = await Promise.all(
-      USED.map(async (name) => JSON.stringify(await key.encrypt(getValue(name)))),
+      USED.map(async (name) => JSON.stringify(await key.encrypt(getSecretValue(name)))),
     );
     using plain = await start('plain', 'jinja|yaml', literals);
     using ours = await start('ours', 'jinja|yaml', lookups);
@@ -66,28 +99,12 @@ export const lookupsFigure: BenchFigure = {
     using vault = await start('vault', 'jinja|yaml', reads, await configureVault(bao, dir));
 
     report('compiling');
-    const pillars = new Map([[MINION, Object.fromEntries(USED.map((name) => [name, getValue(name)]))]]);
+    const pillars = new Map([[MINION, Object.fromEntries(USED.map((name) => [name, getSecretValue(name)]))]]);
     const timings = await timeInterleaved({ plain, ours, gpg, vault }, pillars, { repeats, passes: PASSES });
-    return [...toRows(timings), ...fleetRows];
+    const auditRow = await measureAuditBytes(bench.stack.auditLog, () => ours.compile(MINION));
+    return [...toRows(timings), auditRow, ...fleetRows];
   },
 };
-
-async function fillEstate(api: ApiClient): Promise<void> {
-  const id = 'm1.secrets';
-  await api.call('POST', '/collections', { id, name: id });
-  const rule = { field: 'master', op: 'eq', value: 'm1' };
-  await api.call('PUT', `/collections/${id}/rule`, rule, { 'if-match': '*' });
-  const secrets = STORED.map((name) => ({
-    kind: 'pillar',
-    tgt_type: 'collection',
-    collection_id: id,
-    name: LOOKUP_PILLAR_PREFIX + name,
-    outline: { '!secret': getValue(name) },
-    hidden: true,
-  }));
-  const minions = FLEET.map((minion) => ({ kind: 'minion', master: 'm1', id: minion }));
-  await importRecords(api, [...secrets, ...minions]);
-}
 
 async function writeTree(dir: string, renderer: string, values: readonly string[]): Promise<string> {
   await mkdir(dir);
@@ -97,49 +114,64 @@ async function writeTree(dir: string, renderer: string, values: readonly string[
   return dir;
 }
 
-/** Sends each minion's requests without Salt's work between them, so they come faster than from any master. */
-async function refreshFleet(bridge: BridgeClient, auditLog: string): Promise<BenchRow[]> {
-  const waiting = [...FLEET];
+/**
+ * Sends each minion's requests without Salt's work between them, so they come faster than from any master.
+ * @param requests the secrets that each of a minion's requests asks for
+ */
+async function refreshFleet(
+  bridge: BridgeClient,
+  requests: readonly (readonly string[])[],
+  when: string,
+): Promise<BenchRow> {
   const refusals: string[] = [];
-  const runWorker = async () => {
-    for (let minionId = waiting.pop(); minionId !== undefined; minionId = waiting.pop()) {
-      for (const secret of USED) {
-        const reply = await bridge.requestPillar({ minionId, pillarenv: 'auto', ttlMs: 2000, secret });
-        if (!reply.ok) refusals.push(reply.error.code);
-      }
-      await requestPillar(bridge, minionId);
-    }
-  };
   const startedMs = performance.now();
-  await Promise.all(Array.from({ length: WORKERS }, runWorker));
-  const seconds = (performance.now() - startedMs) / 1000;
-  const bytes = await measureAuditBytes(auditLog, FLEET.length * (USED.length + 1) - refusals.length);
-  return [
-    {
-      what: `${FLEET.length} minions refresh, with ${USED.length} lookups each`,
-      unit: 's',
-      better: 'lower',
-      ours: computeSpread([seconds]),
-      goal: { text: 'none refused', met: refusals.length === 0 },
-      reason: `${refusals.length} refused: ${[...new Set(refusals)].join(', ')}`,
-    },
-    {
-      what: `audit log for one compile, with ${USED.length} lookups and a merge`,
-      unit: 'bytes',
-      better: 'lower',
-      ours: computeSpread([bytes / FLEET.length]),
-    },
-  ];
+  await repeatConcurrently({ count: FLEET.length, concurrency: WORKERS }, async (index) => {
+    const minionId = FLEET[index] as string;
+    for (const names of requests) {
+      const reply = await requestSecrets(bridge, minionId, names, 2000);
+      if (!reply.ok) refusals.push(reply.error.code);
+    }
+    await requestPillar(bridge, minionId);
+  });
+  return {
+    what: `${FLEET.length} minions refresh ${when}, with ${USED.length} lookups each`,
+    unit: 's',
+    better: 'lower',
+    ours: computeSpread([(performance.now() - startedMs) / 1000]),
+    goal: { text: 'none refused', met: refusals.length === 0 },
+    reason: `${refusals.length} refused: ${[...new Set(refusals)].join(', ')}`,
+  };
 }
 
-/** Waits for the records of the master's requests, and returns their size. */
-function measureAuditBytes(auditLog: string, requests: number): Promise<number> {
+/** Counts every record that Salt's compiles cause, including those of crypto-kms and of any inventory. */
+async function measureAuditBytes(auditLog: string, compile: () => Promise<unknown>): Promise<BenchRow> {
+  const since = new Date().toISOString();
+  for (let pass = 0; pass < PASSES; pass++) await compile();
   const measure = async () => {
-    const lines = (await readFile(auditLog, 'utf8')).split('\n').filter((line) => line.includes('master:m1'));
-    const isComplete = lines.filter((line) => line.includes('"/bridge/')).length >= requests;
-    return isComplete ? Buffer.byteLength(lines.join('\n')) : undefined;
+    const totals = { bytes: 0, secrets: 0, requests: 0, decryptions: 0 };
+    for await (const line of createInterface(createReadStream(auditLog))) {
+      const event = JSON.parse(line) as AuditEvent;
+      if (Date.parse(event.requestReceivedTimestamp ?? '') < Date.parse(since)) continue;
+      totals.bytes += Buffer.byteLength(line) + 1;
+      totals.secrets += listSentSecrets(event).length;
+      if (event.objectRef?.subresource === 'secret') totals.requests += 1;
+      if (event.verb === 'open') totals.decryptions += 1;
+    }
+    const isComplete = totals.secrets >= PASSES * USED.length && totals.decryptions >= totals.requests;
+    return isComplete ? totals : undefined;
   };
-  return waitFor("the fleet's audit records", measure, { limitMs: 120_000, everyMs: 1000 });
+  const { bytes, requests } = await waitFor('the audit records', measure, {
+    limitMs: 120_000,
+    everyMs: 1000,
+  });
+  return {
+    what: `audit log for one compile's ${USED.length} lookups`,
+    unit: 'bytes',
+    better: 'lower',
+    ours: computeSpread([bytes / PASSES]),
+    goal: { text: `≤ ${MAX_AUDIT_BYTES}`, met: bytes / PASSES <= MAX_AUDIT_BYTES },
+    note: `${requests} requests for ${PASSES} compiles`,
+  };
 }
 
 function toRows(timings: Record<'plain' | 'ours' | 'gpg' | 'vault', Spread>): BenchRow[] {
@@ -165,6 +197,6 @@ function toRows(timings: Record<'plain' | 'ours' | 'gpg' | 'vault', Spread>): Be
     );
   return [
     compare('gpg', `${USED.length} gpg blocks`, 0.25),
-    compare('vault', `${USED.length} reads from OpenBao through saltext-vault, with a cached token`, 0.5),
+    compare('vault', `${USED.length} reads from OpenBao through saltext-vault, with a cached token`, 0.2),
   ];
 }
