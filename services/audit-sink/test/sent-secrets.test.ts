@@ -85,15 +85,15 @@ test('a page of lookups fits in a message', async () => {
   assert.equal((await listIds(log.file, LIMITS.pageRows)).length, 80);
 });
 
-test('a kept lookup is replaced only by one that names the same secrets', async () => {
+test('a kept lookup is replaced only once later ones name all of its secrets', async () => {
   await using dir = await tempDir('sent');
   await using log = await openPrunedLog(dir.path);
   await log.rotateThrough(
     [lookUp('replaced', [DB, PAY]), lookUp('with-mail', [DB, MAIL])],
-    [lookUp('reordered', [PAY, DB]), lookUp('stage', [DB, STAGE_PAY]), lookUp('shrunken', [DB])],
+    [lookUp('alone', [PAY]), lookUp('grown', [STAGE_PAY, PAY]), lookUp('shrunken', [DB])],
     [publish('routine')],
   );
-  assert.deepEqual(await listIds(log.file), ['with-mail', 'reordered', 'stage', 'shrunken', 'routine']);
+  assert.deepEqual(await listIds(log.file), ['with-mail', 'grown', 'shrunken', 'routine']);
   assert.equal((await readLogCoverage(log.file)).coverage.lookups_since, undefined);
 });
 

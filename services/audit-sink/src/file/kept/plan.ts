@@ -2,6 +2,7 @@
 import type { KeptFile } from '@colonnade/audit-log';
 import { DAY_MS } from '@colonnade/contracts/time';
 import { type LatestSizes, sumSizes } from './records.ts';
+import { listSubjects } from './rules.ts';
 
 export type KeptLimits = {
   maxBytes: number;
@@ -74,10 +75,12 @@ export function planKeptFiles<T extends Part>(
 /** Only the last part can replace records, because the earlier ones were compared when they were added. */
 function dropReplaced<T extends Part>(parts: readonly T[]): PlannedPart<T>[] {
   const newest = parts.at(-1);
+  const covered = new Set(newest?.latest.keys().flatMap(listSubjects));
   return parts.map((part) => {
     const planned = { part, dropped: new Set<string>(), bytes: part.changeBytes + sumSizes(part.latest) };
     if (part === newest) return planned;
-    for (const [key, size] of part.latest) if (newest?.latest.has(key)) dropRecord(planned, key, size);
+    for (const [key, size] of part.latest)
+      if (listSubjects(key).every((subject) => covered.has(subject))) dropRecord(planned, key, size);
     return planned;
   });
 }

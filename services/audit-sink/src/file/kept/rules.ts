@@ -10,7 +10,7 @@ import {
 } from '@colonnade/audit-log';
 import { type AuditEntry, DRY_RUN_ANNOTATION } from '@colonnade/contracts';
 
-/** With `latestKey`, a record is kept only until there is a later one with the same key. */
+/** With `latestKey`, a record is kept only until later ones have all of its subjects. See `listSubjects`. */
 export type KeepRule = { latestKey?: string };
 
 const CHANGE_VERBS = /^(create|update|patch|delete|deletecollection|generate|rewrap|key\..+)$/u;
@@ -23,6 +23,7 @@ const ROUTINE_RESOURCES: ReadonlySet<string> = new Set([
 ]);
 /** In a cluster, these are controllers, nodes and service accounts. */
 const COMPONENT_USERS = /^system:(?!admin$|anonymous$)/u;
+const SUBJECT_BYTES = 15;
 
 /**
  * Returns how a record is kept, or undefined if it is routine. For a stage other than the last, the answer applies only
@@ -52,12 +53,21 @@ function isChangeOrReveal(event: ParsedEvent, entry: AuditEntry, isFromCluster: 
   return CHANGE_VERBS.test(verb) && !isRecurringWrite({ ...event, responseStatus: undefined });
 }
 
-/** A record is kept whole, so only one that names the same secrets, in any order, can replace it. */
-function keepLatestLookup({ resource, namespace, name, secrets = [] }: AuditEntry): KeepRule {
-  return keepLatest(resource, namespace, name, secrets.map((secret) => JSON.stringify(secret)).sort());
+/** Splits a key into what its record is the evidence for. A lookup has one subject for each secret that it sent. */
+export function listSubjects(latestKey: string): string[] {
+  return latestKey.split(' ');
 }
 
-/** The key is hashed because audit-sink holds every key in memory. */
+function keepLatestLookup({ resource, namespace, name, uid, secrets }: AuditEntry): KeepRule {
+  const subjects = (secrets ?? [uid]).map((secret) => hashSubject([resource, namespace, name, secret]));
+  return { latestKey: subjects.join(' ') };
+}
+
 function keepLatest(...parts: unknown[]): KeepRule {
-  return { latestKey: hash('sha256', JSON.stringify(parts), 'base64') };
+  return { latestKey: hashSubject(parts) };
+}
+
+/** Subjects are hashed because audit-sink holds every key in memory. */
+function hashSubject(parts: readonly unknown[]): string {
+  return hash('sha256', JSON.stringify(parts), 'buffer').toString('base64', 0, SUBJECT_BYTES);
 }

@@ -8,7 +8,7 @@ import {
   readVerifiedLines,
 } from '@colonnade/audit-log';
 import { type KeptRecord, type LatestSizes, measureRecord, readRecords } from './records.ts';
-import { findKeepRule } from './rules.ts';
+import { findKeepRule, listSubjects } from './rules.ts';
 
 /** The records to keep from one rotated file. */
 export type Selection = {
@@ -83,11 +83,16 @@ async function dropFinishedInNextFile(unfinished: Map<string, Candidate>, next: 
 function dropReplaced(candidates: Candidate[]) {
   const numbers = new Set<number>();
   const newestFirst = new Map<string, number>();
+  const covered = new Set<string>();
   let changeBytes = 0;
   for (const { number, size, latestKey } of candidates.sort((a, b) => b.number - a.number)) {
     if (latestKey === undefined) changeBytes += size;
-    else if (newestFirst.has(latestKey)) continue;
-    else newestFirst.set(latestKey, size);
+    else {
+      const subjects = listSubjects(latestKey);
+      if (subjects.every((subject) => covered.has(subject))) continue;
+      for (const subject of subjects) covered.add(subject);
+      newestFirst.set(latestKey, size);
+    }
     numbers.add(number);
   }
   return { numbers, changeBytes, latest: new Map([...newestFirst].reverse()) };
