@@ -109,6 +109,9 @@ const NEW_FIELDS = new Map([
   // Mergers add this once the store is migrated.
   [current.mergerCompile.subject, ['.items.result.provenance']],
   [current.hooksGetAcceptedPillar.subject, ['.provenance']],
+  // The handover removes these from its replies to the previous pillar-api.
+  [current.auditSearch.subject, ['.items.secrets', '.coverage.lookups_since']],
+  [current.auditSearchLogCopy.subject, ['.items.secrets', '.coverage.lookups_since']],
   // Only a new pillar-api asks for these.
   [current.hooksRequestGeneration.subject, ['.stranded']],
   [current.hooksGetMinionPolicyStatus.subject, ['.sources']],

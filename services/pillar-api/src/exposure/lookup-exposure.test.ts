@@ -133,6 +133,7 @@ test('a gap in the log exposes every lookup secret that existed at the time', as
     [{ gaps: [{ ...buildGap(40, 'file_gone'), cluster: 'c' }] }, ''],
     [pruned({ kept_since: toTime(0) }), ''],
     [{ gaps: [buildGap(20, 'lost_from_stream')] }, 'old scope'],
+    [{ lookups: [buildRecord(20)] }, 'old scope'],
     [pruned({ kept_since: toTime(20) }), 'old scope'],
     [pruned({ kept_since: toTime(0), lookups_since: toTime(20) }), 'old scope'],
     [{ page: { oldest: toTime(20) } }, 'old scope'],

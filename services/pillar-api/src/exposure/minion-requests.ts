@@ -80,12 +80,15 @@ export async function readMinionRequests(
   return result;
 }
 
-function addRequests({ envs, lookups, limits }: MinionRequests, page: AuditPage, minionId: string): void {
+function addRequests(result: MinionRequests, page: AuditPage, minionId: string): void {
+  const { envs, lookups, limits } = result;
   const fullLogMs = page.complete_since === undefined ? 0 : Date.parse(page.complete_since);
   for (const { resource, name, status, at, secrets = [], pillarenv = '' } of page.items) {
     // The name also finds other minions' lookups of a secret that is named after this one.
     if (status !== 200 || name !== minionId) continue;
     if (resource !== 'minions/pillar' && resource !== 'minions/secret') continue;
+    // Without its list, the lookup may have sent anything.
+    if (resource === 'minions/secret' && secrets.length === 0) extendGap(result, at);
     // A kept record stands for all the earlier ones that it replaced.
     const atMs = Date.parse(at) > fullLogMs ? Date.parse(at) : 0;
     for (const secret of secrets) {
