@@ -11,11 +11,11 @@ const VERDICT_LABELS = {
   report: 'allowed',
   skip: 'not checked',
 } as const;
-const COLUMNS = ['references', 'schemas', 'certificates'];
+const COLUMNS = ['references', 'schemas', 'certificates', 'lookupLoss'];
 
 type Trait = Exclude<keyof EntryPointRules, 'changes' | 'except' | 'saltNames' | 'isAutomatic'>;
 const TRAITS: Readonly<Record<Trait | NonNullable<EntryPointRules['saltNames']>, string>> = {
-  waivesNothing: '`--force` and `--emergency` waive no check',
+  waivesLittle: '`--emergency` waives no check, and `--force` allows only lost lookups',
   all: 'any change to a pillar that controls Salt needs its own permission',
   written: 'writing a pillar that controls Salt needs its own permission',
   reservesPolicyNames: "a pillar that takes a policy's name must be a valid policy",
@@ -62,11 +62,11 @@ export function renderChecksPage(): string {
     'Which changes are checked',
     'Every change goes through the same checks, whichever command makes it. In this order, they look for:',
     CHANGE_CHECKS.map(({ finds }, index) => `${index + 1}. ${finds}`).join('\n'),
-    'This table shows what happens when a change would break a [reference](../pillars/effects.md#writes-that-break-references), violate a [schema](../pillars/schemas.md), or request a [certificate](../pillars/generated.md#certificates) that the CA would not sign for one of the affected minions. Only new problems count. The checks also take into account any memberships that rules would assign as a result of the change.',
+    'This table shows what happens when a change would break a [reference](../pillars/effects.md#writes-that-break-references), violate a [schema](../pillars/schemas.md), request a [certificate](../pillars/generated.md#certificates) that the CA would not sign for one of the affected minions, or [take a secret from a minion that looks it up](../pillars/effects.md#writes-that-take-a-secret-from-its-users). Only new problems count. The checks also take into account any memberships that rules would assign as a result of the change.',
     renderTable(['change', ...COLUMNS.map(describeCheck), 'protections apply', 'other differences'], rows),
     "No change can give a minion outside a protection [a protected minion's certificate name](../pillars/generated.md#certificates).",
     'Some problems are allowed so that you can work in steps. For example, a script can add a minion before its pillars, and you can import an exported estate even if it already had problems. Use `colonnade health` to find broken references and missing certificates, and `colonnade plan --check` to find schema violations.',
-    '`--force` allows broken references and certificates that the CA refuses. It requires `pillar:write` for every name in the scope, because a minion whose merge fails gets no pillar at all. `--emergency` also allows schema violations. Neither option overrides the checks in `apply`. A proposal is checked like the change it contains, once when it is proposed and again when it is applied.',
+    '`--force` allows broken references, lost lookups and certificates that the CA refuses. It requires `pillar:write` for every name in the scope, because a minion whose merge fails gets no pillar at all. `--emergency` also allows schema violations. In `apply`, `--force` allows only lost lookups, and `--emergency` overrides no check. A proposal is checked like the change it contains, once when it is proposed and again when it is applied.',
     'A minion can have at most [1,000 recipes](limits.md) with `per: minion`. [Putting a secret in a new place requires permission](../pillars/values.md#who-may-write-what).',
   );
 }

@@ -73,7 +73,7 @@ for (const [version, install] of [
       const count = (kind: string) =>
         globSync(`master/cache/colonnade-${kind}/*.json`, { cwd: salt.dir }).length;
       await waitFor('the retries to end', () => count('marks') + count('held') === 0, WAIT);
-      await createEstateWriter(world.api).remove(secret.pid);
+      await createEstateWriter(world.api).remove(secret.pid, '?force=true');
       await waitFor(
         'a retry',
         async () => /no secret 'db'.*UNKNOWN_SECRET/u.test(await readSaltLogs(salt)),

@@ -104,9 +104,9 @@ export function createEstateWriter(api: ApiClient) {
       const etag = (await api.call('GET', `/pillars/${pid}`)).headers.get('etag') ?? '';
       return toRecord((await api.call('PUT', `/pillars/${pid}`, { value }, { 'if-match': etag })).value);
     },
-    async remove(pid: string) {
+    async remove(pid: string, query = '') {
       const etag = (await api.call('GET', `/pillars/${pid}`)).headers.get('etag') ?? '';
-      await api.call('DELETE', `/pillars/${pid}`, undefined, { 'if-match': etag });
+      await api.call('DELETE', `/pillars/${pid}${query}`, undefined, { 'if-match': etag });
     },
   };
 }

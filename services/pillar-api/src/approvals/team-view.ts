@@ -9,7 +9,7 @@ import type { Proposal } from './proposal.ts';
 
 const WITHHELD_SKIPPED = 'a check found problems, which only someone who can read the whole estate can see';
 /** These checks describe their problems for the plan's viewer. */
-const VIEWER_AWARE_CHECKS = ['references', 'schemas'];
+const VIEWER_AWARE_CHECKS = ['references', 'schemas', 'lookupLoss'];
 
 /** The result is only for showing, and must never be stored. */
 export async function maskProposal(

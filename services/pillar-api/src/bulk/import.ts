@@ -180,8 +180,11 @@ function rejectImport(
   dryRun: boolean,
   reporter: ImportReporter,
 ): void {
-  if (!dryRun) throw new ColonnadeError(cause.code, `${detail}; nothing was imported`, { cause });
-  reporter.refuse(1, new ColonnadeError(cause.code, detail, { cause }));
+  const isForcible = cause.reason === 'breaks_lookups';
+  if (!dryRun)
+    throw isForcible ? cause : new ColonnadeError(cause.code, `${detail}; nothing was imported`, { cause });
+  const message = isForcible ? `${detail}. To allow that, use --force` : detail;
+  reporter.refuse(1, new ColonnadeError(cause.code, message, { cause }));
 }
 
 /** Whether a record can change what a minion receives outside a task. */

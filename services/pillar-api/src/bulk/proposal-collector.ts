@@ -2,7 +2,6 @@ import type { ChangedObject } from '@colonnade/audit';
 import { LIMITS } from '@colonnade/contracts';
 import type { ImportChange } from '@colonnade/estate-store';
 import type { ChangeEntryPoint, ProposableWrite, RecordChange } from '../estate/pipeline-types.ts';
-import { isCheckEnforced } from '../pipeline/entry-points.ts';
 import { createImportEventCollector } from './import-events.ts';
 import type { PlannedRecord } from './planned-record.ts';
 
@@ -32,13 +31,13 @@ export function createProposalCollector(importId: string) {
       events.add(record, event);
       staged.push(audited);
     },
-    read: (door: ChangeEntryPoint): ProposableWrite => ({
+    read: (door: ChangeEntryPoint, isForced: boolean): ProposableWrite => ({
       content: {
         mutations,
         events: events.buildDrafts(),
         staged,
         door,
-        isForced: !isCheckEnforced(door, 'references'),
+        isForced,
       },
       records,
       more,

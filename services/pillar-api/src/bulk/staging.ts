@@ -64,7 +64,7 @@ export function createImportStaging({ estate, kms, newCall }: Deps, principal: P
         ...change.bulk,
         stage,
         audited,
-        offer: () => ({ ...collector.read(change.door), ...files }),
+        offer: () => ({ ...collector.read(change.door, previewed.isForced), ...files }),
       };
       return (await estate.submit({ ...change, events: events.buildDrafts(), bulk, previewed })).clock.tick;
     },

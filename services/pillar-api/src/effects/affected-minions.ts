@@ -3,7 +3,7 @@ import { parseEnv } from '@colonnade/contracts';
 import { type EstateView, splitMinionKey } from '@colonnade/estate-store';
 import { compareMinionKeys, formatMinionKey } from '../minions/reach.ts';
 import type { BeforeAfter } from './before-after.ts';
-import { type EstateDiff, extractCollectionIds, filterSharedScopes, readMinions } from './estate-diff.ts';
+import { extractCollectionIds, filterSharedScopes, type RecordDiff, readMinions } from './estate-diff.ts';
 import { batchKeys, KEYS_PER_QUERY } from './key-batches.ts';
 import type { MinionMemberships } from './simulate-mutations.ts';
 
@@ -19,7 +19,7 @@ export type AffectedCollections = ReadonlySet<string> | 'all';
 
 /** @param scopes those whose contents change */
 export function findAffectedCollections(
-  { fleets, movedCollections }: EstateDiff,
+  { fleets, movedCollections }: RecordDiff,
   scopes: Iterable<string>,
 ): AffectedCollections {
   const shared = filterSharedScopes(fleets, scopes);
@@ -35,7 +35,7 @@ export function findAffectedCollections(
  */
 export async function* streamAffectedMinions(
   view: EstateView,
-  change: EstateDiff,
+  change: RecordDiff,
   scopes: Iterable<string>,
   reach = findAffectedCollections(change, scopes),
 ): AsyncGenerator<ComparedMinion[]> {
@@ -49,7 +49,7 @@ export async function* streamAffectedMinions(
 /** Yields the minions whose memberships or grains change, and those that own one of the scopes, in pages. */
 export async function* streamDirectlyAffectedMinions(
   view: EstateView,
-  change: EstateDiff,
+  change: RecordDiff,
   scopes: Iterable<string>,
 ): AsyncGenerator<ComparedMinion[]> {
   for await (const keys of batchKeys(collectNamedKeys(change, scopes)))
@@ -58,7 +58,7 @@ export async function* streamDirectlyAffectedMinions(
     );
 }
 
-function collectNamedKeys(change: EstateDiff, scopes: Iterable<string>): Set<string> {
+function collectNamedKeys(change: RecordDiff, scopes: Iterable<string>): Set<string> {
   const owners = [...scopes]
     .map(parseEnv)
     .flatMap((env) =>
@@ -79,7 +79,7 @@ async function* readPages(view: EstateView, keys: readonly string[]): AsyncGener
 /** Yields the stored minions as they are after the change, followed by those that it creates. */
 async function* appendCreatedMinions(
   pages: AsyncIterable<readonly MinionMemberships[]>,
-  change: EstateDiff,
+  change: RecordDiff,
 ): AsyncGenerator<ComparedMinion[]> {
   let batch: ComparedMinion[] = [];
   for await (const page of pages) {
@@ -97,7 +97,7 @@ async function* appendCreatedMinions(
 function toComparedMinion(
   key: string,
   stored: MinionMemberships | undefined,
-  { minions: [, changed] }: EstateDiff,
+  { minions: [, changed] }: RecordDiff,
 ): ComparedMinion[] {
   const minion = changed.has(key) ? changed.get(key) : stored;
   return minion === undefined

@@ -10,7 +10,14 @@ import type { ValueObject } from '@colonnade/value';
 import { describeFieldPath } from '@colonnade/value/outline';
 import { type BeforeAfter, mapBeforeAfter } from './before-after.ts';
 import { diffMergedPillar, type PillarDiffRow } from './diff-rows.ts';
-import { createMerger, type LayerConverter, type LazyMergedPillar, type ScopePillars } from './merging.ts';
+import { isEnvironmentValue, listEnvironmentLookups } from './environment-lookups.ts';
+import {
+  createMerger,
+  type LayerConverter,
+  type LayerSource,
+  type LazyMergedPillar,
+  type ScopePillars,
+} from './merging.ts';
 import {
   type ComparisonSide,
   collectGroupPillarNames,
@@ -18,7 +25,7 @@ import {
   type MinionGroup,
   type MinionGroups,
 } from './minion-groups.ts';
-import { findReachableNames, GRAINS_TARGET, type ReferenceGraph } from './reference-graph.ts';
+import { findReachableNames, GRAINS_TARGET, type ReferenceGraph, toSharedName } from './reference-graph.ts';
 import { EVERY_NAME, listAffectedNames } from './simulate-mutations.ts';
 
 // Compares the pillars that minions receive before and after a change, without reading the store.
@@ -158,7 +165,9 @@ function compareInGroup(
     ...group,
     scopes: mapBeforeAfter(group.scopes, (shared, i) => (ownScope ? [...shared, ownScope[i]] : shared)),
   };
-  const shared = [...outcomes].flatMap(([name, outcome]) => (namesToRemerge.has(name) ? [] : outcome));
+  const shared = [...outcomes].flatMap(([name, outcome]) =>
+    namesToRemerge.has(toSharedName(name)) ? [] : outcome,
+  );
   return [...shared, ...compareNames(state, soloGroup, namesToRemerge, grains).values()];
 }
 
@@ -186,29 +195,26 @@ function usesGrains({ names, graphs, usesGrainsByName }: ComparerState, name: st
 
 function compareNames(
   state: ComparerState,
-  { env, scopes, schemas }: MinionGroup,
+  { env, scopes, masterEnvs, schemas }: MinionGroup,
   candidateNames: Iterable<string>,
   grains?: BeforeAfter<ValueObject>,
   includeHidden = false,
 ): OutcomesByName {
   const { names, graphs, onlyBroken, isExact, merge } = state;
-  const startMerges = () => mapBeforeAfter(scopes, (side, i) => merge(side, grains?.[i]));
-  let merges = startMerges();
+  const startMerges = (sources: BeforeAfter<LayerSource>) =>
+    mapBeforeAfter(sources, (source, i) => merge(source, grains?.[i]));
   const outcomes = new Map<string, PillarComparison>();
-  for (const name of candidateNames) {
-    if (!names.has(name)) continue;
-    // A minion's own pillars may fix the errors found so far. If a merge has hit the error limit, restart it so that
-    // errors in other names are still found.
-    if (merges.some((pillarMerge) => pillarMerge.hasHitErrorLimit())) merges = startMerges();
-    const hasReferences = graphs.some(({ targets }) => targets.has(name));
-    const nameSchemas = mapBeforeAfter(
-      schemas,
-      (byName) => (includeHidden ? undefined : byName.get(name)) ?? [],
-    );
-    if (!hasReferences && onlyBroken && nameSchemas[1].length === 0) continue;
+  const refersToOthers = (name: string) => graphs.some(({ targets }) => targets.has(name));
+  const addOutcome = (name: string, merges: BeforeAfter<LazyMergedPillar>, hasReferences: boolean) => {
+    const nameSchemas = mapBeforeAfter(schemas, (byName, i) => {
+      // A secret's schema covers the value of each environment that has one.
+      const sharedName = toSharedName(name);
+      const covering = sharedName !== name && merges[i].find(name) ? [name, sharedName] : [name];
+      return includeHidden ? [] : covering.flatMap((schemaName) => byName.get(schemaName) ?? []);
+    });
+    if (!hasReferences && onlyBroken && nameSchemas[1].length === 0) return;
     const hasNewSchema = nameSchemas[1].some((schema) => !nameSchemas[0].includes(schema));
-    if (!hasReferences && !hasNewSchema && hasSameLayers(merges[0].find(name), merges[1].find(name)))
-      continue;
+    if (!hasReferences && !hasNewSchema && hasSameLayers(merges[0].find(name), merges[1].find(name))) return;
     const outcome = compareName(name, merges, nameSchemas, {
       onlyBroken: onlyBroken || includeHidden,
       includeHidden,
@@ -216,7 +222,21 @@ function compareNames(
     });
     if (outcome.rows.length + outcome.broken.length + outcome.schemaChecks.length > 0 || outcome.more)
       outcomes.set(name, { env, ...outcome });
+  };
+
+  const candidates = [...candidateNames].filter((name) => names.has(name));
+  let merges = startMerges(scopes);
+  for (const name of candidates) {
+    if (isEnvironmentValue(name, scopes)) continue;
+    // A minion's own pillars may fix the errors found so far. If a merge has hit the error limit, restart it so that
+    // errors in other names are still found.
+    if (merges.some((pillarMerge) => pillarMerge.hasHitErrorLimit())) merges = startMerges(scopes);
+    addOutcome(name, merges, refersToOthers(name));
   }
+  if (graphs.every(({ envValues }) => envValues.size === 0)) return outcomes;
+  for (const sharedName of new Set(candidates.map(toSharedName)))
+    for (const { name, sources } of listEnvironmentLookups(sharedName, scopes, masterEnvs))
+      addOutcome(name, startMerges(sources), refersToOthers(name) || refersToOthers(sharedName));
   return outcomes;
 }
 

@@ -10,7 +10,7 @@ import { batchKeys } from './key-batches.ts';
 import type { EffectsOptions, ProblemSearchOptions, WatcherFactory } from './options.ts';
 import { compareSchemas, readSchemaChange, readSchemas } from './read-schemas.ts';
 import type { ReferenceCache } from './reference-cache.ts';
-import { addPillarToGraph, createReferenceGraph, type ReferenceGraph } from './reference-graph.ts';
+import { buildReferenceGraph, type ReferenceGraph } from './reference-graph.ts';
 import { listAffectedNames, reachesMinions } from './simulate-mutations.ts';
 
 export type { EffectsWatcher, WatcherFactory } from './options.ts';
@@ -35,7 +35,7 @@ export async function findEffects(
   await using view = await store.openView();
   const change = await readEstateDiff(view, mutations, options.newMaster);
   const schemaChange = options.schemas && (await readSchemaChange(view, mutations, change));
-  const graphs = [await references(), buildChangeGraph(change)];
+  const graphs = [await references(), buildReferenceGraph(change.pillars.added)];
   options.onDependencies?.(findValidationDependencies(change, graphs, schemaChange));
   return await compareAll(view, change, graphs, options, schemaChange);
 }
@@ -63,7 +63,7 @@ export async function reportWholePillarsToWatcher(
 
   const names = await readNames(view, change, members);
   const minionScopes = members.map(({ minion }) => minionEnv(minion.id, minion.master));
-  const graphs = [await references(), buildChangeGraph(change)];
+  const graphs = [await references(), buildReferenceGraph(change.pillars.added)];
   await compareAll(view, { ...change, names: [...names] }, graphs, {
     againstEmpty: true,
     minionScopes,
@@ -88,12 +88,6 @@ async function readNames(view: EstateView, change: EstateDiff, members: readonly
     for (const name of listAffectedNames((await view.pickPillars({ pillarenv })).filter(reachesMinions)))
       names.add(name);
   return names;
-}
-
-function buildChangeGraph({ pillars }: EstateDiff): ReferenceGraph {
-  const graph = createReferenceGraph();
-  for (const pillar of pillars.added) addPillarToGraph(graph, pillar);
-  return graph;
 }
 
 /**

@@ -42,6 +42,8 @@ export type EstateDiff = {
   names: readonly string[];
 };
 
+export type RecordDiff = Omit<EstateDiff, 'names'>;
+
 /** With more names than this, reading the whole scopes is cheaper than looking up each name. */
 const MAX_NAMES_PER_QUERY = 50;
 
@@ -69,6 +71,34 @@ export async function readEstateDiff(
   mutations: readonly Mutation[],
   newMaster?: string,
 ): Promise<EstateDiff> {
+  const diff = await readRecordDiff(view, mutations, newMaster);
+  const { pillars, fleets, minions, getMasters, grains } = diff;
+  const joined = [...minions[1]].flatMap(([key, after]) => {
+    if (after === undefined) return [];
+    const previousIds = minions[0].get(key)?.collections ?? [];
+    const keepsOrder =
+      previousIds.join() === after.collections.join() && getMasters(after.master)[1] === after.master;
+    return keepsOrder ? [] : [...previousIds, ...after.collections];
+  });
+  const branches = listBranchScopes(fleets, [...listMovedCollections(mutations, fleets[0]), ...joined]);
+  const names = new Set(listAffectedNames([...pillars.removed, ...pillars.added]));
+  const addNamesIn = async (scopes: ReadonlySet<string>) => {
+    for await (const pillarenv of batchKeys(scopes))
+      for (const name of listAffectedNames(await view.pickPillars({ pillarenv }))) names.add(name);
+  };
+  await addNamesIn(new Set([...branches, ...listChangedEnvs(fleets)]));
+  // A strategy matters only for a name with several layers, and at most one of those is a minion's own.
+  if (names.has(EVERY_NAME)) await addNamesIn(collectSharedScopes(fleets));
+  if (grains.size > 0) names.add(GRAINS_TARGET);
+  return { ...diff, names: [...names] };
+}
+
+/** Like `readEstateDiff`, but reads no whole scopes. */
+export async function readRecordDiff(
+  view: EstateView,
+  mutations: readonly Mutation[],
+  newMaster?: string,
+): Promise<RecordDiff> {
   const pillars = computePillarChanges(mutations, await readStoredPillars(view, mutations));
   const masters = (await Array.fromAsync(view.pages('masters'))).flat();
   const fleet = {
@@ -80,53 +110,40 @@ export async function readEstateDiff(
     view,
     mutations.flatMap((mutation) => getMutatedMinionKey(mutation) ?? []),
   );
-  const minions = [stored, computeMinionChanges(mutations, stored)] as const;
-
-  const getMasters = (master: string) => [master, newMaster ?? master] as const;
-  const moved = [...computeCollectionChanges(mutations, fleet.collections)].flatMap(([id, after]) => {
-    const before = fleet.collections.get(id);
-    return before === undefined || before.parentId === after?.parentId ? [] : id;
-  });
-  const envs = [...fleet.envs].flatMap(([id, masterEnvs]) => [
-    ...new Set(masterEnvs).symmetricDifference(new Set(fleets[1].envs.get(id))),
-  ]);
-  const joined = [...minions[1]].flatMap(([key, after]) => {
-    if (after === undefined) return [];
-    const previousIds = stored.get(key)?.collections ?? [];
-    const keepsOrder =
-      previousIds.join() === after.collections.join() && getMasters(after.master)[1] === after.master;
-    return keepsOrder ? [] : [...previousIds, ...after.collections];
-  });
-  const branches = listBranchScopes(fleets, [...moved, ...joined]);
-  const names = new Set(listAffectedNames([...pillars.removed, ...pillars.added]));
-  const addNamesIn = async (scopes: ReadonlySet<string>) => {
-    for await (const pillarenv of batchKeys(scopes))
-      for (const name of listAffectedNames(await view.pickPillars({ pillarenv }))) names.add(name);
-  };
-  await addNamesIn(new Set([...branches, ...envs]));
-  // A strategy matters only for a name with several layers, and at most one of those is a minion's own.
-  if (names.has(EVERY_NAME)) await addNamesIn(collectSharedScopes(fleets));
+  const moved = listMovedCollections(mutations, fleet);
+  const envs = listChangedEnvs(fleets);
   const inventories = mutations.flatMap((mutation) =>
     mutation.kind === 'inventory.put' ? mutation.record : [],
   );
-  const grains = new Map(
-    inventories.map((inventory) => [formatMinionKey(inventory), getInventoryGrains(inventory)]),
-  );
-  if (grains.size > 0) names.add(GRAINS_TARGET);
-  const movesScopes = moved.length + envs.length > 0;
-  const reencrypted = findReencrypted(mutations, pillars);
-  const movedCollections = envs.length > 0 ? 'all' : moved;
   return {
     pillars,
-    reencrypted,
+    reencrypted: findReencrypted(mutations, pillars),
     fleets,
-    minions,
-    getMasters,
-    grains,
-    movesScopes,
-    movedCollections,
-    names: [...names],
+    minions: [stored, computeMinionChanges(mutations, stored)],
+    getMasters: (master) => [master, newMaster ?? master],
+    grains: new Map(
+      inventories.map((inventory) => [formatMinionKey(inventory), getInventoryGrains(inventory)]),
+    ),
+    movesScopes: moved.length + envs.length > 0,
+    movedCollections: envs.length > 0 ? 'all' : moved,
   };
+}
+
+/** Lists the collections that get another parent, or lose theirs. */
+export function listMovedCollections(
+  mutations: readonly Mutation[],
+  { collections }: CollectionsAndEnvs,
+): string[] {
+  return [...computeCollectionChanges(mutations, collections)].flatMap(([id, after]) => {
+    const before = collections.get(id);
+    return before === undefined || before.parentId === after?.parentId ? [] : id;
+  });
+}
+
+function listChangedEnvs([before, after]: EstateDiff['fleets']): string[] {
+  return [...before.envs].flatMap(([id, masterEnvs]) => [
+    ...new Set(masterEnvs).symmetricDifference(new Set(after.envs.get(id))),
+  ]);
 }
 
 function findReencrypted(mutations: readonly Mutation[], { removed, added }: PillarChanges) {
@@ -204,7 +221,7 @@ export function extractCollectionIds(scopes: readonly string[]): string[] {
   return scopes.map(parseEnv).flatMap((env) => (env.kind === 'collection' ? env.collectionId : []));
 }
 
-function listBranchScopes(fleets: BeforeAfter<CollectionsAndEnvs>, ids: Iterable<string>): string[] {
+export function listBranchScopes(fleets: readonly CollectionsAndEnvs[], ids: Iterable<string>): string[] {
   const distinct = [...new Set(ids)];
   return fleets.flatMap(({ tree }) =>
     distinct.flatMap(tree.branch).map((id) => collectionEnv(id, tree.get(id)?.owner)),

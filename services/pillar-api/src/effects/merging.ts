@@ -13,6 +13,8 @@ import {
 import type { Value, ValueObject } from '@colonnade/value';
 
 export type ScopePillars = ReadonlyMap<string, PillarRecord>;
+/** A minion's scopes, or a function that finds the layers that one lookup has chosen among them. */
+export type LayerSource = readonly ScopePillars[] | ((name: string) => LayeredPillarKey | undefined);
 export type LayerConverter = (layer: PillarRecord) => PillarRecord;
 
 /** The pillar of one minion, merged name by name and without decrypting. */
@@ -49,16 +51,21 @@ function toFactPlaceholder(fact: string): string {
  */
 export function createMerger(
   convert?: LayerConverter,
-): (scopes: readonly ScopePillars[], grains?: ValueObject) => LazyMergedPillar {
+): (source: LayerSource, grains?: ValueObject) => LazyMergedPillar {
   const mergePlain = createPlainMerger();
+  const findConverted = (source: LayerSource, name: string) => {
+    if (typeof source !== 'function') return findLayers(source, name, convert);
+    const key = source(name);
+    return key && convert ? { ...key, layers: key.layers.map(convert) } : key;
+  };
   const start = (
-    scopes: readonly ScopePillars[],
+    source: LayerSource,
     grains: ValueObject = NO_GRAINS,
     assumeGrains = grains === NO_GRAINS,
   ): LazyMergedPillar => {
     const keys = new Map<string, LayeredPillarKey | undefined>();
     const find = (name: string) => {
-      if (!keys.has(name)) keys.set(name, findLayers(scopes, name, convert));
+      if (!keys.has(name)) keys.set(name, findConverted(source, name));
       return keys.get(name);
     };
     const resolver = createOutlineResolver(find, {
@@ -81,7 +88,7 @@ export function createMerger(
     return {
       find,
       // A merge of its own, because one that has hit the error limit resolves every marker to null.
-      resolveWithPlaceholders: (name) => start(scopes, grains, true).resolve(name, false).value,
+      resolveWithPlaceholders: (name) => start(source, grains, true).resolve(name, false).value,
       hasHitErrorLimit: () => resolver.problems.length >= MAX_PROBLEMS,
       resolve(name, includeHidden) {
         try {

@@ -19,6 +19,8 @@ export type ComparisonSide = {
 export type MinionGroup = {
   env: string | undefined;
   scopes: BeforeAfter<readonly ScopePillars[]>;
+  /** The environments that the minions' master lists. A minion that has no master yet gets those of all masters. */
+  masterEnvs: BeforeAfter<readonly string[]>;
   /** Keyed by pillar name. */
   schemas: BeforeAfter<ReadonlyMap<string, readonly SchemaDraft[]>>;
   isTouched: boolean;
@@ -52,8 +54,12 @@ export function createMinionGrouper(sides: BeforeAfter<ComparisonSide>, changed:
       const requestedEnv = env === undefined ? AUTO_ENV : `${AUTO_ENV},${env}`;
       return resolveScopes(requestedEnv, minion, tree, masterEnvs).scopes.filter(hasLayers);
     });
-    const key = JSON.stringify([env, before, after]);
-    const group = byScopes.get(key) ?? buildGroup(sides, changed, env, [before, after]);
+    const listedEnvs = mapBeforeAfter(
+      sides,
+      ({ envs, getMaster }) => envs.get(getMaster(master ?? '')) ?? [...new Set([...envs.values()].flat())],
+    );
+    const key = JSON.stringify([env, before, after, listedEnvs]);
+    const group = byScopes.get(key) ?? buildGroup(sides, changed, env, [before, after], listedEnvs);
     byScopes.set(key, group);
     return group;
   }
@@ -79,6 +85,7 @@ function buildGroup(
   changed: ReadonlySet<string>,
   env: string | undefined,
   scopeNames: BeforeAfter<readonly string[]>,
+  masterEnvs: MinionGroup['masterEnvs'],
 ): MinionGroup {
   const scopes = mapBeforeAfter(sides, (side, i) =>
     scopeNames[i].flatMap((scope) => side.scopes.get(scope) ?? []),
@@ -88,8 +95,11 @@ function buildGroup(
     return Map.groupBy(drafts, ({ name }) => name);
   });
   const [before, after] = scopeNames;
-  const isTouched = before.join() !== after.join() || after.some((scope) => changed.has(scope));
-  return { env, scopes, schemas, isTouched };
+  const isTouched =
+    before.join() !== after.join() ||
+    masterEnvs[0].join() !== masterEnvs[1].join() ||
+    after.some((scope) => changed.has(scope));
+  return { env, scopes, masterEnvs, schemas, isTouched };
 }
 
 /** Tests whether a collection's branch adds a layer. Most add none to the names of a small change. */

@@ -1,4 +1,10 @@
-import { ColonnadeError, readOutline } from '@colonnade/contracts';
+import {
+  ColonnadeError,
+  getLookupName,
+  parseLookupPillarName,
+  readOutline,
+  toLookupPillarName,
+} from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
 import {
   isGeneratedPillarName,
@@ -14,6 +20,10 @@ type Edges = Map<string, Set<string>>;
 export type ReferenceGraph = {
   targets: Edges;
   referrers: Edges;
+  /** The names of all values of lookup secrets. */
+  lookupValues: Set<string>;
+  /** The names of the lookup secrets' values for environments, by the name of the shared value. */
+  envValues: Edges;
   /** The number of `per: minion` recipes that each pillar has, or last had, keyed by scope and name. */
   recipes: Map<string, number>;
 };
@@ -22,7 +32,19 @@ export type ReferenceGraph = {
 export const GRAINS_TARGET = '\tgrains';
 
 export function createReferenceGraph(): ReferenceGraph {
-  return { targets: new Map(), referrers: new Map(), recipes: new Map() };
+  return {
+    targets: new Map(),
+    referrers: new Map(),
+    lookupValues: new Set(),
+    envValues: new Map(),
+    recipes: new Map(),
+  };
+}
+
+export function buildReferenceGraph(pillars: readonly Pillar[]): ReferenceGraph {
+  const graph = createReferenceGraph();
+  for (const pillar of pillars) addPillarToGraph(graph, pillar);
+  return graph;
 }
 
 /** Returns the names that a pillar refers to, or undefined if its outline is unreadable. */
@@ -44,7 +66,11 @@ export function findReferenceTargets({ value }: Pick<Pillar, 'value'>): string[]
  * Adds a pillar's references to the graph. An unreadable outline gets an edge to itself, so that it is resolved and its
  * error is reported.
  */
-export function addPillarToGraph({ targets, referrers, recipes }: ReferenceGraph, pillar: Pillar): void {
+export function addPillarToGraph(graph: ReferenceGraph, pillar: Pillar): void {
+  const { targets, referrers, lookupValues, envValues, recipes } = graph;
+  if (getLookupName(pillar.name) !== undefined) lookupValues.add(pillar.name);
+  const sharedName = toSharedName(pillar.name);
+  if (sharedName !== pillar.name) envValues.getOrInsert(sharedName, new Set()).add(pillar.name);
   const referencedNames = findReferenceTargets(pillar);
   const outline = referencedNames && readOutline(pillar.value);
   const count = outline?.generated === false ? [...outline.refersTo].filter(isGeneratedPillarName).length : 0;
@@ -55,7 +81,19 @@ export function addPillarToGraph({ targets, referrers, recipes }: ReferenceGraph
   }
 }
 
-/** Returns these names and every name reachable from them in any of the graphs. */
+/** Maps an environment's value of a lookup secret to the name of the shared value, and any other name to itself. */
+export function toSharedName(pillarName: string): string {
+  const lookup = parseLookupPillarName(pillarName);
+  return lookup?.env === undefined ? pillarName : toLookupPillarName({ name: lookup.name });
+}
+
+/** Returns a name together with the other values of the same lookup secret, any of which a lookup may get instead. */
+export function listAlternativeNames({ envValues }: ReferenceGraph, name: string): string[] {
+  const sharedName = toSharedName(name);
+  return [name, sharedName, ...(envValues.get(sharedName) ?? [])];
+}
+
+/** Returns these names and every name reachable from them in any of the graphs, each with its alternatives. */
 export function findReachableNames(
   graphs: readonly ReferenceGraph[],
   direction: 'targets' | 'referrers',
@@ -64,6 +102,9 @@ export function findReachableNames(
   const reachable = new Set(names);
   // Iterating over a Set also visits the items added along the way.
   for (const name of reachable)
-    for (const graph of graphs) for (const next of graph[direction].get(name) ?? []) reachable.add(next);
+    for (const graph of graphs) {
+      for (const next of graph[direction].get(name) ?? []) reachable.add(next);
+      for (const alternative of listAlternativeNames(graph, name)) reachable.add(alternative);
+    }
   return reachable;
 }

@@ -208,7 +208,7 @@ export type ChangeEvaluation = Required<EstateWrite> & {
   /** `pillarenv` and `name` are empty unless a warning is about a pillar. */
   warnings: MergeWarning[];
   faults: readonly ChangeProblem[];
-  /** Whether the actor asked to break references, and may. */
+  /** Whether the actor asked to break references or lookups, and may. */
   isForced: boolean;
   /** The state that the checks relied on. The store refuses the commit if it has changed. */
   basis?: WriteBasis | undefined;
@@ -227,7 +227,7 @@ export type ProposalContent = ProposedWrite & {
    * The audit records of an import or an apply, which must be staged again. Undefined if the change was a single batch.
    */
   staged?: readonly ChangedObject[];
-  /** Whether the author allowed the change to break references. */
+  /** Whether the author allowed the change to break references or lookups. */
   isForced: boolean;
   /** Random, and never shown. The digest covers values that its reader may not see, so it must not confirm a guess. */
   salt?: string;

@@ -169,7 +169,11 @@ export async function planFiles(deps: FilesPlanDeps, request: FilesPlanOptions):
   const outcome = await deps.estate.preview(change);
   await checkRuleMemberships(comparison, outcome);
   if (problems.length > problemCount) return { report: buildPlanReport(comparison), estate, steps };
-  problems.push(...outcome.faults.flatMap((problem) => toPlanProblems(problem, outcome)));
+  for (const fault of outcome.faults) {
+    if (fault.check === 'lookupLoss' && !fault.isRefused)
+      warnings.push({ pillarenv: '', name: '', detail: fault.detail });
+    else problems.push(...toPlanProblems(fault, outcome));
+  }
   const { effects } = outcome;
   const protections = await maskProtections(
     store,
@@ -276,6 +280,7 @@ function toPlanProblems(
 ): PlanProblem[] {
   if (error.code === 'forbidden') return [{ code: 'forbidden', detail }];
   if (check === 'deletion') return [{ code: 'deletions', detail }];
+  if (check === 'lookupLoss') return [{ code: 'broken', detail: `${detail}. To allow that, use --force` }];
   if (check !== 'schemas') return [{ code: check === 'references' ? 'broken' : 'invalid', detail }];
   // A team isn't shown the violations of minions that it may not read.
   if (effects?.misfits === undefined) return [{ code: 'schema', detail }];

@@ -2,11 +2,12 @@ import { setImmediate } from 'node:timers/promises';
 import {
   createMergeStrategyLookup,
   DEFAULT_MERGE_KEY,
-  getLookupName,
   LIMITS,
   MERGE_OPTIONS_PILLAR,
   minionEnv,
   parseEnv,
+  parseLookupPillarName,
+  toLookupPillarName,
 } from '@colonnade/contracts';
 import type { Clock, MinionRecord, PillarRecord } from '@colonnade/estate-store';
 import { AUTO_ENV, type CollectionTree, resolveMergeStrategy, resolveScopes } from '@colonnade/merge';
@@ -86,12 +87,23 @@ export async function measurePillarImpact(
   const requestedEnv = pillar.tgtType === 'root' ? `${AUTO_ENV},${pillar.pillarenv}` : AUTO_ENV;
   const listScopes = createScopeFinder(requestedEnv, indexCollections(await store.listCollections()).tree);
   const competingScopes = await readByScope(store, pillar.name, () => true);
+  // A later scope's shared value overrides an environment's, which only the masters that list the environment serve.
+  const lookup = parseLookupPillarName(pillar.name);
+  if (lookup?.env !== undefined)
+    for (const scope of (
+      await readByScope(store, toLookupPillarName({ name: lookup.name }), () => true)
+    ).keys())
+      competingScopes.set(scope, true);
+  const masters = lookup?.env === undefined ? [] : await store.listMasters();
+  const unserved = new Set(
+    masters.filter(({ envs }) => !envs.includes(lookup?.env ?? '')).map(({ id }) => id),
+  );
   const isUnreadable = (scope: string) => {
     const env = parseEnv(scope);
     return env.kind === 'collection' && access?.lookupCollections.has(env.collectionId) === true;
   };
   // A team mustn't learn which lookup secrets an unreadable scope has.
-  const hidesRivals = access !== undefined && getLookupName(pillar.name) !== undefined;
+  const hidesRivals = access !== undefined && lookup !== undefined;
   const mayCompete = (scope: string) => competingScopes.has(scope) || (hidesRivals && isUnreadable(scope));
   // Keep only the entries that matter, because every minion may have options of its own.
   const options = await readByScope(store, MERGE_OPTIONS_PILLAR, ({ value }) =>
@@ -105,6 +117,7 @@ export async function measurePillarImpact(
   const impact = { reached: 0, overridden: 0, overrides };
   let withheld = 0;
   await forEachRow(await createPillarRecipientReader(store, pillar), ({ minion }) => {
+    if (unserved.has(minion.master)) return;
     impact.reached += 1;
     if (access?.canSee(minion) === false) {
       withheld += 1;

@@ -15,10 +15,10 @@ import { readPartialSnapshot } from '../estate/read-snapshot.ts';
 
 type Store = Pick<EstateStore, 'getTask' | 'listMasters' | 'listMinions' | 'listCollections' | 'snapshot'>;
 type Page = { after: string | undefined; limit: number };
-type ReachedMinion = { minion: MinionRecord; collection: string | undefined };
+export type ReachedMinion = { minion: MinionRecord; collection: string | undefined };
 type ReachPage = { rows: readonly ReachedMinion[]; next: string | undefined };
 
-type ReachReader = (page: Page) => Promise<ReachPage>;
+export type ReachReader = (page: Page) => Promise<ReachPage>;
 
 /**
  * Pages through the minions that can receive a pillar under the current tree and memberships, ordered by master and ID.

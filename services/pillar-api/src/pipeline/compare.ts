@@ -10,6 +10,7 @@ import {
   createReferenceGraph,
   findReachableNames,
   findReferenceTargets,
+  listAlternativeNames,
   type ReferenceGraph,
 } from '../effects/reference-graph.ts';
 import type { SchemaRunner } from '../effects/schema-violations.ts';
@@ -146,11 +147,12 @@ async function touchesReferences(references: ReferenceCache, records: readonly R
   if (writtenPillars.length === 0) return false;
   if (pillars.some(({ after }) => after !== undefined && findReferenceTargets(after)?.length !== 0))
     return true;
-  const { targets, referrers } = await references();
+  const graph = await references();
+  const { targets, referrers } = graph;
   if (targets.size === 0) return false;
-  return listAffectedNames(writtenPillars).some(
-    (name) => name === EVERY_NAME || targets.has(name) || referrers.has(name),
-  );
+  return listAffectedNames(writtenPillars)
+    .flatMap((name) => listAlternativeNames(graph, name))
+    .some((name) => name === EVERY_NAME || targets.has(name) || referrers.has(name));
 }
 
 async function touchesSchemas(store: Store, references: ReferenceCache, records: readonly RecordChange[]) {

@@ -11,8 +11,8 @@ export type CheckEnforcementLevels = Readonly<Partial<Record<string, Verdict>>>;
 export type EntryPointRules = {
   changes: string;
   except?: CheckEnforcementLevels;
-  /** `--force` and `--emergency` waive no check. */
-  waivesNothing?: true;
+  /** `--emergency` waives no check, and `--force` only that of lost lookups, which the files could never pass otherwise. */
+  waivesLittle?: true;
   /** Which pillars with a name that controls Salt need its permission: `written` exempts deleting and moving away. */
   saltNames?: 'all' | 'written';
   /** A pillar that takes a policy's name must be a policy. Elsewhere it may be one that predates policies. */
@@ -30,7 +30,12 @@ export type EntryPointRules = {
 };
 
 const REPORT: CheckEnforcementLevels = { references: 'report', schemas: 'report', certificates: 'report' };
-const SKIP: CheckEnforcementLevels = { references: 'skip', schemas: 'skip', certificates: 'skip' };
+const SKIP: CheckEnforcementLevels = {
+  references: 'skip',
+  schemas: 'skip',
+  certificates: 'skip',
+  lookupLoss: 'skip',
+};
 
 /** Everything that differs between entry points. docs/reference/checks.md is generated from this table. */
 export const ENTRY_POINT_RULES: Readonly<Record<ChangeEntryPoint, EntryPointRules>> = {
@@ -42,7 +47,7 @@ export const ENTRY_POINT_RULES: Readonly<Record<ChangeEntryPoint, EntryPointRule
   schema: { changes: 'setting a schema' },
   git: {
     changes: '`plan` and `apply`',
-    waivesNothing: true,
+    waivesLittle: true,
     saltNames: 'all',
     announcesMembersFirst: true,
     keepsMembers: true,
@@ -60,8 +65,11 @@ export const ENTRY_POINT_RULES: Readonly<Record<ChangeEntryPoint, EntryPointRule
     except: { references: 'warn', certificates: 'report' },
   },
   rule: { changes: "setting or removing a collection's rule", except: { ...REPORT, references: 'warn' } },
-  inventory: { changes: 'an inventory', except: REPORT, passesHarmless: true },
-  minion: { changes: 'moving, renaming or deleting a minion', except: { ...REPORT, lookupStorage: 'skip' } },
+  inventory: { changes: 'an inventory', except: { ...REPORT, lookupLoss: 'skip' }, passesHarmless: true },
+  minion: {
+    changes: 'moving, renaming or deleting a minion',
+    except: { ...REPORT, lookupLoss: 'skip', lookupStorage: 'skip' },
+  },
   task: { changes: 'tasks, templates and their defaults', except: SKIP, saltNames: 'written' },
   // A rotated value has the same shape as the old one.
   rotation: {
@@ -119,17 +127,18 @@ export function isCheckEnforced(entryPoint: ChangeEntryPoint, check: string): bo
   return ENTRY_POINT_RULES[entryPoint].except?.[check] === undefined;
 }
 
-/** `force` waives the reference and certificate checks, and an emergency also waives the schema check. */
+/** `force` waives the checks of references, certificates and lost lookups, and an emergency also waives the schema check. */
 export function getCheckEnforcementLevels(
   entryPoint: ChangeEntryPoint,
   { way, force }: Pick<Actor, 'way' | 'force'>,
 ): CheckEnforcementLevels {
-  const { except, waivesNothing } = ENTRY_POINT_RULES[entryPoint];
-  const isEmergency = way === 'emergency' && !waivesNothing;
-  const forcibleVerdict = isEmergency || (force && !waivesNothing) ? 'report' : 'refuse';
+  const { except, waivesLittle } = ENTRY_POINT_RULES[entryPoint];
+  const isEmergency = way === 'emergency' && !waivesLittle;
+  const forcibleVerdict = isEmergency || (force && !waivesLittle) ? 'report' : 'refuse';
   return {
     references: forcibleVerdict,
     certificates: forcibleVerdict,
+    lookupLoss: isEmergency || force ? 'report' : 'refuse',
     schemas: isEmergency ? 'report' : 'refuse',
     ...except,
   };

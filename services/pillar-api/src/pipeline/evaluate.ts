@@ -11,7 +11,7 @@ import {
   type PillarRecordChange,
 } from '../estate/pipeline-types.ts';
 import type { ChangeCheckDeps, CheckSubject } from './checks/check.ts';
-import { canForceBreakingChange, toForceDenial } from './checks/permissions.ts';
+import { canForceBreakingChange, FORCIBLE_CHECKS, toForceDenial } from './checks/permissions.ts';
 import { assertChecksPassed, runChangeChecks } from './checks/run.ts';
 import type { MinionComparisonDeps } from './compare.ts';
 import { compareForCaller, getTeamViewer } from './compare-for-caller.ts';
@@ -125,11 +125,14 @@ export async function checkEffectsOnMinions(
   const { hasNoCaller, claimsAll, pinsMembers } = getEntryPointRules(change);
   const fullWrite = withRuleMemberships(outcome);
   const waivedVerdicts = getCheckEnforcementLevels(door, actor);
-  const isOverridden = isCheckEnforced(door, 'references') && waivedVerdicts.references !== 'refuse';
-  const principal = isOverridden && !hasNoCaller ? actor.request?.principal : undefined;
+  const waivedChecks = FORCIBLE_CHECKS.filter(
+    (check) => isCheckEnforced(door, check) && waivedVerdicts[check] !== 'refuse',
+  );
+  const principal =
+    waivedChecks.length > 0 && !hasNoCaller ? (change.principal ?? actor.request?.principal) : undefined;
   const isDenied = principal !== undefined && !(await canForceBreakingChange(principal, outcome.pillars));
   const verdicts = isDenied
-    ? ({ ...waivedVerdicts, references: 'refuse', certificates: 'refuse' } as const)
+    ? { ...waivedVerdicts, ...Object.fromEntries(waivedChecks.map((check) => [check, 'refuse'] as const)) }
     : waivedVerdicts;
 
   const { effects, getCoverage, warnings, checked, ...comparison } = await compareForCaller(
@@ -153,7 +156,7 @@ export async function checkEffectsOnMinions(
     getCoverage,
     faults: [...outcome.faults, ...(isDenied ? results.faults.map(toForceDenial) : results.faults)],
     warnings: [...outcome.warnings, ...warnings, ...results.warnings],
-    isForced: actor.force && verdicts.references !== 'refuse',
+    isForced: actor.force && !isDenied,
     // Join them only for proposals. Other changes may reuse their records on a retry, where the old basis would fail.
     basis: pinsMembers ? mergeWriteBases(basis, outcome.basis) : (basis ?? outcome.basis),
   };

@@ -2,6 +2,7 @@ import {
   type CallContext,
   ColonnadeError,
   formatQuantity,
+  isLookupSecret,
   parseEnv,
   withNewDeadline,
   type zScopeRestore,
@@ -130,12 +131,14 @@ async function checkParts(
     if (part.next === null || states.length === MAX_CHECKED_PARTS) break;
     if (states.length > 1 && performance.now() > deadlineMs) break;
   }
-  // Check the final state first. The intermediate ones matter only if a reference or a schema depends on the pillars.
+  // Check the final state first. The intermediate ones matter only if a reference, a schema or a lookup depends on the pillars.
   const orderedStates = [...states.slice(-1), ...states.slice(0, -1)];
   for (const [i, mutations] of orderedStates.entries()) {
     const outcome = await estate.preview({ door: 'pillar', actor, mutations });
     assertChecksPassed(outcome);
-    if (i === 0 ? outcome.effects === undefined : performance.now() > deadlineMs) return;
+    const hasDependents =
+      outcome.effects !== undefined || outcome.pillars.some(({ before }) => before && isLookupSecret(before));
+    if (i === 0 ? !hasDependents : performance.now() > deadlineMs) return;
   }
 }
 

@@ -1,6 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
 import {
   ColonnadeError,
+  isLookupSecret,
   minionEnv,
   minionTarget,
   type PillarListRequest,
@@ -10,6 +11,7 @@ import {
 } from '@colonnade/contracts';
 import type { MinionRecord, PillarFilter, PillarSearchFilter } from '@colonnade/estate-store';
 import { createPermissionFilter } from '../auth/rights.ts';
+import { readLookupReach } from '../effects/lookup-audience.ts';
 import { addOwnerToCollectionScope } from '../history/find-scope.ts';
 import { encodeCursor, fillPage, parseFilteredPageOptions } from '../http/pagination.ts';
 import { type DecodedOperationPart, implement, type Route } from '../http/route.ts';
@@ -19,7 +21,7 @@ import type { RouteDeps } from './deps.ts';
 import { createPillarHandlers } from './pillars.ts';
 
 /** Routes that list and search pillars, with secrets masked, and list the minions that a pillar reaches. */
-export function searchRoutes({ estate }: RouteDeps): readonly Route[] {
+export function searchRoutes({ estate, references }: RouteDeps): readonly Route[] {
   const pillars = createPillarHandlers(estate);
   return [
     implement('POST /pillars/list', async (input) => {
@@ -31,21 +33,32 @@ export function searchRoutes({ estate }: RouteDeps): readonly Route[] {
       const filter = { tgtTypes: [tgtType], tgtId, pillarenv: resolvePillarenv(input.query) };
       return pillars.page(input, input.query, (page) => estate.store.listPillars(filter, page));
     }),
-    // This ignores overrides. `GET /explain` shows whether another scope overrides the pillar for a given minion.
+    // Except for a lookup secret, this ignores overrides. `GET /explain` shows them for a given minion.
     implement('GET /pillars/:pid/reach', async (input) => {
+      const { store } = estate;
       const pillar = await pillars.find(input);
       const isVisible = await createPermissionFilter(input.principal, input.permission);
-      const { rows, next } = await fillPage(
-        parseFilteredPageOptions(input.query, input.principal.access),
-        await createPillarRecipientReader(narrowToOwnMinions(estate.store, input.principal.access), pillar),
-        ({ minion }) => isVisible(minionTarget(minion.id, minion.master)),
-        ({ minion }) => formatMinionKey(minion),
-        () => null,
+      const page = parseFilteredPageOptions(input.query, input.principal.access);
+      const read = await createPillarRecipientReader(
+        narrowToOwnMinions(store, input.principal.access),
+        pillar,
       );
-      const items = rows.map(({ minion: { master, id }, collection }) => {
-        return { master, minion_id: id, collection: collection ?? null };
+      const lookupReach = isLookupSecret(pillar)
+        ? await readLookupReach({ store, references, canRead: isVisible }, pillar, read, page)
+        : undefined;
+      const { rows, next } =
+        lookupReach ??
+        (await fillPage(
+          page,
+          read,
+          ({ minion }) => isVisible(minionTarget(minion.id, minion.master)),
+          ({ minion }) => formatMinionKey(minion),
+          () => null,
+        ));
+      const items = rows.map(({ minion: { master, id }, collection, ...use }) => {
+        return { master, minion_id: id, collection: collection ?? null, ...use };
       });
-      return { body: { items, next_cursor: encodeCursor(next) } };
+      return { body: { items, next_cursor: encodeCursor(next), lookup: lookupReach?.summary } };
     }),
     // Each request scans a limited number of rows, so a short or empty page may still have a next page.
     implement('POST /pillars/search', async (input) => {

@@ -1,5 +1,7 @@
 // Describes a write to one pillar: how its value changes, which minions that affects, and what the writer may regret.
 import {
+  getLookupName,
+  isLookupSecret,
   isWholeSecret,
   minionEnv,
   type Rights,
@@ -12,8 +14,12 @@ import { isMapping, type Value } from '@colonnade/value';
 import { isGeneratedValueRotation } from '@colonnade/value/changes';
 import { findDifferences } from '@colonnade/value/diff';
 import { describeFieldPath, isMarker, listMarkers, valueToOutline } from '@colonnade/value/outline';
+import { createPermissionFilter } from '../auth/rights.ts';
+import { streamAffectedMinions } from '../effects/affected-minions.ts';
 import type { CollectionCoverageLookup } from '../effects/coverage.ts';
 import { findEffects } from '../effects/effects.ts';
+import { readRecordDiff } from '../effects/estate-diff.ts';
+import { createLookupAudienceReader } from '../effects/lookup-audience.ts';
 import type { ReferenceCache } from '../effects/reference-cache.ts';
 import type { ChangeEvaluation, ChangeRequest, PillarRecordChange } from '../estate/pipeline-types.ts';
 import { isMinionGeneratedPillar } from '../generated-values/slots.ts';
@@ -31,7 +37,7 @@ const SAMPLE_RESERVE_MS = 500;
 /** Without a count, the warnings come from this many of the pillar's minions. */
 const SAMPLE_SIZE = 50;
 
-/** Returns undefined unless the change is a direct write to exactly one pillar. */
+/** Returns undefined unless the change is a direct write to exactly one pillar, or to the values of one lookup secret. */
 export async function describeWrite(
   deps: Deps,
   change: ChangeRequest,
@@ -39,11 +45,15 @@ export async function describeWrite(
 ): Promise<WriteOutcome | undefined> {
   const { actor, bulk, proposal } = change;
   if (bulk !== undefined || proposal !== undefined || actor.way === 'propose') return undefined;
-  const [pillarChange, otherChange] = pillars.filter(
+  const [pillarChange, ...otherChanges] = pillars.filter(
     ({ before, after }) => ![before, after].some((draft) => draft && isMinionGeneratedPillar(draft)),
   );
   const pillar = pillarChange?.after ?? pillarChange?.before;
-  if (pillarChange === undefined || pillar === undefined || otherChange !== undefined) return undefined;
+  if (pillarChange === undefined || pillar === undefined) return undefined;
+  const lookupName = getLookupName(pillar.name);
+  const isSameSecret = ({ before, after }: PillarRecordChange) =>
+    lookupName !== undefined && getLookupName((after ?? before)?.name ?? '') === lookupName;
+  if (!otherChanges.every(isSameSecret)) return undefined;
   const { before, after } = pillarChange;
   const verb = classifyWrite(pillarChange);
   const changes = listChanges(pillarChange);
@@ -63,6 +73,11 @@ export async function describeWrite(
   const comparison = isSampled
     ? await countMinions(deps, mutations, viewer, deadline, () => sampleMinions(deps.store, after))
     : fullCount;
+  const values = [pillarChange, ...otherChanges].flatMap((value) => value.after ?? value.before ?? []);
+  const lookup =
+    isLookupSecret(pillar) && !actor.omitsAffected
+      ? await countAudience(deps, change, values, after === undefined ? [] : mutations, deadline)
+      : undefined;
   return {
     verb,
     pillar: toPillarSummary(pillar),
@@ -71,6 +86,7 @@ export async function describeWrite(
     changes_more: Math.max(0, changes.length - MAX_LISTED_CHANGES),
     repository: owner === undefined ? undefined : { id: canReadEstate ? owner : undefined },
     ...fullCount,
+    lookup,
     warnings: [...warnings.map(({ detail }) => detail), ...(comparison?.warnings ?? [])],
   };
 }
@@ -142,6 +158,33 @@ async function countMinions(
     const { affected: count, changes, withheld } = effects;
     const commonChange = changes.find((row) => row.count === count);
     return { affected: { count, ...(commonChange && getCoverage?.(commonChange)) }, withheld, warnings };
+  } catch (error) {
+    if (!signal.aborted) logFailure(error);
+    return undefined;
+  }
+}
+
+/** Like `countMinions`, this never stops the write. */
+async function countAudience(
+  { store, references, logFailure }: Deps,
+  { actor }: ChangeRequest,
+  values: readonly PillarDraft[],
+  mutations: ChangeEvaluation['mutations'],
+  signal: AbortSignal,
+): Promise<WriteOutcome['lookup']> {
+  if (actor.request === undefined) return undefined;
+  try {
+    const canRead = await createPermissionFilter(actor.request.principal, 'estate:read');
+    const graph = await references();
+    await using view = await store.openView();
+    const diff = await readRecordDiff(view, mutations);
+    const audience = createLookupAudienceReader({ store, view, diff, graph, canRead }, values);
+    const scopes = values.map(({ pillarenv }) => pillarenv);
+    for await (const page of streamAffectedMinions(view, diff, scopes)) {
+      signal.throwIfAborted();
+      await audience.add(page.map(({ minion }) => minion));
+    }
+    return audience.result();
   } catch (error) {
     if (!signal.aborted) logFailure(error);
     return undefined;

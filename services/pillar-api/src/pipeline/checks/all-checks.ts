@@ -2,6 +2,7 @@ import { protectedCertificateNameCheck } from './certificate-names.ts';
 import type { ChangeCheck } from './check.ts';
 import { referenceCheck, schemaCheck } from './effects.ts';
 import { likelySecretCheck } from './likely-secrets.ts';
+import { lookupLossCheck } from './lookup-loss.ts';
 import { lookupNameCheck } from './lookup-names.ts';
 import { lookupStorageCheck } from './lookup-storage.ts';
 import { lookupCheck } from './lookups.ts';
@@ -31,6 +32,7 @@ export const CHANGE_CHECKS: readonly ChangeCheck[] = [
   lookupNameCheck,
   referenceCheck,
   schemaCheck,
+  lookupLossCheck,
   recipeLimitCheck,
   unsignableCertificateCheck,
   protectedCertificateNameCheck,

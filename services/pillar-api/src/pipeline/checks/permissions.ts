@@ -233,7 +233,7 @@ export async function authorizeProposal(
     (await findTeamReachRefusal(deps.store, author, [...records, ...ruled.records])) ??
     (await findOverlapRefusal(deps.store, author, records));
   if (refusal !== undefined) throw refusal;
-  const forcedProblem = isCheckEnforced(entryPoint, 'references') ? faults.find(isForcible) : undefined;
+  const forcedProblem = faults.find((fault) => isForcible(fault) && isCheckEnforced(entryPoint, fault.check));
   if (forcedProblem !== undefined && !(await canForceBreakingChange(principal, pillars)))
     throw toForceDenial(forcedProblem).error;
 }
@@ -262,6 +262,8 @@ export function toForceDenial(problem: ChangeProblem): ChangeProblem {
   return { ...problem, error };
 }
 
+export const FORCIBLE_CHECKS: readonly string[] = ['references', 'certificates', 'lookupLoss'];
+
 function isForcible({ check }: ChangeProblem): boolean {
-  return check === 'references' || check === 'certificates';
+  return FORCIBLE_CHECKS.includes(check);
 }

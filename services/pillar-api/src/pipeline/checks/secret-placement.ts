@@ -23,7 +23,7 @@ import {
 import type { Principal } from '../../auth/authenticate.ts';
 import { catchForbiddenError, hasPermissionEverywhere, requirePermissionOn } from '../../auth/rights.ts';
 import type { ReferenceCache } from '../../effects/reference-cache.ts';
-import { findReachableNames } from '../../effects/reference-graph.ts';
+import { findReachableNames, toSharedName } from '../../effects/reference-graph.ts';
 import { iterateRows } from '../../estate/estate.ts';
 import type { PillarRecordChange } from '../../estate/pipeline-types.ts';
 import { createComparisonBudget, pairListItems } from './list-items.ts';
@@ -228,7 +228,9 @@ async function authorizeReferenceTargets(
   for (const target of targets) {
     check(target);
     for (const link of unfollowed) {
-      if (link.name !== target.name || !overlaps(link.path, target.keys)) continue;
+      // A lookup follows a reference to its own environment's value.
+      if (toSharedName(link.name) !== toSharedName(target.name) || !overlaps(link.path, target.keys))
+        continue;
       unfollowed.delete(link);
       for (const next of listMarkerReferences(link.marker)) {
         targets.push(next);

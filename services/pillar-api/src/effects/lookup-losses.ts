@@ -1,0 +1,205 @@
+// Finds the lookups that a change would make fail, or fall back to a wider value.
+import { setImmediate } from 'node:timers/promises';
+import {
+  getLookupName,
+  type Lookup,
+  minionTarget,
+  type Place,
+  parseLookupPillarName,
+} from '@colonnade/contracts';
+import type { EstateStore, EstateView, Mutation, PillarRecord } from '@colonnade/estate-store';
+import { BASE_ENV, type LookupResolution, listReferencedNames } from '@colonnade/merge';
+import { formatMinionKey } from '../minions/reach.ts';
+import { createMinionLookupReader, type SecretUseStore } from '../minions/secret-use.ts';
+import { streamAffectedMinions } from './affected-minions.ts';
+import { type BeforeAfter, mapBeforeAfter } from './before-after.ts';
+import { resolveLookupInScopes } from './environment-lookups.ts';
+import { listBranchScopes, listMovedCollections, type RecordDiff, readRecordDiff } from './estate-diff.ts';
+import { batchKeys } from './key-batches.ts';
+import { createLookupScopeReader, type LookupContext } from './lookup-scopes.ts';
+import type { ScopePillars } from './merging.ts';
+import { buildReferenceGraph, findReachableNames, type ReferenceGraph } from './reference-graph.ts';
+
+type LossKind = 'fails' | 'falls_back';
+
+/** Without `env`, the lookup comes from an environment that the master doesn't list, or from a module that names none. */
+export type LookupLoss = Lookup & { kind: LossKind; minion: string; isAssumed: boolean };
+
+type LossOptions = {
+  /** Judges only the minions and the pillars that a caller may read, and assumes that other pillars have every name. */
+  canRead?: ((place: Place) => boolean) | undefined;
+  signal?: AbortSignal | undefined;
+};
+
+/**
+ * Returns one loss for each minion that has any.
+ * @throws ColonnadeError `unavailable`
+ */
+export async function findLookupLosses(
+  store: SecretUseStore & Pick<EstateStore, 'openView'>,
+  graph: ReferenceGraph,
+  mutations: readonly Mutation[],
+  { canRead, signal }: LossOptions = {},
+): Promise<LookupLoss[]> {
+  await using view = await store.openView();
+  const diff = await readRecordDiff(view, mutations);
+  const graphs = [graph, buildReferenceGraph(diff.pillars.added)];
+  const endangered = await readEndangeredNames(view, diff, mutations, graphs);
+  const candidates = [...findReachableNames(graphs, 'referrers', endangered)].filter(getLookupName);
+  if (candidates.length === 0) return [];
+  const readContexts = createLookupScopeReader(
+    view,
+    diff,
+    findReachableNames(graphs, 'targets', candidates),
+    canRead,
+  );
+  const candidateNames = new Set(listLookupNames(candidates));
+  const listCandidates = (scopes: readonly ScopePillars[]) => {
+    const names = scopes.flatMap((scope) => [...scope.keys()]);
+    return new Set(listLookupNames(findReachableNames(graphs, 'referrers', names))).intersection(
+      candidateNames,
+    );
+  };
+  const findLoss = (context: LookupContext, lookups: Iterable<Lookup>) => {
+    for (const lookup of lookups) {
+      const kind = judgeLookup(lookup, context, canRead !== undefined);
+      if (kind !== undefined) return { ...lookup, kind };
+    }
+    return undefined;
+  };
+
+  // Most minions share their context, so only the names that are lost there or in their own scope need a closer look.
+  const lostByContext = new Map<LookupContext, Set<string>>();
+  async function findLostNames(context: LookupContext): Promise<Set<string>> {
+    const lost = new Set<string>();
+    for await (const names of batchKeys(listCandidates(context.scopes.flat())))
+      for (const name of names) if (findLoss(context, listPossibleLookups([name], context))) lost.add(name);
+    return lost;
+  }
+
+  const readLookups = createMinionLookupReader(store);
+  const losses: LookupLoss[] = [];
+  const changedScopes = [...diff.pillars.removed, ...diff.pillars.added].flatMap(({ name, pillarenv }) =>
+    endangered.has(name) ? pillarenv : [],
+  );
+  for await (const page of streamAffectedMinions(view, diff, changedScopes)) {
+    const members = page.filter(
+      ({ minion, stored }) =>
+        stored !== undefined && canRead?.(minionTarget(minion.id, minion.master)) !== false,
+    );
+    const suspects = [];
+    for (const { member, context, shared } of await readContexts(members)) {
+      if (!lostByContext.has(shared)) lostByContext.set(shared, await findLostNames(shared));
+      const ownScopes = context.scopes.flatMap((side, i) => side.slice(shared.scopes[i]?.length));
+      const names = [lostByContext.get(shared) ?? new Set<string>(), listCandidates(ownScopes)];
+      if (names.some(({ size }) => size > 0)) suspects.push({ minion: member.minion, context, names });
+    }
+    const uses = await readLookups(suspects.map(({ minion }) => minion));
+    for (const [i, { minion, context, names }] of suspects.entries()) {
+      const { lookups = [], isAssumed = false } = uses[i] ?? {};
+      const used = lookups
+        .filter(({ name }) => names.some((set) => set.has(name)))
+        .map(({ name, env }) => ({ name, env: listKnownEnvs(context).find((known) => known === env) }));
+      const known = findLoss(context, used);
+      const everything = names.values().flatMap((set) => listPossibleLookups(set, context));
+      const loss = known ?? (isAssumed ? findLoss(context, everything) : undefined);
+      if (loss) losses.push({ ...loss, minion: formatMinionKey(minion), isAssumed: known === undefined });
+    }
+    await setImmediate();
+    signal?.throwIfAborted();
+  }
+  return losses;
+}
+
+/** Returns the pillar names that some minion may lose, and those that may start to depend on the environment. */
+async function readEndangeredNames(
+  view: EstateView,
+  { pillars, fleets, minions }: RecordDiff,
+  mutations: readonly Mutation[],
+  graphs: readonly ReferenceGraph[],
+): Promise<Set<string>> {
+  const written = [...pillars.removed, ...pillars.added].map(({ name }) => name);
+  const names = new Set(written.filter(getLookupName));
+  const namesWithEnvs = graphs.flatMap(({ envValues }) => [...envValues.keys()]);
+  const [before, after] = fleets;
+  if ([...before.envs].some(([id, envs]) => envs.some((env) => !after.envs.get(id)?.includes(env))))
+    for (const name of namesWithEnvs) names.add(name);
+
+  const memberships = new Map<string, BeforeAfter<readonly string[]>>();
+  for (const id of listMovedCollections(mutations, before)) memberships.set(id, [[id], [id]]);
+  for (const [key, minion] of minions[1]) {
+    const ids = [minions[0].get(key)?.collections, minion?.collections] as const;
+    if (ids[0] && ids[1]) memberships.set(ids.join(';'), [ids[0], ids[1]]);
+  }
+  const scopes = new Set<string>();
+  for (const ids of memberships.values()) {
+    const [had, has] = mapBeforeAfter(fleets, (fleet, i) => new Set(listBranchScopes([fleet], ids[i])));
+    // A scope that a minion joins can bring a name's first value for an environment.
+    for (const scope of namesWithEnvs.length > 0 ? had.symmetricDifference(has) : had.difference(has))
+      scopes.add(scope);
+  }
+  for await (const pillarenv of batchKeys(scopes))
+    for (const { name } of await view.pickPillars({ pillarenv })) names.add(name);
+  return names;
+}
+
+function listLookupNames(pillarNames: Iterable<string>): string[] {
+  return [...pillarNames].flatMap((pillarName) => getLookupName(pillarName) ?? []);
+}
+
+function listKnownEnvs({ masterEnvs }: LookupContext): string[] {
+  return [...new Set([BASE_ENV, ...masterEnvs.flat()])];
+}
+
+function* listPossibleLookups(names: Iterable<string>, context: LookupContext): Generator<Lookup> {
+  const envs = [...listKnownEnvs(context), undefined];
+  for (const name of names) for (const env of envs) yield { name, env };
+}
+
+/** @param mayExist whether a name that the scopes lack could be in a scope that was left out */
+function judgeLookup(
+  lookup: Lookup,
+  { scopes, masterEnvs }: LookupContext,
+  mayExist: boolean,
+): LossKind | undefined {
+  const [before, after] = mapBeforeAfter(scopes, (side, i) =>
+    resolveLookupInScopes(lookup, side, masterEnvs[i]),
+  );
+  if (before.kind !== 'found')
+    return mayExist && before.kind === 'unknown_secret' && after.kind === 'unknown_env' ? 'fails' : undefined;
+  if (after.kind !== 'found' || losesReference(before, after)) return 'fails';
+  const fallsBack = [...before.merged].some(([name, { winner }]) => {
+    const next = after.merged.get(name)?.winner;
+    return next !== undefined && getLookupName(name) && isFallback(winner, next, scopes);
+  });
+  return fallsBack ? 'falls_back' : undefined;
+}
+
+type Found = Extract<LookupResolution, { kind: 'found' }>;
+
+function losesReference(before: Found, after: Found): boolean {
+  return [...after.merged.values()]
+    .flatMap(({ winner }) => listReferencedNames(winner))
+    .some((name) => before.merged.has(name) && !after.merged.has(name));
+}
+
+/**
+ * A lookup falls back if it gets a value that had lost to its earlier one. A value that is new to the minion is a
+ * deliberate override, and so is a new order of its collections.
+ */
+function isFallback(
+  previous: PillarRecord,
+  next: PillarRecord,
+  [before, after]: LookupContext['scopes'],
+): boolean {
+  const hasSameAddress = (a: PillarRecord, b: PillarRecord | undefined) =>
+    a.pillarenv === b?.pillarenv && a.name === b.name;
+  const hasAddress = (scopes: readonly ScopePillars[], record: PillarRecord) =>
+    scopes.some((scope) => hasSameAddress(record, scope.get(record.name)));
+  if (next.pid === previous.pid || hasSameAddress(previous, next)) return false;
+  if (hasAddress(before, next)) return !hasAddress(after, previous);
+  // The shared value has moved above an environment's own, or has moved while that was deleted.
+  const [previousEnv, nextEnv] = [previous, next].map(({ name }) => parseLookupPillarName(name)?.env);
+  const hasMoved = before.some((scope) => scope.get(next.name)?.pid === next.pid);
+  return hasMoved && previousEnv !== undefined && nextEnv === undefined;
+}

@@ -1,0 +1,25 @@
+import type { Lookup } from '@colonnade/contracts';
+import { type EstateStore, usesEverything } from '@colonnade/estate-store';
+import { formatMinionKey, type MinionKey } from './reach.ts';
+
+export type SecretUseStore = Pick<EstateStore, 'getSecretUses' | 'listMinionsNewSince'>;
+
+/** `isAssumed` means that the minion may also use any other secret in its scopes. */
+type MinionLookups = { lookups: readonly Lookup[]; isAssumed: boolean };
+
+/** Returns a function that lists the lookups of each minion, in the same order. Use it for one request only. */
+export function createMinionLookupReader(
+  store: SecretUseStore,
+): (minions: readonly MinionKey[]) => Promise<MinionLookups[]> {
+  let newKeys: ReadonlySet<string> | undefined;
+  return async (minions) => {
+    const uses = minions.length === 0 ? [] : await store.getSecretUses(minions);
+    const unreported = uses.find((use) => usesEverything(use) && use.lookups.length === 0);
+    if (unreported !== undefined) newKeys ??= await store.listMinionsNewSince(unreported.voidedTick);
+    return uses.map((use) => {
+      // No report about a minion that was registered since can have been lost, so it has nothing to lose.
+      const isUnused = use.lookups.length === 0 && newKeys?.has(formatMinionKey(use)) === true;
+      return { lookups: use.lookups, isAssumed: usesEverything(use) && !isUnused };
+    });
+  };
+}

@@ -1,0 +1,114 @@
+// Refuses a change that takes a lookup secret from a minion that uses it.
+import {
+  ColonnadeError,
+  createBranchLookup,
+  formatShortList,
+  getLookupName,
+  isLookupSecret,
+  may,
+  type Place,
+  parseLookupPillarName,
+} from '@colonnade/contracts';
+import { BASE_ENV } from '@colonnade/merge';
+import { describeFieldPath } from '@colonnade/value/outline';
+import { findLookupLosses, type LookupLoss } from '../../effects/lookup-losses.ts';
+import { findReferenceTargets } from '../../effects/reference-graph.ts';
+import type { RecordChange } from '../../estate/pipeline-types.ts';
+import { type ChangeCheck, type ChangeCheckDeps, type CheckSubject, getVisiblePillarNames } from './check.ts';
+import { readParentChange } from './tree-change.ts';
+
+const MAX_LISTED_LOOKUPS = 5;
+const MAX_LISTED_MINIONS = 10;
+
+export const lookupLossCheck: ChangeCheck = {
+  name: 'lookupLoss',
+  finds: 'a lost lookup',
+  reads: 'minions',
+  async run(deps, subject) {
+    const description = await findAndDescribeLosses(deps, subject);
+    if (description === undefined) return [];
+    const detail = `this would take a secret from minions that use it: ${description}`;
+    const summary = `${detail}. Nothing was written`;
+    const error = new ColonnadeError('conflict', `${summary}. To write anyway, add --force (?force=true)`, {
+      reason: 'breaks_lookups',
+      details: { summary },
+    });
+    return [{ detail, error }];
+  },
+};
+
+async function findAndDescribeLosses(
+  { store, references }: ChangeCheckDeps,
+  subject: CheckSubject,
+): Promise<string | undefined> {
+  const { records, mutations, signal } = subject;
+  const risks = new Set(records.map(assessRisk));
+  if (!risks.has('always') && !risks.has('with_envs')) return undefined;
+  const graph = await references();
+  const canRead = await readCallerFilter(store, subject);
+  // Whether a caller with limited rights is refused must not depend on the secrets that it can't read.
+  const hasSecrets = graph.lookupValues.size > 0 || canRead !== undefined;
+  if (!hasSecrets || (!risks.has('always') && graph.envValues.size === 0)) return undefined;
+  const visible = await findLookupLosses(store, graph, mutations, { canRead, signal });
+  if (visible.length > 0) return describeLosses(visible);
+  if (canRead === undefined || (await findLookupLosses(store, graph, mutations, { signal })).length === 0)
+    return undefined;
+  return 'you may not see these minions, or this secret';
+}
+
+/** Tells from a record alone whether it can cost a lookup. Some can only where names have values for environments. */
+function assessRisk(record: RecordChange): 'always' | 'with_envs' | undefined {
+  if (record.kind === 'pillar') {
+    const { before, after } = record;
+    const isInPlace = before?.name === after?.name && before?.pillarenv === after?.pillarenv;
+    if (before && isLookupSecret(before) && !(isInPlace && after && isLookupSecret(after))) return 'always';
+    if (after === undefined || getLookupName(after.name) === undefined) return undefined;
+    if (!isInPlace && parseLookupPillarName(after.name)?.env !== undefined) return 'always';
+    return findReferenceTargets(after)?.length ? 'with_envs' : undefined;
+  }
+  if (record.before === undefined) return undefined;
+  switch (record.kind) {
+    case 'minion': {
+      if (record.after === undefined) return undefined;
+      const [had, has] = [new Set(record.before.collections), new Set(record.after.collections)];
+      if (!had.isSubsetOf(has)) return 'always';
+      return has.size > had.size ? 'with_envs' : undefined;
+    }
+    case 'collection':
+      return record.before.parentId === record.after?.parentId ? undefined : 'always';
+    case 'master':
+      return record.before.envs.some((env) => record.after?.envs.includes(env) === false)
+        ? 'with_envs'
+        : undefined;
+    default:
+      return undefined;
+  }
+}
+
+/** Returns undefined for a caller who may read everything. */
+async function readCallerFilter(store: ChangeCheckDeps['store'], subject: CheckSubject) {
+  const { viewer, actor, records } = subject;
+  const rights = viewer ?? (getVisiblePillarNames(subject) && actor.request?.principal.access);
+  if (rights === undefined) return undefined;
+  const { before, after } = await readParentChange(store, records);
+  const getBranch = createBranchLookup(new Map([...after, ...before]));
+  return (place: Place) => may(rights, 'estate:read', place, getBranch);
+}
+
+function describeLosses(losses: readonly LookupLoss[]): string {
+  const sorted = losses.toSorted((a, b) => Number(a.isAssumed) - Number(b.isAssumed));
+  const phrases = [...Map.groupBy(sorted, describeLookup)].map(([lookup, group]) => {
+    const minions = group.map(({ minion, isAssumed }) => (isAssumed ? `${minion} (assumed)` : minion));
+    return `${lookup} on ${formatShortList(minions, MAX_LISTED_MINIONS)}`;
+  });
+  const more = phrases.length > MAX_LISTED_LOOKUPS ? `; and ${phrases.length - MAX_LISTED_LOOKUPS} more` : '';
+  const note = losses.some(({ isAssumed }) => isAssumed)
+    ? '. A minion is assumed to use every secret until it compiles its pillar again, so refresh those first'
+    : '';
+  return phrases.slice(0, MAX_LISTED_LOOKUPS).join('; ') + more + note;
+}
+
+function describeLookup({ name, env, kind }: LookupLoss): string {
+  const place = env === BASE_ENV ? '' : ` in ${env ?? "an environment that the master doesn't list"}`;
+  return `${describeFieldPath([], name)}${place} would ${kind === 'fails' ? 'fail' : 'fall back to a wider value'}`;
+}

@@ -1,0 +1,277 @@
+// The server knows who uses a lookup secret, shows that, and refuses to take the secret from them.
+import assert from 'node:assert/strict';
+import { after, before, test } from 'node:test';
+import { type Lookup, parseLookupPillarName } from '@colonnade/contracts';
+import { type EstateStore, openSqliteStore, voidSecretUses } from '@colonnade/estate-store';
+import {
+  type ApiUser,
+  apply,
+  assertRefused,
+  createToken,
+  IF_ABSENT,
+  IF_MATCH_ANY,
+  type JsonRow,
+  sendAs,
+  sendOk,
+} from '@colonnade/test-support/pillar-api/review-requests';
+import { moveSecrets, startTeamsWorld, type TeamsWorld } from '@colonnade/test-support/pillar-api/teams';
+import { readClock } from '../src/minions/states/record.ts';
+import { inProcess } from './in-process.ts';
+
+const PREFIX = 'colonnade_secret/';
+const OUTCOME = { ...IF_MATCH_ANY, prefer: 'outcome' };
+
+let teams: TeamsWorld;
+let admin: ApiUser;
+let store: EstateStore;
+
+before(async () => {
+  teams = await startTeamsWorld({ start: inProcess });
+  ({ admin } = teams);
+  store = await openSqliteStore({ path: teams.world.storePath });
+  await moveSecrets(teams);
+  for (const id of ['web-1', 'web-2', 'db-1'])
+    await sendOk(admin, `PUT /masters/m1/minions/${id}`, { collections: [id.split('-')[0]] }, IF_ABSENT);
+});
+after(async () => {
+  await store[Symbol.asyncDispose]();
+  await teams[Symbol.asyncDispose]();
+});
+
+/** Records a compile with these lookups, which are written like the names of their values. */
+async function compile(id: string, ...names: string[]): Promise<void> {
+  const minion = { master: 'm1', id };
+  const clock = await readClock(store);
+  const [use] = await store.getSecretUses([minion]);
+  const lookups = names.map((name) => {
+    return { env: 'base', ...(parseLookupPillarName(PREFIX + name) as Lookup), digest: 'x' };
+  });
+  const restart = { epoch: use?.storeEpoch ?? '', lookups: [], is_checked: true };
+  const report = { ...minion, day: '2027-01-08', clock: clock.tick, is_served: true, lookups, restart };
+  await store.recordMinionEvidence({ clock, nowMs: Date.now(), uses: [report] });
+}
+
+const inCollection = (collection_id: string) => ({ tgt_type: 'collection', collection_id });
+const onHost = (minion_id: string) => ({ tgt_type: 'minion', master: 'm1', minion_id });
+const draft = (
+  name: string,
+  place: object = inCollection('m1.secrets'),
+  content: object = { value: 'v' },
+) => {
+  return { ...place, name: PREFIX + name, ...content };
+};
+const create = async (...args: Parameters<typeof draft>) =>
+  String((await sendOk(admin, 'POST /pillars', draft(...args))).pid);
+const change = (request: string, body?: object, user = admin) => sendAs(user, request, body, IF_MATCH_ANY);
+const assertChanged = (request: string, body?: object) => sendOk(admin, request, body, IF_MATCH_ANY);
+
+async function assertCutOff(response: ReturnType<typeof sendAs>, pattern: RegExp): Promise<string> {
+  const problem = await response;
+  assertRefused(problem, 409, pattern);
+  assert.equal(problem.reason, 'breaks_lookups');
+  return String(problem.detail);
+}
+
+async function sendLines(route: string, records: readonly object[]) {
+  const response = await fetch(admin.url + route, {
+    method: 'POST',
+    headers: {
+      authorization: `Bearer ${admin.token}`,
+      'content-type': 'application/x-ndjson',
+      'colonnade-reason': 'Why',
+    },
+    body: records.map((record) => `${JSON.stringify(record)}\n`).join(''),
+  });
+  return { ...((await response.json()) as JsonRow), status: response.status } as JsonRow & { status: number };
+}
+
+test('a move, a rename or a deletion is refused only if it cuts off a user', async () => {
+  const pid = await create('backup');
+  await compile('web-1', 'backup');
+  await compile('db-1', 'backup');
+  const detail = await assertCutOff(
+    change(`POST /pillars/${pid}/move`, inCollection('web')),
+    /backup would fail on m1\/db-1\./u,
+  );
+  assert.doesNotMatch(detail, /web-/u);
+  await assertCutOff(
+    change(`POST /pillars/${pid}/rename`, { name: `${PREFIX}other` }),
+    /m1\/db-1, m1\/web-1\./u,
+  );
+  await assertCutOff(change(`DELETE /pillars/${pid}`), /m1\/db-1, m1\/web-1\./u);
+  await assertChanged(`POST /pillars/${pid}/move`, inCollection('linux'));
+  await assertChanged(`DELETE /pillars/${pid}?force=true`);
+
+  const own = await create('hosts/web-1');
+  await compile('web-1', 'hosts/web-1');
+  await assertChanged(`POST /pillars/${own}/move`, onHost('web-1'));
+  await assertChanged(`DELETE /pillars/${await create('unused')}`);
+});
+
+test("an environment's users keep its value, and reach shows who gets which", async () => {
+  const shared = await create('pay/key');
+  const { pid: stage, outcome } = await sendOk(admin, 'POST /pillars', draft('pay/key;env=stage'), {
+    prefer: 'outcome',
+  });
+  const audience = {
+    envs: ['stage'],
+    other_envs: false,
+    reached: 3,
+    users: 0,
+    assumed_users: 0,
+    minions: [],
+  };
+  assert.deepEqual((outcome as JsonRow).lookup, audience);
+  await create('pay/key', inCollection('db'));
+  await compile('web-1', 'pay/key;env=stage');
+  await compile('db-1', 'pay/key;env=stage');
+
+  const reach = async (pid: unknown, query = '') => {
+    const { items, lookup, next_cursor } = await sendOk(admin, `GET /pillars/${pid}/reach${query}`);
+    return {
+      uses: (items as JsonRow[]).map(({ minion_id, use }) => `${minion_id} ${use}`),
+      lookup,
+      next_cursor,
+    };
+  };
+  const first = await reach(stage, '?limit=1');
+  assert.deepEqual(first.uses, ['web-1 known']);
+  assert.deepEqual(first.lookup, { ...audience, reached: 2, users: 1, minions: ['m1/web-1'] });
+  assert.deepEqual(await reach(stage, `?cursor=${first.next_cursor}`), {
+    uses: ['web-2 none'],
+    lookup: undefined,
+    next_cursor: null,
+  });
+  assert.deepEqual((await reach(shared)).lookup, { ...audience, envs: ['base', 'prod'], reached: 2 });
+  assert.equal((await sendOk(admin, `GET /pillars/${stage}/impact`)).overridden, 1);
+
+  const fallback = /pay\/key in stage would fall back to a wider value on m1\/web-1\./u;
+  await assertCutOff(change(`DELETE /pillars/${stage}`), fallback);
+  await assertCutOff(change(`POST /pillars/${shared}/move`, inCollection('web')), fallback);
+  const withoutStage = { envs: ['prod'], on_unknown_minion: 'register' };
+  await assertCutOff(change('PUT /masters/m1', withoutStage), /in stage would fail on m1\/db-1, m1\/web-1/u);
+  const deleted = await sendOk(admin, `DELETE /pillars/${stage}?force=true`, undefined, OUTCOME);
+  assert.deepEqual((deleted.outcome as JsonRow).lookup, first.lookup);
+});
+
+test("a name's first value for an environment is shown as that, and refused if another environment uses it", async () => {
+  await create('mq/key');
+  const records = [{ kind: 'pillar', ...draft('mq/key;env=stage') }];
+  const { effects } = await sendLines('/import?dry_run=true&effects=true', records);
+  assert.deepEqual(
+    ((effects as JsonRow).changes as JsonRow[]).map(
+      ({ path, secret, count }) => `${path} ${secret} ${count}`,
+    ),
+    [`lookup of ${PREFIX}mq/key;env=stage changed 3`, `lookup of ${PREFIX}mq/key;env=* lost 3`],
+  );
+  await compile('db-1', 'mq/key;env=feature');
+  const unlisted = /mq\/key in an environment that the master doesn't list would fail on m1\/db-1\./u;
+  await assertCutOff(sendAs(admin, 'POST /pillars', draft('mq/key;env=stage')), unlisted);
+  await assertCutOff(sendLines('/import', records), unlisted);
+  await assertCutOff(sendLines('/import?propose=true', records), unlisted);
+  const proposal = await sendLines('/import?propose=true&force=true', records);
+  assert.equal((await apply(admin, proposal.id)).status, 200);
+});
+
+test('a secret is used through the secrets that refer to it, in their environment', async () => {
+  const reference = { outline: { '!secret-ref': `${PREFIX}smtp/password` } };
+  const stage = await create('smtp/password;env=stage');
+  await create('smtp/url;env=stage', undefined, reference);
+  assertRefused(await change(`DELETE /pillars/${stage}`), 409, /would break references/u);
+  await create('smtp/password');
+  await compile('web-1', 'smtp/url;env=stage');
+  assert.deepEqual(((await sendOk(admin, `GET /pillars/${stage}/reach`)).lookup as JsonRow).minions, [
+    'm1/web-1',
+  ]);
+  await assertCutOff(change(`DELETE /pillars/${stage}`), /smtp\/url in stage would fall back/u);
+});
+
+test("a secret's schema covers each environment's value", async () => {
+  const schema = { schema: { type: 'object' } };
+  await sendOk(admin, `PUT /schemas/${encodeURIComponent(`root:${PREFIX}typed`)}`, schema, IF_ABSENT);
+  const list = await sendAs(admin, 'POST /pillars', draft('typed;env=stage', undefined, { value: ['a'] }));
+  assert.equal(list.reason, 'breaks_schema');
+  await create('typed;env=stage', undefined, { value: { user: 'a' } });
+});
+
+test('memberships, rules, moves of collections and files keep their users too', async () => {
+  await create('tls/key', inCollection('linux'));
+  await compile('web-2', 'tls/key', 'db/password');
+  const lost = /tls\/key would fail on m1\/web-2\./u;
+  await assertCutOff(change('PUT /masters/m1/minions/web-2', { collections: [] }), lost);
+  await assertCutOff(change('PATCH /collections/web', { parent_id: null }), lost);
+  await assertCutOff(change('DELETE /collections/m1.secrets/rule'), /db\/password would fail on m1\/web-2/u);
+  await create('tls/key', inCollection('monitoring'));
+  await assertChanged('PUT /masters/m1/minions/web-2', { collections: ['monitoring'] });
+
+  await sendOk(admin, 'POST /repositories', { id: 'main', owns: [{ kind: 'all' }] });
+  const pulled = await fetch(`${admin.url}/estate-files?repository=main`, {
+    headers: { authorization: `Bearer ${admin.token}` },
+  });
+  const [{ seen }, ...stored] = (await pulled.text())
+    .trim()
+    .split('\n')
+    .map((line) => JSON.parse(line));
+  const files = stored.map((record) =>
+    record.id === 'web-2' ? { ...record, collections: ['web'] } : record,
+  );
+  const head = { kind: 'head', records: files.length, seen, repository: 'main', commit: '1'.repeat(40) };
+  await create('metrics', inCollection('monitoring'));
+  await compile('web-2', 'metrics');
+  assertRefused(
+    await sendLines('/estate-files/apply', [head, ...files]),
+    422,
+    /metrics would fail on m1\/web-2.*--force/u,
+  );
+  const applied = await sendLines('/estate-files/apply?force=true', [head, ...files]);
+  assert.equal(applied.status, 200, JSON.stringify(applied));
+});
+
+test('a proposal is refused once its secret has gained a user', async () => {
+  const proposal = await change(`DELETE /pillars/${await create('late')}?propose=true`);
+  await compile('db-1', 'late');
+  assertRefused(await apply(admin, proposal.id), 409, /late would fail on m1\/db-1/u);
+});
+
+test('a minion with an incomplete record uses everything, unless it is new', async () => {
+  const pid = await create('old');
+  await voidSecretUses(store);
+  await sendOk(admin, 'PUT /masters/m1/minions/web-new', { collections: ['web'] }, IF_ABSENT);
+  await compile('web-1');
+  await compile('web-2');
+  await assertCutOff(change(`DELETE /pillars/${pid}`), /old would fail on m1\/db-1 \(assumed\)\./u);
+  assert.equal(((await sendOk(admin, `GET /pillars/${pid}/reach`)).lookup as JsonRow).assumed_users, 1);
+  await create('old', onHost('db-1'));
+  await assertChanged('PUT /masters/m1/minions/web-new', { collections: [] });
+  await assertChanged(`DELETE /pillars/${pid}`);
+});
+
+test('a team and a scoped role learn only about the minions and secrets that they may see', async () => {
+  const web = await teams.createMember('web');
+  const pid = await create('shop', inCollection('web'));
+  await assertChanged('PUT /masters/m1/minions/db-1', { collections: ['db', 'web'] });
+  await compile('db-1', 'shop');
+  assert.doesNotMatch(
+    await assertCutOff(change(`DELETE /pillars/${pid}`, undefined, web), /may not see/u),
+    /db-1/u,
+  );
+  await compile('web-1', 'shop');
+  await assertCutOff(change(`DELETE /pillars/${pid}`, undefined, web), /shop would fail on m1\/web-1\./u);
+  assert.deepEqual(((await sendOk(web, `GET /pillars/${pid}/reach`)).lookup as JsonRow).minions, [
+    'm1/web-1',
+  ]);
+
+  const narrow = await createToken(admin, 'narrow', {
+    role: 'editor',
+    collections: ['web'],
+    name_prefixes: [PREFIX],
+  });
+  assertRefused(await change(`DELETE /pillars/${pid}?force=true`, undefined, narrow), 403, /all names/u);
+
+  await voidSecretUses(store);
+  const probe = async (name: string) =>
+    String(
+      (await sendAs(web, 'POST /pillars', draft(`${name};env=prod`, inCollection('web')))).detail,
+    ).replace(name, '');
+  assert.equal(await probe('web/api_key'), await probe('web/no_such_key'));
+});
