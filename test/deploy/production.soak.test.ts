@@ -80,6 +80,8 @@ describe('the path from a Salt master to production', { skip, timeout: 2_400_000
 
   async function runBlock(block: string, runInSession: CommandRunner): Promise<CommandOutput> {
     const result = await (block.includes(ON_MASTER) ? runOnMaster : runInSession)(fillIn(block));
+    if (block.trimEnd().endsWith('secrets.review'))
+      await master.sh("sed -i 's/^?/move/' /var/cache/salt/master/secrets.review");
     if (block.includes('age-keygen')) {
       placeholders['age1…'] = String(/age1\w+/u.exec(result.output));
       for (const { name, text } of pageFiles) {
@@ -165,8 +167,8 @@ describe('the path from a Salt master to production', { skip, timeout: 2_400_000
 
   test('the page has as many commands and files as it says', () => {
     const blocks = [...page.matchAll(/^```sh\n(.*?)^```$/gmsu)].map(([, block]) => block).join('');
-    assert.match(page, /thirteen commands, three new files/u);
-    assert.equal(blocks.match(/^[^#\n]/gmu)?.length, 13);
+    assert.match(page, /fourteen commands, three new files/u);
+    assert.equal(blocks.match(/^[^#\n]/gmu)?.length, 14);
     assert.doesNotMatch(blocks, /[;|&]/u, 'each line is one command');
     assert.equal(pageFiles.length, 3);
   });

@@ -15,7 +15,10 @@ import { GENEROUS_BUDGET } from './estate.ts';
 import { createMasterRoot, type MasterRoot } from './master-root.ts';
 
 type Report = { summary: string } & Partial<
-  Record<'secrets' | 'not_moved' | 'unsafe_to_rotate' | 'patch' | 'problems', string[]>
+  Record<
+    'secrets' | 'not_moved' | 'unsafe_to_rotate' | 'to_review' | 'edited' | 'patch' | 'problems',
+    string[]
+  >
 >;
 
 const GUIDE = path.join(import.meta.dirname, '../../../docs/salt/migrate.md');
@@ -72,12 +75,20 @@ export async function describeMovingSecrets(
     }
 
     async function moveSecrets(args: string[], expectedCode = 0): Promise<Report> {
-      const files = [master.resolvePath('var/api-token'), `patch=${master.resolvePath('var/patch')}`];
+      const files = [master.resolvePath('var/api-token'), `review=${master.resolvePath('var/review')}`];
+      if (source === 'git_pillar') files.push(`patch=${master.resolvePath('var/patch')}`);
       const command = ['colonnade.move_secrets', ...files, ...args, '--out=json'];
       const { code, value, text } = await master.run('salt-run', ...command);
       assert.equal(code, expectedCode, text);
       assert.doesNotMatch(text, /old-[A-Z]|second line/u);
       return value as Report;
+    }
+
+    /** Saves the review as an editor on Windows would. */
+    async function answerReview(edit: (text: string) => string = (text) => text): Promise<void> {
+      const text = edit(await master.read('var/review')).replaceAll(/^\?/gmu, 'move');
+      assert.doesNotMatch(text, /old-[A-Z]/u);
+      await master.write('var/review', `\ufeff${text.replaceAll('\n', '\r\n')}`);
     }
 
     async function publishTree(): Promise<void> {
@@ -126,24 +137,40 @@ git -c user.name=Ann -c user.email=ann@example.com commit -qm Change; chown -R n
         assert.doesNotMatch(await colonnade.shell('colonnade export --secrets omit'), /\.secrets/u);
       });
 
-    test('the runner imports the secrets, and names the line that a rotation could break', async () => {
+    test('nothing is imported while a guess has no answer', async () => {
+      const report = await moveSecrets(['apply=True'], 1);
+      assert.deepEqual(report.to_review, ['api_token: accounts.yaml:1']);
+      assert.match(String(report.problems), /replace each \? in \S+var\/review with move or keep/u);
+      await answerReview((text) => text.replace(/^\? +api_token/mu, '? site/token'));
+    });
+
+    if (isSoakTest && source === 'pillar_roots')
+      test("nothing is imported if Salt's user can't replace the files", async () => {
+        assert.match(String((await moveSecrets(['apply=True'], 1)).problems), /add patch=FILE/u);
+        assert.doesNotMatch(await colonnade.shell('colonnade export --secrets omit'), /\.secrets/u);
+      });
+
+    test('the runner imports the secrets under the reviewed names', async () => {
+      await master.shell(`chown -R nobody ${tree}; chgrp -R nogroup ${tree}; chmod 600 ${tree}/db.sls`);
       const report = await moveSecrets(['apply=True']);
       assert.deepEqual(report.secrets, [
-        'api_token: accounts.yaml:1',
         'db/password: db.sls:3',
         'dkim: mail.sls:2',
+        'site/token: accounts.yaml:1',
       ]);
       assert.equal(report.not_moved, undefined);
-      assert.deepEqual(listLocations(report.unsafe_to_rotate), ['site.sls:4']);
-      assert.match(String(report.patch), source === 'git_pillar' ? /your clone/u : /srv\/pillar, run/u);
+      assert.equal(report.unsafe_to_rotate, undefined);
+      assert.equal((await master.shell(`stat -c '%U %a' ${tree}/db.sls`)).stdout, 'nobody 600\n');
+      if (source === 'pillar_roots') return assert.equal(report.edited?.length, 4);
+      assert.match(String(report.patch), /your clone/u);
       assert.equal(statSync(master.resolvePath('var/patch')).mode & 0o777, 0o600);
     });
 
-    if (isSoakTest)
+    if (isSoakTest && source === 'git_pillar')
       test('a second run writes the same patch, and leaves a moved secret in its collection', async () => {
         const patch = await master.read('var/patch');
-        await colonnade.shell(`colonnade collection create web; colonnade minion add salt-north web-1 --collection web --yes
-colonnade pillar move colonnade_secret/api_token --collection salt-north.secrets --to-collection web --yes`);
+        await colonnade.shell(`colonnade collection create site; colonnade minion add salt-north web-1 --collection site --yes
+colonnade pillar move colonnade_secret/site/token --collection salt-north.secrets --to-collection site --yes --force`);
         assert.match((await moveSecrets(['apply=True', 'cached=True'])).summary, /^Imported 0 new/u);
         assert.equal(await master.read('var/patch'), patch);
       });
@@ -151,12 +178,6 @@ colonnade pillar move colonnade_secret/api_token --collection salt-north.secrets
     test('without the gpg key, the patched tree serves the minion and a new kind of host', async () => {
       if (source === 'git_pillar')
         await master.shell(`cd ${tree}; chown -R root .; git apply ../../var/patch`);
-      else {
-        await master.shell(`chown nobody ${tree}/db.sls; chmod 600 ${tree}/db.sls`);
-        const command = await readGuideCommand('patch -d');
-        await master.shell(command.replace('/srv/pillar', tree).replace(/<.*/u, '<var/patch'));
-        assert.equal((await master.shell(`stat -c '%U %a' ${tree}/db.sls`)).stdout, 'nobody 600\n');
-      }
       await publishTree();
       await master.shell(REMOVE_GPG_KEY);
       await waitForPillar('pillar.items', WEB_PILLAR);
@@ -166,7 +187,7 @@ colonnade pillar move colonnade_secret/api_token --collection salt-north.secrets
 
     test('a rotated value with quotes and newlines arrives by itself', async () => {
       await writeFile(path.join(adminDir, 'new'), ROTATED);
-      await colonnade.shell(`${await readGuideCommand('colonnade pillar replace')} <new`);
+      await colonnade.shell(`${await readGuideCommand('colonnade secret replace db/')} <new`);
       await waitForPillar('pillar.raw', { ...WEB_PILLAR, db: { ...WEB_PILLAR.db, password: ROTATED } });
     });
 
@@ -192,11 +213,14 @@ colonnade pillar move colonnade_secret/api_token --collection salt-north.secrets
         };
         for (const [name, text] of Object.entries(files)) await master.write(`${tree}/${name}`, text);
         await publishTree();
-        await colonnade.shell(`echo other | colonnade pillar create colonnade_secret/psk --collection web --secret --hidden
+        await colonnade.shell(`colonnade collection create web; colonnade minion add salt-north web-1 --collection web --yes
+echo other | colonnade pillar create colonnade_secret/psk --collection web --secret --hidden
 colonnade token create lead --role viewer --save lead; colonnade review enable
 colonnade protection set prod --base --approver lead`);
-        const args = ['apply=True', 'cached=True', 'skip=mail-1'];
+        await master.shell(`chown -R nobody:nogroup ${tree}`);
+        const args = ['apply=True', 'cached=True', 'skip=mail-1', 'secrets=db:password,psk,password'];
         const held = await moveSecrets(args, 1);
+        assert.equal(await master.read(`${tree}/legacy.sls`), files['legacy.sls']);
         assert.deepEqual(held.secrets, ['legacy/db/password: legacy.sls:1']);
         assert.deepEqual(listLocations(held.not_moved), ['legacy.sls:2', 'verbatim.sls:2']);
         const approve = /colonnade proposal approve .*/u.exec(String(held.problems));

@@ -1,0 +1,138 @@
+// A running master serves the branches `master` and `stage` through git_pillar's `__env__`. Its minion is in `stage`.
+import assert from 'node:assert/strict';
+import path from 'node:path';
+import { after, before, describe, test } from 'node:test';
+import { getCliPath } from '@colonnade/test-support/bundles';
+import { tempDir } from '@colonnade/test-support/temp';
+import { waitFor } from '@colonnade/test-support/wait-for';
+import { startAsUser } from '../../newcomer/start-as-user.ts';
+import { findSaltSkipReason } from '../full-stack.ts';
+import { startDaemons } from './daemons.ts';
+import { GENEROUS_BUDGET } from './estate.ts';
+import { createMasterRoot, type MasterRoot } from './master-root.ts';
+
+const CONFIG = `gpg_keydir: ROOT/var/gpg
+ext_pillar:
+  - git:
+    - __env__ file://ROOT/var/repo
+`;
+const CREATE_BRANCHES = `export GNUPGHOME=$PWD/../gpg; mkdir -m 700 $GNUPGHOME
+gpg --batch --passphrase '' --quick-generate-key master future-default
+write() {
+  printf '#!yaml|gpg\\n%s:\\n  key: |\\n' $1 >$1.sls
+  printf $2 | gpg --armor --encrypt -r master | sed 's/^./    &/' >>$1.sls
+  echo '  port: 443' >>$1.sls
+}
+git init -q -b master
+echo "{{ saltenv }}: {'*': [pay, mail]}" >top.sls
+write pay old-Production; write mail old-Shared; git add .; git commit -qm Start
+git checkout -qb stage; write pay old-Staging; git commit -qam 'Use the sandbox'
+gpgconf --kill gpg-agent; chown -R nobody $GNUPGHOME`;
+const REMOVE_GPG_KEY = 'GNUPGHOME=$PWD/var/gpg gpgconf --kill gpg-agent || true; rm -rf var/gpg';
+
+const skip = await findSaltSkipReason();
+
+describe('moving the secrets of two branches', { skip, timeout: 1_500_000 }, () => {
+  const resources = new AsyncDisposableStack();
+  let colonnade: Awaited<ReturnType<typeof startAsUser>>;
+  let master: MasterRoot;
+
+  async function changeRepository(script: string): Promise<void> {
+    await master.shell(`mkdir -p var/repo; cd var/repo; chown -R root .
+git() { command git -c user.name=Ann -c user.email=ann@example.com "$@"; }
+${script}
+git checkout -q master; chown -R nobody .`);
+    const { code, text } = await master.run('salt-run', 'git_pillar.update');
+    assert.equal(code, 0, text);
+  }
+
+  async function moveSecrets(expectedCode: number, ...args: string[]): Promise<Record<string, string[]>> {
+    const command = ['colonnade.move_secrets', master.resolvePath('var/api-token'), ...args, '--out=json'];
+    const { code, value, text } = await master.run('salt-run', ...command);
+    assert.equal(code, expectedCode, text);
+    assert.doesNotMatch(text, /old-[A-Z]/u);
+    return Object(value);
+  }
+
+  async function askMinion(...args: string[]) {
+    const { value } = await master.run('salt', '--static', '--out=json', 'web-1', ...args, 'unmask=True');
+    const { pay, mail, _errors: errors } = Object(Object(value)['web-1']);
+    return { pay: pay?.key, mail: mail?.key, hasFailed: errors !== undefined };
+  }
+
+  /** `pillar.items` compiles a new pillar, whereas `pillar.raw` shows the one that the minion holds. */
+  async function waitForKey(pay: string, ...args: string[]): Promise<void> {
+    const hasKey = async () => {
+      const expected = { pay, mail: 'old-Shared', hasFailed: false };
+      assert.deepEqual(await askMinion(...args), expected, await master.read('salt-master.out'));
+      return true;
+    };
+    await waitFor(`the key ${pay}`, hasKey, { limitMs: 240_000, everyMs: 3000 });
+  }
+
+  before(async () => {
+    const adminDir = resources.use(await tempDir('admin')).path;
+    colonnade = resources.use(await startAsUser(getCliPath(), adminDir, ['--empty']));
+    await colonnade.shell(`colonnade master create north --installer join-north
+colonnade token create migration --role admin --save migration`);
+    master = resources.use(await createMasterRoot());
+    await master.shell('install -m 600 -o nobody "$1/migration/token" var/api-token', adminDir);
+    await master.write('etc/salt/master', master.baseConfig + CONFIG);
+    await master.write('etc/salt/master.d/budget.conf', GENEROUS_BUDGET);
+    await master.write('minion/minion.d/env.conf', 'pillarenv: stage\n');
+    resources.defer(async () => void (await master.shell(REMOVE_GPG_KEY)));
+    await changeRepository(CREATE_BRANCHES);
+    await master.install(path.join(adminDir, 'join-north'), '--no-restart');
+    resources.use(await startDaemons(master));
+    await waitForKey('old-Staging', 'pillar.items');
+  });
+  after(() => resources.disposeAsync());
+
+  test('gpg blocks move without a review, unless listing an environment would deliver a pillar', async () => {
+    const args = [`patch=${master.resolvePath('var/patch')}`, 'apply=True'];
+    await colonnade.shell(
+      'colonnade master create south --env stage; colonnade pillar create motd --env stage --value Hello',
+    );
+    assert.match(String((await moveSecrets(1, ...args)).problems), /environment stage.* would gain motd/u);
+    await colonnade.shell('colonnade pillar delete motd --env stage --yes');
+
+    const report = await moveSecrets(0, ...args);
+    assert.deepEqual(report.secrets, [
+      'mail/key: mail.sls:3, stage/mail.sls:3',
+      'pay/key: pay.sls:3, stage/pay.sls:3',
+    ]);
+    assert.deepEqual(report.environments, [
+      'pay/key: stage has its own value',
+      'the master north gains these environments: stage',
+    ]);
+  });
+
+  test('the patched branches are identical, and a merge leaves each environment its value', async () => {
+    await changeRepository(`git apply ../patch; git commit -qam 'Look secrets up'
+git checkout -q stage; git apply ../patch.2; git commit -qam 'Look secrets up'; git diff --exit-code master stage
+echo '  retries: 3' >>pay.sls; git commit -qam Retry
+git checkout -q master; git merge --no-edit stage; git branch feature stage`);
+    await master.shell(REMOVE_GPG_KEY);
+    await waitForKey('old-Staging', 'pillar.items');
+    await waitForKey('old-Production', 'pillar.items', 'pillarenv=base');
+  });
+
+  test('a rotation in one environment leaves the other alone', async () => {
+    await master.run('salt', 'web-1', 'saltutil.refresh_pillar', 'wait=True');
+    await colonnade.shell('printf new-Staging | colonnade secret replace pay/key --env stage');
+    await waitForKey('new-Staging', 'pillar.raw');
+    await waitForKey('old-Production', 'pillar.items', 'pillarenv=base');
+    await colonnade.shell('printf new-Production | colonnade secret replace pay/key');
+    await waitForKey('new-Production', 'pillar.items', 'pillarenv=base');
+    await waitForKey('new-Staging', 'pillar.items');
+  });
+
+  test("a new branch gets no environment's value, but does get a name that has only one", async () => {
+    const withPay = await askMinion('pillar.items', 'pillarenv=feature');
+    assert.deepEqual([withPay.pay, withPay.hasFailed], [undefined, true]);
+    await changeRepository(
+      `git checkout -q feature; echo 'pay: {key: none}' >pay.sls; git commit -qam 'Pay nobody'`,
+    );
+    await waitForKey('none', 'pillar.items', 'pillarenv=feature');
+  });
+});
