@@ -64,6 +64,20 @@ test('every kind of upgrade stops for an override that loses, but a restore does
     await using site = await startSite('release', options);
     deployment = await openAsDeployment(site);
     await site.send('POST /masters', { id: 'm1' });
+    const odd = {
+      tgt_type: 'root',
+      name: `${LOOKUP};env=stage`,
+      outline: { '!secret': 'odd' },
+      hidden: true,
+    };
+    await site.send('POST /pillars', odd);
+    const message = /colonnade_secret\/pw;env=stage in base would become the value of pw for /u;
+    await assert.rejects(checkUpgrade(deployment, UPGRADE), { message });
+    assert.deepEqual(await checkUpgrade(deployment, { ...UPGRADE, from: UPGRADE.to }), []);
+    await using copy = await tempDir('odd-name');
+    await snapshotStore(store, path.join(copy.path, ESTATE_FILE));
+    assert.match(String(await listBackupRankChanges(copy.path)), message);
+    await site.shell(`colonnade pillar delete '${odd.name}' --base --yes`);
     const rule = { field: 'master', op: 'eq', value: 'm1' };
     const records = [
       ...['db', 'm1.secrets'].map((id) => ({ kind: 'collection', id, name: id, rule })),

@@ -24,6 +24,7 @@ import { issuersCheck } from './checks/issuers.ts';
 import { keptAuditRecordsCheck } from './checks/kept-audit-records.ts';
 import { limitUsageCheck } from './checks/limits.ts';
 import { lockedOutMastersCheck } from './checks/locked-out-masters.ts';
+import { lookupSecretsCheck } from './checks/lookup-secrets.ts';
 import { lostFilesCheck } from './checks/lost-files.ts';
 import { masterFaultsCheck } from './checks/master-faults.ts';
 import { masterReportsCheck } from './checks/master-reports.ts';
@@ -142,6 +143,7 @@ export const ALL_CHECKS: readonly HealthCheck[] = [
   keptAuditRecordsCheck,
   generatedValuesCheck,
   incompletelyExportedMinionsCheck,
+  lookupSecretsCheck,
 ];
 
 /** The checks that `status` runs on its own when pillar-api gives no report. */

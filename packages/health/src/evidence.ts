@@ -74,6 +74,7 @@ export type HealthQueries = {
   }): Promise<{ rows: readonly MinionStateRow[] }>;
   findUnplacedMinions(): Promise<{ warnings?: string[] }>;
   findStoppedMinions(): Promise<ExportStoppedMinion[]>;
+  findFaultyLookupSecrets(): Promise<FaultyLookupSecret[]>;
   findUnreadableSecrets(): Promise<PillarRecord[]>;
   /** Returns the names of their services. */
   findReplacedInboxes(inboxes: readonly InboxIdentity[]): Promise<string[]>;
@@ -112,6 +113,11 @@ export type MinionSample = { count: number; rows: readonly MinionStateRow[] };
  */
 export type UnknownStatesReason =
   { kind: 'absent' | 'failed' } | { kind: 'overdue' | 'unreported'; forMs: number };
+
+export type FaultyLookupSecret = {
+  pillar: Pick<PillarRecord, 'pid' | 'name' | 'pillarenv'>;
+  fault: 'visible' | 'unencrypted' | 'root_env';
+};
 
 export type ExportStoppedMinion = {
   minion: string;

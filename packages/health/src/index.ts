@@ -23,6 +23,7 @@ export { condenseFindings } from './condense.ts';
 export type {
   EmergencyChange,
   ExportStoppedMinion,
+  FaultyLookupSecret,
   FleetEvidence,
   HealthEvidence,
   HealthQueries,

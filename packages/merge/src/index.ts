@@ -14,6 +14,11 @@ export { type LayeredPillarKey, resolveMergeStrategy, toLayeredPillarKeys } from
 export { type LookupResolution, resolveLookup } from './lookups.ts';
 export { type MergedKey, type MergedRecords, mergeScopes } from './merge-scopes.ts';
 export {
+  assertMigrationKeepsValues,
+  describeAmbiguousLookupNames,
+  describeMigrationChanges,
+} from './migration-changes.ts';
+export {
   assertOutlineAllowed,
   assertValidOutline,
   createMarkerError,
@@ -34,7 +39,7 @@ export { describeStop, isStopActive, listStopReferences } from './outlines/stops
 export { isCycleOrOverLimit, type MarkerProblem, toResolveError } from './outlines/unresolvable.ts';
 export { type EstateLookup, type MergePlan, planMerge, requireAuthorizedMaster } from './plan.ts';
 export { hasPolicyDefinitions, withPolicies } from './policies.ts';
-export { assertRankKeepsValues, describeRankChanges } from './rank-changes.ts';
+export { describeRankChanges } from './rank-changes.ts';
 export {
   type CandidateMinion,
   getInventoryFact,

@@ -23,7 +23,7 @@ import { AUTO_ENV, resolveScopes } from './scopes.ts';
 import { createCollectionTree } from './tree.ts';
 
 type Minion = Pick<MinionRecord, 'master' | 'id' | 'collections'>;
-type RankedEstate = {
+export type RankedEstate = {
   collections: readonly CollectionRecord[];
   masters: readonly Pick<MasterRecord, 'id' | 'envs'>[];
   minions: readonly Minion[];
@@ -144,21 +144,11 @@ function createDeliveryResolver({ master, id }: Minion, scopes: readonly ScopeIn
 }
 
 /** Invalid data fails the requests that use it in either order, and must not keep a store from opening. */
-function unlessInvalid<T>(compute: () => T): T | undefined {
+export function unlessInvalid<T>(compute: () => T): T | undefined {
   try {
     return compute();
   } catch (error) {
     if (error instanceof ColonnadeError) return undefined;
     throw error;
   }
-}
-
-/** @throws ColonnadeError `misconfigured` if the migration would change a value */
-export function assertRankKeepsValues(estate: RankedEstate, wayForward: string): void {
-  const changes = describeRankChanges(estate);
-  if (changes.length === 0) return;
-  throw new ColonnadeError(
-    'misconfigured',
-    `the store was not migrated, because MASTER.secrets now ranks below other collections, which would change some minions' values. ${wayForward} (docs/operate/upgrade.md#if-a-value-would-change):${changes.map((change) => `\n- ${change}`).join('')}`,
-  );
 }

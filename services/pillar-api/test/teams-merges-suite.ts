@@ -94,7 +94,7 @@ export function defineTeamMergeTests(prepareEnv?: () => Promise<Record<string, s
 
   test("explain shows an own minion as an admin sees it, without the tree's secrets", async () => {
     const own = await explain('web-1', '&layers=show');
-    const full = await explain('web-1', '&layers=show', admin);
+    const { lookups: _, ...full } = await explain('web-1', '&layers=show', admin);
     const keys = (full.keys as JsonRow[]).filter(({ name }) => !String(name).startsWith('colonnade_secret/'));
     assert.ok(LOOKUP in getValues(full));
     assert.deepEqual(own, { ...full, keys, withheld: { scopes: [getSecretsScope(full)], names: [] } });

@@ -84,10 +84,10 @@ async function checkRank(file: string, env: NodeJS.ProcessEnv): Promise<void> {
   const { needsMigration, readRankInputs } = await import('@colonnade/estate-store');
   const location = { kind: 'sqlite', path: file } as const;
   if (env.STORE_RESTORED === 'true' || !(await needsMigration(location))) return;
-  const { assertRankKeepsValues } = await import('@colonnade/merge');
+  const { assertMigrationKeepsValues } = await import('@colonnade/merge');
   const wayForward =
     'Start the release that you used before, fix these records, and then start this one again';
-  assertRankKeepsValues(await readRankInputs(location), wayForward);
+  assertMigrationKeepsValues(await readRankInputs(location), wayForward);
 }
 
 /** Returns what the user should type to run the CLI from this folder. */

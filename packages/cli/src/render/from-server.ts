@@ -77,6 +77,7 @@ export async function renderFromServer(session: Session, options: Options): Prom
         // The minions that --minion leaves out would pass for new ones, and miss their overrides.
         servesNewMinions: options.minion.length === 0 && master.on_unknown_minion === 'register',
         envs: options.env,
+        masterEnvs: master.envs,
         tree: estate.tree,
         rules: estate.rules,
         getScopePillars,

@@ -5,7 +5,7 @@ const MAX_NAME_LENGTH = 100;
 
 /** Yields the files of a folder for Salt's `module_dirs`, in which `colonnade.secret` works without a server. */
 export async function* formatLookupFiles(
-  { scopes, minions, newMinions }: RenderedLookups,
+  { envs, scopes, minions, newMinions }: RenderedLookups,
   encrypt?: (text: string) => Promise<string>,
 ): AsyncGenerator<{ file: string; text: string }> {
   const filesBySecret = new Map<string, string>();
@@ -31,6 +31,7 @@ export async function* formatLookupFiles(
     filesByScope.set(scope, Object.fromEntries(files));
   }
   const index = {
+    envs,
     scopes: Object.fromEntries(filesByScope),
     minions: Object.fromEntries(minions),
     new_minions: newMinions,

@@ -4,16 +4,16 @@ import {
   ColonnadeError,
   collectionEnv,
   getLookupName,
+  LOOKUP_PILLAR_PREFIX,
   listRuleConditions,
   minionEnv,
-  readOutline,
 } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
 import {
+  BASE_ENV,
   buildMinionNameFacts,
   type CollectionTree,
   createOutlineResolver,
-  isHiddenKey,
   type LayeredPillarKey,
   matchesRule,
   needsDecryption,
@@ -21,7 +21,8 @@ import {
   withAncestors,
 } from '@colonnade/merge';
 import { outlineToYaml, toOrderedObject, type Value, type ValueObject } from '@colonnade/value';
-import { getRecipe, listMarkers, valueToOutline } from '@colonnade/value/outline';
+import { valueToOutline } from '@colonnade/value/outline';
+import { hasPerMinionRecipe, listLookupEntries } from './lookup-entries.ts';
 import { describeMergeFailures, type MergeFailure } from './merge-failures.ts';
 import { prepareMinionMerge } from './merge-minion.ts';
 
@@ -37,7 +38,10 @@ export type LookupSource = {
   minions: readonly Minion[];
   /** Whether a minion that isn't listed gets the secrets that every new minion would. */
   servesNewMinions: boolean;
+  /** The root environments to merge. */
   envs: readonly string[];
+  /** The environments besides `base` whose files get a secret that has values for environments. */
+  masterEnvs: readonly string[];
   tree: CollectionTree;
   rules: readonly { id: string; rule: CollectionRule }[];
   getScopePillars(scope: string, minionId: string): readonly PillarRecord[];
@@ -53,6 +57,7 @@ type SecretText = string | null;
 
 /** The standalone module reads this index. A minion's scopes start with the most specific one. */
 export type RenderedLookups = {
+  envs: readonly string[];
   scopes: Map<string, Map<string, SecretText>>;
   minions: Map<string, string[]>;
   newMinions: string[];
@@ -69,8 +74,13 @@ export async function renderLookups(
   source: LookupSource,
   note: (text: string) => void,
 ): Promise<RenderedLookups> {
-  const { master, envs, tree } = source;
-  const lookups: RenderedLookups = { scopes: new Map(), minions: new Map(), newMinions: [] };
+  const { master, envs, masterEnvs, tree } = source;
+  const lookups: RenderedLookups = {
+    envs: [...new Set([BASE_ENV, ...masterEnvs])],
+    scopes: new Map(),
+    minions: new Map(),
+    newMinions: [],
+  };
   const failures: MergeFailure[] = [];
   const getScope = (scope: string) => {
     const secrets = lookups.scopes.get(scope) ?? new Map<string, SecretText>();
@@ -84,21 +94,16 @@ export async function renderLookups(
   };
 
   async function addMinion(minion: Minion, ownScope: string): Promise<string[]> {
-    const { scopes, allKeys } = prepareMinionMerge({ ...minion, master }, envs, tree, (scope) =>
-      source.getScopePillars(scope, minion.id),
-    );
-    const keysByName = new Map(allKeys.map((key) => [key.name, key]));
+    const pillars = new Map<string, readonly PillarRecord[]>();
+    const getPillars = (scope: string) =>
+      pillars.getOrInsertComputed(scope, () => source.getScopePillars(scope, minion.id));
+    const { scopes, allKeys } = prepareMinionMerge({ ...minion, master }, envs, tree, getPillars);
     const usedScopes = new Set<string>();
-    for (const key of allKeys) {
-      const name = getLookupName(key.name);
-      if (name === undefined) continue;
-      const scope = findSharedScope(key) ?? ownScope;
+    for (const entry of listLookupEntries(allKeys, scopes.map(getPillars), masterEnvs)) {
+      const { key, sharedScope: scope = ownScope, sources } = entry;
       usedScopes.add(scope);
-      if (getScope(scope).has(name)) continue;
-      const text = isHiddenKey(key)
-        ? await resolveSecret(source, minion, key, keysByName).catch(recordFailure(minion.id))
-        : null;
-      getScope(scope).set(name, text);
+      if (getScope(scope).has(key)) continue;
+      getScope(scope).set(key, await resolveSecret(source, minion, sources).catch(recordFailure(minion.id)));
     }
     return [ownScope, ...scopes.toReversed()].filter((scope) => usedScopes.has(scope));
   }
@@ -120,22 +125,11 @@ export async function renderLookups(
       recordFailure(id),
     )) ?? [];
   const ownSecrets = getScope(NEW_MINIONS_SCOPE);
-  for (const [name, text] of ownSecrets) if (text?.includes(id)) ownSecrets.set(name, null);
+  for (const [key, text] of ownSecrets)
+    if (text?.includes(id) || overriddenNames.has(getLookupName(LOOKUP_PILLAR_PREFIX + key) ?? ''))
+      ownSecrets.set(key, null);
   for (const name of overriddenNames) ownSecrets.set(name, null);
   return { ...lookups, newMinions: [...new Set([NEW_MINIONS_SCOPE, ...scopes])] };
-}
-
-function findSharedScope({ layers }: LayeredPillarKey): string | undefined {
-  const [layer] = layers;
-  if (layer === undefined || layers.length > 1 || hasPerMinionRecipe(layer)) return undefined;
-  const markers = listMarkers(readOutline(layer.value)?.value ?? null);
-  return markers.every(({ tag }) => tag === '!sealed' || tag === '!generate') ? layer.pillarenv : undefined;
-}
-
-function hasPerMinionRecipe({ value }: PillarRecord): boolean {
-  return listMarkers(readOutline(value)?.value ?? null).some(
-    ({ tag, marker }) => tag === '!generate' && getRecipe(marker).per === 'minion',
-  );
 }
 
 /**
@@ -158,32 +152,29 @@ function predictNewMinion({ master, rules, tree, getScopePillars }: LookupSource
     .flatMap((other) => [collectionEnv(other), collectionEnv(other, tree.get(other)?.owner)])
     .flatMap((scope) => getScopePillars(scope, id))
     .flatMap(({ name }) => getLookupName(name) ?? []);
-  return { collections, overriddenNames };
+  return { collections, overriddenNames: new Set(overriddenNames) };
 }
 
 /** @throws ColonnadeError `value_invalid` */
 async function resolveSecret(
   source: LookupSource,
   { id, grains, isUnregistered }: Minion,
-  secret: LayeredPillarKey,
-  keysByName: ReadonlyMap<string, LayeredPillarKey>,
-): Promise<string> {
-  const neededKeys = new Set([secret]);
+  sources: readonly LayeredPillarKey[],
+): Promise<SecretText> {
+  const [secret] = sources;
+  if (secret === undefined) return null;
   const plaintexts = new Map<PillarRecord, Value>();
-  // The loop also visits the keys that it adds.
-  for (const key of neededKeys) {
+  for (const key of sources) {
     for (const layer of key.layers) {
       if (isUnregistered && hasPerMinionRecipe(layer))
         throw new ColonnadeError(
           'value_invalid',
           `${secret.name}: only a registered minion has its own value`,
         );
-      const { refersTo = [] } = readOutline(layer.value) ?? {};
-      for (const target of [...refersTo].flatMap((name) => keysByName.get(name) ?? []))
-        neededKeys.add(target);
-      if (needsDecryption(layer)) plaintexts.set(layer, await source.decrypt(layer, key, [...neededKeys]));
+      if (needsDecryption(layer)) plaintexts.set(layer, await source.decrypt(layer, key, sources));
     }
   }
+  const keysByName = new Map(sources.map((key) => [key.name, key]));
   const facts = buildMinionNameFacts(source.master, id);
   const resolver = createOutlineResolver((name) => keysByName.get(name), { facts, grains, plaintexts });
   const { value, isMarked } = resolver.resolve(secret.name);

@@ -57,7 +57,9 @@ function buildRows(key: ExplainedKey, omitsValues: boolean): Record<'path' | 'va
       .join(' and ');
   const notes: string[] = [];
   if (overriddenOrigins.length > 0) notes.push(`, over ${overriddenOrigins.map(formatOrigin).join(' and ')}`);
-  if (isLookupPillar(key)) notes.push(' (hidden: may be looked up by this minion)');
+  const otherEnvs = key.lookup_envs?.filter((env) => env !== winner.lookup_env) ?? [];
+  const envNote = otherEnvs.length === 0 ? '' : `; has other values for ${otherEnvs.join(', ')}`;
+  if (isLookupPillar(key)) notes.push(` (hidden: may be looked up by this minion${envNote})`);
   else if (hidden) {
     const effect = isExportStopPillarName(name)
       ? 'the minion gets a partial pillar'
@@ -139,8 +141,9 @@ function describeMarker({ marker, refers_to: targets = [], fault }: ExplainedFie
   ].join('');
 }
 
-function formatOrigin({ pillarenv, change }: Pick<Origin, 'pillarenv' | 'change'>): string {
-  return `${formatScope(pillarenv)}${change === undefined ? '' : ' (not saved)'}`;
+function formatOrigin(origin: Pick<Origin, 'pillarenv' | 'change' | 'lookup_env'>): string {
+  const { pillarenv, change, lookup_env: env } = origin;
+  return `${formatScope(pillarenv)}${env === undefined ? '' : ` for ${env}`}${change === undefined ? '' : ' (not saved)'}`;
 }
 
 /** Shortens an environment for display, so `collection:db;user:ann` becomes `collection db`. */

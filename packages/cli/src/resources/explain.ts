@@ -1,8 +1,9 @@
 import type { OperationBody, OperationResponse } from '@colonnade/api-client';
+import { describeOmittedLookups } from '@colonnade/api-client/explained-lookups';
 import { describeWithheldKeys, mayBeWithheld } from '@colonnade/api-client/lookups';
-import { ColonnadeError, SECRET_MASK } from '@colonnade/contracts';
+import { ColonnadeError, parseLookupPillarName, SECRET_MASK, toLookupPillarName } from '@colonnade/contracts';
 import { isMapping, type Value } from '@colonnade/value';
-import { createMarker, mapMarkers, outlineToValue } from '@colonnade/value/outline';
+import { createMarker, formatReference, mapMarkers, outlineToValue } from '@colonnade/value/outline';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
 import { findMaster } from '../find-master.ts';
@@ -21,12 +22,12 @@ export const explainCommand = defineCommand({
   path: 'explain',
   summary: 'show what a minion gets, and where each value comes from',
   details:
-    'The result comes from pillar-merger, just as it would for the master. Secrets are masked. --with and --collection preview changes without saving them. FILE is a list of changes, each with op (set or delete), the API’s target and name fields, value, is_secret and hidden. YAML values may use tags. Secret values are not sent. --at uses the pillars, memberships and collections from that moment, but the current tasks.',
+    'The result comes from pillar-merger, just as it would for the master. Secrets are masked. Lookup secrets get the values of the last environment in --pillarenv, and those that the minion doesn’t use are only counted, unless you ask for one with --name. --with and --collection preview changes without saving them. FILE is a list of changes, each with op (set or delete), the API’s target and name fields, value, is_secret and hidden. YAML values may use tags. Secret values are not sent. --at uses the pillars, memberships and collections from that moment, but the current tasks.',
   args: { minion: { help: 'minion' } },
   options: {
     master: { value: 'ID', help: 'logical master; needed only if several masters have this minion' },
     pillarenv: { value: 'ENVS', help: 'comma-separated environments (default: auto)' },
-    name: { value: 'NAME', help: 'only this pillar' },
+    name: { value: 'NAME', help: 'only this pillar or lookup secret' },
     at: { value: 'WHEN', help: 'as of this clock or time: 8h, 2026-12-24 or RFC 3339' },
     with: { value: 'FILE', help: 'preview these changes in YAML or JSON; use "-" for stdin' },
     collection: {
@@ -47,7 +48,11 @@ export const explainCommand = defineCommand({
     ['colonnade explain shop-1.example --master salt-east --json | jq .keys[].name', 'in a script'],
   ],
   async run(session, { args: { minion }, options }) {
-    const { pillarenv, name, with: file, collection } = options;
+    const { with: file, collection } = options;
+    // An environment's value is shown under the secret's name.
+    const lookup = parseLookupPillarName(options.name ?? '');
+    const name = lookup ? toLookupPillarName({ name: lookup.name }) : options.name;
+    const pillarenv = options.pillarenv ?? (lookup?.env && `auto,${lookup.env}`);
     const master = options.master ?? (await findMaster(session.api(), minion));
     if (master === undefined) throw new ColonnadeError('not_found', `no master has a minion ${minion}`);
     const at = options.at === undefined ? undefined : parseClockOrTime('at', options.at);
@@ -59,6 +64,7 @@ export const explainCommand = defineCommand({
       values,
       at,
       layers: options.layers ? 'show' : undefined,
+      lookups: name === undefined ? undefined : 'all',
     } as const;
     const changes = file === undefined ? undefined : await readChanges(file);
     const collections = toOptionalList(collection);
@@ -120,14 +126,19 @@ export function formatExplanation(
   { showsLayers = false, omitsValues = false } = {},
 ): string[] {
   const { minion_id, master, pillarenv, clock, at, rule_collections: ruleCollections } = explanation;
-  const matchingKeys = explanation.keys.filter(({ name }) => nameFilter === undefined || name === nameFilter);
+  const isWanted = ({ name }: { name: string }) =>
+    nameFilter === undefined || name === nameFilter || name === toLookupPillarName({ name: nameFilter });
+  const matchingKeys = explanation.keys.filter(isWanted);
   const clockText = at === undefined ? clock : `${at} (tasks of ${clock})`;
   const formatList = (items: readonly string[], separator: string, noun: string) =>
     showsLayers || items.length <= MAX_LISTED
       ? items.join(separator)
       : `${items.length} ${noun} (--layers lists them)`;
   const heading = `${minion_id} of ${master}, clock ${clockText}, pillarenv ${formatList(pillarenv.split(','), ',', 'scopes')}`;
-  const lines = formatExplainedKeys(matchingKeys, { showsLayers, omitsValues });
+  const lines = [
+    ...formatExplainedKeys(matchingKeys, { showsLayers, omitsValues }),
+    ...formatLookupLines(explanation, isWanted),
+  ];
   const emptyMessage = nameFilter === undefined ? '(it gets no pillar)' : `(it does not get "${nameFilter}")`;
   const { withheld } = explanation;
   const isWithheld =
@@ -149,5 +160,15 @@ export function formatExplanation(
     ...(lines.length > 0 || isWithheld ? lines : [emptyMessage]),
     ...withheldLines,
     ...policies,
+  ];
+}
+
+function formatLookupLines({ lookups }: Explanation, isWanted: (key: { name: string }) => boolean): string[] {
+  const omitted = describeOmittedLookups(lookups);
+  return [
+    ...(lookups?.failing ?? [])
+      .filter(isWanted)
+      .map(({ name, reason }) => `${formatReference(name)} fails in ${lookups?.env}: ${reason}`),
+    ...(omitted === undefined ? [] : [`${omitted} Ask for one with --name.`]),
   ];
 }

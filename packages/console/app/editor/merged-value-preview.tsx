@@ -1,5 +1,6 @@
 import { describeWithheldKeys, mayBeWithheld } from '@colonnade/api-client/lookups';
 import type { ExplainResponse } from '@colonnade/contracts';
+import { parseLookupPillarName, toLookupPillarName } from '@colonnade/contracts/lookup-names';
 import { stringifyOrdered, toOrderedObject, type Value } from '@colonnade/value/json';
 import {
   createMarker,
@@ -38,12 +39,18 @@ export function MergedValuePreview({
     { ...baseChange, name, ...redactSecrets(body) },
     ...(options === undefined ? [] : [{ ...baseChange, name: MERGE_OPTIONS_PILLAR, value: options }]),
   ];
-  const findKey = ({ keys }: ExplainResponse) => keys.find((key) => key.name === name);
-  const current = useLoad((signal) => callApi('GET /explain', { query: minion, signal }), []);
+  const lookup = parseLookupPillarName(name);
+  const keyName = lookup ? toLookupPillarName({ name: lookup.name }) : name;
+  const query = {
+    ...minion,
+    ...(lookup && ({ lookups: 'all', pillarenv: lookup.env && `auto,${lookup.env}` } as const)),
+  };
+  const findKey = ({ keys }: ExplainResponse) => keys.find((key) => key.name === keyName);
+  const current = useLoad((signal) => callApi('GET /explain', { query, signal }), []);
   const preview = useLoad(
     async (signal) => {
       await new Promise((resolve) => setTimeout(resolve, DEBOUNCE_MS));
-      return await callApi('POST /explain/preview', { body: { ...minion, changes }, signal });
+      return await callApi('POST /explain/preview', { body: { ...query, changes }, signal });
     },
     [stringifyOrdered([redactSecrets(body), options ?? null])],
   );

@@ -24,6 +24,7 @@ const zExplainRequest = z.strictObject({
   /** With `omit`, every value is null, so that a pillar of any size can be explained. */
   values: z.enum(['show', 'omit'], 'must be "show" or "omit"').optional(),
   layers: z.enum(['show', 'omit'], 'must be "show" or "omit"').optional(),
+  lookups: z.enum(['used', 'all'], 'must be "used" or "all"').optional(),
 });
 
 export const zExplainQuery = zExplainRequest.extend({
@@ -38,6 +39,8 @@ const zVersionedOrigin = zPillarOrigin.extend({
   by: z.string().optional(),
   at: zTime.optional(),
   reason: z.string().optional(),
+  /** Set if the layer is an environment's own value of a lookup secret. */
+  lookup_env: z.string().optional(),
   is_secret: z.boolean().optional(),
   value: secretField(zValue, secretIfMarked).optional(),
   ...OUTLINE_FIELDS,
@@ -83,6 +86,18 @@ export const zExplainResponse = zExplanation.extend({
    * are left out too, because their values may come from those scopes.
    */
   withheld: z.strictObject({ scopes: z.array(z.string()), names: z.array(z.string()) }).optional(),
+  /** Set if the minion's scopes have lookup secrets. `keys` shows the values that a file in `env` gets. */
+  lookups: z
+    .strictObject({
+      env: z.string(),
+      /** The secrets whose lookup fails in `env`. They are not in `keys`. */
+      failing: z.array(z.strictObject({ name: z.string(), reason: z.string() })),
+      /** The number of secrets that `keys` and `failing` leave out. */
+      omitted: int().optional(),
+      /** Set with `omitted`: whether the minion is known not to use them. */
+      are_unused: z.boolean().optional(),
+    })
+    .optional(),
   /** Omitted if there are no policy rules, or if the request has `values=omit`. */
   policies: zExplainedPolicies.optional(),
   /**
@@ -115,6 +130,8 @@ export const zExplainResponse = zExplanation.extend({
       ).optional(),
       /** Whether the minion gets the key only through references. Set only if a layer has an outline. */
       hidden: z.boolean().optional(),
+      /** For a lookup secret: the environments that have values of their own. */
+      lookup_envs: z.array(z.string()).optional(),
       /** Set if a layer has an outline and values are not omitted. `value` is then masked. */
       fields: secretField(z.array(zExplainedField)).optional(),
     }),
@@ -173,7 +190,8 @@ export const EXPLAIN_OPERATIONS = [
     fields: {
       minion_id: 'The minion to explain.',
       pillarenv:
-        "Comma-separated environments. Default: `auto`, which means `base` and the minion's collections.",
+        "Comma-separated environments. Default: `auto`, which means `base` and the minion's collections. Lookup secrets get the values of the last plain environment.",
+      lookups: "`all`: include the lookup secrets that the minion doesn't use, instead of counting them.",
     },
     example: { query: { master: 'salt-west', minion_id: 'web-1.example' } },
     moreExamples: [{ query: { master: 'salt-west', minion_id: 'web-1.example', at: '1' } }],
@@ -192,6 +210,7 @@ export const EXPLAIN_OPERATIONS = [
         'Unsaved changes. Each has `op` (`set` or `delete`), a target and name as in `POST /pillars`, and optionally `value` or `outline`, `hidden` and `is_secret`.',
       minion_id: 'The minion to explain.',
       pillarenv: 'As in `GET /explain`.',
+      lookups: 'As in `GET /explain`.',
       collections: "Collections to use instead of the minion's current ones.",
       moved:
         'Previews moving `collection_id` under `parent_id` (`null` for the top level). Cannot be combined with `at`, `collections` or `with_rules`.',

@@ -6,14 +6,19 @@ import type { Installation } from '../installation.ts';
 import { signInAsDoctor } from '../key-sign-ins.ts';
 import { findApiUrl } from '../servers/http.ts';
 import { getErrorMessage } from '../text.ts';
+import { findLookupNameObstacles } from './lookup-names.ts';
 import { UPGRADE_PAGE, type Upgrade } from './plan.ts';
 import { findRankObstacles } from './rank-changes.ts';
 import { findUnknownGrainObstacles } from './unknown-grains.ts';
 
 /** Only reads. Returns a sentence for each thing that must be fixed first, including how to fix it. */
-type UpgradeCheck = (signedInSite: Installation, api: string) => Promise<string[]>;
+type UpgradeCheck = (signedInSite: Installation, api: string, from: string | undefined) => Promise<string[]>;
 
-const UPGRADE_CHECKS: readonly UpgradeCheck[] = [findUnknownGrainObstacles, findRankObstacles];
+const UPGRADE_CHECKS: readonly UpgradeCheck[] = [
+  findUnknownGrainObstacles,
+  findRankObstacles,
+  findLookupNameObstacles,
+];
 
 /** The services may be starting again, as they are after a failed backup. */
 const WAIT_MS = 60_000;
@@ -25,7 +30,7 @@ const WAIT_MS = 60_000;
  */
 export async function checkUpgrade(
   site: Installation,
-  upgrade: Pick<Upgrade, 'isResumed' | 'to'> | undefined,
+  upgrade: (Pick<Upgrade, 'isResumed' | 'to'> & Partial<Pick<Upgrade, 'from'>>) | undefined,
 ): Promise<string[]> {
   if (upgrade === undefined || upgrade.isResumed) return [];
   const { signal, timeoutMs = WAIT_MS } = site;
@@ -34,7 +39,7 @@ export async function checkUpgrade(
   try {
     obstacles = await retry({ timeoutMs, pause: 1000, signal, isTransient }, (_, failures) => {
       if (failures === 1) site.print('waiting for the API of the running release');
-      return findObstacles(site);
+      return findObstacles(site, upgrade.from);
     });
   } catch (error) {
     if (signal.aborted) throw error;
@@ -60,9 +65,9 @@ export async function signInToRunningRelease(
   return { signedInSite: site.secrets.has(DOCTOR_KEY_FILE) ? await signInAsDoctor(site, api) : site, api };
 }
 
-async function findObstacles(site: Installation): Promise<string[]> {
+async function findObstacles(site: Installation, from: string | undefined): Promise<string[]> {
   const { signedInSite, api } = await signInToRunningRelease(site);
   const obstacles: string[] = [];
-  for (const check of UPGRADE_CHECKS) obstacles.push(...(await check(signedInSite, api)));
+  for (const check of UPGRADE_CHECKS) obstacles.push(...(await check(signedInSite, api, from)));
   return obstacles;
 }

@@ -25,11 +25,15 @@ export async function findRankObstacles(site: Installation, api: string): Promis
   return describeRankChanges({ collections, masters, minions, pillars: await fetchPillars(site, api) });
 }
 
-async function fetchPillars(site: Installation, api: string): Promise<PillarRecord[]> {
+export async function fetchPillars(site: Installation, api: string, filter = {}): Promise<PillarRecord[]> {
   const pillars: PillarRecord[] = [];
   let cursor: string | undefined;
   do {
-    const page = await callApi<PillarPage>(site, `${api}/pillars/search`, { limit: LIMITS.pageRows, cursor });
+    const page = await callApi<PillarPage>(site, `${api}/pillars/search`, {
+      ...filter,
+      limit: LIMITS.pageRows,
+      cursor,
+    });
     pillars.push(...page.items.map(toPillarRecord));
     cursor = page.next_cursor ?? undefined;
   } while (cursor !== undefined);

@@ -1,4 +1,4 @@
-import { ColonnadeError } from '@colonnade/contracts';
+import { ColonnadeError, LOOKUP_ENV_SEPARATOR } from '@colonnade/contracts';
 import type { Db } from 'mongodb';
 import type { Connection, RecordDocument } from '../mongo/connection.ts';
 import { toNumber, toPillar } from '../mongo/documents.ts';
@@ -26,15 +26,20 @@ export async function readRankInputsFromDatabase(connection: Connection): Promis
     return rows;
   };
   const fleet = { collections: await readAll('collections'), masters: await readAll('masters') };
-  if (!hasSecretsCollection(fleet)) return { ...fleet, minions: [], pillars: [] };
+  if (!hasSecretsCollection(fleet))
+    return {
+      ...fleet,
+      minions: [],
+      pillars: await readPillars(connection, { name: { $regex: LOOKUP_ENV_SEPARATOR } }),
+    };
   return { ...fleet, minions: await readAll('minions'), pillars: await readPillars(connection) };
 }
 
 /** Skips the values that another program wrote and no merger can read, because they must not prevent the migration. */
-function readPillars({ tables, use }: Connection): Promise<PillarRecord[]> {
+function readPillars({ tables, use }: Connection, filter = {}): Promise<PillarRecord[]> {
   return use(async () => {
     const pillars: PillarRecord[] = [];
-    for await (const document of tables.pillars.find({}, { hint: INDEX.id, batchSize: BACKFILL_CHUNK })) {
+    for await (const document of tables.pillars.find(filter, { hint: INDEX.id, batchSize: BACKFILL_CHUNK })) {
       try {
         pillars.push(toPillar(document));
       } catch (error) {

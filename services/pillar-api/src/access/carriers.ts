@@ -1,12 +1,13 @@
 // Reads the records that could carry a pillar to a minion. The merge decides which of them do.
 import { setImmediate } from 'node:timers/promises';
-import { getLookupName, readOutline } from '@colonnade/contracts';
+import { getLookupName, parseLookupPillarName, readOutline } from '@colonnade/contracts';
 import type { EstateStore, PillarRecord, TaskRecord } from '@colonnade/estate-store';
 import {
   type DeliveryWay,
   listReferencedNames,
   listRequestableRecords,
   listSecretSourceNames,
+  resolveLookup,
   withReferencedRecords,
 } from '@colonnade/merge';
 import type { ReferenceCache } from '../effects/reference-cache.ts';
@@ -22,7 +23,7 @@ export type Carriers = {
   /** The tasks that own any of them. */
   tasks: ReadonlyMap<string, TaskRecord>;
   /** Returns the ways in which a minion that may merge these scopes obtains the pillar: at most one of each kind. */
-  findDeliveries(scopes: readonly string[]): Delivery[];
+  findDeliveries(scopes: readonly string[], masterEnvs: readonly string[]): Delivery[];
 };
 
 type Deps = { store: Pick<EstateStore, 'getTask' | 'listOutlines'>; references: ReferenceCache };
@@ -39,20 +40,26 @@ export async function readCarriers(deps: Deps, pillar: PillarRecord): Promise<Ca
   return {
     byScope,
     tasks,
-    findDeliveries(scopes) {
+    findDeliveries(scopes, masterEnvs) {
       if (!scopes.includes(pillar.pillarenv)) return [];
       // The pillar comes first, so that a direct delivery is preferred.
       const records = [...new Set([pillar, ...scopes.flatMap((scope) => byScope.get(scope) ?? [])])];
       const byName = Map.groupBy(records, ({ name }) => name);
       const carries = (record: PillarRecord) =>
         withReferencedRecords([record], (name) => byName.get(name) ?? [], listNames).has(pillar);
-      const requestable = listRequestableRecords(records);
+      const requestable = listRequestableRecords(records).filter(([record]) => isServed(record, masterEnvs));
       return (['pillar', 'lookup'] as const).flatMap((way) => {
         const [through] = requestable.find(([record, other]) => other === way && carries(record)) ?? [];
         return through === undefined ? [] : [{ way, through }];
       });
     },
   };
+}
+
+/** An environment's value is served only by the masters that list the environment. */
+function isServed(record: PillarRecord, masterEnvs: readonly string[]): boolean {
+  const lookup = parseLookupPillarName(record.name);
+  return lookup?.env === undefined || resolveLookup(lookup, [[record]], masterEnvs).kind !== 'unknown_env';
 }
 
 /** Whether a pillar has encrypted content of its own. One with only references is stored as a secret too. */

@@ -93,7 +93,8 @@ export function createHostSearch(
       nowMs,
     };
     const scopes = isTrusting ? allScopes : [...sharedScopes, minionEnv(minion.id, minion.master)];
-    return findDeliveries(scopes.filter(createScopeFilter(requester, isTrusting ? 'trust' : 'entitled')));
+    const isAllowed = createScopeFilter(requester, isTrusting ? 'trust' : 'entitled');
+    return findDeliveries(scopes.filter(isAllowed), requester.master.envs);
   };
 
   const evaluate = (minion: Host, idRuleIds: string[]): HostAccess => {
@@ -129,7 +130,11 @@ ${idRuleIds}`;
   }
 
   const forgeableIds = new Set(forgeable.map(({ id }) => id));
-  const isDeliverable = findDeliveries(allScopes).length > 0;
+  const isDeliverable =
+    findDeliveries(
+      allScopes,
+      fleet.masters.flatMap(({ envs }) => envs),
+    ).length > 0;
   const newMinionRules = new Map(fleet.masters.map(({ id }) => [id, matchNewMinion(id)]));
   return {
     scan,

@@ -1,8 +1,15 @@
 // Warnings that accompany the lists of `pillar access`: settings that widen access, and roles that miss their target.
-import { formatShortList, readOutline, shortenList, type Vitals } from '@colonnade/contracts';
+import {
+  formatShortList,
+  isLookupSecret,
+  parseLookupPillarName,
+  readOutline,
+  shortenList,
+  type Vitals,
+} from '@colonnade/contracts';
 import { findClosestName } from '@colonnade/contracts/closest';
 import type { MasterRecord, PillarRecord } from '@colonnade/estate-store';
-import { listSecretSourceNames } from '@colonnade/merge';
+import { BASE_ENV, listSecretSourceNames } from '@colonnade/merge';
 import { isGeneratedPillarName } from '@colonnade/value/outline';
 import { listPerMinionRecipes } from '../generated-values/slots.ts';
 import { holdsSecret } from './carriers.ts';
@@ -25,6 +32,13 @@ export function describePillarLimits(pillar: PillarRecord): string[] {
     );
   if (listPerMinionRecipes(pillar).length > 0)
     warnings.push("each minion's generated value is a pillar of that minion, and has its own readers");
+  const env = parseLookupPillarName(pillar.name)?.env;
+  if (isLookupSecret(pillar) && env !== undefined)
+    warnings.push(`only the pillar files of ${env} get this value, but any minion can ask for those`);
+  if (isLookupSecret(pillar) && pillar.tgtType === 'root' && pillar.pillarenv !== BASE_ENV)
+    warnings.push(
+      `lookups don't search the root environment ${pillar.pillarenv}, so the listed minions can look it up only if their master's module names that in its pillarenv option`,
+    );
   if (pillar.tgtType === 'task') warnings.push("the task's identity can read it until the task ends");
   if (pillar.tgtType === 'task_tpl')
     warnings.push('the identity of each task that its user starts from this template can read it');

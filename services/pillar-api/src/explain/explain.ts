@@ -9,8 +9,10 @@ import {
   type zScopeRestore,
 } from '@colonnade/contracts';
 import { type EstateStore, RANKED_SINCE_KEY, type VersionMetadata } from '@colonnade/estate-store';
+import { BASE_ENV } from '@colonnade/merge';
 import { toCanonicalBytes, type Value } from '@colonnade/value';
 import type { z } from 'zod';
+import { applyLookupEnv, describeLookupValues } from './lookup-values.ts';
 import { explainMergedKeys } from './merged-keys.ts';
 import { explainOutlines } from './outlines.ts';
 import { readPastMemberships } from './past-memberships.ts';
@@ -29,6 +31,7 @@ type Deps = {
     | 'listScopePids'
     | 'readScopePage'
     | 'getInventory'
+    | 'getMaster'
     | 'getVersion'
     | 'getPillar'
     | 'snapshot'
@@ -38,6 +41,8 @@ type Deps = {
   call: CallContext;
   /** Set for a team. */
   guard?: ExplainGuard | undefined;
+  /** The Salt environment of the file whose lookups to show. Default: `base`. */
+  lookupEnv?: string;
 };
 /** Resolves a preview's changes against the pillars as they were at the moment being explained. */
 type ResolveChanges = (find: FindPillar) => Promise<readonly ResolvedPreviewChange[]>;
@@ -120,20 +125,25 @@ export async function explainPastPillar(
 }
 
 async function withMerges(
-  { store, guard }: Deps,
-  explanation: ExplainResponse,
+  { store, guard, lookupEnv: env = BASE_ENV }: Deps,
+  stored: ExplainResponse,
   changes: readonly ResolvedPreviewChange[],
   request: ExplainRequest,
 ) {
   const omitValues = request.omit_values === true;
+  const masterEnvs =
+    env === BASE_ENV ? [] : (request.former?.envs ?? (await store.getMaster(request.master))?.envs);
+  const context = { env, masterEnvs: masterEnvs ?? [] };
   try {
+    const { explanation, failures } = await applyLookupEnv(store, stored, changes, context, omitValues);
     const merged = await explainOutlines(
       store,
       await explainMergedKeys(store, explanation, changes, omitValues),
       changes,
       omitValues,
     );
-    return guard ? await maskExplanation(store, merged, changes, guard) : merged;
+    const masked = guard ? await maskExplanation(store, merged, changes, guard) : merged;
+    return describeLookupValues(masked, failures, context);
   } catch (error) {
     throw explainTooLarge(error, request);
   }

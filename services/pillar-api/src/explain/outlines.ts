@@ -87,14 +87,31 @@ export async function explainOutlines(
   return { ...explanation, keys };
 }
 
-/** Reads the records behind each key. Purged values and unsaved secrets are treated as whole secrets. */
+/** Reads the records behind each key. */
 export async function readLayers(
   store: Store,
   explanation: ExplainResponse,
   changes: readonly ResolvedPreviewChange[],
 ): Promise<Map<string, LayeredPillarKey>> {
+  const readRecord = await createRecordReader(store, explanation, changes);
+  const layered = new Map<string, LayeredPillarKey>();
+  for (const { name, merge, winner, overrode } of explanation.keys) {
+    if (name === MERGE_OPTIONS_PILLAR) continue;
+    const origins = merge === undefined ? [winner] : [...overrode.toReversed(), winner];
+    const layers = await Promise.all(origins.map((origin) => readRecord(name, origin)));
+    layered.set(name, { name, strategy: merge ?? 'whole', layers });
+  }
+  return layered;
+}
+
+/** Purged values and unsaved secrets are read as whole secrets. */
+export async function createRecordReader(
+  store: Store,
+  explanation: ExplainResponse,
+  changes: readonly ResolvedPreviewChange[],
+) {
   const findVersion = await createVersionFinder(store, explanation);
-  const readRecord = async (name: string, origin: Key['winner']): Promise<PillarRecord> => {
+  return async (name: string, origin: Key['winner']): Promise<PillarRecord> => {
     const change = origin.change === undefined ? undefined : changes[origin.change];
     if (change !== undefined) {
       const address = { tgtType: origin.tgt_type, tgtId: origin.tgt_id, pillarenv: origin.pillarenv, name };
@@ -110,14 +127,6 @@ export async function readLayers(
       throw new ColonnadeError('unavailable', 'a pillar changed during this request: try again');
     return version.purged ? { ...version, isSecret: true } : version;
   };
-  const layered = new Map<string, LayeredPillarKey>();
-  for (const { name, merge, winner, overrode } of explanation.keys) {
-    if (name === MERGE_OPTIONS_PILLAR) continue;
-    const origins = merge === undefined ? [winner] : [...overrode.toReversed(), winner];
-    const layers = await Promise.all(origins.map((origin) => readRecord(name, origin)));
-    layered.set(name, { name, strategy: merge ?? 'whole', layers });
-  }
-  return layered;
 }
 
 const UNSAVED = { pid: '', createdBy: '', updatedBy: '', createdAtMs: 0, updatedAtMs: 0, tick: 0 };

@@ -8,7 +8,7 @@ import { canRunBeside, UPGRADE_ORDER } from '@colonnade/contracts/handover';
 import { compareVersions } from '@colonnade/contracts/versions';
 import { type EstateLocation, needsMigration, readRankInputs } from '@colonnade/estate-store';
 import { getEstateLocation } from '@colonnade/estate-store/settings';
-import { assertRankKeepsValues, describeRankChanges } from '@colonnade/merge';
+import { assertMigrationKeepsValues, describeMigrationChanges } from '@colonnade/merge';
 import { createMetrics, type Logger } from '@colonnade/service-kit';
 import { poll } from '@colonnade/service-kit/retry';
 import { VERSION } from '@colonnade/service-kit/version';
@@ -45,7 +45,7 @@ export async function waitForHandover(
   const location = getEstateLocation(config);
   if (!(await needsMigration(location))) return stack.move();
   // Fail before becoming ready, so that a rollout keeps the old processes, through which the records can be fixed.
-  if (!config.storeRestored) assertRankKeepsValues(await readRankInputs(location), RANK_WAY_FORWARD);
+  if (!config.storeRestored) assertMigrationKeepsValues(await readRankInputs(location), RANK_WAY_FORWARD);
   const metrics = createMetrics('pillar-api');
   await using bus = await connectService('pillar-api', config, logger, metrics);
   if (!config.storeRestored) await requireOwnStore(location, bus);
@@ -67,7 +67,7 @@ export async function waitForHandover(
   // The old processes may have written since, and another new one may have migrated the store.
   if (await needsMigration(location)) {
     if (config.storeRestored) await logRankChanges(location, logger);
-    else assertRankKeepsValues(await readRankInputs(location), RANK_WAY_FORWARD);
+    else assertMigrationKeepsValues(await readRankInputs(location), RANK_WAY_FORWARD);
   }
   return stack.move();
 }
@@ -75,7 +75,7 @@ export async function waitForHandover(
 /** Nothing may refuse a restore. */
 async function logRankChanges(location: EstateLocation, logger: Logger): Promise<void> {
   const changes = await readRankInputs(location)
-    .then(describeRankChanges)
+    .then(describeMigrationChanges)
     .catch(() => []);
   for (const change of changes) logger.warn({ change }, 'the migration changes a value');
 }

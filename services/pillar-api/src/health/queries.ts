@@ -11,6 +11,7 @@ import { readSubscribers } from '../subscriptions/subscriber.ts';
 import { sampleBytesAfter } from './backlogs.ts';
 import { createBrokenReferenceCheck } from './broken-references.ts';
 import type { HealthSources } from './evidence.ts';
+import { createFaultyLookupSecretFinder } from './faulty-lookup-secrets.ts';
 import { findReplacedInboxes } from './replaced-inboxes.ts';
 import { createExportStoppedMinionFinder } from './stopped-minions.ts';
 import { readTokenExpiries } from './token-expiry.ts';
@@ -33,6 +34,7 @@ export function createHealthQueries(sources: HealthSources): HealthQueries {
     findLostRefreshes: createLostRefreshFinder(sources),
     findUnplacedMinions: createUnplacedCheck(sources),
     findStoppedMinions: createExportStoppedMinionFinder(sources),
+    findFaultyLookupSecrets: createFaultyLookupSecretFinder(store),
     findUnreadableSecrets: createUnreadableSecretFinder(sources),
     findReplacedInboxes: (inboxes) => findReplacedInboxes(store, inboxes),
     estimateKeptBytes: (stream, afterSeq, patterns) =>

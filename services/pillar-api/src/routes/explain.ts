@@ -5,6 +5,7 @@ import type { ChangeEntryPoint } from '../estate/pipeline-types.ts';
 import { previewWarnings } from '../estate/preview-warnings.ts';
 import { explainCurrentPillar, explainPastPillar } from '../explain/explain.ts';
 import { addLayerDetails } from '../explain/layers.ts';
+import { explainWithLookups } from '../explain/lookup-scopes.ts';
 import {
   buildPreviewMutations,
   type ResolvedPreviewChange,
@@ -12,8 +13,8 @@ import {
   resolvePreviewChanges,
 } from '../explain/preview-changes.ts';
 import { buildCollectionMoveMutations, computeMembershipsAfterMove } from '../explain/preview-move.ts';
-
 import { createExplainGuard, redactGeneration } from '../explain/team-guard.ts';
+import { omitUnusedLookups } from '../explain/unused-lookups.ts';
 import { implement, type Route } from '../http/route.ts';
 import { previewMemberships } from '../minions/membership/preview.ts';
 import { requireLookupReferences } from '../pipeline/checks/lookup-access.ts';
@@ -29,7 +30,8 @@ const EMPTY_MEMBERSHIPS: PastMemberships = { collections: [], tree: [] };
  */
 export function explainRoutes({ estate, bus }: RouteDeps): readonly Route[] {
   const respond = async (query: ExplainQuery, explanation: ExplainResponse) => {
-    const body = withPolicyOrder(explanation, toExplainRequest(query));
+    const shown = query.lookups === 'all' ? explanation : await omitUnusedLookups(estate.store, explanation);
+    const body = withPolicyOrder(shown, toExplainRequest(query));
     return {
       body:
         query.layers === 'show' ? await addLayerDetails(estate.store, body, query.values === 'omit') : body,
@@ -44,14 +46,11 @@ export function explainRoutes({ estate, bus }: RouteDeps): readonly Route[] {
         call,
         guard: await createExplainGuard(estate.store, principal, query),
       };
-      const noChanges = async () => [];
-      if (at === undefined) {
-        const current = await explainCurrentPillar(deps, toExplainRequest(query), noChanges);
-        const explanation = await withGeneration(current, deps, principal.access);
-        return respond(query, deps.guard ? redactGeneration(explanation) : explanation);
-      }
-      const moment = /^\d+$/u.test(at) ? Number(at) : at;
-      return respond(query, await explainPastPillar(deps, toExplainRequest(query), noChanges, moment));
+      const moment = at !== undefined && /^\d+$/u.test(at) ? Number(at) : at;
+      const explanation = await explainAt(deps, toExplainRequest(query), async () => [], moment);
+      if (at !== undefined) return respond(query, explanation);
+      const current = await withGeneration(explanation, deps, principal.access);
+      return respond(query, deps.guard ? redactGeneration(current) : current);
     }),
     // Explains the pillar with unsaved changes or hypothetical memberships applied.
     implement('POST /explain/preview', async ({ principal, body, call }) => {
@@ -82,9 +81,7 @@ export function explainRoutes({ estate, bus }: RouteDeps): readonly Route[] {
         ...(minionWithRules && { collections: [...minionWithRules.collections], former: EMPTY_MEMBERSHIPS }),
         ...(moved && { former: await computeMembershipsAfterMove(estate.store, rest, moved) }),
       };
-      const explanation = await (at === undefined
-        ? explainCurrentPillar(deps, request, resolveChanges)
-        : explainPastPillar(deps, request, resolveChanges, at));
+      const explanation = await explainAt(deps, request, resolveChanges, at);
       const findWarnings = async (
         entryPoint: ChangeEntryPoint,
         mutations: Mutation[],
@@ -120,12 +117,27 @@ export function explainRoutes({ estate, bus }: RouteDeps): readonly Route[] {
   ];
 }
 
+type PastArgs = Parameters<typeof explainPastPillar>;
+
+function explainAt(
+  deps: PastArgs[0],
+  request: PastArgs[1],
+  resolveChanges: PastArgs[2],
+  at: PastArgs[3] | undefined,
+): Promise<ExplainResponse> {
+  return explainWithLookups(request.pillarenv, (pillarenv, lookupEnv) => {
+    const args = [{ ...deps, lookupEnv }, { ...request, pillarenv }, resolveChanges] as const;
+    return at === undefined ? explainCurrentPillar(...args) : explainPastPillar(...args, at);
+  });
+}
+
 type ExplainQuery = {
   master: string;
   minion_id: string;
   pillarenv?: string | undefined;
   layers?: 'show' | 'omit' | undefined;
   values?: 'show' | 'omit' | undefined;
+  lookups?: 'used' | 'all' | undefined;
 };
 
 function toExplainRequest({ master, minion_id, pillarenv = 'auto', values }: ExplainQuery) {

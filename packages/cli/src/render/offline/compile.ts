@@ -11,7 +11,7 @@ import type { Value, ValueObject } from '@colonnade/value';
 import { formatReference } from '@colonnade/value/outline';
 import type { LookupSource } from '../lookups.ts';
 import { prepareMinionMerge } from '../merge-minion.ts';
-import type { FileEstate, FilePillar } from './estate.ts';
+import { type FileEstate, type FilePillar, listLookupEnvs, listRootEnvs } from './estate.ts';
 import { buildInventory } from './grains.ts';
 import type { MinionToRender, RenderTargets } from './render-targets.ts';
 import { type SimulatedStoredPillar, simulateStoredPillar } from './stored-pillar.ts';
@@ -27,10 +27,11 @@ export type PillarCompiler = {
 };
 
 export function createPillarCompiler(
-  { tree, rules, byScope }: FileEstate,
+  estate: FileEstate,
   envs: readonly string[],
   getTestValue: TestSecretLookup,
 ): PillarCompiler {
+  const { tree, rules, byScope } = estate;
   const guessedPaths = { wholePillars: new Set<string>(), fields: new Set<string>() };
   const cache = new Map<FilePillar, SimulatedStoredPillar>();
 
@@ -81,6 +82,8 @@ export function createPillarCompiler(
       })),
       servesNewMinions: true,
       envs,
+      // The files don't say which environments the master lists.
+      masterEnvs: [...new Set([...envs, ...listRootEnvs(estate), ...listLookupEnvs(estate)])],
       tree,
       rules,
       getScopePillars(scope, id) {

@@ -11,6 +11,7 @@ import {
   LIMITS,
   MERGE_OPTIONS_PILLAR,
   minionEnv,
+  parseLookupPillarName,
 } from '@colonnade/contracts';
 import { type FileProblem, INHERITED_FOLDER, type LocatedRecord } from '@colonnade/estate-files';
 import {
@@ -187,4 +188,13 @@ function findPillarProblem({ name, form, hidden }: FilePillar): string | undefin
     if (!(error instanceof ColonnadeError)) throw error;
     return `${describeFieldPath([], name)}: ${error.message.replace(/^(?:outline|value): /u, '')}`;
   }
+}
+
+export function listRootEnvs({ pillars }: FileEstate): string[] {
+  return pillars.flatMap(({ scope }) => (scope.kind === 'env' ? scope.id : []));
+}
+
+/** Lists the environments that have their own value of a lookup secret. */
+export function listLookupEnvs({ pillars }: FileEstate): string[] {
+  return pillars.flatMap(({ name }) => parseLookupPillarName(name)?.env ?? []);
 }

@@ -12,7 +12,7 @@ import { compareCodePoints, stringifyOrdered, type ValueObject } from '@colonnad
 import type { z } from 'zod';
 import { usageErrorWithoutHelp } from '../../errors.ts';
 import { formatDidYouMean, formatNameList } from '../merge-failures.ts';
-import type { FileEstate } from './estate.ts';
+import { type FileEstate, listLookupEnvs, listRootEnvs } from './estate.ts';
 import type { GrainsByMinion } from './grains.ts';
 
 /** `explicitCollections` holds the explicit memberships, in order. */
@@ -209,11 +209,10 @@ function needsInventory(rule: CollectionRule, { master, id }: MinionToRender): b
 }
 
 /** @throws ColonnadeError `misconfigured` if a chosen environment has no pillars */
-function listEnvWarnings({ pillars }: FileEstate, selectedEnvs: readonly string[]): string[] {
-  const envs = [
-    ...new Set([BASE_ENV, ...pillars.flatMap(({ scope }) => (scope.kind === 'env' ? scope.id : []))]),
-  ];
-  for (const id of selectedEnvs)
+function listEnvWarnings(estate: FileEstate, selectedEnvs: readonly string[]): string[] {
+  const envs = [...new Set([BASE_ENV, ...listRootEnvs(estate)])];
+  // An environment without values of its own must be named, to get the shared ones.
+  for (const id of listLookupEnvs(estate).length > 0 ? [] : selectedEnvs)
     if (!envs.includes(id))
       throw usageErrorWithoutHelp(
         `--env: the files have no pillars in the environment ${id}${formatDidYouMean(id, envs)}`,

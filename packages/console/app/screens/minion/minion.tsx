@@ -1,11 +1,14 @@
-import { describeWithheldKeys, mayBeWithheld } from '@colonnade/api-client/lookups';
+import { describeOmittedLookups } from '@colonnade/api-client/explained-lookups';
+import { describeWithheldKeys } from '@colonnade/api-client/lookups';
+import { getLookupName } from '@colonnade/contracts/lookup-names';
 import { minionEnv } from '@colonnade/contracts/pillarenv';
+import { formatShortList } from '@colonnade/contracts/short-list';
 import { formatName } from '@colonnade/value/json';
 import { useMemo } from 'preact/hooks';
 import { hasChangedSinceClock } from '../../api/change-stream.ts';
 import { refreshScreen } from '../../api/load.ts';
 import { canReadAsTeam } from '../../api/permissions.ts';
-import { FilterInput, ShowUpdatesButton, ViewFilterChip } from '../../components/controls.tsx';
+import { Button, FilterInput, ShowUpdatesButton, ViewFilterChip } from '../../components/controls.tsx';
 import { NewPillarButton } from '../../components/new-pillar.tsx';
 import { linkTo, route } from '../../lib/router.ts';
 import { describeScope } from '../../lib/scopes.ts';
@@ -17,7 +20,7 @@ import { ExplainPanel } from './explain-panel.tsx';
 import { GenerationLagNotice } from './generation.tsx';
 import { MinionHeading } from './heading.tsx';
 import { Policies } from './policies.tsx';
-import { buildMissingRow, type MinionPillarRow, type MinionPillars } from './rows.ts';
+import { buildMissingRow, type MinionPillarRow, type MinionPillars, mayBeUnlisted } from './rows.ts';
 import { selectPillar } from './selection.ts';
 import { MinionPillarTable } from './table.tsx';
 import { MinionTimeline } from './timeline.tsx';
@@ -49,6 +52,7 @@ export function MinionScreen({ master, id }: { master: string; id: string }) {
       <PillarDeliveryStatusLine master={master} id={id} />
       {generation && <GenerationLagNotice generation={generation} />}
       {minion.withheld && <p class="faint">{describeWithheldKeys(minion.withheld)}</p>}
+      <LookupNotes minion={minion} />
       <MinionTimeline changes={changes} span={span} isPreview={drafts.changes.length > 0} />
       <div class="split" aria-busy={rows.isStale}>
         {route.value.query.show === 'policies' && policies ? (
@@ -63,8 +67,33 @@ export function MinionScreen({ master, id }: { master: string; id: string }) {
   );
 }
 
+function LookupNotes({ minion }: { minion: ReturnType<typeof useMinionPillars> }) {
+  const { lookups, showAllLookups } = minion;
+  const omitted = describeOmittedLookups(lookups);
+  // Every lookup is explained for `base`, where only a name without a shared value fails.
+  const failing = lookups?.failing.map(({ name }) => formatName(getLookupName(name) ?? name)) ?? [];
+  return (
+    <>
+      {failing.length > 0 && (
+        <p class="faint">
+          Lookups in base fail for {formatShortList(failing, MAX_BROKEN_SHOWN)}, because only environments
+          have values.
+        </p>
+      )}
+      {omitted && (
+        <p class="faint">
+          {omitted}{' '}
+          <Button class="link" onClick={showAllLookups}>
+            Show them
+          </Button>
+        </p>
+      )}
+    </>
+  );
+}
+
 function Keys({ minion, drafts }: { minion: ReturnType<typeof useMinionPillars>; drafts: PreviewedDrafts }) {
-  const { rows, current, span, notice, withheld } = minion;
+  const { rows, current, span, notice, withheld, lookups } = minion;
   const { key, q = '', show, front } = route.value.query;
   const visible = useMemo(() => {
     const rowFilter = ROW_FILTERS.find((candidate) => candidate.id === show);
@@ -76,7 +105,8 @@ function Keys({ minion, drafts }: { minion: ReturnType<typeof useMinionPillars>;
   }, [rows.data, q, show]);
   const isMissing = key !== undefined && rows.data?.every(({ name }) => name !== key);
   // The panel would say that the minion doesn't get it.
-  const missingRow = isMissing && !mayBeWithheld(withheld, key) ? buildMissingRow(key) : undefined;
+  const missingRow =
+    isMissing && !mayBeUnlisted({ withheld, lookups }, key) ? buildMissingRow(key) : undefined;
   const selected = isMissing ? missingRow : (visible.find(({ name }) => name === key) ?? visible[0]);
   const scopes = useMemo(
     () => omitEmptyScopes(current?.scopes.filter(isShownScope) ?? [], rows.data ?? []),

@@ -1,5 +1,6 @@
 import { mayBeWithheld } from '@colonnade/api-client/lookups';
 import type { ExplainResponse } from '@colonnade/contracts';
+import { getLookupName, parseLookupPillarName } from '@colonnade/contracts/lookup-names';
 import type { Value } from '@colonnade/value/json';
 import { isGeneratedPillarName } from '@colonnade/value/outline';
 import type { ListItem } from '../../api/client.ts';
@@ -24,6 +25,8 @@ export type MinionPillarRow = {
   layers: Layer[];
   /** Whether the layers are merged, in which case `paths` says which layer provides each nested key. */
   isMerged?: boolean;
+  /** For a lookup secret: the environments that get another value than the one shown. */
+  lookupEnvs?: string[];
   paths?: Key['paths'];
   /** Why the row is listed at the top. `note` is shown next to its value. */
   tone?: 'fresh' | 'past' | 'draft';
@@ -33,6 +36,15 @@ export type MinionPillarRow = {
   /** Whether the pillar has been saved but is still waiting for a generation to deliver it to the minion. */
   isWaiting?: boolean;
 };
+
+/** Whether the minion may get a pillar although it has no row. An environment's value never has one. */
+export function mayBeUnlisted(
+  { withheld, lookups }: Pick<ExplainResponse, 'withheld' | 'lookups'>,
+  name: string,
+): boolean {
+  if (parseLookupPillarName(name)?.env !== undefined) return true;
+  return mayBeWithheld(withheld, name) || (Boolean(lookups?.omitted) && getLookupName(name) !== undefined);
+}
 
 /** Builds rows for the current pillars. Recently changed ones come first, newest on top. */
 export function buildCurrentRows(
@@ -50,7 +62,7 @@ export function buildCurrentRows(
   for (const change of relevantChanges) {
     // A rename or move also removes the pillar from its old location.
     for (const location of change.op === 'move' && change.previous ? [change, change.previous] : [change]) {
-      if (!rows.has(location.name) && mayBeWithheld(current.withheld, location.name)) continue;
+      if (!rows.has(location.name) && mayBeUnlisted(current, location.name)) continue;
       const row = rows.get(location.name) ?? buildMissingRow(location.name);
       const minRank = row.isMerged ? 0 : Math.max(0, getRank(row.layers[0]));
       if (changed.has(row.name) || getRank(location) < minRank) continue;
@@ -83,11 +95,11 @@ export function buildPastOrPreviewRows(
 ): MinionPillarRow[] {
   const otherRows = indexRowsByName(other);
   const currentRows = indexRowsByName(current);
-  const knownNames = [...currentRows.keys()].filter((name) => !mayBeWithheld(other.withheld, name));
+  const knownNames = [...currentRows.keys()].filter((name) => !mayBeUnlisted(other, name));
   const rows = [...new Set([...otherRows.keys(), ...knownNames])].map((name): MinionPillarRow => {
     const row = otherRows.get(name) ?? buildMissingRow(name);
     const currentRow = currentRows.get(name);
-    if (currentRow === undefined && mayBeWithheld(current.withheld, name)) return row;
+    if (currentRow === undefined && mayBeUnlisted(current, name)) return row;
     if (currentRow?.shown === undefined)
       return { ...row, tone, note: tone === 'draft' ? 'new' : 'is gone now' };
     const isPlainAndSame = !row.shown?.is_secret && isSameValue(row.shown?.value, currentRow.shown.value);
@@ -107,8 +119,9 @@ export function buildPastOrPreviewRows(
 /** Rules, directives and techniques come last. */
 function indexRowsByName({ keys, hasValues }: MinionPillars): Map<string, MinionPillarRow> {
   const rows = keys.map(
-    ({ name, value, is_secret, purged, winner, overrode, merge, paths, fields, hidden }) => ({
+    ({ name, value, is_secret, purged, winner, overrode, merge, paths, fields, hidden, lookup_envs }) => ({
       name,
+      ...(lookup_envs && { lookupEnvs: lookup_envs }),
       shown: fields
         ? {
             fields,

@@ -135,6 +135,7 @@ function KeyLine({ row, scopes }: { row: MinionPillarRow; scopes: string[] }) {
         {shown?.hidden && (
           <small>{getLookupName(row.name) === undefined ? 'hidden' : 'may be looked up'}</small>
         )}
+        {row.lookupEnvs && <small>other values for {row.lookupEnvs.join(', ')}</small>}
         {row.isWaiting && <small>waiting</small>}
       </span>
       <span class="layers" role="img" aria-label={`from ${origin || 'no scope'}`}>

@@ -1,6 +1,7 @@
+import { getLookupName } from '@colonnade/contracts/lookup-names';
 import { formatQuantity } from '@colonnade/contracts/plural';
 import { DAY_MS } from '@colonnade/contracts/time';
-import { useMemo, useState } from 'preact/hooks';
+import { useEffect, useMemo, useState } from 'preact/hooks';
 import { callApi, isApiErrorWithStatus } from '../../api/client.ts';
 import { type LoadState, useLoad } from '../../api/load.ts';
 import type { UnsavedPillarChange } from '../../editor/save.ts';
@@ -28,15 +29,19 @@ export const TIME_SPANS = [
   { id: '30d', label: '30 days', ms: 30 * DAY_MS },
 ] as const;
 
-type MinionQuery = { master: string; minion_id: string; at?: string };
+type MinionQuery = { master: string; minion_id: string; at?: string; lookups?: 'all' };
 /** `base` is the state that a preview starts from. It may be newer than what the screen has loaded. */
 type ComparedPillars = MinionPillars & { base?: MinionPillars };
 
 /** Loads a minion's pillars as they are now, at the time given in the URL, or with unsaved changes applied. */
 export function useMinionPillars(master: string, id: string, drafts: readonly UnsavedPillarChange[]) {
-  const { at, span: spanId } = route.value.query;
+  const { at, span: spanId, q, key } = route.value.query;
+  const [showsAllLookups, setShowsAllLookups] = useState(false);
   const span = TIME_SPANS.find((candidate) => candidate.id === spanId) ?? TIME_SPANS[0];
-  const minionQuery = { master, minion_id: id };
+  // A comparison needs the same secrets on both sides.
+  const isNow = at === undefined && drafts.length === 0;
+  const hasAllLookups = showsAllLookups || !isNow;
+  const minionQuery: MinionQuery = { master, minion_id: id, ...(hasAllLookups && { lookups: 'all' }) };
   const [namesOnly, setNamesOnly] = useState<MinionPillars>();
   const currentLoad = useLoad(
     async (signal) => {
@@ -51,9 +56,8 @@ export function useMinionPillars(master: string, id: string, drafts: readonly Un
       ]);
       return { current, ...history };
     },
-    [span],
+    [span, showsAllLookups],
   );
-  const isNow = at === undefined && drafts.length === 0;
   const comparison = useLoad(
     (signal): Promise<ComparedPillars> | undefined => {
       if (isNow) return undefined;
@@ -64,6 +68,12 @@ export function useMinionPillars(master: string, id: string, drafts: readonly Un
     [at, drafts],
   );
   const { current, changes = [], gap } = currentLoad.data ?? {};
+  const isKeyOmitted =
+    getLookupName(key ?? '') !== undefined && current?.keys.every(({ name }) => name !== key) === true;
+  const needsOmitted = Boolean(current?.lookups?.omitted) && (Boolean(q) || isKeyOmitted || !isNow);
+  useEffect(() => {
+    if (needsOmitted) setShowsAllLookups(true);
+  }, [needsOmitted]);
   const { generation, waiting } = useGeneration(current ?? namesOnly);
   const data = useMemo(() => {
     if (current === undefined)
@@ -88,8 +98,20 @@ export function useMinionPillars(master: string, id: string, drafts: readonly Un
     current?.hasValues === false
       ? 'The values are too large to list. Select a pillar to see its value.'
       : gap;
-  const { policies, withheld } = (isNow ? current : comparison.data) ?? {};
-  return { rows, current: current ?? namesOnly, changes, span, notice, policies, withheld, generation };
+  const { policies, withheld, lookups } = (isNow ? current : comparison.data) ?? {};
+  const showAllLookups = () => setShowsAllLookups(true);
+  return {
+    rows,
+    current: current ?? namesOnly,
+    changes,
+    span,
+    notice,
+    policies,
+    withheld,
+    generation,
+    lookups,
+    showAllLookups,
+  };
 }
 
 /**

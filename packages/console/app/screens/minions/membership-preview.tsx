@@ -63,7 +63,7 @@ async function loadPreview(
   values: 'show' | 'omit',
   signal: AbortSignal,
 ): Promise<PreviewResult> {
-  const query = { master: change.master, minion_id: change.id, values };
+  const query = { master: change.master, minion_id: change.id, values, lookups: 'all' } as const;
   const body = { ...query, collections: [...change.collections], with_rules: true };
   const [before, after] = await Promise.all([
     change.isNew ? undefined : callApi('GET /explain', { query, signal }),

@@ -1,0 +1,43 @@
+// A minion can look up every secret of its master, so listing them all would bury its pillar.
+import { type ExplainResponse, getLookupName, toLookupPillarName } from '@colonnade/contracts';
+import { type EstateStore, usesEverything } from '@colonnade/estate-store';
+import { isLookupKey } from './lookup-values.ts';
+
+type Key = ExplainResponse['keys'][number];
+
+/** If the minion's use is unknown, this many secrets are still listed. */
+const MAX_UNKNOWN_LISTED = 20;
+
+/** Counts the lookup secrets that the minion doesn't use, instead of listing them. */
+export async function omitUnusedLookups(
+  store: Pick<EstateStore, 'getSecretUses'>,
+  explanation: ExplainResponse,
+): Promise<ExplainResponse> {
+  const { master, minion_id: id, lookups, at } = explanation;
+  if (lookups === undefined) return explanation;
+  const [use] = await store.getSecretUses([{ master, id }]);
+  // The record has no history.
+  const isKnown = at === undefined && !usesEverything(use);
+  const neededNames = findNeededNames(explanation.keys, use?.lookups.map(({ name }) => name) ?? []);
+  const keys = explanation.keys.filter(({ name }) => neededNames.has(name));
+  const failing = lookups.failing.filter(({ name }) => neededNames.has(name));
+  const omitted = explanation.keys.length - keys.length + lookups.failing.length - failing.length;
+  if (omitted <= (isKnown ? 0 : MAX_UNKNOWN_LISTED)) return explanation;
+  return { ...explanation, keys, lookups: { ...lookups, failing, omitted, are_unused: isKnown } };
+}
+
+/** Returns the minion's pillars, its lookups, the previewed secrets, and all that these refer to. */
+function findNeededNames(keys: readonly Key[], usedNames: readonly string[]): Set<string> {
+  const isPreviewed = ({ winner, overrode }: Key) =>
+    [winner, ...overrode].some(({ change }) => change !== undefined);
+  const byName = new Map(keys.map((key) => [key.name, key]));
+  const names = new Set([
+    ...usedNames.map((name) => toLookupPillarName({ name })),
+    ...keys.filter((key) => !isLookupKey(key) || isPreviewed(key)).map(({ name }) => name),
+  ]);
+  // The loop also visits the names that it adds.
+  for (const name of names)
+    for (const target of byName.get(name)?.fields?.flatMap(({ refers_to = [] }) => refers_to) ?? [])
+      if (getLookupName(target.name) !== undefined) names.add(target.name);
+  return names;
+}
