@@ -88,7 +88,7 @@ const ROWS: Readonly<Record<string, Row>> = {
   'schema delete': { refuses: ['motd --base'] },
   'scope restore': { refuses: ['collection:web --at 0'] },
   'secret delete': { refuses: ['kept'] },
-  'secret replace': { refuses: ['pin --as json --value-file yes.json'], allows: 'kept --value-file ann.txt' },
+  'secret replace': { refuses: ['pin --value-file ann.txt'], allows: 'kept --value-file ann.txt' },
   'secret restore': { refuses: ['rotated --clock $secretClock'] },
   'service delete': { refuses: ['shop'] },
   'service set': { refuses: ['shop --type paid', 'shop --clear-types'], allows: 'billing --type billed' },
@@ -142,7 +142,6 @@ const FILES = {
   'schema.yaml': 'type: string',
   'fields.yaml': 'port: 1\npin: !secret one\n',
   'ann.txt': 'ann',
-  'yes.json': 'true',
   'colonnade.yaml': 'hosts: [127.0.0.1]',
   'motd/technique.yaml': 'instances: one',
   'motd/init.sls': '{}',
@@ -287,13 +286,6 @@ echo other >changed/secrets/redis-merger`);
     }
 });
 
-test('the commands that used to ask about lookup secrets still take --yes', async () => {
-  await run('pillar create spare --base --value 1');
-  await run('pillar rename spare spare-b --base --yes');
-  await run('pillar move spare-b --base --to-collection spare --yes');
-  await run('collection set spare --name Spare --yes');
-});
-
 test('a proposal needs no --yes, because it changes nothing yet', async () => {
   await run('minion set east web-2 --propose --reason Retired', 9);
   assert.deepEqual((await runJson('minion get east web-2')).collections, ['db', 'web']);
@@ -318,6 +310,13 @@ test('subscription set keeps the options that are left out, until they are clear
 test('protection delete continues with --yes', async () => {
   await run('protection delete prod --yes --emergency --reason Done');
   await run('protection get prod', 3);
+});
+
+test('the commands that never ask ignore --yes', async () => {
+  await run('pillar create spare --base --value 1');
+  await run('pillar rename spare spare-b --base --yes');
+  await run('pillar move spare-b --base --to-collection spare --yes');
+  await run('collection set spare --name Spare --yes');
 });
 
 for (const [command, row] of Object.entries(ROWS)) {

@@ -137,7 +137,7 @@ export async function testLookupSecrets(
   );
 
   await t.test("the manual's commands add, rotate and show a secret", async () => {
-    await run(getExample('colonnade secret create'), { stdin: 'first' });
+    await run(`${getExample('colonnade secret create')} --master north`, { stdin: 'first' });
     await run(getExample('colonnade secret replace'), { stdin: 'second' });
     assert.match(
       await runOnTerminal(getExample('colonnade secret get')),
