@@ -38,7 +38,12 @@ export function createSecretUseReads(read: ReadRunner) {
      */
     listUnknownUseKeys: (collections?: readonly string[]) =>
       read(async (rows) => {
-        const complete = new Set(await rows.findSecretUseKeys({ epoch: await readSecretUseEpoch(rows) }));
+        const epoch = await readSecretUseEpoch(rows);
+        // Counting is much cheaper than listing. The last count rules out a registration in between.
+        const total = await rows.count('minions', {});
+        const areAllComplete = (await rows.count('secret_uses', { epoch })) === total;
+        if (areAllComplete && (await rows.count('minions', {})) === total) return [];
+        const complete = new Set(await rows.findSecretUseKeys({ epoch }));
         return (await rows.findMinionKeys({ collections })).filter((key) => !complete.has(key)).sort();
       }),
     /** Returns the `master/id` keys of the minions that were registered after a tick. This scans their history. */

@@ -37,7 +37,11 @@ export function testSecretUses(create: h.CreateHarness): void {
       assert.deepEqual(await store.findUncheckedSecretUses(5), []);
       assert.deepEqual((await h.takeSnapshot(store)).clock, clock);
 
-      await voidSecretUses(store);
+      await report({ id: 'db', restart });
+      assert.deepEqual(await store.listUnknownUseKeys(), []);
+
+      await voidSecretUses(store, clock.tick);
+      assert.equal((await read()).voidedTick, clock.tick);
       assert.deepEqual(await store.listUnknownUseKeys(), ['m1/db', 'm1/web']);
       assert.ok(usesEverything(await report({ restart })), 'this compile began before the loss');
       const again = await report({ restart: { ...restart, epoch: (await read()).storeEpoch } });
@@ -45,6 +49,8 @@ export function testSecretUses(create: h.CreateHarness): void {
 
       await h.writeTick(store, { kind: 'minion.delete', ...WEB, expect: undefined });
       assert.deepEqual(await store.listSecretUserKeys(['b']), []);
+      await h.writeTick(store, h.putMinion('m1', 'new'));
+      assert.deepEqual(await store.listMinionsNewSince(clock.tick), new Set(['m1/new']));
     });
   });
 
