@@ -106,8 +106,11 @@ const listEndpoints = (contracts: object): current.Endpoint[] =>
 const NEW_FIELDS = new Map([
   // hook-runner sends this field by itself, and repeats it until a new pillar-api accepts it.
   [current.estateRecordGenerationVerdicts.subject, ['.has_veto_hook']],
-  // Mergers add this once the store is migrated.
+  // If these are refused, hook-runner asks for the whole scope.
+  [current.estateListAffectedMinions.subject, ['.touched.collection', '.touched.changes']],
+  // Mergers add these once the store is migrated.
   [current.mergerCompile.subject, ['.items.result.provenance']],
+  [current.estateRecordRequestOutcomes.subject, ['.uses']],
   [current.hooksGetAcceptedPillar.subject, ['.provenance']],
   // The handover removes these from its replies to the previous pillar-api.
   [current.auditSearch.subject, ['.items.secrets', '.coverage.lookups_since']],

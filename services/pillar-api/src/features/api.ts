@@ -1,3 +1,4 @@
+import { createAffectedMinionsBusRoute } from '../effects/list-affected.ts';
 import { createTotalsBusRoute } from '../estate/totals.ts';
 import { createGenerateValuesBusRoute } from '../generated-values/generate-route.ts';
 import { createIdempotentRequestRunner } from '../http/idempotency.ts';
@@ -5,7 +6,6 @@ import { guardRoute, guardWritingBusRoute } from '../installation/guard-routes.t
 import { guardBusRoute } from '../installation/guards.ts';
 import { createIncarnationBusRoute } from '../installation/incarnation-route.ts';
 import { secretUseJobs } from '../jobs.ts';
-import { createAffectedMinionsBusRoute } from '../minions/list-affected.ts';
 import { createRegisterMinionBusRoute } from '../minions/register-minion.ts';
 import { createSecretUseKeeper, type SecretUseKeeper } from '../minions/secret-use-keeper.ts';
 import { createMinionReportBusRoutes } from '../minions/states/record.ts';

@@ -7,8 +7,8 @@ import {
   LOOKUP_PILLAR_PREFIX,
 } from '@colonnade/contracts';
 import type { EstateStore, PillarRecord } from '@colonnade/estate-store';
-import type { ReferenceCache } from '../effects/reference-cache.ts';
-import { findReachableNames } from '../effects/reference-graph.ts';
+import type { ReferenceCache } from './reference-cache.ts';
+import { findReachableNames } from './reference-graph.ts';
 
 type Deps = { store: EstateStore; references: ReferenceCache };
 type Changes = Extract<AffectedTarget, { kind: 'users' }>['changes'];
@@ -27,10 +27,12 @@ export async function listPossibleUserKeys(
   if (names === undefined) return undefined;
   // In this order, a record that is completed between the two reads is still found.
   const unknown = await deps.store.listUnknownUseKeys(collections);
-  return [...new Set([...unknown, ...(await deps.store.listSecretUserKeys(names))])].sort(compareMinionKeys);
+  return [...new Set([...unknown, ...(await deps.store.listSecretUserKeys(names))])].sort(
+    compareInStoreOrder,
+  );
 }
 
-export function compareMinionKeys(a: string, b: string): number {
+export function compareInStoreOrder(a: string, b: string): number {
   return Buffer.compare(Buffer.from(a.replace('/', '\0')), Buffer.from(b.replace('/', '\0')));
 }
 

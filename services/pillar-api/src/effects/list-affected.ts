@@ -7,10 +7,10 @@ import {
   zInventoryFacts,
 } from '@colonnade/contracts';
 import type { EstateStore, MinionRecord } from '@colonnade/estate-store';
-import type { ReferenceCache } from '../effects/reference-cache.ts';
-import { includeDescendants } from './reach.ts';
-import type { SecretUseKeeper } from './secret-use-keeper.ts';
-import { compareMinionKeys, listPossibleUserKeys } from './secret-users.ts';
+import { includeDescendants } from '../minions/reach.ts';
+import type { SecretUseKeeper } from '../minions/secret-use-keeper.ts';
+import type { ReferenceCache } from './reference-cache.ts';
+import { compareInStoreOrder, listPossibleUserKeys } from './secret-users.ts';
 
 type Deps = { store: EstateStore; references: ReferenceCache; uses: Pick<SecretUseKeeper, 'voidIfDoubtful'> };
 type PageRequest = { after: string | undefined; limit: number };
@@ -48,7 +48,7 @@ async function pickPage(
   collections: readonly string[] | undefined,
   { after, limit }: PageRequest,
 ): Promise<MinionPage> {
-  const rest = after === undefined ? keys : keys.filter((key) => compareMinionKeys(key, after) > 0);
+  const rest = after === undefined ? keys : keys.filter((key) => compareInStoreOrder(key, after) > 0);
   const wanted = collections && new Set(collections);
   const rows = [...(await store.pickMinions(rest.slice(0, limit))).values()]
     .filter((minion) => minion !== undefined)
