@@ -13,7 +13,7 @@ import type { RecordDescription } from '../terminal/record-description.ts';
 import type { Pillar } from '../terminal/results.ts';
 import { describePillar } from './pillars.ts';
 
-export type Audience = NonNullable<OperationResponse<'GET /pillars/:pid/reach'>['lookup']>;
+type Audience = NonNullable<OperationResponse<'GET /pillars/:pid/reach'>['lookup']>;
 
 /** Returns undefined if the server doesn't say. */
 export async function fetchAudience({ api }: Session, { pid }: Pillar): Promise<Audience | undefined> {

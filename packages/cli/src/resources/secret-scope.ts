@@ -42,7 +42,7 @@ export type SecretOptions = ParsedOptions<typeof SECRET_SCOPE_OPTIONS> & { env?:
 type StoredValue = PillarTargetFields & { pid: string; name: string; hidden?: boolean | undefined };
 
 /** Converts the scope to the options of `pillar`, whose --env means something else. */
-export function toTargetOptions({ base, collection, minion, master }: SecretOptions): TargetOptions {
+function toTargetOptions({ base, collection, minion, master }: SecretOptions): TargetOptions {
   if (master === undefined || minion !== undefined) return { base, collection, minion, master };
   if (base || collection !== undefined)
     throw usageError(`use either --master or --${base ? 'base' : 'collection'}, not both`);
