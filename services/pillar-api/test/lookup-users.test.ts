@@ -235,10 +235,13 @@ test('a proposal is refused once its secret has gained a user', async () => {
 
 test('a minion with an incomplete record uses everything, unless it is new', async () => {
   const pid = await create('old');
-  await voidSecretUses(store);
+  await sendOk(admin, 'PUT /masters/m1/minions/db-2', { collections: [] }, IF_ABSENT);
+  await voidSecretUses(store, (await readClock(store)).tick);
   await sendOk(admin, 'PUT /masters/m1/minions/web-new', { collections: ['web'] }, IF_ABSENT);
   await compile('web-1');
   await compile('web-2');
+  await assertCutOff(change(`DELETE /pillars/${pid}`), /m1\/db-2 \(assumed\)\./u);
+  await compile('db-2');
   await assertCutOff(change(`DELETE /pillars/${pid}`), /old would fail on m1\/db-1 \(assumed\)\./u);
   assert.equal(((await sendOk(admin, `GET /pillars/${pid}/reach`)).lookup as JsonRow).assumed_users, 1);
   await create('old', onHost('db-1'));
@@ -268,7 +271,7 @@ test('a team and a scoped role learn only about the minions and secrets that the
   });
   assertRefused(await change(`DELETE /pillars/${pid}?force=true`, undefined, narrow), 403, /all names/u);
 
-  await voidSecretUses(store);
+  await voidSecretUses(store, (await readClock(store)).tick);
   const probe = async (name: string) =>
     String(
       (await sendAs(web, 'POST /pillars', draft(`${name};env=prod`, inCollection('web')))).detail,

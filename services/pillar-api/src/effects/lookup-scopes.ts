@@ -14,7 +14,7 @@ export type LookupContext = {
 };
 
 /** `shared` leaves out the minion's own scope, and is the same as `context` if that has none of the names. */
-export type MinionLookupContext = { member: ComparedMinion; context: LookupContext; shared: LookupContext };
+type MinionLookupContext = { member: ComparedMinion; context: LookupContext; shared: LookupContext };
 
 /** @param canRead other pillars are left out, so that the result tells the caller nothing about them */
 export function createLookupScopeReader(
