@@ -6,7 +6,8 @@ import {
   isLookupSecret,
   LOOKUP_PILLAR_PREFIX,
 } from '@colonnade/contracts';
-import type { EstateStore, PillarRecord } from '@colonnade/estate-store';
+import { type EstateStore, type PillarRecord, splitMinionKey } from '@colonnade/estate-store';
+import { compareMinionKeys } from '../minions/reach.ts';
 import type { ReferenceCache } from './reference-cache.ts';
 import { findReachableNames } from './reference-graph.ts';
 
@@ -33,7 +34,7 @@ export async function listPossibleUserKeys(
 }
 
 export function compareInStoreOrder(a: string, b: string): number {
-  return Buffer.compare(Buffer.from(a.replace('/', '\0')), Buffer.from(b.replace('/', '\0')));
+  return compareMinionKeys(splitMinionKey(a), splitMinionKey(b));
 }
 
 async function listAffectedNames(
