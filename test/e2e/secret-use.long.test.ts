@@ -30,7 +30,6 @@ let write: ReturnType<typeof createEstateWriter>;
 let bridge: BridgeClient;
 let token: string;
 let redis: Redis;
-let witness: string;
 
 before(async () => {
   world = resources.use(await startTestStack({ mergers: 1, env: { GENERATION_DEBOUNCE_MS: '50' } }));
@@ -44,7 +43,6 @@ before(async () => {
   await Promise.all(HOSTS.map((id) => write.minion('m1', id, ['fleet'])));
   for (const id of ['a', 'b']) await write.minion('m1', id, ['few']);
   await write.minion('m1', 'witness', []);
-  witness = (await write.pillar({ tgt_type: 'minion', master: 'm1', minion_id: 'witness' }, 'round', '')).pid;
 });
 after(() => resources.disposeAsync());
 
@@ -65,30 +63,30 @@ function countUnchecked(): unknown {
   return db.prepare('SELECT count(*) AS n FROM secret_uses WHERE unchecked_at_ms IS NOT NULL').get()?.n;
 }
 
-/** Returns the minions that have been refreshed since the last call. A change to the witness marks the end. */
+/** Returns the minions that have been refreshed since the last call. A new minion's refresh marks the end. */
 async function takeRefreshed(): Promise<string[]> {
   await waitFor('the reports', () => countUnchecked() === 0, WAIT);
   await waitUntilIdle();
-  await write.update(witness, crypto.randomUUID());
+  const marker = `witness-${crypto.randomUUID()}`;
+  await write.minion('m1', marker, []);
   let ids: string[] = [];
   await waitFor(
     'the refresh',
     async () => {
       const text = String(await redis.xrange(bridgeRefreshKey('m1'), '-', '+'));
       ids = [...text.matchAll(/"minions":(\[.*?\])/gu)].flatMap(([, list]) => JSON.parse(list as string));
-      return ids.includes('witness');
+      return ids.includes(marker);
     },
     WAIT,
   );
   await waitUntilIdle();
   await redis.del(bridgeRefreshKey('m1'));
-  return ids.filter((id) => id !== 'witness').sort();
+  return ids.filter((id) => !id.startsWith('witness')).sort();
 }
 
 /** Waits for the services, and for whatever their start has caused. */
 async function settle(): Promise<void> {
   await waitFor('the merger', () => ask('witness'), WAIT);
-  await takeRefreshed();
   await takeRefreshed();
 }
 
