@@ -129,7 +129,7 @@ const VALUES: Readonly<Record<string, readonly unknown[]>> = {
   ]),
   name: NAMES,
   name_prefix: ['p', 'db/', 'colonnade_secret/'],
-  other_values: [],
+  other_values: [['$db-secret'], ['$lookup']],
   outline: OUTLINES,
   parent_id: COLLECTIONS,
   pid: PILLARS,
