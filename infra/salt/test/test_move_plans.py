@@ -9,7 +9,7 @@ from unittest import mock
 from test_move_secrets import create_store, decrypt, encrypt
 
 from colonnade_salt.lib.errors import ColonnadeError
-from colonnade_salt.lib.move_secrets import move, trial_lookups, values
+from colonnade_salt.lib.move_secrets import move, trial_lookups, unknown_names, values
 from colonnade_salt.lib.move_secrets.editing import check_edits, edit_files
 from colonnade_salt.lib.move_secrets.finder import Selection
 from colonnade_salt.lib.move_secrets.plan import Plan, _find_secrets
@@ -118,6 +118,31 @@ class Names(TreeCase):
         self.roots += [("stage", "all"), ("qa", "all")]
         self.assertEqual({name: value for name, value in self.list_new().items() if "/" not in name}, expected)
         self.assertEqual(self.plan().plan_values().list_new_envs(), ["qa", "stage"])
+
+    def test_a_copy_stays_if_an_environment_overrides_only_its_source(self) -> None:
+        url = "url: amqp://app:Pw-55667788@mq/shop"
+        self.roots = [("base", "all"), ("stage", "own"), ("stage", "all")]
+        plan = self.plan({"all/a.sls": "psk: Pw-55667788", "all/b.sls": url, "own/a.sls": "psk: Pw-11223344"})
+        self.assertEqual(list(plan.finder.not_moved), ["b.sls:1"])
+
+    def test_a_row_is_named_after_its_table(self) -> None:
+        reader = "{% import_yaml 'hosts.yaml' as hosts %}\npassword: {{ hosts[grains.id] | yaml_encode }}\n"
+        table = gpg(web1="x", web2="y").partition("\n")[2]
+        self.assertEqual(
+            set(self.list_new({"base/a.sls": reader, "base/hosts.yaml": table})), {"hosts/web1", "hosts/web2"}
+        )
+
+    def test_the_check_tries_a_name_in_the_environment_of_its_file(self) -> None:
+        self.plan({f"{env}/a.sls": lookup("a", "psk") for env in ("base", "qa", "stage")})
+        roots = {env: [str(self.root / env)] for env in ("base", "qa", "stage")}
+        opts = {"pillar_roots": roots, "renderer": "jinja|yaml", "cachedir": str(self.root)}
+
+        def probe(_minion: str, _names: list[str], env: str) -> ColonnadeError | None:
+            return ColonnadeError("unknown_secret") if env == "stage" else None
+
+        with mock.patch.object(unknown_names, "AcceptedKeys", return_value=mock.Mock(ids=["web-1"])):
+            [finding] = unknown_names.check_names(opts, probe)
+        self.assertRegex(finding.message, "^stage/a.sls:1 looks up 'psk'.*the master must list stage")
 
 
 class LaterRuns(TreeCase):

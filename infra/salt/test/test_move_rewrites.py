@@ -227,8 +227,8 @@ class PatchedTrees(TreeCase):
         tree = {"top.sls": "base: {'*': [a]}", "hosts.yaml": build_table(300), "a.sls": template}
         report = self.move(tree, {"web1": "base"})
         self.assertEqual((len(report["secrets"]), report["not_moved"], report["unsafe_to_rotate"]), (300, [], []))
-        self.assertEqual((self.compile("web1"), self.lookups), ({"password": "Pw-1-of-host"}, ["web1/password"]))
-        self.values = {("web299/password", None): AWKWARD}
+        self.assertEqual((self.compile("web1"), self.lookups), ({"password": "Pw-1-of-host"}, ["hosts/web1/password"]))
+        self.values = {("hosts/web299/password", None): AWKWARD}
         self.assertEqual(self.compile("web299"), {"password": AWKWARD})
         self.assertEqual(self.compile("web299", claimed_id="web1"), {"password": None})
 

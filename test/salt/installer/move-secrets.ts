@@ -133,7 +133,7 @@ git -c user.name=Ann -c user.email=ann@example.com commit -qm Change; chown -R n
 
     if (isSoakTest)
       test('a preview imports nothing', async () => {
-        assert.match((await moveSecrets([])).summary, /^This is a preview.* 3 new secrets/u);
+        assert.match((await moveSecrets([])).summary, /^This is a preview.* 1 value needs a review/u);
         assert.doesNotMatch(await colonnade.shell('colonnade export --secrets omit'), /\.secrets/u);
       });
 

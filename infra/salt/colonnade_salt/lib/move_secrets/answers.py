@@ -11,6 +11,7 @@ from .names import assign_names
 from .places import Address, Place, find_places
 from .review import Answer, format_label, label_places
 from .store import SecretStore
+from .tables import mark_rows
 from .tree_files import TreeFile
 from .values import can_hold
 
@@ -57,6 +58,7 @@ def settle_places(
         return name in lookups.envs and not can_hold(store, name, values, lookups.envs[name], False)
 
     envs = list_envs(files)
+    mark_rows(files, [secret for place in places for secret in place.secrets])
     # What stays in the tree must not lengthen the names of what moves.
     assign_names([place for place in places if place.answer != "keep" or place.name], finder.known, envs, is_taken)
     assign_names(places, finder.known, envs, is_taken)
@@ -100,11 +102,20 @@ def _require_current(
 ) -> None:
     """Ignoring a misspelled line would lose its answer."""
     labels = {place.label for place in places}
+    names_in_files = {(address.file, twin.name) for address, twins in lookups.places.items() for twin in twins}
     moved = {format_label(address, finder.known) for address in lookups.places}
+
+    def is_done(label: str, line: Answer) -> bool:
+        if line.answer != "move":
+            return False
+        # Moving a list item's name changes the labels of its other values.
+        is_in_file = (label.partition(" > ")[0], line.name) in names_in_files
+        return is_in_file or _COUNT.sub("", label) in moved
+
     stale = [
         line.location
         for label, line in review.items()
-        if label not in labels and line.answer != "?" and not (line.answer == "move" and _COUNT.sub("", label) in moved)
+        if label not in labels and line.answer != "?" and not is_done(label, line)
     ]
     if stale:
         more = f" (and {len(stale) - 1} more)" * (len(stale) > 1)

@@ -44,6 +44,9 @@ def assign_names(
     by_keys: dict[str, list[Place]] = {}
     for place in places:
         *parents, key = place.address.keys
+        # A minion's ID alone doesn't say what its row contains.
+        if any(secret.reader == place.address.keys[0] for secret in place.secrets):
+            parents.insert(0, _get_file_word(place))
         name = join(*(word for word in parents if word not in _FILLER_WORDS), place.address.item, key) or "secret"
         by_keys.setdefault(name, []).append(place)
     assigned = {place.name for place in places}

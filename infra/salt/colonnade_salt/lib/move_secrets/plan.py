@@ -127,12 +127,25 @@ def _find_secrets(
             advice = "write the lookup by hand to use that, or give this one another name with review="
             conflicts.update(dict.fromkeys(secrets, f"{name} already stands for another value: {advice}"))
     plan.leave(conflicts)
+    plan.leave(_find_outdated_copies(plan))
     changed = {}
     for file, secrets in group_by_file(plan.secrets).items():
         if not file.is_template and not keeps_values(file, secrets, decrypt):
             changed.update(dict.fromkeys(secrets, "the patched file wouldn't give the same values: check its YAML"))
     plan.leave(changed)
     return plan
+
+
+def _find_outdated_copies(plan: Plan) -> dict[Occurrence, str]:
+    """Several environments may share the file with a copy, while one of them overrides the file with its source."""
+    values = {name: _collect_values(name, secrets) for name, secrets in plan.group_by_name().items()}
+    return {
+        secret: f"the value contains the secret at {source.location}, which differs in {env}: write its lookup by hand"
+        for secret in plan.secrets
+        for source in secret.sources
+        for env in secret.file.other_envs
+        if values[source.name].get(env, source.value) != source.value
+    }
 
 
 def _collect_values(name: str, secrets: list[Occurrence]) -> dict[str, object]:

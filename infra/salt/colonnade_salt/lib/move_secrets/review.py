@@ -19,8 +19,8 @@ _HEADER = f"""{_TITLE} Each line has an answer, a secret's name and a place.
 # Every run rewrites this file, and keeps your answers and names.
 
 """
-_LINE = re.compile(r"(move|keep|\?)\s+(\S+)\s+(.* > .*)", re.I)
-_NAME = re.compile(r"[\w@+-][\w.@+-]*(/[\w.@+-]+)*", re.A)
+_LINE = re.compile(r"(move|keep|\?)\s+(\S+)\s+(.* >.*)", re.I)
+_NAME = re.compile(r"[\w.@+-]+(/[\w.@+-]+)*", re.A)
 
 
 @dataclasses.dataclass

@@ -33,7 +33,7 @@ class PlannedValues:
             missing = {env: value for env, value in missing.items() if repr(value) != repr(shared)}
         holders: dict[str, str] = {}
         # Production must not change with a rotation that was meant for another environment.
-        for env in sorted(missing, key=lambda env: not env.lower().startswith(("prod", "prd", "live"))):
+        for env in sorted(missing, key=lambda env: (not env.lower().startswith(("prod", "prd", "live")), env)):
             self.new[name, env] = missing[env]
             if (holder := holders.setdefault(repr(missing[env]), env)) != env:
                 self.references[name, env] = holder
