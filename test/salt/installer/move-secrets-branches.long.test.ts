@@ -1,4 +1,5 @@
-// A running master serves the branches `master` and `stage` through git_pillar's `__env__`. Its minion is in `stage`.
+// A running master serves the branches `master` and `stage` through git_pillar's `__env__`. Its minion is in `stage`,
+// and a salt-ssh host that has never asked for its pillar is in `uat`, a copy of that branch.
 import assert from 'node:assert/strict';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
@@ -26,7 +27,7 @@ write() {
 git init -q -b master
 echo "{{ saltenv }}: {'*': [pay, mail]}" >top.sls
 write pay old-Production; write mail old-Shared; git add .; git commit -qm Start
-git checkout -qb stage; write pay old-Staging; git commit -qam 'Use the sandbox'
+git checkout -qb stage; write pay old-Staging; git commit -qam 'Use the sandbox'; git branch uat
 gpgconf --kill gpg-agent; chown -R nobody $GNUPGHOME`;
 const REMOVE_GPG_KEY = 'GNUPGHOME=$PWD/var/gpg gpgconf --kill gpg-agent || true; rm -rf var/gpg';
 
@@ -89,7 +90,13 @@ colonnade token create migration --role admin --save migration`);
   after(() => resources.disposeAsync());
 
   test('gpg blocks move without a review, unless listing an environment would deliver a pillar', async () => {
-    const args = [`patch=${master.resolvePath('var/patch')}`, 'apply=True'];
+    await master.write('var/hosts', '{"ssh-1": {"os": "Debian"}}');
+    const args = [
+      `patch=${master.resolvePath('var/patch')}`,
+      `hosts=${master.resolvePath('var/hosts')}`,
+      'pillarenv=uat',
+      'apply=True',
+    ];
     await colonnade.shell(
       'colonnade master create south --env stage; colonnade pillar create motd --env stage --value Hello',
     );
@@ -98,18 +105,21 @@ colonnade token create migration --role admin --save migration`);
 
     const report = await moveSecrets(0, ...args);
     assert.deepEqual(report.secrets, [
-      'mail/key: mail.sls:3, stage/mail.sls:3',
-      'pay/key: pay.sls:3, stage/pay.sls:3',
+      'mail/key: mail.sls:3, uat/mail.sls:3, stage/mail.sls:3',
+      'pay/key: pay.sls:3, uat/pay.sls:3, stage/pay.sls:3',
     ]);
     assert.deepEqual(report.environments, [
       'pay/key: stage has its own value',
-      'the master north gains these environments: stage',
+      'pay/key: uat follows the value of stage',
+      'the master north gains these environments: stage, uat',
     ]);
+    assert.match(String(report.patch?.[2]), /for stage, run: git apply \S+patch\.3$/u);
   });
 
   test('the patched branches are identical, and a merge leaves each environment its value', async () => {
     await changeRepository(`git apply ../patch; git commit -qam 'Look secrets up'
-git checkout -q stage; git apply ../patch.2; git commit -qam 'Look secrets up'; git diff --exit-code master stage
+git checkout -q uat; git apply ../patch.2; git commit -qam 'Look secrets up'
+git checkout -q stage; git apply ../patch.3; git commit -qam 'Look secrets up'; git diff --exit-code master stage
 echo '  retries: 3' >>pay.sls; git commit -qam Retry
 git checkout -q master; git merge --no-edit stage; git branch feature stage`);
     await master.shell(REMOVE_GPG_KEY);
@@ -125,6 +135,7 @@ git checkout -q master; git merge --no-edit stage; git branch feature stage`);
     await colonnade.shell('printf new-Production | colonnade secret replace pay/key');
     await waitForKey('new-Production', 'pillar.items', 'pillarenv=base');
     await waitForKey('new-Staging', 'pillar.items');
+    await waitForKey('new-Staging', 'pillar.items', 'pillarenv=uat');
   });
 
   test("a new branch gets no environment's value, but does get a name that has only one", async () => {
