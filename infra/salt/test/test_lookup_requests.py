@@ -3,6 +3,7 @@
 import gc
 import logging
 import pathlib
+import subprocess
 import tempfile
 import unittest
 from unittest import mock
@@ -134,3 +135,43 @@ class LookupRequests(unittest.TestCase):
         self.compile("a")
         self.assertEqual(self.compile()["g"], "g base 1")
         self.assertEqual(self.requests, [["a", "g"]])
+
+    def read_note(self) -> list[tuple[str, str | None]]:
+        return LookupNote(str(self.root), "web-1").read()
+
+    def test_top_files_macros_and_python_files_have_their_environment_under_dunder_env(self) -> None:
+        self.opts["pillar_roots"] = {"__env__": [str(self.root / "any")]}
+        files = {
+            "top.sls": "{% set _ = salt['colonnade.secret']('top') %}{{ saltenv }}: {'*': [m, p]}",
+            "macros.jinja": "{% macro get() %}{{ salt['colonnade.secret']('m') }}{% endmacro %}",
+            "m.sls": "{% from 'macros.jinja' import get %}m: {{ get() }}",
+            "p.sls": "#!py\ndef run():\n    return {'p': __salt__['colonnade.secret']('p')}\n",
+        }
+        self.write({f"any/{name}": text for name, text in files.items()})
+        result = self.compile(pillarenv="feature")
+        self.assertEqual([result["m"], result["p"]], ["m feature 1", "p feature 1"])
+        self.assertEqual(self.read_note(), [(name, "feature") for name in ("top", "m", "p")])
+
+    def test_a_git_branch_is_the_environment_of_its_files(self) -> None:
+        self.write({"repo/top.sls": "{{ saltenv }}: {'*': [g]}", "repo/g.sls": build_line("g", "g")})
+        for command in ("init -b master", "add .", "-c user.name=a -c user.email=a@b commit -m x", "branch stage"):
+            subprocess.run(["git", *command.split()], cwd=self.root / "repo", check=True, capture_output=True)
+        # Without the role of a master, Salt fetches during the compilation.
+        self.opts |= {"git_pillar_provider": "gitpython", "__role": "minion"}
+        self.opts["ext_pillar"].insert(0, {"git": [f"__env__ file://{self.root}/repo"]})
+        self.assertEqual(self.compile("a", pillarenv="stage")["g"], "g stage 1")
+        self.assertEqual(self.compile()["g"], "g base 1")
+
+    def test_names_that_were_noted_without_an_environment_are_not_tested_forever(self) -> None:
+        self.compile("a")
+        (note,) = (self.root / "colonnade-lookups").iterdir()
+        note.write_text("a\ndropped\n")
+        self.assertEqual(self.read_note(), [("a", None), ("dropped", None)])
+        self.compile()
+        self.assertEqual(self.read_note(), [("a", "base")])
+
+    def test_a_broken_secret_that_the_tree_has_dropped_leaves_the_note(self) -> None:
+        self.compile("a", "b")
+        self.errors = {"b": "kms_refused"}
+        self.compile("a")
+        self.assertEqual((self.requests, self.read_note()), ([["a", "b"], ["a"]], [("a", "base")]))

@@ -44,6 +44,8 @@ class LookupNote:
         noted = self.read_by_pillarenv()
         if noted.pop(pillarenv, []) == (lookups := list(lookups)):
             return
+        # Older modules noted only names. Without its environment, a name could fail the engine's test.
+        noted.pop("", None)
         kept = [*noted.items(), (pillarenv, lookups)][-_MAX_PILLARENVS:]
         text = "".join(f"{name}\t{env or ''}\t{key}\n" for key, entries in kept for name, env in entries)
         draft = self._file.with_suffix(f".{os.getpid()}-{threading.get_ident()}")
