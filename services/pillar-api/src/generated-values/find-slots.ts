@@ -1,16 +1,18 @@
 import {
   ColonnadeError,
   getLookupName,
+  isLookupSecret,
   LIMITS,
   minionEnv,
   parseEnv,
-  readOutline,
 } from '@colonnade/contracts';
 import type { EstateStore, MinionRecord, PillarRecord } from '@colonnade/estate-store';
 import {
   AUTO_ENV,
   BASE_ENV,
   dropUnreferencedHiddenKeys,
+  getDeliveryWay,
+  listReferencedNames,
   mergeScopes,
   resolveLookup,
   resolveScopes,
@@ -116,6 +118,11 @@ async function createSlotFinder(store: Store) {
     return pillarenvs.map((pillarenv) => resolveScopes(pillarenv, knownMinion, tree).scopes);
   };
   const getPillars = (scope: string) => scopes.get(scope)?.pillars ?? [];
+  // A scope can hold thousands of lookup secrets, which must not be merged for every minion.
+  const pickMergedPillars = (view: readonly string[]) =>
+    view.some((scope) => scopes.get(scope)?.mentionsLookups)
+      ? getPillars
+      : (scope: string) => scopes.get(scope)?.ordinary ?? [];
 
   return async (
     minions: readonly MinionRecord[],
@@ -151,7 +158,7 @@ async function createSlotFinder(store: Store) {
         (uncertainSlots.length === 0
           ? []
           : [
-              ...views.flatMap((view) => listNeededNames(view, getPillars)),
+              ...views.flatMap((view) => listNeededNames(view, pickMergedPillars(view), ownPillars)),
               ...listLookedUpNames(uncertainSlots, views[0]?.map(getPillars) ?? [], masterEnvs),
             ]);
       scopes.delete(ownScope);
@@ -161,8 +168,15 @@ async function createSlotFinder(store: Store) {
 }
 
 function indexScope(pillars: readonly PillarRecord[]) {
+  const ordinary = pillars.filter((pillar) => !orElse(false, () => isLookupSecret(pillar)));
+  const mentioned = ordinary.flatMap((pillar) => [
+    pillar.name,
+    ...orElse([], () => listReferencedNames(pillar)),
+  ]);
   return {
     pillars,
+    ordinary,
+    mentionsLookups: mentioned.some((name) => getLookupName(name) !== undefined),
     byName: Map.groupBy(pillars, ({ name }) => name),
     sources: pillars.flatMap(listRecipeSources).filter(({ recipe }) => recipe.per === 'minion'),
   };
@@ -178,25 +192,39 @@ function listLookedUpNames(
     const name = stored && getLookupName(source.pillar.name);
     if (name === undefined) return [];
     return [BASE_ENV, ...masterEnvs].flatMap((env) => {
-      try {
-        const result = resolveLookup({ name, env }, scopes, masterEnvs);
-        return result.kind === 'found' ? [...result.merged.keys()] : [];
-      } catch (error) {
-        if (error instanceof ColonnadeError) return [];
-        throw error;
-      }
+      const result = orElse(undefined, () => resolveLookup({ name, env }, scopes, masterEnvs));
+      return result?.kind === 'found' ? [...result.merged.keys()] : [];
     });
   });
 }
 
-/** Returns the names that a merge of these scopes refers to, or none if the merge fails. */
-function listNeededNames(scopes: readonly string[], getPillars: (scope: string) => readonly PillarRecord[]) {
+/**
+ * Returns the names that a merge of these scopes refers to, or none if the merge fails. A lookup can refer to any hidden
+ * pillar, so the values that the minion already has for those count too.
+ */
+function listNeededNames(
+  scopes: readonly string[],
+  getPillars: (scope: string) => readonly PillarRecord[],
+  ownPillars: ReadonlyMap<string, unknown>,
+): string[] {
+  return orElse([], () => {
+    const keys = toLayeredPillarKeys(mergeScopes(scopes, getPillars));
+    const listNames = (list: typeof keys) =>
+      list.flatMap(({ layers }) => layers.flatMap(listReferencedNames));
+    const hiddenKeys = keys.filter((key) => getDeliveryWay(key) === undefined);
+    return [
+      ...listNames([...dropUnreferencedHiddenKeys(keys)]),
+      ...listNames(hiddenKeys).filter((name) => ownPillars.has(name)),
+    ];
+  });
+}
+
+/** A damaged pillar must not block other values. Merges report the damage. */
+function orElse<T>(fallback: T, compute: () => T): T {
   try {
-    return dropUnreferencedHiddenKeys(toLayeredPillarKeys(mergeScopes(scopes, getPillars)))
-      .flatMap(({ layers }) => layers)
-      .flatMap(({ value }) => [...(readOutline(value)?.refersTo ?? [])]);
+    return compute();
   } catch (error) {
-    if (error instanceof ColonnadeError) return [];
+    if (error instanceof ColonnadeError) return fallback;
     throw error;
   }
 }
