@@ -89,10 +89,9 @@ export async function measurePillarImpact(
   const competingScopes = await readByScope(store, pillar.name, () => true);
   // A later scope's shared value overrides an environment's, which only the masters that list the environment serve.
   const lookup = parseLookupPillarName(pillar.name);
+  const sharedName = lookup === undefined ? pillar.name : toLookupPillarName({ name: lookup.name });
   if (lookup?.env !== undefined)
-    for (const scope of (
-      await readByScope(store, toLookupPillarName({ name: lookup.name }), () => true)
-    ).keys())
+    for (const scope of (await readByScope(store, sharedName, () => true)).keys())
       competingScopes.set(scope, true);
   const masters = lookup?.env === undefined ? [] : await store.listMasters();
   const unserved = new Set(
@@ -109,7 +108,7 @@ export async function measurePillarImpact(
   const options = await readByScope(store, MERGE_OPTIONS_PILLAR, ({ value }) =>
     toOrderedObject(
       isMapping(value)
-        ? orderedEntries(value).filter(([key]) => key === pillar.name || key === DEFAULT_MERGE_KEY)
+        ? orderedEntries(value).filter(([key]) => key === sharedName || key === DEFAULT_MERGE_KEY)
         : [],
     ),
   );
@@ -129,9 +128,9 @@ export async function measurePillarImpact(
     // The merge options of all scopes are combined, name by name.
     if (ownIndex === -1 || pillarenv === undefined || pillar.name === MERGE_OPTIONS_PILLAR) return;
     const mergeOption = createMergeStrategyLookup(scopes.flatMap((scope) => options.get(scope) ?? []))(
-      pillar.name,
+      sharedName,
     );
-    if (resolveMergeStrategy(pillar.name, mergeOption) !== 'whole') return;
+    if (resolveMergeStrategy(sharedName, mergeOption) !== 'whole') return;
     if (isUnreadable(pillarenv)) {
       withheld += 1;
       return;
