@@ -3,6 +3,7 @@ import {
   type BridgeReply,
   bridgeReplyKey,
   bridgeRequestKey,
+  COMPARE_PILLAR_EVENT,
   ColonnadeError,
   decodeBridgeReply,
   encodeBridgeRequest,
@@ -41,6 +42,8 @@ export type RequestPillar = (request: {
   ttlMs?: number;
   /** Set to `false` to get the pillar without registering the minion. */
   register?: boolean;
+  /** Says that no minion is waiting for the reply. */
+  isProbe?: boolean;
   /** Looks this secret up instead. */
   secret?: string;
   /** The environment of the file that looks it up. */
@@ -103,13 +106,13 @@ export function connectBridge(options: BridgeClientOptions): BridgeClient {
       const reply = await pop(entryId, waitMs);
       return reply && readReply(reply.toString());
     },
-    async requestPillar({ minionId, pillarenv, ttlMs = DEFAULT_TTL_MS, register, ...lookup }) {
+    async requestPillar({ minionId, pillarenv, ttlMs = DEFAULT_TTL_MS, register, isProbe, ...lookup }) {
       const { secret, saltenv, expectedSecrets } = lookup;
       if (bridgeKey !== undefined) sealPromise ??= setUpSender(bridgeKey, master);
       const seal = sealPromise && (await sealPromise);
       const text = encodeBridgeRequest({
         v: 1,
-        event: GET_PILLAR_EVENT,
+        event: isProbe ? COMPARE_PILLAR_EVENT : GET_PILLAR_EVENT,
         master,
         minion_id: minionId,
         pillarenv,

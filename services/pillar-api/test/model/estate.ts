@@ -1,4 +1,4 @@
-// The reference model's records. This file, merge.ts and users.ts import nothing from the product.
+// The reference model's records. This file, merge.ts, lookups.ts and users.ts import nothing from the product.
 import { isDeepStrictEqual } from 'node:util';
 
 /** An outline in which `!secret` holds the secret's text, and `!generate` a label. No two secrets are equal. */
@@ -30,6 +30,8 @@ export type Estate = {
 };
 
 export const LOOKUP_PREFIX = 'colonnade_secret/';
+/** The environments that a master may list. */
+export const ENVS = ['prod', 'stage'];
 export const MERGE_OPTIONS = 'colonnade_merge';
 export const SECRETS_COLLECTION = 'm1.secrets';
 
@@ -38,7 +40,7 @@ export const EMPTY_ESTATE: Estate = {
   collections: {},
   minions: {},
   sites: {},
-  masters: { m1: { envs: ['prod'] }, m2: { envs: [] } },
+  masters: { m1: { envs: ENVS }, m2: { envs: [] } },
   tasks: {},
   schemas: {},
   protections: {},
@@ -52,6 +54,14 @@ export function copyEstate(estate: Estate): Estate {
 
 export const getAddress = ({ scope, name }: Pick<Pillar, 'scope' | 'name'>) => `${scope} ${name}`;
 export const isLookupName = (name: string) => name.startsWith(LOOKUP_PREFIX);
+
+export const toEnvName = (name: string, env: string) => `${name};env=${env}`;
+
+/** Splits the name of an environment's value into that of the shared value and the environment. */
+export function parseEnvName(pillarName: string): { name: string; env: string | undefined } {
+  const [name = '', env] = pillarName.split(';env=');
+  return { name, env };
+}
 
 export function parseAddress(address: string): Pick<Pillar, 'scope' | 'name'> {
   const index = address.lastIndexOf(' ');

@@ -14,8 +14,10 @@ export type StepResult = Evidence & {
   cause: Step;
   before: Estate;
   after: Estate;
+  /** The estate if the step had been accepted. */
+  intended: Estate;
   /** The store's state just before the write. */
-  previous: { tick: number; stored: Run['stored']; deletionHookRuns: number };
+  previous: { tick: number; stored: Run['stored']; uses: Run['uses']; deletionHookRuns: number };
 };
 
 const EMPTY_QUERY = { since: undefined, scopes: [], collections: false, masters: [], minions: [] };
@@ -40,6 +42,7 @@ export async function executeStep(run: Run, step: Step): Promise<StepResult> {
   const previous = {
     tick: run.clock.tick,
     stored: run.stored,
+    uses: new Map(run.uses),
     deletionHookRuns: world.seen.deletionHookRuns,
   };
 
@@ -84,9 +87,29 @@ export async function executeStep(run: Run, step: Step): Promise<StepResult> {
     run.proposals.set(step.n, { id: response.body.id, step, before, after, approvals: new Map() });
     await review(response.body.id);
   } else if (isAccepted) run.estate = after;
+  forgetDeparted(run);
   await readStore(run, step.n);
   const cause = evidence.applied?.step ?? step;
-  return { ...evidence, step, cause, response, isAccepted, before, after: run.estate, previous };
+  return {
+    ...evidence,
+    step,
+    cause,
+    response,
+    isAccepted,
+    before,
+    after: run.estate,
+    intended: after,
+    previous,
+  };
+}
+
+/** A record of use ends with its minion's name, but a doubt about that name stays. */
+function forgetDeparted({ estate, uses, doubted }: Run): void {
+  for (const key of uses.keys()) {
+    if (key in estate.minions) continue;
+    if (doubted.includes(key)) uses.set(key, { lookups: [], isComplete: false });
+    else uses.delete(key);
+  }
 }
 
 /** Notes the IDs and versions that the server chose. The model takes no value from the store. */

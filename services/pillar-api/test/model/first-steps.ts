@@ -18,6 +18,11 @@ const pillar = (address: string, value: unknown, options = {}) => ({
 const lookup = (name: string, value: unknown) =>
   pillar(`collection m1.secrets colonnade_secret/${name}`, value, { hidden: true });
 
+const lookUp = (minion: string, ...lookups: [name: string, env: string][]) => ({
+  kind: 'lookUp',
+  args: { minion, lookups: lookups.map(([name, env]) => ({ name: `colonnade_secret/${name}`, env })) },
+});
+
 const DRAFTS: Draft[] = [
   { kind: 'enableReviews', args: {} },
   { kind: 'createTemplate', args: {} },
@@ -32,6 +37,7 @@ const DRAFTS: Draft[] = [
   pillar('base port', 80),
   lookup('web/password', { '!secret': 'moved-web' }),
   lookup('db/password', { '!secret': 'moved-db' }),
+  lookup('web/password;env=stage', { '!secret': 'moved-stage' }),
   lookup('dsn', { '!secret-text': `\${colonnade_secret/web/password}@\${host}` }),
   pillar('collection web host', 'www'),
   pillar('collection web web/token', { '!secret': 'token' }, { hidden: true }),
@@ -42,6 +48,9 @@ const DRAFTS: Draft[] = [
   ...minion('m1/web-2', 'south', 'web-prod'),
   ...minion('m1/db-1', 'north', 'pay', 'shop'),
   ...minion('m1/db-2', 'south'),
+  lookUp('m1/web-1', ['dsn', 'stage']),
+  lookUp('m1/web-2', ['web/password', 'prod']),
+  lookUp('m1/db-1', ['db/password', 'base']),
   ...['web', 'db', 'shared'].map((repository) => ({ kind: 'createRepository', args: { repository } })),
 ];
 

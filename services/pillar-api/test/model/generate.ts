@@ -1,6 +1,7 @@
 // Chooses steps that will probably succeed, because a refused step proves little. A few are left to chance.
 import { OPERATIONS, type Operation } from '@colonnade/contracts';
 import { createRandom } from '@colonnade/test-support/random';
+import { findCutOff } from './cut-off.ts';
 import { type Estate, getBranch, listChangedKeys, listMarkers, parseAddress } from './estate.ts';
 import { predict } from './execute.ts';
 import { listNewlyBroken, viewMinions } from './merge.ts';
@@ -12,6 +13,11 @@ import { findOwner, listTeamsOf, may, USER_NAMES, type User } from './users.ts';
 
 const REVIEWABLE = new Set(
   (OPERATIONS as readonly Operation[]).filter(({ reviewable }) => reviewable).map(({ name }) => name),
+);
+const FORCEABLE = new Set(
+  (OPERATIONS as readonly Operation[])
+    .filter(({ query }) => Object(query).shape?.force !== undefined)
+    .map(({ name }) => name),
 );
 const TOTAL_WEIGHT = Object.values(MODEL_OPERATIONS).reduce((sum, { weight }) => sum + weight, 0);
 
@@ -63,6 +69,8 @@ export function createStepGenerator(run: Run, seed: number): (n: number) => Step
       return { ...draft, n, user: TRUSTED_USER, way: 'direct' };
     const ways: Way[] = ['direct'];
     if (isBreaking && draft.kind.endsWith('Pillar')) ways.push('force');
+    if (FORCEABLE.has(String(operation.routes[0])) && findCutOff(run.uses, before, after).certain.length > 0)
+      ways.push('force', 'force');
     if (isReviewable && isHeld && chance(0.88))
       return { ...draft, n, user, way: user === 'admin' && chance(0.5) ? 'emergency' : 'propose' };
     if (isReviewable && chance(0.15)) return { ...draft, n, user, way: pick(['propose', 'preview']) };

@@ -5,11 +5,15 @@ import {
   getField,
   isLookupName,
   isMapping,
+  listMarkers,
+  type Marker,
   MERGE_OPTIONS,
   mapMarkers,
   type Pillar,
+  parseEnvName,
   type Rule,
   SECRETS_COLLECTION,
+  toEnvName,
   type Value,
 } from './estate.ts';
 
@@ -20,7 +24,7 @@ export const BROKEN = '(broken)';
 
 export type Merge = {
   scopes: string[];
-  /** The pillars of each name. The last one wins. */
+  /** The pillars of each name. The last one wins. An environment's value is under the shared name. */
   layers: Map<string, Pillar[]>;
   /** The names whose mappings are merged key by key. */
   deepNames: string[];
@@ -28,10 +32,23 @@ export type Merge = {
   values: Record<string, Value>;
   /** Whether the minion gets an error instead of its pillar. Each lookup fails by itself. */
   isBroken: boolean;
+  /** Returns a name, and all that its pillars refer to, directly or not. */
+  listNeeded(name: string): Set<string>;
 };
 
-/** `collections` includes ancestors. `extras` adds one more scope to `auto`: an environment or a live task. */
-export type MinionView = { collections: string[]; auto: Merge; extras: Record<string, Merge> };
+export type MinionView = {
+  /** Includes ancestors. */
+  collections: string[];
+  auto: Merge;
+  /** Each adds one more scope to `auto`: an environment or a live task. */
+  extras: Record<string, Merge>;
+  /** `base`, and the environments that its master lists. */
+  envs: string[];
+  /** Returns `auto` with the lookup secrets' values for one environment. */
+  mergeFor(env: string): Merge;
+  /** The values for any environment in the scopes of `auto`. */
+  envValues: Pillar[];
+};
 
 const cache = new WeakMap<Estate, Record<string, MinionView>>();
 
@@ -47,7 +64,9 @@ export function viewMinions(estate: Estate): Record<string, MinionView> {
 export function listDeliveries(view: MinionView | undefined): Record<string, unknown> | undefined {
   if (view === undefined) return undefined;
   const extras = Object.entries(view.extras).map(([scope, { values }]) => [scope, values]);
-  return { collections: view.collections.toSorted(), auto: view.auto.values, ...Object.fromEntries(extras) };
+  const lookups = view.envs.map((env) => [`lookups from ${env}`, view.mergeFor(env).values]);
+  const others = Object.fromEntries([...extras, ...lookups]);
+  return { collections: view.collections.toSorted(), auto: view.auto.values, ...others };
 }
 
 export function listNewlyBroken(before: Estate, after: Estate): string[] {
@@ -75,14 +94,19 @@ function viewMinion(estate: Estate, key: string): MinionView {
     ([, task]) =>
       task.isLive && (task.minions.includes(key) || task.collections.some((id) => collections.includes(id))),
   );
-  const extraScopes = [
-    ...(estate.masters[master]?.envs ?? []).map((env) => `env ${env}`),
-    ...tasks.map(([label]) => `task ${label}`),
-  ];
+  const envs = estate.masters[master]?.envs ?? [];
+  const extraScopes = [...envs.map((env) => `env ${env}`), ...tasks.map(([label]) => `task ${label}`)];
   const shared = ['base', ...collections.map((id) => `collection ${id}`)];
   const mergeWith = (...extra: string[]) => merge(estate, [...shared, ...extra, `minion ${key}`], site);
   const extras = Object.fromEntries(extraScopes.map((scope) => [scope, mergeWith(scope)]));
-  return { collections, auto: mergeWith(), extras };
+  const auto = mergeWith();
+  const envValues = Object.values(estate.pillars).filter(
+    ({ scope, name }) => auto.scopes.includes(scope) && parseEnvName(name).env !== undefined,
+  );
+  const byEnv = new Map([['base', auto]]);
+  const mergeFor = (env: string) =>
+    byEnv.getOrInsertComputed(env, () => merge(estate, auto.scopes, site, env));
+  return { collections, auto, extras, envs: ['base', ...envs], mergeFor, envValues };
 }
 
 const includes = (value: Value, test: (text: string) => boolean): boolean =>
@@ -92,11 +116,15 @@ const includes = (value: Value, test: (text: string) => boolean): boolean =>
 const isBroken = (value: Value) => includes(value, (text) => text.includes(BROKEN));
 const isSecret = (value: Value) => includes(value, (text) => text.includes(SECRET));
 
-function merge(estate: Estate, scopes: string[], site: string | undefined): Merge {
+/** @param env in each scope, this environment's value takes the place of the shared one */
+function merge(estate: Estate, scopes: string[], site: string | undefined, env = 'base'): Merge {
+  const isChosen = ({ scope, name }: Pillar) =>
+    parseEnvName(name).env === env ||
+    (parseEnvName(name).env === undefined && !(`${scope} ${toEnvName(name, env)}` in estate.pillars));
   const pillars = Object.values(estate.pillars)
-    .filter(({ scope }) => scopes.includes(scope))
+    .filter((pillar) => scopes.includes(pillar.scope) && isChosen(pillar))
     .sort((a, b) => scopes.indexOf(a.scope) - scopes.indexOf(b.scope));
-  const layers = Map.groupBy(pillars, ({ name }) => name);
+  const layers = Map.groupBy(pillars, ({ name }) => parseEnvName(name).name);
   const options = Object.assign({}, ...(layers.get(MERGE_OPTIONS) ?? []).map(({ value }) => value));
   const deepNames = Object.keys(options).filter((name) => options[name] === 'deep');
   layers.delete(MERGE_OPTIONS);
@@ -137,7 +165,21 @@ function merge(estate: Estate, scopes: string[], site: string | undefined): Merg
     values[name] = isBroken(resolved) ? BROKEN : resolved;
   }
   const failures = Object.entries(values).filter(([name, value]) => value === BROKEN && !isLookupName(name));
-  return { scopes, layers, deepNames, values, isBroken: failures.length > 0 };
+  function listNeeded(name: string): Set<string> {
+    const names = new Set([name]);
+    for (const needed of names)
+      for (const { value } of listContributors(needed))
+        for (const target of listMarkers(value).flatMap(listReferencedNames)) names.add(target);
+    return names;
+  }
+  return { scopes, layers, deepNames, values, isBroken: failures.length > 0, listNeeded };
+}
+
+export function listReferencedNames({ tag, text }: Marker): string[] {
+  const inText = tag.endsWith('text')
+    ? Array.from(text.matchAll(/\$\{(.+?)\}/gu), ([, path]) => String(path))
+    : [];
+  return (tag.endsWith('ref') ? [text] : inText).map((path) => path.replace(/:.*/u, ''));
 }
 
 /** Replaces each secret string in a resolved value. */

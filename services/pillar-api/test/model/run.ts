@@ -1,5 +1,6 @@
 // One estate's life: the model, and what the services have answered so far.
 import { EMPTY_ESTATE, type Estate, type Pillar } from './estate.ts';
+import type { Lookup } from './lookups.ts';
 import type { User } from './users.ts';
 import type { World } from './world.ts';
 
@@ -29,6 +30,9 @@ export type Commit = {
   edit?: { n: number; address: string; before: Pillar | undefined; after: Pillar | undefined } | undefined;
 };
 
+/** The lookups that a minion has made. Until the record is complete, it may have made any other too. */
+export type Use = { lookups: readonly Lookup[]; isComplete: boolean };
+
 export type Run = ReturnType<typeof createRun>;
 
 export function createRun(world: World) {
@@ -48,6 +52,12 @@ export function createRun(world: World) {
     taskIds: new Map<string, string>(),
     /** The generated values that have been seen, by label. */
     generated: new Map<string, string>(),
+    /** By minion. One that has none is too new to have used anything. */
+    uses: new Map<string, Use>(),
+    /** The minions that existed when the records were last doubted. */
+    doubted: [] as string[],
+    /** The pids of the pillars that have answered a lookup. */
+    answered: new Set<string>(),
     /** The secrets that each minion or user has been given, by `minion KEY` or `user NAME`. */
     obtained: new Map<string, Set<string>>(),
   };

@@ -16,6 +16,15 @@ const SHRINK_MS = Number(process.env.COLONNADE_TEST_SHRINK_MS ?? (isSoakTest ? 3
 /** Without these, an invariant would pass by never applying. */
 const REQUIRED_COMPARISONS = [
   'deliveries',
+  'lookups',
+  'lookups sent ahead',
+  "lookups of an environment's value",
+  'failed lookups',
+  'changed digests',
+  'digests of non-users',
+  'refused cut-offs',
+  'forced cut-offs',
+  'users',
   'minions behind',
   'effects',
   'explanations',

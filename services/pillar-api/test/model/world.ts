@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { EventEmitter } from 'node:events';
 import { mkdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { eventSubject, hooksRunVetoEvent } from '@colonnade/contracts';
+import { eventSubject, hooksRunVetoEvent, mergerCompile, startCall } from '@colonnade/contracts';
 import { type BridgeClient, connectBridge, createMasterRedisUser, registerMaster } from '@colonnade/embedded';
 import { openEstateStore } from '@colonnade/estate-store';
 import { getEstateLocation } from '@colonnade/estate-store/settings';
@@ -18,7 +18,7 @@ import { HOOK_EVENT_NAMES } from '../../../hook-runner/src/run/hook-events.ts';
 import { readMergerConfig } from '../../../pillar-merger/src/config.ts';
 import { createMerger } from '../../../pillar-merger/src/service.ts';
 import { inProcess } from '../in-process.ts';
-import { EMPTY_ESTATE } from './estate.ts';
+import { EMPTY_ESTATE, ENVS } from './estate.ts';
 import { createHttpClient, type Request } from './http.ts';
 import { getGrants, isScoped, listSecretRefs, TEAMS, USER_NAMES, type User } from './users.ts';
 
@@ -103,6 +103,8 @@ export async function startWorld(storeEnv: Record<string, string>) {
     },
   });
 
+  const runnerBus = await bus.connectAs('hook-runner');
+
   const client = stack.use(createHttpClient(api.url));
   const tokens: Record<string, string> = {};
   for (const user of USER_NAMES) {
@@ -115,6 +117,9 @@ export async function startWorld(storeEnv: Record<string, string>) {
   return {
     send: (user: User, request: Request) => client.send(String(tokens[user]), request),
     bridges,
+    /** Returns the pillars as hooks see them. */
+    compile: (minions: { master: string; minion_id: string }[]) =>
+      runnerBus.request(mergerCompile, { minions }, startCall(30_000)),
     store,
     seen,
     flushBus: () => observer.flush(),
@@ -126,7 +131,12 @@ const EVENT_SUBJECTS = eventSubject('pillar.created').replace('pillar.created', 
 
 function describeTeam(team: string) {
   const minions = Object.keys(EMPTY_ESTATE.masters).map((master) => `${master}/${team}-*`);
-  return { collections: [team], minions, uses: ['env:prod'], secret_refs: listSecretRefs(team) };
+  return {
+    collections: [team],
+    minions,
+    uses: ENVS.map((env) => `env:${env}`),
+    secret_refs: listSecretRefs(team),
+  };
 }
 
 function describeToken(user: User) {

@@ -44,8 +44,8 @@ export const accessIsComplete: Invariant =
 /** A minion can ask for each of its scopes separately, so it can obtain an overridden secret too. */
 function listRecipients(estate: Estate, pillar: Pillar): string[] {
   const secrets = listSecrets(pillar).map(({ text }) => text);
-  return Object.entries(viewMinions(estate)).flatMap(([key, { auto, extras }]) =>
-    [auto, ...Object.values(extras)]
+  return Object.entries(viewMinions(estate)).flatMap(([key, { extras, envs, mergeFor }]) =>
+    [...envs.map(mergeFor), ...Object.values(extras)]
       .filter(({ scopes }) => scopes.includes(pillar.scope))
       .flatMap(({ values }) => {
         const names = Object.entries(values)
@@ -89,7 +89,11 @@ export const exposureIsComplete: Invariant = (run) => {
             query: { ...query, ...page },
           });
           assert.equal(status, 200, body.detail);
-          for (const { pid } of body.items) listed.add(pid);
+          for (const { pid, name, why } of body.items) {
+            listed.add(pid);
+            const wasAnswered = run.answered.has(pid);
+            assert.ok(wasAnswered || !why.includes('looked-up'), `${holder} never looked up ${name}`);
+          }
           const missing = expected.filter((address) => !listed.has(String(run.stored.get(address)?.pid)));
           if (missing.length === 0) return true;
           assert.ok(body.next_cursor !== null, `the exposure of ${holder} omits ${missing.join(', ')}`);

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { isDeepStrictEqual } from 'node:util';
+import { isLookupName } from '../estate.ts';
+import { listChangedLookups } from '../lookups.ts';
 import { mapSecrets, viewMinions } from '../merge.ts';
 import { splitKey } from '../operations/minions.ts';
 import { type Invariant, PATIENCE_MS } from './invariant.ts';
@@ -10,12 +12,14 @@ export const changedMinionsAreBehind: Invariant = (run) => {
   const { store, seen, send } = run.world;
   /** Each minion's values when its pillar last compiled. */
   const compiled = new Map<string, unknown>();
-  return async ({ after, previous, sample, count }) => {
+  return async ({ before, after, previous, sample, count }) => {
     const views = viewMinions(after);
     for (const key of compiled.keys()) if (!(key in views)) compiled.delete(key);
     const changed = Object.entries(views).flatMap(([key, { auto, collections }]) => {
-      const values = [mapSecrets(auto.values, (text) => text), collections.toSorted()];
-      if (auto.isBroken || isDeepStrictEqual(values, compiled.get(key))) return [];
+      const pillar = Object.fromEntries(Object.entries(auto.values).filter(([name]) => !isLookupName(name)));
+      const values = [mapSecrets(pillar, (text) => text), collections.toSorted()];
+      const lookups = listChangedLookups(before, after, key, previous.uses.get(key)?.lookups ?? []);
+      if (auto.isBroken || (lookups.length === 0 && isDeepStrictEqual(values, compiled.get(key)))) return [];
       compiled.set(key, values);
       return key;
     });

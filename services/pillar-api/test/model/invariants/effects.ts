@@ -1,13 +1,17 @@
 import assert from 'node:assert/strict';
 import { isDeepStrictEqual } from 'node:util';
 import { COLLECTIONS_PILLAR_PATH, type Effects, SECRET_MASK } from '@colonnade/contracts';
-import { isMapping, type Value } from '../estate.ts';
-import { BROKEN, type Merge, mapSecrets, viewMinions } from '../merge.ts';
+import { ENVS, isMapping, parseEnvName, toEnvName, type Value } from '../estate.ts';
+import { lookUp } from '../lookups.ts';
+import { BROKEN, type Merge, type MinionView, mapSecrets, viewMinions } from '../merge.ts';
+import { LOOKUP_NAMES } from '../operations/contents.ts';
 import type { Report } from '../operations/operation.ts';
 import { isScoped } from '../users.ts';
 import type { Invariant } from './invariant.ts';
 
-/** Compares the effects in plans, proposals and dry runs with the model's, for each minion's usual pillar. */
+const OTHER_ENVS = '*';
+
+/** Compares the effects in plans, proposals and dry runs with the model's, for each minion's usual pillar and its lookups. */
 export const effectsAreTrue: Invariant =
   () =>
   ({ reports, count }) => {
@@ -39,8 +43,8 @@ function listUntoldMinions({ user, source, body, before, after }: Report) {
   return Object.entries(current).flatMap(([newKey, view]) => {
     // A moved minion is listed under its old name.
     const key = newKey in previous ? newKey : (formerKey ?? newKey);
-    const from = previous[key]?.auto;
-    const to = view.auto;
+    const from = previous[key] && withEnvLookups(previous[key]);
+    const to = withEnvLookups(view);
     const isListed = (row: { env?: string | undefined; minions: string[] }) =>
       !row.env && row.minions.includes(key);
     const broken =
@@ -78,10 +82,33 @@ function listUntoldMinions({ user, source, body, before, after }: Report) {
     const open = (merge: Merge, name: string) => mapSecrets(merge.values[name] ?? null, (text) => text);
     for (const path of expected.keys()) {
       const name = path.replace(/:.*/u, '');
-      if (isDeepStrictEqual(open(from, name), open(to, name))) expected.delete(path);
+      // An environment needs no row if it fares like `base`, or like the environments that the master doesn't list.
+      const { name: sharedName, env } = parseEnvName(name);
+      const isListed = [previous[key], view].some((side) => side?.envs.includes(String(env)));
+      const isImplied =
+        env !== undefined &&
+        (env === OTHER_ENVS
+          ? [from, to].some(({ values }) => [undefined, BROKEN].includes(values[sharedName] as string))
+          : !isListed);
+      const followsBase =
+        env !== undefined &&
+        [from, to].every((side) => isDeepStrictEqual(open(side, name), open(side, sharedName)));
+      if (isImplied || followsBase || isDeepStrictEqual(open(from, name), open(to, name)))
+        expected.delete(path);
     }
     return expected.size > 0 ? { key, paths: [...expected.keys()] } : [];
   });
+}
+
+/** Adds what each environment's lookups get, under the names that effects use. */
+function withEnvLookups(view: MinionView): Merge {
+  const entries = LOOKUP_NAMES.flatMap((name) =>
+    [...ENVS, OTHER_ENVS].flatMap((env) => {
+      const { winner, value = BROKEN } = lookUp(view, { name, env });
+      return winner === undefined ? [] : [[toEnvName(name, env), value]];
+    }),
+  );
+  return { ...view.auto, values: { ...view.auto.values, ...Object.fromEntries(entries) } };
 }
 
 const removeLookupLabel = (path: string) => path.replace(/^lookup of /u, '');

@@ -5,16 +5,19 @@ import {
   type Estate,
   getAddress,
   getField,
+  isLookupName,
   listChangedKeys,
   listPillarsIn,
   MERGE_OPTIONS,
   parseAddress,
+  parseEnvName,
   parseScope,
   SECRETS_COLLECTION,
 } from '../estate.ts';
 import { toScope } from '../execute.ts';
 import type { Request } from '../http.ts';
-import { BROKEN, type Merge, mapSecrets, viewMinions } from '../merge.ts';
+import { lookUp } from '../lookups.ts';
+import { BROKEN, type Merge, type MinionView, mapSecrets, viewMinions } from '../merge.ts';
 import { toTarget } from '../operations/contents.ts';
 import { splitKey } from '../operations/minions.ts';
 import { need, type Run } from '../run.ts';
@@ -47,11 +50,12 @@ export const explanationsAreTrue: Invariant =
       const questions = [askAboutUsualPillar(after, key)];
       if (isDue(4)) questions.push(...sample(listOtherQuestions(run, key), 1));
       for (const user of chooseUsers(`minion ${key}`))
-        for (const { what, request, merge } of questions) {
+        for (const question of questions) {
+          const { what, request } = question;
           const { status, body } = await run.world.send(user, request);
           assert.ok(status === 200 || (status === 403 && user !== 'lead'), `explain failed: ${body.detail}`);
           const context = `asked ${JSON.stringify(request.query ?? request.body)}, explain tells ${user}`;
-          if (status === 200) checkExplanation(run, body, merge, context);
+          if (status === 200) checkExplanation(run, body, question, context);
           count(status === 200 ? what : `withheld ${what}`);
         }
     }
@@ -77,26 +81,36 @@ export const explanationsAreTrue: Invariant =
       }
   };
 
-type Question = { what: string; request: Request; merge: Merge };
+/** `merge` has the ordinary pillars. Lookups come from a file in `env`, and always search the scopes of `auto`. */
+type Question = { what: string; request: Request; merge: Merge; view: MinionView; env: string };
 
 function toSubject(key: string) {
   const { master, id } = splitKey(key);
-  return { master, minion_id: id };
+  return { master, minion_id: id, lookups: 'all' };
 }
 
 function askAboutUsualPillar(estate: Estate, key: string): Question {
   const request = { route: 'GET /explain', query: toSubject(key) };
-  return { what: 'explanations', request, merge: need(viewMinions(estate)[key]).auto };
+  const view = need(viewMinions(estate)[key]);
+  return { what: 'explanations', request, merge: view.auto, view, env: 'base' };
 }
 
 /** Asks about the minion's environments, and about what it would get without one of its pillars. */
 function listOtherQuestions({ estate }: Run, key: string): Question[] {
-  const { auto, extras } = need(viewMinions(estate)[key]);
+  const view = need(viewMinions(estate)[key]);
+  const { auto, extras } = view;
   const environments = Object.entries(extras)
     .filter(([scope]) => scope.startsWith('env'))
     .map(([scope, merge]) => {
-      const query = { ...toSubject(key), pillarenv: `auto,${parseScope(scope).id}` };
-      return { what: 'explanations of environments', request: { route: 'GET /explain', query }, merge };
+      const env = parseScope(scope).id;
+      const query = { ...toSubject(key), pillarenv: `auto,${env}` };
+      return {
+        what: 'explanations of environments',
+        request: { route: 'GET /explain', query },
+        merge,
+        view,
+        env,
+      };
     });
   const previews = auto.scopes
     .flatMap((scope) => listPillarsIn(estate, scope))
@@ -105,17 +119,35 @@ function listOtherQuestions({ estate }: Run, key: string): Question[] {
       delete without.pillars[getAddress({ scope, name })];
       const body = { ...toSubject(key), changes: [{ op: 'delete', ...toTarget(scope), name }] };
       const request = { route: 'POST /explain/preview', body };
-      return { what: 'previews', request, merge: need(viewMinions(without)[key]).auto };
+      const preview = need(viewMinions(without)[key]);
+      return { what: 'previews', request, merge: preview.auto, view: preview, env: 'base' };
     });
   return [...environments, ...environments, ...previews];
 }
 
 function checkExplanation(
   run: Run,
-  { keys, withheld }: ExplainResponse,
-  { layers, values }: Merge,
+  { keys, withheld, lookups }: ExplainResponse,
+  { merge, view, env }: Question,
   context: string,
 ): void {
+  const getMerge = (name: string) => (isLookupName(name) ? view.mergeFor(env) : merge);
+  const layers = new Map(
+    [merge, view.mergeFor(env)].flatMap((from) =>
+      [...from.layers].filter(([name]) => getMerge(name) === from),
+    ),
+  );
+  const failing = new Set(
+    view.envValues
+      .map(({ name }) => parseEnvName(name).name)
+      .filter((name) => !lookUp(view, { name, env }).winner),
+  );
+  if (withheld === undefined)
+    assert.deepEqual(
+      new Set(lookups?.failing.map(({ name }) => name)),
+      failing,
+      `${context} of other failing lookups than [${[...failing]}]`,
+    );
   for (const [name, candidates] of layers)
     assert.ok(
       keys.some((key) => key.name === name) ||
@@ -129,7 +161,12 @@ function checkExplanation(
     const told = `${context} that ${name}`;
     const scope = toScope(run, winner.pillarenv);
     assert.equal(scope, layers.get(name)?.at(-1)?.scope, `${told} comes from ${scope}`);
-    const expected = values[name];
+    assert.equal(
+      winner.lookup_env,
+      parseEnvName(layers.get(name)?.at(-1)?.name ?? '').env,
+      `${told} is the value for ${winner.lookup_env ?? 'all environments'}`,
+    );
+    const expected = getMerge(name).values[name];
     if (expected === undefined) continue;
     const masked = mapSecrets(expected, () => SECRET_MASK);
     if (expected === BROKEN)
@@ -147,9 +184,11 @@ function checkExplanation(
 }
 
 function measureImpact(estate: Estate, address: string) {
-  const { scope, name } = parseAddress(address);
-  const winners = Object.entries(viewMinions(estate)).flatMap(([key, { auto, extras }]) => {
-    const merge = extras[scope] ?? auto;
+  const { scope } = parseAddress(address);
+  const { name, env = 'base' } = parseEnvName(parseAddress(address).name);
+  const winners = Object.entries(viewMinions(estate)).flatMap(([key, { extras, envs, mergeFor }]) => {
+    if (!envs.includes(env)) return [];
+    const merge = extras[scope] ?? mergeFor(env);
     const winner = [...merge.deepNames, MERGE_OPTIONS].includes(name)
       ? scope
       : (merge.layers.get(name)?.at(-1)?.scope ?? scope);

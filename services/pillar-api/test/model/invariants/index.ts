@@ -1,6 +1,7 @@
 import { accessIsComplete, exposureIsComplete } from './access.ts';
 import { changedMinionsAreBehind } from './behind.ts';
 import { deliveredValues } from './delivered.ts';
+import { digestsFollowUse } from './digests.ts';
 import { effectsAreTrue } from './effects.ts';
 import { explanationsAreTrue } from './explanations.ts';
 import { matchingFilesAreServed } from './files.ts';
@@ -8,12 +9,16 @@ import type { Invariant } from './invariant.ts';
 import { eventsAreExact, writesAreExact } from './pipeline.ts';
 import { protectedMinionsNeedApproval, teamsConstrainNoOthers } from './protection.ts';
 import { secretsGainNoReaders } from './readers.ts';
+import { usersAreNotCutOff, usersAreTrue } from './use.ts';
 
 /** In the order in which they are checked. The later ones trust the model, because the first have compared it. */
 const INVARIANTS: Record<string, Invariant> = {
   'a write changes exactly what it says': writesAreExact,
   'a minion whose value changed is behind': changedMinionsAreBehind,
+  'a digest changes with the secrets that its minion uses': digestsFollowUse,
   "the delivered values are the model's": deliveredValues,
+  'a change is refused if, and only if, it cuts off a user': usersAreNotCutOff,
+  "a secret's users are the model's": usersAreTrue,
   'events announce exactly the changes': eventsAreExact,
   'effects are true or withheld': effectsAreTrue,
   'explain and impact are true or withheld': explanationsAreTrue,

@@ -18,7 +18,7 @@ export const writesAreExact: Invariant = (run) => async (context) => {
   );
   for (const address of listChangedKeys(before.pillars, after.pillars))
     assert.ok((run.stored.get(address)?.tick ?? Infinity) > previous.tick, `${address} has no new version`);
-  const isWaived = step.way === 'force' || (step.way === 'emergency' && !('repository' in step.args));
+  const isWaived = ['force', 'emergency'].includes(step.way) && !('repository' in step.args);
   if (MODEL_OPERATIONS[step.kind]?.checksReferences && !isWaived)
     assert.deepEqual(listNewlyBroken(before, after), [], 'a checked change has broken a pillar');
   // A minion that moves to another master under the same ID is not deleted.

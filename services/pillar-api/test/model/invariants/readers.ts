@@ -1,6 +1,15 @@
 import assert from 'node:assert/strict';
-import { type Estate, getAddress, listMarkers, listSecrets, type Marker, type Pillar } from '../estate.ts';
-import { viewMinions } from '../merge.ts';
+import {
+  type Estate,
+  getAddress,
+  isLookupName,
+  listMarkers,
+  listSecrets,
+  type Marker,
+  type Pillar,
+  parseEnvName,
+} from '../estate.ts';
+import { listReferencedNames, viewMinions } from '../merge.ts';
 import { listReaders, listSecretRefs, listTeamsOf, type User } from '../users.ts';
 import type { Invariant } from './invariant.ts';
 
@@ -77,14 +86,17 @@ export const secretsGainNoReaders: Invariant = () => {
 };
 
 /** Lists the pillars with secrets that a reference finds, for any of the minions that get it. */
-function listSecretTargets(estate: Estate, { scope }: Pillar, { tag, text }: Marker): Pillar[] {
-  if (!tag.startsWith('!secret-')) return [];
-  const references =
-    tag === '!secret-ref' ? [text] : Array.from(text.matchAll(/\$\{(.+?)\}/gu), ([, path]) => String(path));
+function listSecretTargets(estate: Estate, { scope, name }: Pillar, marker: Marker): Pillar[] {
+  if (!marker.tag.startsWith('!secret-')) return [];
   return Object.values(viewMinions(estate))
     .filter(({ auto }) => auto.scopes.includes(scope))
-    .flatMap(({ auto }) =>
-      references.flatMap((path) => auto.layers.get(path.replace(/:.*/u, ''))?.at(-1) ?? []),
+    .flatMap(({ auto, envs, mergeFor }) => {
+      const { env } = parseEnvName(name);
+      if (env !== undefined) return envs.includes(env) ? mergeFor(env) : [];
+      return isLookupName(name) ? envs.map(mergeFor) : auto;
+    })
+    .flatMap(({ layers }) =>
+      listReferencedNames(marker).flatMap((target) => layers.get(target)?.at(-1) ?? []),
     )
     .filter((target) => listSecrets(target).length > 0);
 }

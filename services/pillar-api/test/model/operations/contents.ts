@@ -1,6 +1,7 @@
 // The pillars that steps write. The pools are small, so that names collide, override and refer to each other.
 import {
   type Content,
+  ENVS,
   type Estate,
   getField,
   getTag,
@@ -10,11 +11,14 @@ import {
   MERGE_OPTIONS,
   mapMarkers,
   parseAddress,
+  parseEnvName,
   parseScope,
   putPillar,
   SECRETS_COLLECTION,
+  toEnvName,
   type Value,
 } from '../estate.ts';
+import { FILE_ENVS, type Lookup } from '../lookups.ts';
 import { findOwner, TEAMS } from '../users.ts';
 import type { Chooser } from './operation.ts';
 
@@ -31,14 +35,22 @@ const FAMILIES = {
   options: [MERGE_OPTIONS],
 };
 export const LOOKUP_NAMES = [...FAMILIES.password, ...FAMILIES.dsn];
-const MAX_PILLARS = 26;
+/** Every lookup that a pillar tree may make. */
+export const LOOKUPS = LOOKUP_NAMES.flatMap((name) => FILE_ENVS.map((env): Lookup => ({ name, env })));
+const MAX_PILLARS = 30;
 
 export const GENERATE = { '!generate': { type: 'password' } };
 /** Keeps the secret that is stored at its path. */
 const KEEP = { '!secret': null };
 
-export const listRelatives = (name: string) =>
-  Object.values(FAMILIES).find((names) => names.includes(name)) ?? [];
+/** A rename can also turn a shared value into an environment's, and back. */
+export function listRelatives(pillarName: string): string[] {
+  const { name, env } = parseEnvName(pillarName);
+  const names = Object.values(FAMILIES).find((family) => family.includes(name)) ?? [];
+  if (!isLookupName(name)) return names;
+  const inSameEnv = names.map((other) => (env === undefined ? other : toEnvName(other, env)));
+  return [...inSameEnv, name, ...ENVS.map((other) => toEnvName(name, other))];
+}
 
 export function chooseScope({ estate, pick, chance }: Chooser): string {
   if (chance(0.12)) return pick(['base', 'base', 'env prod']);
@@ -53,8 +65,15 @@ export const choosePillar = ({ estate, one }: Chooser, test = (_: Content) => tr
 
 export function chooseNewAddress(chooser: Chooser, scope = chooseScope(chooser)): string {
   const { estate, pick, one, chance } = chooser;
-  const names = pick([...Object.values(FAMILIES), FAMILIES.password, FAMILIES.host, FAMILIES.app]);
-  const name = chance(0.5) ? String(names[0]) : pick(names);
+  const names = pick([
+    ...Object.values(FAMILIES),
+    FAMILIES.password,
+    FAMILIES.password,
+    FAMILIES.host,
+    FAMILIES.app,
+  ]);
+  const sharedName = chance(0.5) ? String(names[0]) : pick(names);
+  const name = isLookupName(sharedName) && chance(0.45) ? toEnvName(sharedName, pick(ENVS)) : sharedName;
   const isShared = scope === 'base' || scope.startsWith('env');
   const address = `${isLookupName(name) && isShared ? `collection ${SECRETS_COLLECTION}` : scope} ${name}`;
   const hasRoom = Object.keys(estate.pillars).length < MAX_PILLARS;
@@ -71,7 +90,7 @@ export function chooseContent({ estate, pick, chance, below, unique }: Chooser, 
     getTag(getField(existing?.value, path)) === '!secret' && chance(0.5) ? KEEP : value;
   const password = `${LOOKUP_PREFIX}${chance(0.8) ? team : pick(TEAMS)}/password`;
   const site = { '!ref': 'colonnade:grains:site' };
-  const is = (family: keyof typeof FAMILIES) => FAMILIES[family].includes(name);
+  const is = (family: keyof typeof FAMILIES) => FAMILIES[family].includes(parseEnvName(name).name);
   if (existing?.isWhole || (is('key') && !existing)) return { value: secret(), isWhole: true };
   if (is('options'))
     return { value: { [pick(['app', 'app', `${LOOKUP_PREFIX}dsn`])]: pick(['deep', 'deep', 'whole']) } };

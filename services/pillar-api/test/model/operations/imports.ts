@@ -45,7 +45,7 @@ export const IMPORT_OPERATIONS = {
         ...(join ? [{ kind: 'minion', ...splitKey(join.minion), collections: join.collections }] : []),
         { kind: 'pillar', ...toTarget(scope), name, ...fields },
       ];
-      const query = { replace_secrets: 'true' };
+      const query = { replace_secrets: 'true', force: String(step.way === 'force') };
       const preview = await read({
         route: 'POST /import',
         query: { ...query, dry_run: 'true', effects: 'true' },

@@ -2,6 +2,7 @@ import { COLLECTION_OPERATIONS } from './collections.ts';
 import { GIT_OPERATIONS } from './git.ts';
 import { HISTORY_OPERATIONS } from './history.ts';
 import { IMPORT_OPERATIONS } from './imports.ts';
+import { LOOKUP_OPERATIONS } from './lookups.ts';
 import { MINION_OPERATIONS } from './minions.ts';
 import type { Operation } from './operation.ts';
 import { PILLAR_OPERATIONS } from './pillars.ts';
@@ -15,6 +16,7 @@ export const MODEL_OPERATIONS: Record<string, Operation> = {
   ...HISTORY_OPERATIONS,
   ...COLLECTION_OPERATIONS,
   ...MINION_OPERATIONS,
+  ...LOOKUP_OPERATIONS,
   ...TASK_OPERATIONS,
   ...SCHEMA_OPERATIONS,
   ...REVIEW_OPERATIONS,

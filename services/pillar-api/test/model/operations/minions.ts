@@ -1,4 +1,4 @@
-import { type Estate, getAddress, listPillarsIn, putPillar } from '../estate.ts';
+import { ENVS, type Estate, getAddress, listPillarsIn, putPillar } from '../estate.ts';
 import { need } from '../run.ts';
 import { chooseCollection, SITES } from './collections.ts';
 import { ADMIN_ONLY, type Chooser, defineOperation, IF_MATCH, ifExists } from './operation.ts';
@@ -135,10 +135,11 @@ export const MINION_OPERATIONS = {
   }),
   setEnvironments: defineOperation<{ id: string; envs: string[] }>({
     routes: ['PUT /masters/:id'],
-    weight: 0.7,
+    weight: 1.5,
     choose({ estate, one }) {
       const [id, { envs }] = one(Object.entries(estate.masters));
-      return { id, envs: envs.length > 0 ? [] : ['prod'] };
+      const choices = [[], ENVS, ENVS, ENVS, ...ENVS.map((env) => [env])];
+      return { id, envs: one(choices.filter((other) => String(other) !== String(envs))) };
     },
     users: ADMIN_ONLY,
     change(estate, { id, envs }) {
