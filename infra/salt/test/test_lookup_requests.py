@@ -92,9 +92,13 @@ class LookupRequests(unittest.TestCase):
             self.compile("a", "b", "c")
             self.errors = {"b": code}
             self.assertIn("_errors", self.compile())
-            gc.collect()
             self.assertEqual([name for name, _ in LookupNote(str(self.root), "web-1").read()], ["a", "b", "c"])
             self.assertNotIn("_errors", self.compile("a", "c"))
+
+    def test_a_template_that_fails_leaves_no_values_behind(self) -> None:
+        self.write({"base/a.sls": build_line("a", "a") + "b: {{ missing.key }}"})
+        self.assertIn("_errors", self.compile())
+        self.assertEqual(self.read_note(), [("a", "base")])
 
     def test_an_outage_is_not_waited_for_twice(self) -> None:
         self.compile("a", "b")

@@ -8,6 +8,8 @@ grain, and a template can redefine ``opts``. git_pillar also has a compiler of i
 import dataclasses
 import inspect
 import sys
+import weakref
+from collections.abc import Callable
 from typing import Any
 
 from colonnade_salt.lib.errors import ColonnadeError
@@ -20,6 +22,7 @@ class Compilation:
 
     minion: str
     opts: dict[str, Any]
+    compiler: Any
     # The values that have arrived, including those that were sent ahead.
     secrets: dict[Lookup, object] = dataclasses.field(default_factory=dict)
     # The last compilation's lookups that have not been requested yet. None before the first lookup.
@@ -29,6 +32,17 @@ class Compilation:
     # The options of the last successful request, which reflect what became of the minion's inventory.
     conf: dict[str, Any] | None = None
     failure: ColonnadeError | None = None
+
+    def call_at_end(self, callback: Callable[[], None]) -> None:
+        """After an error, Jinja's traceback keeps a compilation alive, so this also watches for Salt's last step."""
+        compiler, finish = self.compiler, weakref.finalize(self, callback)
+
+        def decrypt_pillar(pillar: object) -> object:
+            del compiler.decrypt_pillar
+            finish()
+            return compiler.decrypt_pillar(pillar)
+
+        compiler.decrypt_pillar = decrypt_pillar
 
 
 def find_compilation() -> Compilation | None:
@@ -45,7 +59,7 @@ def find_compilation() -> Compilation | None:
     if outermost is None:
         return None
     # A compiler can be used again, but an extra key in a frame's locals lasts only as long as that call (PEP 667).
-    fresh = Compilation(outermost["self"].minion_id, outermost["self"].opts)
+    fresh = Compilation(outermost["self"].minion_id, outermost["self"].opts, outermost["self"])
     compilation: Compilation = outermost.setdefault("__colonnade__", fresh)
     return compilation
 

@@ -9,7 +9,6 @@ import copy
 import json
 import logging
 import time
-import weakref
 from collections.abc import Callable, Iterator
 from typing import Any
 
@@ -84,7 +83,7 @@ def _look_up(compilation: Compilation, name: str, env: str | None) -> object:
     if not is_text(name):
         raise ColonnadeError("bad_request", f"the name that is passed to {LOOKUP_FUNCTION} must be a non-empty string")
     if compilation.expected is None:
-        compilation.expected = _open_note(compilation)
+        compilation.expected = _begin_lookups(compilation)
     if (name, env) not in compilation.secrets:
         expected = _take_expected(compilation.expected, (name, env))
         reply = _fetch_with_expected(compilation, _describe_lookup(name, env), expected)
@@ -95,20 +94,23 @@ def _look_up(compilation: Compilation, name: str, env: str | None) -> object:
     return compilation.secrets[name, env]
 
 
-def _open_note(compilation: Compilation) -> list[Lookup]:
-    """Return the last compilation's lookups, and have this one's replace them when it ends."""
+def _begin_lookups(compilation: Compilation) -> list[Lookup]:
+    """Return the last compilation's lookups. When this one ends, its lookups replace them, and its values are freed."""
+    used, secrets = compilation.used, compilation.secrets
     if not is_kept_by_minion(compilation.opts, compilation.minion):
+        compilation.call_at_end(secrets.clear)
         return []
     note = LookupNote(compilation.opts["cachedir"], compilation.minion)
     pillarenv = json.dumps(compilation.opts.get("pillarenv"), default=str)
     noted = note.read_by_pillarenv().get(pillarenv, [])
-    used, secrets = compilation.used, compilation.secrets
 
-    def save() -> None:
+    def end() -> None:
         # A failure leaves no secrets, and the minion may still need those that the tree didn't get to.
-        note.replace(pillarenv, used if secrets else dict.fromkeys(noted) | used)
+        lookups = used if secrets else dict.fromkeys(noted) | used
+        secrets.clear()
+        note.replace(pillarenv, lookups)
 
-    weakref.finalize(compilation, save)
+    compilation.call_at_end(end)
     return list(noted)
 
 
