@@ -42,7 +42,8 @@ class TreeCase(unittest.TestCase):
         roots = self.roots or [(path.name, path.name) for path in sorted(self.root.glob("[a-z]*"))]
         files = read_tree_files([(env, str(self.root / folder)) for env, folder in roots], "jinja|yaml")
         selection = Selection(globs.get("secrets", []), globs.get("plain", []), [], [])
-        return _find_secrets(files, selection, decrypt, create_store(self.stored), read_review(str(self.review)))
+        review = read_review(str(self.review)) if self.review else None
+        return _find_secrets(files, selection, decrypt, create_store(self.stored), review)
 
     def list_new(self, texts: dict[str, str] | None = None) -> dict[str, object]:
         new = self.plan(texts).plan_values().new
@@ -123,7 +124,7 @@ class Names(TreeCase):
         url = "url: amqp://app:Pw-55667788@mq/shop"
         self.roots = [("base", "all"), ("stage", "own"), ("stage", "all")]
         plan = self.plan({"all/a.sls": "psk: Pw-55667788", "all/b.sls": url, "own/a.sls": "psk: Pw-11223344"})
-        self.assertEqual(list(plan.finder.not_moved), ["b.sls:1"])
+        self.assertEqual(set(plan.finder.not_moved), {"a.sls:1", "b.sls:1", "stage/a.sls:1"})
 
     def test_a_row_is_named_after_its_table(self) -> None:
         reader = "{% import_yaml 'hosts.yaml' as hosts %}\npassword: {{ hosts[grains.id] | yaml_encode }}\n"
@@ -143,6 +144,54 @@ class Names(TreeCase):
         with mock.patch.object(unknown_names, "AcceptedKeys", return_value=mock.Mock(ids=["web-1"])):
             [finding] = unknown_names.check_names(opts, probe)
         self.assertRegex(finding.message, "^stage/a.sls:1 looks up 'psk'.*the master must list stage")
+
+
+class Copies(TreeCase):
+    PASSWORD = "password: Pw-55667788\n"
+    URL = "amqp://app:Pw-55667788@mq/shop"
+
+    def test_a_password_stays_while_a_copy_could_not_follow_its_rotation(self) -> None:
+        for name, text in (
+            ("b.sls", "url: amqp://app:Pw-55667788@{{ grains.id }}/shop"),
+            ("b.sls", f"url: {self.URL}?token=Other-1234"),
+            ("b.sls", "command: mysql -pPw-55667788 -h {{ grains.id }}"),
+            ("b.sls", "login: {{ pillar.get('login', 'Pw-55667788') }}"),
+            ("b.sls", f"#!jinja|yaml|gpg\nconf: |\n  host={{{{ grains.id }}}}\n{encrypt('Pw-55667788', 2)}"),
+            ("b.sls", "#!py\ndef run(): return {'login': 'Pw-55667788'}"),
+            ("b.json", '{"login": "Pw-55667788"}'),
+        ):
+            with self.subTest(text):
+                plan = self.plan({"base/a.sls": f"{self.PASSWORD}psk: other", f"base/{name}": text})
+                (self.root / "base" / name).unlink()
+                self.assertEqual([secret.name for secret in plan.secrets], ["psk"])
+                self.assertIn(f"the copy that stays at {name}:", plan.finder.not_moved["a.sls:1"])
+
+    def test_a_mere_mention_does_not_hold_a_password_back(self) -> None:
+        mentions = "# Pw-55667788\n{# Pw-55667788 #}\nport: 1 # Pw-55667788\nold: Pw-55667788b-{{ grains.id }}\n"
+        tree = {"base/a.sls": self.PASSWORD + mentions, "base/a.sls.orig": self.PASSWORD}
+        tree["base/b.sls"] = "psk: postgres\nurl: postgres://postgres@{{ grains.id }}/postgres"
+        self.assertEqual(set(self.list_new(tree)), {"password", "psk"})
+
+    def test_a_kept_value_holds_back_only_a_password(self) -> None:
+        secrets = "login: Pw-55667788\ntoken: Tk-11223344\nowner: Acme-Corp1\n"
+        kept = f"kept: ['{self.URL}', Bearer Tk-11223344, This is Acme-Corp1]"
+        plan = self.plan({"base/a.sls": secrets + kept}, plain=["kept"], secrets=["login", "owner"])
+        self.assertEqual([secret.name for secret in plan.secrets], ["owner"])
+
+    def test_a_url_follows_a_password_in_a_root_that_its_environment_shares(self) -> None:
+        self.roots = [("base", "all"), ("stage", "own"), ("stage", "all")]
+        tree = {"all/a.sls": self.PASSWORD, "own/b.sls": f"url: {self.URL}"}
+        self.assertEqual(self.list_new(tree), {"password": "Pw-55667788"})
+
+    def test_a_url_is_not_stored_with_the_password_of_another_environment(self) -> None:
+        self.assertEqual(self.list_new({"base/a.sls": self.PASSWORD, "stage/b.sls": f"url: {self.URL}"}), {})
+
+    def test_without_a_review_a_gpg_url_stays_and_asks_nothing(self) -> None:
+        self.review = None
+        plan = self.plan({"base/a.sls": gpg(password="Pw-55667788", url=self.URL, other="x")})
+        self.assertEqual([secret.name for secret in plan.secrets], ["other"])
+        self.assertNotIn("?", [place.answer for place in plan.places])
+        self.assertIn("add review=", plan.finder.not_moved["a.sls:7"])
 
 
 class LaterRuns(TreeCase):

@@ -108,21 +108,19 @@ class Copies(TreeCase):
                 self.assertEqual(link_copies(self.secrets), {})
                 self.assertTrue(keeps_values(self.files[0], self.secrets, decrypt))
 
-    def test_a_copy_that_cannot_be_built_stays_with_its_password(self) -> None:
+    def test_a_copy_that_cannot_be_built_stays(self) -> None:
         for text, reason in (
             (MQ.replace("/shop", "/shop?token=Other-1234"), "maybe another one"),
             (MQ.replace("Pw-", "Pw!"), "percent-encode"),
         ):
             with self.subTest(reason):
                 found = self.find({"a.sls": text})
-                reasons = link_copies(self.secrets)
-                self.assertIn(reason, reasons[found["mq/url"]])
-                self.assertIn("a.sls:3", reasons[found["mq/password"]])
+                self.assertIn(reason, link_copies(self.secrets)[found["mq/url"]])
 
     def test_a_line_is_not_built_on_only_one_branch(self) -> None:
         self.write({"a.sls": MQ.replace("password: Pw-55667788", "password: Pw-of-stage1")}, "stage")
         self.find({"a.sls": MQ})
-        self.assertEqual(set(link_copies(self.secrets)), set(self.secrets))
+        self.assertEqual({secret.location for secret in link_copies(self.secrets)}, {"a.sls:3", "stage/a.sls:3"})
 
 
 class Rows(TreeCase):

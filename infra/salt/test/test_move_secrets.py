@@ -242,7 +242,7 @@ class MoveSecrets(unittest.TestCase):
             self.assertRegex(rewrite(self.files[0], self.secrets), r"^#!jinja\|yaml\|gpg\npassword: \{\{")
 
     def test_a_secret_never_becomes_part_of_a_name(self):
-        self.assertEqual(set(self.find({"a.sls": "token: Xy7-kq29zz\nXy7-kq29zz: {psk: abc}"})), {"token", "psk"})
+        self.assertEqual(set(self.find({"a.sls": "token: Xy7-kq29zz\nXy7-kq29zz: {psk: abc}"})), {"psk"})
 
     def test_a_computed_name_is_recognized(self):
         self.find({"a.sls": "a: {{ salt['colonnade.secret']('a/' ~ site) }}\nb: {{ salt.colonnade.secret('b') }}"})

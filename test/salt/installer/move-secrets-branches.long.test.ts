@@ -101,7 +101,8 @@ colonnade token create migration --role admin --save migration`);
       'colonnade master create south --env stage; colonnade pillar create motd --env stage --value Hello',
     );
     assert.match(String((await moveSecrets(1, ...args)).problems), /environment stage.* would gain motd/u);
-    await colonnade.shell('colonnade pillar delete motd --env stage --yes');
+    await colonnade.shell(`colonnade pillar delete motd --env stage --yes; colonnade collection create south-pay
+printf old-South | colonnade secret create pay/key --collection south-pay`);
 
     const report = await moveSecrets(0, ...args);
     assert.deepEqual(report.secrets, [
@@ -114,6 +115,14 @@ colonnade token create migration --role admin --save migration`);
       'the master north gains these environments: stage, uat',
     ]);
     assert.match(String(report.patch?.[2]), /for stage, run: git apply \S+patch\.3$/u);
+    assert.match(String(report.warnings), /only the branches of base, uat, stage were read/u);
+  });
+
+  test("another master's secret with the same name is left alone", async () => {
+    assert.match(
+      await colonnade.shell('colonnade secret reveal pay/key --collection south-pay'),
+      /old-South/u,
+    );
   });
 
   test('the patched branches are identical, and a merge leaves each environment its value', async () => {
@@ -129,10 +138,14 @@ git checkout -q master; git merge --no-edit stage; git branch feature stage`);
 
   test('a rotation in one environment leaves the other alone', async () => {
     await master.run('salt', 'web-1', 'saltutil.refresh_pillar', 'wait=True');
-    await colonnade.shell('printf new-Staging | colonnade secret replace pay/key --env stage');
+    await colonnade.shell(
+      'printf new-Staging | colonnade secret replace pay/key --env stage --collection north.secrets',
+    );
     await waitForKey('new-Staging', 'pillar.raw');
     await waitForKey('old-Production', 'pillar.items', 'pillarenv=base');
-    await colonnade.shell('printf new-Production | colonnade secret replace pay/key');
+    await colonnade.shell(
+      'printf new-Production | colonnade secret replace pay/key --collection north.secrets',
+    );
     await waitForKey('new-Production', 'pillar.items', 'pillarenv=base');
     await waitForKey('new-Staging', 'pillar.items');
     await waitForKey('new-Staging', 'pillar.items', 'pillarenv=uat');

@@ -1,5 +1,6 @@
 """Finds the values that contain another secret, such as a URL with a password, so that they follow its rotation."""
 
+import collections
 import itertools
 import operator
 import re
@@ -14,57 +15,71 @@ _SHORTEST = 8
 _BEFORE_URL_PASSWORD = re.compile(r"://[^/\s:]*:\Z")
 _AFTER_PASSWORD_KEY = re.compile(r"""(pass(word|wd)?|pwd|secret|token)["']? ?[=: ] ?["']?\Z""", re.I)
 _PLACEHOLDER = "${secret}"
-# The occurrences of each text, by environment and the text's first characters.
-_Index = dict[tuple[str, str], dict[str, list[Occurrence]]]
+
+
+class CopyIndex:
+    def __init__(self) -> None:
+        # The occurrences of each text, by the text's first characters.
+        self._by_start: dict[str, dict[str, list[Occurrence]]] = {}
+
+    def add(self, secret: Occurrence) -> None:
+        if secret.is_stored and isinstance(secret.value, str) and len(secret.value) >= _SHORTEST:
+            for form in {secret.value, encode_for_url(secret.value)}:
+                self._by_start.setdefault(form[:_SHORTEST], {}).setdefault(form, []).append(secret)
+
+    def find(self, text: str) -> Iterator[tuple[int, int, list[Occurrence]]]:
+        """Yield the span of each copy in a longer text, with the secrets that have this value."""
+        position = 0
+        while position <= len(text) - _SHORTEST:
+            end = position + 1
+            if forms := self._by_start.get(text[position : position + _SHORTEST]):
+                matches = (form for form in forms if form != text and _is_copy_at(text, position, form))
+                if form := max(matches, key=len, default=""):
+                    end = position + len(form)
+                    yield position, end, forms[form]
+            position = end
 
 
 def link_copies(secrets: list[Occurrence]) -> dict[Occurrence, str]:
     """Set the ``parts`` of each value that can be built from others. Return those that must stay, with the reason."""
     texts = [secret for secret in secrets if isinstance(secret.value, str)]
-    index: _Index = {}
+    by_env: dict[str, CopyIndex] = collections.defaultdict(CopyIndex)
     for secret in secrets:
         secret.parts = ()
     # A value can only contain shorter ones, and only those that are stored have a lookup.
     for secret in sorted(texts, key=lambda secret: len(secret.value)):
-        secret.parts = _split(secret, index)
-        if secret.is_stored and len(secret.value) >= _SHORTEST:
-            for form in {secret.value, encode_for_url(secret.value)}:
-                index.setdefault((secret.file.env, form[:_SHORTEST]), {}).setdefault(form, []).append(secret)
+        secret.parts = _split(secret, by_env[secret.file.env])
+        for env in secret.file.envs:
+            by_env[env].add(secret)
     reasons = dict(_find_uneven_lines(texts))
     for secret in texts:
         if secret.parts and (problem := _find_problem(secret)):
             reasons[secret] = f"the value contains the secret at {secret.sources[0].location}, {problem}"
-    return add_relatives(reasons, secrets)
+    return reasons
 
 
-def add_relatives(reasons: dict[Occurrence, str], secrets: list[Occurrence]) -> dict[Occurrence, str]:
-    """A secret stays everywhere if it stays anywhere, because that copy wouldn't follow a rotation."""
-    holders = {one.name: secret for secret in reasons for one in secret.list_lookups()}
-    relatives = {}
-    for secret in secrets:
-        if holder := next((holders[one.name] for one in secret.list_lookups() if one.name in holders), None):
-            relatives[secret] = f"a rotation wouldn't reach the copy that stays at {holder.location}: fix that first"
-    return {**relatives, **reasons}
+def describe_stranded(location: str) -> str:
+    return f"a rotation wouldn't reach the copy that stays at {location}: fix that first"
 
 
 def is_url_password(before: str, after: str) -> bool:
     return after.startswith("@") and bool(_BEFORE_URL_PASSWORD.search(before))
 
 
-def _split(secret: Occurrence, index: _Index) -> tuple[str | Copy, ...]:
-    text, start, position = secret.value, 0, 0
+def is_password_at(text: str, start: int, end: int) -> bool:
+    before, after = text[:start], text[end:]
+    return is_url_password(before, after) or bool(_AFTER_PASSWORD_KEY.search(before) and not after[:1].isalnum())
+
+
+def _split(secret: Occurrence, index: CopyIndex) -> tuple[str | Copy, ...]:
+    text, position = secret.value, 0
     parts: list[str | Copy] = []
-    while position <= len(text) - _SHORTEST:
-        forms = index.get((secret.file.env, text[position : position + _SHORTEST]), {})
-        matches = (form for form in forms if form != text and _is_copy_at(text, position, form))
-        if not (form := max(matches, key=len, default="")):
-            position += 1
-            continue
-        source = max(forms[form], key=lambda source: _rate_closeness(secret, source))
-        is_password = is_url_password(text[:position], text[position + len(form) :])
-        parts += [text[start:position], Copy(source, is_password or form != source.value)]
-        start = position = position + len(form)
-    return tuple(part for part in (*parts, text[start:]) if part) if parts else ()
+    for start, end, sources in index.find(text):
+        source = max(sources, key=lambda source: _rate_closeness(secret, source))
+        is_encoded = is_url_password(text[:start], text[end:]) or text[start:end] != source.value
+        parts += [text[position:start], Copy(source, is_encoded)]
+        position = end
+    return tuple(part for part in (*parts, text[position:]) if part) if parts else ()
 
 
 def _is_copy_at(text: str, position: int, form: str) -> bool:
@@ -74,7 +89,7 @@ def _is_copy_at(text: str, position: int, form: str) -> bool:
     before, after = text[:position], text[position + len(form) :]
     # The password `postgres` is also a URL's scheme, user and database.
     if is_ordinary(form[0].lower() + form[1:]):
-        return is_url_password(before, after) or bool(_AFTER_PASSWORD_KEY.search(before) and not after[:1].isalnum())
+        return is_password_at(text, position, position + len(form))
     if re.fullmatch(r"[\w!.+-]*", (before + after).rstrip("\n")) and not before.startswith("-"):
         return False
     return not (after[:1].isalnum() or (before[-1:].isalnum() and not re.search(r"(^|\s)-\w\Z", before)))

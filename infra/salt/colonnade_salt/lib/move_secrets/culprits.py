@@ -5,7 +5,6 @@ from collections.abc import Iterator
 
 from ..lookup_names import LOOKUP_FUNCTION
 from .consumers import find_on_line, hide_literals, list_edits
-from .copies import add_relatives
 from .lint import find_bare_prints, find_lookups
 from .occurrence import Occurrence
 from .proof import Proof
@@ -22,7 +21,7 @@ def find_culprits(proof: Proof, secrets: list[Occurrence]) -> dict[Occurrence, s
     # A minion whose pillar changed has no trial rotation, so nothing else is known yet.
     if not (reasons := [*_find_changed(proof, secrets)]):
         reasons = [*_find_unreceived(proof, secrets), *_find_unsafe(proof, secrets), *_find_unproved(proof, secrets)]
-    return add_relatives(dict(reversed(reasons)), secrets)
+    return dict(reversed(reasons))
 
 
 def _find_changed(proof: Proof, secrets: list[Occurrence]) -> _Reasons:

@@ -29,7 +29,7 @@ from .scalars import (
 )
 from .tree_files import TreeFile
 
-_MESSAGE = re.compile(r"-----BEGIN PGP MESSAGE-----.*?-----END PGP MESSAGE-----", re.S)
+GPG_MESSAGE = re.compile(r"-----BEGIN PGP MESSAGE-----.*?-----END PGP MESSAGE-----", re.S)
 _OTHER_BRANCH = re.compile(r"\{%[-+]?\s*(elif|else)\b")
 _PRINTED_LITERAL = re.compile(
     r"""(?:default\(|get\W*\([^(),]*,|\belse|\bor)\s*["'][^"']+["']|\{\{\s*["'][^"']+["']\s*(?:if\b|\}\})"""
@@ -184,12 +184,12 @@ class SecretFinder:
 
     def _read_branches(self, file: TreeFile, scalar: Scalar) -> list[Occurrence]:
         """Read a block scalar that has one gpg message in each branch of an ``if``, and nothing else."""
-        header = _MESSAGE.sub("", file.blanked[scalar.start : scalar.end]).strip()
-        between = _MESSAGE.split(file.text[scalar.start : scalar.end])[1:-1]
+        header = GPG_MESSAGE.sub("", file.blanked[scalar.start : scalar.end]).strip()
+        between = GPG_MESSAGE.split(file.text[scalar.start : scalar.end])[1:-1]
         if header not in ("|", "|-") or not all(map(_OTHER_BRANCH.search, between)):
             return []
         branches = []
-        for message in _MESSAGE.finditer(file.text, scalar.start, scalar.end):
+        for message in GPG_MESSAGE.finditer(file.text, scalar.start, scalar.end):
             branch = dataclasses.replace(scalar, start=message.start(), end=message.end())
             indentation = file.blanked[file.blanked.rfind("\n", 0, branch.start) : branch.start]
             value = self._read_encrypted(file, branch, header + indentation + message[0])

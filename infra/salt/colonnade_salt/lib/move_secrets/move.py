@@ -51,7 +51,7 @@ def move_secrets(opts: dict[str, Any], token_file: str, patch: object, review: o
         require_patch_path(paths.patch)
         if paths.review and os.path.realpath(paths.review) == os.path.realpath(paths.patch):
             raise misconfigured("patch= and review= must name different files")
-    answers = read_review(paths.review) if paths.review else {}
+    answers = read_review(paths.review) if paths.review else None
     store = _open_store(opts, token_file)
     sources, estate = Sources(opts), Estate()
     if not sources.environments:
@@ -73,6 +73,9 @@ def move_secrets(opts: dict[str, Any], token_file: str, patch: object, review: o
     report = describe_move(plan, proof, values)
     if not _has_joined(opts):
         report["warnings"].append("this master hasn't joined yet: run join --switch before the tree gets its lookups")
+    if sources.is_dynamic and any(file.is_checkout(opts["cachedir"]) for file in plan.files):
+        risk = "move another branch's secrets before you merge lookups into it, or it may get the shared values"
+        report["warnings"].append(f"only the branches of {', '.join(values.envs)} were read: {risk}")
     try:
         report.update(_carry_out(opts, plan, proof, values, paths, choices.apply))
     except ApiError as error:

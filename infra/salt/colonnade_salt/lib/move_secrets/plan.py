@@ -11,7 +11,7 @@ import salt.loader
 from ..errors import misconfigured
 from ..export.move import Choices
 from .answers import TreeLookups, list_envs, settle_places
-from .copies import link_copies
+from .copies import describe_stranded, link_copies
 from .culprits import find_culprits
 from .finder import SecretFinder, Selection
 from .occurrence import Occurrence
@@ -20,6 +20,7 @@ from .proof import Proof, prove
 from .review import Answer
 from .rewrite import group_by_file, keeps_values
 from .store import SecretStore
+from .stranded import find_stranded
 from .tree_files import TreeFile, list_roots, read_tree_files
 from .values import PlannedValues, can_hold
 
@@ -42,14 +43,16 @@ class Plan:
             self.secrets = [secret for secret in self.secrets if secret not in reasons]
             by_block = {(secret.file, secret.block_header): reason for secret, reason in reasons.items()}
             by_place = {places[secret]: secret for secret in reasons}
+            moved = (secret for secret in reasons if secret.answer != "keep")
+            by_name = {source.name: secret for secret in moved for source in secret.list_lookups()}
             followers = {}
             for secret in self.secrets:
                 if secret.block_header and (reason := by_block.get((secret.file, secret.block_header))):
                     followers[secret] = reason
                 elif twin := by_place.get(places[secret]):
                     followers[secret] = f"it stays at {twin.location}, and branches must remain alike: fix that first"
-                elif any(source in reasons for source in secret.sources):
-                    followers[secret] = "it contains a secret that stays in the tree: fix that first"
+                elif holders := [by_name[source.name] for source in secret.list_lookups() if source.name in by_name]:
+                    followers[secret] = describe_stranded(holders[0].location)
             reasons = followers
 
     def plan_values(self) -> PlannedValues:
@@ -71,14 +74,14 @@ def plan_move(
     minions: list[dict[str, Any]],
     trees: list[Any],
     store: SecretStore,
-    review: dict[str, Answer],
+    review: dict[str, Answer] | None,
 ) -> tuple[Plan, Proof]:
     requested_envs = sorted({env for minion in minions if (env := minion["pillarenv"] or minion["saltenv"])})
     files = read_tree_files(list_roots(opts, trees, requested_envs), opts["renderer"])
     selection = Selection(choices.secrets, choices.plain, choices.secret_files, _list_decrypted_keys(opts, trees))
     decrypt = _load_gpg(opts)
     # The review may have lines for a file that only the proof shows to be imported.
-    reviewed = {label.partition(" > ")[0] for label in review}
+    reviewed = {label.partition(" > ")[0] for label in review or ()}
     files = [_mark_imported(file) if file.name in reviewed and not file.renderers else file for file in files]
     plan = _find_secrets(files, selection, decrypt, store, review)
     while True:
@@ -111,15 +114,18 @@ def _find_secrets(
     selection: Selection,
     decrypt: Callable[[Any], Any],
     store: SecretStore,
-    review: dict[str, Answer],
+    review: dict[str, Answer] | None,
 ) -> Plan:
     finder, lookups = SecretFinder(selection, decrypt), TreeLookups(files)
-    places = settle_places(files, finder, review, store, lookups)
+    places = settle_places(files, finder, review or {}, store, lookups)
     plan = Plan(files, finder, places, [secret for place in places for secret in place.secrets], store, lookups)
     kept = [secret for secret in plan.secrets if secret.answer == "keep"]
     plan.secrets = [secret for secret in plan.secrets if secret.answer != "keep"]
     reasons = link_copies(plan.secrets)
     plan.leave({**reasons, **{secret: "the review keeps this gpg block" for secret in kept if secret.was_encrypted}})
+    if review is None:
+        plan.leave(_close_gpg_questions(places))
+    plan.leave(find_stranded(files, finder.candidates, plan.secrets, decrypt))
     same_place = {name for place in places if (name := place.name) in lookups.list_twin_names(place)}
     conflicts = {}
     for name, secrets in plan.group_by_name().items():
@@ -134,6 +140,15 @@ def _find_secrets(
             changed.update(dict.fromkeys(secrets, "the patched file wouldn't give the same values: check its YAML"))
     plan.leave(changed)
     return plan
+
+
+def _close_gpg_questions(places: list[Place]) -> dict[Occurrence, str]:
+    """A tree with only gpg blocks needs no review, so one that has a question stays."""
+    reason = "it contains another secret, and the rest would become readable: add review=FILE, and answer move"
+    asked = [place for place in places if place.answer == "?" and any(one.was_encrypted for one in place.secrets)]
+    for place in asked:
+        place.answer = "keep"
+    return {secret: reason for place in asked for secret in place.secrets}
 
 
 def _find_outdated_copies(plan: Plan) -> dict[Occurrence, str]:
