@@ -120,6 +120,13 @@ class Names(TreeCase):
         self.assertEqual({name: value for name, value in self.list_new().items() if "/" not in name}, expected)
         self.assertEqual(self.plan().plan_values().list_new_envs(), ["qa", "stage"])
 
+    def test_a_nested_file_that_base_also_reads_keeps_its_value_there(self) -> None:
+        self.roots = [("stage", "all/stage"), ("base", "all")]
+        tree = {"all/a.sls": "psk: x", "all/stage/a.sls": "psk: y"}
+        self.assertIn("psk;env=stage", self.list_new({**tree, "all/b.sls": "host: stage.a.example"}))
+        for text in ("include: [stage.a]", "{% import_yaml 'stage/a.sls' as a %}"):
+            self.assertEqual(self.list_new({"all/b.sls": text}), {"psk": "x", "psk-2": "y"})
+
     def test_a_copy_stays_if_an_environment_overrides_only_its_source(self) -> None:
         url = "url: amqp://app:Pw-55667788@mq/shop"
         self.roots = [("base", "all"), ("stage", "own"), ("stage", "all")]
@@ -216,6 +223,11 @@ class LaterRuns(TreeCase):
         self.assertEqual([secret.name for secret in plan.secrets], ["psk", "a/password"])
         self.assertEqual(list(plan.finder.not_moved), ["a.sls:2"])
         self.assertNotIn("delete", plan.finder.not_moved["a.sls:2"])
+
+    def test_a_value_is_not_reused_where_a_lookup_would_get_another(self) -> None:
+        for stored in ({"psk": "x", "psk;env=stage": "rotated"}, {"psk": "other", "psk web": "x"}):
+            self.stored = stored
+            self.assertEqual(self.plan({"base/a.sls": "psk: x", "stage/a.sls": "psk: x"}).secrets, [])
 
     def test_only_secrets_within_reach_of_the_masters_minions_count(self) -> None:
         for scope in ("south", "south.secrets", "minion_id:web-1;master:south", "stage"):
@@ -329,18 +341,20 @@ class Editing(TreeCase):
         self.store.check_import = self.store.list_ordinary_pillars = lambda _: []
         self.store.add = mock.Mock(return_value=None)
         self.answers = {("a", "base"): "x", ("b", "base"): "y", ("a", "stage"): "z"}
+        self.obstacles: list[str] = []
 
     def apply(self) -> dict:
-        def fetch(_opts: object, _minion: str, name: str, env: str) -> str:
-            if isinstance(answer := self.answers[name, env], Exception):
+        def fetch(_opts: object, minion: str, name: str, env: str) -> str:
+            if isinstance(answer := self.answers.get(minion) or self.answers[name, env], Exception):
                 raise answer
             return answer
 
-        proof = Proof(self.rewrite(self.planned), {"web-1": {"lookups": [["a", "base"], ["b", "base"]]}})
+        result = {"lookups": [["a", "base"], ["b", "base"]]}
+        proof = Proof(self.rewrite(self.planned), {"web-1": result, "web-2": result})
         arguments = (proof, self.planned.plan_values(), move._Paths(None, None), True)
         with (
             mock.patch.multiple(trial_lookups, fetch_secret=fetch, _CATCH_UP_S=0),
-            mock.patch.object(move, "_check_master", return_value=[]),
+            mock.patch.object(move, "_check_master", return_value=self.obstacles),
         ):
             return move._carry_out({"cachedir": str(self.root / "cache")}, self.planned, *arguments)
 
@@ -373,6 +387,23 @@ class Editing(TreeCase):
         self.assert_stops("the lookup of a in base gets another value")
         self.answers["a", "base"] = ColonnadeError("unknown_minion")
         self.assert_stops("no minion has asked")
+
+    def test_nothing_is_edited_until_each_minion_gets_an_answer(self) -> None:
+        self.answers["web-2"] = ColonnadeError("unknown_secret")
+        self.assert_stops("^web-2: the lookup of a in base fails")
+
+    def test_a_master_that_cannot_render_lookups_stops_the_import(self) -> None:
+        self.obstacles = list(move._check_master({"ext_pillar": []}))
+        self.assert_stops("hasn't joined yet")
+        self.store.add.assert_not_called()
+
+    def test_a_file_keeps_its_extended_attributes(self) -> None:
+        try:
+            os.setxattr(self.file, "user.label", b"private")
+        except OSError:
+            self.skipTest("the file system has no extended attributes")
+        self.assertIn(str(self.file), self.apply()["edited"])
+        self.assertEqual(os.getxattr(self.file, "user.label"), b"private")
 
     def test_an_ordinary_pillar_in_a_new_environment_stops_the_import(self) -> None:
         self.store.list_ordinary_pillars = lambda _: ["motd"]

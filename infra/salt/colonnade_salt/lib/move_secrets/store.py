@@ -29,25 +29,27 @@ class SecretStore:
         self.pids: dict[str, dict[str | None, list[str]]] = {}
         # The names with a value in a scope that overrides the master's collection.
         self.narrowed: set[str] = set()
+        self._wide_pids: set[str] = set()
         self._references: dict[str, Lookup] = {}
         self._revealed: dict[str, str] = {}
         pillars = list(search_all(options, token, {"name_prefix": LOOKUP_PILLAR_PREFIX}))
         for pillar in self._keep_reachable([pillar for pillar in pillars if pillar.get("hidden")]):
             name, env = _parse_name(pillar["name"])
             self.pids.setdefault(name, {}).setdefault(env, []).append(pillar["pid"])
-            if pillar["pillarenv"] != BASE and (pillar["tgt_type"], pillar["tgt_id"]) != (
-                "collection",
-                self.collection,
-            ):
+            is_in_collection = pillar["tgt_type"] == "collection" and pillar["tgt_id"] == self.collection
+            if is_in_collection or pillar["pillarenv"] == BASE:
+                self._wide_pids.add(pillar["pid"])
+            else:
                 self.narrowed.add(name)
             target = outline.get("!secret-ref") if isinstance(outline := pillar.get("outline"), dict) else None
             if isinstance(target, str) and target.startswith(f"{LOOKUP_PILLAR_PREFIX}{name}{LOOKUP_ENV_SEPARATOR}"):
                 self._references[pillar["pid"]] = _parse_name(target)
 
     def gives(self, name: str, env: str, value: object) -> bool:
-        """Whether a lookup in the environment gets this value, in at least one scope."""
+        """Whether a lookup in the environment gets this value, in a narrower scope only if the wide ones have none."""
         by_env = self.pids.get(name, {})
         pids = by_env.get(env) or by_env.get(None, [])
+        pids = [pid for pid in pids if pid in self._wide_pids] or pids
         targets = (self._references[pid] for pid in pids if pid in self._references)
         referred = [pid for _, other in targets for pid in by_env.get(other, ())]
         return any(self._reveal(pid) == text_of(to_outline(value)) for pid in (*pids, *referred))

@@ -102,7 +102,7 @@ def read_tree_files(roots: list[tuple[str, str]], default_renderer: str) -> list
     for env, root in sorted(real_roots, key=lambda pair: pair[0] != "base"):
         own = {folder for other, folder in real_roots if other == env}
         nested = tuple(f"{folder}/" for _, folder in real_roots if folder not in own and folder.startswith(f"{root}/"))
-        for path in (path for path in _walk(root) if not str(path).startswith(nested)):
+        for path in _list_served(root, nested):
             name, real_path = os.path.relpath(path, root), os.path.realpath(path)
             if file := by_path.get(real_path):
                 # An earlier root of the environment may override this file.
@@ -119,6 +119,20 @@ def read_tree_files(roots: list[tuple[str, str]], default_renderer: str) -> list
         file.label = file.path if label in labels else label
         labels.add(label)
     return files
+
+
+def _list_served(root: str, nested: tuple[str, ...]) -> Iterator[pathlib.Path]:
+    """A file in another environment's root below this one counts only if this root's own files name it."""
+    paths = list(_walk(root))
+    own = (path for path in paths if nested and not str(path).startswith(nested))
+    words = {word for path in own for word in re.findall(r"\w[\w./-]*", _read_text(path))}
+    for path in paths:
+        name = os.path.relpath(path, root)
+        sls = name.removesuffix(".sls").removesuffix("/init")
+        # A top file names the environment itself.
+        spellings = (name, sls, sls.replace("/", ".")) if "/" in sls else (name,)
+        if not str(path).startswith(nested) or not words.isdisjoint(spellings):
+            yield path
 
 
 def _walk(root: str) -> Iterator[pathlib.Path]:
