@@ -37,17 +37,21 @@ export type LookupResolution =
  * References to other lookup secrets follow the same environment.
  * @param scopes the minion's, in the order of a merge
  * @param masterEnvs a name with values for environments is served only to these and to `base`
+ * @param isUnmigrated if true, `;env=` is part of a name, because the migration has yet to check that none contains it
  * @throws ColonnadeError `value_invalid` if the merge options or an outline that the secret needs are malformed
  */
 export function resolveLookup(
   { name, env }: Lookup,
   scopes: readonly Scope[],
   masterEnvs: readonly string[],
+  isUnmigrated = false,
 ): LookupResolution {
   const pillarName = LOOKUP_PILLAR_PREFIX + name;
-  if (parseLookupPillarName(pillarName)?.name !== name) return { kind: 'unknown_secret' };
+  if (!isUnmigrated && parseLookupPillarName(pillarName)?.name !== name) return { kind: 'unknown_secret' };
   const isKnownEnv = env !== undefined && (env === BASE_ENV || masterEnvs.includes(env));
-  const indexes = scopes.map(indexScope);
+  const indexes = scopes
+    .map(indexScope)
+    .map((index): ScopeIndex => (isUnmigrated ? { ...index, envValues: new Map() } : index));
   const merged = new Map<string, MergedKey>();
   const options = mergeName(MERGE_OPTIONS_PILLAR, indexes, undefined);
   if (options !== undefined) merged.set(MERGE_OPTIONS_PILLAR, options);

@@ -33,3 +33,23 @@ test('once a scope is indexed, no request reads the secrets that it does not use
   }
   assert.deepEqual([...touched], ['colonnade_secret/2']);
 });
+
+test('until the store is migrated, a name that contains ";env=" is a secret like any other', () => {
+  const value = joinOutline({}, { value: 'text', hidden: true });
+  const names = ['db', 'db;env=stage'];
+  const secrets = names.map((pid) => ({ pid, name: `colonnade_secret/${pid}`, value, isSecret: true }));
+  const findWinners = (isUnmigrated: boolean, saltenv?: string) => {
+    const view = {
+      master: () => ({ envs: ['stage'] }),
+      minion: () => ({ master: 'm1', id: 'web-1', collections: [] }),
+      tree: () => createCollectionTree([]),
+      scope: (pillarenv: string) => (pillarenv === 'base' ? secrets : []),
+      isUnmigrated: () => isUnmigrated,
+    } as unknown as EstateLookup;
+    const request = { master: 'm1', minionId: 'web-1', pillarenv: 'auto', tokenId: undefined, saltenv };
+    return names.map((name) => planLookup(view, request, 'entitled', [name]).winner?.pid);
+  };
+  assert.deepEqual(findWinners(true), names);
+  assert.deepEqual(findWinners(true, 'stage'), names);
+  assert.deepEqual(findWinners(false, 'stage'), ['db;env=stage', undefined]);
+});

@@ -82,7 +82,7 @@ export function planLookup(
  */
 export function planSecret(view: EstateLookup, master: string, scopes: readonly string[], lookup: Lookup) {
   const masterEnvs = view.master(master)?.envs ?? [];
-  const result = resolveLookup(lookup, scopes.map(view.scope), masterEnvs);
+  const result = resolveLookup(lookup, scopes.map(view.scope), masterEnvs, view.isUnmigrated?.());
   if (result.kind === 'unknown_secret') throw new UnknownSecretError(describeMissingSecret(lookup));
   if (result.kind === 'unknown_env')
     throw new UnknownSecretError(describeUnknownEnv(result.name, lookup, master));
@@ -102,7 +102,7 @@ function describeUnknownEnv(name: string, { env }: Lookup, master: string): stri
   const problem = `the secret ${name} depends on the environment`;
   if (env === undefined)
     return `${problem}, but the request names none. Update this master's Colonnade module, or move the lookup from PillarStack to an SLS file`;
-  return `${problem}, and ${env} is not one of this master's. If it should get the shared value or one of its own, add it with "colonnade master set ${master} --env"`;
+  return `${problem}, and ${env} is not one of this master's. If it should get the shared value or one of its own, add it with "colonnade master set ${master} --env ${env}", and repeat --env for each of the master's other environments`;
 }
 
 function planScopes(view: EstateLookup, request: PlanRequest, policy: PillarenvPolicy): MergePlan {
