@@ -32,9 +32,10 @@ export const CHANGE_CHECKS: readonly ChangeCheck[] = [
   lookupNameCheck,
   referenceCheck,
   schemaCheck,
-  lookupLossCheck,
   recipeLimitCheck,
   unsignableCertificateCheck,
+  // The console offers to force only this one, so it follows the others that forcing waives.
+  lookupLossCheck,
   protectedCertificateNameCheck,
   unknownGrainCheck,
   missingFieldCheck,
