@@ -2,3 +2,4 @@
 // own, the imported test files use a pipe.
 import './commands-estate.long.test.ts';
 import './commands-pillar.long.test.ts';
+import './commands-secret.long.test.ts';
