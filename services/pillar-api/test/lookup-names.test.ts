@@ -69,7 +69,11 @@ test("an environment's value needs a master in its scope that lists the environm
     422,
     /no master lists .* MASTER --env 'qa'$/u,
   );
-  assertRefused(await create('key;env=feature/login-2.0'), 422, /colonnade master set m1 --env 'feature\//u);
+  assertRefused(
+    await create('key;env=feature/login-2.0'),
+    422,
+    /colonnade master set m1 --env 'prod' --env 'stage' --env 'feature\//u,
+  );
 
   const pillar = { kind: 'pillar', tgt_type: 'root', name: 'colonnade_secret/key;env=qa', value: 'text' };
   assertRefused(await importRecords([pillar]), 422, /no master lists/u);

@@ -21,7 +21,7 @@ export const lookupNameCheck: ChangeCheck = {
   finds: 'a new lookup secret with a mistyped name, in a root environment, or for an unlisted environment',
   // An import can list a master's environments in the same file as their values.
   reads: 'minions',
-  async run({ store }, { door, records, bulk, proposal }) {
+  async run({ store }, { door, actor, records, bulk, proposal }) {
     // A minion takes its pillars along when it moves to another master.
     if (door === 'minion') return [];
     const placed = filterChangesByKind(records, 'pillar').filter(
@@ -34,9 +34,14 @@ export const lookupNameCheck: ChangeCheck = {
     const hasEnvValues = placed.some(({ after }) => parseLookupPillarName(after?.name ?? '')?.env);
     const masters = hasEnvValues ? [...(await store.listMasters()), ...changedMasters] : [];
     const envs: EnvsByMaster = new Map(masters.map(({ id, envs }) => [id, envs]));
+    const seesEnvs = actor.request?.principal.access.estateWide.has('estate:read') === true;
     const listProblems = (pillar: PillarDraft | undefined) =>
       pillar?.name.startsWith(LOOKUP_PILLAR_PREFIX)
-        ? [describeLookupNameProblem(pillar.name), describeRootEnv(pillar), describeUnlisted(pillar, envs)]
+        ? [
+            describeLookupNameProblem(pillar.name),
+            describeRootEnv(pillar),
+            describeUnlisted(pillar, envs, seesEnvs),
+          ]
         : [];
 
     const findings: ChangeFinding[] = [];
@@ -65,15 +70,23 @@ function describeRootEnv({ name, tgtType, pillarenv }: PillarDraft): string | un
   return `${name} is in the root environment ${pillarenv}, which lookups don't search. To give an environment its own value, run: ${command}`;
 }
 
-function describeUnlisted(pillar: PillarDraft, envsByMaster: EnvsByMaster): string | undefined {
+function describeUnlisted(
+  pillar: PillarDraft,
+  envsByMaster: EnvsByMaster,
+  seesEnvs: boolean,
+): string | undefined {
   const env = parseLookupPillarName(pillar.name)?.env;
   if (env === undefined) return undefined;
   const master = findOnlyMaster(pillar, envsByMaster);
   const listed = master === undefined ? [...envsByMaster.values()].flat() : (envsByMaster.get(master) ?? []);
   if (listed.includes(env)) return undefined;
   const reason = master === undefined ? 'no master lists' : `${master} doesn't list`;
+  const problem = `${pillar.name} could never be looked up, because ${reason} the environment ${env}`;
   // `master set --env` replaces the list, and the caller may have no right to see it.
-  return `${pillar.name} could never be looked up, because ${reason} the environment ${env}. List it first, along with the master's other environments: colonnade master set ${master ?? 'MASTER'} --env ${shellQuote(env)}`;
+  if (master === undefined || !seesEnvs)
+    return `${problem}. Correct it, or list it first, along with the master's other environments: colonnade master set ${master ?? 'MASTER'} --env ${shellQuote(env)}`;
+  const options = [...listed, env].map((name) => `--env ${shellQuote(name)}`);
+  return `${problem}. Correct it, or list it first: colonnade master set ${master} ${options.join(' ')}`;
 }
 
 /** Any master's minions can join a collection, but `MASTER.secrets` is meant for one. */
