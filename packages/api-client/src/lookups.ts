@@ -94,7 +94,7 @@ export function describeServedEnvs({ envs, other_envs }: Audience): string {
 
 /** Returns a phrase such as `used by 2 of 40 minions`. */
 export function describeUsers({ reached, users, assumed_users: assumed }: Audience): string {
-  if (Number(reached) === 0) return 'no minion can look it up';
+  if (Number(reached) === 0) return 'no registered minion can look it up';
   const known = `used by ${users} of ${formatQuantity(Number(reached), 'minion')}`;
   return Number(assumed) === 0 ? known : `${known}, and perhaps by ${assumed} whose use is not known yet`;
 }

@@ -68,7 +68,7 @@ export function testSecretScopes(getContext: () => { cli: TestCli; stack: TestSt
 
   test('a move takes all values or none, and --env picks one', async () => {
     await run('secret create mq/password --env stage --collection shop');
-    await run('secret move mq/password --master north --to-collection shop', 5);
+    assert.match(await run('secret move mq/password --master north --to-collection shop', 5), /\/pillars\//u);
     await run('secret move mq/password --collection shop --env stage --to-minion web-1 --force');
     assert.deepEqual(await listPlaces('mq/password'), [
       'mq/password north.secrets',

@@ -1,5 +1,5 @@
 import { writeFile } from 'node:fs/promises';
-import { ColonnadeError, hasEncMarker } from '@colonnade/contracts';
+import { ColonnadeError, getLookupName, hasEncMarker } from '@colonnade/contracts';
 import { keepFileOutOfGit } from '@colonnade/service-kit/git-ignore';
 import {
   describeValueShape,
@@ -213,7 +213,7 @@ async function replaceField(
 function describeUnreplaceableField({ name }: Pillar, keys: readonly string[], field: Value): string {
   const label = describeFieldPath(keys, name);
   if (getMarkerTag(field) === '!generate')
-    return `${label} is generated: "colonnade pillar rotate" replaces it`;
+    return `${label} is generated: "colonnade ${getLookupName(name) === undefined ? 'pillar' : 'secret'} rotate" replaces it`;
   const inner = listMarkers(field).find(({ tag }) => tag === '!sealed');
   if (inner !== undefined)
     return `${label} has secret fields: name one, as in --field ${describeFieldPath([...keys, ...inner.path])}`;

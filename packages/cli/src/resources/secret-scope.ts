@@ -10,11 +10,13 @@ import {
   LOOKUP_PILLAR_PREFIX,
   toLookupPillarName,
 } from '@colonnade/contracts';
+import { findClosestName } from '@colonnade/contracts/closest';
 import { formatShortList } from '@colonnade/contracts/short-list';
 import type { OptionSpec, ParsedOptions } from '../command.ts';
 import { NotFoundWithHint, usageError, usageErrorWithoutHelp } from '../errors.ts';
 import { searchPillars } from '../search-pillars.ts';
 import type { Session } from '../session.ts';
+import { fetchResourceNames } from '../terminal/resource-names.ts';
 import type { Pillar, PillarTargetFields } from '../terminal/results.ts';
 import {
   describeTarget,
@@ -36,7 +38,7 @@ export const SECRET_SCOPE_OPTIONS = {
   base: { alias: 'root', help: 'in the scope base, which every master’s minions have' },
 } satisfies Record<string, OptionSpec>;
 
-const MAX_COLLECTIONS_NAMED = 5;
+const MAX_SCOPES_NAMED = 5;
 
 export type SecretOptions = ParsedOptions<typeof SECRET_SCOPE_OPTIONS> & { env?: string | undefined };
 type StoredValue = PillarTargetFields & { pid: string; name: string; hidden?: boolean | undefined };
@@ -73,18 +75,17 @@ export function assertTreeName(name: string): void {
     throw usageErrorWithoutHelp('use the name that the tree looks up, and give the environment with --env');
 }
 
-/** Lists the name's values that the caller may see, in the scope that the options give or else in all. */
-export async function listValues(
-  api: TypedApiClient,
-  name: string,
-  options: SecretOptions,
-): Promise<Pillar[]> {
+/** Lists the name's values that the caller may see, in every scope. */
+export async function listValues(api: TypedApiClient, name: string): Promise<Pillar[]> {
   assertTreeName(name);
-  const isInScope = createScopeFilter(options);
-  const values = await findSecretValues(name, (name_prefix) =>
-    Array.fromAsync(searchPillars(api, { name_prefix })),
-  );
-  return values.filter(isInScope);
+  return await findSecretValues(name, (name_prefix) => Array.fromAsync(searchPillars(api, { name_prefix })));
+}
+
+/** Keeps the values of the scope and the environment that the options give, if they give any. */
+export function selectValues(values: readonly Pillar[], options: SecretOptions): Pillar[] {
+  return values
+    .filter(createScopeFilter(options))
+    .filter((value) => options.env === undefined || getValueEnv(value) === options.env);
 }
 
 /** Lists the deleted pillars that held this value, but only the last one of each scope. */
@@ -123,9 +124,16 @@ export function buildNotFoundError(name: string, options: SecretOptions, all: re
   const target = parseTargetOptions(toTargetOptions(options));
   const place = target === undefined ? '' : ` in ${describeTarget(target)}`;
   if (all.length === 0) return new ColonnadeError('not_found', `there is no secret "${name}"${place}`);
+  const inScope = all.filter(createScopeFilter(options));
+  if (inScope.length === 0)
+    return new NotFoundWithHint(`${name} has no value${place}; it is in ${formatScopes(all)}`);
   const { env = 'base' } = options;
   const missing = env === 'base' ? 'no shared value' : `no value of its own for ${env}`;
-  return new NotFoundWithHint(`${name} has ${missing}${place}; use ${formatEnvChoices(all)}`);
+  return new NotFoundWithHint(`${name} has ${missing}${place}; use ${formatEnvChoices(inScope)}`);
+}
+
+function formatScopes(values: readonly StoredValue[]): string {
+  return formatShortList([...new Set(values.map(describeScope))], MAX_SCOPES_NAMED);
 }
 
 export function formatEnvChoices(values: readonly StoredValue[]): string {
@@ -134,18 +142,21 @@ export function formatEnvChoices(values: readonly StoredValue[]): string {
     .join(' or ');
 }
 
+/** Tasks and root environments other than `base` can hold a lookup secret, but lookups don't search them. */
+function isInSearchedScope({ tgt_type, pillarenv }: StoredValue): boolean {
+  return tgt_type === 'collection' || tgt_type === 'minion' || pillarenv === 'base';
+}
+
 function formatScopeOptions(value: StoredValue): string {
-  const { tgt_type, pillarenv, pid } = value;
-  const hasOptions = tgt_type === 'collection' || tgt_type === 'minion' || pillarenv === 'base';
-  return hasOptions
+  return isInSearchedScope(value)
     ? formatTargetOptions(value)
-    : `for the one in ${pillarenv}, use "colonnade pillar" with ${pid}`;
+    : `for the one in ${value.pillarenv}, use "colonnade pillar" with ${value.pid}`;
 }
 
 /**
  * Chooses the scope of a new value: the one that the options give, that of the name's other values, or else the only
  * master's collection, which is created if necessary.
- * @throws ColonnadeError `misconfigured` if there is a choice
+ * @throws ColonnadeError `misconfigured` if there is a choice, or `conflict` if the value exists
  */
 export async function prepareScope(
   session: Session,
@@ -153,19 +164,26 @@ export async function prepareScope(
   options: SecretOptions,
 ): Promise<TargetOptions> {
   const api = session.api();
-  const values = await listValues(api, name, options);
-  const { base, collection, minion } = options;
-  if (base || collection !== undefined || minion !== undefined) return toTargetOptions(options);
+  const all = await listValues(api, name);
+  const { base, collection, minion, env = 'base' } = options;
+  const values = all.filter(isInSearchedScope).filter(createScopeFilter(options));
   if (values.length > 0) {
-    const target = getPillarTarget(requireOneScope(name, options, values, values)[0]);
+    const [first] = requireOneScope(name, options, values, all);
+    if (values.some((value) => getValueEnv(value) === env))
+      throw new ColonnadeError(
+        'conflict',
+        `${name} already has ${env === 'base' ? 'a shared value' : `a value for ${env}`} in ${describeScope(first)}; change it with "colonnade secret replace"`,
+      );
+    const target = getPillarTarget(first);
     return {
       base: target?.tgt_type === 'root',
-      env: target && 'env' in target ? target.env : undefined,
       collection: target?.tgt_type === 'collection' ? target.collection_id : undefined,
       minion: target?.tgt_type === 'minion' ? target.minion_id : undefined,
       master: target?.tgt_type === 'minion' ? target.master : undefined,
     };
   }
+  if (env !== 'base') await checkLoneValue(session, name, options, all);
+  if (base || collection !== undefined || minion !== undefined) return toTargetOptions(options);
   const { roles } = await api.call('GET /whoami');
   const permissions = getRolePermissions(roles);
   const collections = (await api.readAll('GET /collections', {})).map(({ id }) => id);
@@ -177,9 +195,33 @@ export async function prepareScope(
   return toTargetOptions({ ...options, master });
 }
 
+/** Under a misspelled name or in too wide a scope, an environment's value leaves its files with the shared one. */
+async function checkLoneValue(
+  { api, out }: Session,
+  name: string,
+  options: SecretOptions,
+  all: readonly StoredValue[],
+): Promise<void> {
+  const hasScope = parseTargetOptions(toTargetOptions(options)) !== undefined;
+  if (all.length > 0) {
+    if (hasScope)
+      out.note(
+        `warning: the other values of ${name} are in ${formatScopes(all)}, and a narrower scope's shared value overrides this one`,
+      );
+    return;
+  }
+  const closest = findClosestName(name, await fetchResourceNames(api, [], 'secret', { prefix: '' }));
+  const problem = `${name} has no shared value${closest === undefined ? '' : ` (did you mean ${closest}?)`}`;
+  if (!hasScope)
+    throw usageErrorWithoutHelp(
+      `${problem}; to create a secret that only ${options.env} has, add --master ID or --collection ID`,
+    );
+  out.note(`warning: ${problem}, so only ${options.env} can look it up`);
+}
+
 /** A narrow role may not see every master, so it always says where a new name goes. */
 function buildNarrowRoleError(name: string, collections: readonly string[]): Error {
-  const choices = formatShortList(collections, MAX_COLLECTIONS_NAMED);
+  const choices = formatShortList(collections, MAX_SCOPES_NAMED);
   return usageErrorWithoutHelp(
     `your role can't write everywhere, so say where ${name} goes: add --collection ID${choices && ` (you can see ${choices})`}`,
   );

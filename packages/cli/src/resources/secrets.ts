@@ -47,6 +47,7 @@ import {
   requireOneScope,
   SECRET_SCOPE_OPTIONS,
   type SecretOptions,
+  selectValues,
 } from './secret-scope.ts';
 import { TARGET_OPTIONS } from './target.ts';
 import { UNDO_COMMANDS } from './undo.ts';
@@ -154,8 +155,8 @@ export const SECRET_COMMANDS = [
     },
     examples: [['secret get pay/key', 'all values, and the line for the tree']],
     async run(session, { args: { name }, options }) {
-      const all = await listValues(session.api(), name, options);
-      const values = all.filter((value) => options.env === undefined || getValueEnv(value) === options.env);
+      const all = await listValues(session.api(), name);
+      const values = selectValues(all, options);
       if (values.length === 0) throw buildNotFoundError(name, options, all);
       await showValues(session, values);
     },
@@ -260,11 +261,9 @@ export const SECRET_COMMANDS = [
       const { name, options } = input;
       if (options.minion === undefined) return await runOnOneValue(session, input, runOriginal);
       const { minion, master } = options;
-      const ownScope = { ...options, base: false, collection: undefined };
-      const ownValues =
-        options.base || options.collection ? [] : await listValues(session.api(), name, ownScope);
-      if (ownValues.some((value) => getValueEnv(value) === (options.env ?? 'base')))
-        return await runOnOneValue(session, input, runOriginal);
+      const values = options.base || options.collection ? [] : await listValues(session.api(), name);
+      const own = { ...options, base: false, collection: undefined, env: options.env ?? 'base' };
+      if (selectValues(values, own).length > 0) return await runOnOneValue(session, input, runOriginal);
       const pillar = await findPid(session, {
         ...input,
         options: { ...options, minion: undefined, master: undefined },
@@ -313,8 +312,8 @@ async function findPid(
   { name, options }: SecretInput,
   search?: 'or deleted' | 'deleted first',
 ): Promise<string> {
-  const all = await listValues(session.api(), name, options);
-  const live = all.filter((value) => getValueEnv(value) === (options.env ?? 'base'));
+  const all = await listValues(session.api(), name);
+  const live = selectValues(all, { ...options, env: options.env ?? 'base' });
   const wantsDeleted = search === 'deleted first' || (search === 'or deleted' && live.length === 0);
   const deleted = wantsDeleted ? await listDeletedValues(session.api(), name, options) : [];
   return requireOneScope(name, options, deleted.length > 0 ? deleted : live, all)[0].pid;
@@ -325,9 +324,8 @@ async function findValuesOfScope(
   session: Session,
   { name, options }: SecretInput,
 ): Promise<[Pillar, ...Pillar[]]> {
-  const all = await listValues(session.api(), name, options);
-  const matches = all.filter((value) => options.env === undefined || getValueEnv(value) === options.env);
-  return requireOneScope(name, options, matches, all);
+  const all = await listValues(session.api(), name);
+  return requireOneScope(name, options, selectValues(all, options), all);
 }
 
 /** Moves or renames the first value with the original command, and has its request take the others along. */
@@ -356,6 +354,8 @@ async function relocateValues(
   };
   const formatConfirmation = (response: ValueObject) => {
     const subject = `${others.length + 1} values of ${getLookupName(first.name)}`;
+    if (response.pillarenv === first.pillarenv && response.name === first.name)
+      return `The ${subject} are unchanged`;
     return newName === undefined
       ? `Moved ${subject} from ${describeScope(first)} to ${describeScope(response as Pillar)}`
       : `Renamed ${subject} to ${newName} in ${describeScope(first)}`;

@@ -70,7 +70,11 @@ async function relocate(
   const { clock, atMs } = await estate
     .submit({ door: 'pillar', actor, mutations, known: moves.map(({ from }) => from) })
     .catch(async (error) => {
-      throw await withExistingPillarPath(estate, place, error);
+      for (const { to } of moves) {
+        const described = await withExistingPillarPath(estate, to, error);
+        if (described !== error) throw described;
+      }
+      throw error;
     });
   const value = mutations[0]?.value ?? null;
   const metadata = { updatedBy: principal.sub, updatedAtMs: atMs, tick: clock.tick };

@@ -1,4 +1,11 @@
-import { ColonnadeError, joinOutline, minionTarget, type Outline, readOutline } from '@colonnade/contracts';
+import {
+  ColonnadeError,
+  getLookupName,
+  joinOutline,
+  minionTarget,
+  type Outline,
+  readOutline,
+} from '@colonnade/contracts';
 import type { Mutation, PillarRecord } from '@colonnade/estate-store';
 import { describeFieldPath, findField, getGeneratedPillarName, mapMarkers } from '@colonnade/value/outline';
 import type { Principal } from '../auth/authenticate.ts';
@@ -75,7 +82,7 @@ function requireRecipeSource(pillar: PillarRecord, field: string | undefined): R
   if (sources.length === 0)
     throw new ColonnadeError(
       'conflict',
-      'this pillar has no !generate; give a secret a new value with "pillar replace"',
+      `this pillar has no !generate; give a secret a new value with "${getLookupName(pillar.name) === undefined ? 'pillar' : 'secret'} replace"`,
     );
   if (field === undefined && sources.length === 1) return sources[0] as RecipeSource;
   const outline = readOutline(pillar.value)?.value ?? null;
