@@ -59,6 +59,7 @@ async function openEstate() {
     },
     rotate: (atMs: number, pid: string) =>
       write(atMs, { kind: 'pillar.update', pid, expectTick: undefined, value: seal(SEALED), isSecret: true }),
+    delete: (atMs: number, pid: string) => write(atMs, { kind: 'pillar.delete', pid, expectTick: undefined }),
     async list({ lookups = [], gaps = [], page = {} }: Log) {
       const request = async (_: unknown, { verb }: { verb: string }) => ({
         items: verb === 'gap' ? gaps : lookups,
@@ -150,4 +151,17 @@ test('a gap in the log exposes every lookup secret that existed at the time', as
       JSON.stringify(log),
     );
   }
+});
+
+test('a secret that was sent and then deleted is named, unlike one that was only deleted', async () => {
+  await using estate = await openEstate();
+  for (const pid of ['pay;env=stage', 'mail', 'unused']) await estate.create(10, pid);
+  const lookups = [
+    buildRecord(20, { name: 'pay', env: 'stage', pid: 'pay;env=stage' }, { name: 'mail', pid: 'mail' }),
+  ];
+  assert.doesNotMatch(String((await estate.list({ lookups })).limits), /deleted/u);
+  for (const pid of ['pay;env=stage', 'unused']) await estate.delete(30, pid);
+  const { rows, limits } = await estate.list({ lookups });
+  assert.deepEqual(rows, ['mail scope,looked-up']);
+  assert.match(String(limits), /has since been deleted.*: pay in stage\.$/u);
 });

@@ -3,6 +3,7 @@ import {
   type CallContext,
   ColonnadeError,
   collectionEnv,
+  type Lookup,
   minionEnv,
   missingRecordErrorOptions,
   parseEnv,
@@ -162,10 +163,12 @@ async function findExposedSecrets(
     new Set(Array.from(filterDelivered(inScope, WITHOUT_EVIDENCE).keys(), ({ pid }) => pid)),
   );
   const pillars = new Map(inScope);
+  const deletedPids = new Set<string | undefined>();
   // A secret that was sent counts even if the history doesn't show how the minion came to have its scope.
   for (const pid of sentPids.difference(new Set(Array.from(inScope.keys(), (pillar) => pillar.pid)))) {
-    const pillar = past.currentByPid.has(pid) ? undefined : await store.getPillar(pid);
-    if (pillar?.isSecret) pillars.set(pillar, 'former-scope');
+    const pillar = await store.getPillar(pid);
+    if (pillar === undefined) deletedPids.add(pid);
+    else if (pillar.isSecret && !past.currentByPid.has(pid)) pillars.set(pillar, 'former-scope');
   }
   const versions: ReasonByPillar = new Map([
     ...pillars,
@@ -191,7 +194,20 @@ async function findExposedSecrets(
   const reachable = [...findings, ...(await find(WITHOUT_EVIDENCE))].map(({ pillar }) => pillar);
   const isGapRelevant =
     countLookupSecrets(reachable.filter(({ createdAtMs }) => createdAtMs <= gapUntilMs)) > 0;
-  return { findings, lookupSecrets: countLookupSecrets(reachable), limits: isGapRelevant ? [GAP_NOTE] : [] };
+  const deleted = lookups.filter(({ pid }) => deletedPids.has(pid));
+  const limits = [...(isGapRelevant ? [GAP_NOTE] : []), ...describeDeletedSecrets(deleted)];
+  return { findings, lookupSecrets: countLookupSecrets(reachable), limits };
+}
+
+/** They have no row, because there is no pillar left to replace. */
+function describeDeletedSecrets(lookups: readonly Lookup[]): string[] {
+  const names = new Set(
+    lookups.map(({ name, env = BASE_ENV }) => (env === BASE_ENV ? name : `${name} in ${env}`)),
+  );
+  if (names.size === 0) return [];
+  return [
+    `For these lookups, it got a value that has since been deleted, but that other systems may still accept: ${[...names].sort().join(', ')}.`,
+  ];
 }
 
 function createPlacementFinder(pillars: ReasonByPillar, past: PastVersions): LookupEvidence['findPlaced'] {
