@@ -132,6 +132,7 @@ class Rows(TreeCase):
     def test_rows_that_only_their_own_host_reads(self) -> None:
         for template in (
             "a: {{ hosts[grains.id].password }}",
+            "a: {{ hosts[grains.id].ip }}",
             "a: {{ hosts.get(grains['id'], {}) | yaml }}",
             "{% set me = salt['grains.get']('id') %}{% if me in hosts %}{% set a = hosts[me] %}{{ a }}{% endif %}",
             "a: {{ hosts[opts.id] }}\n{% for name, row in hosts.items() %}{{ name }}: {{ row.ip }}\n{% endfor %}",

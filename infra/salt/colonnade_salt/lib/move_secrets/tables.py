@@ -25,8 +25,10 @@ def mark_rows(files: list[TreeFile], secrets: list[Occurrence]) -> None:
     reads = find_reads(files) if tables else {}
     for table, rows in tables.items():
         paths = reads.get(table.name, set())
-        if any(Step.OWN_ID in path for path in paths) and not _is_read_without_import(table, files):
-            _mark_table(table, rows, paths)
+        # A field that nothing reads yet also belongs to its row's host.
+        own_rows = {path[: path.index(Step.OWN_ID) + 1] for path in paths if Step.OWN_ID in path}
+        if own_rows and not _is_read_without_import(table, files):
+            _mark_table(table, rows, paths | own_rows)
 
 
 def _mark_table(table: TreeFile, rows: list[Occurrence], paths: set[Path]) -> None:
