@@ -100,13 +100,30 @@ class Copies(TreeCase):
             ("Pw-55667788", "mysql -pPw-55667788 {{ a }}\\ é\n", ["mysql -p", " {{ a }}\\ é\n"]),
             ("Pw-55667788", "Pw-55667788-old", []),
             ("Pw-55667788", "Pw-55667788", []),
-            ("Pw-5566", "db://a:Pw-5566@db", []),
+            ("Pw-5566", "db://a:Pw-5566@db", ["db://a:", "@db"]),
+            ("Pw-5566", "db://Pw-5566:Pw-55667@db", []),
         ):
             with self.subTest(text):
                 found = self.find({"a.sls": f"#!yaml\npassword: {password}\nsecret: {json.dumps(text)}\n"})
                 self.assertEqual([part for part in found["secret"].parts if isinstance(part, str)], parts)
                 self.assertEqual(link_copies(self.secrets), {})
                 self.assertTrue(keeps_values(self.files[0], self.secrets, decrypt))
+
+    def test_a_short_password_is_not_taken_for_that_of_another_service(self) -> None:
+        self.assertEqual(self.find({"a.sls": "db: {password: test}\nmq: {url: 'mq://a:test@mq'}"})["mq/url"].parts, ())
+
+    def test_only_a_copy_in_a_url_is_encoded(self) -> None:
+        for text, is_encoded in (
+            ("jdbc:postgresql://db/x?user=app&password=Pw-55667788&ssl=true", True),
+            ("https://api/x?token=Pw-55667788", True),
+            ("jdbc:sqlserver://db;password=Pw-55667788", False),
+            ("curl https://api/x?a=b --token=Pw-55667788", False),
+        ):
+            with self.subTest(text):
+                found = self.find({"a.sls": f"password: Pw-55667788\nsecret: {text}"})
+                self.assertEqual(found["secret"].parts[1].is_url_encoded, is_encoded)
+                encoded = Consumer("b.sls", ("b",), text.replace("Pw-55667788", "{{ password }}")).encode(False)
+                self.assertEqual("urlencode" in encoded, is_encoded)
 
     def test_a_copy_that_cannot_be_built_stays(self) -> None:
         for text, reason in (

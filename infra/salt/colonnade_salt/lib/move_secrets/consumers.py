@@ -7,7 +7,7 @@ from collections.abc import Iterator
 import salt.utils.yaml
 import yaml
 
-from .copies import is_url_password
+from .copies import needs_url_encoding
 from .occurrence import Occurrence, encode_for_url
 from .patches import split_lines
 from .rewrite import URL_FILTERS, Edit, write_string
@@ -39,9 +39,9 @@ class Consumer:
         expressions = [tag[0][2:-2].strip() for tag in JINJA_TAG.finditer(self.source)]
         parts = [write_string(texts[0])] if texts[0] else []
         for index, expression in enumerate(expressions, 1):
-            is_password = is_url_password(EXPRESSION.join(texts[:index]), texts[index]) and "|" not in expression
+            is_in_url = needs_url_encoding(EXPRESSION.join(texts[:index]), texts[index]) and "|" not in expression
             operand = expression if _OPERAND.fullmatch(expression) else f"({expression})"
-            parts += [operand + URL_FILTERS * is_password, *([write_string(texts[index])] if texts[index] else [])]
+            parts += [operand + URL_FILTERS * is_in_url, *([write_string(texts[index])] if texts[index] else [])]
         if self.is_bare:
             return f"{{{{ {parts[0]} | {'yaml' if is_collection else 'yaml_encode'} }}}}"
         joined = f"({' ~ '.join(parts)})" if parts[1:] else f"{parts[0]} | string"

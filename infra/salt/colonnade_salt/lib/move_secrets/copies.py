@@ -7,12 +7,14 @@ import re
 from collections.abc import Iterator
 
 from ..export.known_secrets import is_ordinary
-from ..export.secret_guess import looks_random, looks_secret
+from ..export.secret_guess import looks_random, looks_secret, names_secret
 from .occurrence import Copy, Occurrence, encode_for_url
 
 # Shorter strings turn up by chance.
 _SHORTEST = 8
 _BEFORE_URL_PASSWORD = re.compile(r"://[^/\s:]*:\Z")
+_URL_PASSWORD = re.compile(r"://[^/\s:]*:([^/\s@]+)@")
+_BEFORE_QUERY_VALUE = re.compile(r"://[^\s?]*\?(\S*&)?[\w.-]+=\Z")
 _AFTER_PASSWORD_KEY = re.compile(r"""(pass(word|wd)?|pwd|secret|token)["']? ?[=: ] ?["']?\Z""", re.I)
 _PLACEHOLDER = "${secret}"
 
@@ -46,9 +48,17 @@ def link_copies(secrets: list[Occurrence]) -> dict[Occurrence, str]:
     by_env: dict[str, CopyIndex] = collections.defaultdict(CopyIndex)
     for secret in secrets:
         secret.parts = ()
+    by_parent: dict[object, Occurrence] = {}
     # A value can only contain shorter ones, and only those that are stored have a lookup.
     for secret in sorted(texts, key=lambda secret: len(secret.value)):
         secret.parts = _split(secret, by_env[secret.file.env])
+        parent = secret.file, secret.scalar.keys[:-1]
+        if secret.is_stored and (url := _URL_PASSWORD.search(secret.value)):
+            # Beside the URL, even a short password is no coincidence.
+            if source := by_parent.get((parent, url[1])):
+                secret.parts = (secret.value[: url.start(1)], Copy(source, True), secret.value[url.end(1) :])
+        if len(secret.value) < _SHORTEST and names_secret(secret.scalar.keys[-1]):
+            by_parent.setdefault((parent, encode_for_url(secret.value)), secret)
         for env in secret.file.envs:
             by_env[env].add(secret)
     reasons = dict(_find_uneven_lines(texts))
@@ -62,13 +72,17 @@ def describe_stranded(location: str) -> str:
     return f"a rotation wouldn't reach the copy that stays at {location}: fix that first"
 
 
-def is_url_password(before: str, after: str) -> bool:
+def needs_url_encoding(before: str, after: str) -> bool:
+    return _is_url_password(before, after) or bool(_BEFORE_QUERY_VALUE.search(before))
+
+
+def _is_url_password(before: str, after: str) -> bool:
     return after.startswith("@") and bool(_BEFORE_URL_PASSWORD.search(before))
 
 
 def is_password_at(text: str, start: int, end: int) -> bool:
     before, after = text[:start], text[end:]
-    return is_url_password(before, after) or bool(_AFTER_PASSWORD_KEY.search(before) and not after[:1].isalnum())
+    return _is_url_password(before, after) or bool(_AFTER_PASSWORD_KEY.search(before) and not after[:1].isalnum())
 
 
 def _split(secret: Occurrence, index: CopyIndex) -> tuple[str | Copy, ...]:
@@ -76,7 +90,7 @@ def _split(secret: Occurrence, index: CopyIndex) -> tuple[str | Copy, ...]:
     parts: list[str | Copy] = []
     for start, end, sources in index.find(text):
         source = max(sources, key=lambda source: _rate_closeness(secret, source))
-        is_encoded = is_url_password(text[:start], text[end:]) or text[start:end] != source.value
+        is_encoded = needs_url_encoding(text[:start], text[end:]) or text[start:end] != source.value
         parts += [text[position:start], Copy(source, is_encoded)]
         position = end
     return tuple(part for part in (*parts, text[position:]) if part) if parts else ()
