@@ -1,5 +1,6 @@
 """What ``colonnade.move_secrets`` guesses and rewrites. Salt's compiler renders the patched trees."""
 
+import contextlib
 import json
 import pathlib
 import tempfile
@@ -211,7 +212,8 @@ class PatchedTrees(TreeCase):
         self.write(texts)
         config = {"root_dir": str(self.root), "pillar_roots": self.list_roots(), "module_dirs": [str(MODULE)]}
         (self.root / "master").write_text(json.dumps({**config, "id": "master"}))
-        self.opts = salt.config.master_config(str(self.root / "master"))
+        self.enterContext(contextlib.chdir(self.root))
+        self.opts = salt.config.master_config("master")
         sources = Sources(self.opts)
         hosts = [
             sources.place({"id": minion, "grains": {"os": "Debian"}, "saltenv": None, "pillarenv": env})

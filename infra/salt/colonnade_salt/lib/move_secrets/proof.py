@@ -3,6 +3,7 @@
 import dataclasses
 import difflib
 import functools
+import os
 import pathlib
 import tempfile
 from typing import Any, NamedTuple
@@ -79,7 +80,9 @@ def prove(
 ) -> Proof:
     """Patch the tree, including the unsafe lines that can be encoded without changing any pillar."""
     mark_rows(files, secrets)
-    by_file, order = group_by_file(secrets), {"package": "move_secrets", "config": config, "values": values.to_order()}
+    by_file = group_by_file(secrets)
+    # Workers have another working folder, and without its configuration Salt would render empty pillars.
+    order = {"package": "move_secrets", "config": os.path.abspath(config), "values": values.to_order()}
 
     def compare(encoded: dict[Consumer, str]) -> Proof:
         edits = {file: list_edits(file, encoded) for file in files}
