@@ -46,16 +46,24 @@ export function createSecretUseReads(read: ReadRunner) {
         const complete = new Set(await rows.findSecretUseKeys({ epoch }));
         return (await rows.findMinionKeys({ collections })).filter((key) => !complete.has(key)).sort();
       }),
-    /** Returns the `master/id` keys of the minions that were registered after a tick. This scans their history. */
+    /** Returns the `master/id` keys of the minions that were first registered after a tick. This scans their history. */
     listMinionsNewSince: (tick: number) =>
       read(async (rows) => {
         const changed = await rows.find('minions', { where: { tick: { above: tick } } });
         // Without its history, a minion that has changed would pass for a new one.
         if (changed.length === 0 || (await rows.readHistoryFloor()).tick > tick) return new Set<string>();
         const where = { id: { above: 'minions:', below: 'minions;' }, tick: { above: tick } };
-        const older = (await rows.find('former', { where }))
-          .map(({ was }): MinionRecord => JSON.parse(was))
-          .filter((minion) => minion.tick <= tick);
+        const former = (await rows.find('former', { where })).map(({ was, ...end }) => ({
+          minion: JSON.parse(was) as MinionRecord,
+          end,
+        }));
+        // No link is stored, but a move deletes one minion and writes another in the same tick.
+        const departures = new Set(
+          former.flatMap(({ minion, end }) => (end.isDeleted ? `${end.tick} ${minion.registeredBy}` : [])),
+        );
+        const older = [...changed, ...former.map(({ minion }) => minion)].filter(
+          (minion) => minion.tick <= tick || departures.has(`${minion.tick} ${minion.registeredBy}`),
+        );
         return new Set(changed.map(toMinionKey)).difference(new Set(older.map(toMinionKey)));
       }),
     /** Returns some of the records that hook-runner has yet to hear of. */

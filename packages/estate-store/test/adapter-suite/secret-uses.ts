@@ -51,6 +51,13 @@ export function testSecretUses(create: h.CreateHarness): void {
       assert.deepEqual(await store.listSecretUserKeys(['b']), []);
       await h.writeTick(store, h.putMinion('m1', 'new'));
       assert.deepEqual(await store.listMinionsNewSince(clock.tick), new Set(['m1/new']));
+      // A renamed host still has its secrets.
+      await h.writeTick(
+        store,
+        { kind: 'minion.delete', master: 'm1', id: 'db', expect: undefined },
+        h.putMinion('m1', 'renamed'),
+      );
+      assert.deepEqual(await store.listMinionsNewSince(clock.tick), new Set(['m1/new']));
     });
   });
 

@@ -87,9 +87,10 @@ export async function executeStep(run: Run, step: Step): Promise<StepResult> {
     run.proposals.set(step.n, { id: response.body.id, step, before, after, approvals: new Map() });
     await review(response.body.id);
   } else if (isAccepted) run.estate = after;
+  const cause = evidence.applied?.step ?? step;
+  if (cause.kind === 'moveMinion') doubtArrivals(run, before);
   forgetDeparted(run);
   await readStore(run, step.n);
-  const cause = evidence.applied?.step ?? step;
   return {
     ...evidence,
     step,
@@ -101,6 +102,14 @@ export async function executeStep(run: Run, step: Step): Promise<StepResult> {
     intended: after,
     previous,
   };
+}
+
+/** A moved minion leaves its record behind, so it may use anything. */
+function doubtArrivals({ estate, uses, doubted }: Run, before: Estate): void {
+  for (const key of Object.keys(estate.minions).filter((key) => !(key in before.minions))) {
+    doubted.push(key);
+    uses.set(key, { lookups: [], isComplete: false });
+  }
 }
 
 /** A record of use ends with its minion's name, but a doubt about that name stays. */
