@@ -324,6 +324,16 @@ class Review(TreeCase):
         edit_files(self.rewrite(self.plan()))
         self.assertEqual(self.preview(), {})
 
+    def test_a_later_run_recognizes_the_branches_of_a_block_scalar(self) -> None:
+        branches = ["{%- if site == 'a' %}", encrypt("one", 4), "{%- else %}", encrypt("two", 4), "{% endif %}"]
+        text = "\n".join(["#!jinja|yaml|gpg", "db:", "  login: |", *branches, "  port: 1"])
+        self.preview({"base/c.sls": text})
+        self.edit("a/db/login", "chosen")
+        edit_files(self.rewrite(self.plan()))
+        self.assertEqual(self.preview(), {})
+        self.stored = {"chosen": "one", "db/login": "two"}
+        self.assertEqual(set(self.preview({"stage/c.sls": text})), set(self.stored))
+
     def test_an_open_answer_stops_the_import_and_names_the_step(self) -> None:
         plan = self.plan()
         for review, step in ((None, "add review=/cache/secrets.review"), ("r", r"replace each \? in r ")):

@@ -28,7 +28,9 @@ class MovedPlace:
 def find_moved_places(file: TreeFile) -> Iterator[MovedPlace]:
     if not (file.is_template and "colonnade.secret" in file.text):
         return
-    scalars = sorted(find_scalars(file.blanked), key=lambda scalar: scalar.start)
+    # The tag has replaced the header of a block scalar with one gpg message in each branch.
+    blanked = re.sub(rf"!!str(?=\s*\n\s*{EXPRESSION})", "|    ", file.blanked)
+    scalars = sorted(find_scalars(blanked), key=lambda scalar: scalar.start)
     starts = [scalar.start for scalar in scalars]
     for tag in (tag for tag in JINJA_TAG.finditer(file.text) if "colonnade.secret" in tag[0] and not tag["open"]):
         if tag[0].startswith("{%"):
