@@ -153,6 +153,46 @@ test('a rotation follows environments, references, values sent ahead and failed 
   assert.deepEqual(await takeRefreshed(), ['a', 'b']);
 });
 
+test('a rotation reaches a minion whose module names its own pillarenv', async () => {
+  const shared = await createLookupSecret(world.api, 'masked', { '!secret': 'first' });
+  await create('masked');
+  await compile('a', { secret: 'masked', pillarenv: 'base' });
+  await compile('b', { secret: 'masked' });
+  await takeRefreshed();
+  await shared.rotate('second');
+  assert.deepEqual(
+    (await takeRefreshed()).filter((id) => id === 'a' || id === 'b'),
+    ['a'],
+  );
+});
+
+test('a merger that starts voids the records, and going back to an earlier value still refreshes', async () => {
+  await create('reverted');
+  const [merger] = world.stack.mergers;
+  assert.ok(merger);
+  const restartMerger = async () => {
+    await merger.kill('SIGKILL');
+    await merger.restart();
+    await settle();
+  };
+  // Its predecessor may have died with a report that NATS had dropped.
+  await restartMerger();
+  await create('never-looked-up');
+  assert.deepEqual(await takeRefreshed(), ['a', 'b']);
+  await compile('a');
+  await compile('b');
+  const own = { tgt_type: 'minion', master: 'm1', minion_id: 'a' };
+  const { pid } = await createLookupSecret(world.api, 'reverted', { '!secret': 'own' }, own);
+  assert.deepEqual(await takeRefreshed(), []);
+  await compile('a', { secret: 'reverted' });
+  await restartMerger();
+  const etag = (await world.api.call('GET', `/pillars/${pid}`)).headers.get('etag') ?? '';
+  await world.api.call('DELETE', `/pillars/${pid}?force=true`, undefined, { 'if-match': etag });
+  assert.deepEqual(await takeRefreshed(), ['a']);
+  await compile('a');
+  await compile('b');
+});
+
 test('a merger that is killed has lost no first use, even if pillar-api hung', async () => {
   const secret = await create('killed');
   await settle();

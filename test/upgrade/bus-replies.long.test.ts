@@ -110,8 +110,9 @@ const NEW_FIELDS = new Map([
   [current.estateListAffectedMinions.subject, ['.touched.collection', '.touched.changes']],
   // Mergers add these once the store is migrated.
   [current.mergerCompile.subject, ['.items.result.provenance']],
-  [current.estateRecordRequestOutcomes.subject, ['.uses']],
   [current.hooksGetAcceptedPillar.subject, ['.provenance']],
+  // A merger sends the first once the store is migrated, and repeats the second until a new pillar-api accepts it.
+  [current.estateRecordRequestOutcomes.subject, ['.uses', '.uses_lost_ms_ago']],
   // The handover removes these from its replies to the previous pillar-api.
   [current.auditSearch.subject, ['.items.secrets', '.coverage.lookups_since']],
   [current.auditSearchLogCopy.subject, ['.items.secrets', '.coverage.lookups_since']],

@@ -6,7 +6,7 @@ import { digestPolicyContent } from '@colonnade/policies/text';
 import { compileForHooks } from './compile.ts';
 import type { CachedView } from './estate-view.ts';
 import { captureMinionScopes } from './lookups/minion-scopes.ts';
-import { digestUsedLookups } from './lookups/used-digest.ts';
+import { digestMinionLookups, digestUsedLookups } from './lookups/used-digest.ts';
 import type { GenerationGate } from './serve-generation.ts';
 
 type Minion = { master: string; minionId: string };
@@ -74,7 +74,12 @@ export async function findCurrentAcceptance(
     const use = hasLookups ? state.use : (await read(true))?.use;
     if (use === undefined || scopes === undefined) return undefined;
     // Lookups are live, so it doesn't matter which of these the generation has.
-    const digests = [digestUsedLookups(scopes, use), use.baseDigest, use.previousDigest];
+    const digests = [
+      digestMinionLookups(scopes, use),
+      digestUsedLookups(scopes, use),
+      use.baseDigest,
+      use.previousDigest,
+    ];
     if (!digests.some((digest) => state.digest === digestWithLookups(compiled, digest))) return undefined;
   }
   return state.acceptedGeneration === undefined ? {} : { generation: state.acceptedGeneration };

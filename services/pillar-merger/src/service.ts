@@ -118,6 +118,7 @@ export async function createMerger(config: MergerConfig, deps: { logger: Logger 
     onWaiting: telemetry.outcomesWaiting,
   });
   const uses = createUseReporter(bus);
+  await uses.reportLoss();
   const readChannelVitals = (): ServiceVitals => ({
     members: members.list(),
     bridge_fault: bridge.session.getLastingFailure(),

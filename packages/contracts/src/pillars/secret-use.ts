@@ -5,7 +5,7 @@ import { LIMITS } from '../limits.ts';
 const zText = z.string().max(512);
 /** `digest` stands for the value that the lookup gets, or for its failure. */
 const zLookups = z
-  .array(z.object({ name: zText, env: zText.optional(), digest: zText }))
+  .array(z.object({ name: zText, env: zText.optional(), pillarenv: z.string().optional(), digest: zText }))
   .max(LIMITS.usedLookups);
 
 /** What one request of a minion adds to its record of use. */

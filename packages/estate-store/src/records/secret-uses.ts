@@ -3,6 +3,8 @@ export type UsedLookup = {
   name: string;
   /** The Salt environment of the file that made it, if the master's module said. */
   env?: string | undefined;
+  /** The module's option `pillarenv`, unless it is `auto`. */
+  pillarenv?: string | undefined;
   /** The last day on which it was made, as `YYYY-MM-DD` in UTC. */
   day: string;
   /** Stands for the value that it had when it entered the record. */

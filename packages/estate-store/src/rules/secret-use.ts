@@ -1,11 +1,12 @@
+import { hash } from 'node:crypto';
 import type { SecretUseReport } from '@colonnade/contracts';
 import { LIMITS } from '@colonnade/contracts/basics';
 import type { SecretUseRow, UsedLookup } from '../records/secret-uses.ts';
 
 const EXPIRY_MS = 7 * 86_400_000;
 
-export const toLookupKey = ({ name, env }: Pick<UsedLookup, 'name' | 'env'>): string =>
-  JSON.stringify([name, env]);
+export const toLookupKey = ({ name, env, pillarenv }: Omit<UsedLookup, 'day' | 'digest'>): string =>
+  JSON.stringify([name, env, pillarenv]);
 
 /** Returns the row after a report. Reports may be repeated, and arrive in any order. */
 export function applySecretUseReport(
@@ -23,9 +24,9 @@ export function applySecretUseReport(
     const lookup = byKey.get(toLookupKey(current));
     if (lookup !== undefined) byKey.set(toLookupKey(current), { ...lookup, digest: current.digest });
   }
-  for (const { name, env, digest } of report.lookups) {
-    const key = toLookupKey({ name, env });
-    byKey.set(key, { name, ...(env !== undefined && { env }), digest, ...byKey.get(key), day });
+  for (const lookup of report.lookups) {
+    const key = toLookupKey(lookup);
+    byKey.set(key, { ...lookup, ...byKey.get(key), day });
   }
   const lookups = [...byKey.values()].slice(0, LIMITS.usedLookups);
   const next: SecretUseRow = {
@@ -38,6 +39,11 @@ export function applySecretUseReport(
     day: report.is_served ? day : (row?.day ?? day),
   };
   if (lookups.length === LIMITS.usedLookups) next.epoch = undefined;
+  // The compiles since may all have been for another pillarenv. A refresh makes the minion drop the value or ask again.
+  if (kept.length < earlier.length) {
+    next.previousDigest = next.baseDigest;
+    next.baseDigest = hash('sha256', `${next.baseDigest} ${day}`).slice(0, 32);
+  }
   // A write between the lookup and its report may have been a rotation that skipped this minion.
   const isLate = byKey.size > kept.length && report.clock !== tick;
   const isRebased = completes && (report.clock !== tick || !restart.is_checked);

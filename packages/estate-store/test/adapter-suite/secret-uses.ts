@@ -63,13 +63,17 @@ export function testSecretUses(create: h.CreateHarness): void {
 
   test('a lookup expires after a day, a week later, on which the minion compiled without it', async () => {
     await h.withStore(create, async (store) => {
-      const { report, restart } = await prepare(store);
+      const { read, report, restart } = await prepare(store);
       await report({ restart, lookups: toLookups('kept', 'dropped') });
       await report({ day: '2027-01-07' });
       assert.deepEqual(listNames(await report({ day: '2027-01-08' })), ['kept', 'dropped']);
       await report({ day: '2027-01-08', lookups: [{ name: 'kept', digest: 'second' }] });
-      const { lookups } = await report({ day: '2027-03-01' });
+      assert.equal((await read()).baseDigest, 'base');
+      const { lookups, baseDigest, previousDigest } = await report({ day: '2027-03-01' });
       assert.deepEqual(lookups, [{ name: 'kept', day: '2027-01-08', digest: 'first' }]);
+      assert.notEqual(baseDigest, 'base', 'the minion may still hold the value, so it needs a refresh');
+      assert.equal(previousDigest, 'base');
+      assert.equal((await store.findUncheckedSecretUses(5)).length, 1);
     });
   });
 

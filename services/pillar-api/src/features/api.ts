@@ -47,7 +47,7 @@ function listBusRoutes(
   const limits = { minionsPerMaster, minionsPerMinute, minionsAtOnce };
   const register = createRegisterMinionBusRoute({ estate, keys, lifecycle, auditor, telemetry, ...limits });
   const generate = createGenerateValuesBusRoute({ estate, kms, keys, auditor });
-  const writingRoutes = [register, generate, ...createMinionReportBusRoutes(store, bus, estate, uses.record)];
+  const writingRoutes = [register, generate, ...createMinionReportBusRoutes(store, bus, estate, uses)];
   return [
     ...writingRoutes.map((route) => guardWritingBusRoute(route, installation)),
     guardBusRoute(createAffectedMinionsBusRoute({ store, references, uses }), installation),

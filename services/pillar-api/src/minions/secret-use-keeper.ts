@@ -26,6 +26,7 @@ export function createSecretUseKeeper({ store, bus, canWrite }: Deps) {
   /** The connection on which every report has been stored. A merger may have served and died at any other time. */
   let trustedConnection: string | undefined;
   let losses = 0;
+  let voidedAtMs = Number.NEGATIVE_INFINITY;
 
   /** Call this before relying on a record. */
   async function voidIfDoubtful(): Promise<void> {
@@ -33,7 +34,9 @@ export function createSecretUseKeeper({ store, bus, canWrite }: Deps) {
     if (!canWrite()) return distrust();
     if (connection === trustedConnection) return;
     const lossesBefore = losses;
+    const startedMs = performance.now();
     await voidSecretUses(store, (await readClock(store)).tick);
+    voidedAtMs = startedMs;
     if (losses === lossesBefore) trustedConnection = connection;
   }
 
@@ -41,6 +44,11 @@ export function createSecretUseKeeper({ store, bus, canWrite }: Deps) {
   function distrust(): void {
     losses += 1;
     trustedConnection = undefined;
+  }
+
+  async function recordLoss(msAgo: number): Promise<void> {
+    if (voidedAtMs < performance.now() - msAgo) distrust();
+    await voidIfDoubtful();
   }
 
   async function record(uses: readonly SecretUseReport[]): Promise<void> {
@@ -78,5 +86,5 @@ export function createSecretUseKeeper({ store, bus, canWrite }: Deps) {
     return rows.length === LIMITS.pageRows ? 'more' : undefined;
   }
 
-  return { voidIfDoubtful, distrust, record, requestGenerations };
+  return { voidIfDoubtful, distrust, record, recordLoss, requestGenerations };
 }

@@ -1,20 +1,20 @@
 // Keeps each minion's record of use up to date. docs/decisions/pillars.md explains why it can be trusted.
-import {
-  type CallContext,
-  ColonnadeError,
-  LIMITS,
-  type Lookup,
-  type SecretUseReport,
-} from '@colonnade/contracts';
+import { type CallContext, ColonnadeError, LIMITS, type SecretUseReport } from '@colonnade/contracts';
 import { type Clock, type SecretUse, toLookupKey, usesEverything } from '@colonnade/estate-store';
+import { AUTO_ENV } from '@colonnade/merge';
 import { digestPolicyContent } from '@colonnade/policies/text';
 import { compileForHooks } from '../compile.ts';
 import type { MergeDeps, MergeRequest, MergeResult } from '../handle-merge.ts';
-import { digestLookupSecrets } from './digest.ts';
 import { captureMinionScopes } from './minion-scopes.ts';
 import { listLookupSecrets } from './scope-index.ts';
 import type { UseReporter } from './use-reporter.ts';
-import { digestLookup, digestUsedLookups, type MinionScopes } from './used-digest.ts';
+import {
+  digestLookup,
+  digestMinionLookups,
+  digestUsedLookups,
+  type Lookup,
+  type MinionScopes,
+} from './used-digest.ts';
 
 type Deps = {
   readUse(minion: { master: string; id: string }): Promise<SecretUse | undefined>;
@@ -48,7 +48,9 @@ export function withUseTracking(merge: Merge, deps: Deps): Merge {
     const track = async (lookups: readonly Lookup[], isServed: boolean) => {
       if (planned === undefined) return;
       const use = await reading;
-      const report = buildReport(planned, use, lookups, isServed);
+      const pillarenv = request.pillarenv === AUTO_ENV ? undefined : request.pillarenv;
+      const made = lookups.map(({ name, env }) => ({ name, env, pillarenv }));
+      const report = buildReport(planned, use, made, isServed);
       if (isServed && use !== undefined && usesEverything(use) && use.lookups.length < LIMITS.usedLookups)
         report.restart = await buildRestart(planned, use, mergeDeps);
       if (report.restart !== undefined || report.clock !== undefined)
@@ -131,10 +133,11 @@ function buildReport(
   };
 }
 
-const withDigest = (minion: MinionScopes, { name, env }: Lookup) => ({
+const withDigest = (minion: MinionScopes, { name, env, pillarenv }: Lookup) => ({
   name,
   ...(env !== undefined && { env }),
-  digest: digestLookup(minion, { name, env }),
+  ...(pillarenv !== undefined && { pillarenv }),
+  digest: digestLookup(minion, { name, env, pillarenv }),
 });
 
 /**
@@ -147,12 +150,12 @@ async function buildRestart(
   use: SecretUse,
   { readMinionState, policy }: MergeDeps,
 ): Promise<SecretUseReport['restart']> {
-  const digest = attempt(() => ({ all: digestLookupSecrets(minion.view, minion, minion.scopes) }));
+  const digest = attempt(() => ({ all: digestMinionLookups(minion, use) }));
   if (digest === undefined) return undefined;
   const previous = digestUsedLookups(minion, use);
   const state = await readMinionState(clock.incarnation, use).catch(() => undefined);
   const policyDigest = attempt(() =>
-    digestPolicyContent(compileForHooks(minion.view, minion, policy).compiled),
+    digestPolicyContent(compileForHooks(minion.view, minion, policy, use).compiled),
   );
   return {
     epoch: use.storeEpoch,

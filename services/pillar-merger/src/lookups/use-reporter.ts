@@ -21,6 +21,11 @@ export type UseReporter = {
   reportNow(report: SecretUseReport, call: CallContext): Promise<void>;
   /** Leaves a report to the next `send`. */
   reportLater(report: SecretUseReport): void;
+  /**
+   * Tells pillar-api that reports may have been lost, unless it has heard. That is so whenever a merger starts, because
+   * an earlier one may have died before it could repeat a report. If there is no answer, `send` tries again.
+   */
+  reportLoss(): Promise<void>;
   /** @throws ColonnadeError `unavailable`, in which case the unsent reports are kept */
   send(budgetMs?: number): Promise<void>;
 };
@@ -28,6 +33,7 @@ export type UseReporter = {
 type Deps = Pick<Bus, 'request' | 'ping' | 'getConnectionId'>;
 
 const SEND_TIMEOUT_MS = 5000;
+const LOSS_TIMEOUT_MS = 1000;
 const STORE_WAIT_MS = 500;
 /** While a message is in flight, urgent reports wait this long to share the next one. */
 const GATHER_MS = 10;
@@ -43,12 +49,32 @@ export function createUseReporter(bus: Deps): UseReporter {
   let nextMessage: Promise<boolean> | undefined;
   let messagesInFlight = 0;
   let isAnswering = true;
+  /** In milliseconds since this process started. */
+  let lostAtMs: number | undefined = 0;
+
+  async function reportLoss(): Promise<void> {
+    const reportedMs = lostAtMs;
+    if (reportedMs === undefined) return;
+    const message = {
+      outcomes: [],
+      served: [],
+      uses_lost_ms_ago: Math.floor(performance.now() - reportedMs),
+    };
+    try {
+      await bus.request(estateRecordRequestOutcomes, message, startCall(LOSS_TIMEOUT_MS));
+      if (lostAtMs === reportedMs) lostAtMs = undefined;
+    } catch {
+      // pillar-api may start later, or still be of the previous release.
+    }
+  }
 
   function keep(report: SecretUseReport): void {
     const { master, id, day, is_served, lookups, restart } = report;
     const key = JSON.stringify([master, id, day, is_served, restart?.epoch, lookups.map(toLookupKey)]);
     // The first report has the oldest values, so it reveals every rotation since.
-    if (!unsent.has(key) && unsent.size < MAX_UNSENT) unsent.set(key, report);
+    if (unsent.has(key)) return;
+    if (unsent.size < MAX_UNSENT) unsent.set(key, report);
+    else if (report.clock !== undefined) lostAtMs = performance.now();
   }
 
   /** Resolves to whether the reports were stored. */
@@ -100,7 +126,9 @@ export function createUseReporter(bus: Deps): UseReporter {
         );
     },
     reportLater: keep,
+    reportLoss,
     async send(budgetMs = SEND_TIMEOUT_MS) {
+      await reportLoss();
       for (const batch of splitIntoBatches([...unsent], ([, report]) => report)) {
         await sendReports(
           batch.map(([, report]) => report),

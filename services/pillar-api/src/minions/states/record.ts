@@ -3,7 +3,6 @@ import {
   clipText,
   estateRecordGenerationVerdicts,
   estateRecordRequestOutcomes,
-  type SecretUseReport,
   zMinionPathParams,
 } from '@colonnade/contracts';
 import { type EstateStore, type MinionEvidence, readHasVetoHook } from '@colonnade/estate-store';
@@ -12,6 +11,7 @@ import type { Estate } from '../../estate/estate.ts';
 import type { RequestRefusal } from '../../http/refusal.ts';
 import { isAnyGenerationServed } from '../../policies/served.ts';
 import { forgetAbsentGrains, listDroppedGrains } from '../absent-grains.ts';
+import type { SecretUseKeeper } from '../secret-use-keeper.ts';
 import { createLostRefreshFinder } from './lost-refreshes.ts';
 import { handleMasterStatus } from './master-status.ts';
 
@@ -37,22 +37,26 @@ export function createMinionReportBusRoutes(
   store: EstateStore,
   bus: Pick<Bus, 'request'>,
   estate: Estate,
-  recordUses: (uses: readonly SecretUseReport[]) => Promise<void>,
+  keeper: Pick<SecretUseKeeper, 'record' | 'recordLoss'>,
 ): readonly BusRoute[] {
   const findLost = createLostRefreshFinder({ store, bus });
   return [
-    createBusRoute(estateRecordRequestOutcomes, async ({ outcomes, served, status, uses }) => {
-      if (uses !== undefined) return await recordUses(uses).then(() => ({}));
-      if (status !== undefined) {
-        const droppedGrains = await listDroppedGrains(estate, status);
-        const reply = await handleMasterStatus({ store, findLost }, status, await readClock(store));
-        await forgetAbsentGrains(estate, status.master, droppedGrains);
-        return reply;
-      }
-      const masters = served.map(({ master, at_ms }) => ({ id: master, servedAtMs: at_ms }));
-      await recordMinionEvidence(store, { outcomes, masters });
-      return {};
-    }),
+    createBusRoute(
+      estateRecordRequestOutcomes,
+      async ({ outcomes, served, status, uses, uses_lost_ms_ago }) => {
+        if (uses !== undefined) return await keeper.record(uses).then(() => ({}));
+        if (uses_lost_ms_ago !== undefined) return await keeper.recordLoss(uses_lost_ms_ago).then(() => ({}));
+        if (status !== undefined) {
+          const droppedGrains = await listDroppedGrains(estate, status);
+          const reply = await handleMasterStatus({ store, findLost }, status, await readClock(store));
+          await forgetAbsentGrains(estate, status.master, droppedGrains);
+          return reply;
+        }
+        const masters = served.map(({ master, at_ms }) => ({ id: master, servedAtMs: at_ms }));
+        await recordMinionEvidence(store, { outcomes, masters });
+        return {};
+      },
+    ),
     createBusRoute(
       estateRecordGenerationVerdicts,
       async ({ generation: id, verdicts, end, has_veto_hook }) => {
