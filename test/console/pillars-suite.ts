@@ -83,9 +83,9 @@ export function testPillars(getContext: () => { world: TestStack; tab: ConsoleTa
         await tab.button(/^Save/u).click();
         await tab.waitForText(expectedText);
       };
-      const listNames = async () =>
+      const listField = async (field = 'name') =>
         ((await callApi('POST', '/pillars/search', { name_prefix: 'colonnade_secret/' })).items as Row[])
-          .map(({ name }) => name)
+          .map((pillar) => pillar[field])
           .sort();
       const { on_unknown_minion } = await callApi('GET', `/masters/${MASTER}`);
       const setEnvs = (envs: string[]) =>
@@ -116,10 +116,21 @@ export function testPillars(getContext: () => { world: TestStack; tab: ConsoleTa
       await page.getByLabel('New name').fill('db/login');
       await tab.waitForText('are renamed too: the shared value');
       await confirm('Rename', '', 'was renamed');
-      assert.deepEqual(await listNames(), [
+      assert.deepEqual(await listField(), [
         'colonnade_secret/db/login',
         'colonnade_secret/db/login;env=stage',
       ]);
+
+      await page.getByRole('heading', { name: 'db/login stage' }).waitFor();
+      await tab.button('Move').click();
+      await page.getByLabel('Move it to').fill(`${MASTER}/www-1`);
+      await tab.waitForText('Move its other values too: the shared value');
+      await confirm('Move', '', 'was moved to www-1');
+      assert.deepEqual(await listField('tgt_id'), ['www-1', 'www-1']);
+      await undo();
+      assert.deepEqual(await listField('tgt_id'), ['sites', 'sites']);
+      await tab.goTo(WWW_SCREEN);
+      await tab.waitForText('other values for stage');
 
       await tab.goTo('collections/sites');
       await tab.button('Put all pillars back…').click();
