@@ -12,10 +12,11 @@ import { formatName, type Value } from '@colonnade/value/json';
 import { createMarker, getMarkerContent, getMarkerTag, getRecipe, isMarker } from '@colonnade/value/outline';
 
 type NamedPillar = { name: string; hidden?: boolean | undefined };
-type Audience = { envs: readonly string[]; other_envs: boolean } & Record<
-  'reached' | 'users' | 'assumed_users',
-  number | bigint
->;
+type Audience = {
+  envs: readonly string[];
+  other_envs: boolean;
+  reached?: number | bigint | undefined;
+} & Record<'users' | 'assumed_users', number | bigint>;
 
 const MAX_NAMES_SHOWN = 5;
 
@@ -94,7 +95,7 @@ export function describeServedEnvs({ envs, other_envs }: Audience): string {
 
 /** Returns a phrase such as `used by 2 of 40 minions`. */
 export function describeUsers({ reached, users, assumed_users: assumed }: Audience): string {
-  if (Number(reached) === 0) return 'no registered minion can look it up';
-  const known = `used by ${users} of ${formatQuantity(Number(reached), 'minion')}`;
+  if (Number(reached) === 0) return 'no registered minion that you may see can look it up';
+  const known = `used by ${reached === undefined ? '' : `${users} of `}${formatQuantity(Number(reached ?? users), 'minion')}`;
   return Number(assumed) === 0 ? known : `${known}, and perhaps by ${assumed} whose use is not known yet`;
 }

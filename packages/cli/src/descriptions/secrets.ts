@@ -35,7 +35,7 @@ export function describeAudience(audience: Audience | undefined): RecordDescript
   const unnamedCount = Number(users) - minions.length;
   const names = [...minions, ...(unnamedCount > 0 ? [formatQuantity(unnamedCount, 'other')] : [])];
   return {
-    'served to': describeServedEnvs(audience),
+    ...(Number(audience.reached) > 0 && { 'served to': describeServedEnvs(audience) }),
     users: describeUsers(audience) + (minions.length === 0 ? '' : `: ${names.join(', ')}`),
   };
 }

@@ -134,7 +134,7 @@ function describeAffected({ affected, lookup, withheld, pillar, verb }: WriteOut
   if (lookup !== undefined)
     return verb === 'deleted'
       ? `; it had ${formatQuantity(lookup.users, 'known user')} in ${describeServedEnvs(lookup)}`
-      : `${lookup.reached === 0 ? '' : `, for ${describeServedEnvs(lookup)}`}; ${describeUsers(lookup)}`;
+      : `${lookup.envs.length === 0 ? '' : `, for ${describeServedEnvs(lookup)}`}; ${describeUsers(lookup)}`;
   if (affected === undefined) return '';
   if (affected.count === 0) return withheld === undefined ? '; no minion is affected' : '';
   if (pillar.tgt_type === 'minion' && verb !== 'moved' && affected.count === 1) return '';

@@ -140,8 +140,11 @@ export const zWriteOutcome = z.strictObject({
   affected: zEffectCollectionCoverage.extend({ count: int() }).optional(),
   /** For a team: the other minions that may change, in values that it may not read. Omitted if there are none. */
   withheld: int().optional(),
-  /** For a lookup secret: who gets it after the write or, if it was deleted, before. Omitted if counting takes too long. */
-  lookup: zLookupAudience.optional(),
+  /**
+   * For a lookup secret: who gets it after the write or, if it was deleted, before. Omitted if counting takes too long.
+   * Without `reached`, `envs` covers only its users and the first 50 minions.
+   */
+  lookup: zLookupAudience.partial({ reached: true }).optional(),
   /** Set if the pillar now differs from a repository's files. Callers with scoped roles don't get its ID. */
   repository: z.strictObject({ id: z.string().optional() }).optional(),
   warnings: z.array(z.string()),

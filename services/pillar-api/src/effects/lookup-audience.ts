@@ -49,7 +49,7 @@ export function createLookupAudienceReader(
       values.map((value) => value.name),
     ),
   ].filter(getLookupName);
-  const dependentNames = new Set(dependents.map(getLookupName));
+  const dependentNames = new Set(dependents.flatMap((pillarName) => getLookupName(pillarName) ?? []));
   const readContexts = createLookupScopeReader(
     view,
     diff,
@@ -74,6 +74,11 @@ export function createLookupAudienceReader(
   const users: string[] = [];
 
   return {
+    /** Lists the minions that may use the value, if they have it, as `master/id`. */
+    async listPossibleUsers(collections: readonly string[] | undefined): Promise<string[]> {
+      const unknown = await store.listUnknownUseKeys(collections);
+      return [...unknown, ...(await store.listSecretUserKeys([...dependentNames]))];
+    },
     /** Counts those of the minions that can look the value up, and returns their use by `master/id`. */
     async add(minions: readonly MinionMemberships[]): Promise<Map<string, Use>> {
       const members = minions

@@ -2,7 +2,10 @@ import type { Lookup } from '@colonnade/contracts';
 import { type EstateStore, usesEverything } from '@colonnade/estate-store';
 import { formatMinionKey, type MinionKey } from './reach.ts';
 
-export type SecretUseStore = Pick<EstateStore, 'getSecretUses' | 'listMinionsNewSince'>;
+export type SecretUseStore = Pick<
+  EstateStore,
+  'getSecretUses' | 'listMinionsNewSince' | 'listSecretUserKeys' | 'listUnknownUseKeys'
+>;
 
 /** `isAssumed` means that the minion may also use any other secret in its scopes. */
 type MinionLookups = { lookups: readonly Lookup[]; isAssumed: boolean };

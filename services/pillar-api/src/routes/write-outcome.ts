@@ -9,13 +9,17 @@ import {
   SECRET_MASK,
   type WriteOutcome,
 } from '@colonnade/contracts';
-import type { EstateStore, PillarDraft } from '@colonnade/estate-store';
+import { type EstateStore, type PillarDraft, splitMinionKey } from '@colonnade/estate-store';
 import { isMapping, type Value } from '@colonnade/value';
 import { isGeneratedValueRotation } from '@colonnade/value/changes';
 import { findDifferences } from '@colonnade/value/diff';
 import { describeFieldPath, isMarker, listMarkers, valueToOutline } from '@colonnade/value/outline';
 import { createPermissionFilter } from '../auth/rights.ts';
-import { streamAffectedMinions } from '../effects/affected-minions.ts';
+import {
+  findAffectedCollections,
+  streamAffectedMinions,
+  streamDirectlyAffectedMinions,
+} from '../effects/affected-minions.ts';
 import type { CollectionCoverageLookup } from '../effects/coverage.ts';
 import { findEffects } from '../effects/effects.ts';
 import { readRecordDiff } from '../effects/estate-diff.ts';
@@ -62,9 +66,18 @@ export async function describeWrite(
   const canReadEstate = actor.request?.principal.access.estateWide.has('estate:read') === true;
   const viewer = getTeamViewer(change);
   const showsMinions = canReadEstate || viewer !== undefined;
+  // Replacing a lookup secret must not cost more in a larger fleet. A sample stands for the minions that don't use it.
+  const isReplacedSecret =
+    (verb === 'changed' || verb === 'rotated') &&
+    [before, after].every((side) => side !== undefined && isLookupSecret(side));
+  const sample = isReplacedSecret && canReadEstate ? await sampleMinions(deps.store, pillar) : [];
+  const bystanders = sample.length === SAMPLE_SIZE ? sample : undefined;
   // The comparison identifies a generated value by its recipe, so it would miss a rotation.
   const isCounted =
-    showsMinions && !actor.omitsAffected && !isGeneratedValueRotation(getOutline(before), getOutline(after));
+    showsMinions &&
+    !actor.omitsAffected &&
+    !isGeneratedValueRotation(getOutline(before), getOutline(after)) &&
+    bystanders === undefined;
   const deadline = AbortSignal.timeout(COUNT_TIMEOUT_MS);
   const fullCount = isCounted
     ? await countMinions(deps, mutations, viewer, AbortSignal.timeout(COUNT_TIMEOUT_MS - SAMPLE_RESERVE_MS))
@@ -76,7 +89,7 @@ export async function describeWrite(
   const values = [pillarChange, ...otherChanges].flatMap((value) => value.after ?? value.before ?? []);
   const lookup =
     isLookupSecret(pillar) && !actor.omitsAffected
-      ? await countAudience(deps, change, values, after === undefined ? [] : mutations, deadline)
+      ? await countAudience(deps, change, values, after === undefined ? [] : mutations, deadline, bystanders)
       : undefined;
   return {
     verb,
@@ -164,13 +177,17 @@ async function countMinions(
   }
 }
 
-/** Like `countMinions`, this never stops the write. */
+/**
+ * Like `countMinions`, this never stops the write.
+ * @param bystanders the scopes of the only minions to read besides the possible users
+ */
 async function countAudience(
   { store, references, logFailure }: Deps,
   { actor }: ChangeRequest,
   values: readonly PillarDraft[],
   mutations: ChangeEvaluation['mutations'],
   signal: AbortSignal,
+  bystanders: readonly string[] | undefined,
 ): Promise<WriteOutcome['lookup']> {
   if (actor.request === undefined) return undefined;
   try {
@@ -180,11 +197,18 @@ async function countAudience(
     const diff = await readRecordDiff(view, mutations);
     const audience = createLookupAudienceReader({ store, view, diff, graph, canRead }, values);
     const scopes = values.map(({ pillarenv }) => pillarenv);
-    for await (const page of streamAffectedMinions(view, diff, scopes)) {
+    const reach = findAffectedCollections(diff, scopes);
+    const userKeys =
+      bystanders && (await audience.listPossibleUsers(reach === 'all' ? undefined : [...reach]));
+    const userScopes = (userKeys ?? []).map(splitMinionKey).map(({ master, id }) => minionEnv(id, master));
+    const pages = bystanders
+      ? streamDirectlyAffectedMinions(view, diff, [...bystanders, ...userScopes])
+      : streamAffectedMinions(view, diff, scopes, reach);
+    for await (const page of pages) {
       signal.throwIfAborted();
       await audience.add(page.map(({ minion }) => minion));
     }
-    return audience.result();
+    return { ...audience.result(), ...(bystanders && { reached: undefined }) };
   } catch (error) {
     if (!signal.aborted) logFailure(error);
     return undefined;
