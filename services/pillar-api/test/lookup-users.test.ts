@@ -148,10 +148,26 @@ test("an environment's users keep its value, and reach shows who gets which", as
   const fallback = /pay\/key in stage would fall back to a wider value on m1\/web-1\./u;
   await assertCutOff(change(`DELETE /pillars/${stage}`), fallback);
   await assertCutOff(change(`POST /pillars/${shared}/move`, inCollection('web')), fallback);
+  const overridden =
+    /pay\/key in stage would get a shared value instead of its environment's on m1\/web-1\./u;
+  await assertCutOff(sendAs(admin, 'POST /pillars', draft('pay/key', inCollection('web'))), overridden);
+  await assertCutOff(change('PUT /masters/m1/minions/web-1', { collections: ['web', 'db'] }), overridden);
+  await assertCutOff(sendAs(admin, 'POST /pillars', draft('pay/key', onHost('web-1'))), overridden);
   const withoutStage = { envs: ['prod'], on_unknown_minion: 'register' };
   await assertCutOff(change('PUT /masters/m1', withoutStage), /in stage would fail on m1\/db-1, m1\/web-1/u);
   const deleted = await sendOk(admin, `DELETE /pillars/${stage}?force=true`, undefined, OUTCOME);
   assert.deepEqual((deleted.outcome as JsonRow).lookup, first.lookup);
+});
+
+test("a new order of collections can't put a shared value above an environment's", async () => {
+  const shared = await create('dns/key', inCollection('monitoring'));
+  const stage = await create('dns/key;env=stage', inCollection('web'));
+  await assertChanged('PUT /masters/m1/minions/web-2', { collections: ['monitoring', 'web'] });
+  await compile('web-2', 'dns/key;env=stage');
+  const reordered = change('PUT /masters/m1/minions/web-2', { collections: ['web', 'monitoring'] });
+  await assertCutOff(reordered, /dns\/key in stage would get a shared value/u);
+  for (const pid of [shared, stage]) await assertChanged(`DELETE /pillars/${pid}?force=true`);
+  await assertChanged('PUT /masters/m1/minions/web-2', { collections: ['web'] });
 });
 
 test("a name's first value for an environment is shown as that, and refused if another environment uses it", async () => {
@@ -165,7 +181,8 @@ test("a name's first value for an environment is shown as that, and refused if a
     [`lookup of ${PREFIX}mq/key;env=stage changed 3`, `lookup of ${PREFIX}mq/key;env=* lost 3`],
   );
   await compile('db-1', 'mq/key;env=feature');
-  const unlisted = /mq\/key in an environment that the master doesn't list would fail on m1\/db-1\./u;
+  const unlisted =
+    /mq\/key in an environment that the master doesn't list \(feature\) would fail on m1\/db-1\./u;
   await assertCutOff(sendAs(admin, 'POST /pillars', draft('mq/key;env=stage')), unlisted);
   await assertCutOff(sendLines('/import', records), unlisted);
   await assertCutOff(sendLines('/import?propose=true', records), unlisted);
@@ -186,6 +203,21 @@ test('a secret is used through the secrets that refer to it, in their environmen
   await assertCutOff(change(`DELETE /pillars/${stage}`), /smtp\/url in stage would fall back/u);
 });
 
+test("a reference needs the right to every secret behind its target's environments", async () => {
+  const referTo = (name: string) => ({ outline: { '!secret-ref': PREFIX + name } });
+  await create('app/link');
+  const { token } = await sendOk(admin, 'POST /tokens', {
+    sub: 'token/app',
+    roles: ['editor'],
+    scoped_roles: [{ role: 'secret-reader', name_prefixes: [`${PREFIX}app/`] }],
+  });
+  const refer = (name: string) =>
+    sendAs({ ...admin, token }, 'POST /pillars', draft(name, undefined, referTo('app/link')));
+  assert.equal((await refer('app/first')).status, 201);
+  await create('app/link;env=stage', undefined, referTo('db/password'));
+  assertRefused(await refer('app/second'), 403, /db\/password/u);
+});
+
 test("a secret's schema covers each environment's value", async () => {
   const schema = { schema: { type: 'object' } };
   await sendOk(admin, `PUT /schemas/${encodeURIComponent(`root:${PREFIX}typed`)}`, schema, IF_ABSENT);
@@ -200,7 +232,15 @@ test('memberships, rules, moves of collections and files keep their users too', 
   const lost = /tls\/key would fail on m1\/web-2\./u;
   await assertCutOff(change('PUT /masters/m1/minions/web-2', { collections: [] }), lost);
   await assertCutOff(change('PATCH /collections/web', { parent_id: null }), lost);
+  assert.notEqual((await change('DELETE /collections/web')).reason, 'breaks_lookups');
   await assertCutOff(change('DELETE /collections/m1.secrets/rule'), /db\/password would fail on m1\/web-2/u);
+  await create('tls/cert', inCollection('linux'));
+  await compile('web-2', 'tls/key', 'tls/cert');
+  assert.match(
+    await assertCutOff(change('PUT /masters/m1/minions/web-2', { collections: [] }), /tls\/key/u),
+    /tls\/cert/u,
+  );
+  await create('tls/cert', inCollection('monitoring'));
   await create('tls/key', inCollection('monitoring'));
   await assertChanged('PUT /masters/m1/minions/web-2', { collections: ['monitoring'] });
 
@@ -277,4 +317,48 @@ test('a team and a scoped role learn only about the minions and secrets that the
       (await sendAs(web, 'POST /pillars', draft(`${name};env=prod`, inCollection('web')))).detail,
     ).replace(name, '');
   assert.equal(await probe('web/api_key'), await probe('web/no_such_key'));
+
+  for (const name of ['idle', 'busy'])
+    await sendOk(admin, 'POST /pillars?force=true', draft(`${name};env=stage`));
+  await compile('web-1', 'busy;env=stage');
+  await sendOk(web, 'POST /pillars', draft('idle', inCollection('web')));
+  await assertCutOff(sendAs(web, 'POST /pillars', draft('busy', inCollection('web'))), /may not see/u);
+});
+
+test('replacing a secret in a large scope finds its users without counting the other minions', async () => {
+  const ids = Array.from({ length: 60 }, (_, i) => `zone-${100 + i}`);
+  await sendOk(admin, 'POST /collections', { id: 'zone', name: 'zone' });
+  const minions = ids.map((id) => ({ kind: 'minion', master: 'm1', id, collections: ['zone'] }));
+  assert.equal((await sendLines('/import', minions)).status, 200);
+  const pid = await create('zone/key', inCollection('zone'));
+  await create('zone/url', inCollection('zone'), { outline: { '!secret-ref': `${PREFIX}zone/key` } });
+  await voidSecretUses(store, (await readClock(store)).tick);
+  for (const id of ids.slice(0, 57)) await compile(id);
+  await compile('zone-158', 'zone/key');
+  await compile('zone-159', 'zone/url');
+  await compile('web-1', 'zone/key');
+  const body = { outline: { '!secret': 'new' } };
+  const { affected, lookup } = (await sendOk(admin, `PUT /pillars/${pid}/outline`, body, OUTCOME))
+    .outcome as JsonRow;
+  const { reached, ...audience } = (await sendOk(admin, `GET /pillars/${pid}/reach`)).lookup as JsonRow;
+  assert.deepEqual([reached, audience.users, audience.assumed_users], [60, 2, 1]);
+  assert.deepEqual([affected, lookup], [undefined, audience]);
+});
+
+test("a protection holds a change to an environment's value, and to its master's environments", async () => {
+  const pid = await create('zone/token;env=stage', inCollection('zone'));
+  await createToken(admin, 'lead', 'editor');
+  await sendOk(admin, 'PUT /protections/zone', { collection: 'zone', approvers: ['lead'] }, IF_ABSENT);
+  const writes = [
+    [`PUT /pillars/${pid}/outline`, { outline: { '!secret': 'new' } }],
+    ['PUT /masters/m1', { envs: ['prod'], on_unknown_minion: 'register' }],
+  ] as const;
+  for (const [request, body] of writes) {
+    assert.equal((await change(`${request}?force=true`, body)).reason, 'held');
+    const { id } = await change(`${request}?force=true&propose=true`, body);
+    assert.match(
+      JSON.stringify(await sendOk(admin, `GET /proposals/${id}/effects`)),
+      /zone\/token;env=stage/u,
+    );
+  }
 });

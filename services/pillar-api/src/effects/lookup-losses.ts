@@ -18,28 +18,35 @@ import { listBranchScopes, listMovedCollections, type RecordDiff, readRecordDiff
 import { batchKeys } from './key-batches.ts';
 import { createLookupScopeReader, type LookupContext } from './lookup-scopes.ts';
 import type { ScopePillars } from './merging.ts';
-import { buildReferenceGraph, findReachableNames, type ReferenceGraph } from './reference-graph.ts';
+import {
+  buildReferenceGraph,
+  findReachableNames,
+  type ReferenceGraph,
+  toSharedName,
+} from './reference-graph.ts';
 
-type LossKind = 'fails' | 'falls_back';
+type LossKind = 'fails' | 'falls_back' | 'overridden';
 
-/** Without `env`, the lookup comes from an environment that the master doesn't list, or from a module that names none. */
-export type LookupLoss = Lookup & { kind: LossKind; minion: string; isAssumed: boolean };
+/** `isListed` is false for an environment that the master doesn't list, and if `env` is missing. */
+export type LookupLoss = Lookup & { kind: LossKind; minion: string; isAssumed: boolean; isListed: boolean };
 
 type LossOptions = {
   /** Judges only the minions and the pillars that a caller may read, and assumes that other pillars have every name. */
   canRead?: ((place: Place) => boolean) | undefined;
+  /** Counts an override only for recorded lookups, so that a caller can't try names to find other people's secrets. */
+  isForOutsider?: boolean;
   signal?: AbortSignal | undefined;
 };
 
 /**
- * Returns one loss for each minion that has any.
+ * Returns each minion's known losses or, if it has none, its first assumed one.
  * @throws ColonnadeError `unavailable`
  */
 export async function findLookupLosses(
   store: SecretUseStore & Pick<EstateStore, 'openView'>,
   graph: ReferenceGraph,
   mutations: readonly Mutation[],
-  { canRead, signal }: LossOptions = {},
+  { canRead, isForOutsider = false, signal }: LossOptions = {},
 ): Promise<LookupLoss[]> {
   await using view = await store.openView();
   const diff = await readRecordDiff(view, mutations);
@@ -60,20 +67,24 @@ export async function findLookupLosses(
       candidateNames,
     );
   };
-  const findLoss = (context: LookupContext, lookups: Iterable<Lookup>) => {
-    for (const lookup of lookups) {
-      const kind = judgeLookup(lookup, context, canRead !== undefined);
-      if (kind !== undefined) return { ...lookup, kind };
+  const kindsByContext = new WeakMap<LookupContext, Map<string, LossKind | undefined>>();
+  function* findLosses(context: LookupContext, lookups: Iterable<Lookup>) {
+    const kinds = kindsByContext.getOrInsertComputed(context, () => new Map());
+    for (const { name, env } of lookups) {
+      const kind = kinds.getOrInsertComputed(JSON.stringify([name, env]), () =>
+        judgeLookup({ name, env }, context, canRead !== undefined),
+      );
+      if (kind !== undefined)
+        yield { name, env, kind, isListed: listKnownEnvs(context).some((known) => known === env) };
     }
-    return undefined;
-  };
+  }
 
   // Most minions share their context, so only the names that are lost there or in their own scope need a closer look.
   const lostByContext = new Map<LookupContext, Set<string>>();
   async function findLostNames(context: LookupContext): Promise<Set<string>> {
     const lost = new Set<string>();
     for await (const names of batchKeys(listCandidates(context.scopes.flat())))
-      for (const name of names) if (findLoss(context, listPossibleLookups([name], context))) lost.add(name);
+      for (const { name } of findLosses(context, listPossibleLookups(names, context))) lost.add(name);
     return lost;
   }
 
@@ -97,13 +108,15 @@ export async function findLookupLosses(
     const uses = await readLookups(suspects.map(({ minion }) => minion));
     for (const [i, { minion, context, names }] of suspects.entries()) {
       const { lookups = [], isAssumed = false } = uses[i] ?? {};
-      const used = lookups
-        .filter(({ name }) => names.some((set) => set.has(name)))
-        .map(({ name, env }) => ({ name, env: listKnownEnvs(context).find((known) => known === env) }));
-      const known = findLoss(context, used);
+      const used = lookups.filter(({ name }) => names.some((set) => set.has(name)));
+      const known = [...findLosses(context, used)];
       const everything = names.values().flatMap((set) => listPossibleLookups(set, context));
-      const loss = known ?? (isAssumed ? findLoss(context, everything) : undefined);
-      if (loss) losses.push({ ...loss, minion: formatMinionKey(minion), isAssumed: known === undefined });
+      const isGuess = known.length === 0 && isAssumed;
+      const guesses = findLosses(context, everything).filter(
+        ({ kind }) => !isForOutsider || kind !== 'overridden',
+      );
+      for (const loss of isGuess ? guesses.take(1) : known)
+        losses.push({ ...loss, minion: formatMinionKey(minion), isAssumed: isGuess });
     }
     await setImmediate();
     signal?.throwIfAborted();
@@ -118,12 +131,16 @@ async function readEndangeredNames(
   mutations: readonly Mutation[],
   graphs: readonly ReferenceGraph[],
 ): Promise<Set<string>> {
-  const written = [...pillars.removed, ...pillars.added].map(({ name }) => name);
-  const names = new Set(written.filter(getLookupName));
+  // A new value matters only if it meets a value for an environment, under its own name or through a reference.
+  const added = pillars.added.filter(({ name }) =>
+    graphs.some(({ envValues, targets }) => envValues.has(toSharedName(name)) || targets.has(name)),
+  );
+  const names = new Set([...pillars.removed, ...added].map(({ name }) => name).filter(getLookupName));
   const namesWithEnvs = graphs.flatMap(({ envValues }) => [...envValues.keys()]);
   const [before, after] = fleets;
-  if ([...before.envs].some(([id, envs]) => envs.some((env) => !after.envs.get(id)?.includes(env))))
-    for (const name of namesWithEnvs) names.add(name);
+  let endangersEnvs = [...before.envs].some(([id, envs]) =>
+    envs.some((env) => !after.envs.get(id)?.includes(env)),
+  );
 
   const memberships = new Map<string, BeforeAfter<readonly string[]>>();
   for (const id of listMovedCollections(mutations, before)) memberships.set(id, [[id], [id]]);
@@ -137,7 +154,11 @@ async function readEndangeredNames(
     // A scope that a minion joins can bring a name's first value for an environment.
     for (const scope of namesWithEnvs.length > 0 ? had.symmetricDifference(has) : had.difference(has))
       scopes.add(scope);
+    // A new order can put a shared value above an environment's.
+    const listKept = (side: Set<string>) => [...side].filter((scope) => had.has(scope) && has.has(scope));
+    endangersEnvs ||= listKept(had).join() !== listKept(has).join();
   }
+  if (endangersEnvs) for (const name of namesWithEnvs) names.add(name);
   for await (const pillarenv of batchKeys(scopes))
     for (const { name } of await view.pickPillars({ pillarenv })) names.add(name);
   return names;
@@ -168,11 +189,12 @@ function judgeLookup(
   if (before.kind !== 'found')
     return mayExist && before.kind === 'unknown_secret' && after.kind === 'unknown_env' ? 'fails' : undefined;
   if (after.kind !== 'found' || losesReference(before, after)) return 'fails';
-  const fallsBack = [...before.merged].some(([name, { winner }]) => {
+  const replacements = [...before.merged].flatMap(([name, { winner }]) => {
     const next = after.merged.get(name)?.winner;
-    return next !== undefined && getLookupName(name) && isFallback(winner, next, scopes);
+    return next !== undefined && getLookupName(name) ? [[winner, next] as const] : [];
   });
-  return fallsBack ? 'falls_back' : undefined;
+  if (replacements.some(([previous, next]) => isFallback(previous, next, scopes))) return 'falls_back';
+  return replacements.some(([previous, next]) => losesEnv(previous, next)) ? 'overridden' : undefined;
 }
 
 type Found = Extract<LookupResolution, { kind: 'found' }>;
@@ -183,9 +205,15 @@ function losesReference(before: Found, after: Found): boolean {
     .some((name) => before.merged.has(name) && !after.merged.has(name));
 }
 
+/** Whether a shared value takes the place of an environment's own. */
+function losesEnv(previous: PillarRecord, next: PillarRecord): boolean {
+  const [previousEnv, nextEnv] = [previous, next].map(({ name }) => parseLookupPillarName(name)?.env);
+  return previous.pid !== next.pid && previousEnv !== undefined && nextEnv === undefined;
+}
+
 /**
- * A lookup falls back if it gets a value that had lost to its earlier one. A value that is new to the minion is a
- * deliberate override, and so is a new order of its collections.
+ * A lookup falls back if it gets a value that had lost to its earlier one. A value that is new to the minion is an
+ * override, and so is a new order of its collections.
  */
 function isFallback(
   previous: PillarRecord,
@@ -199,7 +227,5 @@ function isFallback(
   if (next.pid === previous.pid || hasSameAddress(previous, next)) return false;
   if (hasAddress(before, next)) return !hasAddress(after, previous);
   // The shared value has moved above an environment's own, or has moved while that was deleted.
-  const [previousEnv, nextEnv] = [previous, next].map(({ name }) => parseLookupPillarName(name)?.env);
-  const hasMoved = before.some((scope) => scope.get(next.name)?.pid === next.pid);
-  return hasMoved && previousEnv !== undefined && nextEnv === undefined;
+  return losesEnv(previous, next) && before.some((scope) => scope.get(next.name)?.pid === next.pid);
 }

@@ -1,9 +1,15 @@
 // Determines which concurrent changes conflict. The store compares their claims inside its transaction.
 
 import { minionEnv } from '@colonnade/contracts';
-import { CLAIM_ALL, type Clock, LINK_CLAIM_PREFIX, type WriteBasis } from '@colonnade/estate-store';
+import {
+  CLAIM_ALL,
+  type Clock,
+  LINK_CLAIM_PREFIX,
+  type PillarDraft,
+  type WriteBasis,
+} from '@colonnade/estate-store';
 import type { ValidationDependencies } from '../effects/dependencies.ts';
-import { findReferenceTargets, GRAINS_TARGET } from '../effects/reference-graph.ts';
+import { findReferenceTargets, GRAINS_TARGET, toSharedName } from '../effects/reference-graph.ts';
 import { EVERY_NAME, listAffectedNames } from '../effects/simulate-mutations.ts';
 import { filterChangesByKind, type RecordChange } from '../estate/pipeline-types.ts';
 import type { CheckEnforcementLevels } from './entry-points.ts';
@@ -37,11 +43,14 @@ const SCHEMA_LINK = LINK_CLAIM_PREFIX;
 const FACTS = 'facts';
 /** Claimed when a proposal changes a rule. No pillar has this name either. */
 const RULE_LINK = `${LINK_CLAIM_PREFIX}\n`;
+/** Claimed when a lookup secret enters or leaves a scope, or its references are written. No pillar has this name. */
+const LOOKUP_LINK = `${LINK_CLAIM_PREFIX}\tlookups`;
 /** A change to more minions than this is treated as a change to all of them. */
 const MAX_OWNERS = 50;
 
-const toValueClaim = (name: string) => `value:${name}`;
-const toLinkClaim = (name: string) => LINK_CLAIM_PREFIX + name;
+// A secret's values share their claims, because a check can't list those that don't exist yet.
+const toValueClaim = (name: string) => `value:${toSharedName(name)}`;
+const toLinkClaim = (name: string) => LINK_CLAIM_PREFIX + toSharedName(name);
 
 /**
  * Returns a change's claims and dependencies. A change that cannot fail the reference or schema check needs none,
@@ -57,9 +66,7 @@ export function computeWriteBasis({
   if (verdicts.references !== 'refuse' && verdicts.schemas !== 'refuse') return undefined;
   const pillars = claimsAll ? [] : filterChangesByKind(records, 'pillar');
   const writtenPillars = listMinionFacingPillars(pillars);
-  const writtenOwners = writtenPillars.map(({ tgtType, pillarenv }) =>
-    tgtType === 'minion' ? pillarenv : undefined,
-  );
+  const writtenOwners = writtenPillars.map(getPillarOwner);
   const movedOwners = claimsAll ? [undefined] : records.flatMap(listMovedOwners);
   const setsSchema = filterChangesByKind(records, 'schema').some(({ after }) => after !== undefined);
   const {
@@ -92,6 +99,31 @@ export function computeWriteBasis({
   )
     claims.push(...[...checked, EVERY_NAME].map(toLinkClaim), ...(hasSchemas ? [SCHEMA_LINK] : []));
   return { clock, dependsOn, claims };
+}
+
+/**
+ * Returns the basis for the check of lost lookups. Only changes that can each cost a lookup conflict, because any other
+ * would also pass after its rival. Pass only those `records`.
+ * @param hasCompared whether the estate had secrets that made the check read memberships
+ */
+export function computeLookupBasis(
+  { clock, records, claimsAll }: Pick<CheckedChange, 'clock' | 'records' | 'claimsAll'>,
+  hasCompared: boolean,
+): WriteBasis | undefined {
+  if (records.length === 0) return undefined;
+  const pillars = listMinionFacingPillars(filterChangesByKind(records, 'pillar'));
+  const written = pillars.map(getPillarOwner);
+  const moved = records.flatMap(listMovedOwners);
+  // Secrets that refer to each other already conflict through the check of references.
+  const secrets =
+    claimsAll || moved.length > 0 ? [LOOKUP_LINK] : pillars.map(({ name }) => toValueClaim(name));
+  const toClaims = (subject: string, owners: readonly Owner[]) =>
+    new Set(owners).size > MAX_OWNERS ? [subject] : owners.flatMap((owner) => toClaimKeys(subject, owner));
+  return {
+    clock,
+    dependsOn: toDependencyKeys(hasCompared ? [...secrets, MEMBERS] : secrets, [...written, ...moved]),
+    claims: [...toClaims(LOOKUP_LINK, written), ...toClaims(MEMBERS, moved)],
+  };
 }
 
 /**
@@ -136,6 +168,10 @@ export function mergeWriteBases(
 /** Whether committing the first change would make the store reject the second. */
 export function invalidatesBasis({ claims }: WriteBasis, { dependsOn }: WriteBasis): boolean {
   return dependsOn.length > 0 && !new Set(claims).isDisjointFrom(new Set([CLAIM_ALL, ...dependsOn]));
+}
+
+function getPillarOwner({ tgtType, pillarenv }: Pick<PillarDraft, 'tgtType' | 'pillarenv'>): Owner {
+  return tgtType === 'minion' ? pillarenv : undefined;
 }
 
 function listMovedOwners(record: RecordChange): Owner[] {

@@ -11,11 +11,12 @@ import {
   type PillarRecordChange,
 } from '../estate/pipeline-types.ts';
 import type { ChangeCheckDeps, CheckSubject } from './checks/check.ts';
+import { assessLookupRisk } from './checks/lookup-loss.ts';
 import { canForceBreakingChange, FORCIBLE_CHECKS, toForceDenial } from './checks/permissions.ts';
 import { assertChecksPassed, runChangeChecks } from './checks/run.ts';
 import type { MinionComparisonDeps } from './compare.ts';
 import { compareForCaller, getTeamViewer } from './compare-for-caller.ts';
-import { computeWriteBasis, mergeWriteBases } from './conflict-claims.ts';
+import { computeLookupBasis, computeWriteBasis, mergeWriteBases } from './conflict-claims.ts';
 import { getCheckEnforcementLevels, getEntryPointRules, isCheckEnforced } from './entry-points.ts';
 import { combineEvents, deriveEvents } from './events.ts';
 import { addGrainChangeEffects } from './grains.ts';
@@ -140,7 +141,14 @@ export async function checkEffectsOnMinions(
     { ...change, ...fullWrite },
     verdicts,
   );
-  const subject = { ...buildCheckSubject(deps.store, change, { ...fullWrite, effects }), ...checked };
+  let hasComparedLookups = false;
+  const subject = {
+    ...buildCheckSubject(deps.store, change, { ...fullWrite, effects }),
+    ...checked,
+    onLookupsCompared() {
+      hasComparedLookups = true;
+    },
+  };
   const results = await runChangeChecks(deps, 'minions', subject, verdicts);
   if (change.warningScopes !== undefined && outcome.faults.length + results.faults.length === 0)
     await findEffects(deps.store, deps.references, fullWrite.mutations, {
@@ -149,7 +157,11 @@ export async function checkEffectsOnMinions(
       signal: change.signal,
       onWarnings: (newWarnings) => results.warnings.push(...newWarnings),
     });
-  const basis = computeWriteBasis({ ...comparison, records: fullWrite.records, claimsAll, verdicts });
+  const lookupRisks = verdicts.lookupLoss === 'refuse' ? fullWrite.records.filter(assessLookupRisk) : [];
+  const basis = mergeWriteBases(
+    computeWriteBasis({ ...comparison, records: fullWrite.records, claimsAll, verdicts }),
+    computeLookupBasis({ clock: comparison.clock, records: lookupRisks, claimsAll }, hasComparedLookups),
+  );
   return {
     ...outcome,
     effects,

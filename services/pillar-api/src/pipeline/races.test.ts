@@ -7,7 +7,13 @@ import {
   minionTarget,
   rootTarget,
 } from '@colonnade/contracts';
-import { type EstateStore, HeldError, type Mutation, openSqliteStore } from '@colonnade/estate-store';
+import {
+  type EstateStore,
+  HeldError,
+  type Mutation,
+  openSqliteStore,
+  voidSecretUses,
+} from '@colonnade/estate-store';
 import { tempDir } from '@colonnade/test-support/temp';
 import { fromPlain } from '@colonnade/value';
 import { computeRights } from '../auth/authenticate.ts';
@@ -44,12 +50,14 @@ const lifecycle = { async beforeDeletion() {} };
 const pids = new Set<string>();
 const schemaIds = new Set<string>();
 
+const SECRET = 'colonnade_secret/';
+
 /** The scope is `base`, the collection `web`, or a minion. A value with a marker becomes an outline. */
 function create(scope: string, name: string, plain: unknown): ChangeRequest {
   const target = { base: rootTarget, web: collectionTarget('web', 'ann') }[scope] ?? minionTarget(scope, 'm');
   const isSecret = JSON.stringify(plain).includes('"!');
   const value = isSecret
-    ? joinOutline(fromPlain({ $enc: null }), { value: fromPlain(plain), hidden: false })
+    ? joinOutline(fromPlain({ $enc: null }), { value: fromPlain(plain), hidden: name.startsWith(SECRET) })
     : fromPlain(plain);
   const record = { pid: `${scope}/${name}`, ...target, name, value, isSecret };
   pids.add(record.pid);
@@ -103,7 +111,7 @@ async function openEstate(...changes: ChangeRequest[]) {
     maxMutations: 1000,
     createGate: () => (attempt) => attempt.commit({}),
   });
-  const master = { id: 'm', envs: [], tokenIds: [], onUnknownMinion: 'register' as const };
+  const master = { id: 'm', envs: ['stage'], tokenIds: [], onUnknownMinion: 'register' as const };
   const fleet = buildChange(
     'automatic',
     { kind: 'master.put', expect: 'absent', record: master },
@@ -115,6 +123,8 @@ async function openEstate(...changes: ChangeRequest[]) {
   );
   const minions = ['a', 'b'].map((id) => putMinion('automatic', id, [], 'absent'));
   for (const change of [fleet, ...minions, ...changes]) await estate.submit(change);
+  // From here on, the minions count as using every lookup secret.
+  await voidSecretUses(realStore, (await readClockAndChangedKeys(realStore)).clock.tick);
   return { ...estate, calls, [Symbol.asyncDispose]: emptyStore };
 }
 
@@ -134,6 +144,8 @@ async function emptyStore(): Promise<void> {
 
 const refTo = (path: string) => ({ host: { '!ref': path } });
 const DB = create('base', 'db', { host: 'db-1' });
+const createSecret = (scope: string, name: string) =>
+  create(scope, SECRET + name, { host: { '!secret-ref': 'db:host' } });
 
 const RACE_CASES: Record<
   string,
@@ -182,6 +194,36 @@ const RACE_CASES: Record<
     given: [requireInteger('port')],
     rivals: [create('web', 'port', 'http'), putMinion('membership', 'a', ['web'])],
     reason: 'breaks_schema',
+  },
+  "a new schema of a secret, and the secret's first value for an environment": {
+    given: [DB],
+    rivals: [requireInteger(`${SECRET}pin`), createSecret('base', 'pin;env=stage')],
+    reason: 'breaks_schema',
+  },
+  "the move of a secret into a collection, and a user's departure from it": {
+    given: [DB, createSecret('base', 'key'), ...['a', 'b'].map((id) => putMinion('automatic', id, ['web']))],
+    rivals: [
+      buildChange(
+        'pillar',
+        ...remove(`base/${SECRET}key`).mutations,
+        ...createSecret('web', 'key').mutations,
+      ),
+      putMinion('membership', 'a', []),
+    ],
+    reason: 'breaks_lookups',
+  },
+  "a secret's first value for an environment, and a rule that gives its collection a member": {
+    given: [DB, createSecret('base', 'key')],
+    rivals: [
+      createSecret('web', 'key;env=stage'),
+      buildChange('rule', {
+        kind: 'collection.rule',
+        id: 'web',
+        expect: undefined,
+        rule: JSON.stringify({ field: 'minion_id', op: 'eq', value: 'a' }),
+      }),
+    ],
+    reason: 'breaks_lookups',
   },
 };
 

@@ -7,7 +7,8 @@ import type { Run } from './run.ts';
 
 /**
  * `certain` must be refused. `possible` also has the cases in which either answer is defensible: a lookup that is
- * already broken, and one that gets another of the minion's values although its earlier one is still there.
+ * already broken, one that gets another of the minion's values although its earlier one is still there, and one whose
+ * environment's value is overridden by a shared one.
  */
 export function findCutOff(uses: Run['uses'], before: Estate, after: Estate) {
   const certain: string[] = [];
@@ -30,9 +31,13 @@ export function findCutOff(uses: Run['uses'], before: Estate, after: Estate) {
           isGone(old) && had.some((pillar) => getAddress(pillar) === getAddress(successor)),
       );
       const mayFallBack = replacements.some(([, successor]) => had.some(({ id }) => id === successor.id));
+      const losesEnv = replacements.some(
+        ([old, successor]) =>
+          parseEnvName(old.name).env !== undefined && parseEnvName(successor.name).env === undefined,
+      );
       const description = `${describeLookup(lookup)} on ${key}`;
       if ((fails || fallsBack) && previous.value !== undefined) certain.push(description);
-      if (fails || fallsBack || mayFallBack) possible.push(description);
+      if (fails || fallsBack || mayFallBack || losesEnv) possible.push(description);
     }
   }
   return { certain, possible };

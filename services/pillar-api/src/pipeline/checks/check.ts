@@ -49,6 +49,8 @@ export type CheckSubject = Pick<ChangeRequest, 'door' | 'actor' | 'bulk' | 'prop
     principal: Principal | undefined;
     /** Finds pillars as they will be after the change. An import or an apply finds the stored ones. */
     findPillar: Estate['store']['findPillar'];
+    /** Called if the check of lost lookups has relied on the minions' memberships. */
+    onLookupsCompared?(): void;
   };
 
 /** A finding with an `error` refuses the change. One without it is a warning, which may name its pillar. */

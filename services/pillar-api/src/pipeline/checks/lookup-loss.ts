@@ -19,6 +19,11 @@ import { readParentChange } from './tree-change.ts';
 
 const MAX_LISTED_LOOKUPS = 5;
 const MAX_LISTED_MINIONS = 10;
+const LOSS_PHRASES = {
+  fails: 'fail',
+  falls_back: 'fall back to a wider value',
+  overridden: "get a shared value instead of its environment's",
+};
 
 export const lookupLossCheck: ChangeCheck = {
   name: 'lookupLoss',
@@ -42,44 +47,47 @@ async function findAndDescribeLosses(
   subject: CheckSubject,
 ): Promise<string | undefined> {
   const { records, mutations, signal } = subject;
-  const risks = new Set(records.map(assessRisk));
+  const risks = new Set(records.map(assessLookupRisk));
   if (!risks.has('always') && !risks.has('with_envs')) return undefined;
   const graph = await references();
   const canRead = await readCallerFilter(store, subject);
   // Whether a caller with limited rights is refused must not depend on the secrets that it can't read.
-  const hasSecrets = graph.lookupValues.size > 0 || canRead !== undefined;
+  const hasSecrets =
+    graph.lookupValues.size > 0 || (canRead !== undefined && records.some(({ kind }) => kind === 'pillar'));
   if (!hasSecrets || (!risks.has('always') && graph.envValues.size === 0)) return undefined;
+  subject.onLookupsCompared?.();
   const visible = await findLookupLosses(store, graph, mutations, { canRead, signal });
   if (visible.length > 0) return describeLosses(visible);
-  if (canRead === undefined || (await findLookupLosses(store, graph, mutations, { signal })).length === 0)
-    return undefined;
-  return 'you may not see these minions, or this secret';
+  if (canRead === undefined) return undefined;
+  const withheld = await findLookupLosses(store, graph, mutations, { isForOutsider: true, signal });
+  return withheld.length === 0 ? undefined : 'you may not see these minions, or this secret';
 }
 
 /** Tells from a record alone whether it can cost a lookup. Some can only where names have values for environments. */
-function assessRisk(record: RecordChange): 'always' | 'with_envs' | undefined {
+export function assessLookupRisk(record: RecordChange): 'always' | 'with_envs' | undefined {
   if (record.kind === 'pillar') {
     const { before, after } = record;
     const isInPlace = before?.name === after?.name && before?.pillarenv === after?.pillarenv;
     if (before && isLookupSecret(before) && !(isInPlace && after && isLookupSecret(after))) return 'always';
     if (after === undefined || getLookupName(after.name) === undefined) return undefined;
     if (!isInPlace && parseLookupPillarName(after.name)?.env !== undefined) return 'always';
-    return findReferenceTargets(after)?.length ? 'with_envs' : undefined;
+    if (before === undefined || !isInPlace) return 'with_envs';
+    const targets = new Set(findReferenceTargets(after));
+    return targets.isSubsetOf(new Set(findReferenceTargets(before))) ? undefined : 'with_envs';
   }
-  if (record.before === undefined) return undefined;
+  // A collection or a master can be deleted only once its minions have left.
+  if (record.before === undefined || record.after === undefined) return undefined;
   switch (record.kind) {
     case 'minion': {
-      if (record.after === undefined) return undefined;
-      const [had, has] = [new Set(record.before.collections), new Set(record.after.collections)];
+      const had = new Set(record.before.collections);
+      const has = new Set(record.after.collections);
       if (!had.isSubsetOf(has)) return 'always';
-      return has.size > had.size ? 'with_envs' : undefined;
+      return [...had].join() === [...has].join() ? undefined : 'with_envs';
     }
     case 'collection':
-      return record.before.parentId === record.after?.parentId ? undefined : 'always';
+      return record.before.parentId === record.after.parentId ? undefined : 'always';
     case 'master':
-      return record.before.envs.some((env) => record.after?.envs.includes(env) === false)
-        ? 'with_envs'
-        : undefined;
+      return new Set(record.before.envs).isSubsetOf(new Set(record.after.envs)) ? undefined : 'with_envs';
     default:
       return undefined;
   }
@@ -99,7 +107,7 @@ function describeLosses(losses: readonly LookupLoss[]): string {
   const sorted = losses.toSorted((a, b) => Number(a.isAssumed) - Number(b.isAssumed));
   const phrases = [...Map.groupBy(sorted, describeLookup)].map(([lookup, group]) => {
     const minions = group.map(({ minion, isAssumed }) => (isAssumed ? `${minion} (assumed)` : minion));
-    return `${lookup} on ${formatShortList(minions, MAX_LISTED_MINIONS)}`;
+    return `${lookup} on ${formatShortList([...new Set(minions)], MAX_LISTED_MINIONS)}`;
   });
   const more = phrases.length > MAX_LISTED_LOOKUPS ? `; and ${phrases.length - MAX_LISTED_LOOKUPS} more` : '';
   const note = losses.some(({ isAssumed }) => isAssumed)
@@ -108,7 +116,8 @@ function describeLosses(losses: readonly LookupLoss[]): string {
   return phrases.slice(0, MAX_LISTED_LOOKUPS).join('; ') + more + note;
 }
 
-function describeLookup({ name, env, kind }: LookupLoss): string {
-  const place = env === BASE_ENV ? '' : ` in ${env ?? "an environment that the master doesn't list"}`;
-  return `${describeFieldPath([], name)}${place} would ${kind === 'fails' ? 'fail' : 'fall back to a wider value'}`;
+function describeLookup({ name, env, isListed, kind }: LookupLoss): string {
+  const unlisted = `an environment that the master doesn't list${env ? ` (${describeFieldPath([], env)})` : ''}`;
+  const place = env === BASE_ENV ? '' : ` in ${isListed ? env : unlisted}`;
+  return `${describeFieldPath([], name)}${place} would ${LOSS_PHRASES[kind]}`;
 }
