@@ -33,7 +33,6 @@ const ROWS: Readonly<Record<string, Row>> = {
   'collection delete': { refuses: ['spare'] },
   'collection rule delete': { refuses: ['debian'] },
   'collection rule set': { refuses: ['debian --file rule.yaml'], allows: 'spare --file rule.yaml' },
-  'collection set': { losesNothing: 'it ignores --yes' },
   'deploy apply': { onHost: ['--file changed/colonnade.yaml'] },
   'deploy recover': { onHost: ['--file empty/colonnade.yaml'] },
   'deploy uninstall': { onHost: ['', '--delete-data'] },
@@ -55,10 +54,8 @@ const ROWS: Readonly<Record<string, Row>> = {
   },
   'pillar delete': { refuses: ['motd --base'] },
   'pillar edit': { refuses: ['edited --base'], allows: 'motd --base' },
-  'pillar move': { losesNothing: 'it ignores --yes' },
   'pillar purge': { refuses: ['motd --base'] },
   'pillar purge-history': { refuses: ['motd --base'] },
-  'pillar rename': { losesNothing: 'it ignores --yes' },
   'pillar replace': {
     refuses: ['pin --base --value-file rule.yaml'],
     allows: 'word --base --value-file ann.txt',
@@ -310,13 +307,6 @@ test('subscription set keeps the options that are left out, until they are clear
 test('protection delete continues with --yes', async () => {
   await run('protection delete prod --yes --emergency --reason Done');
   await run('protection get prod', 3);
-});
-
-test('the commands that never ask ignore --yes', async () => {
-  await run('pillar create spare --base --value 1');
-  await run('pillar rename spare spare-b --base --yes');
-  await run('pillar move spare-b --base --to-collection spare --yes');
-  await run('collection set spare --name Spare --yes');
 });
 
 for (const [command, row] of Object.entries(ROWS)) {

@@ -170,7 +170,7 @@ git -c user.name=Ann -c user.email=ann@example.com commit -qm Change; chown -R n
       test('a second run writes the same patch, and leaves a moved secret in its collection', async () => {
         const patch = await master.read('var/patch');
         await colonnade.shell(`colonnade collection create site; colonnade minion add salt-north web-1 --collection site --yes
-colonnade pillar move colonnade_secret/site/token --collection salt-north.secrets --to-collection site --yes --force`);
+colonnade pillar move colonnade_secret/site/token --collection salt-north.secrets --to-collection site --force`);
         assert.match((await moveSecrets(['apply=True', 'cached=True'])).summary, /^Imported 0 new/u);
         assert.equal(await master.read('var/patch'), patch);
       });

@@ -9,7 +9,6 @@ import { NOT_SECRET_OPTION } from '../not-secret.ts';
 import type { Session } from '../session.ts';
 import { warnIfConfusableName } from '../terminal/input.ts';
 import { parseTimeOption, TIME_RANGE_OPTIONS, toOptionalList } from '../terminal/option-values.ts';
-import { IGNORED_YES_OPTION } from '../terminal/prompt.ts';
 import {
   getPillarFields,
   LIMIT_OPTION,
@@ -101,7 +100,7 @@ export const PILLAR_COMMANDS = [
   defineApiCommand('pillar move', {
     ...PILLAR_LOOKUP,
     summary: 'move a pillar to another target',
-    options: { ...TARGET_OPTIONS, ...DESTINATION_OPTIONS, ...IGNORED_YES_OPTION },
+    options: { ...TARGET_OPTIONS, ...DESTINATION_OPTIONS },
     examples: [
       ['pillar move motd --base --to-collection shop', 'from base to a collection'],
       [
@@ -142,7 +141,7 @@ export const PILLAR_COMMANDS = [
     ...PILLAR_LOOKUP,
     summary: 'rename a pillar',
     args: { ...PILLAR_ARGUMENT, name: { help: 'the new name' } },
-    options: { ...TARGET_OPTIONS, ...NOT_SECRET_OPTION, ...IGNORED_YES_OPTION },
+    options: { ...TARGET_OPTIONS, ...NOT_SECRET_OPTION },
     examples: [['pillar rename motd banner --base', 'by name and target']],
     calls: 'POST /pillars/:pid/rename',
     body({ args: { name } }, out) {

@@ -206,7 +206,7 @@ export const SECRET_COMMANDS = [
     options: {
       env: { value: 'NAME', help: 'only the value for this Salt environment, or base for the shared one' },
     },
-    omits: ['to-env', 'yes'],
+    omits: ['to-env'],
     examples: [['secret move pay/key --to-collection shop', 'only the members of shop can look it up']],
     async run(session, input, runOriginal) {
       await relocateValues(session, await findValuesOfScope(session, input), runOriginal);
@@ -216,7 +216,7 @@ export const SECRET_COMMANDS = [
     summary: 'rename a secret, with all of its values in one scope',
     details: `If a minion uses the old name, this needs --force. ${SCOPE_DETAILS}`,
     args: { 'new-name': { help: 'the new name, as the tree will look it up' } },
-    omits: ['not-secret', 'yes'],
+    omits: ['not-secret'],
     examples: [['secret rename pay/key pay/api_key', 'before the tree looks it up']],
     async run(session, input, runOriginal) {
       const newName = String(input.args['new-name']);
