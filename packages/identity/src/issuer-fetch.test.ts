@@ -7,12 +7,14 @@ import { fetchBounded } from './issuer-fetch.ts';
 const skip = skipWithoutPrograms('openssl');
 
 test('a request after a timeout gets a new connection, even with HTTP/2 on offer', { skip }, async (t) => {
-  let silentPort: number | undefined;
+  const silentPorts = new Set<number | undefined>();
+  let isSilent = true;
   const url = await startTrustedHttp2Server(t, ({ socket: { remotePort } }, response) => {
-    silentPort ??= remotePort;
-    if (remotePort !== silentPort) response.end('keys');
+    if (isSilent) silentPorts.add(remotePort);
+    if (!silentPorts.has(remotePort)) response.end('keys');
   });
 
-  while (silentPort === undefined) await assert.rejects(fetchBounded(url, {}, 200), { name: 'TimeoutError' });
+  while (silentPorts.size === 0) await assert.rejects(fetchBounded(url, {}, 200), { name: 'TimeoutError' });
+  isSilent = false;
   assert.equal(await (await fetchBounded(url)).text(), 'keys');
 });
