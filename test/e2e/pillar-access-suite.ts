@@ -530,7 +530,7 @@ export function definePillarAccessTests(prepareEnv?: () => Promise<Record<string
       (await requestText(bridges.get('m1'), 'web-2', 'auto')).includes('<web_key>');
     const findEntry = async (name: string) =>
       (await fetchAccess(name)).minions.entries.find((entry) => entry.name === 'm1/web-2');
-    await sendOk(admin, `PUT ${toMinionPath('m1/web-2')}`, { collections: [] }, IF_MATCH_ANY);
+    await sendOk(admin, `PUT ${toMinionPath('m1/web-2')}?force=true`, { collections: [] }, IF_MATCH_ANY);
     assert.match(String((await findEntry('web_key'))?.reason), /last accepted pillar, which has this value/u);
     const isRejected = async () =>
       (await sendOk(admin, `GET ${toMinionPath('m1/web-2')}`)).rejected_by_generation;

@@ -116,8 +116,13 @@ function describeLosses(losses: readonly LookupLoss[]): string {
   return phrases.slice(0, MAX_LISTED_LOOKUPS).join('; ') + more + note;
 }
 
-function describeLookup({ name, env, isListed, kind }: LookupLoss): string {
-  const unlisted = `an environment that the master doesn't list${env ? ` (${describeFieldPath([], env)})` : ''}`;
-  const place = env === BASE_ENV ? '' : ` in ${isListed ? env : unlisted}`;
-  return `${describeFieldPath([], name)}${place} would ${LOSS_PHRASES[kind]}`;
+function describeLookup(loss: LookupLoss): string {
+  return `${describeFieldPath([], loss.name)}${describeEnv(loss)} would ${LOSS_PHRASES[loss.kind]}`;
+}
+
+function describeEnv({ env, isListed, isAssumed }: LookupLoss): string {
+  const unlisted = " in an environment that the master doesn't list";
+  if (env === undefined) return isAssumed ? unlisted : '';
+  if (env === BASE_ENV) return '';
+  return isListed ? ` in ${env}` : `${unlisted} (${describeFieldPath([], env)})`;
 }
