@@ -3,6 +3,7 @@ import {
   clipText,
   estateRecordGenerationVerdicts,
   estateRecordRequestOutcomes,
+  type SecretUseReport,
   zMinionPathParams,
 } from '@colonnade/contracts';
 import { type EstateStore, type MinionEvidence, readHasVetoHook } from '@colonnade/estate-store';
@@ -11,7 +12,6 @@ import type { Estate } from '../../estate/estate.ts';
 import type { RequestRefusal } from '../../http/refusal.ts';
 import { isAnyGenerationServed } from '../../policies/served.ts';
 import { forgetAbsentGrains, listDroppedGrains } from '../absent-grains.ts';
-import type { SecretUseKeeper } from '../secret-use-keeper.ts';
 import { createLostRefreshFinder } from './lost-refreshes.ts';
 import { handleMasterStatus } from './master-status.ts';
 
@@ -37,7 +37,10 @@ export function createMinionReportBusRoutes(
   store: EstateStore,
   bus: Pick<Bus, 'request'>,
   estate: Estate,
-  keeper: Pick<SecretUseKeeper, 'record' | 'recordLoss'>,
+  keeper: {
+    record(uses: readonly SecretUseReport[]): Promise<void>;
+    recordLoss(msAgo: number): Promise<void>;
+  },
 ): readonly BusRoute[] {
   const findLost = createLostRefreshFinder({ store, bus });
   return [
