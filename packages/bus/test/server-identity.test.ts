@@ -100,6 +100,8 @@ ${extraConfig}`,
       (await readGreeting(first.url)).includes(new URL(second.url).host),
     );
     await using bus = await connectTo(first.url);
+    // The client learns of the second server from a message that follows the login.
+    await bus.ping();
     first.signal('SIGKILL');
     await waitFor('the second server', () => bus.logged.includes('reconnect'));
     assert.deepEqual(bus.logged, ['disconnect', 'reconnect']);
