@@ -334,10 +334,11 @@ for (const folder of isSoakTest ? ['tmp', 'backups'] : ['tmp']) {
       return t.skip('mounting a small disk needs root');
     const resize = (mib: number) => execFileSync('mount', ['-o', `remount,size=${mib}m`, at(folder)]);
     const proven = getName(await run({ keep: 1 }));
+    const neededMib = 512 + Math.ceil((3 * statSync(at(`backups/${proven}`)).size) / 1024 ** 2);
     resize(500);
     await assert.rejects(
       run({ keep: 1 }, { write: () => assert.fail('started') }),
-      /MiB free, and needs 513 MiB/u,
+      new RegExp(`MiB free, and needs ${neededMib} MiB`, 'u'),
     );
     assert.match((await readFailure()) ?? '', /not enough space/u);
     resize(600);
