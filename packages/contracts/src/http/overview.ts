@@ -3,6 +3,7 @@ import { zAuditEntry, zAuditFilter } from '../audit/search.ts';
 import { zBridgeKeyUse } from '../bridge/key-use.ts';
 import { int } from '../bus/codec.ts';
 import { zHealthPart } from '../health/parts.ts';
+import { zSaltAnswer } from '../health/salt-answer.ts';
 import { zClusterMember } from '../health/vitals.ts';
 import { zIssuerCheckResult } from '../identity/issuer-check-result.ts';
 import { zMasterId, zMinionId } from '../names.ts';
@@ -52,6 +53,8 @@ const entryFields = {
 
 const zHealthReport = z.strictObject({
   at: zTime,
+  /** Whether Salt gets pillars, judged by the mergers' trial merges and each master's own report. */
+  salt: zSaltAnswer.optional(),
   ...entryFields,
   /** The installation that the store belongs to. Absent until it has been matched with a keyring. */
   installation_id: z.string().optional(),

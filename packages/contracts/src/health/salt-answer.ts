@@ -1,0 +1,20 @@
+import { z } from 'zod';
+import { secretField } from '../http/common.ts';
+
+export const zSaltAnswer = z.strictObject({
+  /**
+   * `partly`: some masters or minions get none. `unknown`: merges work, but no master confirms that it gets them, or
+   * the evidence is missing.
+   */
+  gets_pillars: z.enum(['yes', 'partly', 'no', 'unknown']),
+  /** The most likely cause, without a final period. Absent if the answer is `yes`. */
+  cause: z.string().optional(),
+  /** What to do first, in whole sentences. */
+  action: secretField(z.string()).optional(),
+});
+export type SaltAnswer = z.infer<typeof zSaltAnswer>;
+
+/** Formats the answer as one line, which `health`, the console and every notification begin with. */
+export function describeSaltAnswer({ gets_pillars: answer, cause, action }: SaltAnswer): string {
+  return [`Salt gets pillars: ${answer}.`, cause && `${cause}.`, action].filter(Boolean).join(' ');
+}
