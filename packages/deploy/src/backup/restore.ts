@@ -1,28 +1,22 @@
-import { createReadStream } from 'node:fs';
-import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
 import { startServices, startThirdPartyServers } from '../apply.ts';
 import { checkConsoleCertificate } from '../console-certificate.ts';
 import { saveFolderCopy, stopWatchingFolder, updateFolderCopy } from '../folder-copy/update.ts';
 import { isNewerThanCli } from '../history/compare.ts';
 import {
-  buildMarkRestoreScript,
   clearRestoreMarks,
   listPartlyRestoredHosts,
   markRestoreLoaded,
   readHostRecords,
   recordRevision,
 } from '../history/host-records.ts';
-import { buildStopAllScript, STARTED_DIGESTS_DIR } from '../hosts/install.ts';
 import { listDroppedHosts, readInstalledInstances } from '../hosts/installed.ts';
 import {
   createMissingSecrets,
   installProgramsOrPullImages,
   markHostsAndUploadRelease,
   runPreflightChecks,
-  writeMissingInstallationMarkers,
 } from '../hosts/prepare.ts';
-import { runOnHost } from '../hosts/shell.ts';
 import { type Installation, isBootstrapTokenRetired } from '../installation.ts';
 import { warnAboutJobCommandSyntax } from '../jobs/command-syntax.ts';
 import { installJobs, readInstalledJobs } from '../jobs/install.ts';
@@ -30,7 +24,7 @@ import { adviseOnUnscheduledJobs } from '../jobs/list.ts';
 import { lockHosts } from '../jobs/lock.ts';
 import { warnAboutOldCa } from '../master-trust.ts';
 import { adviseOnRestoredMasters } from '../masters.ts';
-import { CONFIG_ROOT, PARTS, STATE_ROOT } from '../parts.ts';
+import { CONFIG_ROOT } from '../parts.ts';
 import { requireReferencedFiles } from '../referenced-files.ts';
 import { recordProduction } from '../rehearsal.ts';
 import { cleanUpRootKeys, verifyRootKeysOnHosts } from '../root-key/hosts.ts';
@@ -39,15 +33,16 @@ import { hasEstate, requireEmptyDatabase } from '../servers/external-mongodb.ts'
 import { assertBootstrapTokenStaysRetired, deleteRetiredAdminToken } from '../token-retirement.ts';
 import { renewReplacedAdminToken } from './admin-token.ts';
 import { recordProvenBackup, verifyByTestRestore } from './drill.ts';
-import { isEstateRestored, readBackupMasters, restoreEstate } from './estate.ts';
+import { isEstateRestored, readBackupMasters } from './estate.ts';
 import { describeMissingFolders, listFoldersToRestore } from './folders.ts';
 import { recordInOperatorSecret, restoreInCluster } from './kubernetes.ts';
+import { beginLoading, hasState, loadBackup } from './load.ts';
 import { type BackupManifest, LAST_BACKUP_FILE, readManifest, verifyFiles } from './manifest.ts';
 import { restoreOperatorFiles } from './operator-files.ts';
 import { formatRankWarning, listBackupRankChanges } from './rank-changes.ts';
 import { computeRestoreId, RESTORE_MARK_KEY, RESUME_NOTICE } from './restore-mark.ts';
 import { requireRootKey } from './root-keys.ts';
-import { isSubscriberInboxStream, restoreStreams } from './streams.ts';
+import { isSubscriberInboxStream } from './streams.ts';
 import { adviseOnRestoredTrial } from './trial-advice.ts';
 import { cleanUpTrialBackup, discardTrialToken } from './trial-cleanup.ts';
 import type { TestRestoreResult } from './trial-restore.ts';
@@ -175,64 +170,24 @@ async function restoreOnHosts(
   await saveFolderCopy(site, 'restored').catch(() => {});
   const rollout = { release, installed: isLoaded ? installed : [], replacesCredentials: false };
   await startThirdPartyServers(site, rollout);
-  if (!isLoaded) await loadBackup(site, dir, manifest, { verify, keepsEstate });
+  if (!isLoaded) {
+    site.print(`restoring the backup of ${manifest.created_at}`);
+    await loadBackup(site, dir, manifest, { verify, keepsEstate });
+    // The restored backup is the newest one that this folder knows of, unless it has recorded a later one.
+    if ((site.secrets.find(LAST_BACKUP_FILE) ?? '') < manifest.created_at)
+      site.secrets.put(LAST_BACKUP_FILE, manifest.created_at);
+    await markRestoreLoaded(site, id);
+  }
   await startServices(site, rollout);
   await installJobs(site, await readInstalledJobs(site), release);
   for (const notice of [...(await cleanUpRootKeys(site)), ...adviseOnUnscheduledJobs(site)])
     site.print(notice);
 }
 
-/** Marks every host, and moves the data of some aside. */
-async function beginLoading(site: Installation, id: string, hostsToClear: readonly string[]): Promise<void> {
-  await writeMissingInstallationMarkers(site);
-  const markScript = buildMarkRestoreScript({ phase: 'loading', id });
-  await Promise.all(
-    site.hosts.map((host) =>
-      hostsToClear.includes(host) ? moveAside(site, host, markScript) : runOnHost(site, host, markScript),
-    ),
-  );
-}
-
-async function loadBackup(
-  site: Installation,
-  dir: string,
-  manifest: BackupManifest,
-  { verify, keepsEstate }: { verify: boolean; keepsEstate: boolean },
-): Promise<void> {
-  site.print(`restoring the backup of ${manifest.created_at}`);
-  if (!keepsEstate) await restoreEstate(site, dir);
-  await restoreStreams(site, dir, verify);
-  for (const { host, file, unpack } of listFoldersToRestore(site, manifest))
-    await runOnHost(site, host, unpack, createReadStream(path.join(dir, file)));
-  // The restored backup is the newest one that this folder knows of, unless it has recorded a later one.
-  if ((site.secrets.find(LAST_BACKUP_FILE) ?? '') < manifest.created_at)
-    site.secrets.put(LAST_BACKUP_FILE, manifest.created_at);
-  await markRestoreLoaded(site, computeRestoreId(site, manifest));
-}
-
 async function requireEmpty(site: Installation, host: string): Promise<void> {
-  const dirs = PARTS.map((part) => `${STATE_ROOT}/${part}`).join(' ');
-  if ((await runOnHost(site, host, `ls -d ${STARTED_DIGESTS_DIR} ${dirs} 2>/dev/null || true`)) === '')
-    return;
+  if (!(await hasState(site, host))) return;
   throw new ColonnadeError(
     'misconfigured',
     `${host} has data already. With --replace, everything stops and that data is moved aside`,
-  );
-}
-
-async function moveAside(site: Installation, host: string, markScript: string): Promise<void> {
-  const asideDir = `${STATE_ROOT}/replaced-${new Date().toISOString().replaceAll(':', '')}`;
-  const moves = PARTS.map((part) => `[ ! -e ${STATE_ROOT}/${part} ] || mv ${STATE_ROOT}/${part} ${asideDir}`);
-  site.print(`${host}: stopping everything, and moving its data to ${asideDir}`);
-  await runOnHost(
-    site,
-    host,
-    [
-      buildStopAllScript(site, host),
-      `rm -f ${STARTED_DIGESTS_DIR}/*`,
-      markScript,
-      `mkdir -p ${asideDir}`,
-      ...moves,
-    ].join('\n'),
   );
 }
