@@ -1,39 +1,15 @@
 // `secret` takes the name that a pillar tree looks up. It finds the pillars behind it, and runs `pillar` on them.
-import type { TypedApiClient } from '@colonnade/api-client';
-import { describeUsers, formatPillarName, isLookupPillar, toLookup } from '@colonnade/api-client/lookups';
-import { getLookupName, LOOKUP_PILLAR_PREFIX, toLookupPillarName } from '@colonnade/contracts';
-import type { ValueObject } from '@colonnade/value';
-import {
-  type Command,
-  type CommandInput,
-  defineCommand,
-  listCommandApiOperations,
-  type OptionSpec,
-} from '../command.ts';
-import { describeAudience, describeLookupLines, fetchAudience } from '../descriptions/secrets.ts';
+import { formatPillarName, isLookupPillar } from '@colonnade/api-client/lookups';
+import { LOOKUP_PILLAR_PREFIX, toLookupPillarName } from '@colonnade/contracts';
+import { defineCommand, type OptionSpec } from '../command.ts';
 import { usageErrorWithoutHelp } from '../errors.ts';
 import type { Session } from '../session.ts';
-import { escapeLine } from '../terminal/escape.ts';
 import { SECRET_INPUT_HELP } from '../terminal/input.ts';
 import { confirm } from '../terminal/prompt.ts';
-import { printRecordDescription } from '../terminal/record-description.ts';
-import {
-  type Columns,
-  formatPillarValue,
-  LIMIT_OPTION,
-  type Pillar,
-  printWarnings,
-  showPages,
-  showTable,
-  TARGET_COLUMN,
-  warnIfFiltered,
-} from '../terminal/results.ts';
-import { formatAgeAndTime } from '../terminal/times.ts';
-import { HISTORY_COMMANDS } from './history.ts';
-import { PILLAR_ROTATION_COMMANDS } from './pillar-rotate.ts';
-import { PILLAR_SECRET_COMMANDS } from './pillar-secrets.ts';
-import { PILLAR_VALUE_COMMANDS } from './pillar-values.ts';
-import { PILLAR_COMMANDS } from './pillars.ts';
+import { LIMIT_OPTION, type Pillar, showPages } from '../terminal/results.ts';
+import { defineAlias, NAME_ARGUMENT, type RunOriginal, type SecretInput } from './secret-alias.ts';
+import { showValues, VALUE_COLUMNS } from './secret-display.ts';
+import { relocateValues } from './secret-relocation.ts';
 import {
   assertTreeName,
   buildNotFoundError,
@@ -46,58 +22,16 @@ import {
   prepareScope,
   requireOneScope,
   SECRET_SCOPE_OPTIONS,
-  type SecretOptions,
   selectValues,
 } from './secret-scope.ts';
-import { TARGET_OPTIONS } from './target.ts';
-import { UNDO_COMMANDS } from './undo.ts';
 
-type SecretInput = {
-  name: string;
-  args: CommandInput['args'];
-  options: SecretOptions & CommandInput['options'];
-};
-type RunOriginal = (session: Session, args: CommandInput['args'], options?: object) => Promise<void>;
-type Alias = Pick<Command, 'group' | 'summary' | 'details' | 'examples'> & {
-  args?: Command['args'];
-  options?: Command['options'];
-  /** The options of the original command that make no sense for a lookup secret. */
-  omits?: readonly string[];
-  run(session: Session, input: SecretInput, runOriginal: RunOriginal): Promise<void>;
-};
-
-const ORIGINALS = [
-  ...PILLAR_COMMANDS,
-  ...PILLAR_VALUE_COMMANDS,
-  ...PILLAR_SECRET_COMMANDS,
-  ...PILLAR_ROTATION_COMMANDS,
-  ...UNDO_COMMANDS,
-  ...HISTORY_COMMANDS,
-];
-const NAME_ARGUMENT = { name: { help: 'the name that the tree looks up, such as db/password' } } as const;
 const ENV_OPTION = {
   env: {
     value: 'NAME',
     help: 'the value for this Salt environment (default: the shared value, which base gets)',
   },
 } satisfies Record<string, OptionSpec>;
-const NO_TARGET = {
-  base: false,
-  env: undefined,
-  collection: undefined,
-  minion: undefined,
-  master: undefined,
-};
 const SCOPE_DETAILS = 'The scope is needed only if several scopes have the name.';
-
-const VALUE_COLUMNS: Columns<Pillar> = {
-  NAME: (value) => toLookup(value)?.name ?? value.name,
-  ENV: (value) => toLookup(value)?.env ?? '-',
-  SCOPE: TARGET_COLUMN,
-  BY: 'updated_by',
-  CHANGED: 'updated_at',
-  PID: 'pid',
-};
 
 export const SECRET_COMMANDS = [
   defineAlias('create', 'pillar create', {
@@ -273,35 +207,6 @@ export const SECRET_COMMANDS = [
   }),
 ];
 
-/** Defines `secret WORD` with the options of another command, except for those that choose the pillar. */
-function defineAlias(
-  word: string,
-  originalPath: string,
-  { args, options, omits = [], run, ...help }: Alias,
-): Command {
-  const original = ORIGINALS.find(({ path }) => path.join(' ') === originalPath);
-  if (original === undefined) throw new Error(`there is no command ${originalPath}`);
-  const kept = Object.entries(original.options).filter(
-    ([name]) => !(name in TARGET_OPTIONS) && !omits.includes(name),
-  );
-  return {
-    ...help,
-    path: ['secret', word],
-    args: { ...NAME_ARGUMENT, ...args },
-    options: { ...options, ...SECRET_SCOPE_OPTIONS, ...Object.fromEntries(kept), ...options },
-    ...(original.calls && { calls: listCommandApiOperations(original) }),
-    async run(session, input) {
-      const runOriginal: RunOriginal = async (newSession, newArgs, newOptions) => {
-        await original.run(newSession, {
-          args: newArgs,
-          options: { ...input.options, ...NO_TARGET, ...newOptions },
-        });
-      };
-      await run(session, { ...input, name: input.args.name } as SecretInput, runOriginal);
-    },
-  };
-}
-
 async function runOnOneValue(session: Session, input: SecretInput, runOriginal: RunOriginal): Promise<void> {
   await runOriginal(session, { pillar: await findPid(session, input) });
 }
@@ -326,80 +231,4 @@ async function findValuesOfScope(
 ): Promise<[Pillar, ...Pillar[]]> {
   const all = await listValues(session.api(), name);
   return requireOneScope(name, options, selectValues(all, options), all);
-}
-
-/** Moves or renames the first value with the original command, and has its request take the others along. */
-async function relocateValues(
-  session: Session,
-  [first, ...others]: readonly [Pillar, ...Pillar[]],
-  runOriginal: RunOriginal,
-  newName?: string,
-): Promise<void> {
-  const args = {
-    pillar: first.pid,
-    name: newName && toLookupPillarName({ name: newName, env: getValueEnv(first) }),
-  };
-  if (others.length === 0) return await runOriginal(session, args);
-  const api = session.api();
-  const other_values = others.map(({ pid }) => pid);
-  const call: TypedApiClient['call'] = async (name, request) => {
-    if (name.startsWith('GET ')) return await api.call(name, request);
-    const response = await api.call(name, {
-      ...request,
-      body: { ...Object(request?.body), other_values },
-    } as typeof request);
-    // The outcome describes one value, so each gets its own line instead.
-    for (const outcome of session.outcomes.splice(0)) printWarnings(session, outcome as ValueObject);
-    return response;
-  };
-  const formatConfirmation = (response: ValueObject) => {
-    const subject = `${others.length + 1} values of ${getLookupName(first.name)}`;
-    if (response.pillarenv === first.pillarenv && response.name === first.name)
-      return `The ${subject} are unchanged`;
-    return newName === undefined
-      ? `Moved ${subject} from ${describeScope(first)} to ${describeScope(response as Pillar)}`
-      : `Renamed ${subject} to ${newName} in ${describeScope(first)}`;
-  };
-  await runOriginal({ ...session, api: () => ({ ...api, call }), formatConfirmation }, args);
-  if (!session.isHumanReadable) return;
-  for (const value of [first, ...others]) {
-    const audience = await fetchAudience(session, value);
-    const label = toLookup(value)?.env ?? 'shared';
-    await session.out.line(
-      escapeLine(`  ${label}${audience === undefined ? '' : `: ${describeUsers(audience)}`}`),
-    );
-  }
-}
-
-async function showValues(session: Session, values: readonly Pillar[]): Promise<void> {
-  const { out } = session;
-  const items = [];
-  for (const value of values) {
-    const lookup = await fetchAudience(session, value);
-    items.push({ ...value, ...(lookup && { lookup }) });
-  }
-  if (session.json) return await out.json({ items });
-  if (!session.isHumanReadable)
-    return await showTable(session, items, {
-      ...VALUE_COLUMNS,
-      USERS: ({ lookup }) => String(lookup?.users ?? '-'),
-      ASSUMED: ({ lookup }) => String(lookup?.assumed_users ?? '-'),
-    });
-  for (const [index, value] of items.entries()) {
-    if (index > 0) await out.line('');
-    const { name, env = '(shared)' } = toLookup(value) ?? {};
-    await printRecordDescription(out, {
-      fields: {
-        secret: name,
-        environment: env,
-        scope: describeScope(value),
-        value: formatPillarValue({ ...value, hidden: false }),
-        ...describeAudience(value.lookup),
-        changed: formatAgeAndTime(value.updated_at, value.updated_by),
-        pid: value.pid,
-      },
-      blocks: index === items.length - 1 ? describeLookupLines(value) : {},
-    });
-  }
-  warnIfFiltered(session);
 }
