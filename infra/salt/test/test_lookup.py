@@ -34,11 +34,12 @@ def build_line(key: str, name: str) -> str:
     return f"{key}: {{{{ salt['colonnade.secret']('{name}') | yaml_encode }}}}\n"
 
 
-class Lookups(unittest.TestCase):
+class TreeTestCase(unittest.TestCase):
+    """A master with a tree in ``tree``, whose requests go to the subclass's ``answer``."""
+
     def setUp(self) -> None:
         self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.write({"master": f"id: master\nroot_dir: {self.root}", "pki/minions/web-1": ""})
-        self.write({"tree/top.sls": "base: {'*': [a, b]}", "tree/a.sls": build_line("a", "db"), "tree/b.sls": ""})
         self.opts = {
             **salt.config.master_config(str(self.root / "master")),
             "cachedir": str(self.root),
@@ -46,19 +47,30 @@ class Lookups(unittest.TestCase):
             "extension_modules": str(self.root / "own"),
             "module_dirs": [str(MODULE)],
             "pillar_roots": {"base": [str(self.root / "tree")]},
-            "ext_pillar": [{"colonnade": {"master": "m1", "token": "t", "inventory_token_file": "t"}}],
+            "ext_pillar": [{"colonnade": {"master": "m1", "token": "t"}}],
         }
-        self.requests, self.error = [], None
+        self.requests = []
         for module in (lookup, pillar):
             self.enterContext(mock.patch.multiple(module, ask=self.answer, import_redis=lambda: None))
-        self.enterContext(mock.patch.object(inventory, "in_time", return_value="digest"))
-        for name in ("salt.pillar", "salt.utils.templates"):
+        self.silence("salt.pillar", "salt.utils.templates")
+
+    def silence(self, *loggers: str) -> None:
+        for name in loggers:
             self.enterContext(mock.patch.object(logging.getLogger(name), "disabled", True))
 
     def write(self, files: dict[str, str]) -> None:
         for name, text in files.items():
             (self.root / name).parent.mkdir(parents=True, exist_ok=True)
             (self.root / name).write_text(text)
+
+
+class Lookups(TreeTestCase):
+    def setUp(self) -> None:
+        super().setUp()
+        self.write({"tree/top.sls": "base: {'*': [a, b]}", "tree/a.sls": build_line("a", "db"), "tree/b.sls": ""})
+        self.opts["ext_pillar"][0]["colonnade"]["inventory_token_file"] = "t"
+        self.error = None
+        self.enterContext(mock.patch.object(inventory, "in_time", return_value="digest"))
 
     def answer(self, redis: None, conf: dict, minion: str, pillarenv: str, deadline: float) -> dict:
         name = conf.get("secret")

@@ -1,54 +1,30 @@
 """The requests that a compilation's lookups make, with Salt's real compiler."""
 
 import gc
-import logging
-import pathlib
 import subprocess
-import tempfile
-import unittest
-from unittest import mock
 
 import salt.config
 import salt.pillar
-from test_lookup import MODULE, NESTED_PILLAR, build_line
+from test_lookup import NESTED_PILLAR, TreeTestCase, build_line
 
-from colonnade_salt.lib import bridge, lookup, pillar
+from colonnade_salt.lib import bridge
 from colonnade_salt.lib.compilation import Compilation
 from colonnade_salt.lib.errors import ColonnadeError
 from colonnade_salt.lib.lookup_notes import LookupNote
 
 
-class LookupRequests(unittest.TestCase):
+class LookupRequests(TreeTestCase):
     def setUp(self) -> None:
-        self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        self.write({"master": f"id: master\nroot_dir: {self.root}", "pki/minions/web-1": ""})
-        self.write({"base/top.sls": "base: {'*': [a]}"})
-        self.opts = {
-            **salt.config.master_config(str(self.root / "master")),
-            "cachedir": str(self.root),
-            "pki_dir": str(self.root / "pki"),
-            "extension_modules": str(self.root / "own"),
-            "module_dirs": [str(MODULE)],
-            "pillar_roots": {"base": [str(self.root / "base")]},
-            "ext_pillar": [{"colonnade": {"master": "m1", "token": "t"}}],
-        }
-        self.requests: list[list[str]] = []
+        super().setUp()
+        self.write({"tree/top.sls": "base: {'*': [a]}"})
         self.errors: dict[str, str] = {}
         self.version = 1
-        for module in (lookup, pillar):
-            self.enterContext(mock.patch.multiple(module, ask=self.answer, import_redis=lambda: None))
-        for name in ("salt.pillar", "salt.utils.templates", "colonnade_salt.lib.lookup", "colonnade_salt.lib.pillar"):
-            self.enterContext(mock.patch.object(logging.getLogger(name), "disabled", True))
+        self.silence("colonnade_salt.lib.lookup", "colonnade_salt.lib.pillar")
         # A compilation must end without the garbage collector's help.
         gc.collect()
         gc.disable()
         self.addCleanup(gc.enable)
         self.addCleanup(gc.collect)
-
-    def write(self, files: dict[str, str]) -> None:
-        for name, text in files.items():
-            (self.root / name).parent.mkdir(parents=True, exist_ok=True)
-            (self.root / name).write_text(text)
 
     def answer(self, redis: None, conf: dict, minion: str, pillarenv: str, deadline: float) -> dict:
         bridge._encode_request(None, conf, minion, pillarenv, 1000)
@@ -65,7 +41,7 @@ class LookupRequests(unittest.TestCase):
 
     def compile(self, *names: str, pillarenv: str | None = None) -> dict:
         if names:
-            self.write({"base/a.sls": "".join(build_line(name, name) for name in names)})
+            self.write({"tree/a.sls": "".join(build_line(name, name) for name in names)})
         self.requests.clear()
         compiler = salt.pillar.Pillar(self.opts, {"saltversion": "3008"}, "web-1", "base", pillarenv=pillarenv)
         result = compiler.compile_pillar()
@@ -96,7 +72,7 @@ class LookupRequests(unittest.TestCase):
             self.assertNotIn("_errors", self.compile("a", "c"))
 
     def test_a_template_that_fails_leaves_no_values_behind(self) -> None:
-        self.write({"base/a.sls": build_line("a", "a") + "b: {{ missing.key }}"})
+        self.write({"tree/a.sls": build_line("a", "a") + "b: {{ missing.key }}"})
         self.assertIn("_errors", self.compile())
         self.assertEqual(self.read_note(), [("a", "base")])
 
