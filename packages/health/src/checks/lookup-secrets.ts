@@ -10,7 +10,7 @@ import type { FaultyLookupSecret } from '../evidence.ts';
 const MAX_EXAMPLES = 3;
 const MAX_LISTED = 200;
 
-/** The pipeline refuses all of these, so they come from an earlier release, a restore or an export. */
+/** The pipeline refuses to create any of these, but stored data and imports can still contain them. */
 export const lookupSecretsCheck: HealthCheck = {
   name: 'lookup_secrets',
   skipWithout: ['store'],

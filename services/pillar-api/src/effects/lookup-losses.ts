@@ -31,7 +31,7 @@ type LossKind = 'fails' | 'falls_back' | 'overridden';
 export type LookupLoss = Lookup & { kind: LossKind; minion: string; isAssumed: boolean; isListed: boolean };
 
 type LossOptions = {
-  /** Judges only the minions and the pillars that a caller may read, and assumes that other pillars have every name. */
+  /** Checks only the minions and the pillars that a caller may read, and assumes that other pillars have every name. */
   canRead?: ((place: Place) => boolean) | undefined;
   /** Counts an override only for recorded lookups, so that a caller can't try names to find other people's secrets. */
   isForOutsider?: boolean;
@@ -72,7 +72,7 @@ export async function findLookupLosses(
     const kinds = kindsByContext.getOrInsertComputed(context, () => new Map());
     for (const { name, env } of lookups) {
       const kind = kinds.getOrInsertComputed(JSON.stringify([name, env]), () =>
-        judgeLookup({ name, env }, context, canRead !== undefined),
+        classifyLoss({ name, env }, context, canRead !== undefined),
       );
       if (kind !== undefined)
         yield { name, env, kind, isListed: listKnownEnvs(context).some((known) => known === env) };
@@ -178,7 +178,7 @@ function* listPossibleLookups(names: Iterable<string>, context: LookupContext): 
 }
 
 /** @param mayExist whether a name that the scopes lack could be in a scope that was left out */
-function judgeLookup(
+function classifyLoss(
   lookup: Lookup,
   { scopes, masterEnvs }: LookupContext,
   mayExist: boolean,

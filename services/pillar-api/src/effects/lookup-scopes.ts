@@ -7,7 +7,7 @@ import { type BeforeAfter, mapBeforeAfter } from './before-after.ts';
 import { collectSharedScopes, createScopeReader, type RecordDiff } from './estate-diff.ts';
 import type { ScopePillars } from './merging.ts';
 
-/** What decides a lookup, before and after a change. Minions for which it is the same share the object. */
+/** The inputs of a lookup, before and after a change. Minions for which it is the same share the object. */
 export type LookupContext = {
   scopes: BeforeAfter<readonly ScopePillars[]>;
   masterEnvs: BeforeAfter<readonly string[]>;
