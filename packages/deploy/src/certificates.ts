@@ -1,7 +1,9 @@
 import { generateKeyPairSync, X509Certificate } from 'node:crypto';
+import { accessSync, constants } from 'node:fs';
 import { isIP } from 'node:net';
-import { ColonnadeError, DAY_MS } from '@colonnade/contracts';
+import { ColonnadeError, DAY_MS, REPLACE_CA_DOCS_LINK } from '@colonnade/contracts';
 import { runProgramOrThrowSync } from '@colonnade/service-kit/subprocess';
+import { splitCertificates } from '@colonnade/service-kit/vitals';
 import type { Installation } from './installation.ts';
 import type { SecretsFolder } from './secrets.ts';
 import { computeDigest, getErrorMessage } from './text.ts';
@@ -56,9 +58,9 @@ function signCa(secrets: SecretsFolder, name: string, commonName: string): strin
 }
 
 /**
- * Returns a certificate for the host names, with its key and CA. Reissues it if it lacks a name or expires within 60
- * days.
- * @throws ColonnadeError `misconfigured` if that requires a CA key that is missing, or if openssl fails
+ * Returns a certificate for the host names, with its key and CA. A new one lasts as long as the CA, so Apple's
+ * browsers reject it, and need the certificate of `console_url`.
+ * @throws ColonnadeError `misconfigured` if it is due and the CA has expired or lacks its key, or if openssl fails
  */
 export function ensureCertificate(
   site: Pick<Installation, 'secrets' | 'print'>,
@@ -77,11 +79,19 @@ export function ensureCertificate(
         `${ca}.key is not there, so you must provide ${secrets.path(file)} and ${name}.key. The certificate must be valid now, for both servers and clients, with the names ${names}`,
       );
     }
+    const caExpiry = new X509Certificate(caPem).validToDate;
+    const days = Math.ceil((caExpiry.getTime() - Date.now()) / DAY_MS);
+    if (days <= 0) {
+      throw new ColonnadeError(
+        'misconfigured',
+        `${secrets.path(`${ca}.crt`)} expired on ${caExpiry.toISOString()}. Check this machine's clock, or replace the CA, beginning with --renew ${ca}.key (${REPLACE_CA_DOCS_LINK})`,
+      );
+    }
     keepOperatorCertificate(site, file, names);
     const extensions = [`subjectAltName=${names}`, ...SERVER_EXTENSIONS];
     secrets.put(
       file,
-      signCertificate(secrets, name, extensions, [...buildSignerArgs(secrets, ca), '-days', '397']),
+      signCertificate(secrets, name, extensions, [...buildSignerArgs(secrets, ca), '-days', String(days)]),
     );
   }
   return {
@@ -134,10 +144,25 @@ export function isCertificateDue(
   if (pem === undefined) return true;
   const certificate = new X509Certificate(pem);
   const coversHost = (host: string) => (isIP(host) ? certificate.checkIP(host) : certificate.checkHost(host));
-  return (
-    !hosts.every(coversHost) ||
-    daysUntil(certificate.validToDate) < (secrets.has(`${ca}.key`) ? RENEW_DAYS : 0)
-  );
+  const daysLeft = daysUntil(certificate.validToDate);
+  if (!hosts.every(coversHost) || daysLeft < 0) return true;
+  if (!secrets.has(`${ca}.key`)) return false;
+  const cas = splitCertificates(secrets.find(`${ca}.crt`) ?? '').map((caPem) => new X509Certificate(caPem));
+  const issuer = cas.find((candidate) => certificate.checkIssued(candidate));
+  // Only a new CA could add time, and the masters must trust it first.
+  if (issuer !== undefined && issuer.validToDate <= certificate.validToDate) return false;
+  if (daysLeft < RENEW_DAYS) return true;
+  const isOurs = certificate.subject?.startsWith(GENERATED_SUBJECT_PREFIX) === true;
+  return isOurs && issuer !== undefined && issuer === cas[0] && isWritable(secrets.path(''));
+}
+
+function isWritable(dir: string): boolean {
+  try {
+    accessSync(dir, constants.W_OK);
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 function signCertificate(

@@ -66,10 +66,10 @@ test('a master is cut off only if Redis or a Sentinel gets a new certificate', {
   assert.deepEqual(listMastersRejectingNewCertificates(site, []), ['west']);
 });
 
-test('a certificate that expires within 60 days also counts as new', { skip }, async (t) => {
+test('an expired certificate also counts as new', { skip }, async (t) => {
   const { site, secrets } = await install(t);
   renewSecrets(secrets, ['ca.key']);
-  t.mock.timers.enable({ apis: ['Date'], now: Date.now() + 340 * 86_400_000 });
+  t.mock.timers.enable({ apis: ['Date'], now: Date.now() + 3652 * 86_400_000 });
   assert.deepEqual(listMastersRejectingNewCertificates(site, []), ['east', 'west']);
 });
 

@@ -6,6 +6,7 @@ import {
   kmsIssueMasterToken,
   kmsRegisterGrantKey,
   kmsRevokeIdentity,
+  MASTER_TOKEN_LIFETIME_S,
   type SignInSettings,
 } from '@colonnade/contracts';
 import { checkTokenNameAndLifetime } from '@colonnade/identity';
@@ -20,7 +21,7 @@ import type { EnrolledServiceRegistry } from './workloads/enrolled-services.ts';
 import type { HostKeyRegistry } from './workloads/host-keys.ts';
 
 /** The maximum lifetime of an identity, which is also how long a revoked jti must be remembered. */
-const MAX_LIFETIME_S = 366 * 86_400 + 60;
+const MAX_LIFETIME_S = MASTER_TOKEN_LIFETIME_S + 60;
 
 /** How far ahead pillar-api's clock may be when it gives a token the maximum lifetime. */
 const SKEW_S = 60;

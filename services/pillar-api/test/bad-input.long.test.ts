@@ -342,7 +342,7 @@ describe('bad input is rejected entirely, with a reason', () => {
         await postAndReadDetail('/pillars/p1/move', '{"tgt_type":"task","tgt_id":"t1"}'),
       ],
       [
-        'token_lifetime_s: must be from 60 to 31622400',
+        'token_lifetime_s: must be from 60 to 316224000',
         'limit: must be from 1 to 500',
         'name: is missing',
         'tgt_type: must be "root", "collection", "minion", "task" or "task_tpl"; name: must be text',

@@ -39,7 +39,7 @@ const options = {
 const LIFETIME_OPTION = {
   'token-lifetime': {
     value: 'SPAN',
-    help: 'how long its token is valid: seconds, or 90m, 8h, 7d (default: 365 days)',
+    help: 'how long its token is valid: seconds, or 90m, 8h, 7d (default: ten years)',
   },
 } as const;
 

@@ -34,7 +34,7 @@ const FIELD_DESCRIPTIONS: Readonly<Record<string, string>> = {
     '`register`: register a new minion on its first request (default). `refuse`: return an error.',
   serve:
     '`live`: minions get the current pillars. `generation`: only what their hooks accepted. Default: unchanged. Until it is set, `generation` applies while a `policy-generation-node-ready` hook is installed.',
-  token_lifetime_s: 'Seconds until the token expires. Default: 365 days.',
+  token_lifetime_s: 'Seconds until the token expires. Default: ten years.',
   expires_in_s: 'Seconds until it expires. Default: never.',
   types: "The service's event types. Each has a `type` and an optional JSON Schema for its data in `schema`.",
   schema: 'JSON Schema for an object whose properties are the pillar names.',

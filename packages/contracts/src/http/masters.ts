@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { int } from '../bus/codec.ts';
+import { MASTER_TOKEN_LIFETIME_S } from '../kms/kms.ts';
 import { LIMITS } from '../limits.ts';
 import { zEnvName, zMasterId } from '../names.ts';
 import { pageSchema, secretField, zPageQuery, zTime, zWarnings } from './common.ts';
@@ -14,7 +15,7 @@ const zEnvs = z
 const zOnUnknownMinion = z.enum(['register', 'refuse'], 'must be "register" or "refuse"');
 const zServe = z.enum(['live', 'generation']);
 /** The lifetime of a master's token in seconds, with the same bounds as in crypto-kms. */
-const zTokenLifetime = int({ min: 60, max: 366 * 86400 });
+const zTokenLifetime = int({ min: 60, max: MASTER_TOKEN_LIFETIME_S });
 
 export const zMasterCreate = z.strictObject({
   id: zMasterId,

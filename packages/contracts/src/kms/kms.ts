@@ -227,6 +227,9 @@ export function masterTokenSubject(master: string): string {
   return `master:${master}`;
 }
 
+/** The default and maximum lifetime of a master's token: a little over ten years, so that it outlasts the CA. */
+export const MASTER_TOKEN_LIFETIME_S = 3660 * 86_400;
+
 /** Issues a token for a logical master. It is returned once and never stored. */
 export const kmsIssueMasterToken = defineGrantedEndpoint({
   subject: buildSubject('kms', 'identity-issue.api'),
@@ -237,7 +240,7 @@ export const kmsIssueMasterToken = defineGrantedEndpoint({
   request: z.strictObject({
     grant: zGrant,
     master: zMasterId,
-    lifetime_s: int({ min: 60, max: 366 * 86400 }),
+    lifetime_s: int({ min: 60, max: MASTER_TOKEN_LIFETIME_S }),
   }),
   response: z.strictObject({ token: z.string(), jti: z.string(), expires_at_ms: int() }),
 });

@@ -92,7 +92,7 @@ export function openHostKeyRegistry(
 }
 
 /**
- * Wraps `revocations` so that revoking an enrolment also deletes its key. Revocations are forgotten after a year, but
+ * Wraps `revocations` so that revoking an enrolment also deletes its key. Revocations are forgotten in the end, but
  * keys never expire.
  */
 export function withHostKeyDeletionOnRevoke(

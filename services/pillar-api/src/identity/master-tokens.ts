@@ -1,6 +1,7 @@
 import {
   type CallContext,
   ColonnadeError,
+  MASTER_TOKEN_LIFETIME_S,
   toIsoTime,
   withNewDeadline,
   type zMasterToken,
@@ -9,8 +10,6 @@ import type { z } from 'zod';
 import type { Principal } from '../auth/authenticate.ts';
 import type { KmsClient } from '../kms/kms.ts';
 
-/** The default is a full year, because only an admin can renew a master's token. */
-const DEFAULT_LIFETIME_S = 365 * 86_400;
 const CLEANUP_BUDGET_MS = 2000;
 
 /** Asks crypto-kms to issue a token for a master, using the admin's grant. */
@@ -21,7 +20,7 @@ export async function issueMasterToken(
   lifetimeS: number | undefined,
   call: CallContext,
 ): Promise<z.output<typeof zMasterToken>> {
-  const request = { master, lifetime_s: lifetimeS ?? DEFAULT_LIFETIME_S };
+  const request = { master, lifetime_s: lifetimeS ?? MASTER_TOKEN_LIFETIME_S };
   const issued = await kms.issueMaster(principal, request, call);
   return { jti: issued.jti, token: issued.token, expires_at: toIsoTime(issued.expires_at_ms) };
 }
