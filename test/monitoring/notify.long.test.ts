@@ -152,7 +152,10 @@ if (!skip) await single.startProxy(HOST);
 async function startJob() {
   await waitForProblems(/^$/u);
   const job = await single.createJob(HOST);
-  assertOne(await check(1, job), /^Colonnade at https:\/\/127\.0\.0\.1:\d+: notifications are on\n/u);
+  assertOne(
+    await check(1, job),
+    /^Salt gets pillars: .*\n\nColonnade at https:\/\/127\.0\.0\.1:\d+: notifications are on\n/u,
+  );
   countHeartbeats();
   return job;
 }
@@ -271,7 +274,7 @@ test('a rehearsal says that it is one, and sends no heartbeat', { skip }, async 
   const production = { places: ['a.example'], addresses: {} };
   await writeFile(path.join(job.cwd, 'secrets/.production'), JSON.stringify(production));
   countHeartbeats();
-  assertOne(await check(1, job), /^Colonnade at \S+ \(rehearsal on 127\.0\.0\.1\): notifications are on/u);
+  assertOne(await check(1, job), /^Colonnade at \S+ \(rehearsal on 127\.0\.0\.1\): notifications are on/mu);
   assert.equal(countHeartbeats(), 0);
 });
 
@@ -285,7 +288,7 @@ test("the manual's examples deliver the text", {
   assert.equal(webhooks.length, 2);
   // The URL appears in the text, which gives the examples something to quote.
   const url = `url: "https://a.example/\\"\\\\$(id)"\n`;
-  const firstLine = 'Colonnade at https://a.example/"\\$(id): notifications are on';
+  const summary = 'Colonnade at https://a.example/"\\$(id): notifications are on';
   for (const example of webhooks) {
     const job = await single.createJob(HOST, url + example);
     for (const [route, expectedCode] of [
@@ -298,8 +301,8 @@ test("the manual's examples deliver the text", {
     }
     const posts = requests.splice(0).filter((request) => request.url === '/chat');
     assert.deepEqual(
-      posts.map(({ type, body }) => [type, JSON.parse(body).text.split('\n')[0]]),
-      [['application/json', firstLine]],
+      posts.map(({ type, body }) => [type, JSON.parse(body).text.split('\n')[2]]),
+      [['application/json', summary]],
     );
   }
 
@@ -330,7 +333,7 @@ test("the manual's examples deliver the text", {
   await writeFile(path.join(job.cwd, 'mail'), script, { mode: 0o700 });
   Object.assign(job.env, { PATH: `${job.cwd}:${job.env.PATH}` });
   assert.equal((await job.run()).code, 0);
-  for (const line of ['RCPT TO:<ops@example.org>', 'Subject: Colonnade', firstLine])
+  for (const line of ['RCPT TO:<ops@example.org>', 'Subject: Colonnade', summary])
     assert.ok(lines.includes(line), `${line} in ${lines.join('\n')}`);
 });
 

@@ -133,7 +133,7 @@ const zFields = z.strictObject({
   scale_on_backlog: z.stringbool('must be true or false').default(false),
   sign_in: zSignInBlock.optional(),
   notify: zNotify.optional(),
-  settings: z.partialRecord(z.enum(['all', ...SERVICES]), zVariables).default({}),
+  settings: z.partialRecord(z.enum(['all', ...SERVICES, 'notify']), zVariables).default({}),
 });
 
 const zDeployConfig = zFields
@@ -224,7 +224,7 @@ export type DeployConfig = z.infer<typeof zDeployConfig>;
  * @throws ColonnadeError `misconfigured`, listing every problem
  */
 export function readDeployConfig(file: string): DeployConfig {
-  const text = readText(file);
+  const text = readConfigText(file);
   const result = zDeployConfig.safeParse(parseYaml(file, text) ?? {}, { error: explainIssue });
   if (result.success) return result.data;
   assertNoYamlMistake(file, text);
@@ -260,7 +260,7 @@ function describeUnknownKey(key: string, knownKeys: readonly string[]): string {
   return `unknown key "${key}" (${suggestion === undefined ? `known: ${knownKeys.join(', ')}` : `did you mean "${suggestion}"?`})`;
 }
 
-function readText(file: string): string {
+export function readConfigText(file: string): string {
   try {
     return decodeTextFile(readFileSync(file), file);
   } catch (error) {

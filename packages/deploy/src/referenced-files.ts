@@ -30,7 +30,11 @@ export function requireReferencedFiles(site: Installation, advice: string): void
 
 /** A job's command runs in a folder that has these files under the same relative paths. */
 function listReferencedJobFiles({ config }: Installation): string[] {
-  const commands = `${config.backup?.send ?? ''}\n${config.notify?.command ?? ''}`;
+  const commands = [
+    config.backup?.send,
+    config.notify?.command,
+    ...Object.values((config.notify && config.settings.notify) ?? {}),
+  ].join('\n');
   return [
     ...new Set(
       commands.match(/(?<=(?:^|[\s"'=@<])(?:\.\/)?)files\/(?:backup|notify)\/[\w.-]+(?![\w.$*-])/gu),

@@ -2,15 +2,17 @@ import assert from 'node:assert/strict';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
-import type { HealthProblem } from '@colonnade/contracts';
+import type { HealthProblem, SaltAnswer } from '@colonnade/contracts';
 import { tempDir } from '@colonnade/test-support/temp';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import { readDeployConfig } from '../src/deploy-config.ts';
 import { deliverMessage } from '../src/notify/deliver.ts';
-import { formatMessage } from '../src/notify/message.ts';
+import { composeMessage } from '../src/notify/message.ts';
 import { toObservation } from '../src/notify/observe.ts';
+import { isSaltNews, recordSaltDelivered, type TrackedSalt, trackSalt } from '../src/notify/salt-news.ts';
 import { NOTIFY_STATE_FILE, openFileStateStore, readState, writeState } from '../src/notify/state.ts';
 import {
+  listMentioned,
   recordDelivered,
   recordUndelivered,
   selectNews,
@@ -32,30 +34,31 @@ const createDisk = (freeMib: number): Sample => ({
   urgency: freeMib < 16 ? 'now' : 'soon',
 });
 
-/** @returns a function that runs a number of checks, and returns their messages without the summary */
-function createWatcher(isCluster = false) {
+const toEntries = (samples: Sample[]): Parameters<typeof toObservation>[0] => ({
+  problems: samples.map((sample) => ({ kind: 'service', urgency: 'now', detail: 'Fix it.', ...sample })),
+  findings: samples.map((sample) => ({ ...sample, text: sample.title })),
+});
+
+/** @returns a function that runs a number of checks, and returns their messages without the first two lines */
+function createWatcher(isCluster = false, onMessage = (_text: string): unknown => undefined) {
   let problems: TrackedProblem[] = [];
-  const check = (samples: Sample[], canDeliver: boolean): string[] => {
-    const observation = toObservation({
-      problems: samples.map((sample) => ({ kind: 'service', urgency: 'now', detail: 'Fix it.', ...sample })),
-      findings: samples.map((sample) => ({ ...sample, text: sample.title })),
-    });
+  let trackedSalt: TrackedSalt | undefined;
+  const check = (samples: Sample[], canDeliver: boolean, salt: SaltAnswer): string[] => {
+    const observation = toObservation(toEntries(samples));
     problems = trackProblems(problems, observation);
-    const news = selectNews(problems, isCluster);
-    const text = formatMessage({
-      ...news,
-      installation: 'a',
-      open: [],
-      observed: observation.problems,
-      isFirst: false,
-    });
-    if (canDeliver) recordDelivered(news, true);
-    else recordUndelivered(news);
-    if (!canDeliver || news.appeared.length + news.fixed.length === 0) return [];
-    return [text.trim().split(/\n+/u).slice(1).join(' | ')];
+    trackedSalt = trackSalt(trackedSalt, salt);
+    const allNews = selectNews(problems, isCluster);
+    const context = { installation: 'a', salt, open: [], observed: observation.problems, isFirst: false };
+    const { text, news } = composeMessage({ ...allNews, ...context });
+    recordUndelivered(allNews);
+    if (!canDeliver || (listMentioned(allNews).length === 0 && !isSaltNews(trackedSalt))) return [];
+    recordDelivered(news, true);
+    trackedSalt = recordSaltDelivered(trackedSalt, salt);
+    onMessage(text);
+    return [text.trim().split('\n\n').slice(2).join('\n').replaceAll('\n', ' | ')];
   };
-  return (count: number, samples: Sample[], canDeliver = true) =>
-    Array.from({ length: count }, () => check(samples, canDeliver)).flat();
+  return (count: number, samples: Sample[], canDeliver = true, salt: SaltAnswer = { gets_pillars: 'yes' }) =>
+    Array.from({ length: count }, () => check(samples, canDeliver, salt)).flat();
 }
 
 test('reports a lasting problem once, and again only when it becomes urgent or is fixed', () => {
@@ -91,6 +94,21 @@ test('a problem that cannot be seen is not fixed', () => {
     assert.deepEqual(run(99, [cause]), [`Now: ${cause.title}. Fix it.`]);
     assert.deepEqual(run(9, [createDisk(900)]), [`Fixed: ${cause.title}`]);
   }
+});
+
+test('a problem that is listed under its cause is neither news nor fixed', () => {
+  const report = { ...toEntries([createDisk(0), OUTBOX]), condensed: toEntries([createDisk(0)]) };
+  const { problems, isHidden } = toObservation(report);
+  assert.partialDeepStrictEqual(problems, [{ title: '0 MiB free' }]);
+  assert.equal(problems.length, 1);
+  assert.ok(isHidden({ ...OUTBOX, key: 'outbox outbox' }));
+});
+
+test('a restart is reported once, and never as fixed', () => {
+  const run = createWatcher();
+  const restart: Sample = { check: 'restarted', about: 'NATS', title: 'Restarted', urgency: 'soon' };
+  for (const _ of [1, 2])
+    assert.deepEqual([...run(60, [restart]), ...run(5, [])], ['Soon: Restarted. Fix it.']);
 });
 
 test('disks that clear a check or two apart are reported as fixed in one message', () => {
@@ -160,7 +178,56 @@ test('a message keeps each problem on its line, and stays short', () => {
   const emergency = { check: 'emergency', about: '1', title: 'Reason:\n.\n~!id\u001b' };
   assert.deepEqual(createWatcher()(3, [emergency]), ['Now: Reason: . ~!id . Fix it.']);
   const many = Array.from({ length: 500 }, (_, index) => ({ ...OUTBOX, about: String(index) }));
-  assert.match(createWatcher()(3, many).join(), /^(?:Now: [^|]+\| ){10}And 490 more\.$/u);
+  assert.match(createWatcher()(9, many).join(), /^(?:Now: [^|]+\| )+And 4\d\d more like these\.$/u);
+});
+
+test('long problems stay within the limits of mail and chat, and each one is reported in the end', () => {
+  const run = createWatcher(false, (text) => {
+    assert.ok(text.length < 2000, `${text.length} characters`);
+    for (const line of text.split('\n')) {
+      assert.ok(Buffer.byteLength(line) <= 998, `a line of ${Buffer.byteLength(line)} bytes`);
+      assert.match(line, /^(?![.~])/u);
+      assert.ok(line.isWellFormed());
+    }
+  });
+  const problems = ['. ', '~', '€', '😀', 'x', 'y', 'z'].map((text, index) => ({
+    check: `check-${index}`,
+    about: 'a',
+    title: `Problem ${index} ${'t'.repeat(400)}`,
+    detail: text.repeat(3000),
+  }));
+  const salt = { gets_pillars: 'no', cause: '€'.repeat(3000), action: '~'.repeat(3000) } as const;
+  // They are over before most of them have had their turn.
+  const text = [...run(4, problems, true, salt), ...run(20, [])].join(' | ');
+  for (const index of problems.keys()) {
+    assert.match(text, new RegExp(`(?:Now|Fixed before it could be reported): Problem ${index}`, 'u'));
+    assert.equal(text.match(new RegExp(`Fixed[a-z ]*: Problem ${index}`, 'gu'))?.length, 1);
+  }
+});
+
+test('an urgent problem that lasts is repeated daily, together with the other urgent ones', () => {
+  const run = createWatcher();
+  const hook: Sample = { check: 'hook', about: 'a', title: 'A hook failed' };
+  assert.equal([...run(100, [OUTBOX, OTHER_DISK]), ...run(1342, [OUTBOX, OTHER_DISK, hook])].length, 2);
+  const reminder = ['Still urgent: An event waits. Fix it. | Still urgent: A hook failed. Fix it.'];
+  assert.deepEqual(run(1, [OUTBOX, OTHER_DISK, hook], false), []);
+  assert.deepEqual(run(1, [OUTBOX, OTHER_DISK, hook]), reminder);
+  assert.deepEqual(run(1439, [OUTBOX, OTHER_DISK, hook]), []);
+  assert.deepEqual(run(1, [OUTBOX, OTHER_DISK, hook]), reminder);
+  assert.equal(run(3000, [OTHER_DISK]).length, 1, 'only that the urgent ones are fixed');
+});
+
+test('a change for Salt is news, even while a full disk holds back its effects', () => {
+  const firstLines: string[] = [];
+  const run = createWatcher(false, (text) => firstLines.push(String(text.split('\n')[0])));
+  const failing = { gets_pillars: 'no', cause: 'The disk is full', action: 'Free it.' } as const;
+  run(9, [createDisk(0)]);
+  run(2, [createDisk(0), OUTBOX], true, failing);
+  run(9, [createDisk(0)], true, { gets_pillars: 'unknown' });
+  run(99, [createDisk(0), OUTBOX], true, failing);
+  run(99, [createDisk(0), OUTBOX]);
+  const working = 'Salt gets pillars: yes.';
+  assert.deepEqual(firstLines, [working, 'Salt gets pillars: no. The disk is full. Free it.', working]);
 });
 
 test('the command gets the text as it is, and one that hangs is killed with its children', async () => {

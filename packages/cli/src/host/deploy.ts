@@ -262,7 +262,7 @@ export const DEPLOY_COMMANDS = [
     path: 'deploy notify',
     summary: 'check health once, and run the command in "notify" if there is news',
     details:
-      'With "notify" in colonnade.yaml, a job on the hosts or in Kubernetes runs this every minute. It reports a problem once three checks have seen it, and again when it is fixed. The first run sends a message that says notifications are on. What has been reported is saved in $STATE_DIRECTORY, or else next to colonnade.yaml, with a copy in $RUNTIME_DIRECTORY. Exits with 6 if the message or the heartbeat could not be sent.',
+      'With "notify" in colonnade.yaml, a job on the hosts or in Kubernetes runs this every minute. It reports a problem once three checks have seen it, daily while it is urgent, and when it is fixed. The first run sends a message that says notifications are on. What has been reported is saved in $STATE_DIRECTORY, or else next to colonnade.yaml, with a copy in $RUNTIME_DIRECTORY. Exits with 6 if the message or the heartbeat could not be sent.',
     options: FILE_OPTION,
     examples: [['deploy notify', 'what the job runs']],
     async run(session, { options }) {

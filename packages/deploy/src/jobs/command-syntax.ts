@@ -1,5 +1,6 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import { runProgramSync } from '@colonnade/service-kit/subprocess';
+import { listCommandMistakes } from '../command-mistakes.ts';
 import type { Installation } from '../installation.ts';
 
 /**
@@ -7,13 +8,13 @@ import type { Installation } from '../installation.ts';
  * @throws ColonnadeError `misconfigured`
  */
 export function checkJobCommandSyntax(site: Installation): void {
-  const [problem] = findSyntaxErrors(site);
+  const [problem] = [...listCommandMistakes(site), ...findSyntaxErrors(site)];
   if (problem !== undefined) throw new ColonnadeError('misconfigured', `nothing was changed: ${problem}`);
 }
 
 /** For a restore, which is more urgent than a job. */
 export function warnAboutJobCommandSyntax(site: Installation): void {
-  for (const problem of findSyntaxErrors(site))
+  for (const problem of [...listCommandMistakes(site), ...findSyntaxErrors(site)])
     site.print(`warning: ${problem}. Fix it in colonnade.yaml after the restore, and apply the change`);
 }
 

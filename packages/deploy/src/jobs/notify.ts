@@ -1,6 +1,7 @@
 // The job that runs `deploy notify` on each host.
 import type { Installation } from '../installation.ts';
 import { buildNotifySecrets } from '../notify/observe.ts';
+import { buildNotifyConfig } from '../notify/schema.ts';
 import type { HostJob } from './job.ts';
 
 const SERVICE = `StateDirectory=colonnade/notify
@@ -29,6 +30,6 @@ export const buildNotifyJob = (site: Installation, host: string): HostJob => ({
   timer: TIMER,
   service: SERVICE,
   isRoot: false,
-  config: { notify: site.config.notify },
+  config: buildNotifyConfig(site.config),
   secrets: buildNotifySecrets(site),
 });

@@ -1,7 +1,7 @@
 // Runs one check for the watcher: fetches the problems from `health`, or finds out why it doesn't answer.
 import { once } from 'node:events';
 import { connect } from 'node:net';
-import type { HealthProblem, HealthReport } from '@colonnade/contracts';
+import type { HealthProblem, HealthReport, SaltAnswer } from '@colonnade/contracts';
 import { retry } from '@colonnade/service-kit/retry';
 import { ensureCaCertificate } from '../certificates.ts';
 import { HEALTH_TOKEN_FILE } from '../first-install.ts';
@@ -23,9 +23,10 @@ export type ObservedProblem = Pick<HealthProblem, 'urgency' | 'title' | 'detail'
 };
 
 export type Observation = {
+  salt: SaltAnswer;
   problems: ObservedProblem[];
   /** Whether a problem may be missing only because this check could not see it. */
-  isHidden(problem: Pick<ObservedProblem, 'check' | 'about' | 'part'>): boolean;
+  isHidden(problem: Pick<ObservedProblem, 'key' | 'check' | 'about' | 'part'>): boolean;
 };
 
 /** The files in the `secrets` of the watcher's job. The token can read the health report, and nothing else. */
@@ -44,22 +45,32 @@ export async function observeProblems(site: Installation): Promise<Observation> 
   const fetchReport = () => callApi<HealthReport>({ ...site, apiToken }, url);
   return await retry({ timeoutMs, pause: 1000, signal: site.signal }, fetchReport).then(
     toObservation,
-    async (error: unknown) => ({
-      problems: [await explainMissingReport(site, error)],
-      isHidden: ({ check }) => check !== 'api',
-    }),
+    async (error: unknown) => {
+      const problem = await explainMissingReport(site, error);
+      const salt = await judgeSaltWithoutReport(site, problem);
+      return { salt, problems: [problem], isHidden: ({ check }) => check !== 'api' };
+    },
   );
 }
 
-export function toObservation(report: Pick<HealthReport, 'problems' | 'findings'>): Observation {
+type Entries = Pick<HealthReport, 'problems' | 'findings'>;
+
+function listProblems(report: Entries): ObservedProblem[] {
   const findings = [...(report.findings ?? [])];
-  const problems = report.problems.map(({ check = '', urgency, title, detail, run }): ObservedProblem => {
+  return report.problems.map(({ check = '', urgency, title, detail, run }): ObservedProblem => {
     const index = findings.findIndex((finding) => finding.check === check && finding.text === title);
     const { about = '', part } = (index < 0 ? undefined : findings.splice(index, 1)[0]) ?? {};
     // Only the title says which of an event's hooks failed.
     const key = run === undefined ? `${check} ${about}` : `${check} ${about} ${title}`;
     return { key, check, about, part, urgency, title, detail };
   });
+}
+
+export function toObservation(report: Entries & Pick<HealthReport, 'salt' | 'condensed'>): Observation {
+  const allProblems = listProblems(report);
+  const problems = report.condensed ? listProblems(report.condensed) : allProblems;
+  // A problem that is listed under its cause is no news, but it isn't fixed either.
+  const foldedKeys = new Set(allProblems.map(({ key }) => key));
   const unknownChecks = new Set(report.problems.flatMap(({ unknown = [] }) => unknown));
   // A process that is down says nothing about its disk or its work, and a check that throws reports nothing.
   const hides = (cause: ObservedProblem, { check, about, part }: Parameters<Observation['isHidden']>[0]) =>
@@ -67,9 +78,12 @@ export function toObservation(report: Pick<HealthReport, 'problems' | 'findings'
     (cause.check === 'host' && check !== 'host' && ` ${about}`.endsWith(` ${cause.about}`)) ||
     (cause.check === 'unknown' && cause.about === `the evidence for ${check}`);
   return {
+    salt: report.salt ?? { gets_pillars: 'unknown' },
     problems,
     isHidden: (problem) =>
-      unknownChecks.has(problem.check) || problems.some((cause) => hides(cause, problem)),
+      foldedKeys.has(problem.key) ||
+      unknownChecks.has(problem.check) ||
+      allProblems.some((cause) => hides(cause, problem)),
   };
 }
 
@@ -79,10 +93,7 @@ export function toObservation(report: Pick<HealthReport, 'problems' | 'findings'
  */
 async function explainMissingReport(site: Installation, error: unknown): Promise<ObservedProblem> {
   const { kubernetes } = site.config;
-  const remedy = kubernetes
-    ? `Run "kubectl -n ${kubernetes} get pods" to see why.`
-    : 'Run "colonnade doctor" to see why, and "colonnade deploy apply" to start what has stopped.';
-  const detail = `Other problems cannot be seen until this is fixed. ${remedy}`;
+  const detail = `Other problems cannot be seen until this is fixed. ${describeRemedy(site)}`;
   const outage = (check: string, about: string, title: string, text = detail): ObservedProblem => ({
     key: `${check} ${about}`,
     check,
@@ -108,9 +119,34 @@ async function explainMissingReport(site: Installation, error: unknown): Promise
   );
 }
 
+const describeRemedy = ({ config: { kubernetes } }: Installation): string =>
+  kubernetes
+    ? `Run "kubectl -n ${kubernetes} get pods" to see why.`
+    : 'Run "colonnade doctor" to see why, and "colonnade deploy apply" to start what has stopped.';
+
+/**
+ * Masters don't need pillar-api, so only a refused connection to something that they do need proves an outage. Silence
+ * may mean that the watcher is cut off.
+ */
+async function judgeSaltWithoutReport(site: Installation, problem: ObservedProblem): Promise<SaltAnswer> {
+  const action = problem.about === 'token' ? problem.detail : describeRemedy(site);
+  const needs: [Part, string][] = [['nats', 'NATS is unreachable']];
+  // Network policies keep the watcher's pod away from these.
+  if (!site.config.kubernetes)
+    needs.push(['redis', 'Redis is not running'], ['pillar-merger', 'pillar-merger is not running']);
+  const states = await Promise.all(needs.map(([part]) => probePart(site, part)));
+  const stopped = needs.find((_, index) => states[index]?.every((state) => state === 'closed'));
+  if (stopped) return { gets_pillars: 'no', cause: stopped[1], action };
+  const cause =
+    problem.about === 'pillar-api' ? `${problem.title}, but masters don't need it` : problem.title;
+  return { gets_pillars: 'unknown', cause, action };
+}
+
+const probePart = (site: Installation, part: Part) =>
+  Promise.all(listHostsRunningPart(site, part).map((host) => probePort(host, site.ports[part])));
+
 async function isDown(site: Installation, part: Part): Promise<boolean> {
-  const hosts = listHostsRunningPart(site, part);
-  const states = await Promise.all(hosts.map((host) => probePort(host, site.ports[part])));
+  const states = await probePart(site, part);
   return states.length > 0 && !states.includes('open');
 }
 

@@ -19,3 +19,14 @@ export const zNotify = z.preprocess(
     },
   ),
 );
+
+type NotifyConfig = {
+  notify?: z.infer<typeof zNotify> | undefined;
+  settings: { notify?: Record<string, string> };
+};
+
+/** The job's own keys of colonnade.yaml. `settings.all` is for the services, and may hold their secrets. */
+export const buildNotifyConfig = ({ notify, settings }: NotifyConfig) => ({
+  notify,
+  ...(settings.notify && { settings: { notify: settings.notify } }),
+});

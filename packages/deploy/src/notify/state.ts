@@ -2,6 +2,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
 import { getErrorMessage } from '../text.ts';
+import type { TrackedSalt } from './salt-news.ts';
 import type { TrackedProblem } from './track.ts';
 
 export const NOTIFY_STATE_FILE = 'notify-state.json';
@@ -17,6 +18,7 @@ export type NotifyState = {
   /** The digest of a command that fails, and the number of checks since it first did. */
   failure?: { command: string; checks: number } | undefined;
   problems: TrackedProblem[];
+  salt?: TrackedSalt;
 };
 
 export type NotifyStateStore = {

@@ -8,6 +8,7 @@ export const CHECKS_TO_CLEAR = 3;
 const CHECKS_TO_CLEAR_RELAPSE = 30;
 /** How long a fixed problem is remembered, and how long a full disk holds back other news in a cluster. */
 const CHECKS_PER_HOUR = 60;
+const CHECKS_PER_DAY = 24 * CHECKS_PER_HOUR;
 
 export type TrackedProblem = Omit<ObservedProblem, 'detail'> & {
   /** Rises with each check that sees the problem, and falls with each that doesn't. */
@@ -16,6 +17,8 @@ export type TrackedProblem = Omit<ObservedProblem, 'detail'> & {
   urgentChecks: number;
   absentChecks: number;
   heldChecks: number;
+  /** The checks since its last message. */
+  silentChecks?: number;
   /** `due`: its message could not be delivered yet. */
   status: 'new' | 'due' | 'reported' | 'fixed';
   reportedUrgency?: ObservedProblem['urgency'];
@@ -24,7 +27,14 @@ export type TrackedProblem = Omit<ObservedProblem, 'detail'> & {
   isOwn?: boolean;
 };
 
-export type News = { appeared: TrackedProblem[]; fixed: TrackedProblem[] };
+/** `lasting` has the urgent problems that are due for their daily reminder. */
+export type News = { appeared: TrackedProblem[]; lasting: TrackedProblem[]; fixed: TrackedProblem[] };
+
+export const listMentioned = ({ appeared, lasting, fixed }: News): TrackedProblem[] => [
+  ...appeared,
+  ...lasting,
+  ...fixed,
+];
 
 /** Adds one check to the history. */
 export function trackProblems(previous: readonly TrackedProblem[], seen: Observation): TrackedProblem[] {
@@ -36,7 +46,7 @@ export function trackProblems(previous: readonly TrackedProblem[], seen: Observa
     const now = current.get(key);
     if (now) return recordPresence(before, now);
     if (before === undefined) return [];
-    return seen.isHidden(before) && isOpen(before) ? before : recordAbsence(before);
+    return seen.isHidden(before) && isOpen(before) ? { ...before, urgentChecks: 0 } : recordAbsence(before);
   });
 }
 
@@ -50,15 +60,23 @@ function recordPresence(before: TrackedProblem | undefined, now: ObservedProblem
     score: Math.min(CHECKS_TO_REPORT, (before?.score ?? 0) + 1),
     urgentChecks: now.urgency === 'now' ? (before?.urgentChecks ?? 0) + 1 : 0,
     absentChecks: 0,
+    silentChecks: (before?.silentChecks ?? 0) + 1,
   };
 }
 
 function recordAbsence(before: TrackedProblem): TrackedProblem[] {
   const score = Math.max(0, before.score - 1);
   const absentChecks = before.absentChecks + 1;
+  // A restart is an event, so its end is no news.
+  const isOver =
+    before.check === 'restarted' && before.status === 'reported' && absentChecks >= CHECKS_TO_CLEAR;
   const isForgotten =
-    (before.status === 'new' && score === 0) || (before.status === 'fixed' && absentChecks > CHECKS_PER_HOUR);
-  return isForgotten ? [] : [{ ...before, score, absentChecks, urgentChecks: 0 }];
+    isOver ||
+    (before.status === 'new' && score === 0) ||
+    (before.status === 'fixed' && absentChecks > CHECKS_PER_HOUR);
+  return isForgotten
+    ? []
+    : [{ ...before, score, absentChecks, urgentChecks: 0, silentChecks: (before.silentChecks ?? 0) + 1 }];
 }
 
 export const isOpen = ({ status }: TrackedProblem): boolean => status === 'due' || status === 'reported';
@@ -86,6 +104,17 @@ function isNews(problem: TrackedProblem): boolean {
   return problem.reportedUrgency === 'soon' && problem.urgentChecks >= CHECKS_TO_REPORT;
 }
 
+/** The other urgent problems join the one whose day is up, so that they share their reminders from then on. */
+function listLasting(problems: readonly TrackedProblem[]): TrackedProblem[] {
+  const urgent = problems.filter(
+    ({ status, reportedUrgency, urgentChecks }) =>
+      status === 'reported' && reportedUrgency === 'now' && urgentChecks > 0,
+  );
+  return urgent.some(({ silentChecks = 0 }) => silentChecks >= CHECKS_PER_DAY)
+    ? urgent.toSorted((a, b) => (b.silentChecks ?? 0) - (a.silentChecks ?? 0))
+    : [];
+}
+
 const isOutage = ({ key }: TrackedProblem): boolean => key === 'service NATS' || key === 'service The store';
 const isFullDisk = ({ check, urgency, reportedUrgency }: TrackedProblem): boolean =>
   check === 'disk' && urgency === 'now' && reportedUrgency === 'now';
@@ -107,7 +136,7 @@ export function selectNews(problems: readonly TrackedProblem[], isCluster: boole
   const candidates = problems.filter(isNews);
   const appeared = candidates.filter((problem) => !isHeld(problem));
   for (const problem of candidates) problem.heldChecks += 1;
-  return { appeared, fixed: listFixed(problems) };
+  return { appeared, lasting: listLasting(problems), fixed: listFixed(problems) };
 }
 
 /** Keeps the news until it is delivered, so that a problem that ends in the meantime is still mentioned. */
@@ -123,5 +152,6 @@ export function recordDelivered(news: News, isOwn: boolean): void {
   recordUndelivered(news);
   for (const problem of news.appeared)
     Object.assign(problem, { status: 'reported', reportedUrgency: problem.urgency, heldChecks: 0, isOwn });
+  for (const problem of [...news.appeared, ...news.lasting]) problem.silentChecks = 0;
   for (const problem of news.fixed) Object.assign(problem, { status: 'fixed', absentChecks: 1, score: 0 });
 }

@@ -3,11 +3,19 @@ import type { Installation } from '../installation.ts';
 import { isRehearsal } from '../rehearsal.ts';
 import { computeDigest } from '../text.ts';
 import { deliverMessage, sendHeartbeat } from './deliver.ts';
-import { formatMessage } from './message.ts';
+import { composeMessage } from './message.ts';
 import { observeProblems } from './observe.ts';
+import { isSaltNews, recordSaltDelivered, trackSalt } from './salt-news.ts';
 import { findSendingHost } from './sender.ts';
 import { type NotifyStateStore, readState, writeState } from './state.ts';
-import { isOpen, recordDelivered, recordUndelivered, selectNews, trackProblems } from './track.ts';
+import {
+  isOpen,
+  listMentioned,
+  recordDelivered,
+  recordUndelivered,
+  selectNews,
+  trackProblems,
+} from './track.ts';
 
 /** A command that hangs may have delivered its message, so after this many attempts it runs only once in as many checks. */
 const RETRY_CHECKS = 10;
@@ -32,19 +40,26 @@ export async function runWatcher(site: Installation, store: NotifyStateStore): P
     host === undefined || findSendingHost(site, host).then((sender) => sender === host),
   ]);
   state.problems = trackProblems(state.problems, observation);
-  const news = selectNews(state.problems, site.isCluster);
-  const ownNews = isSender ? news : { appeared: [], fixed: news.fixed.filter(({ isOwn }) => isOwn) };
+  const { salt, problems: observed } = observation;
+  state.salt = trackSalt(state.salt, salt);
   const commandDigest = computeDigest(notify.command);
   const isFirst = isSender && state.announcedCommand !== commandDigest;
+  const allNews = selectNews(state.problems, site.isCluster);
+  const mentioned = new Set(listMentioned(allNews));
+  const open = state.problems.filter((problem) => isOpen(problem) && !mentioned.has(problem));
+  const context = { installation: describeInstallation(site), salt, open, observed, isFirst };
+  const { text, news } = composeMessage({ ...context, ...allNews });
+  const hasNews = isFirst || mentioned.size > 0 || isSaltNews(state.salt);
+  const ownFixed = news.fixed.filter(({ isOwn }) => isOwn);
   let message: string | undefined;
-  if (isFirst || ownNews.appeared.length + ownNews.fixed.length > 0) {
-    const mentioned = [...news.appeared, ...news.fixed];
-    const open = state.problems.filter((problem) => isOpen(problem) && !mentioned.includes(problem));
-    const installation = describeInstallation(site);
-    message = formatMessage({ ...ownNews, installation, open, observed: observation.problems, isFirst });
+  if (isSender && hasNews) message = text;
+  else if (ownFixed.length > 0)
+    message = composeMessage({ ...context, appeared: [], lasting: [], fixed: ownFixed }).text;
+  const delivery = { cwd: site.dir, variables: site.config.settings.notify };
+  recordUndelivered(allNews);
+  if (message !== undefined) {
     const attempt = state.failure?.command === commandDigest ? state.failure.checks : 0;
     state.failure = { command: commandDigest, checks: attempt + 1 };
-    recordUndelivered(ownNews);
     // If nothing can be saved, stop here. Otherwise the same message would go out every minute.
     await writeState(store, state);
     if (attempt >= RETRY_CHECKS && attempt % RETRY_CHECKS !== 0)
@@ -52,12 +67,14 @@ export async function runWatcher(site: Installation, store: NotifyStateStore): P
         'unavailable',
         'the command in "notify" keeps failing, and will be tried again soon',
       );
-    await deliverMessage(notify.command, message, { cwd: site.dir });
+    await deliverMessage(notify.command, message, delivery);
   }
   recordDelivered(news, isSender);
+  if (hasNews) state.salt = recordSaltDelivered(state.salt, salt);
   await writeState(store, Object.assign(state, { announcedCommand: commandDigest, failure: undefined }));
   // A failure above skips the heartbeat, so its receiver also raises the alarm if messages don't get through.
-  if (isSender && notify.heartbeat !== undefined && !isRehearsal(site)) await sendHeartbeat(notify.heartbeat);
+  if (isSender && notify.heartbeat !== undefined && !isRehearsal(site))
+    await sendHeartbeat(notify.heartbeat, delivery);
   return message;
 }
 

@@ -5,6 +5,7 @@ import { readOperatorFiles } from '../../config/operator-files.ts';
 import type { Installation } from '../../installation.ts';
 import { JOB_NAMES, type JobName } from '../../jobs/job.ts';
 import { buildNotifySecrets } from '../../notify/observe.ts';
+import { buildNotifyConfig } from '../../notify/schema.ts';
 import { listRehearsalSecretFiles } from '../../rehearsal.ts';
 import { listRootKeysInUse } from '../../root-key/keys.ts';
 import { computeDigest, toYaml } from '../../text.ts';
@@ -30,9 +31,11 @@ export const buildJobSecretData = (site: Installation): JobFolder =>
 
 /** The files that only this job has, keyed by their paths in its folder. */
 export function buildJobFolder(site: Installation, job: JobName): JobFolder {
-  const { kubernetes, image, url, size, mongodb, notify } = site.config;
+  const { kubernetes, image, url, size, mongodb } = site.config;
   const config =
-    job === 'backup' ? buildBackupConfig(site) : { kubernetes, image, url, size, mongodb, notify };
+    job === 'backup'
+      ? buildBackupConfig(site)
+      : { kubernetes, image, url, size, mongodb, ...buildNotifyConfig(site.config) };
   const secrets = [
     ...Object.entries(job === 'backup' ? readProtectedKeys(site) : buildNotifySecrets(site)),
     ...listRehearsalSecretFiles(site).map((name) => [name, site.secrets.get(name)]),
