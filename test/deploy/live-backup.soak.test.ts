@@ -114,12 +114,14 @@ colonnade backup drill ${backups[0]}; colonnade backup drill ${backups.at(-1)}`)
     );
   });
 
-  await t.test('a second backup is refused while one runs, which is no problem', async () => {
+  await t.test('a second backup waits while one runs', async () => {
     await operator.run(`mkdir slow; cat >slow/ssh <<'END'\n${OVERLAPPING_SSH}\nEND\nchmod +x slow/ssh`);
     const first = operator.run('PATH=$PWD/slow:$PATH; colonnade backup create first');
     try {
       await waitFor('the first backup', () => existsSync(operator.resolvePath('is-copying')), LONG_WAIT);
-      await operator.assertRefused('colonnade backup create second', /another backup is running/u);
+      await operator.run(`colonnade backup create second >second.log 2>&1 & pid=$!
+until grep -q 'waiting for a backup' second.log; do kill -0 $pid; sleep 0.2; done
+touch may-go-on; wait $pid`);
     } finally {
       await operator.run('touch may-go-on');
       await first;

@@ -185,19 +185,15 @@ describe('scheduled backups on a host', { skip: await skipWithoutTimers(), timeo
     assert.equal(await host.sh('sort -u /var/lib/colonnade/crypto-kms/calls'), 'colonnade-crypto-kms\n');
   });
 
-  test('removing the keys removes the timers and their secrets, but not the backups', async () => {
+  test('removing the keys leaves only the default timer, which never prunes the encrypted backups', async () => {
     await changeConfig({ backup: undefined, notify: undefined });
-    assert.match(
-      await apply('--dry-run'),
-      /backup timer\s+remove; the backups stay\n.*notify timer\s+remove/u,
-    );
-    assert.match(await apply(), /removed the backup timer\n.*removed the notify timer/u);
-    assert.equal(
-      await host.sh('find /etc -path "*/jobs/*" -o -name "colonnade-backup*" -o -name "colonnade-notify*"'),
-      '',
-    );
-    assert.doesNotMatch(await host.sh('systemctl list-units --plain'), /colonnade-(?:backup|notify)/u);
-    assert.match(await host.sh(`ls ${BACKUP_DIR}`), /\.tar\.age/u);
+    assert.match(await apply(), /removed the notify timer.*updated the backup timer/su);
+    assert.equal(await host.sh('find /etc -name "colonnade-notify*"'), '');
+    const listEncrypted = () => host.sh(`ls ${BACKUP_DIR}/*.age`);
+    const encrypted = await listEncrypted();
+    await site.runJob('backup');
+    assert.equal(await listEncrypted(), encrypted);
+    assert.doesNotMatch(await host.sh(`ls ${BACKUP_DIR}/*Z`), /root-key|operator-folder/u);
     assert.equal(await operator.run('colonnade deploy apply --dry-run'), '');
   });
 });

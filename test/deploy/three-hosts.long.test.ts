@@ -3,7 +3,7 @@
 // host is tested last.
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { readFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import https from 'node:https';
 import { after, before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -13,6 +13,7 @@ import { waitFor } from '@colonnade/test-support/wait-for';
 import { formatExampleCommand } from '../../packages/cli/src/terminal/command-line.ts';
 import { hostExamples } from '../examples/examples.ts';
 import { createMasterRoot } from '../salt/installer/master-root.ts';
+import { runBackupJob } from './backup-job.ts';
 import { beginAuditSearch, findLeader, prepareTakeover, VETO_HOOKS } from './failover.ts';
 import type { SimulatedHost } from './hosts.ts';
 import { type Operator, recomputeBackupChecksums } from './operator.ts';
@@ -276,18 +277,15 @@ case $shown in *second*) ;; *) printf second | colonnade pillar replace password
     await operator.assertRefused('colonnade backup restore backups/monday', /has data already/u);
   });
 
-  test("the operator's machine runs the scheduled backup of a cluster", async () => {
+  test('a host of the cluster takes the scheduled backup, and sends it', async () => {
     await using away = await tempDir('backups');
     await operator.run(`age-keygen -o ${away.path}/key
-echo "backup: {to: [$(age-keygen -y ${away.path}/key)], send: 'cp \\$BACKUP ${away.path}/sent.tar.age'}" >>colonnade.yaml
+echo "backup: {to: [$(age-keygen -y ${away.path}/key)], send: 'cp \\$BACKUP /run/sent.tar.age'}" >>colonnade.yaml
 colonnade deploy apply --recovery-key ${away.path}/key`);
-    untriedExamples.delete('backup run');
-    assert.match(
-      await operator.run(`export XDG_STATE_HOME=${away.path}; colonnade backup run`),
-      /^state +sent$/mu,
-    );
+    await runBackupJob(a);
+    await writeFile(`${away.path}/sent.tar.age`, await a.sh('base64 /run/sent.tar.age'), 'base64');
     const names = await operator.run(`age -d -i ${away.path}/key ${away.path}/sent.tar.age | tar -tf -`);
-    for (const name of ['backup.json', 'estate.db', 'operator-folder.tar.age'])
+    for (const name of ['backup.json', 'estate.db', 'audit-sink.tar.gz', 'operator-folder.tar.age'])
       assert.ok(names.includes(`${name}\n`), name);
     await operator.assertRefused('colonnade backup run backups', /along with the root key/u);
   });
@@ -397,7 +395,8 @@ colonnade deploy apply --recovery-key ${away.path}/key`);
     untriedExamples.delete('deploy recover --yes');
     // retired-token.long.test.ts covers this example.
     untriedExamples.delete('deploy login --recovery-key recovery.txt');
-    // packages/deploy/test/backup-cycle.long.test.ts names the folder.
+    // packages/deploy/test/backup-cycle.long.test.ts covers these examples.
+    untriedExamples.delete('backup run');
     untriedExamples.delete('backup run /mnt/backups');
     // trial.long.test.ts covers this example.
     untriedExamples.delete('backup create trial-backup --data .colonnade/data');

@@ -20,8 +20,10 @@ const zBackupStatus = z
     runFailure: zFailure,
     /** `since` is when the schedule was set, or when `backup run` last succeeded. */
     schedule: z.object({ intervalMs: z.number(), since: z.string() }),
-    /** The host of the timer, or the namespace of the CronJob. Missing if the operator's own scheduler runs backups. */
+    /** The host of the timer, or the namespace of the CronJob. Missing with `hosts`, or with the operator's own scheduler. */
     job: zBackupJob,
+    /** In a cluster, each host that takes backups has its own `schedule.since` and `runFailure`. */
+    hosts: z.record(z.string(), z.object({ since: z.string(), runFailure: zFailure.optional() })),
   })
   .partial();
 
@@ -43,6 +45,10 @@ export type BackupUpdate = {
   failure?: string;
   /** Why `backup run` failed, or null if it succeeded. */
   runFailure?: string | null;
+  /** The host whose job `runFailure` is about. */
+  runHost?: string | undefined;
+  /** The hosts of a cluster that take backups. */
+  backupHosts?: readonly string[];
   /** The longest time between two scheduled backups, or null without a schedule. */
   backupIntervalMs?: number | null;
   /** Where the installation runs its own backups, or null if it doesn't. */
@@ -89,16 +95,44 @@ export function applyBackupUpdate(metadata: Metadata, update: BackupUpdate): Met
   const knownProvenAt = update.knownProvenAt === status.damagedAt ? undefined : update.knownProvenAt;
   status.provenAt = findLatest(status.provenAt, update.provenAt, knownProvenAt);
 
-  const { backupIntervalMs: intervalMs, runFailure } = update;
+  applyScheduleUpdate(status, update, now);
+  if (update.runFailure !== undefined)
+    applyRunOutcome(
+      status,
+      update.runHost,
+      update.runFailure === null ? undefined : toFailure(update.runFailure),
+      now,
+    );
+  return { [LAST_BACKUP_KEY]: backupAt ?? NEVER, [STATUS_KEY]: JSON.stringify(zBackupStatus.parse(status)) };
+}
+
+function applyScheduleUpdate(status: BackupStatus, update: BackupUpdate, now: string): void {
+  const { backupIntervalMs: intervalMs, backupHosts } = update;
   if (intervalMs === null && status.schedule) {
     delete status.schedule;
     delete status.runFailure;
   }
-  if (intervalMs && intervalMs !== status.schedule?.intervalMs) status.schedule = { intervalMs, since: now };
+  if (intervalMs && intervalMs !== status.schedule?.intervalMs) {
+    status.schedule = { intervalMs, since: now };
+    for (const run of Object.values(status.hosts ?? {})) run.since = now;
+  }
   if (update.backupJob !== undefined) status.job = update.backupJob ?? undefined;
-  if (runFailure !== undefined) status.runFailure = runFailure === null ? undefined : toFailure(runFailure);
-  if (runFailure === null && status.schedule) status.schedule.since = now;
-  return { [LAST_BACKUP_KEY]: backupAt ?? NEVER, [STATUS_KEY]: JSON.stringify(zBackupStatus.parse(status)) };
+  if (backupHosts === undefined) return;
+  const runs = backupHosts.map((host) => [host, status.hosts?.[host] ?? { since: now }]);
+  status.hosts = runs.length > 0 ? Object.fromEntries(runs) : undefined;
+}
+
+function applyRunOutcome(
+  status: BackupStatus,
+  host: string | undefined,
+  failure: BackupStatus['runFailure'],
+  now: string,
+): void {
+  const run = host === undefined ? undefined : status.hosts?.[host];
+  (run ?? status).runFailure = failure;
+  if (failure !== undefined) return;
+  delete status.runFailure;
+  for (const schedule of [run, status.schedule]) if (schedule) schedule.since = now;
 }
 
 /** Drops the failures and the schedule, which say nothing about an installation that is restored from a backup. */

@@ -1,6 +1,7 @@
 import { UPGRADE_ORDER } from '@colonnade/contracts/handover';
 import { STATE_FOLDER_SERVICES } from './backup/manifest.ts';
 import { assertNoPartialRestore, parseRestoreMark, RESTORE_MARK_KEY } from './backup/restore-mark.ts';
+import { hasEncryptedBackups } from './backup/schema.ts';
 import { BRIDGE_KEY_FILE } from './bridge-keys.ts';
 import { adviseOnCaRotation } from './ca-rotation.ts';
 import { writeCliAndPrometheusConfigs } from './client-configs.ts';
@@ -106,7 +107,9 @@ export async function applyPlan(site: Installation, plan: DeploymentPlan): Promi
   await recordRevision(site, plan.records);
   recordProduction(site);
   // The copy needs a new root key before the data does. A failure is reported at the end, if it happens again.
-  await (site.config.backup ? saveFolderCopy(site, 'applied').catch(() => {}) : deleteHostCopies(site));
+  await (hasEncryptedBackups(site.config)
+    ? saveFolderCopy(site, 'applied').catch(() => {})
+    : deleteHostCopies(site));
   if (isUpToDate(site, plan))
     site.print('nothing to change on the hosts; checking that every process is ready');
   const surplus = listSurplusInstances(site, installed);

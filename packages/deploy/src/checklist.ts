@@ -1,5 +1,7 @@
 // The checklist for production, which `doctor` prints as advice. A test compares it with docs/operate/install.md.
+
 import { formatShortList } from '@colonnade/contracts';
+import { hasEncryptedBackups } from './backup/schema.ts';
 import { refusesPlainRequests } from './bridge-keys.ts';
 import {
   getInstancePort,
@@ -61,10 +63,12 @@ export const CHECKLIST: readonly ChecklistItem[] = [
     title: 'Backups run on a schedule',
     check: (site) => [
       site.config.backup === undefined &&
+        site.config.kubernetes !== undefined &&
         advise(
           'No backups are scheduled. Add "backup", unless you have your own schedule (docs/operate/backup.md).',
         ),
-      lacksTimer(site, 'backup') &&
+      site.hosts.length > 0 &&
+        listJobHosts(site, 'backup').length === 0 &&
         formatUnchecked('whether one of your machines runs "colonnade backup run" on a schedule.'),
     ],
   },
@@ -72,8 +76,7 @@ export const CHECKLIST: readonly ChecklistItem[] = [
     title: 'Backups are sent elsewhere',
     check: (site) => [
       adviseOnRehearsal(site),
-      site.config.backup !== undefined &&
-        site.config.backup.send === undefined &&
+      site.config.backup?.send === undefined &&
         advise(
           'Backups stay where they are made, and would be lost with that disk. Add "send" to "backup" (docs/operate/backup.md).',
         ),
@@ -163,7 +166,7 @@ export const CHECKLIST: readonly ChecklistItem[] = [
     title: 'You could recover without your own machine',
     check: ({ config }) => [
       formatUnchecked(
-        config.backup === undefined
+        !hasEncryptedBackups(config)
           ? 'whether you keep copies of "secrets", colonnade.yaml and "files", apart from the backups.'
           : 'whether you keep the private key for the backups in a safe place, apart from them.',
       ),

@@ -38,6 +38,7 @@ import {
 import { checkJobCommandSyntax } from './jobs/command-syntax.ts';
 import { type InstalledJob, listJobChanges, readInstalledJobs } from './jobs/install.ts';
 import { JOB_NAMES } from './jobs/job.ts';
+import { listJobHosts } from './jobs/list.ts';
 import { extractOperatorFiles, reportLostOperatorFiles } from './lost-operator-files.ts';
 import { listMastersRejectingNewCertificates, warnAboutOldCa } from './master-trust.ts';
 import { assertNoMasterLockedOut } from './masters.ts';
@@ -153,7 +154,7 @@ export async function planDeployment(
     'Add them, or correct the names. "colonnade deploy recover" fetches any that the hosts still have',
   );
   // The jobs are installed last, so refuse their files now.
-  for (const name of JOB_NAMES) if (site.config[name]) readOperatorFiles(site, name);
+  for (const name of JOB_NAMES) if (listJobHosts(site, name).length > 0) readOperatorFiles(site, name);
   reportLostOperatorFiles(site, installed);
   await assertNoMasterLockedOut(site, credentials);
   const replaced = [...new Set([...changed, ...renewed])];

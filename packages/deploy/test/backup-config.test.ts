@@ -61,7 +61,7 @@ test('refuses a bad schedule, count, command or recipient', async () => {
     [`{keep: all, to: [${recipient}]}`, /backup\.keep: must be a number/u],
     [`{send: ' ', to: [${recipient}]}`, /backup\.send: is empty/u],
     [`{sned: x, to: [${recipient}]}`, /did you mean "send"/u],
-    ['{}', /backup: needs "to"/u],
+    ['{send: cp $BACKUP /mnt}', /backup: "send" needs "to"/u],
     ['{to: []}', /backup\.to: needs a key/u],
     [`{to: ${recipient}}`, /backup\.to: must be a list/u],
     [`{to: [${recipient}, ${mistyped}]}`, /backup\.to\.1: has a wrong checksum/u],

@@ -30,6 +30,7 @@ import { generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { type BackupCycleDeps, runBackupCycle } from '../src/backup/cycle.ts';
 import { runRestoreDrill } from '../src/backup/drill.ts';
 import { verifyBackupChecksums, writeManifest } from '../src/backup/manifest.ts';
+import { runPreflight } from '../src/backup/preflight.ts';
 import { sendBackup } from '../src/backup/send.ts';
 import { findBackupDates } from '../src/backup/status.ts';
 import { CLUSTER_FILE, FOLDER_COPY_FILE } from '../src/folder-copy/names.ts';
@@ -88,7 +89,7 @@ async function prepare(t: TestContext) {
     open,
     output,
     list,
-    run: (backup: object, deps: Partial<BackupCycleDeps> = {}) =>
+    run: (backup: object | undefined, deps: Partial<BackupCycleDeps> = {}) =>
       runBackupCycle(open(backup), at('backups'), { ...createCycleDeps(), ...deps }),
     assertKept: (...names: string[]) => assert.deepEqual(list('backups'), names.sort()),
     async readFailure() {
@@ -105,6 +106,64 @@ test('a run counts as the last backup only once it has kept a file', async (t) =
   assert.equal(readDate(), undefined);
   const { created_at } = await run({});
   assert.equal(readDate(), created_at);
+});
+
+test('without "backup", two private folders stay, which hold neither a root key nor the folder', async (t) => {
+  const { at, run, assertKept } = await prepare(t);
+  await run(undefined);
+  const results = [await run(undefined), await run(undefined)];
+  assertKept(...results.map(getName));
+  for (const { file, created_at } of results) {
+    assert.equal((await verifyBackupChecksums(file)).created_at, created_at);
+    assert.deepEqual(readdirSync(file).sort(), ['.gitignore', 'backup.json', 'estate.db']);
+    assert.equal(statSync(file).mode & 0o777, 0o700);
+  }
+  assert.deepEqual(readdirSync(at('tmp')), []);
+  assertKept(getName(await run({ keep: 1 })));
+});
+
+test('a run that would leave less than a fifth of the disk free is skipped', async (t) => {
+  const { run, assertKept, readFailure, at } = await prepare(t);
+  const withFree = (freeBytes: number) => ({ measureDisk: () => ({ freeBytes, totalBytes: 5e12 }) });
+  const kept = getName(await run({ keep: 1 }, withFree(1.1e12)));
+  const skipped = /skipped.*less than a fifth/u;
+  await assert.rejects(
+    run({ keep: 1 }, { ...withFree(1e12 + 1), write: () => assert.fail('started') }),
+    skipped,
+  );
+  assert.match((await readFailure()) ?? '', skipped);
+  // This backup turns out to be much larger than the last.
+  const measureDisk = () => withFree(existsSync(at('backups/.partial')) ? 0.9e12 : 1.1e12).measureDisk();
+  await assert.rejects(run({ keep: 1 }, { measureDisk }), skipped);
+  assertKept(kept);
+});
+
+test('a send that leaves a copy in its own folder fails, and nothing counts as sent', async (t) => {
+  const { at, run, list, readFailure } = await prepare(t);
+  const sent = getName(await run({ keep: 1, send: COPY }));
+  for (const send of ['mkdir -p offsite/colonnade; cp "$BACKUP" offsite/colonnade', 'mv "$BACKUP" vault']) {
+    await assert.rejects(run({ keep: 1, send }), /left a copy .*operator\/(?:offsite|vault)/u);
+    assert.match((await readFailure()) ?? '', /left a copy/u);
+    assert.deepEqual(list('backups').slice(1), [sent]);
+  }
+  symlinkSync(at('remote'), at('operator/link'));
+  const { state } = await run({ keep: 1, send: 'cp "$BACKUP" staged; mv staged link/; date >>log' });
+  assert.equal(state, 'sent');
+});
+
+test('if the services cannot say whether data is lost, the run prunes nothing', async (t) => {
+  const { run, list, assertKept, readFailure } = await prepare(t);
+  const earlier = getName(await run({ keep: 1 }));
+  // No service runs here.
+  const write: BackupCycleDeps['write'] = async (site, dir, onLostData) => {
+    const warnings = await runPreflight(site);
+    if (warnings.length > 0) await onLostData(warnings);
+    return await createCycleDeps().write(site, dir, onLostData);
+  };
+  await run({ keep: 1, send: COPY }, { write }).catch(() => {});
+  assertKept(earlier, ...list('remote'));
+  assert.match((await readFailure()) ?? '', /did not say whether data is lost/u);
+  assertKept(getName(await run({ keep: 1 })));
 });
 
 test('rclone sends one file, which age opens with either key', {
@@ -273,12 +332,11 @@ test('an interrupted run says so in health', async (t) => {
   assert.equal(await readFailure(), 'the run was interrupted');
 });
 
-test('refuses a folder next to the root key, and a file without the key backup', async (t) => {
+test('refuses a folder next to the root key', async (t) => {
   const { at, open } = await prepare(t);
   symlinkSync(at('operator'), at('link'));
   for (const dir of ['operator', 'operator/..backups', 'link/backups/new'])
     await assert.rejects(runBackupCycle(open({}), at(dir), createCycleDeps()), /along with the root key/u);
-  await assert.rejects(runBackupCycle(open(undefined), at('backups')), /has no "backup"/u);
   process.env.XDG_STATE_HOME = at('state');
   const { file } = await runBackupCycle(open({}), undefined, createCycleDeps());
   assert.equal(path.dirname(file), at('state/colonnade/backups/127.0.0.1'));

@@ -40,6 +40,7 @@ export const createCycleDeps = (installation = 'one'): BackupCycleDeps => ({
     return manifest;
   },
   drill: () => Promise.resolve(),
+  measureDisk: () => ({ freeBytes: 1e12, totalBytes: 1e12 }),
 });
 
 if (import.meta.main) {

@@ -50,7 +50,7 @@ test('an installation that is ready for production gets no advice', async () => 
 test('each omission gets one piece of advice, which says what to do', async () => {
   const cases: [object, RegExp][] = [
     [{ sign_in: undefined }, /bootstrap token never expires.*retire_bootstrap_token/u],
-    [{ backup: undefined }, /Add "backup"/u],
+    [{ backup: undefined }, /Add "send"/u],
     [{ backup: {} }, /Add "send"/u],
     [{ notify: undefined }, /Add "notify"/u],
     [{ notify: 'mail ops' }, /Add "heartbeat"/u],
@@ -75,7 +75,7 @@ test('each omission gets one piece of advice, which says what to do', async () =
 test('says what it cannot check, with the ports and duties of this installation', async () => {
   const hosts = await evaluate({ ...THREE_HOSTS, ...READY, ports: { 'audit-sink': 9084 } });
   assert.match(hosts, /^not checked: .*firewall.* 8082, 8083, 8086, 9084, .*every interface/mu);
-  assert.match(hosts, /^not checked: .*"colonnade backup run"/mu);
+  assert.doesNotMatch(hosts, /backup run/u);
   assert.doesNotMatch(await evaluate({ ...ONE_HOST, ...READY }), /backup run/u);
   const containers = await evaluate({ ...ONE_HOST, ...READY, image: 'i:1' });
   assert.match(containers, /"colonnade backup run".*\n.*"colonnade deploy notify"/u);

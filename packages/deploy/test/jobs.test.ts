@@ -32,6 +32,10 @@ async function createFolder(t: TestContext) {
       print: (text) => notes.push(text),
       createSecrets,
     });
+  const openConfig = (config: string) => {
+    writeFileSync(path.join(dir.path, 'colonnade.yaml'), config);
+    return open(dir.path, true);
+  };
   const list = (pattern: string) =>
     globSync(pattern, { cwd: out })
       .filter((name) => statSync(path.join(out, name)).isFile())
@@ -42,8 +46,7 @@ async function createFolder(t: TestContext) {
     notes,
     list,
     write(config: string) {
-      writeFileSync(path.join(dir.path, 'colonnade.yaml'), config);
-      const site = open(dir.path, true);
+      const site = openConfig(config);
       writeDeploymentFiles(site, out);
       return site;
     },
@@ -142,22 +145,40 @@ notify: ./files/notify/post -H @files/notify/header files/notify/$NAME`);
   assert.deepEqual(listMissingReferencedFiles(site), ['files/backup/rclone.conf', 'files/notify/post']);
 });
 
-test('several hosts each get the notify timer, but the operator schedules their backups', async (t) => {
+test('a host backs itself up without being asked, and its job has no root key in any form', async (t) => {
   const folder = await createFolder(t);
-  const site = folder.write(
-    `hosts: [a, b, c]\nports: {api: 443}\nexchange: true\ninstances: {pillar-merger: [a, a, c], events: 2}\n${JOBS}`,
-  );
-  assert.deepEqual(
-    folder.list('**/*.timer'),
-    site.hosts.map((host) => `${host}/etc/systemd/system/colonnade-notify.timer`),
-  );
-  assert.deepEqual(folder.list('*/etc/colonnade/jobs/backup/**'), []);
+  folder.write('hosts: [a]');
   assert.match(
-    folder.notes.join('\n'),
-    /Several hosts get no backup timer\. Schedule "colonnade backup run"/u,
+    folder.read('a/etc/systemd/system/colonnade-backup.timer'),
+    /^OnCalendar=\*-\*-\* 03:00:00 UTC$/mu,
   );
-  const job = folder.openJob('b', 'notify');
-  assert.deepEqual([job.jobHost, job.url, listInstances(job)], ['b', site.url, listInstances(site)]);
+  assert.deepEqual(folder.list('a/etc/colonnade/{operator-folder*,jobs/backup/secrets/root-key{,.age}}'), []);
+});
+
+test('in a cluster, both hosts with an audit log take backups, at different times', async (t) => {
+  const folder = await createFolder(t);
+  const instances = '{pillar-merger: [a, a, c], events: 2, crypto-kms: [a, c]}';
+  const site = folder.write(
+    `hosts: [a, b, c]\nports: {api: 443}\nexchange: true\ninstances: ${instances}\n${JOBS}`,
+  );
+  assert.equal(folder.list('**/colonnade-notify.timer').length, 3);
+  assert.deepEqual(folder.read('**/colonnade-backup.timer').match(/Sun .* UTC/gu), [
+    'Sun *-*-* 04:30:00 UTC',
+    'Sun *-*-* 05:00:00 UTC',
+  ]);
+  for (const name of ['notify', 'backup']) {
+    const job = folder.openJob('b', name);
+    assert.deepEqual([job.jobHost, job.url, listInstances(job)], ['b', site.url, listInstances(site)]);
+  }
+  assert.ok(folder.openJob('b', 'backup').secrets.has('mongodb-admin'));
+  assert.deepEqual(folder.list('*/etc/colonnade/jobs/backup/print-*'), [
+    'a/etc/colonnade/jobs/backup/print-root-key',
+  ]);
+  assert.ok(
+    !folder.read('b/**').includes(site.secrets.rootKey()),
+    'only crypto-kms brings the key to a host',
+  );
+  assert.doesNotMatch(folder.notes.join('\n'), /always on/u);
 });
 
 test('hosts that run containers get no timers, and the operator is told what to schedule', async (t) => {
@@ -165,6 +186,9 @@ test('hosts that run containers get no timers, and the operator is told what to 
   folder.write(`hosts: [a]\nimage: colonnade\n${JOBS}`);
   assert.deepEqual(folder.list('a/etc/{systemd,colonnade/jobs}/**'), []);
   assert.match(folder.notes.join('\n'), /"colonnade backup run".*\n.*"colonnade deploy notify"/u);
+  folder.notes.length = 0;
+  folder.write('hosts: [a]\nimage: colonnade');
+  assert.match(folder.notes.join('\n'), /do not back themselves up.*"colonnade backup run"/u);
 });
 
 test('the jobs add nothing to the parts, and removing their keys removes their files', async (t) => {

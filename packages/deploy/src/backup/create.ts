@@ -3,7 +3,7 @@ import { ColonnadeError, SEALED_ONLY_FILE } from '@colonnade/contracts';
 import { downloadState } from '../hosts/pack.ts';
 import { recordUnreachableHosts } from '../hosts/unreachable-hosts.ts';
 import { filterReachable, type Installation, listInstances } from '../installation.ts';
-import { lockHostsForBackup } from '../jobs/lock.ts';
+import { lockHosts } from '../jobs/lock.ts';
 import { waitForPartsInJob } from '../jobs/wait-for-parts.ts';
 import { getRootKeyId } from '../root-key/keys.ts';
 import { fetchMetrics } from '../servers/http.ts';
@@ -15,7 +15,7 @@ import {
   recordInOperatorSecret,
 } from './kubernetes.ts';
 import { type BackupManifest, LAST_BACKUP_FILE, writeManifest } from './manifest.ts';
-import { runPreflight } from './preflight.ts';
+import { NO_EVIDENCE_WARNING, runPreflight } from './preflight.ts';
 import { saveEncryptedRootKeys } from './root-keys.ts';
 import { saveServers } from './servers.ts';
 import { BackupRunningError, type BackupSource } from './source.ts';
@@ -48,23 +48,24 @@ export async function writeBackup(
   site: Installation,
   dir: string,
   onLostData: LostDataHandler,
+  { withRootKeys = true } = {},
 ): Promise<BackupManifest> {
   const rootKey = getRootKeyId(site);
   await using resources = new AsyncDisposableStack();
   return await withStagingFolder(dir, async (filesDir) => {
     await recordUnreachableHosts(site);
-    resources.use(await lockHostsForBackup(site));
+    resources.use(await lockHosts(site));
     await waitForPartsInJob(site);
     const source = resources.use(await openSource(site));
     const warnings = await source.check();
-    for (const warning of warnings) site.print(warning);
+    for (const warning of warnings) if (warning !== NO_EVIDENCE_WARNING) site.print(warning);
     if (warnings.length > 0) await onLostData(warnings);
     const metadata = {
       created_at: await saveSnapshot(site, source, filesDir),
       streams: await listSavedStreams(filesDir),
       ...(site.secrets.has(SEALED_ONLY_FILE) && { sealed_only: true }),
     };
-    saveEncryptedRootKeys(site, filesDir);
+    if (withRootKeys) saveEncryptedRootKeys(site, filesDir);
     return await writeManifest(filesDir, { version: site.version, root_key: rootKey, ...metadata });
   });
 }
@@ -85,7 +86,8 @@ async function saveSnapshot(site: Installation, source: BackupSource, dir: strin
       'unavailable',
       'both audit logs are on unreachable hosts, and a backup needs one',
     );
-  for (const warning of describeMissingFolders(site, folders)) site.print(warning);
+  if (site.jobHost === undefined)
+    for (const warning of describeMissingFolders(site, folders)) site.print(warning);
   const timestamp = new Date().toISOString();
   site.print('copying the estate and the streams');
   for (const warning of await source.saveServers(dir)) site.print(warning);
@@ -99,7 +101,7 @@ async function saveSnapshot(site: Installation, source: BackupSource, dir: strin
 
 async function findLeader(site: Installation): Promise<string | undefined> {
   const runners = filterReachable(site, listInstances(site, ['hook-runner']));
-  if (runners.length < 2) return undefined;
+  if (runners.length < 2 || site.jobHost !== undefined) return undefined;
   const metrics = await Promise.all(runners.map((runner) => fetchMetrics(site, runner).catch(() => '')));
   return runners[metrics.findIndex((text) => HOOK_LEADER_METRIC_PATTERN.test(text))]?.host;
 }

@@ -1,5 +1,5 @@
 // Maps the services' state folders to the files of a backup, and back.
-import { filterReachable, getStateDir, type Installation, listHostsRunningPart } from '../installation.ts';
+import { getStateDir, type Installation, listHostsRunningPart } from '../installation.ts';
 import type { BackupManifest } from './manifest.ts';
 
 export const HOOKS_ARCHIVE = 'hook-runner.tar.gz';
@@ -27,7 +27,8 @@ function buildStateFolder(
 
 /**
  * Selects the audit logs and one hook-runner's folder from the reachable hosts. The runners' shared state is in the
- * stream, but only the leader has the generations and whatever its hooks have written.
+ * stream, but only the leader has the generations and whatever its hooks have written. A job can read only the
+ * folders on its own host.
  */
 export function listFoldersToSave(site: Installation, leader?: string): StateFolder[] {
   const logs = listHostsRunningPart(site, 'audit-sink').map((host, index) =>
@@ -37,10 +38,11 @@ export function listFoldersToSave(site: Installation, leader?: string): StateFol
       index === 0 ? PRIMARY_LOG_ARCHIVE : COPY_LOG_ARCHIVE,
     ),
   );
-  const host = leader ?? filterReachable(site, listHostsRunningPart(site, 'hook-runner'))[0];
+  const isReadable = (host: string) => !site.missing.has(host) && host === (site.jobHost ?? host);
+  const host = leader ?? listHostsRunningPart(site, 'hook-runner').find(isReadable);
   const runner =
     host === undefined ? [] : [buildStateFolder(site, { part: 'hook-runner', host }, HOOKS_ARCHIVE)];
-  return [...filterReachable(site, logs), ...runner];
+  return [...logs.filter((log) => isReadable(log.host)), ...runner];
 }
 
 /**
@@ -69,7 +71,7 @@ export function listFoldersToRestore(
   return folders.filter(({ file }) => file in files);
 }
 
-/** Returns warnings about what a backup lacks because a host was unreachable. */
+/** Returns warnings about what a backup lacks because a host was unreachable, or because another host took it. */
 export function describeMissingFolders(site: Installation, folders: readonly StateFolder[]): string[] {
   const isMissing = (file: string) => !folders.some((folder) => folder.file === file);
   const locationHint = site.isCluster ? '' : ` in ${getStateDir(site, 'audit-sink')}/earlier`;
@@ -82,7 +84,7 @@ export function describeMissingFolders(site: Installation, folders: readonly Sta
       : []),
     ...(isMissing(PRIMARY_LOG_ARCHIVE)
       ? [
-          `warning: the backup lacks the first audit log, because its host was unreachable. The records are in the copy${locationHint}`,
+          `warning: the backup lacks the first audit log, because it was taken without that host. The records are in the copy${locationHint}`,
         ]
       : []),
     ...(isMissing(HOOKS_ARCHIVE)

@@ -25,6 +25,28 @@ function assertFreeBytes(dirs: readonly string[], neededBytes: number): void {
 export const requireFreeSpace = (dirs: readonly string[], lastBackupBytes: number): void =>
   assertFreeBytes(dirs, COPIES * lastBackupBytes + 2 * RESERVE_BYTES);
 
+export type DiskSpace = { freeBytes: number; totalBytes: number };
+
+/** Counts as `df` does, without the blocks that are reserved for root. */
+export function measureDisk(dir: string): DiskSpace {
+  const { bavail, bfree, blocks, bsize } = statfsSync(dir);
+  return { freeBytes: bavail * bsize, totalBytes: (blocks - bfree + bavail) * bsize };
+}
+
+/** @throws ColonnadeError `unavailable` unless a fifth of the disk stays free after `addedBytes` more */
+export function requireFifthFree(
+  dir: string,
+  { freeBytes, totalBytes }: DiskSpace,
+  addedBytes: number,
+): void {
+  const lackingBytes = totalBytes / 5 + addedBytes - freeBytes;
+  if (lackingBytes > 0)
+    throw new ColonnadeError(
+      'unavailable',
+      `the backup was skipped, because it would leave less than a fifth of the disk free. Free at least ${Math.ceil(lackingBytes / MIB)} MiB for ${dir}, or mount another disk there`,
+    );
+}
+
 /** Aborts `signal` if space runs out anyway, because the last backup says little about an unpacked audit log. */
 export function monitorFreeSpace(dirs: readonly string[]): Disposable & { signal: AbortSignal } {
   const controller = new AbortController();

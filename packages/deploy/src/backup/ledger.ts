@@ -9,8 +9,11 @@ import type { Installation } from '../installation.ts';
 
 export const LEDGER_FILE = '.ledger.json';
 
+/** A backup without this is a folder, and is not encrypted. */
+export const ENCRYPTED_EXTENSION = '.tar.age';
+
 const zLedgerEntry = z.looseObject({
-  file: z.string().regex(/^colonnade-\w+\.tar\.age$/u),
+  file: z.string().regex(/^colonnade-[\w-]+(?:\.tar\.age)?$/u),
   installation: z.string(),
   bytes: z.number(),
   /** `local` means that there was no `send`. Every listed backup has passed its drill. */
@@ -23,8 +26,8 @@ const zLedgerEntry = z.looseObject({
 
 export type LedgerEntry = z.infer<typeof zLedgerEntry>;
 
-export const getArchiveName = (createdAt: string): string =>
-  `colonnade-${createdAt.replace(/[-:]|\.\d+/gu, '')}.tar.age`;
+export const getBackupName = (createdAt: string): string =>
+  `colonnade-${createdAt.replace(/[-:]|\.\d+/gu, '')}`;
 
 /** Lists the backups that still exist, oldest first. The order doesn't depend on the clock. */
 export async function readLedger({ print }: Installation, dir: string): Promise<LedgerEntry[]> {
@@ -63,9 +66,12 @@ export const holdEarlierBackups = (
 /** Selects the backups that the last entry makes unnecessary. */
 function listSupersededBackups(entries: readonly LedgerEntry[], keep: number): LedgerEntry[] {
   const newest = entries.at(-1);
+  const isEncrypted = (entry?: LedgerEntry) => entry?.file.endsWith(ENCRYPTED_EXTENSION);
   const older = entries
     .slice(0, -1)
-    .filter(({ installation, is_held }) => installation === newest?.installation && !is_held);
+    .filter(({ installation, is_held }) => installation === newest?.installation && !is_held)
+    // An encrypted backup has the operator's folder, so a plain one cannot replace it.
+    .filter((entry) => isEncrypted(newest) || !isEncrypted(entry));
   const unsent = older.filter(({ state }) => state === 'unsent');
   if (newest?.state === 'unsent') return unsent;
   const kept = older.filter(({ state }) => state !== 'unsent');
@@ -82,7 +88,7 @@ export async function pruneBackups(
   const superseded = listSupersededBackups(entries, keep);
   for (const { file } of superseded) {
     site.print(`deleting ${file}`);
-    await rm(path.join(dir, file), { force: true });
+    await rm(path.join(dir, file), { recursive: true, force: true });
   }
   return entries.filter((entry) => !superseded.includes(entry));
 }

@@ -2,6 +2,7 @@
 
 const WEEKDAYS = ['Sun', 'Mon', 'Tue', 'Wed', 'Thu', 'Fri', 'Sat'];
 const ALIASES = new Map([
+  ['hourly', '00:00'],
   ['daily', '03:00'],
   ['weekly', 'Sun 03:00'],
 ]);
@@ -19,25 +20,34 @@ export type Schedule = {
 
 export const isSchedule = (text: string): boolean => findSchedule(text) !== undefined;
 
-/** @throws RangeError unless `isSchedule` accepts the text */
-export function parseSchedule(text: string): Schedule {
-  const schedule = findSchedule(text);
+/**
+ * @param delayMinutes less than an hour
+ * @throws RangeError unless `isSchedule` accepts the text
+ */
+export function parseSchedule(text: string, delayMinutes = 0): Schedule {
+  const schedule = findSchedule(text, delayMinutes);
   if (schedule === undefined) throw new RangeError(`a schedule must be ${SCHEDULE_FORMS}`);
   return schedule;
 }
 
-function findSchedule(text: string): Schedule | undefined {
-  if (text === 'hourly') return { onCalendar: '*-*-* *:00:00 UTC', cron: '0 * * * *', intervalHours: 1 };
+function findSchedule(text: string, delayMinutes = 0): Schedule | undefined {
   const [, day, hour, minute] = TIME_PATTERN.exec(ALIASES.get(text) ?? text) ?? [];
-  if (hour === undefined) return undefined;
-  const onCalendar = `*-*-* ${hour.padStart(2, '0')}:${minute}:00 UTC`;
-  const cronTime = `${Number(minute)} ${Number(hour)} * *`;
-  if (day === undefined) return { onCalendar, cron: `${cronTime} *`, intervalHours: 24 };
-  const weekday = WEEKDAYS.findIndex((name) => name.toLowerCase() === day.toLowerCase());
-  if (weekday < 0) return undefined;
+  const weekday = WEEKDAYS.findIndex((name) => name.toLowerCase() === (day ?? 'sun').toLowerCase());
+  if (hour === undefined || weekday < 0) return undefined;
+  // 4 January 1970 was a Sunday.
+  const time = new Date(Date.UTC(1970, 0, 4 + weekday, Number(hour), Number(minute) + delayMinutes));
+  const clock = `${time.toISOString().slice(11, 19)} UTC`;
+  if (text === 'hourly')
+    return {
+      onCalendar: `*-*-* *${clock.slice(2)}`,
+      cron: `${time.getUTCMinutes()} * * * *`,
+      intervalHours: 1,
+    };
+  const cronTime = `${time.getUTCMinutes()} ${time.getUTCHours()} * *`;
+  if (day === undefined) return { onCalendar: `*-*-* ${clock}`, cron: `${cronTime} *`, intervalHours: 24 };
   return {
-    onCalendar: `${WEEKDAYS[weekday]} ${onCalendar}`,
-    cron: `${cronTime} ${weekday}`,
+    onCalendar: `${WEEKDAYS[time.getUTCDay()]} *-*-* ${clock}`,
+    cron: `${cronTime} ${time.getUTCDay()}`,
     intervalHours: 7 * 24,
   };
 }

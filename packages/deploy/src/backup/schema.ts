@@ -32,9 +32,17 @@ export type BackupConfig = z.infer<typeof zBackupConfig>;
 
 type RecipientConfig = { backup?: BackupConfig | undefined; root_key?: { recovery: string[] } | undefined };
 
-/** The keys that can decrypt a scheduled backup. Empty without `backup`. */
+/** An installation without `backup` gets these settings. */
+export const getBackupConfig = ({ backup }: RecipientConfig): BackupConfig =>
+  backup ?? { at: 'daily', keep: 2 };
+
+/** The keys that can decrypt a scheduled backup. Empty if backups are not encrypted. */
 export const listBackupRecipients = ({ backup, root_key }: RecipientConfig): string[] =>
   backup === undefined ? [] : (backup.to ?? root_key?.recovery ?? []);
+
+/** Only encrypted backups may hold the operator's folder and the root key, or be sent. */
+export const hasEncryptedBackups = (config: RecipientConfig): boolean =>
+  listBackupRecipients(config).length > 0;
 
 /** The recipients whose key alone restores everything, including a protected root key. */
 export const listSufficientRecipients = (config: RecipientConfig): string[] =>
@@ -44,7 +52,11 @@ export const listSufficientRecipients = (config: RecipientConfig): string[] =>
 export function listDefaultRecipientProblems({ backup, root_key }: RecipientConfig): string[] {
   if (backup === undefined || backup.to !== undefined) return [];
   if (root_key === undefined)
-    return ['backup: needs "to", a list of public keys from age-keygen, unless "root_key" has recovery keys'];
+    return backup.send === undefined
+      ? []
+      : [
+          'backup: "send" needs "to", a list of public keys from age-keygen, unless "root_key" has recovery keys',
+        ];
   return root_key.recovery.flatMap((recipient, index) => {
     const problem = findRecipientProblem(recipient);
     return problem ? `backup: needs "to", because root_key.recovery.${index} ${problem}` : [];

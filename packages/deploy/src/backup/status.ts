@@ -51,7 +51,7 @@ export async function withRunStatus<T>(site: Installation, runCycle: () => Promi
 /** An unattended run waits for the server, because nobody would hear of its failure otherwise. */
 async function recordRunOutcome(site: Installation, runFailure: string | null): Promise<void> {
   const { print, signal } = site;
-  const write = () => writeBackupStatus(site, { runFailure });
+  const write = () => writeBackupStatus(site, { runFailure, runHost: site.jobHost });
   try {
     await write();
   } catch (error) {

@@ -52,8 +52,9 @@ export async function runTestRestore(
   site: Installation,
   dir: string,
   manifest: BackupManifest,
+  { canDecrypt = true } = {},
 ): Promise<TestRestoreResult> {
-  const { key, oldKey } = loadRootKeys(site);
+  const rootKeys = canDecrypt ? loadRootKeys(site) : undefined;
   await using workspace = await createTempDir();
   await using server = await startLocalNats(site, workspace.dir);
   const check = <T>(label: string, runCheck: () => Promise<T>) => {
@@ -73,16 +74,21 @@ export async function runTestRestore(
   const decrypt = await check('the keys', async () => {
     if (!manifest.streams.includes(KMS_STATE_STREAM))
       throw createDamageError(`the stream ${KMS_STATE_STREAM} is missing`);
+    if (rootKeys === undefined) return undefined;
+    const { key, oldKey } = rootKeys;
     return await openBackupDecryptionCheck(server.bus, workspace.dir, key, oldKey).catch(rethrowAsDamage);
   });
-  const decrypted = await check('the secrets', () =>
-    verifyAllSecretsDecrypt(path.join(workspace.dir, ESTATE_FILE), decrypt),
-  );
+  const decrypted = decrypt
+    ? await check('the secrets', () =>
+        verifyAllSecretsDecrypt(path.join(workspace.dir, ESTATE_FILE), decrypt),
+      )
+    : 0;
   let lines = 0;
   for (const file of Object.keys(manifest.files).filter((name) => name.endsWith('.tar.gz')))
     lines += await check(file, () =>
       checkFolderArchive(site, server.bus, path.resolve(dir, file), workspace.dir),
     );
+  if (!canDecrypt) return { rows, messages, decrypted, audit_lines: lines, sign_in: 'not tried' };
   // This check comes last, because the services write to the restored copy.
   if (hasFullPackage())
     await check('the sign-in', () => verifySignInToRestoredCopy(site, workspace.dir, server));

@@ -1,8 +1,9 @@
 // Makes sure that somebody holds a key to the backups, before they depend on it.
+
 import { ColonnadeError } from '@colonnade/contracts';
 import { decryptBytes, isWrongKeyError } from '../backup/decryption.ts';
 import { encryptBytes } from '../backup/encryption.ts';
-import { listBackupRecipients, listSufficientRecipients } from '../backup/schema.ts';
+import { hasEncryptedBackups, listBackupRecipients, listSufficientRecipients } from '../backup/schema.ts';
 import { writeFolderRecord } from '../history/folder-record.ts';
 import type { Installation } from '../installation.ts';
 import { type FolderCopy, findNewestCopy, readHostCopies, sharesRecipient } from './store.ts';
@@ -34,17 +35,17 @@ async function findMatchingRecipient(
 }
 
 /**
- * With `backup`, requires that a recovery key decrypts what is encrypted to `to`, or has done so before. Writes nothing.
+ * With encrypted backups, requires that a recovery key decrypts what is encrypted to `to`, or has done so before. Writes nothing.
  * @returns the recipient that this call has proven
  * @throws ColonnadeError `misconfigured`
  */
 export async function requireRecoveryKeyProof(site: Installation): Promise<string | undefined> {
   const { config, recoveryKey } = site;
-  if (config.backup === undefined || hasProvenRecipient(site)) return undefined;
+  if (!hasEncryptedBackups(config) || hasProvenRecipient(site)) return undefined;
   const recipient = recoveryKey === undefined ? undefined : await findMatchingRecipient(site);
   if (recipient !== undefined) return recipient;
   const createRefusal = (reason: string) => new ColonnadeError('misconfigured', reason);
-  const setting = config.backup.to === undefined ? 'root_key.recovery' : 'backup.to';
+  const setting = config.backup?.to === undefined ? 'root_key.recovery' : 'backup.to';
   if (listSufficientRecipients(config).length === 0)
     throw createRefusal(
       'backup.to needs a key from root_key.recovery, or no single key could restore a backup',
@@ -53,7 +54,7 @@ export async function requireRecoveryKeyProof(site: Installation): Promise<strin
     throw createRefusal(
       `no key in ${setting} has been shown to decrypt the backups: add --recovery-key FILE once`,
     );
-  const alsoRecovery = config.root_key && config.backup.to ? ' that is also in root_key.recovery' : '';
+  const alsoRecovery = config.root_key && config.backup?.to ? ' that is also in root_key.recovery' : '';
   throw createRefusal(
     `${recoveryKey} does not match any key in ${setting}${alsoRecovery}, so it could not restore a backup`,
   );
@@ -61,7 +62,7 @@ export async function requireRecoveryKeyProof(site: Installation): Promise<strin
 
 /** @throws any error from `requireProofForOtherKeys`; ColonnadeError `unavailable` */
 export async function requireProofForHostKeys(site: Installation): Promise<void> {
-  if (site.config.backup === undefined) return;
+  if (!hasEncryptedBackups(site.config)) return;
   const hostCopies = (await readHostCopies(site)).filter(({ isOwn }) => isOwn);
   await requireProofForOtherKeys(site, findNewestCopy(hostCopies));
 }

@@ -1,5 +1,7 @@
 // Gives an operator the folder from the installation's own copy, which replaces no credential.
+
 import { ColonnadeError } from '@colonnade/contracts';
+import { hasEncryptedBackups } from '../backup/schema.ts';
 import { recordUnreachableHosts } from '../hosts/unreachable-hosts.ts';
 import type { Installation } from '../installation.ts';
 import { hasProvenRecipient } from './proof.ts';
@@ -13,7 +15,7 @@ import { stopWatchingFolder } from './update.ts';
  * @throws ColonnadeError `misconfigured`, `unavailable`
  */
 export async function recoverFromFolderCopy(site: Installation): Promise<boolean> {
-  if (site.recoveryKey === undefined && (site.config.backup === undefined || hasProvenRecipient(site)))
+  if (site.recoveryKey === undefined && (!hasEncryptedBackups(site.config) || hasProvenRecipient(site)))
     return false;
   await recordUnreachableHosts(site);
   const copy = await readFolderCopy(site);

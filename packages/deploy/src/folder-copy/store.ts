@@ -66,7 +66,8 @@ export function readHostCopies(site: Installation): Promise<HostCopy[]> {
     const isOwn = isOwnInstallationMarker(site, String(decode(0)));
     return { host, isOwn, recordText, copy: parseFolderCopy(recordText, decode(2)) };
   };
-  return Promise.all(filterReachable(site, site.hosts).map(readHost));
+  const hosts = site.jobHost === undefined ? filterReachable(site, site.hosts) : [site.jobHost];
+  return Promise.all(hosts.map(readHost));
 }
 
 /** A host that was down has missed some updates. */

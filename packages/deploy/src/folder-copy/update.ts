@@ -1,4 +1,5 @@
 // Keeps the installation's encrypted copy of the operator's folder up to date.
+
 import { appendFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import path from 'node:path';
@@ -8,7 +9,7 @@ import { runProgram } from '@colonnade/service-kit/subprocess';
 import { encryptBytes } from '../backup/encryption.ts';
 import { requireMatchingClusterRootKey } from '../backup/kubernetes.ts';
 import { kubectl } from '../backup/pods.ts';
-import { listBackupRecipients } from '../backup/schema.ts';
+import { hasEncryptedBackups, listBackupRecipients } from '../backup/schema.ts';
 import { isInsideCluster } from '../backup/status.ts';
 import { wasDeployed, writeFolderRecord } from '../history/folder-record.ts';
 import type { Installation } from '../installation.ts';
@@ -58,7 +59,7 @@ const lastDigests = new WeakMap<SecretsFolder, FolderDigests>();
  * @returns the function to call when the command ends, even if it fails
  */
 export function watchFolder(site: Installation): () => Promise<void> {
-  if (site.config.backup === undefined || site.jobHost !== undefined || isInsideCluster(site))
+  if (!hasEncryptedBackups(site.config) || site.jobHost !== undefined || isInsideCluster(site))
     return async () => {};
   const tryDigests = (): FolderDigests => {
     try {
@@ -77,7 +78,7 @@ export function watchFolder(site: Installation): () => Promise<void> {
 
 export const stopWatchingFolder = (site: Installation): boolean => lastDigests.delete(site.secrets);
 
-/** With `backup`, updates the copy on the hosts or in the cluster. Prints a warning if it can't. */
+/** With encrypted backups, updates the copy on the hosts or in the cluster. Prints a warning if it can't. */
 export async function updateFolderCopy(site: Installation, occasion: Occasion): Promise<void> {
   await saveFolderCopy(site, occasion).catch((error) => warnAboutOutdatedCopy(site, error));
 }
@@ -92,7 +93,7 @@ function warnAboutOutdatedCopy(site: Installation, error: unknown): void {
 
 /** Like `updateFolderCopy`, but throws. */
 export async function saveFolderCopy(site: Installation, occasion: Occasion): Promise<void> {
-  if (site.config.backup === undefined) return;
+  if (!hasEncryptedBackups(site.config)) return;
   const version = recordVersion(site);
   await recordRecoveryKeyProof(site);
   if (site.config.kubernetes !== undefined) {
@@ -118,7 +119,7 @@ export async function saveFolderCopy(site: Installation, occasion: Occasion): Pr
  * @throws any error from `requireProofForOtherKeys`
  */
 export async function checkClusterCopy(site: Installation): Promise<FolderCopy | undefined> {
-  if (site.config.backup === undefined || site.config.kubernetes === undefined) return undefined;
+  if (!hasEncryptedBackups(site.config) || site.config.kubernetes === undefined) return undefined;
   const stored = await readOwnClusterCopy(site).catch((error) => {
     if (site.secrets.has(CACHE_FILE))
       site.print(
@@ -136,7 +137,7 @@ export async function addFolderCopyToFiles(
   dir: string,
   stored: FolderCopy | undefined,
 ): Promise<void> {
-  if (site.config.backup === undefined) return;
+  if (!hasEncryptedBackups(site.config)) return;
   const version = recordVersion(site);
   await recordRecoveryKeyProof(site);
   const copy = await prepareCachedCopy(site, version, stored, 'applied').catch((error) => {

@@ -32,7 +32,7 @@ export async function dropHost(
       .filter((name) => !isExternalMongodbPasswordFile(site, name))
       .map((name) => `--renew ${name}`);
     const passwordAdvice = site.config.mongodb
-      ? ' Change the MongoDB passwords of pillar-api and pillar-merger.'
+      ? ' Change the MongoDB passwords of pillar-api, pillar-merger and admin.'
       : '';
     const keyAdvice = wasNatsClusterMember(host, installed)
       ? 'If it ran crypto-kms, change the root key too.'
@@ -78,6 +78,7 @@ function listSharedSecrets(host: string, installed: readonly InstalledInstance[]
     .flatMap((instance) => extractCredentials(instance, instance.files))
     .flatMap(({ name, text }) => (text === undefined ? [] : name))
     .filter((name) => !/\.(?:crt|key)$|^masters\//u.test(name) && !isRootKeyFile(name));
-  // The lost host may have had the only hook-runner.
-  return [...new Set([...secretNames, ...(isServer ? ['hook-runner.nk'] : [])])];
+  // The lost host may have had the only hook-runner, and a backup job.
+  const others = ['hook-runner.nk', 'backup.nk', 'operator.nk', 'provisioner.nk', 'mongodb-admin'];
+  return [...new Set([...secretNames, ...(isServer ? others : [])])];
 }

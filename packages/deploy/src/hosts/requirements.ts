@@ -96,6 +96,8 @@ function listRequirements(site: Installation, host: string): Requirement[] {
       ? { ...SERVER_PROGRAMS.nats, minVersion: MIN_CLUSTER_NATS_VERSION }
       : SERVER_PROGRAMS[part];
   });
+  // The backup's drill starts a server of its own.
+  if (parts.includes('audit-sink') && !parts.includes('nats')) servers.push(SERVER_PROGRAMS.nats);
   const hasTpm = site.config.root_key?.tpm && parts.includes('crypto-kms');
   return [
     { program: 'systemctl', minVersion: hasTpm ? '250' : '247' },

@@ -50,6 +50,8 @@ export function getReachableApiUrl(site: Installation): string {
 
 async function findUnreachableReason(site: Installation, host: string): Promise<string | undefined> {
   if (await canReachProxy(site, host)) return undefined;
+  // A job has no SSH.
+  if (site.jobHost !== undefined) return host === site.jobHost ? undefined : 'its proxy does not answer';
   // ssh uses the first value given for an option, so the operator's own setting still wins.
   const ssh = [...site.config.ssh, '-o', 'ConnectTimeout=10'];
   const siteWithTimeout = { ...site, config: { ...site.config, ssh } };

@@ -1,7 +1,11 @@
-// The job that runs `backup run` on a single host.
+// The job that runs `backup run` on a host.
+
 import { shellQuote } from '@colonnade/contracts/shell-quote';
 import { KEY_COMMAND_TIMEOUT_S } from '@colonnade/keyring';
+import { hasRootKeyOnHost, isSecondBackupHost } from '../backup/hosts.ts';
 import { parseSchedule } from '../backup/schedule.ts';
+import { getBackupConfig, hasEncryptedBackups } from '../backup/schema.ts';
+import { EXTERNAL_MONGODB_CA_FILE } from '../config/external-mongodb.ts';
 import { getKeyCommandSetting, getTpmFileName, TPM_DIR } from '../config/root-key.ts';
 import { buildServiceFiles } from '../config/services.ts';
 import { getStateDir, type Installation } from '../installation.ts';
@@ -25,6 +29,9 @@ PrivateTmp=yes
 Environment=TMPDIR=/var/tmp
 `;
 
+/** Keeps the two hosts of a cluster from reading everything at the same time. */
+const SECOND_HOST_DELAY_MINUTES = 30;
+
 export function buildBackupJob(site: Installation, host: string, releaseDir: string): HostJob {
   const { secrets, config } = site;
   const { backup, root_key, sign_in } = config;
@@ -36,13 +43,16 @@ export function buildBackupJob(site: Installation, host: string, releaseDir: str
     `proxy-${host}.crt`,
     `proxy-${host}.key`,
     ...(config.exchange ? ['exchange-key'] : []),
-    ...(root_key ? keyNames.map((name) => `${name}.age`) : []),
+    ...(site.isCluster ? ['mongodb-admin'] : []),
+    ...(config.mongodb ? [EXTERNAL_MONGODB_CA_FILE].filter(secrets.has) : []),
+    ...(root_key && hasEncryptedBackups(config) ? keyNames.map((name) => `${name}.age`) : []),
   ];
+  const delayMinutes = isSecondBackupHost(site, host) ? SECOND_HOST_DELAY_MINUTES : 0;
   return {
     name: 'backup',
     host,
     args: ['backup', 'run'],
-    timer: `OnCalendar=${parseSchedule(backup?.at ?? '').onCalendar}\nPersistent=yes\n`,
+    timer: `OnCalendar=${parseSchedule(getBackupConfig(config).at, delayMinutes).onCalendar}\nPersistent=yes\n`,
     service: SERVICE,
     isRoot: true,
     config: { backup, root_key, sign_in },
@@ -51,7 +61,10 @@ export function buildBackupJob(site: Installation, host: string, releaseDir: str
       ...keyNames.map((name) => [`${name}.id`, findKeyId(site, name)]),
     ]),
     files: Object.fromEntries(
-      keyNames.map((name) => [getRootKeyScriptName(name), buildKeyScript(site, host, name, releaseDir)]),
+      (hasRootKeyOnHost(site, host) ? keyNames : []).map((name) => [
+        getRootKeyScriptName(name),
+        buildKeyScript(site, host, name, releaseDir),
+      ]),
     ),
     prelude: PRELUDE,
   };

@@ -3,7 +3,6 @@
 import { closeSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { getFileIdentity } from '@colonnade/service-kit/file-lock';
-import { BackupRunningError } from '../backup/source.ts';
 import { startOnHost } from '../hosts/shell.ts';
 import { filterReachable, type Installation } from '../installation.ts';
 
@@ -22,43 +21,29 @@ export function releaseJobLock(): void {
   if (identity !== undefined && identity === getFileIdentity('/dev/fd/8')) closeSync(8);
 }
 
-const TRY_LOCK_SCRIPT = `umask 077; exec 8>>${LOCK_FILE}
-flock -n 8 || { echo busy; read -r beat; exit; }`;
-
 const HOLD_LOCK_SCRIPT = `echo locked
 while timeout ${HEARTBEAT_TIMEOUT_S} sh -c 'read -r beat'; do :; done`;
 
 /**
  * Waits for the lock on every reachable host, and holds it until the result is disposed of or this process dies. Does
- * nothing without scheduled backups, or in the backup job, whose script has the lock already.
+ * nothing in the backup job, whose script has the lock already.
  * @throws ColonnadeError `unavailable`
  */
 export async function lockHosts(site: Installation): Promise<AsyncDisposable> {
   await using stack = new AsyncDisposableStack();
-  if (site.config.backup !== undefined && site.jobHost === undefined)
-    for (const host of filterReachable(site, site.hosts))
-      stack.use(await lockHost(site, host, TAKE_LOCK_SCRIPT));
+  if (site.jobHost === undefined)
+    for (const host of filterReachable(site, site.hosts)) stack.use(await lockHost(site, host));
   return stack.move();
 }
 
-/** Like `lockHosts`, but without scheduled backups it refuses a second backup. @throws BackupRunningError */
-export async function lockHostsForBackup(site: Installation): Promise<AsyncDisposable> {
-  if (site.config.backup !== undefined || site.config.kubernetes) return await lockHosts(site);
-  await using stack = new AsyncDisposableStack();
-  for (const host of filterReachable(site, site.hosts))
-    stack.use(await lockHost(site, host, TRY_LOCK_SCRIPT));
-  return stack.move();
-}
-
-async function lockHost(site: Installation, host: string, takeScript: string): Promise<AsyncDisposable> {
-  const { input, output, ended } = startOnHost(site, host, `${takeScript}\n${HOLD_LOCK_SCRIPT}`);
+async function lockHost(site: Installation, host: string): Promise<AsyncDisposable> {
+  const { input, output, ended } = startOnHost(site, host, `${TAKE_LOCK_SCRIPT}\n${HOLD_LOCK_SCRIPT}`);
   const heartbeatTimer = setInterval(() => input.write('\n'), HEARTBEAT_INTERVAL_MS);
   const released = ended.catch(() => {}).finally(() => clearInterval(heartbeatTimer));
   const locked = Promise.withResolvers<void>();
   createInterface(output).on('line', (line) => {
     if (line === 'locked') locked.resolve();
-    else if (line !== 'busy') site.print(`${host}: ${line}`);
-    else locked.reject(new BackupRunningError('unavailable', `${host}: another backup is running`));
+    else site.print(`${host}: ${line}`);
   });
   await Promise.race([locked.promise, ended]).catch((error: unknown) => {
     input.end();

@@ -13,7 +13,10 @@ const TIMEOUT_MS = 120_000;
  */
 export async function waitForPartsInJob(site: Installation): Promise<void> {
   if (site.jobHost === undefined && !isInsideCluster(site)) return;
-  const instances = listInstances(site, ['nats', 'exchange', 'pillar-api', ...STATE_FOLDER_SERVICES]);
+  // Another host may be down permanently.
+  const instances = listInstances(site, ['nats', 'exchange', 'pillar-api', ...STATE_FOLDER_SERVICES]).filter(
+    ({ host }) => host === (site.jobHost ?? host),
+  );
   const probeAll = () => Promise.all(instances.map((instance) => probeInstance(site, instance)));
   if ((await tryUntilTimeout(site, 0, probeAll)) === undefined) return;
   site.print('waiting for the services to start');

@@ -1,6 +1,8 @@
 // Writes the protected files of the root keys, and deletes the plain ones.
+
 import { ColonnadeError } from '@colonnade/contracts';
 import { derivePublicKey } from '@colonnade/identity';
+import { hasEncryptedBackups } from '../backup/schema.ts';
 import type { Installation } from '../installation.ts';
 import { formatRecoverHint, generateRootKey } from '../secrets.ts';
 import { computeDigest, getErrorMessage } from '../text.ts';
@@ -28,7 +30,7 @@ const createRefusal = (reason: string) =>
  */
 export function assertRootKeysMatchConfig(site: Installation): void {
   const isProtected = site.config.root_key !== undefined;
-  if (!isProtected && site.config.backup === undefined && site.recoveryKey !== undefined)
+  if (!isProtected && !hasEncryptedBackups(site.config) && site.recoveryKey !== undefined)
     throw createRefusal('--recovery-key needs "root_key" in colonnade.yaml: see docs/security/root-key.md');
   for (const name of listRootKeysInUse(site)) {
     findKeyId(site, name);

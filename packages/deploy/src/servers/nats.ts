@@ -14,12 +14,13 @@ import {
   kmsListKeys,
   RESTART_NATS_ADVICE,
   startCall,
+  type Vitals,
 } from '@colonnade/contracts';
 import { poll } from '@colonnade/service-kit/retry';
 import { jetstreamManager, type StreamInfo } from '@nats-io/jetstream';
 import { AuthorizationError, connect, type NatsConnection, nkeyAuthenticator } from '@nats-io/transport-node';
+import { describeBackupSchedule } from '../backup/hosts.ts';
 import { LAST_BACKUP_FILE, LAST_PROVEN_BACKUP_FILE } from '../backup/manifest.ts';
-import { parseSchedule } from '../backup/schedule.ts';
 import { DEFAULT_EVENTS_STREAM_MIB, PEER_REMOVAL_USER, REMOVE_PEER_SUBJECT } from '../config/nats.ts';
 import {
   filterReachable,
@@ -29,7 +30,6 @@ import {
   listInstances,
   withEventsWorkload,
 } from '../installation.ts';
-import { listJobHosts } from '../jobs/list.ts';
 import { type NatsPart, SERVICES } from '../parts.ts';
 import { listUnmonitoredCertificates } from '../unmonitored-certificates.ts';
 
@@ -167,10 +167,10 @@ export async function fetchKeys(site: Installation) {
   return (await inspector.request(kmsListKeys, {}, startCall(site.timeoutMs ?? 5000))).keys;
 }
 
-/** Asks the services once about lost or foreign data. @throws Error if NATS does not answer */
-export async function surveyInstallationFaults(site: Installation): Promise<InstallationFault[]> {
+/** Asks the services once. @throws Error if NATS does not answer */
+export async function surveyVitals(site: Installation): Promise<readonly Vitals[]> {
   await using inspector = await connectInspector(buildConnectionOptions(site, 'operator'));
-  return (await inspector.survey()).vitals.flatMap(({ installation_fault }) => installation_fault ?? []);
+  return (await inspector.survey()).vitals;
 }
 
 /** pillar-api takes a few seconds to accept or reject a keyring that crypto-kms has just created. */
@@ -181,7 +181,7 @@ export async function fetchInstallationFaults(site: Installation): Promise<Insta
   await using inspector = await connectInspector(buildConnectionOptions(site, 'operator'));
   let faults: InstallationFault[] = [];
   await poll({ timeoutMs: NEW_KEYRING_TIMEOUT_MS, pause: 500, signal: site.signal }, async () => {
-    faults = await surveyInstallationFaults(site);
+    faults = (await surveyVitals(site)).flatMap(({ installation_fault }) => installation_fault ?? []);
     if (faults.length > 0) return true;
     return (await inspector.request(kmsDescribeInstallation, {}, startCall(5000))).has_store;
   });
@@ -232,19 +232,12 @@ function buildConnectionOptions(site: Installation, user: 'operator' | 'provisio
   };
 }
 
-function locateBackupJob(site: Installation): NonNullable<BackupUpdate['backupJob']> | null {
-  const { backup, kubernetes } = site.config;
-  if (backup && kubernetes) return { namespace: kubernetes };
-  const [host] = listJobHosts(site, 'backup');
-  return host === undefined ? null : { host };
-}
-
 /**
  * Creates or updates the streams.
  * @throws ColonnadeError `misconfigured` if that would remove space or a reader and `canRemove` is false
  */
 export async function provisionStreams(site: Installation, canRemove: boolean): Promise<void> {
-  const { streams, settings, backup } = site.config;
+  const { streams, settings } = site.config;
   await using bus = await connectBus({ ...buildConnectionOptions(site, 'provisioner'), user: 'provisioner' });
   const plan = await bus.planStreams({
     replicas: listHostsRunningPart(site, 'nats').length,
@@ -273,8 +266,7 @@ export async function provisionStreams(site: Installation, canRemove: boolean): 
   await bus.writeDeployNotes({
     backupAt: site.secrets.find(LAST_BACKUP_FILE) || undefined,
     knownProvenAt: site.secrets.find(LAST_PROVEN_BACKUP_FILE) || undefined,
-    backupIntervalMs: backup ? parseSchedule(backup.at).intervalHours * 3_600_000 : null,
-    backupJob: locateBackupJob(site),
+    ...describeBackupSchedule(site),
     certificates: listUnmonitoredCertificates(site),
     // Kubernetes schedules and replaces pods itself, so there is no placement to record.
     placement: site.config.kubernetes

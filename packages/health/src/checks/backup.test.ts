@@ -79,3 +79,19 @@ test('the advice for a failed or overdue schedule leads to the job that runs it'
     }
   }
 });
+
+test("in a cluster, one host's backup does not hide that the other's failed or stopped", (t) => {
+  const server = createServer(t);
+  const daily = { backupIntervalMs: 24 * HOUR_MS, backupJob: null, backupHosts: ['a', 'b'] };
+  assert.deepEqual(server.record(daily), []);
+  server.record({ runHost: 'a', runFailure: 'no space' });
+  assert.deepEqual(server.record({ runHost: 'b', runFailure: null }), ['The scheduled backup on a failed']);
+  assert.match(String(checkFailedBackups(server.read())[0]?.problem?.detail), /no space\. On a, /u);
+  assert.deepEqual(server.record(daily, 20), ['The scheduled backup on a failed']);
+  assert.deepEqual(server.record({ runHost: 'a', runFailure: null }, 10), [
+    'The scheduled backup on b is overdue',
+  ]);
+  assert.deepEqual(server.record({ ...daily, backupHosts: ['a', 'c'] }), []);
+  assert.deepEqual(server.record({ runFailure: 'from a laptop' }), ['The scheduled backup failed']);
+  assert.deepEqual(server.record({ runHost: 'c', runFailure: null }), []);
+});

@@ -8,11 +8,11 @@ export const BACKUP_PROBLEM = {
   kind: 'service',
   needs: ['streams'],
   limits: { ageMs: 8 * DAY_MS },
-  when: 'the last `backup create` was at least {ageMs} ago. This check applies only if you installed with `colonnade deploy`',
+  when: 'the last backup was at least {ageMs} ago. This check applies only if you installed with `colonnade deploy`',
   alert: 'BackupIsOld',
   summary: 'The last backup of the @ is over a week old.',
   remedy:
-    'Take [a backup](../operate/backup.md) now. Then [schedule backups](../operate/backup.md#schedule-backups), or find out why your schedule has stopped.',
+    'Take [a backup](../operate/backup.md) now. Then find out why [the scheduled backups](../operate/backup.md#where-it-runs) have stopped.',
 } as const satisfies ProblemDefinition;
 
 const FAILED_BACKUP_PROBLEM = {
@@ -20,7 +20,7 @@ const FAILED_BACKUP_PROBLEM = {
   kind: 'service',
   needs: ['streams'],
   limits: { graceMs: 2 * 3_600_000 },
-  when: 'the last `backup create` or `backup run` failed, or a scheduled backup is {graceMs} late',
+  when: 'the last `backup create` or `backup run` failed, or a scheduled backup was skipped for lack of space or is {graceMs} late',
   alert: 'BackupFailed',
   summary: 'The last @ failed or is overdue.',
   remedy:
@@ -52,9 +52,11 @@ export function checkBackupAge(lastBackup: LastBackup | undefined): HealthFindin
   ];
 }
 
+type ScheduledRun = Pick<LastBackup, 'runFailure'> & { since: string | undefined };
+
 /** The titles contain no times, so that a failure that repeats stays the same problem. */
 export function checkFailedBackups(lastBackup: LastBackup | undefined): HealthFinding[] {
-  const { failure, runFailure, schedule, job } = lastBackup ?? {};
+  const { failure, runFailure, schedule, job, hosts } = lastBackup ?? {};
   const report = (about: string, title: string, detail: string): HealthFinding => ({
     check: FAILED_BACKUP_PROBLEM.name,
     about,
@@ -66,16 +68,26 @@ export function checkFailedBackups(lastBackup: LastBackup | undefined): HealthFi
   const findings = failure
     ? [report('backup', 'The last backup failed', describe(failure, createAdvice))]
     : [];
-  if (runFailure)
+  const checkRun = (run: ScheduledRun, runJob: LastBackup['job'], where = ''): HealthFinding[] => {
+    const about = `scheduled backup${where}`;
+    if (run.runFailure)
+      return [report(about, `The ${about} failed`, describe(run.runFailure, adviseOnJob(runJob)))];
+    if (schedule === undefined || run.since === undefined) return [];
+    const dueMs = Date.parse(run.since) + schedule.intervalMs;
+    if (Date.now() < dueMs + FAILED_BACKUP_PROBLEM.limits.graceMs) return [];
     return [
-      ...findings,
-      report('scheduled backup', 'The scheduled backup failed', describe(runFailure, adviseOnJob(job))),
+      report(
+        about,
+        `The ${about} is overdue`,
+        `None has finished since ${run.since}. ${adviseOnJob(runJob)}`,
+      ),
     ];
-  if (schedule === undefined) return findings;
-  const dueMs = Date.parse(schedule.since) + schedule.intervalMs;
-  if (Date.now() < dueMs + FAILED_BACKUP_PROBLEM.limits.graceMs) return findings;
-  const detail = `None has finished since ${schedule.since}. ${adviseOnJob(job)}`;
-  return [...findings, report('scheduled backup', 'The scheduled backup is overdue', detail)];
+  };
+  return [
+    ...findings,
+    ...checkRun({ runFailure, since: hosts ? undefined : schedule?.since }, job),
+    ...Object.entries(hosts ?? {}).flatMap(([host, run]) => checkRun(run, { host }, ` on ${host}`)),
+  ];
 }
 
 /** A run from any other place would clear the problem, and leave the job broken. */
