@@ -79,6 +79,12 @@ class Reports(ModuleCase):
         self.send_at(1, 2, 10, 12)
         self.assertEqual(len(self.sent("setup")), 2)
 
+    def test_the_setup_says_where_the_host_looks_for_redis(self) -> None:
+        self.reporter.send()
+        options = self.options()
+        address = options.get("unix_socket") or f"{options.get('host', '127.0.0.1')}:{options['port']}"
+        self.assertEqual(self.sent("setup")[0]["redis"], {"address": address})
+
     def test_a_refused_setup_pauses_nothing(self) -> None:
         self.reply |= {"behind": ["b"]}
         self.setup_reply = {"ok": False, "error": {"code": "bad_request"}}

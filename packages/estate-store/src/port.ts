@@ -84,6 +84,8 @@ export interface EstateReader extends AsyncDisposable {
   getSecretUses: SecretUseReads['getSecretUses'];
   /** Rejects with `unavailable` when the store cannot answer. */
   ping(): Promise<void>;
+  /** Whether a call has found the file corrupt. Only SQLite has this. */
+  isCorrupt?(): boolean;
 }
 
 /** A database server. `fault` completes a sentence about it, and is null if it works. */

@@ -257,9 +257,9 @@ function requireInventory(
 }
 
 /** Returns a view in which an unregistered minion appears as a member of the given collections. */
-function withAssumedMinion(
+export function withAssumedMinion(
   view: CachedView,
-  { master, minionId }: MergeRequest,
+  { master, minionId }: Pick<MergeRequest, 'master' | 'minionId'>,
   assumedCollections: readonly string[] | undefined,
 ): CachedView {
   if (assumedCollections === undefined) return view;

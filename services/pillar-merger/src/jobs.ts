@@ -15,6 +15,7 @@ import type { UseReporter } from './lookups/use-reporter.ts';
 import { OUTCOME_SEND_INTERVAL_MS, type OutcomeReporter } from './outcomes.ts';
 import type { SaltBoxListener } from './salt-box/listener.ts';
 import type { Telemetry } from './telemetry.ts';
+import type { TrialMerger } from './trial-merge.ts';
 
 type Deps = {
   bridge: Bridge;
@@ -27,6 +28,7 @@ type Deps = {
   refusals: RefusalRecorder;
   outcomes: OutcomeReporter;
   uses: UseReporter;
+  trial: TrialMerger;
   telemetry: Telemetry;
 };
 
@@ -94,6 +96,7 @@ export function mergerJobs(deps: Deps) {
       run: deps.unregisteredMasters.poll,
       logFailure: (error) => telemetry.jobFailed('watchUnregisteredMasters', error),
     },
+    tryMerge: { everyMs: 10_000, run: deps.trial.run },
     compareStores: {
       everyMs: 10_000,
       waitsFirst: true,

@@ -15,7 +15,7 @@ import {
 } from '@colonnade/contracts';
 import { type EstateReader, openEstateReader } from '@colonnade/estate-store';
 import { getEstateLocation } from '@colonnade/estate-store/settings';
-import { createKmsPublicKeyCache } from '@colonnade/identity';
+import { createKmsPublicKeyCache, type KmsPublicKeyCache } from '@colonnade/identity';
 import {
   createMetrics,
   createOpsServer,
@@ -59,6 +59,7 @@ import {
 } from './outcomes.ts';
 import { createSaltBoxListener } from './salt-box/listener.ts';
 import { createTelemetry, type Telemetry } from './telemetry.ts';
+import { createTrialMerger, type TrialMerger } from './trial-merge.ts';
 import { createMasterTokenVerifier } from './verify-token.ts';
 import { createMergerVitalsTracker, type MergerVitalsTracker } from './vitals.ts';
 
@@ -102,6 +103,10 @@ export async function createMerger(config: MergerConfig, deps: { logger: Logger 
     onRead: telemetry.estateRead,
   });
   const { auditor } = resources.use(openAuditor({ bus, service: 'pillar-merger', config, logger, metrics }));
+  const keys = createKmsPublicKeyCache({
+    fetchKeys: (call) => withHedgedRequests(bus).request(kmsJwks, {}, call),
+  });
+  const trial = createTrialMerger({ bus, auditor, reader, estate, keys, policy: config.pillarenvPolicy });
   const refusals = resources.use(createRefusalRecorder({ auditor, onError: telemetry.recordFailed }));
   const members = createRedisMemberWatch(toRedisAddress(config));
   const redisRefusals = createRefusedMasterWatch(
@@ -136,6 +141,8 @@ export async function createMerger(config: MergerConfig, deps: { logger: Logger 
     telemetry,
     vitals,
     uses,
+    keys,
+    trial,
   });
   const wakeSession = (): void => jobs.beat.wake();
   const isStandingDown = (): boolean => fitness.isStandingDown();
@@ -165,6 +172,7 @@ export async function createMerger(config: MergerConfig, deps: { logger: Logger 
     refusals,
     outcomes,
     uses,
+    trial,
     telemetry,
   };
   const jobs = resources.use(startJobs(mergerJobs(jobDeps), metrics));
@@ -174,6 +182,8 @@ export async function createMerger(config: MergerConfig, deps: { logger: Logger 
     ...(await vitals.read()),
     requests: await telemetry.countRequests(),
     installation_fault: storeWatch.getFault(),
+    merge_fault: trial.getFault(),
+    is_store_corrupt: reader.isCorrupt?.(),
   }));
   resources.use(
     await serveBus(config, { bus, reader, estate, telemetry, readVitals, fitness, storeWatch }, bridge),
@@ -181,6 +191,7 @@ export async function createMerger(config: MergerConfig, deps: { logger: Logger 
   health.addCheck('nats', () => bus.ping());
   health.addCheck('store', () => reader.ping());
   health.addCheck('bridge', () => bridge.check());
+  health.addCheck('merge', trial.check);
   // Startup and rollouts wait for readiness, which must not depend on a Redis that the bridge doesn't need.
   if (saltBox !== undefined) health.addCheck('salt-box', saltBox.check, { isOptional: true });
   const { opsHost: host, opsPort: port } = config;
@@ -213,6 +224,8 @@ type BridgeDeps = {
 
 type MergeHandlerDeps = Omit<BridgeDeps, 'outcomes' | 'wakeSession' | 'isStandingDown'> & {
   uses: UseReporter;
+  keys: KmsPublicKeyCache;
+  trial: Pick<TrialMerger, 'watchAudit'>;
 };
 
 type BridgeHandlers = MergeHandler & { forwardStatus: ForwardMasterStatus };
@@ -233,7 +246,7 @@ function createRequestHandlers(config: MergerConfig, deps: MergeHandlerDeps): Br
     }),
     async recordRefusal(refusal) {
       deps.telemetry.mergeRefused(refusal.code);
-      await deps.refusals.record(refusal);
+      await deps.trial.watchAudit(deps.refusals.record(refusal));
     },
   };
 }
@@ -321,10 +334,9 @@ function openBridge(
 
 function createMergeDeps(
   config: MergerConfig,
-  { bus, auditor, reader, estate, vitals }: MergeHandlerDeps,
+  { bus, auditor, reader, estate, vitals, keys, trial }: MergeHandlerDeps,
 ): MergeDeps {
   const kms = withHedgedRequests(bus);
-  const keys = createKmsPublicKeyCache({ fetchKeys: (call) => kms.request(kmsJwks, {}, call) });
   return {
     estate,
     verifyToken: createMasterTokenVerifier(keys, Date.now, vitals.recordTokenUse),
@@ -348,7 +360,10 @@ function createMergeDeps(
         call,
       ),
     policy: config.pillarenvPolicy,
-    beginRecord: (request) => beginMergeAuditSpan(auditor, request),
+    beginRecord(request) {
+      const span = beginMergeAuditSpan(auditor, request);
+      return { store: (details) => trial.watchAudit(span.store(details)) };
+    },
   };
 }
 

@@ -105,7 +105,7 @@ test('readiness fails and names the cause if NATS or Redis hangs with its connec
     try {
       await waitFor(`readiness to name ${name}`, async () => {
         const { checks } = await fetchReadiness();
-        const failed = checks.filter(({ ok }) => !ok);
+        const failed = checks.filter((check) => !check.ok && check.name !== 'merge');
         return failed.length === 1 && failed[0]?.name === name;
       });
     } finally {

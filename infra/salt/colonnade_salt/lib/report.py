@@ -35,6 +35,7 @@ RECENT_MS = 3_900_000
 # Leaves room for the seal, the time, and a page's upper bound.
 _SPARE_BYTES = 800
 _MAX_ID_BYTES = 255
+_MAX_SENTINELS = 16
 _LEVELS = ("problem", "warning", "advice")
 _API_UNAVAILABLE = "inventory_unavailable"
 _UNSENDABLE = re.compile(r"[\x00-\x1f\x7f-\x9f\ud800-\udfff]")
@@ -81,6 +82,7 @@ class Reporter:
         self._setup_due_at = time.monotonic() + SETUP_EVERY_S
         options = given_options(self._opts) if has_valid_options else {}
         setup = _build_setup(options, [*check_setup(self._opts), *self._check_token(options)])
+        setup["redis"] = channel.describe_redis()
         while setup["findings"] and channel.room_beside(setup) < 0:
             setup["findings"].pop()
         try:
@@ -161,6 +163,12 @@ class _Channel:
         except ColonnadeError as error:
             log.error("Colonnade: reporting without a token: %s", error.detail)
             self._head["lacks"] = "identity" if "identity_file" in given else "token"
+
+    def describe_redis(self) -> Fields:
+        conf = self._conf
+        if conf.get("sentinel"):
+            return {"sentinels": [_as_line(host) for host in conf["sentinel"]["hosts"][:_MAX_SENTINELS]]}
+        return {"address": _as_line(conf.get("unix_socket") or f"{conf['host']}:{conf['port']}")}
 
     def room_beside(self, fields: Fields) -> int:
         return int(MAX_REQUEST_BYTES - _SPARE_BYTES - len(_encode({**self._head, **fields})))

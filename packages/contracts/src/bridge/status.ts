@@ -61,6 +61,8 @@ const zHostSetup = z.object({
   module_version: zLine,
   /** The grains that it sends besides the standard ones. Absent if it sends no inventories. */
   inventory_grains: z.array(zLine).optional(),
+  /** Where it looks for the bridge: at one address, or by asking these Sentinels. Absent if the module doesn't say. */
+  redis: z.object({ address: zLine.optional(), sentinels: z.array(zLine).optional() }).optional(),
   /** The level is `problem`, `warning` or `advice`. */
   findings: z.array(z.object({ code: zCause, level: zCause, message: zLine })),
 });

@@ -13,8 +13,3 @@ export const zSaltAnswer = z.strictObject({
   action: secretField(z.string()).optional(),
 });
 export type SaltAnswer = z.infer<typeof zSaltAnswer>;
-
-/** Formats the answer as one line, which `health`, the console and every notification begin with. */
-export function describeSaltAnswer({ gets_pillars: answer, cause, action }: SaltAnswer): string {
-  return [`Salt gets pillars: ${answer}.`, cause && `${cause}.`, action].filter(Boolean).join(' ');
-}

@@ -57,6 +57,8 @@ export const zVitals = z.object({
   unreadable: z.array(z.object({ path: z.string(), cause: z.string() })).optional(),
   /** Sent by pillar-api, pillar-merger and hook-runner. */
   installation_fault: zInstallationFault.optional(),
+  /** Sent by pillar-api and pillar-merger: whether SQLite has found the store's file corrupt. */
+  is_store_corrupt: z.boolean().optional(),
   /** The process's clock when it responded. */
   clock_ms: int().optional(),
   /** Sent by a process that has paused deletion by age. */
@@ -148,6 +150,8 @@ export const zVitals = z.object({
   bridge_keys: z.array(zTimedBridgeKeyUse).optional(),
   /** Sent only by pillar-merger: why it cannot use the bridge's Redis. Brief faults are left out. */
   bridge_fault: z.string().optional(),
+  /** Sent only by pillar-merger: why its trial merges fail. Brief faults are left out. */
+  merge_fault: z.string().optional(),
   /** Sent only by pillar-merger, and empty unless its Redis user may run ACL LOG. */
   redis_refusals: z.array(zMasterRedisAuthRefusal).optional(),
   /** Sent only by pillar-merger. */

@@ -1,7 +1,7 @@
 import type { AcceptedMinionKeyPage, MasterStatus } from '@colonnade/contracts';
 import { readReport } from '../reads/reports.ts';
 import type { Clock } from '../records/bookkeeping.ts';
-import { type MasterHosts, parseMasterHosts } from '../records/master-hosts.ts';
+import { carryOverMasterReport, type MasterHosts, parseMasterHosts } from '../records/master-hosts.ts';
 import { masterReportKey } from '../records/reports.ts';
 import type { RowStore } from '../records/rows.ts';
 import { applySaltKeyReport } from '../rules/minion-keys.ts';
@@ -14,7 +14,10 @@ type TimeContext = { clock: Clock; nowMs: number };
 
 export type MasterStatusUpdate = {
   status?: Status;
-  /** Marks a master's hosts as silent, or forgets them, if their last report is older than these times. */
+  /**
+   * Marks a master's hosts as silent, or forgets them, if their last report is older than these times. A host that
+   * hasn't reported since a restore is always marked.
+   */
   silence?: { master: string; silentBeforeMs: number; forgetBeforeMs: number };
 };
 
@@ -33,7 +36,9 @@ export async function recordMasterStatus(
       lockout,
       hosts: hosts
         .filter(({ atMs }) => atMs >= silence.forgetBeforeMs)
-        .map((report) => (report.atMs < silence.silentBeforeMs ? { ...report, isSilent: true } : report)),
+        .map((report) =>
+          report.atMs < silence.silentBeforeMs || report.isRestored ? { ...report, isSilent: true } : report,
+        ),
     }));
   if (status === undefined) return;
   const hosts = await updateHosts(rows, status.master, evidence, (before) =>
@@ -54,7 +59,7 @@ async function updateHosts(
   if ((await rows.getTick('masters', master)) === undefined) return [];
   const id = masterReportKey(master);
   const existing = await readReport(rows, id);
-  const row = existing?.incarnation === incarnation ? existing : { id, incarnation, seenAtMs: nowMs };
+  const row = { id, incarnation, seenAtMs: nowMs, ...carryOverMasterReport(existing, incarnation) };
   const after = change(parseMasterHosts(row));
   await rows.put('reports', { ...row, hosts: JSON.stringify(after) });
   return after.hosts.map(({ host }) => host);
@@ -71,7 +76,15 @@ function applyStatus({ hosts, lockout }: MasterHosts, status: Status, atMs: numb
   };
   const lastSetup = status.setup ? { ...status.setup, atMs } : previousReport?.setup;
   const setup = lastSetup && Math.abs(atMs - lastSetup.atMs) < SETUP_LIFETIME_MS ? lastSetup : undefined;
-  const currentReport = { ...previousReport, ...problems, setup, host, atMs, isSilent: false };
+  const currentReport = {
+    ...previousReport,
+    ...problems,
+    setup,
+    host,
+    atMs,
+    isSilent: false,
+    isRestored: undefined,
+  };
   return {
     hosts: [currentReport, ...hosts.filter((report) => report !== previousReport)].slice(0, MAX_HOSTS),
     lockout: lockout?.host === host ? undefined : lockout,

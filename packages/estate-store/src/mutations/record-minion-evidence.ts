@@ -2,6 +2,7 @@ import type { MinionGenerationVerdict, MinionRequestOutcome } from '@colonnade/c
 import { loadMinionChangeTickLookup } from '../reads/change-ticks.ts';
 import { readReport, readReports } from '../reads/reports.ts';
 import type { Clock } from '../records/bookkeeping.ts';
+import { carryOverMasterReport } from '../records/master-hosts.ts';
 import type { MinionStateRow } from '../records/minion-states.ts';
 import { GENERATIONS_REPORT_KEY, masterReportKey } from '../records/reports.ts';
 import type { RowStore } from '../records/rows.ts';
@@ -95,7 +96,7 @@ async function recordMasters(
     if (!registered.has(master)) return [];
     const id = masterReportKey(master);
     const existing = stored.get(id);
-    const row = existing?.incarnation === incarnation ? existing : { id, incarnation, seenAtMs: nowMs };
+    const row = { id, incarnation, seenAtMs: nowMs, ...carryOverMasterReport(existing, incarnation) };
     return atMs === undefined
       ? row
       : { ...row, servedAtMs: Math.min(Math.max(atMs, row.servedAtMs ?? 0), nowMs) };

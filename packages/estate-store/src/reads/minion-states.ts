@@ -1,4 +1,5 @@
 import type { MinionFailureKind, MinionStateName } from '@colonnade/contracts';
+import { carryOverMasterReport } from '../records/master-hosts.ts';
 import type { MinionStateRow } from '../records/minion-states.ts';
 import {
   credentialUsageKey,
@@ -21,7 +22,7 @@ export type MinionStateFilter =
 
 export type MinionStateReads = ReturnType<typeof createMinionStateReads>;
 
-/** Reads the evidence about minions. Every read ignores the rows of other incarnations. */
+/** Reads the evidence about minions. Every read ignores the rows of other incarnations, except for a master's hosts. */
 export function createMinionStateReads(read: ReadRunner) {
   const matchIncarnation = <R extends { incarnation: string }>(row: R | undefined, incarnation: string) =>
     row?.incarnation === incarnation ? row : undefined;
@@ -44,7 +45,11 @@ export function createMinionStateReads(read: ReadRunner) {
       read((rows) => rows.find('minion_states', { where: toWhere(incarnation, filter), limit })),
     /** Returns the report of each master, in the same order. */
     getMasterReports: (incarnation: string, masters: readonly string[]) =>
-      getReports(incarnation, masters.map(masterReportKey)),
+      read(async (rows) => {
+        const keys = masters.map(masterReportKey);
+        const reports = await readReports(rows, keys);
+        return keys.map((key) => carryOverMasterReport(reports.get(key), incarnation));
+      }),
     /** Returns the latest failures of a master's unregistered minions. Some may have been registered since. */
     getRefusedMinions: (incarnation: string, master: string) =>
       read(async (rows) =>

@@ -1,5 +1,5 @@
 // Reads rows of the `reports` table as the kind that their key stands for.
-import type { EvidenceReportRow } from '../records/reports.ts';
+import { type EvidenceReportRow, type MasterReportRow, masterReportKey } from '../records/reports.ts';
 import type { RowStore } from '../records/rows.ts';
 
 export type ReportKey = EvidenceReportRow['id'];
@@ -11,4 +11,12 @@ export async function readReport<K extends ReportKey>(rows: RowStore, key: K) {
 
 export async function readReports<K extends ReportKey>(rows: RowStore, keys: readonly K[]) {
   return (await rows.getAll('reports', keys)) as Map<K, ReportByKey<K> | undefined>;
+}
+
+/** Reads the rows of the masters that have reported, which are the only evidence that a copy keeps. */
+export async function readReportingMasters(rows: RowStore): Promise<MasterReportRow[]> {
+  const keys = (await rows.find('masters')).map(({ id }) => masterReportKey(id));
+  return [...(await readReports(rows, keys)).values()].flatMap((row) =>
+    row?.hosts === undefined ? [] : row,
+  );
 }

@@ -1,4 +1,5 @@
 import type { HostSetup, LockoutCause, StatusSummary } from '@colonnade/contracts';
+import type { MasterReportRow } from './reports.ts';
 
 type Report = { hosts?: string | undefined };
 
@@ -8,6 +9,8 @@ export type MasterHostStatus = {
   atMs: number;
   /** Stored rather than derived from `atMs`, because time in which Colonnade could not listen doesn't count. */
   isSilent?: boolean;
+  /** The report is from before the store was restored or copied, and the host has sent none since. */
+  isRestored?: boolean | undefined;
   configFault?: string | undefined;
   keysFault?: string | undefined;
   causes?: StatusSummary['causes'];
@@ -23,6 +26,26 @@ export type MasterHosts = {
 
 export function parseMasterHosts(report: Report | undefined): MasterHosts {
   return report?.hosts === undefined ? { hosts: [] } : JSON.parse(report.hosts);
+}
+
+/**
+ * Returns what a master's row says in this incarnation. Of an earlier one, only the hosts and their addresses for Redis
+ * count, so that a master that doesn't find the restored installation is missed.
+ */
+export function carryOverMasterReport(
+  row: MasterReportRow | undefined,
+  incarnation: string,
+): MasterReportRow | undefined {
+  if (row === undefined || row.incarnation === incarnation) return row;
+  const hosts = parseMasterHosts(row).hosts.map(
+    ({ host, atMs, setup }): MasterHostStatus => ({
+      host,
+      atMs,
+      isRestored: true,
+      setup: setup && { ...setup, findings: [], inventory_grains: undefined },
+    }),
+  );
+  return hosts.length === 0 ? undefined : { id: row.id, incarnation, hosts: JSON.stringify({ hosts }) };
 }
 
 /** Returns the custom grains that every sending host of a master reports, or undefined if none has said. */

@@ -21,6 +21,7 @@ const UNAVAILABLE_MESSAGES = new Map<number, string>([
   [26, 'the estate file is not a database'],
 ]);
 
+const CORRUPT_CODES = [11, 26];
 const LOCKED_CODES = [5, 6, 15];
 const UNWRITABLE_CODES = [3, 8, 10, 13, 23];
 
@@ -71,6 +72,13 @@ function classify(error: unknown): { code: ErrorCode; message: string } {
 
 function readFields(error: unknown): { errcode?: unknown; code?: unknown } {
   return typeof error === 'object' && error !== null ? error : {};
+}
+
+/** Goes by the message, because that is all that an error keeps on its way from the writer's thread. */
+export function isCorruption(error: unknown): boolean {
+  return (
+    error instanceof Error && CORRUPT_CODES.some((code) => UNAVAILABLE_MESSAGES.get(code) === error.message)
+  );
 }
 
 export function isDuplicateKey(error: unknown): boolean {
