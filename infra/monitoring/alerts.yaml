@@ -520,6 +520,13 @@ groups:
         annotations:
           summary: "The data of {{ $labels.about }} is lost, or belongs to another installation."
           runbook: docs/reference/health.md#dataislostorforeign
+      - alert: StoreIsCorrupt
+        expr: max by (about) (colonnade_health_problem{check="corrupt_store"})
+        for: 2m
+        labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
+        annotations:
+          summary: "The file of {{ $labels.about }} is corrupt."
+          runbook: docs/reference/health.md#storeiscorrupt
       - alert: BackupFailed
         expr: max by (about) (colonnade_health_problem{check="failed_backup"})
         for: 2m
@@ -541,3 +548,10 @@ groups:
         annotations:
           summary: "Master {{ $labels.about }} is set up incorrectly."
           runbook: docs/reference/health.md#mastersetupisbroken
+      - alert: MasterKnowsTooFewHosts
+        expr: max by (about) (colonnade_health_problem{check="master_hosts"})
+        for: 2m
+        labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
+        annotations:
+          summary: "Master {{ $labels.about }} knows only some of the hosts."
+          runbook: docs/reference/health.md#masterknowstoofewhosts

@@ -467,6 +467,7 @@ export function testPillars(getContext: () => { world: TestStack; tab: ConsoleTa
       await request('lost-1', 'auto');
       await tab.signIn(world.stack.secrets.adminToken);
       await tab.waitForText('Everything is working', SURVEY_WAIT);
+      await tab.waitForText('Salt gets pillars: yes.');
       for (const path of ['/minions/fine-1', '/minions/lost-1', ''])
         await callApi('DELETE', `/masters/stated${path}`, undefined, { 'if-match': '*' });
     });

@@ -228,6 +228,9 @@ test('a master that stops reporting is a problem, and its minions are no longer 
     assert.match(await health.fetchProblemText(), /lab has stopped reporting.*no longer count as current/u);
   });
   assert.doesNotMatch(await health.fetchProblemText(), /master other/u);
+  await waitUntilPasses('the answer', async () =>
+    assert.equal((await health.fetchReport()).salt?.gets_pillars, 'no'),
+  );
   assert.deepEqual([await list('state=current'), (await health.fetchReport()).minions?.current], [[], 0]);
   assert.ok((await fetchMinion('web')).master_silent_since);
 
@@ -236,4 +239,7 @@ test('a master that stops reporting is a problem, and its minions are no longer 
   await waitForWarning(/lab has sent no report from a@/u);
   await runUntilSuccess('a');
   assert.doesNotMatch((await health.fetchProblemText()) + (await health.fetchWarningText()), /master lab/u);
+  await waitUntilPasses('the answer', async () =>
+    assert.deepEqual((await health.fetchReport()).salt, { gets_pillars: 'yes' }),
+  );
 });

@@ -22,6 +22,15 @@ test('health names the next step for a problem, and still exits with 0', async (
   assert.equal((await runHealth([])).notes, '');
 });
 
+test('health says whether Salt gets pillars, without adding a row for scripts', async () => {
+  const salt = { gets_pillars: 'no', cause: 'The store is corrupt', action: 'Restore it.' };
+  const routes = { 'GET /health': { body: { salt, problems: [], services: [], readers: [], ends: [] } } };
+  const { text, notes } = await runWithStub(['health'], routes);
+  assert.match(notes, /Salt gets pillars: no\. The store is corrupt\. Restore it\./u);
+  assert.match(text, /^problems +0/u);
+  assert.deepEqual(JSON.parse((await runWithStub(['health', '--json'], routes)).text).salt, salt);
+});
+
 test('health lists the processes on each host, and says which hook-runner leads', async () => {
   const processes = [
     { service: 'hook-runner', host: 'a', role: 'leader' },

@@ -14,6 +14,7 @@ import { checkCertificateExpiry, readHostCertificates } from './certificate-file
 import { daysUntil } from './certificates.ts';
 import { ensureDoctorKey } from './config/sign-in.ts';
 import { type DoctorFinding, runCheck, withSlowResponseNote } from './doctor-finding.ts';
+import { checkMastersKnowAllHosts } from './doctor-masters.ts';
 import { fetchHealthAsDoctorWarnings } from './health-problems.ts';
 import { checkClock, checkDisk, checkFilePermissions, checkSecretsExposedToSwap } from './hosts/checks.ts';
 import { checkHostToHostConnectivity } from './hosts/connectivity.ts';
@@ -189,6 +190,10 @@ async function checkAccess(site: Installation): Promise<DoctorFinding[]> {
   const masters = signedInSite.then((doctor) => fetchAllPages<Master>(doctor, `${api}/masters`));
   const issuers = checkIssuers(site, api, signedInSite);
   const bridgeKeys = checkOutdatedBridgeKeys(api, signedInSite);
+  // The other checks report an API that doesn't answer.
+  const partialMasters = Promise.all([signedInSite, masters])
+    .then(([doctor, registered]) => checkMastersKnowAllHosts(doctor, api, registered))
+    .catch(() => []);
   const problems = fetchHealthAsDoctorWarnings(api, signedInSite);
   let tokens: ListedToken[] | undefined;
   const findings = await Promise.all([
@@ -203,7 +208,7 @@ async function checkAccess(site: Installation): Promise<DoctorFinding[]> {
       return checkTokens(site, registered, tokens);
     }),
   ]);
-  findings.push(...(await issuers), ...(await bridgeKeys), ...(await problems));
+  findings.push(...(await issuers), ...(await bridgeKeys), ...(await partialMasters), ...(await problems));
   const maxDays = site.config.sign_in?.max_token_days;
   if (maxDays === undefined || tokens === undefined) return findings;
   return [...findings, checkTokenLifetimes(tokens, maxDays, Date.now())];

@@ -5,19 +5,27 @@ import { callApi } from './servers/http.ts';
 import { getErrorMessage } from './text.ts';
 
 /**
- * Repeats the report of `colonnade health` as warnings, so that it does not change doctor's exit code.
+ * Repeats the report of `colonnade health` as warnings, so that it does not change doctor's exit code. Only a
+ * master that has gone silent fails, because every server can pass its checks while Salt finds none of them.
  * @param signedInSite the installation with a token for the API
  */
 export async function fetchHealthAsDoctorWarnings(
   api: string,
   signedInSite: Promise<Installation>,
 ): Promise<DoctorFinding[]> {
-  const details = await signedInSite
+  const toRow = (detail: string, ok = true): DoctorFinding => ({ check: 'health', ok, warning: ok, detail });
+  return await signedInSite
     .then((doctor) => callApi<HealthReport>(doctor, `${api}/health`))
     .then(({ problems, warnings = [] }) => [
-      ...problems.map((problem) => `${problem.urgency}: ${describeHealthProblem(problem)}`),
-      ...warnings,
+      ...problems.map((problem) =>
+        toRow(
+          `${problem.urgency}: ${describeHealthProblem(problem)}`,
+          problem.check !== 'master_reports' || problem.urgency !== 'now',
+        ),
+      ),
+      ...warnings.map((warning) => toRow(warning)),
     ])
-    .catch((error: unknown) => [`unknown, because pillar-api gave no report: ${getErrorMessage(error)}`]);
-  return details.map((detail) => ({ check: 'health', ok: true, warning: true, detail }));
+    .catch((error: unknown) => [
+      toRow(`unknown, because pillar-api gave no report: ${getErrorMessage(error)}`),
+    ]);
 }

@@ -6,6 +6,7 @@ import { test } from 'node:test';
 import type { StreamInfo } from '@nats-io/jetstream';
 import { checkMastersHaveRedisUsers, checkStreamReplicasAndUsage } from '../src/doctor.ts';
 import { withSlowResponseNote } from '../src/doctor-finding.ts';
+import { checkMastersKnowAllHosts } from '../src/doctor-masters.ts';
 import { fetchHealthAsDoctorWarnings } from '../src/health-problems.ts';
 import { evaluateSwapExposure } from '../src/hosts/checks.ts';
 import { evaluateConnectivity } from '../src/hosts/connectivity.ts';
@@ -150,4 +151,35 @@ test('names the hosts that cannot reach each other, and does not blame a path fo
     warning: true,
     detail: 'not checked for c, where the proxy is down',
   });
+});
+
+test('fails for a silent master, and names one without the engine that knows only some of the hosts', async () => {
+  const problems = [{ check: 'master_reports', urgency: 'now', title: 'It is silent', detail: 'Look.' }];
+  await using api = createServer(({ url = '' }, response) =>
+    response.end(JSON.stringify({ problems, ...(url.endsWith('/reporting') && { hosts: [{}] }) })),
+  );
+  await once(api.listen(0, '127.0.0.1'), 'listening');
+  const url = `http://127.0.0.1:${(api.address() as AddressInfo).port}`;
+  const options: Record<string, string> = {
+    early: 'colonnade:\n  host: a\n  port: 6379\n',
+    reporting: 'colonnade:\n  host: a\n  port: 6379\n',
+    late: 'colonnade:\n  sentinel:\n    hosts:\n      - a:26379\n      - "b:26379"\n      - c:26379\n',
+  };
+  const site = {
+    hosts: ['a', 'b', 'c'],
+    isCluster: true,
+    config: {},
+    ports: { sentinel: 26379 },
+    apiToken: 'x',
+    timeoutMs: 60_000,
+    signal: new AbortController().signal,
+    secrets: { has: () => true, get: () => '', find: (name: string) => options[name.split('/')[1] ?? ''] },
+  } as unknown as Installation;
+  assert.equal((await fetchHealthAsDoctorWarnings(url, Promise.resolve(site)))[0]?.ok, false);
+  const masters = [...Object.keys(options), 'elsewhere'].map((id) => ({ id }));
+  const findings = await checkMastersKnowAllHosts(site, url, masters);
+  assert.deepEqual(
+    findings.map(({ check }) => check),
+    ['master early'],
+  );
 });

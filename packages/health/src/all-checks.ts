@@ -5,6 +5,7 @@ import { backupAgeCheck, failedBackupCheck } from './checks/backup.ts';
 import { bridgeCheck } from './checks/bridge.ts';
 import { bridgeKeysCheck } from './checks/bridge-keys.ts';
 import { changingGrainsCheck } from './checks/changing-grains.ts';
+import { corruptStoreCheck } from './checks/corrupt-store.ts';
 import { dateJumpCheck } from './checks/date-jumps.ts';
 import { disksCheck, storeDiskCheck, unreadablePathsCheck } from './checks/disks.ts';
 import { emptySaltKeyListCheck } from './checks/empty-salt-key-list.ts';
@@ -27,9 +28,11 @@ import { lockedOutMastersCheck } from './checks/locked-out-masters.ts';
 import { lookupSecretsCheck } from './checks/lookup-secrets.ts';
 import { lostFilesCheck } from './checks/lost-files.ts';
 import { masterFaultsCheck } from './checks/master-faults.ts';
+import { masterHostsCheck } from './checks/master-hosts.ts';
 import { masterReportsCheck } from './checks/master-reports.ts';
 import { masterSetupCheck } from './checks/master-setup.ts';
 import { redisMembersCheck, storeMembersCheck } from './checks/members.ts';
+import { mergersCheck } from './checks/mergers.ts';
 import {
   failedMinionsCheck,
   rejectedPoliciesCheck,
@@ -72,11 +75,13 @@ const PROCESS_CHECKS = [
   // This comes first, because the advice for other problems may be to restart.
   lostFilesCheck,
   installationCheck,
+  corruptStoreCheck,
   unresponsiveServicesCheck,
   multipleLeadersCheck,
   minimumInstancesCheck,
   missingVitalsCheck,
   readinessCheck,
+  mergersCheck,
   clockSkewCheck,
   storeMembersCheck,
   redisMembersCheck,
@@ -127,6 +132,7 @@ export const ALL_CHECKS: readonly HealthCheck[] = [
   masterFaultsCheck,
   masterSetupCheck,
   masterReportsCheck,
+  masterHostsCheck,
   emptySaltKeyListCheck,
   ignoredPillarRefreshesCheck,
   changingGrainsCheck,

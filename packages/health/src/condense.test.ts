@@ -35,6 +35,7 @@ async function condense({
   };
   const evidence = {
     missing: [],
+    config: {},
     fleet,
     findUnplacedMinions: async () => ({}),
     findStoppedMinions: async () => stops,

@@ -1,10 +1,12 @@
+import { isEffectOfFullDisk, mergeDiskFindings } from './condense-disks.ts';
 import type { HealthFinding } from './findings.ts';
 
 const SAMPLE_CAVEAT =
   ' Some of these minions may have another cause: see "colonnade minion list --state rejected,failed".';
 
 /** Folds each problem that another finding fully explains into that one. Untouched findings keep their identity. */
-export function condenseFindings(findings: readonly HealthFinding[]): HealthFinding[] {
+export function condenseFindings(allFindings: readonly HealthFinding[]): HealthFinding[] {
+  const findings = mergeDiskFindings(allFindings);
   const causes = new Map(findings.map((finding) => [finding, findCause(finding, findings)]));
   return findings
     .filter((finding) => causes.get(finding) === undefined)
@@ -17,11 +19,9 @@ export function condenseFindings(findings: readonly HealthFinding[]): HealthFind
 }
 
 /** A problem with several causes keeps its own entry. */
-function findCause(
-  { symptoms }: HealthFinding,
-  findings: readonly HealthFinding[],
-): HealthFinding | undefined {
-  if (symptoms === undefined) return undefined;
+function findCause(effect: HealthFinding, findings: readonly HealthFinding[]): HealthFinding | undefined {
+  const { symptoms } = effect;
+  if (symptoms === undefined) return findings.find((cause) => isEffectOfFullDisk(effect, cause));
   const { failures, count = 0 } = symptoms;
   return findings.find(
     ({ explains }) =>

@@ -40,6 +40,7 @@ export type HealthEvidence = BusEvidence &
       outboxMaxAgeMs: number;
       masterSilenceS: number;
       minionsPerMaster: number;
+      isRehearsal?: boolean | undefined;
     };
     teams?: Teams | undefined;
     outbox: readonly { timeMs: number }[] | undefined;

@@ -32,6 +32,12 @@ export type HealthFinding = {
   explains?: ReadonlySet<string>;
   /** The failures that this problem reports. A cause must explain at least `count` different ones. */
   symptoms?: { failures: readonly string[]; count?: number; isSample?: boolean };
+  /** What to do first, if the problem's detail says more than that. */
+  action?: string | undefined;
+  /** Set on a master's problem that leaves some of its minions with their pillars. */
+  sparesSomeMinions?: boolean;
+  /** For a disk. Findings with the same host and size are taken to be about one file system. */
+  disk?: { host: string; totalBytes: number; isOnlyHost: boolean };
   /** The warning for people to read, with only a few examples. */
   shortWarning?: string;
 };

@@ -47,3 +47,4 @@ export {
 } from './findings.ts';
 export { getCheckKind, listHealthProblems, listProblemDefinitions } from './problems.ts';
 export { runHealthChecks } from './run-checks.ts';
+export { judgeSalt } from './salt-answer.ts';

@@ -152,7 +152,7 @@ export const settings = {
   }),
   outboxMaxAgeMs: setting('OUTBOX_MAX_AGE_MS', milliseconds(), {
     default: '60000',
-    help: 'The service reports not ready while an event has waited for NATS longer than this many milliseconds',
+    help: '`health` reports a problem while an event has waited for NATS longer than this many milliseconds',
   }),
   masterSilenceS: setting('MASTER_SILENCE_S', seconds(), {
     default: '86400',

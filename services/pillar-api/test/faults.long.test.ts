@@ -133,13 +133,16 @@ describe('when a dependency is down, nothing is revealed or changed', () => {
     await waitFor('readiness', async () => (await fetchReadyStatus()) === 200);
   });
 
-  test('events that cannot be published wait and fail readiness until they can', async () => {
+  test('events that cannot be published wait and show in /readyz, but the process stays reachable', async () => {
+    const hasBacklog = async () =>
+      (await (await fetch(new URL('/readyz', world.api.url))).text()).includes('"outbox","ok":false');
     const observer = await world.bus.connectObserver();
     await resizeStream(observer, 'EVENTS', 1);
     assert.equal((await createPlain('waiting')).status, 201);
-    await waitFor('the backlog to show', async () => (await fetchReadyStatus()) === 503);
+    await waitFor('the backlog to show', hasBacklog);
+    assert.equal(await fetchReadyStatus(), 200);
     await resizeStream(observer, 'EVENTS', 16 * MIB);
-    await waitFor('the backlog to be gone', async () => (await fetchReadyStatus()) === 200);
+    await waitFor('the backlog to be gone', async () => !(await hasBacklog()));
   });
 
   test('registering a minion while its master is being deleted causes a 409 that mentions the revoked tokens', async () => {

@@ -5,6 +5,7 @@ import {
   describeAuditCoverage,
   describeHealthProblem,
   describeMissingAuditFiles,
+  describeSaltAnswer,
   formatQuantity,
   MINION_STATES,
   OPTIONAL_SERVICES,
@@ -16,6 +17,7 @@ import { defineCommand } from '../command.ts';
 import { EXIT } from '../errors.ts';
 import { parseTokenIdOption, QUERY_OPTIONS, WHOLE_TOKEN_ID_NOTE } from '../host/audit-log.ts';
 import type { Session } from '../session.ts';
+import { escapeLine } from '../terminal/escape.ts';
 import { parseTimeRange, TIME_RANGE_OPTIONS } from '../terminal/option-values.ts';
 import {
   formatTarget,
@@ -129,7 +131,7 @@ export const AUDIT_HEALTH_IMPACT_COMMANDS = [
   }),
   defineCommand({
     path: 'health',
-    summary: 'list the problems that need attention, and what to do about them',
+    summary: 'say whether Salt gets pillars, and list the problems and what to do about them',
     options: {
       forget: {
         help: 'stop expecting an optional service that you have removed (requires admin)',
@@ -153,6 +155,10 @@ export const AUDIT_HEALTH_IMPACT_COMMANDS = [
       }
       const response = await api.call('GET /health', {});
       const report = session.isHumanReadable ? toCondensedReport(response) : response;
+      const answer = report.salt && describeSaltAnswer(report.salt);
+      // Scripts read the rows, so the sentence stays out of a pipe.
+      if (answer && session.isHumanReadable) await session.out.line(escapeLine(answer));
+      else if (answer && !session.json) session.out.note(answer);
       await showResult(session, report, () => getHealthFields(report, session));
       const removedSetting = describeRemovedSetting(session.env);
       if (removedSetting !== undefined) session.out.note(`warning: ${removedSetting}`);

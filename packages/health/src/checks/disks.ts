@@ -39,10 +39,12 @@ const FULL_BYTES = 16 * MIB;
 type DiskSpace = { freeBytes: number; totalBytes: number };
 
 export function checkDisks(vitals: readonly Vitals[]): HealthFinding[] {
+  const isOnlyHost = new Set(vitals.map(({ host }) => host)).size === 1;
   const findings = vitals.flatMap(({ service, host, disks }) =>
     disks.map(({ folder, free_bytes: freeBytes, total_bytes: totalBytes }) => ({
       ...checkDisk(`${service} on ${host}`, folder, { freeBytes, totalBytes }),
       part: service as PartName,
+      disk: { host, totalBytes, isOnlyHost },
     })),
   );
   return [...new Map(findings.map((finding) => [finding.about, finding])).values()];

@@ -67,6 +67,7 @@ function checkMasterFaults({ fleet }: HealthEvidence): HealthFinding[] | undefin
         check: MASTER_FAULT_PROBLEM.name,
         about: master,
         explains,
+        sparesSomeMinions: !isLockedOut && !isMisconfigured,
         problem: { urgency: 'now', title, detail },
       },
     ];

@@ -9,12 +9,12 @@ export const MASTER_REPORTS_PROBLEM = {
   name: 'master_reports',
   kind: 'service',
   needs: ['store'],
-  limits: { silentMs: 300_000, forgottenMs: 7 * DAY_MS },
-  when: 'a master that used to [report](bridge.md#reports) has not done so for {silentMs}, while Colonnade could listen. This is urgent if it receives no pillars either. If the master otherwise works, a silent host is forgotten after {forgottenMs}',
+  limits: { silentMs: 300_000, restoredMs: 150_000, forgottenMs: 7 * DAY_MS },
+  when: 'a master that used to [report](bridge.md#reports) has not done so for {silentMs}, while Colonnade could listen, or for {restoredMs} after a restore. A rehearsal expects no reports. This is urgent if it receives no pillars either. If the master otherwise works, a silent host is forgotten after {forgottenMs}',
   alert: 'MasterStoppedReporting',
   summary: 'Master @ has stopped reporting.',
   remedy:
-    'Check that salt-master is running on that host, with `colonnade` under `engines`. Then look in its log for an error about the Redis password, TLS or `bridge_key`.',
+    'Check that salt-master is running on that host, with `colonnade` under `engines`. Then look in its log for an error about the Redis password, TLS or `bridge_key`. If a restore changed the address, [update its connection](../salt/salt-master.md#update-the-connection).',
 } as const satisfies ProblemDefinition;
 
 export const masterReportsCheck: HealthCheck = {
@@ -28,7 +28,8 @@ const ADVICE =
   'Check that salt-master runs there with the colonnade engine, and look in its log for an error about the Redis password, TLS or bridge_key.';
 
 /** Finds the masters with hosts that used to report and have stopped. */
-function checkMissingMasterReports({ fleet }: HealthEvidence): HealthFinding[] | undefined {
+function checkMissingMasterReports({ fleet, config }: HealthEvidence): HealthFinding[] | undefined {
+  if (config.isRehearsal) return [];
   return fleet?.masters.flatMap((master, index): HealthFinding[] => {
     const report = fleet.reports[index];
     const { hosts } = parseMasterHosts(report);
@@ -47,12 +48,16 @@ function checkMissingMasterReports({ fleet }: HealthEvidence): HealthFinding[] |
     const effect = receivesPillars
       ? 'It still receives pillars, but its minions may not be refreshed'
       : 'It receives no pillars either, so its minions no longer count as current';
-    const detail = `No report has come from ${hostList}. ${effect}. ${ADVICE}`;
+    const action = hosts.every(({ isRestored }) => isRestored)
+      ? `It has not found the restored installation. If the address has changed, run "colonnade deploy master ${master} --installer FILE", and run that file on the master. Otherwise, check that salt-master runs there.`
+      : ADVICE;
+    const detail = `No report has come from ${hostList}. ${effect}. ${action}`;
     const symptoms = { failures: hosts.map(({ host }) => toMasterFailure(master, 'silent', host)) };
     return [
       {
         ...finding,
         symptoms,
+        action,
         problem: { urgency, title: `The master ${master} has stopped reporting`, detail },
       },
     ];

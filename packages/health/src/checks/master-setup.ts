@@ -35,6 +35,9 @@ function checkHosts(master: string, hosts: readonly MasterHostStatus[]): HealthF
   const detail = clipText(describeFindings(hosts, 'problem').join(' '), MAX_DETAIL_CHARS);
   const warnings = [...describeGrainDifferences(hosts), ...describeFindings(hosts, 'warning')].join(' ');
   const finding: HealthFinding = { check: MASTER_SETUP_PROBLEM.name, about: master };
+  finding.sparesSomeMinions = !hosts.every(({ setup }) =>
+    setup?.findings.some(({ code }) => code === 'misplaced_guard'),
+  );
   if (detail)
     finding.problem = { urgency: 'now', title: `The master ${master} is set up incorrectly`, detail };
   if (warnings)

@@ -80,7 +80,7 @@ export const clockSkewCheck: HealthCheck<BusEvidence> = {
 type Processes = { services: readonly { name: string }[]; vitals: readonly Vitals[] };
 
 /** The readiness checks whose failures another health check reports, with better advice. */
-const REPORTED_ELSEWHERE = new Set(['bridge', 'salt-box', 'outbox', 'exchange']);
+const REPORTED_ELSEWHERE = new Set(['bridge', 'merge', 'salt-box', 'outbox', 'exchange']);
 
 /** Lists the expected services that have no responding process. */
 export function findUnresponsiveServices({ services }: Processes, optional: readonly string[]): string[] {

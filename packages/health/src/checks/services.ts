@@ -93,7 +93,7 @@ export function checkUnresponsiveServices(
       const startAdvice = service === 'crypto-kms' ? START_KMS_ADVICE : START_ADVICE;
       const detail = [
         OUTAGE_EFFECTS[service],
-        (service === 'hook-runner' && describeStandbys(running)) || startAdvice,
+        (service === 'hook-runner' && describeStandbys(running, placement)) || startAdvice,
       ];
       const missingEvidence: EvidenceSource[] =
         service === 'hook-runner' || service === 'tls-rotator' ? [service] : [];
@@ -103,7 +103,7 @@ export function checkUnresponsiveServices(
         detail.filter(Boolean).join(' '),
         missingEvidence,
       );
-      return { ...finding, part: service as PartName };
+      return { ...finding, part: service as PartName, action: detail[1] };
     }),
   ];
 }
@@ -187,7 +187,9 @@ function checkHost(
   ];
 }
 
-function describeStandbys(running: readonly Process[]): string | undefined {
+/** A single host's hook-runner that has lost its lease, as on a full disk, also calls itself a standby. */
+function describeStandbys(running: readonly Process[], placement: ProcessPlacement): string | undefined {
+  if (new Set(placement.map(({ host }) => host)).size === 1) return undefined;
   const standby = running.find(({ hook_runner: runner }) => runner?.role === 'standby' && runner.can_lead);
   return (
     standby &&

@@ -24,9 +24,11 @@ export type EstateFeature = ReturnType<typeof addEstateFeature>;
 /** Adds the pipeline that writes the estate, and the jobs that follow each write. */
 export function addEstateFeature(base: BaseContext, { subscriptions }: EventsFeature) {
   const { stack, config, store, jobStore, bus, kms, auditor, telemetry, jobs, signInSetup, oidc } = base;
-  // While the relay waits for the real data, the process must stay reachable to say so.
-  base.health.addCheck('outbox', () =>
-    base.installation.getFault() ? undefined : checkOutbox(store, config.outboxMaxAgeMs),
+  // Every process shares the outbox, so a backlog must not take them out of service, where nobody could ask `health`.
+  base.health.addCheck(
+    'outbox',
+    () => (base.installation.getFault() ? undefined : checkOutbox(store, config.outboxMaxAgeMs)),
+    { isOptional: true },
   );
   const schemas = stack.use(createSchemaEngine());
   const relay = createOutboxRelay({

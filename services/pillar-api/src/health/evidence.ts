@@ -34,7 +34,7 @@ import { examineSubscribers, type SubscriberCheckDeps } from './subscriber-probl
 
 export type HealthSources = SubscriberCheckDeps & {
   bus: Pick<Bus, 'request' | 'survey' | 'readStream'>;
-  config: Pick<PillarApiConfig, 'outboxMaxAgeMs' | 'masterSilenceS' | 'minionsPerMaster'>;
+  config: Pick<PillarApiConfig, 'outboxMaxAgeMs' | 'masterSilenceS' | 'minionsPerMaster' | 'isRehearsal'>;
   telemetry: Pick<Telemetry, 'healthChecked' | 'jobFailed'>;
   teams?: Teams | undefined;
   references: ReferenceCache;

@@ -7,7 +7,7 @@ import type { PillarApiConfig } from '../config.ts';
 /** Reads the disk of an SQLite store, MongoDB's members, and the certificates of NATS, the exchange and MongoDB. */
 export function createOwnVitalsReader(
   config: PillarApiConfig,
-  estateStore: Pick<EstateStore, 'listMembers'>,
+  estateStore: Pick<EstateStore, 'listMembers' | 'isCorrupt'>,
   countRequests: () => Promise<number>,
   getLastPass: () => ServiceVitals['generated'],
 ): () => Promise<ServiceVitals> {
@@ -23,6 +23,7 @@ export function createOwnVitalsReader(
   });
   return async () => ({
     ...(await read()),
+    is_store_corrupt: estateStore.isCorrupt?.(),
     api_role: config.apiRole,
     requests: await countRequests(),
     generated: getLastPass(),

@@ -3,6 +3,7 @@ import {
   condenseFindings,
   getCheckKind,
   type HealthFinding,
+  judgeSalt,
   listBridgeKeyUses,
   listDatabaseMembers,
   listHealthProblems,
@@ -33,6 +34,7 @@ export function buildHealthReport(
   const isCondensed = visible.some((finding, index) => finding !== condensed[index]);
   return {
     at: toIsoTime(Date.now()),
+    salt: judgeSalt(examination, visible),
     ...toEntries(visible),
     ...(isCondensed && { condensed: toEntries(condensed) }),
     ...(fleet && { minions: fleet.counts }),

@@ -8,6 +8,7 @@ import { listUnfinishedRotations } from '../system/rotation-state.ts';
 import { linkToView } from '../system/views.ts';
 import { listFindings } from './findings.ts';
 import { Problems } from './problems.tsx';
+import { SaltAnswerLine } from './salt-answer.tsx';
 import { HealthStats } from './stats.tsx';
 import { Timeline } from './timeline.tsx';
 
@@ -31,6 +32,7 @@ function Report({ report }: { report: HealthReport }) {
   const keys = useLoad((signal) => callApi('GET /keys', { signal }), []).data?.items;
   return (
     <>
+      <SaltAnswerLine salt={report.salt} />
       <HealthStats report={toCondensedReport(report)} />
       <Problems findings={listFindings(toCondensedReport(report))}>
         {listUnfinishedRotations(report.rotations).map(({ name }) => (

@@ -22,6 +22,7 @@ import { readActivityEntries } from '../activity/entries.ts';
 import type { ActivityEntry } from '../activity/entry.ts';
 import { EntryLine } from '../activity/entry-line.tsx';
 import { listFindings } from '../health/findings.ts';
+import { SaltAnswerLine } from '../health/salt-answer.tsx';
 import { MAX_CARD_ROWS, OverviewListCard } from './card.tsx';
 import { RegisterFirstMasterPrompt } from './first-step.tsx';
 import { TeamMinionsCard } from './team-minions.tsx';
@@ -66,6 +67,7 @@ export function OverviewScreen({ health }: { health: LoadState<HealthReport> }) 
           )}
         </p>
       </div>
+      <SaltAnswerLine salt={health.data?.salt} />
       <RegisterFirstMasterPrompt report={health.data} />
       <div class="sheets">
         {listTeamMinionPatterns('estate:read').length > 0 && <TeamMinionsCard />}
@@ -149,7 +151,8 @@ export function OverviewScreen({ health }: { health: LoadState<HealthReport> }) 
 /** The absence of problems proves little until a minion has been served. */
 function describeNoProblems(report: HealthReport | undefined): string {
   const warnings = report?.warnings ? `, with ${formatCount(report.warnings.length, 'warning')}` : '';
-  if (report?.minions?.last_served_at) return `Everything is working${warnings}.`;
+  if (report?.minions?.last_served_at)
+    return `${report.salt?.gets_pillars === 'yes' ? 'Everything is working' : 'No problem is known'}${warnings}.`;
   return 'No minion has received a pillar yet. Once a Salt master is connected, refresh a minion’s pillar.';
 }
 

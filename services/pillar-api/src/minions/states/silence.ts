@@ -5,7 +5,7 @@ import { readClock } from './record.ts';
 /** Whether a report would get through. */
 export type MasterReportReception = 'yes' | 'no';
 
-const { silentMs, forgottenMs } = MASTER_REPORTS_PROBLEM.limits;
+const { silentMs, restoredMs, forgottenMs } = MASTER_REPORTS_PROBLEM.limits;
 /** A longer pause between two checks means that this process was suspended, or that its clock was stepped. */
 const MAX_PAUSE_MS = 150_000;
 
@@ -17,12 +17,14 @@ export function findMasterSilentSinceMs(
   const { hosts } = parseMasterHosts(report);
   if (hosts.length === 0 || !hosts.every(({ isSilent }) => isSilent)) return undefined;
   const lastContactMs = getLastMasterContactMs(report);
-  return Math.abs(nowMs - lastContactMs) > silentMs ? lastContactMs : undefined;
+  const isServed = report?.servedAtMs !== undefined && Math.abs(nowMs - lastContactMs) <= silentMs;
+  return isServed ? undefined : lastContactMs;
 }
 
 /** Returns the time of a master's last report or pillar, or else when Colonnade began to wait for one. */
 export function getLastMasterContactMs(report: MasterReportRow | undefined): number {
-  return Math.max(report?.servedAtMs ?? report?.seenAtMs ?? 0, parseMasterHosts(report).hosts[0]?.atMs ?? 0);
+  const reportedAtMs = parseMasterHosts(report).hosts[0]?.atMs;
+  return Math.max(report?.servedAtMs ?? 0, reportedAtMs ?? 0) || (report?.seenAtMs ?? 0);
 }
 
 /**
@@ -37,11 +39,12 @@ export function createMasterSilenceTracker({ store }: { store: EstateStore }) {
     lastCheckMs = nowMs;
     try {
       const clock = await readClock(store);
-      if (nowMs - receivingSinceMs < silentMs) return;
+      const receivingMs = nowMs - receivingSinceMs;
+      if (receivingMs < restoredMs) return;
       const masters = (await store.listMasters()).map(({ id }) => id);
       const reports = await store.getMasterReports(clock.incarnation, masters);
       for (const silence of masters.flatMap((master, index) =>
-        findSilenceChange(master, reports[index], nowMs),
+        findSilenceChange(master, reports[index], nowMs, receivingMs),
       ))
         await store.recordMinionEvidence({ clock, nowMs, silence });
     } catch (error) {
@@ -52,12 +55,17 @@ export function createMasterSilenceTracker({ store }: { store: EstateStore }) {
   };
 }
 
-function findSilenceChange(master: string, report: MasterReportRow | undefined, nowMs: number) {
-  const silentBeforeMs = nowMs - silentMs;
+function findSilenceChange(
+  master: string,
+  report: MasterReportRow | undefined,
+  nowMs: number,
+  receivingMs: number,
+) {
+  const silentBeforeMs = receivingMs < silentMs ? 0 : nowMs - silentMs;
   // Counting from the master's last sign of life keeps the hosts of one that is entirely silent.
   const forgetBeforeMs = Math.min(getLastMasterContactMs(report), nowMs) - forgottenMs;
-  const isDue = parseMasterHosts(report).hosts.some(
-    ({ atMs, isSilent }) => atMs < (isSilent ? forgetBeforeMs : silentBeforeMs),
+  const isDue = parseMasterHosts(report).hosts.some(({ atMs, isSilent, isRestored }) =>
+    isSilent ? atMs < forgetBeforeMs : isRestored || atMs < silentBeforeMs,
   );
   return isDue ? [{ master, silentBeforeMs, forgetBeforeMs }] : [];
 }
