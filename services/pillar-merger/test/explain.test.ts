@@ -296,7 +296,7 @@ test('the merger is ready, and its metrics count replies by result', async () =>
     checks: { name: string }[];
   };
   assert.equal(ready.ok, true);
-  assert.deepEqual(ready.checks.map(({ name }) => name).sort(), ['bridge', 'nats', 'store']);
+  assert.deepEqual(ready.checks.map(({ name }) => name).sort(), ['bridge', 'merge', 'nats', 'store']);
   const metrics = await (await fetch(`${merger.url}/metrics`)).text();
   assert.match(metrics, /colonnade_merger_requests_total\{code="ok",service="pillar-merger"\} \d+/u);
   assert.match(metrics, /colonnade_merger_redis_usable\{service="pillar-merger"\} 1/u);
