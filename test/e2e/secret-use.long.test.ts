@@ -9,6 +9,7 @@ import {
   bridgeRefreshKey,
   COMPARE_PILLAR_EVENT,
   encodeBridgeRequest,
+  estateRecordRequestOutcomes,
   GET_PILLAR_EVENT,
 } from '@colonnade/contracts';
 import type { BridgeClient } from '@colonnade/embedded';
@@ -17,6 +18,7 @@ import { areGenerationsIdle } from '@colonnade/test-support/generations-idle';
 import { createEstateWriter, startTestStack, type TestStack } from '@colonnade/test-support/stack';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import { toPlain } from '@colonnade/value';
+import { connect, nkeyAuthenticator } from '@nats-io/transport-node';
 import { Redis } from 'ioredis';
 import { createLookupSecret } from '../salt/lookup-secrets.ts';
 
@@ -32,7 +34,7 @@ let token: string;
 let redis: Redis;
 
 before(async () => {
-  world = resources.use(await startTestStack({ mergers: 1, env: { GENERATION_DEBOUNCE_MS: '50' } }));
+  world = resources.use(await startTestStack({ mergers: 2, env: { GENERATION_DEBOUNCE_MS: '50' } }));
   const credentials = await world.addMaster('m1', ['stage']);
   ({ token } = credentials);
   bridge = world.bridge(credentials);
@@ -63,22 +65,27 @@ function countUnchecked(): unknown {
   return db.prepare('SELECT count(*) AS n FROM secret_uses WHERE unchecked_at_ms IS NOT NULL').get()?.n;
 }
 
+async function waitForRefresh(expected: readonly string[]): Promise<string[]> {
+  return await waitFor(
+    `a refresh of ${expected}`,
+    async () => {
+      const text = String(await redis.xrange(bridgeRefreshKey('m1'), '-', '+'));
+      const ids: string[] = [...text.matchAll(/"minions":(\[.*?\])/gu)].flatMap(([, list]) =>
+        JSON.parse(list as string),
+      );
+      return expected.every((id) => ids.includes(id)) && ids;
+    },
+    WAIT,
+  );
+}
+
 /** Returns the minions that have been refreshed since the last call. A new minion's refresh marks the end. */
 async function takeRefreshed(): Promise<string[]> {
   await waitFor('the reports', () => countUnchecked() === 0, WAIT);
   await waitUntilIdle();
   const marker = `witness-${crypto.randomUUID()}`;
   await write.minion('m1', marker, []);
-  let ids: string[] = [];
-  await waitFor(
-    'the refresh',
-    async () => {
-      const text = String(await redis.xrange(bridgeRefreshKey('m1'), '-', '+'));
-      ids = [...text.matchAll(/"minions":(\[.*?\])/gu)].flatMap(([, list]) => JSON.parse(list as string));
-      return ids.includes(marker);
-    },
-    WAIT,
-  );
+  const ids = await waitForRefresh([marker]);
   await waitUntilIdle();
   await redis.del(bridgeRefreshKey('m1'));
   return ids.filter((id) => !id.startsWith('witness')).sort();
@@ -166,85 +173,103 @@ test('a rotation reaches a minion whose module names its own pillarenv', async (
   );
 });
 
-test('a merger that starts voids the records, and going back to an earlier value still refreshes', async () => {
-  await create('reverted');
+/** Registers minions in a collection of their own, which has one secret. */
+async function createGroup(name: string, size = 1) {
+  await write.collection(name);
+  const secret = await create(name, { tgt_type: 'collection', collection_id: name });
+  const ids = Array.from({ length: size }, (_, index) => `${name}-${index}`);
+  for (const id of ids) await write.minion('m1', id, [name]);
+  await settle();
+  return { secret, ids };
+}
+
+/** NATS takes the mergers' reports, but as behind a broken link, hardly any of them reaches pillar-api. */
+async function dropReports(work: () => Promise<void>): Promise<void> {
+  const { nats, secrets } = world.stack;
+  const authenticator = nkeyAuthenticator(Buffer.from(secrets.busNkeys['pillar-api'].seed));
+  await using connection = await connect({ servers: nats.url, authenticator });
+  for (let count = 0; count < 2000; count++)
+    connection.subscribe(estateRecordRequestOutcomes.subject, { queue: 'pillar-api', callback() {} });
+  await connection.flush();
+  await work();
+}
+
+const killMergers = () => Promise.all(world.stack.mergers.map((merger) => merger.kill('SIGKILL')));
+const restartMergers = () => Promise.all(world.stack.mergers.map((merger) => merger.restart()));
+
+test('a rotation reaches the minions whose reports died with a merger, even if no merger starts', async (t) => {
+  const { secret, ids } = await createGroup('dropped', 12);
   const [merger] = world.stack.mergers;
   assert.ok(merger);
-  const restartMerger = async () => {
+  for (const id of ids) await compile(id);
+  await takeRefreshed();
+  await dropReports(async () => {
+    for (const id of ids) await compile(id, { secret: 'dropped' });
     await merger.kill('SIGKILL');
-    await merger.restart();
-    await settle();
-  };
-  // Its predecessor may have died with a report that NATS had dropped.
-  await restartMerger();
-  await create('never-looked-up');
-  assert.deepEqual(await takeRefreshed(), ['a', 'b']);
-  await compile('a');
-  await compile('b');
-  const own = { tgt_type: 'minion', master: 'm1', minion_id: 'a' };
+  });
+  t.after(() => merger.restart());
+  await secret.rotate('second');
+  await waitForRefresh(ids);
+});
+
+test('a minion is refreshed if its report is lost, and its secrets then go back to what they were', async () => {
+  await createGroup('reverted');
+  await compile('reverted-0');
+  const own = { tgt_type: 'minion', master: 'm1', minion_id: 'reverted-0' };
   const { pid } = await createLookupSecret(world.api, 'reverted', { '!secret': 'own' }, own);
   assert.deepEqual(await takeRefreshed(), []);
-  await compile('a', { secret: 'reverted' });
-  await restartMerger();
-  const etag = (await world.api.call('GET', `/pillars/${pid}`)).headers.get('etag') ?? '';
-  await world.api.call('DELETE', `/pillars/${pid}?force=true`, undefined, { 'if-match': etag });
-  assert.deepEqual(await takeRefreshed(), ['a']);
-  await compile('a');
-  await compile('b');
+  await dropReports(async () => {
+    await compile('reverted-0', { secret: 'reverted' });
+    await killMergers();
+  });
+  await restartMergers();
+  await write.remove(pid, '?force=true');
+  await waitForRefresh(['reverted-0']);
 });
 
-test('a merger that is killed has lost no first use, even if pillar-api hung', async () => {
-  const secret = await create('killed');
-  await settle();
-  const [merger] = world.stack.mergers;
-  assert.ok(merger);
-  await world.stack.api.kill('SIGSTOP');
-  try {
-    await compile('a', { secret: 'killed' });
-    await merger.kill('SIGKILL');
-  } finally {
-    await world.stack.api.kill('SIGCONT');
-  }
-  await merger.restart();
-  await secret.rotate('second');
-  assert.ok((await takeRefreshed()).includes('a'));
-});
-
-test('after pillar-api was down, a minion counts as using everything until it compiles again', async () => {
-  const secret = await create('down');
-  await settle();
-  const [merger] = world.stack.mergers;
-  assert.ok(merger);
-  await world.stack.api.kill('SIGKILL');
-  await compile('a', { secret: 'down' });
-  await compile('a');
-  await merger.kill('SIGKILL');
-  await Promise.all([merger.restart(), world.stack.api.restart()]);
-  await secret.rotate('second');
-  assert.deepEqual(await takeRefreshed(), ['a', 'b']);
-  await compile('a');
-  await compile('a', { secret: 'down' });
-  await compile('b');
-  await secret.rotate('third');
-  assert.deepEqual(await takeRefreshed(), ['a']);
-});
-
-test('a restore forgets a first use, and so every minion counts as using everything', async () => {
-  const secret = await create('restored');
-  await settle();
+test('after a restore, a compile for another pillarenv does not hide the usual lookups', async () => {
+  const { secret } = await createGroup('restored');
   const { api, mergers, storePath, dir } = world.stack;
   const backup = path.join(dir, 'backup.sqlite');
   {
     using db = new DatabaseSync(storePath, { readOnly: true, timeout: 5000 });
     db.prepare('VACUUM INTO ?').run(backup);
   }
-  await compile('b', { secret: 'restored' });
+  const compileAsUsual = () => compile('restored-0', { secret: 'restored' });
+  await compileAsUsual();
   await Promise.all([api, ...mergers].map((service) => service.kill('SIGTERM')));
   for (const suffix of ['-wal', '-shm']) await rm(storePath + suffix, { force: true });
   await copyFile(backup, storePath);
   await (await openSqliteStore({ path: storePath, newIncarnation: true }))[Symbol.asyncDispose]();
   await Promise.all([api, ...mergers].map((service) => service.restart()));
-  await settle();
+  await waitFor('the merger', () => ask('restored-0', { pillarenv: 'auto,stage' }), WAIT);
+  if ((await takeRefreshed()).includes('restored-0')) await compileAsUsual();
   await secret.rotate('second');
-  assert.deepEqual(await takeRefreshed(), ['a', 'b']);
+  assert.ok((await takeRefreshed()).includes('restored-0'));
+});
+
+test('a rotation reaches a minion whose report was lost along with the data in Redis', async () => {
+  const { secret } = await createGroup('flushed');
+  await compile('flushed-0');
+  await dropReports(async () => {
+    await compile('flushed-0', { secret: 'flushed' });
+    await killMergers();
+  });
+  await redis.flushall();
+  await secret.rotate('second');
+  await restartMergers();
+  await waitForRefresh(['flushed-0']);
+});
+
+test('lookups work while pillar-api is down, and restarts that lose no report refresh nobody', async () => {
+  const { secret, ids } = await createGroup('down', 2);
+  for (const id of ids) await compile(id);
+  await killMergers();
+  await restartMergers();
+  await world.stack.api.kill('SIGKILL');
+  await compile('down-0', { secret: 'down' });
+  await world.stack.api.restart();
+  await secret.rotate('second');
+  await waitForRefresh(['down-0']);
+  assert.deepEqual(await takeRefreshed(), ['down-0']);
 });

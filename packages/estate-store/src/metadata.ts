@@ -10,6 +10,7 @@ export type MetadataName =
   | 'secrets-ranked-since'
   | 'last-date'
   | 'secret-use-epoch'
+  | 'secret-use-refreshed-epoch'
   | `${typeof EXPECTED_SERVICE_PREFIX}${string}`;
 
 export interface MetadataStore {

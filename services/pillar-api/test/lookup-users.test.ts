@@ -276,7 +276,7 @@ test('a proposal is refused once its secret has gained a user', async () => {
 test('a minion with an incomplete record uses everything, unless it is new', async () => {
   const pid = await create('old');
   await sendOk(admin, 'PUT /masters/m1/minions/db-2', { collections: [] }, IF_ABSENT);
-  await voidSecretUses(store, (await readClock(store)).tick);
+  await voidSecretUses(store, await readClock(store));
   await sendOk(admin, 'PUT /masters/m1/minions/web-new', { collections: ['web'] }, IF_ABSENT);
   await compile('web-1');
   await compile('web-2');
@@ -311,7 +311,7 @@ test('a team and a scoped role learn only about the minions and secrets that the
   });
   assertRefused(await change(`DELETE /pillars/${pid}?force=true`, undefined, narrow), 403, /all names/u);
 
-  await voidSecretUses(store, (await readClock(store)).tick);
+  await voidSecretUses(store, await readClock(store));
   const probe = async (name: string) =>
     String(
       (await sendAs(web, 'POST /pillars', draft(`${name};env=prod`, inCollection('web')))).detail,
@@ -332,7 +332,7 @@ test('replacing a secret in a large scope finds its users without counting the o
   assert.equal((await sendLines('/import', minions)).status, 200);
   const pid = await create('zone/key', inCollection('zone'));
   await create('zone/url', inCollection('zone'), { outline: { '!secret-ref': `${PREFIX}zone/key` } });
-  await voidSecretUses(store, (await readClock(store)).tick);
+  await voidSecretUses(store, await readClock(store));
   for (const id of ids.slice(0, 57)) await compile(id);
   await compile('zone-158', 'zone/key');
   await compile('zone-159', 'zone/url');

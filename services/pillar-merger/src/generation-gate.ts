@@ -6,7 +6,7 @@ import { digestPolicyContent } from '@colonnade/policies/text';
 import { compileForHooks } from './compile.ts';
 import type { CachedView } from './estate-view.ts';
 import { captureMinionScopes } from './lookups/minion-scopes.ts';
-import { digestMinionLookups, digestUsedLookups } from './lookups/used-digest.ts';
+import { listRecentDigests } from './lookups/used-digest.ts';
 import type { GenerationGate } from './serve-generation.ts';
 
 type Minion = { master: string; minionId: string };
@@ -70,17 +70,11 @@ export async function findCurrentAcceptance(
   const hasLookups = LOOKUP_DIGEST_KEY in compiled.pillar;
   const state = await read(hasLookups);
   if (state === undefined || state.isRejected) return undefined;
-  if (state.digest !== digestPolicyContent(compiled)) {
+  if (hasLookups || state.digest !== digestPolicyContent(compiled)) {
     const use = hasLookups ? state.use : (await read(true))?.use;
-    if (use === undefined || scopes === undefined) return undefined;
-    // Lookups are live, so it doesn't matter which of these the generation has.
-    const digests = [
-      digestMinionLookups(scopes, use),
-      digestUsedLookups(scopes, use),
-      use.baseDigest,
-      use.previousDigest,
-    ];
-    if (!digests.some((digest) => state.digest === digestWithLookups(compiled, digest))) return undefined;
+    // Lookups are live, so it doesn't matter which of their digests the generation has.
+    const matches = (digest: string | undefined) => state.digest === digestWithLookups(compiled, digest);
+    if (scopes === undefined || !listRecentDigests(scopes, use).some(matches)) return undefined;
   }
   return state.acceptedGeneration === undefined ? {} : { generation: state.acceptedGeneration };
 }

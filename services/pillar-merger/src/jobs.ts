@@ -115,8 +115,16 @@ export function mergerJobs(deps: Deps) {
       everyMs: OUTCOME_SEND_INTERVAL_MS,
       waitsFirst: true,
       run: () => deps.uses.send(),
-      finish: () => deps.uses.send(1000),
+      finish: () => deps.uses.send(1000).then(deps.uses.updateMark),
       logFailure: (error) => telemetry.jobFailed('reportUses', error),
+    },
+    // This is separate from `reportUses`, which waits for as long as pillar-api hangs.
+    watchLostUses: {
+      everyMs: 2000,
+      waitsFirst: true,
+      when: isPrepared,
+      run: () => deps.uses.updateMark().then(deps.uses.reportLoss),
+      logFailure: (error) => telemetry.jobFailed('watchLostUses', error),
     },
     recordRefusals: {
       everyMs: 10_000,

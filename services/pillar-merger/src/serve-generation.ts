@@ -47,7 +47,7 @@ export type GenerationGate = {
   omitsEmptyCollections: boolean;
   /** The current pillar as hooks would see it, unless it doesn't compile. */
   compiled: { pillar: ValueObject; secrets: string[] } | undefined;
-  /** What the digest of the minion's lookups is computed from. */
+  /** The inputs of the digest of the minion's lookups. */
   scopes?: MinionScopes | undefined;
 };
 

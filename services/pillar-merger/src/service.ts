@@ -122,8 +122,7 @@ export async function createMerger(config: MergerConfig, deps: { logger: Logger 
     onDropped: telemetry.outcomeDropped,
     onWaiting: telemetry.outcomesWaiting,
   });
-  const uses = createUseReporter(bus);
-  await uses.reportLoss();
+  const uses: UseReporter = createUseReporter(bus, () => bridge.backlogMarks);
   const readChannelVitals = (): ServiceVitals => ({
     members: members.list(),
     bridge_fault: bridge.session.getLastingFailure(),
@@ -146,8 +145,8 @@ export async function createMerger(config: MergerConfig, deps: { logger: Logger 
   });
   const wakeSession = (): void => jobs.beat.wake();
   const isStandingDown = (): boolean => fitness.isStandingDown();
-  const bridge = resources.use(
-    openBridge(config, handlers, { reader, telemetry, outcomes, vitals, wakeSession, isStandingDown }),
+  const bridge: Bridge = resources.use(
+    openBridge(config, handlers, { reader, telemetry, outcomes, vitals, uses, wakeSession, isStandingDown }),
   );
   const fitness = resources.use(
     startFitnessMonitor({
@@ -305,9 +304,10 @@ function openBridge(
     telemetry,
     outcomes,
     vitals,
+    uses,
     wakeSession,
     isStandingDown,
-  }: Omit<BridgeDeps, 'bus' | 'auditor' | 'estate' | 'refusals'>,
+  }: Omit<BridgeDeps, 'bus' | 'auditor' | 'estate' | 'refusals'> & { uses: UseReporter },
 ): Bridge {
   return createBridge({
     redis: toRedisAddress(config),
@@ -327,6 +327,8 @@ function openBridge(
       onKey: vitals.recordKeyUse,
     }),
     wakeSession,
+    // The job `watchLostUses` tries again, and logs the error.
+    onConnected: () => uses.reportLoss().catch(() => {}),
     isStandingDown,
     telemetry: withBridgeOutcomeRecording(telemetry, outcomes),
   });

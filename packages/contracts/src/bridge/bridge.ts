@@ -14,6 +14,8 @@ export const BRIDGE_CONSUMER_GROUP = 'mergers';
 export const BRIDGE_ALIVE_KEY = 'colonnade:bridge:alive';
 /** Holds the name of a merger that has recently passed its checks. */
 export const BRIDGE_HEALTHY_KEY = 'colonnade:bridge:fit';
+/** A hash in which mergers note that they hold reports of use that pillar-api has yet to store. */
+export const BRIDGE_UNREPORTED_KEY = 'colonnade:bridge:unreported';
 export const BRIDGE_MASTERS_KEY = 'colonnade:bridge:masters';
 export const BRIDGE_FN_REQUEST = 'colonnade_bridge_request';
 export const BRIDGE_FN_GUARD = 'colonnade_bridge_guard';

@@ -8,7 +8,7 @@ const zLookups = z
   .array(z.object({ name: zText, env: zText.optional(), pillarenv: z.string().optional(), digest: zText }))
   .max(LIMITS.usedLookups);
 
-/** What one request of a minion adds to its record of use. */
+/** The lookups that one request of a minion adds to its record of use. */
 export const zSecretUseReport = z.object({
   master: z.string(),
   id: z.string(),

@@ -16,9 +16,14 @@ export type SecretUseEvidence = {
   checkedUses?: readonly Pick<SecretUseRow, 'master' | 'id' | 'uncheckedAtMs'>[];
 };
 
-/** Makes every minion count as using everything until it compiles again, because a report may have been lost. */
-export const voidSecretUses = (store: Pick<MetadataStore, 'writeMetadata'>, tick = 0): Promise<void> =>
-  store.writeMetadata(SECRET_USE_EPOCH_KEY, `${tick}:${randomUUID()}`);
+/**
+ * Starts a new epoch, because a report may have been lost. Every minion then counts as using everything until it
+ * compiles again, and its digest changes.
+ */
+export const voidSecretUses = (
+  store: Pick<MetadataStore, 'writeMetadata'>,
+  { tick, incarnation }: Clock,
+): Promise<void> => store.writeMetadata(SECRET_USE_EPOCH_KEY, `${tick}:${randomUUID()}:${incarnation}`);
 
 export async function recordSecretUses(
   rows: RowStore,

@@ -1,3 +1,4 @@
+import { LOOKUP_PILLAR_PREFIX } from '@colonnade/contracts/lookup-names';
 import type { MinionRecord } from '../records/records.ts';
 import type { RowStore } from '../records/rows.ts';
 import { SECRET_USE_EPOCH_KEY, type SecretUse } from '../records/secret-uses.ts';
@@ -66,6 +67,13 @@ export function createSecretUseReads(read: ReadRunner) {
         );
         return new Set(changed.map(toMinionKey)).difference(new Set(older.map(toMinionKey)));
       }),
+    /** Whether the estate has a lookup secret, or a record of one that it had. */
+    hasLookups: () =>
+      read(
+        async (rows) =>
+          (await rows.count('secret_uses', {}, 1)) > 0 ||
+          (await rows.count('pillars', { name: { begins: LOOKUP_PILLAR_PREFIX } }, 1)) > 0,
+      ),
     /** Returns some of the records that hook-runner has yet to hear of. */
     findUncheckedSecretUses: (limit: number) =>
       read((rows) => rows.find('secret_uses', { where: { uncheckedAtMs: { from: 0 } }, limit })),

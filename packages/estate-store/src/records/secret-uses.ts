@@ -32,7 +32,7 @@ export type SecretUseRow = {
   uncheckedAtMs?: number | undefined;
 };
 
-/** What is known about a minion's lookups. A minion without a record has none, and is incomplete. */
+/** A minion's record, as readers see it. A minion without a row has no lookups, and is incomplete. */
 export type SecretUse = Pick<SecretUseRow, 'master' | 'id' | 'lookups' | 'baseDigest' | 'previousDigest'> & {
   day?: string | undefined;
   isComplete: boolean;

@@ -44,9 +44,10 @@ export function applySecretUseReport(
     next.previousDigest = next.baseDigest;
     next.baseDigest = hash('sha256', `${next.baseDigest} ${day}`).slice(0, 32);
   }
-  // A write between the lookup and its report may have been a rotation that skipped this minion.
-  const isLate = byKey.size > kept.length && report.clock !== tick;
-  const isRebased = completes && (report.clock !== tick || !restart.is_checked);
+  // A write between the lookup and its report may have been a rotation that skipped this minion. A repeated report
+  // counts too, because pillar-api may have died before it noticed such a write.
+  const isLate = (report.clock !== undefined || byKey.size > kept.length) && report.clock !== tick;
+  const isRebased = completes && !restart.is_checked;
   const hasOverflowed = row?.epoch === epoch && next.epoch !== epoch;
   const mayChangeDigest = isLate || isRebased || hasOverflowed || kept.length < earlier.length;
   return mayChangeDigest ? markUnchecked(next, nowMs) : next;

@@ -25,7 +25,9 @@ export function testSecretUses(create: h.CreateHarness): void {
   test('a record of use is complete from a compile until it is voided, and the clock stays', async () => {
     await h.withStore(create, async (store) => {
       const { clock, read, report, restart } = await prepare(store);
+      assert.equal(await store.hasLookups(), false);
       assert.ok(usesEverything(await report({ lookups: toLookups('db/"a"') })));
+      assert.equal(await store.hasLookups(), true);
       assert.ok(
         !usesEverything(await report({ restart, lookups: [{ name: 'b', env: 'stage', digest: 'd' }] })),
       );
@@ -40,7 +42,7 @@ export function testSecretUses(create: h.CreateHarness): void {
       await report({ id: 'db', restart });
       assert.deepEqual(await store.listUnknownUseKeys(), []);
 
-      await voidSecretUses(store, clock.tick);
+      await voidSecretUses(store, clock);
       assert.equal((await read()).voidedTick, clock.tick);
       assert.deepEqual(await store.listUnknownUseKeys(), ['m1/db', 'm1/web']);
       assert.ok(usesEverything(await report({ restart })), 'this compile began before the loss');
@@ -84,7 +86,7 @@ export function testSecretUses(create: h.CreateHarness): void {
       const check = (checkedUses: Awaited<ReturnType<typeof listUnchecked>>) =>
         store.recordMinionEvidence({ clock, nowMs: h.NOW_MS, checkedUses });
       await report({ restart, lookups: toLookups('a') });
-      await report({ clock: 0, day: '2027-01-02', lookups: toLookups('a') });
+      await report({ clock: undefined, day: '2027-01-02', lookups: toLookups('a') });
       assert.deepEqual(await listUnchecked(), []);
       await report({ clock: 0, lookups: toLookups('b') });
       const outdated = await listUnchecked();
@@ -93,6 +95,8 @@ export function testSecretUses(create: h.CreateHarness): void {
       assert.equal((await listUnchecked()).length, 1);
       await check(await listUnchecked());
       assert.deepEqual(await listUnchecked(), []);
+      await report({ clock: 0, lookups: toLookups('c') });
+      assert.equal((await listUnchecked()).length, 1, 'the first attempt may have died halfway');
 
       const lookups = toLookups(...Array.from({ length: LIMITS.usedLookups }, (_, i) => `n${i}`));
       assert.ok(usesEverything(await report({ lookups })));

@@ -1,4 +1,3 @@
-import { estateRecordRequestOutcomes } from '@colonnade/contracts';
 import { withIssuerVitals } from '@colonnade/identity';
 import { withReadinessVitals } from '@colonnade/service-kit/vitals';
 import { createOwnVitalsReader } from '../health/own-vitals.ts';
@@ -22,11 +21,7 @@ export async function serveBus(base: BaseContext, api: ApiFeature | undefined): 
     installation_fault: base.installation.getFault(),
     changing_grains: api?.changingGrains.list(),
   });
-  const onHandled: typeof telemetry.busRequestHandled = (handled) => {
-    telemetry.busRequestHandled(handled);
-    if (handled.code === 'overloaded' && handled.endpoint === estateRecordRequestOutcomes.name)
-      api?.uses.distrust();
-  };
+  const onHandled = telemetry.busRequestHandled;
   busState.served = stack.use(
     await bus.serve({ ...SERVICE, readVitals, fitness, onHandled }, api?.busRoutes ?? []),
   );

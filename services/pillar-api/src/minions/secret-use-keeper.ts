@@ -9,11 +9,12 @@ import {
   startCall,
 } from '@colonnade/contracts';
 import { type EstateStore, voidSecretUses } from '@colonnade/estate-store';
+import type { MinionKey } from './reach.ts';
 import { readClock } from './states/record.ts';
 
 type Deps = {
   store: EstateStore;
-  bus: Pick<Bus, 'request' | 'getConnectionId' | 'isConnected'>;
+  bus: Pick<Bus, 'request' | 'isConnected'>;
   /** False while the store may be another installation's. */
   canWrite(): boolean;
 };
@@ -23,68 +24,82 @@ export type SecretUseKeeper = ReturnType<typeof createSecretUseKeeper>;
 const GENERATION_BUDGET_MS = 5000;
 
 export function createSecretUseKeeper({ store, bus, canWrite }: Deps) {
-  /** The connection on which every report has been stored. A merger may have served and died at any other time. */
-  let trustedConnection: string | undefined;
-  let losses = 0;
+  let isEpochChecked = false;
   let voidedAtMs = Number.NEGATIVE_INFINITY;
 
-  /** Call this before relying on a record. */
-  async function voidIfDoubtful(): Promise<void> {
-    const connection = bus.getConnectionId();
-    if (!canWrite()) return distrust();
-    if (connection === trustedConnection) return;
-    const lossesBefore = losses;
+  async function startEpoch(): Promise<void> {
     const startedMs = performance.now();
-    await voidSecretUses(store, (await readClock(store)).tick);
+    await voidSecretUses(store, await readClock(store));
     voidedAtMs = startedMs;
-    if (losses === lossesBefore) trustedConnection = connection;
+    await findUnrefreshedEpoch();
   }
 
-  /** Call this if a report was turned away. */
-  function distrust(): void {
-    losses += 1;
-    trustedConnection = undefined;
+  /** Call this before relying on a record. A store that is new, migrated or restored lacks some reports. */
+  async function voidIfDoubtful(): Promise<void> {
+    if (!canWrite()) isEpochChecked = false;
+    else if (!isEpochChecked) {
+      const { incarnation } = await readClock(store);
+      if (!(await store.readMetadata('secret-use-epoch'))?.endsWith(`:${incarnation}`)) await startEpoch();
+      isEpochChecked = true;
+    }
   }
 
   async function recordLoss(msAgo: number): Promise<void> {
-    if (voidedAtMs < performance.now() - msAgo) distrust();
-    await voidIfDoubtful();
+    if (voidedAtMs < performance.now() - msAgo) await startEpoch();
   }
 
+  /** If this fails, the merger repeats the reports. */
   async function record(uses: readonly SecretUseReport[]): Promise<void> {
+    await voidIfDoubtful();
+    const clock = await readClock(store);
+    await store.recordMinionEvidence({ clock, nowMs: Date.now(), uses });
+    const timely = uses.filter((report) => report.clock === clock.tick);
+    // A rotation may have been written, and its users listed, while the reports waited for the store.
+    if (timely.length > 0 && (await readClock(store)).tick !== clock.tick)
+      await store.recordMinionEvidence({ clock, nowMs: Date.now(), overtakenUses: timely });
+  }
+
+  /** Returns the epoch if hook-runner has yet to compile the minions for it. An estate without lookups needs no run. */
+  async function findUnrefreshedEpoch(): Promise<string | undefined> {
+    const epoch = await store.readMetadata('secret-use-epoch');
+    if (epoch === (await store.readMetadata('secret-use-refreshed-epoch'))) return undefined;
+    if (await store.hasLookups()) return epoch;
+    await store.writeMetadata('secret-use-refreshed-epoch', epoch);
+    return undefined;
+  }
+
+  /**
+   * @param minions all of them, if undefined
+   * @returns false if hook-runner doesn't answer. It is optional, and has a health check of its own
+   */
+  async function requestGeneration(minions?: MinionKey[]): Promise<boolean> {
     try {
-      await voidIfDoubtful();
-      const clock = await readClock(store);
-      await store.recordMinionEvidence({ clock, nowMs: Date.now(), uses });
-      const timely = uses.filter((report) => report.clock === clock.tick);
-      // A rotation may have been written, and its users listed, while the reports waited for the store.
-      if (timely.length > 0 && (await readClock(store)).tick !== clock.tick)
-        await store.recordMinionEvidence({ clock, nowMs: Date.now(), overtakenUses: timely });
+      const call = { ...startCall(GENERATION_BUDGET_MS), user: 'pillar-api' };
+      await bus.request(hooksRequestGeneration, { all: false, ...(minions && { minions }) }, call);
+      return true;
     } catch (error) {
-      distrust();
+      if (error instanceof ColonnadeError && error.retryable) return false;
       throw error;
     }
   }
 
-  /** Has hook-runner compile the minions whose digests a report may have changed. */
+  /** Has hook-runner compile the minions whose digests a new epoch or a report may have changed. */
   async function requestGenerations(): Promise<'more' | undefined> {
     if (!bus.isConnected()) return undefined;
     await voidIfDoubtful();
     if (!canWrite()) return undefined;
-    const rows = await store.findUncheckedSecretUses(LIMITS.pageRows);
-    if (rows.length === 0) return undefined;
-    const minions = rows.map(({ master, id }) => ({ master, id }));
-    try {
-      await bus.request(hooksRequestGeneration, { all: false, minions }, startCall(GENERATION_BUDGET_MS));
-    } catch (error) {
-      // hook-runner is optional, and has a health check of its own.
-      if (error instanceof ColonnadeError && error.retryable) return undefined;
-      throw error;
+    const epoch = await findUnrefreshedEpoch();
+    if (epoch !== undefined) {
+      if (!(await requestGeneration())) return undefined;
+      await store.writeMetadata('secret-use-refreshed-epoch', epoch);
     }
+    const rows = await store.findUncheckedSecretUses(LIMITS.pageRows);
+    const minions = rows.map(({ master, id }) => ({ master, id }));
+    if (rows.length === 0 || !(await requestGeneration(minions))) return undefined;
     const checkedUses = rows.map(({ master, id, uncheckedAtMs }) => ({ master, id, uncheckedAtMs }));
     await store.recordMinionEvidence({ clock: await readClock(store), nowMs: Date.now(), checkedUses });
     return rows.length === LIMITS.pageRows ? 'more' : undefined;
   }
 
-  return { voidIfDoubtful, distrust, record, recordLoss, requestGenerations };
+  return { voidIfDoubtful, record, recordLoss, requestGenerations };
 }

@@ -124,7 +124,7 @@ async function openEstate(...changes: ChangeRequest[]) {
   const minions = ['a', 'b'].map((id) => putMinion('automatic', id, [], 'absent'));
   for (const change of [fleet, ...minions, ...changes]) await estate.submit(change);
   // From here on, the minions count as using every lookup secret.
-  await voidSecretUses(realStore, (await readClockAndChangedKeys(realStore)).clock.tick);
+  await voidSecretUses(realStore, (await readClockAndChangedKeys(realStore)).clock);
   return { ...estate, calls, [Symbol.asyncDispose]: emptyStore };
 }
 

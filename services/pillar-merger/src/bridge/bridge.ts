@@ -2,6 +2,7 @@ import type { FallbackFitnessRegistry } from '@colonnade/service-kit/fitness';
 import type { Redis } from 'ioredis';
 import type { MergeHandler } from '../merge-handler.ts';
 import { createMergerName } from '../merger-name.ts';
+import { type BacklogMarks, createBacklogMarks } from './backlog-marks.ts';
 import { createFitnessRegistry } from './fitness-registry.ts';
 import {
   addRefresh,
@@ -32,6 +33,8 @@ type BridgeOptions = MergeHandler & {
   forwardStatus: HandleEntryDeps['forwardStatus'];
   /** Wakes the job that calls `session.heartbeat`. */
   wakeSession(): void;
+  /** Runs on each new connection, before any request is read. Must not reject. */
+  onConnected(): Promise<void>;
   /** While this is true, the bridge finishes its requests but takes no new ones. */
   isStandingDown(): boolean;
   telemetry: SessionTelemetry & {
@@ -58,6 +61,7 @@ export type Bridge = AsyncDisposable & {
   /** Throws if Redis cannot be used. */
   ping(): Promise<void>;
   fallbackRegistry: FallbackFitnessRegistry;
+  backlogMarks: BacklogMarks;
   refreshMasters(): Promise<void>;
   /**
    * Tells a master which minions to refresh.
@@ -84,6 +88,7 @@ export function createBridge(options: BridgeOptions): Bridge {
     telemetry,
     requireSealed: options.requireSealed,
     wake: options.wakeSession,
+    onConnected: options.onConnected,
   });
   const backlog = createWaitTimeTracker();
   const handleDeps = createHandleDeps(options, commands, session);
@@ -128,6 +133,7 @@ export function createBridge(options: BridgeOptions): Bridge {
       await commands.ping();
     },
     fallbackRegistry: createFitnessRegistry(commands, consumer),
+    backlogMarks: createBacklogMarks(commands, consumer),
     refreshMasters: () => session.refreshMasters(),
     addRefresh: (refresh) => addRefresh(commands, refresh),
     async drain() {

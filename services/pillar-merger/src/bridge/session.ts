@@ -45,6 +45,7 @@ type SessionOptions = {
   telemetry: SessionTelemetry;
   /** Wakes the job that calls `heartbeat`. */
   wake(): void;
+  onConnected(): Promise<void>;
 };
 
 /** The alive key expires this long after the last heartbeat from any merger. */
@@ -89,6 +90,7 @@ export function createBridgeSession(options: SessionOptions): BridgeSession {
       throw new ColonnadeError('misconfigured', `this Redis cannot be used: ${faults.join('; ')}`);
     await loadFunctions(commands);
     await updateStreams(options.streams.masters.length === 0 ? options : { ...options, listMasters: relist });
+    if (shouldProbeCommands) await options.onConnected();
     checkedAtMs = performance.now();
   };
   const heartbeat = async (): Promise<void> => {

@@ -141,8 +141,8 @@ const withDigest = (minion: MinionScopes, { name, env, pillarenv }: Lookup) => (
 });
 
 /**
- * The record starts from the digest of all secrets in scope. If the minion's last generation has another one, it may
- * have missed a rotation, and gets a refresh.
+ * The record starts from the digest of all secrets in scope. If the minion's last generation has another one, it gets
+ * a refresh, because this compile may not be its usual one.
  * @returns undefined if a pillar is damaged, which leaves the record incomplete
  */
 async function buildRestart(

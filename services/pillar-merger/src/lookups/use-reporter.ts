@@ -2,7 +2,6 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { Bus } from '@colonnade/bus';
 import {
   type CallContext,
-  ColonnadeError,
   estateRecordRequestOutcomes,
   LIMITS,
   remainingMs,
@@ -10,27 +9,24 @@ import {
   startCall,
 } from '@colonnade/contracts';
 import { toLookupKey } from '@colonnade/estate-store';
+import type { BacklogMarks } from '../bridge/backlog-marks.ts';
 
 /** Keeps reports of use until pillar-api has stored them. */
 export type UseReporter = {
   /**
-   * Sends a report, and waits briefly for it to be stored. Otherwise it is enough that NATS has taken it, because
-   * pillar-api then either gets it, or knows that it was away.
-   * @throws ColonnadeError `bus_unavailable` if a first use may not have reached NATS
+   * Sends a report, and waits briefly for it to be stored. Otherwise it leaves a mark, in case this merger dies first.
+   * @throws ColonnadeError `redis_unavailable` if a first use is neither stored nor marked
    */
   reportNow(report: SecretUseReport, call: CallContext): Promise<void>;
   /** Leaves a report to the next `send`. */
   reportLater(report: SecretUseReport): void;
-  /**
-   * Tells pillar-api that reports may have been lost, unless it has heard. That is so whenever a merger starts, because
-   * an earlier one may have died before it could repeat a report. If there is no answer, `send` tries again.
-   */
+  /** Renews this merger's mark, or clears it once every report is stored. */
+  updateMark(): Promise<void>;
+  /** Tells pillar-api if reports of any merger may have been lost. If it doesn't answer, the next call tries again. */
   reportLoss(): Promise<void>;
   /** @throws ColonnadeError `unavailable`, in which case the unsent reports are kept */
   send(budgetMs?: number): Promise<void>;
 };
-
-type Deps = Pick<Bus, 'request' | 'ping' | 'getConnectionId'>;
 
 const SEND_TIMEOUT_MS = 5000;
 const LOSS_TIMEOUT_MS = 1000;
@@ -41,7 +37,7 @@ const MAX_UNSENT = 20_000;
 /** Keeps a message well below NATS's limit. */
 const BATCH_CHARS = 256 * 1024;
 
-export function createUseReporter(bus: Deps): UseReporter {
+export function createUseReporter(bus: Pick<Bus, 'request'>, getMarks: () => BacklogMarks): UseReporter {
   const sendReports = (uses: SecretUseReport[], call: CallContext) =>
     bus.request(estateRecordRequestOutcomes, { outcomes: [], served: [], uses }, call);
   const unsent = new Map<string, SecretUseReport>();
@@ -49,23 +45,30 @@ export function createUseReporter(bus: Deps): UseReporter {
   let nextMessage: Promise<boolean> | undefined;
   let messagesInFlight = 0;
   let isAnswering = true;
-  /** In milliseconds since this process started. */
-  let lostAtMs: number | undefined = 0;
+  /** When a first use last didn't fit in `unsent`, in milliseconds since this process started. */
+  let droppedAtMs: number | undefined;
 
   async function reportLoss(): Promise<void> {
-    const reportedMs = lostAtMs;
-    if (reportedMs === undefined) return;
-    const message = {
-      outcomes: [],
-      served: [],
-      uses_lost_ms_ago: Math.floor(performance.now() - reportedMs),
-    };
+    const loss = await getMarks().findLoss();
+    const reportedMs = droppedAtMs;
+    if (loss === undefined && reportedMs === undefined) return;
+    const agoMs = Math.floor(performance.now() - Math.max(loss?.atMs ?? 0, reportedMs ?? 0));
+    const message = { outcomes: [], served: [], uses_lost_ms_ago: agoMs };
     try {
       await bus.request(estateRecordRequestOutcomes, message, startCall(LOSS_TIMEOUT_MS));
-      if (lostAtMs === reportedMs) lostAtMs = undefined;
     } catch {
-      // pillar-api may start later, or still be of the previous release.
+      // A merger may run without pillar-api.
+      return;
     }
+    if (droppedAtMs === reportedMs) droppedAtMs = undefined;
+    await loss?.forget();
+  }
+
+  async function updateMark(): Promise<void> {
+    const marks = getMarks();
+    if (!marks.isSet()) return;
+    const isBehind = urgent.length + messagesInFlight + unsent.size > 0 || droppedAtMs !== undefined;
+    await (isBehind ? marks.put() : marks.clear());
   }
 
   function keep(report: SecretUseReport): void {
@@ -74,7 +77,7 @@ export function createUseReporter(bus: Deps): UseReporter {
     // The first report has the oldest values, so it reveals every rotation since.
     if (unsent.has(key)) return;
     if (unsent.size < MAX_UNSENT) unsent.set(key, report);
-    else if (report.clock !== undefined) lostAtMs = performance.now();
+    else if (report.clock !== undefined) droppedAtMs = performance.now();
   }
 
   /** Resolves to whether the reports were stored. */
@@ -103,7 +106,6 @@ export function createUseReporter(bus: Deps): UseReporter {
 
   return {
     async reportNow(report, call) {
-      const connection = bus.getConnectionId();
       urgent.push(report);
       nextMessage ??= sendUrgent();
       // A pillar-api that hangs must not slow down every lookup.
@@ -117,18 +119,12 @@ export function createUseReporter(bus: Deps): UseReporter {
       clearTimeout(timer);
       if (isStored) return;
       isAnswering = false;
-      if (report.lookups.length === 0) return;
-      await bus.ping();
-      if (bus.getConnectionId() !== connection)
-        throw new ColonnadeError(
-          'bus_unavailable',
-          'the connection to NATS was lost while a lookup was reported',
-        );
+      if (report.lookups.length > 0) await getMarks().put();
     },
     reportLater: keep,
+    updateMark,
     reportLoss,
     async send(budgetMs = SEND_TIMEOUT_MS) {
-      await reportLoss();
       for (const batch of splitIntoBatches([...unsent], ([, report]) => report)) {
         await sendReports(
           batch.map(([, report]) => report),

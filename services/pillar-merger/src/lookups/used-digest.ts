@@ -1,5 +1,6 @@
 // The digest that hooks see of a minion's lookups. It changes when a value that the minion uses does. A change to the
-// record alone leaves it as it is, so that neither a first use nor a complete record costs a refresh.
+// record alone leaves it as it is, so that neither a first use nor a complete record costs a refresh. A new epoch
+// changes it, because only a refresh brings back the lookups whose reports were lost.
 import { ColonnadeError, MERGE_OPTIONS_PILLAR } from '@colonnade/contracts';
 import { type SecretUse, type UsedLookup, usesEverything } from '@colonnade/estate-store';
 import {
@@ -25,9 +26,23 @@ export type Lookup = Omit<UsedLookup, 'day' | 'digest'>;
 
 export function digestMinionLookups(minion: MinionScopes, use: SecretUse | undefined): string | undefined {
   if (use !== undefined && !usesEverything(use)) return digestUsedLookups(minion, use);
+  const scopeDigest = digestLookupSecrets(minion.view, minion, minion.scopes);
+  if (use === undefined) return scopeDigest;
+  const baseDigest = scopeDigest && digestValue([use.storeEpoch, scopeDigest]);
   // The scopes alone won't do, because undoing a change can bring back the digest that the record started from.
-  const baseDigest = digestLookupSecrets(minion.view, minion, minion.scopes);
-  return digestUsedLookups(minion, { baseDigest, lookups: use?.lookups ?? [] });
+  return digestUsedLookups(minion, { baseDigest, lookups: use.lookups });
+}
+
+/** Yields the digests that the minion's last generation may have, starting with the usual one. */
+export function* listRecentDigests(
+  minion: MinionScopes,
+  use: SecretUse | undefined,
+): Generator<string | undefined> {
+  if (use !== undefined) yield* [use.baseDigest, use.previousDigest];
+  yield digestMinionLookups(minion, use);
+  // The generation may be from before the record was voided, or from before the store had records.
+  if (use !== undefined && usesEverything(use))
+    yield* [digestUsedLookups(minion, use), digestMinionLookups(minion, undefined)];
 }
 
 /** Takes the record as complete. */

@@ -45,14 +45,14 @@ export const LOOKUP_OPERATIONS = {
       return DONE;
     },
   }),
-  /** pillar-api does this when it starts, because it may have missed a report. */
+  /** pillar-api does this when it learns that a report may have been lost. */
   doubtRecords: defineOperation<object>({
     routes: [],
     weight: 0.6,
     choose: () => ({}),
     users: ADMIN_ONLY,
     async perform(_, { run }) {
-      await voidSecretUses(run.world.store, run.clock.tick);
+      await voidSecretUses(run.world.store, run.clock);
       run.doubted = Object.keys(run.estate.minions);
       for (const key of run.doubted)
         run.uses.set(key, { lookups: run.uses.get(key)?.lookups ?? [], isComplete: false });
