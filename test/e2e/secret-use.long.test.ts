@@ -73,7 +73,7 @@ async function waitForRefresh(expected: readonly string[]): Promise<string[]> {
       const ids: string[] = [...text.matchAll(/"minions":(\[.*?\])/gu)].flatMap(([, list]) =>
         JSON.parse(list as string),
       );
-      return expected.every((id) => ids.includes(id)) && ids;
+      return expected.every((id) => ids.includes(id)) ? ids : undefined;
     },
     WAIT,
   );
