@@ -65,7 +65,7 @@ export {
 export type { RecordState, RecordsWithHistory } from './records/record-history.ts';
 export type * from './records/records.ts';
 export type { MasterReportRow, RefusedMinion } from './records/reports.ts';
-export { type SecretUse, type UsedLookup, usesEverything } from './records/secret-uses.ts';
+export { type ScopedLookup, type SecretUse, usesEverything } from './records/secret-uses.ts';
 export { checkTreePosition } from './rules/collection-tree.ts';
 export { checkNoDependents } from './rules/expect.ts';
 export { digestInventory } from './rules/inventory-digest.ts';

@@ -56,6 +56,20 @@ export {
   findUndecidedMemberships,
   type UndecidedMembership,
 } from './rules/unknown-grains.ts';
+export {
+  indexByName,
+  isReadableLookupSecret,
+  listLookupSecrets,
+  listMentionedLookupNames,
+  listOrdinaryPillars,
+  listReadableReferences,
+  memoize,
+  memoizeByScopes,
+  pickRecords,
+  type Scope,
+  withReferencedNames,
+} from './scope-index.ts';
 export { AUTO_ENV, BASE_ENV, resolveScopes } from './scopes.ts';
 export { parseEnvTarget } from './target.ts';
 export { type CollectionTree, createCollectionTree, withAncestors } from './tree.ts';
+export { unlessInvalid } from './unless-invalid.ts';

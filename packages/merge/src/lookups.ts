@@ -11,10 +11,8 @@ import type { PillarRecord } from '@colonnade/contracts/records';
 import { getDeliveryWay, listReferencedNames } from './delivery.ts';
 import { type LayeredPillarKey, toLayeredPillarKeys } from './layers.ts';
 import type { MergedKey, MergedRecords } from './merge-scopes.ts';
+import { indexByName, memoize, type Scope } from './scope-index.ts';
 import { BASE_ENV } from './scopes.ts';
-
-/** The pillars of one pillarenv. Its index is cached, so the array must not change. */
-type Scope = readonly PillarRecord[];
 
 export type LookupResolution =
   | {
@@ -98,15 +96,12 @@ type ScopeIndex = {
   envValues: ReadonlyMap<string | undefined, readonly PillarRecord[]>;
 };
 
-/** A scope can hold thousands of secrets, and a lookup must not pay for the others. */
-const indexCache = new WeakMap<Scope, ScopeIndex>();
-
-function indexScope(scope: Scope): ScopeIndex {
-  return indexCache.getOrInsertComputed(scope, () => ({
-    byName: Map.groupBy(scope, ({ name }) => name),
+const indexScope = memoize(
+  (scope: Scope): ScopeIndex => ({
+    byName: indexByName(scope),
     envValues: Map.groupBy(scope, ({ name }) => {
       const lookup = parseLookupPillarName(name);
       return lookup?.env === undefined ? undefined : LOOKUP_PILLAR_PREFIX + lookup.name;
     }),
-  }));
-}
+  }),
+);

@@ -6,7 +6,8 @@ import {
   parseLookupPillarName,
 } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/contracts/records';
-import { describeRankChanges, type RankedEstate, unlessInvalid } from './rank-changes.ts';
+import { describeRankChanges, type RankedEstate } from './rank-changes.ts';
+import { unlessInvalid } from './unless-invalid.ts';
 
 /** Returns a sentence for each, which includes its fix. */
 export function describeMigrationChanges(estate: RankedEstate): string[] {

@@ -1,6 +1,5 @@
 // Finds the values that would change when a store is migrated, because `MASTER.secrets` then ranks below other collections.
 import {
-  ColonnadeError,
   collectionEnv,
   formatShortList,
   LOOKUP_COLLECTION_SUFFIX,
@@ -21,6 +20,7 @@ import { createOutlineResolver } from './outlines/resolve.ts';
 import { buildMinionNameFacts } from './outlines/resolver-state.ts';
 import { AUTO_ENV, resolveScopes } from './scopes.ts';
 import { createCollectionTree } from './tree.ts';
+import { unlessInvalid } from './unless-invalid.ts';
 
 type Minion = Pick<MinionRecord, 'master' | 'id' | 'collections'>;
 export type RankedEstate = {
@@ -141,14 +141,4 @@ function createDeliveryResolver({ master, id }: Minion, scopes: readonly ScopeIn
     return problems.length === 0 ? [way, value] : null;
   };
   return (name: string) => unlessInvalid(() => resolveName(name)) ?? null;
-}
-
-/** Invalid data fails the requests that use it in either order, and must not keep a store from opening. */
-export function unlessInvalid<T>(compute: () => T): T | undefined {
-  try {
-    return compute();
-  } catch (error) {
-    if (error instanceof ColonnadeError) return undefined;
-    throw error;
-  }
 }

@@ -2,7 +2,6 @@ import {
   type CallContext,
   ColonnadeError,
   type estateGenerateMinionValues,
-  readOutline,
   toColonnadeError,
 } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
@@ -13,6 +12,7 @@ import {
   dropUnreferencedHiddenKeys,
   hasOutlineLayer,
   isHiddenKey,
+  listReadableReferences,
   type MarkerProblem,
   type MergedRecords,
   toLayeredPillarKeys,
@@ -109,17 +109,8 @@ const generatedNamesCache = new WeakMap<PillarRecord, readonly string[]>();
 function listGeneratedNames(record: PillarRecord): readonly string[] {
   let names = generatedNamesCache.get(record);
   if (names === undefined) {
-    names = [...listReferencedNames(record)].filter((name) => name.startsWith(GENERATED_PILLAR_PREFIX));
+    names = listReadableReferences(record).filter((name) => name.startsWith(GENERATED_PILLAR_PREFIX));
     generatedNamesCache.set(record, names);
   }
   return names;
-}
-
-/** Ignores a damaged outline, so that it only fails the merges that actually use it. */
-export function listReferencedNames({ value }: PillarRecord): Iterable<string> {
-  try {
-    return readOutline(value)?.refersTo ?? [];
-  } catch {
-    return [];
-  }
 }

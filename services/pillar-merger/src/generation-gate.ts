@@ -1,7 +1,7 @@
 // Decides whether a request may be answered from the estate, or needs the generation that the hooks last accepted.
-import { ColonnadeError, LOOKUP_DIGEST_KEY } from '@colonnade/contracts';
+import { LOOKUP_DIGEST_KEY } from '@colonnade/contracts';
 import type { Clock, MinionStateRow, SecretUse } from '@colonnade/estate-store';
-import { AUTO_ENV, type PillarenvPolicy, resolveScopes } from '@colonnade/merge';
+import { AUTO_ENV, type PillarenvPolicy, resolveScopes, unlessInvalid } from '@colonnade/merge';
 import { digestPolicyContent } from '@colonnade/policies/text';
 import { compileForHooks } from './compile.ts';
 import type { CachedView } from './estate-view.ts';
@@ -24,10 +24,11 @@ export type ReadMinionState = (
  */
 export function findGenerationGate(
   view: CachedView,
-  { master, minionId }: Minion,
+  request: Minion & { pillarenv: string },
   scopes: readonly string[],
   policy: PillarenvPolicy,
 ): GenerationGate | undefined {
+  const { master, minionId } = request;
   const minion = view.servesGenerations(master) ? view.minion(master, minionId) : undefined;
   if (minion === undefined) return undefined;
   const autoScopes = resolveScopes(AUTO_ENV, minion, view.tree()).scopes;
@@ -40,18 +41,9 @@ export function findGenerationGate(
       : new Map(scopes.map((scope) => [scope, autoScopes.includes(scope) ? view.scope(scope) : undefined])),
     key: isDefault ? view.generationKey(master) : undefined,
     omitsEmptyCollections: isDefault,
-    compiled: tryCompile(view, { master, minionId }, policy),
-    scopes: captureMinionScopes(view, { master, minionId }),
+    compiled: unlessInvalid(() => compileForHooks(view, request, policy).compiled),
+    scopes: captureMinionScopes(view, request, scopes),
   };
-}
-
-function tryCompile(view: CachedView, minion: Minion, policy: PillarenvPolicy): GenerationGate['compiled'] {
-  try {
-    return compileForHooks(view, minion, policy).compiled;
-  } catch (error) {
-    if (error instanceof ColonnadeError) return undefined;
-    throw error;
-  }
 }
 
 /**

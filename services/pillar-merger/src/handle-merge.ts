@@ -92,6 +92,8 @@ export type MergeDeps = {
   beginRecord: (
     request: MergeRequest & { pid?: string | undefined; sentAhead: readonly SentSecret[] },
   ) => MergeAuditSpan;
+  /** Runs within the read of the estate, with the scopes of the request. */
+  onPlanned?: (scopes: readonly string[]) => void;
   /** Waits until there is room for a merge of about this size. */
   reserve?: (bytes: number) => Promise<void>;
 };
@@ -214,6 +216,7 @@ async function planOrRegister(
       const assumedView = withAssumedMinion(view, request, assumedCollections);
       const plan = planAndCompareGrains(assumedView, request, planOn);
       if (plan.kind !== 'merged') return plan;
+      deps.onPlanned?.(plan.scopes);
       if (plan.failure !== undefined) throw plan.failure;
       const gatedView = request.requireAccepted ? assumedView : view;
       // Hooks cannot see the secrets that are looked up, so those are always live.

@@ -1,10 +1,14 @@
-/** A lookup that a minion's pillar has made. */
-export type UsedLookup = {
+/** A lookup, along with the scopes that it searches. */
+export type ScopedLookup = {
   name: string;
   /** The Salt environment of the file that made it, if the master's module said. */
   env?: string | undefined;
   /** The module's option `pillarenv`, unless it is `auto`. */
   pillarenv?: string | undefined;
+};
+
+/** A lookup that a minion's pillar has made. */
+export type UsedLookup = ScopedLookup & {
   /** The last day on which it was made, as `YYYY-MM-DD` in UTC. */
   day: string;
   /** Stands for the value that it had when it entered the record. */

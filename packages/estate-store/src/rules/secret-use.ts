@@ -1,11 +1,11 @@
 import { hash } from 'node:crypto';
 import type { SecretUseReport } from '@colonnade/contracts';
 import { LIMITS } from '@colonnade/contracts/basics';
-import type { SecretUseRow, UsedLookup } from '../records/secret-uses.ts';
+import type { ScopedLookup, SecretUseRow, UsedLookup } from '../records/secret-uses.ts';
 
 const EXPIRY_MS = 7 * 86_400_000;
 
-export const toLookupKey = ({ name, env, pillarenv }: Omit<UsedLookup, 'day' | 'digest'>): string =>
+export const toLookupKey = ({ name, env, pillarenv }: ScopedLookup): string =>
   JSON.stringify([name, env, pillarenv]);
 
 /** Returns the row after a report. Reports may be repeated, and arrive in any order. */

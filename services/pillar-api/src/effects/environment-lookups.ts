@@ -1,6 +1,5 @@
 // A comparison shows a lookup secret as files in `base` get it. This adds the Salt environments that get something else.
 import {
-  ColonnadeError,
   getLookupName,
   isLookupSecret,
   type Lookup,
@@ -8,7 +7,13 @@ import {
   toLookupPillarName,
 } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
-import { BASE_ENV, type LookupResolution, resolveLookup, toLayeredPillarKeys } from '@colonnade/merge';
+import {
+  BASE_ENV,
+  type LookupResolution,
+  resolveLookup,
+  toLayeredPillarKeys,
+  unlessInvalid,
+} from '@colonnade/merge';
 import { type BeforeAfter, mapBeforeAfter } from './before-after.ts';
 import type { LayerSource, ScopePillars } from './merging.ts';
 
@@ -28,14 +33,14 @@ export function resolveLookupInScopes(
   masterEnvs: readonly string[],
 ): LookupResolution {
   const records = scopes.map((scope) => recordsByScope.getOrInsertComputed(scope, () => [...scope.values()]));
-  return unlessUnreadable(() => resolveLookup(lookup, records, masterEnvs)) ?? { kind: 'unknown_secret' };
+  return unlessInvalid(() => resolveLookup(lookup, records, masterEnvs)) ?? { kind: 'unknown_secret' };
 }
 
 /** Whether only the lookups of one environment can get this name. */
 export function isEnvironmentValue(name: string, scopes: BeforeAfter<readonly ScopePillars[]>): boolean {
   if (parseLookupPillarName(name)?.env === undefined) return false;
   const records = scopes.flat().flatMap((scope) => scope.get(name) ?? []);
-  return unlessUnreadable(() => records.every(isLookupSecret)) ?? false;
+  return unlessInvalid(() => records.every(isLookupSecret)) ?? false;
 }
 
 /** Lists the environments whose lookup of a secret differs from that of `base`, before or after the change. */
@@ -73,13 +78,4 @@ function isSame(a: LookupResolution, b: LookupResolution): boolean {
       : [],
   );
   return left.length === right.length && left.every((record, i) => record === right[i]);
-}
-
-function unlessUnreadable<T>(read: () => T): T | undefined {
-  try {
-    return read();
-  } catch (error) {
-    if (error instanceof ColonnadeError && error.code === 'value_invalid') return undefined;
-    throw error;
-  }
 }

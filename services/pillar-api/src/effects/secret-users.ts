@@ -1,12 +1,8 @@
 // Narrows a change to lookup secrets down to the minions that it can affect.
-import {
-  type AffectedTarget,
-  ColonnadeError,
-  getLookupName,
-  isLookupSecret,
-  LOOKUP_PILLAR_PREFIX,
-} from '@colonnade/contracts';
-import { type EstateStore, type PillarRecord, splitMinionKey } from '@colonnade/estate-store';
+
+import { type AffectedTarget, getLookupName, LOOKUP_PILLAR_PREFIX } from '@colonnade/contracts';
+import { type EstateStore, splitMinionKey } from '@colonnade/estate-store';
+import { isReadableLookupSecret } from '@colonnade/merge';
 import { compareMinionKeys } from '../minions/reach.ts';
 import type { ReferenceCache } from './reference-cache.ts';
 import { findReachableNames } from './reference-graph.ts';
@@ -46,7 +42,7 @@ async function listAffectedNames(
     const after = await store.getVersion(pid, clock);
     const versions = after?.op === 'create' ? [after] : [after, await store.getVersionBefore(pid, clock)];
     for (const version of versions) {
-      if (version === undefined || !isOnlyLookedUp(version)) return undefined;
+      if (version === undefined || !isReadableLookupSecret(version)) return undefined;
       changed.push(version.name, LOOKUP_PILLAR_PREFIX + getLookupName(version.name));
     }
   }
@@ -65,16 +61,7 @@ async function listAffectedNames(
   for (const name of reached) {
     const range = { from: name, upTo: name, begins: LOOKUP_PILLAR_PREFIX };
     const namesakes = await store.pickPillars({ tgtType: ['root', 'collection', 'minion'], name: range });
-    if (!namesakes.every(isOnlyLookedUp)) return undefined;
+    if (!namesakes.every(isReadableLookupSecret)) return undefined;
   }
   return [...new Set([...reached].flatMap((name) => getLookupName(name) ?? []))];
-}
-
-function isOnlyLookedUp(pillar: PillarRecord): boolean {
-  try {
-    return isLookupSecret(pillar);
-  } catch (error) {
-    if (error instanceof ColonnadeError) return false;
-    throw error;
-  }
 }

@@ -1,22 +1,20 @@
-import {
-  ColonnadeError,
-  getLookupName,
-  isLookupSecret,
-  LIMITS,
-  minionEnv,
-  parseEnv,
-} from '@colonnade/contracts';
+import { getLookupName, LIMITS, minionEnv, parseEnv } from '@colonnade/contracts';
 import type { EstateStore, MinionRecord, PillarRecord } from '@colonnade/estate-store';
 import {
   AUTO_ENV,
   BASE_ENV,
   dropUnreferencedHiddenKeys,
   getDeliveryWay,
+  indexByName,
+  listMentionedLookupNames,
+  listOrdinaryPillars,
   listReferencedNames,
   mergeScopes,
+  pickRecords,
   resolveLookup,
   resolveScopes,
   toLayeredPillarKeys,
+  unlessInvalid,
 } from '@colonnade/merge';
 import { indexCollections } from '../estate/collection-index.ts';
 import { iterateRows } from '../estate/estate.ts';
@@ -34,6 +32,8 @@ type Store = Pick<
   EstateStore,
   'snapshot' | 'listOutlines' | 'listMinions' | 'listMasters' | 'listCollections'
 >;
+
+const NO_PILLARS: readonly PillarRecord[] = [];
 
 /** Yields all slots in groups: either the shared slots of one pillar, or the per-minion slots of a page of minions. */
 export async function* findAllSlots(store: Store): AsyncGenerator<GeneratedSlot[]> {
@@ -117,12 +117,12 @@ async function createSlotFinder(store: Store) {
     ];
     return pillarenvs.map((pillarenv) => resolveScopes(pillarenv, knownMinion, tree).scopes);
   };
-  const getPillars = (scope: string) => scopes.get(scope)?.pillars ?? [];
+  const getPillars = (scope: string) => scopes.get(scope)?.pillars ?? NO_PILLARS;
   // A scope can hold thousands of lookup secrets, which must not be merged for every minion.
   const pickMergedPillars = (view: readonly string[]) =>
-    view.some((scope) => scopes.get(scope)?.mentionsLookups)
+    view.some((scope) => listMentionedLookupNames(getPillars(scope)).length > 0)
       ? getPillars
-      : (scope: string) => scopes.get(scope)?.ordinary ?? [];
+      : (scope: string) => listOrdinaryPillars(getPillars(scope));
 
   return async (
     minions: readonly MinionRecord[],
@@ -137,17 +137,14 @@ async function createSlotFinder(store: Store) {
     return entries.flatMap(({ minion, views }) => {
       const ownScope = minionEnv(minion.id, minion.master);
       const sources = [...new Set(views.flat())].flatMap((scope) => scopes.get(scope)?.sources ?? []);
-      const ownPillars = scopes.get(ownScope)?.byName ?? new Map();
+      const ownPillars = indexByName(getPillars(ownScope));
       // An import can copy a recipe along with its ID. The most specific copy wins.
       const candidates = sources.map((source) => buildMinionSlot(source, minion, ownPillars));
       const slots = [...new Map(candidates.map((slot) => [slot.address.name, slot])).values()];
       const hasOtherLayer = ({ name, pid }: PillarRecord) =>
-        views.flat().some((scope) =>
-          scopes
-            .get(scope)
-            ?.byName.get(name)
-            ?.some((other) => other.pid !== pid),
-        );
+        views
+          .flat()
+          .some((scope) => pickRecords(getPillars(scope), [name]).some((other) => other.pid !== pid));
       const certainSlots = new Set(
         slots.filter(({ stored, source }) => stored !== undefined && !hasOtherLayer(source.pillar)),
       );
@@ -168,16 +165,8 @@ async function createSlotFinder(store: Store) {
 }
 
 function indexScope(pillars: readonly PillarRecord[]) {
-  const ordinary = pillars.filter((pillar) => !orElse(false, () => isLookupSecret(pillar)));
-  const mentioned = ordinary.flatMap((pillar) => [
-    pillar.name,
-    ...orElse([], () => listReferencedNames(pillar)),
-  ]);
   return {
     pillars,
-    ordinary,
-    mentionsLookups: mentioned.some((name) => getLookupName(name) !== undefined),
-    byName: Map.groupBy(pillars, ({ name }) => name),
     sources: pillars.flatMap(listRecipeSources).filter(({ recipe }) => recipe.per === 'minion'),
   };
 }
@@ -192,7 +181,7 @@ function listLookedUpNames(
     const name = stored && getLookupName(source.pillar.name);
     if (name === undefined) return [];
     return [BASE_ENV, ...masterEnvs].flatMap((env) => {
-      const result = orElse(undefined, () => resolveLookup({ name, env }, scopes, masterEnvs));
+      const result = unlessInvalid(() => resolveLookup({ name, env }, scopes, masterEnvs));
       return result?.kind === 'found' ? [...result.merged.keys()] : [];
     });
   });
@@ -207,7 +196,7 @@ function listNeededNames(
   getPillars: (scope: string) => readonly PillarRecord[],
   ownPillars: ReadonlyMap<string, unknown>,
 ): string[] {
-  return orElse([], () => {
+  const names = unlessInvalid(() => {
     const keys = toLayeredPillarKeys(mergeScopes(scopes, getPillars));
     const listNames = (list: typeof keys) =>
       list.flatMap(({ layers }) => layers.flatMap(listReferencedNames));
@@ -217,14 +206,5 @@ function listNeededNames(
       ...listNames(hiddenKeys).filter((name) => ownPillars.has(name)),
     ];
   });
-}
-
-/** A damaged pillar must not block other values. Merges report the damage. */
-function orElse<T>(fallback: T, compute: () => T): T {
-  try {
-    return compute();
-  } catch (error) {
-    if (error instanceof ColonnadeError) return fallback;
-    throw error;
-  }
+  return names ?? [];
 }

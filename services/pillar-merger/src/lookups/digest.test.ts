@@ -51,17 +51,13 @@ test("a collection's secret overrides the master's once the store is migrated", 
   assert.deepEqual([lookUp(true), lookUp(false)], [shared.pid, own.pid]);
 });
 
-test('the digest of unchanged secrets is the one that earlier releases stored', () => {
+test('until the migration, the digest of unchanged secrets is the one that earlier releases stored', () => {
   const scopes = {
     base: [plain('host', 'db.example'), plain('unrelated', 1n)],
     [DB]: [hidden('colonnade_secret/own', createMarker('!ref', 'host'))],
     [SHARED]: [hidden(SECRET, 'shared')],
   };
-  for (const isUnmigrated of [true, false])
-    assert.equal(
-      digest(createView(scopes, {}, isUnmigrated)),
-      '{"secrets":"352d80db1439286b221d776e93b74aa3"}',
-    );
+  assert.equal(digest(createView(scopes, {}, true)), '{"secrets":"352d80db1439286b221d776e93b74aa3"}');
 });
 
 test("the digest changes when a pillar leaves the master's secrets, and so starts to win", () => {

@@ -1,28 +1,26 @@
+// The digest of all secrets in a minion's scopes, from which used-digest.ts starts.
 import { hash } from 'node:crypto';
-import { ColonnadeError, ENC_MARKER, MERGE_OPTIONS_PILLAR, readOutline } from '@colonnade/contracts';
+import { ENC_MARKER, MERGE_OPTIONS_PILLAR, readOutline } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
 import {
-  AUTO_ENV,
   buildMinionNameFacts,
   createOutlineResolver,
   type EstateLookup,
   getInventoryGrains,
-  listPillarGrainPaths,
-  mergeScopes,
-  resolveScopes,
-  toLayeredPillarKeys,
-} from '@colonnade/merge';
-import { stringifyOrdered, type Value, type ValueObject } from '@colonnade/value';
-import { listReferencedNames } from '../generated-values.ts';
-import {
   listLookupSecrets,
   listMentionedLookupNames,
+  listPillarGrainPaths,
+  listReadableReferences,
   memoize,
   memoizeByScopes,
+  mergeScopes,
   pickRecords,
   type Scope,
+  toLayeredPillarKeys,
+  unlessInvalid,
   withReferencedNames,
-} from './scope-index.ts';
+} from '@colonnade/merge';
+import { stringifyOrdered, type Value, type ValueObject } from '@colonnade/value';
 
 type Minion = { master: string; minionId: string };
 
@@ -37,34 +35,13 @@ export function digestLookupSecrets(
   { master, minionId }: Minion,
   mergeOrder: readonly string[],
 ): string | undefined {
-  const minion = view.minion(master, minionId);
-  if (minion === undefined || mergeOrder.every((scope) => listLookupSecrets(view.scope(scope)).length === 0))
-    return undefined;
-  const membershipOrder = resolveScopes(AUTO_ENV, minion, view.tree(), undefined, false).scopes;
-  // Digests are stored, and follow the order of the memberships. Always using the other would make every minion `behind`.
-  const scopes = canRankChangeValue(view, membershipOrder, mergeOrder) ? mergeOrder : membershipOrder;
-  const { digest, grainDependent } = summarizeSources(scopes.map(view.scope));
+  const scopes = mergeOrder.map(view.scope);
+  if (scopes.every((scope) => listLookupSecrets(scope).length === 0)) return undefined;
+  const { digest, grainDependent } = summarizeSources(scopes);
   // Until the migration, a merger of the previous release may compile the same minion.
   if (grainDependent.length === 0 || view.isUnmigrated?.()) return digest;
   return digestValue([digest, resolveSecrets(view, { master, minionId }, mergeOrder, grainDependent)]);
 }
-
-/** The two orders differ only in `MASTER.secrets`, which the merge puts right after `base`. */
-function canRankChangeValue(
-  view: EstateLookup,
-  membershipOrder: readonly string[],
-  [, lowest]: readonly string[],
-): boolean {
-  if (lowest === undefined) return false;
-  return membershipOrder
-    .slice(1, membershipOrder.indexOf(lowest))
-    .some((scope) => shareName([view.scope(lowest), view.scope(scope)]));
-}
-
-const shareName = memoizeByScopes(([first = [], second = []]) => {
-  const names = second.map(({ name }) => name);
-  return pickRecords(first, names).length > 0;
-});
 
 /** Leaves out the scopes that no secret draws on, so that minions share a summary even if they have pillars of their own. */
 function summarizeSources(scopes: readonly Scope[]) {
@@ -124,24 +101,19 @@ function resolveSecrets(
     grains: getInventoryGrains(view.inventory(master, minionId)),
     assumeGenerated: true,
   };
-  return secrets.map((name) => {
-    try {
-      const { resolve, problems } = createOutlineResolver((other) => keys.get(other), options);
-      const { value } = resolve(name);
-      return problems.length === 0 ? [value] : null;
-    } catch (error) {
-      // A damaged outline fails only the lookups that use it.
-      if (error instanceof ColonnadeError) return null;
-      throw error;
-    }
-  });
+  const resolveSecret = (name: string) => {
+    const { resolve, problems } = createOutlineResolver((other) => keys.get(other), options);
+    const { value } = resolve(name);
+    return problems.length === 0 ? [value] : null;
+  };
+  return secrets.map((name) => unlessInvalid(() => resolveSecret(name)) ?? null);
 }
 
 const summarizeScope = memoize((scope: Scope) => {
   const secrets = listLookupSecrets(scope);
   return {
     digest: digestValue(secrets.map(digestRecord).sort()),
-    references: secrets.flatMap((record) => [...listReferencedNames(record)]),
+    references: secrets.flatMap(listReadableReferences),
     hasGrains: secrets.some(refersToGrains),
   };
 });

@@ -10,20 +10,18 @@ import {
 import type { PillarRecord } from '@colonnade/estate-store';
 import {
   type EstateLookup,
-  type MergePlan,
-  mergeScopes,
-  type PillarenvPolicy,
-  planMerge,
-  resolveLookup,
-} from '@colonnade/merge';
-import {
   listLookupSecrets,
   listMentionedLookupNames,
   listOrdinaryPillars,
+  type MergePlan,
   memoize,
+  mergeScopes,
+  type PillarenvPolicy,
   pickRecords,
+  planMerge,
+  resolveLookup,
   withReferencedNames,
-} from './scope-index.ts';
+} from '@colonnade/merge';
 
 type PlanRequest = Parameters<typeof planMerge>[1];
 /** `failure` is not thrown, because a request's grains may explain it. */

@@ -1,6 +1,6 @@
 // A pillar's first lookup also asks for the secrets that the minion's last pillar used, so that one request is enough.
 // The tree may no longer need them, so one that fails is left out. If the tree does ask, it gets the error then.
-import { ColonnadeError, type Lookup, type SentSecret } from '@colonnade/contracts';
+import type { Lookup, SentSecret } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
 import {
   buildMinionNameFacts,
@@ -8,6 +8,7 @@ import {
   type EstateLookup,
   type LayeredPillarKey,
   toLayeredPillarKeys,
+  unlessInvalid,
 } from '@colonnade/merge';
 import type { Value, ValueObject } from '@colonnade/value';
 import { estimateMergeBytes } from '../estate-view.ts';
@@ -43,18 +44,26 @@ export function planSentAhead(
   // A request's grains are compared only for the secret that it asks for.
   if (request.grains !== undefined) return [];
   let totalBytes = 0;
-  return (request.expectedSecrets ?? []).flatMap((lookup, index) =>
-    omitFailure(() => {
-      const { winner, pillarName, merged } = planSecret(view, request.master, scopes, lookup);
-      const bytes = estimateMergeBytes(merged);
-      if (hasUngeneratedReferences(merged) || totalBytes + bytes > MAX_BYTES) return [];
-      totalBytes += bytes;
-      const keys = toLayeredPillarKeys(merged);
-      const grains = readReferencedGrains(view, request, merged);
-      return [
-        { replyKey: String(index), secret: { ...lookup, pid: winner.pid }, pillarName, keys, grains, bytes },
-      ];
-    }),
+  return (request.expectedSecrets ?? []).flatMap(
+    (lookup, index) =>
+      unlessInvalid(() => {
+        const { winner, pillarName, merged } = planSecret(view, request.master, scopes, lookup);
+        const bytes = estimateMergeBytes(merged);
+        if (hasUngeneratedReferences(merged) || totalBytes + bytes > MAX_BYTES) return [];
+        totalBytes += bytes;
+        const keys = toLayeredPillarKeys(merged);
+        const grains = readReferencedGrains(view, request, merged);
+        return [
+          {
+            replyKey: String(index),
+            secret: { ...lookup, pid: winner.pid },
+            pillarName,
+            keys,
+            grains,
+            bytes,
+          },
+        ];
+      }) ?? [],
   );
 }
 
@@ -65,20 +74,11 @@ export function buildSentAhead(
   plaintexts: ReadonlyMap<PillarRecord, Value>,
 ): { replyKey: string; value: Value; isMarked: boolean }[] {
   const facts = buildMinionNameFacts(master, minionId);
-  return planned.flatMap(({ replyKey, pillarName, keys, grains }) =>
-    omitFailure(() => {
-      const { pillar, marked } = buildPillar(keys, facts, plaintexts, grains);
-      return [{ replyKey, value: pillar[pillarName] as Value, isMarked: marked.includes(pillarName) }];
-    }),
+  return planned.flatMap(
+    ({ replyKey, pillarName, keys, grains }) =>
+      unlessInvalid(() => {
+        const { pillar, marked } = buildPillar(keys, facts, plaintexts, grains);
+        return [{ replyKey, value: pillar[pillarName] as Value, isMarked: marked.includes(pillarName) }];
+      }) ?? [],
   );
-}
-
-function omitFailure<T>(compute: () => T[]): T[] {
-  try {
-    return compute();
-  } catch (error) {
-    // The estate cache throws other errors if it has to fetch something first.
-    if (error instanceof ColonnadeError) return [];
-    throw error;
-  }
 }

@@ -1,20 +1,19 @@
 // Keeps each minion's record of use up to date. docs/decisions/pillars.md explains why it can be trusted.
 import { type CallContext, ColonnadeError, LIMITS, type SecretUseReport } from '@colonnade/contracts';
-import { type Clock, type SecretUse, toLookupKey, usesEverything } from '@colonnade/estate-store';
-import { AUTO_ENV } from '@colonnade/merge';
+import {
+  type Clock,
+  type ScopedLookup,
+  type SecretUse,
+  toLookupKey,
+  usesEverything,
+} from '@colonnade/estate-store';
+import { AUTO_ENV, listLookupSecrets, unlessInvalid } from '@colonnade/merge';
 import { digestPolicyContent } from '@colonnade/policies/text';
 import { compileForHooks } from '../compile.ts';
 import type { MergeDeps, MergeRequest, MergeResult } from '../handle-merge.ts';
 import { captureMinionScopes } from './minion-scopes.ts';
-import { listLookupSecrets } from './scope-index.ts';
 import type { UseReporter } from './use-reporter.ts';
-import {
-  digestLookup,
-  digestMinionLookups,
-  digestUsedLookups,
-  type Lookup,
-  type MinionScopes,
-} from './used-digest.ts';
+import { digestLookup, digestMinionLookups, digestUsedLookups, type MinionScopes } from './used-digest.ts';
 
 type Deps = {
   readUse(minion: { master: string; id: string }): Promise<SecretUse | undefined>;
@@ -39,13 +38,13 @@ export function withUseTracking(merge: Merge, deps: Deps): Merge {
     if (!isFromCompile(request)) return await merge(request, mergeDeps, call);
     let planned: Planned | undefined;
     let reading: Promise<SecretUse | undefined> | undefined;
-    const estate = watchReads(mergeDeps.estate, request, (latest) => {
+    const watchers = watchReads(mergeDeps.estate, request, (latest) => {
       planned = latest;
       // Without the record, every lookup is reported as new.
       if (latest)
         reading ??= deps.readUse({ master: request.master, id: request.minionId }).catch(() => undefined);
     });
-    const track = async (lookups: readonly Lookup[], isServed: boolean) => {
+    const track = async (lookups: readonly ScopedLookup[], isServed: boolean) => {
       if (planned === undefined) return;
       const use = await reading;
       const pillarenv = request.pillarenv === AUTO_ENV ? undefined : request.pillarenv;
@@ -58,7 +57,7 @@ export function withUseTracking(merge: Merge, deps: Deps): Merge {
       else if (report.lookups.length > 0 || (isServed && use !== undefined && use.day !== report.day))
         deps.reporter.reportLater(report);
     };
-    const result = await merge(request, { ...mergeDeps, estate }, call).catch(async (error) => {
+    const result = await merge(request, { ...mergeDeps, ...watchers }, call).catch(async (error) => {
       const isRefusal = error instanceof ColonnadeError && REFUSAL_CODES.includes(error.code);
       if (request.secret !== undefined && !isRefusal)
         await track([{ name: request.secret, env: request.saltenv }], false);
@@ -83,26 +82,33 @@ function watchReads(
   estate: MergeDeps['estate'],
   request: MergeRequest,
   onRead: (planned: Planned | undefined) => void,
-): MergeDeps['estate'] {
+): Pick<MergeDeps, 'estate' | 'onPlanned'> {
+  let plannedScopes: readonly string[] | undefined;
+  const read: MergeDeps['estate']['read'] = async (call, compute, options) => {
+    const { clock, result } = await estate.read(
+      call,
+      (view) => {
+        plannedScopes = undefined;
+        const capture = () =>
+          view.isUnmigrated?.() ? undefined : captureMinionScopes(view, request, plannedScopes);
+        try {
+          return { value: compute(view), minion: capture() };
+        } catch (error) {
+          return { error, minion: capture() };
+        }
+      },
+      options,
+    );
+    const { minion } = result;
+    const isRelevant = minion !== undefined && (request.secret !== undefined || hasLookupSecrets(minion));
+    onRead(isRelevant ? { minion, clock } : undefined);
+    if ('error' in result) throw result.error;
+    return { clock, result: result.value };
+  };
   return {
-    async read(call, compute, options) {
-      const { clock, result } = await estate.read(
-        call,
-        (view) => {
-          const minion = view.isUnmigrated?.() ? undefined : captureMinionScopes(view, request);
-          try {
-            return { minion, value: compute(view) };
-          } catch (error) {
-            return { minion, error };
-          }
-        },
-        options,
-      );
-      const { minion } = result;
-      const isRelevant = minion !== undefined && (request.secret !== undefined || hasLookupSecrets(minion));
-      onRead(isRelevant ? { minion, clock } : undefined);
-      if ('error' in result) throw result.error;
-      return { clock, result: result.value };
+    estate: { read },
+    onPlanned(scopes) {
+      plannedScopes = scopes;
     },
   };
 }
@@ -114,7 +120,7 @@ const hasLookupSecrets = ({ view, scopes }: MinionScopes): boolean =>
 function buildReport(
   { minion, clock }: Planned,
   use: SecretUse | undefined,
-  lookups: readonly Lookup[],
+  lookups: readonly ScopedLookup[],
   isServed: boolean,
 ): SecretUseReport {
   const day = new Date().toISOString().slice(0, 10);
@@ -133,7 +139,7 @@ function buildReport(
   };
 }
 
-const withDigest = (minion: MinionScopes, { name, env, pillarenv }: Lookup) => ({
+const withDigest = (minion: MinionScopes, { name, env, pillarenv }: ScopedLookup) => ({
   name,
   ...(env !== undefined && { env }),
   ...(pillarenv !== undefined && { pillarenv }),
@@ -150,11 +156,11 @@ async function buildRestart(
   use: SecretUse,
   { readMinionState, policy }: MergeDeps,
 ): Promise<SecretUseReport['restart']> {
-  const digest = attempt(() => ({ all: digestMinionLookups(minion, use) }));
+  const digest = unlessInvalid(() => ({ all: digestMinionLookups(minion, use) }));
   if (digest === undefined) return undefined;
   const previous = digestUsedLookups(minion, use);
   const state = await readMinionState(clock.incarnation, use).catch(() => undefined);
-  const policyDigest = attempt(() =>
+  const policyDigest = unlessInvalid(() =>
     digestPolicyContent(compileForHooks(minion.view, minion, policy, use).compiled),
   );
   return {
@@ -164,13 +170,4 @@ async function buildRestart(
     lookups: use.lookups.map((lookup) => withDigest(minion, lookup)),
     is_checked: policyDigest !== undefined && state?.digest === policyDigest,
   };
-}
-
-function attempt<T>(work: () => T): T | undefined {
-  try {
-    return work();
-  } catch (error) {
-    if (error instanceof ColonnadeError) return undefined;
-    throw error;
-  }
 }

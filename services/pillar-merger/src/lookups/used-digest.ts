@@ -1,8 +1,8 @@
 // The digest that hooks see of a minion's lookups. It changes when a value that the minion uses does. A change to the
 // record alone leaves it as it is, so that neither a first use nor a complete record costs a refresh. A new epoch
 // changes it, because only a refresh brings back the lookups whose reports were lost.
-import { ColonnadeError, MERGE_OPTIONS_PILLAR } from '@colonnade/contracts';
-import { type SecretUse, type UsedLookup, usesEverything } from '@colonnade/estate-store';
+import { MERGE_OPTIONS_PILLAR } from '@colonnade/contracts';
+import { type ScopedLookup, type SecretUse, usesEverything } from '@colonnade/estate-store';
 import {
   type EstateLookup,
   getInventoryGrains,
@@ -11,6 +11,7 @@ import {
   resolveLookup,
   resolveScopes,
   toLayeredPillarKeys,
+  unlessInvalid,
 } from '@colonnade/merge';
 import { digestLookupSecrets, digestRecord, digestValue } from './digest.ts';
 
@@ -21,8 +22,6 @@ export type MinionScopes = {
   minionId: string;
   scopes: readonly string[];
 };
-
-export type Lookup = Omit<UsedLookup, 'day' | 'digest'>;
 
 export function digestMinionLookups(minion: MinionScopes, use: SecretUse | undefined): string | undefined {
   if (use !== undefined && !usesEverything(use)) return digestUsedLookups(minion, use);
@@ -58,31 +57,29 @@ export function digestUsedLookups(
 }
 
 /** Covers the records and grains that make up a lookup's value, but not those that they override. */
-export function digestLookup(minion: MinionScopes, lookup: Lookup): string {
+export function digestLookup(minion: MinionScopes, lookup: ScopedLookup): string {
+  return unlessInvalid(() => digestSources(minion, lookup)) ?? 'invalid';
+}
+
+function digestSources(minion: MinionScopes, lookup: ScopedLookup): string {
   const { view, master, minionId } = minion;
-  try {
-    // A change to a master's environments starts no generation, so it must not change the digest.
-    const result = resolveLookup(
-      lookup,
-      listSearchedScopes(minion, lookup).map(view.scope),
-      lookup.env === undefined ? [] : [lookup.env],
-    );
-    if (result.kind !== 'found') return result.kind;
-    const keys = toLayeredPillarKeys(result.merged).filter(({ name }) => name !== MERGE_OPTIONS_PILLAR);
-    const paths = listGrainPaths(keys);
-    return digestValue([
-      keys.map(({ strategy, layers }) => [layers.length > 1 ? strategy : null, ...layers.map(digestRecord)]),
-      paths.length === 0 ? null : pickGrains(getInventoryGrains(view.inventory(master, minionId)), paths),
-    ]);
-  } catch (error) {
-    // A damaged outline fails only the lookups that use it.
-    if (error instanceof ColonnadeError) return 'invalid';
-    throw error;
-  }
+  // A change to a master's environments starts no generation, so it must not change the digest.
+  const result = resolveLookup(
+    lookup,
+    listSearchedScopes(minion, lookup).map(view.scope),
+    lookup.env === undefined ? [] : [lookup.env],
+  );
+  if (result.kind !== 'found') return result.kind;
+  const keys = toLayeredPillarKeys(result.merged).filter(({ name }) => name !== MERGE_OPTIONS_PILLAR);
+  const paths = listGrainPaths(keys);
+  return digestValue([
+    keys.map(({ strategy, layers }) => [layers.length > 1 ? strategy : null, ...layers.map(digestRecord)]),
+    paths.length === 0 ? null : pickGrains(getInventoryGrains(view.inventory(master, minionId)), paths),
+  ]);
 }
 
 /** As with ordinary pillars, a change outside the minion's own scopes refreshes nobody. */
-function listSearchedScopes({ view, master, minionId, scopes }: MinionScopes, { pillarenv }: Lookup) {
+function listSearchedScopes({ view, master, minionId, scopes }: MinionScopes, { pillarenv }: ScopedLookup) {
   const minion = view.minion(master, minionId);
   if (pillarenv === undefined || minion === undefined) return scopes;
   return resolveScopes(pillarenv, minion, view.tree()).scopes.filter((scope) => scopes.includes(scope));

@@ -1,9 +1,10 @@
 // A scope can hold thousands of lookup secrets. Its index keeps a request from paying for those that it doesn't use.
 import { getLookupName, isLookupSecret } from '@colonnade/contracts';
-import type { PillarRecord } from '@colonnade/estate-store';
-import { listReferencedNames } from '../generated-values.ts';
+import type { PillarRecord } from '@colonnade/contracts/records';
+import { listReferencedNames } from './delivery.ts';
+import { unlessInvalid } from './unless-invalid.ts';
 
-/** The pillars of one pillarenv. The estate cache replaces the array whenever one of them changes. */
+/** The pillars of one pillarenv. Its indexes are cached, so a change must replace the array. */
 export type Scope = readonly PillarRecord[];
 
 /** Caches a function of a scope or a stored record, both of which are immutable. */
@@ -44,11 +45,11 @@ export const listOrdinaryPillars = memoize((scope: Scope) =>
 /** Lists the names of the lookup secrets that a scope's ordinary pillars may refer to, or share a name with. */
 export const listMentionedLookupNames = memoize((scope: Scope) =>
   listOrdinaryPillars(scope)
-    .flatMap((record) => [record.name, ...listReferencedNames(record)])
+    .flatMap((record) => [record.name, ...listReadableReferences(record)])
     .filter((name) => getLookupName(name) !== undefined),
 );
 
-const indexByName = memoize((scope: Scope) => Map.groupBy(scope, ({ name }) => name));
+export const indexByName = memoize((scope: Scope) => Map.groupBy(scope, ({ name }) => name));
 
 export function pickRecords(scope: Scope, names: Iterable<string>): PillarRecord[] {
   return [...names].flatMap((name) => indexByName(scope).get(name) ?? []);
@@ -60,15 +61,16 @@ export function withReferencedNames(scopes: readonly Scope[], names: Iterable<st
   // The loop also visits the names that it adds.
   for (const name of found)
     for (const record of scopes.flatMap((scope) => pickRecords(scope, [name])))
-      for (const referenced of listReferencedNames(record)) found.add(referenced);
+      for (const referenced of listReadableReferences(record)) found.add(referenced);
   return found;
 }
 
-/** A damaged outline counts as an ordinary pillar, so that it fails only the requests that use it. */
-function isReadableLookupSecret(record: PillarRecord): boolean {
-  try {
-    return isLookupSecret(record);
-  } catch {
-    return false;
-  }
+/** Like `listReferencedNames`, but a damaged outline refers to nothing. */
+export function listReadableReferences(record: PillarRecord): string[] {
+  return unlessInvalid(() => listReferencedNames(record)) ?? [];
+}
+
+/** A damaged outline counts as an ordinary pillar. */
+export function isReadableLookupSecret(record: PillarRecord): boolean {
+  return unlessInvalid(() => isLookupSecret(record)) ?? false;
 }
