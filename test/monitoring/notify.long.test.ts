@@ -269,12 +269,12 @@ test('a failed delivery is retried, and stops the heartbeat, whose URL is never 
   }
 });
 
-test('a rehearsal says that it is one, and sends no heartbeat', { skip }, async () => {
+test('a rehearsal sends no message and no heartbeat', { skip }, async () => {
   const job = await single.createJob(HOST);
   const production = { places: ['a.example'], addresses: {} };
   await writeFile(path.join(job.cwd, 'secrets/.production'), JSON.stringify(production));
   countHeartbeats();
-  assertOne(await check(1, job), /^Colonnade at \S+ \(rehearsal on 127\.0\.0\.1\): notifications are on/mu);
+  assert.deepEqual(await check(1, job), []);
   assert.equal(countHeartbeats(), 0);
 });
 

@@ -7,6 +7,7 @@ import {
   plainText,
   portNumber,
   type SettingParser,
+  trueOrFalse,
 } from './setting-parsers.ts';
 import { LOG_LEVELS } from './telemetry.ts';
 
@@ -131,6 +132,13 @@ export function opsServerSettings(defaultPort: number, purpose = 'health and met
 export const fileWatchSettings = {
   unwatchedPaths: optionalSetting('UNWATCHED_PATHS', commaSeparated(filePath, { min: 1 }), {
     help: 'Comma-separated list of files that you supply again at each start, so that removing them is not reported as a loss. Use the exact paths that `health` names, because a folder does not cover the files in it',
+  }),
+};
+
+export const rehearsalSettings = {
+  isRehearsal: setting('REHEARSAL', trueOrFalse, {
+    help: 'Run no hooks, call no webhooks and export no traces. `colonnade deploy` sets it for a rehearsal of a restore',
+    default: 'false',
   }),
 };
 

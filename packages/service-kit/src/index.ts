@@ -7,6 +7,7 @@ export {
   optionalSecretSetting,
   optionalSetting,
   readConfig,
+  rehearsalSettings,
   type Setting,
   type Settings,
   secretSetting,

@@ -9,8 +9,9 @@ import { VERSION } from './version.ts';
 /** The longest that an unreachable collector can delay shutdown. */
 const FLUSH_TIMEOUT_MS = 2000;
 
-/** Whether the standard `OTEL_*` variables configure a span exporter. */
+/** Whether the standard `OTEL_*` variables configure a span exporter. A rehearsal's collector is production's. */
 function isTracingOn(env: NodeJS.ProcessEnv): boolean {
+  if (env.REHEARSAL === 'true') return false;
   if (env.OTEL_SDK_DISABLED?.toLowerCase() === 'true' || env.OTEL_TRACES_EXPORTER === 'none') return false;
   return Boolean(
     env.OTEL_EXPORTER_OTLP_ENDPOINT || env.OTEL_EXPORTER_OTLP_TRACES_ENDPOINT || env.OTEL_TRACES_EXPORTER,

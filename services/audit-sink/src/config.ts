@@ -18,6 +18,7 @@ import {
   portNumber,
   positiveNumber,
   readConfig,
+  rehearsalSettings,
   setting,
   trueOrFalse,
   wholeNumber,
@@ -162,6 +163,7 @@ export const auditSinkSettings = {
   ...ingestSettings,
   ...busSettings('audit-sink'),
   ...opsServerSettings(8084),
+  ...rehearsalSettings,
   ...fileWatchSettings,
   ...logSettings,
 };

@@ -8,7 +8,7 @@ import {
 } from '@colonnade/audit-log';
 import { createReloadingWebhookClient, readKubeconfig } from '@colonnade/audit-webhook';
 import { type Bus, connectService, watchFolderOwner } from '@colonnade/bus';
-import { LIMITS } from '@colonnade/contracts';
+import { ColonnadeError, LIMITS } from '@colonnade/contracts';
 import {
   createMetrics,
   createOpsServer,
@@ -216,7 +216,8 @@ function createWebhookIfConfigured(
   if (client.hasCleartextCredentials) telemetry.credentialsUnencrypted();
   return createWebhookBackend(
     {
-      client,
+      // The records wait in the stream, as they do during an outage of the webhook.
+      client: config.isRehearsal ? { ...client, post: refuseInRehearsal } : client,
       format: config.webhookFormat,
       batchMaxWaitMs: config.webhookBatchMaxWaitMs,
       throttleQps: config.webhookThrottleQps,
@@ -233,6 +234,9 @@ function createWebhookIfConfigured(
     { bus, telemetry },
   );
 }
+
+const refuseInRehearsal = (): Promise<never> =>
+  Promise.reject(new ColonnadeError('unavailable', 'this is a rehearsal, so it calls no webhook'));
 
 async function startIngestIfConfigured(
   config: AuditSinkConfig,

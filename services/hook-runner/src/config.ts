@@ -14,6 +14,7 @@ import {
   optionalSetting,
   plainText,
   readConfig,
+  rehearsalSettings,
   setting,
   trueOrFalse,
   wholeNumber,
@@ -96,6 +97,7 @@ export const hookRunnerSettings = {
   ...auditPolicySettings,
   ...busSettings('hook-runner'),
   ...opsServerSettings(8086),
+  ...rehearsalSettings,
   ...fileWatchSettings,
   ...logSettings,
   generationLogLevel: optionalSetting('GENERATION_LOG_LEVEL', logSettings.logLevel.parse, {

@@ -9,7 +9,8 @@ import type { PlannedRun } from './plan-run.ts';
 import { wantsEvent } from './run/event-filter.ts';
 import { HOOK_EVENTS, type HookEventName } from './run/hook-events.ts';
 import { listHooks } from './run/list-hooks.ts';
-import { type RunResult, runHooks } from './run/run-hooks.ts';
+import type { HookOutcome } from './run/run-hook.ts';
+import { buildEmptyOutcome, type RunResult, runHooks } from './run/run-hooks.ts';
 import type { HookDispatcher } from './standbys/dispatcher.ts';
 import type { RunRecord, RunStore } from './store/run-store.ts';
 import type { Telemetry } from './telemetry.ts';
@@ -84,6 +85,7 @@ export function createRunner(
           captureBytes: config.outputBytes,
           unknownStops,
           isRetry: planned.isRetry === true,
+          substitute: config.isRehearsal ? buildRehearsalOutcome(event) : undefined,
           reserveSlot: dispatcher && ((hook) => dispatcher.reserveSlot(id, hook)),
         },
         listener,
@@ -102,6 +104,12 @@ export function createRunner(
       return result;
     },
   };
+}
+
+/** A rehearsal may become production, so it must not delete a minion or release policies without the hook's consent. */
+function buildRehearsalOutcome(event: HookEventName): HookOutcome {
+  const needsConsent = event === 'node-pre-deletion' || event === 'policy-generation-node-ready';
+  return buildEmptyOutcome(needsConsent ? 'error' : 'warning', 'was not run, because this is a rehearsal');
 }
 
 /** Deletion hooks receive the paths of the minion's policy folders. */

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { rm, writeFile } from 'node:fs/promises';
 import { after, beforeEach, test } from 'node:test';
-import { hooksList, startCall } from '@colonnade/contracts';
+import { hooksList, hooksRunVetoEvent, startCall } from '@colonnade/contracts';
 import { prepareRunner } from '@colonnade/test-support/hook-runner/harness';
 import { waitFor } from '@colonnade/test-support/wait-for';
 
@@ -30,6 +30,19 @@ test('a hook runs only for the events that it names, unless it names them wrongl
   const listed = await world.api.request(hooksList, { event: 'external-event' }, startCall(30_000));
   assert.match(JSON.stringify(listed), /HOOK_EVENTS is ignored.*SERVICE:TYPE/u);
   assert.match(JSON.stringify(listed), /shop:last/u);
+});
+
+test('a rehearsal runs no hook, and allows nothing that one might have vetoed', async () => {
+  await using rehearsal = await prepareRunner();
+  await rehearsal.addHook('node-pre-deletion', 'a', 'echo asked >> $OUT');
+  await rehearsal.start({ REHEARSAL: 'true' });
+  const parameters = { RUDDER_NODE_ID: 'web-1', RUDDER_NODE_POLICY_SERVER_ID: 'east' };
+  const request = { run: 'a', subject: '/masters/east/minions/web-1', by: 'alice', parameters };
+  const { status, results } = await waitFor('the leader', () =>
+    rehearsal.api.request(hooksRunVetoEvent, { event: 'node-pre-deletion', ...request }, startCall(30_000)),
+  );
+  assert.deepEqual([status, await rehearsal.readOutput()], ['error', []]);
+  assert.match(String(results[0]?.reason), /rehearsal/u);
 });
 
 test('a slow hook holds up only its own subject', async () => {

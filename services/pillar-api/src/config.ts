@@ -16,6 +16,7 @@ import {
   plainText,
   portNumber,
   readConfig,
+  rehearsalSettings,
   type SettingParser,
   seconds,
   setting,
@@ -197,6 +198,7 @@ export const settings = {
   trustedProxies: optionalSetting('TRUSTED_PROXIES', proxyList, {
     help: 'Addresses and networks of proxies whose `X-Forwarded-For` is trusted, separated by commas',
   }),
+  ...rehearsalSettings,
   ...fileWatchSettings,
   ...logSettings,
 };

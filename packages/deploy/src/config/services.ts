@@ -19,6 +19,7 @@ import {
   usesSqlite,
 } from '../installation.ts';
 import { DEFAULT_PORTS, getConfigDir, type Service } from '../parts.ts';
+import { isRehearsal } from '../rehearsal.ts';
 import { renderPathExport } from '../shipped/path-export.ts';
 import type { FileMap } from '../text.ts';
 import { EXTERNAL_MONGODB_CA_FILE, getExternalUsername } from './external-mongodb.ts';
@@ -39,7 +40,8 @@ const INIT_KEYS_SCRIPT = `# Refused, and not needed, if the stream has keys: aft
 /** A pod may wait here for the stream, so its log must show each line right away. */
 const POD_INIT_KEYS_SCRIPT = `if [ "$number" = 0 ]; then\n${INIT_KEYS_SCRIPT.replace('grep', 'grep --line-buffered')}fi\n`;
 
-const RESERVED_SETTINGS = /^(?:API_ROLE|(?:OPS|HTTP)_(?:HOST|PORT)|KMS_(?:OLD_)?ROOT_KEY_COMMAND)$/u;
+const RESERVED_SETTINGS =
+  /^(?:API_ROLE|REHEARSAL|(?:OPS|HTTP)_(?:HOST|PORT)|KMS_(?:OLD_)?ROOT_KEY_COMMAND)$/u;
 
 /**
  * Builds a service's files: its settings, its secrets, and the operator's files from `files/SERVICE`.
@@ -64,6 +66,7 @@ export function buildServiceFiles(
       [service === 'pillar-api' ? 'HTTP_PORT' : 'OPS_PORT']: String(site.ports[service]),
     }),
     ...(!isPod && { HOST_NAME: host }),
+    ...(isRehearsal(site) && { REHEARSAL: 'true' }),
     ...buildServiceSettings(site, service, isFirst),
     ...buildSignInSettings(site, service),
   };

@@ -34,6 +34,8 @@ export async function runWatcher(site: Installation, store: NotifyStateStore): P
       'misconfigured',
       'colonnade.yaml has no "notify". Add one, such as "notify: mail -s Colonnade ops@example.org"',
     );
+  // Its command and its heartbeat are production's, and a heartbeat would hide an outage there.
+  if (isRehearsal(site)) return undefined;
   const [state, observation, isSender] = await Promise.all([
     readState(store),
     observeProblems(site),
@@ -73,15 +75,10 @@ export async function runWatcher(site: Installation, store: NotifyStateStore): P
   if (hasNews) state.salt = recordSaltDelivered(state.salt, salt);
   await writeState(store, Object.assign(state, { announcedCommand: commandDigest, failure: undefined }));
   // A failure above skips the heartbeat, so its receiver also raises the alarm if messages don't get through.
-  if (isSender && notify.heartbeat !== undefined && !isRehearsal(site))
-    await sendHeartbeat(notify.heartbeat, delivery);
+  if (isSender && notify.heartbeat !== undefined) await sendHeartbeat(notify.heartbeat, delivery);
   return message;
 }
 
-/** A rehearsal may have production's URL. */
-function describeInstallation(site: Installation): string {
-  const { url, hosts, config } = site;
-  if (isRehearsal(site))
-    return `${url} (rehearsal ${hosts[0] ? `on ${hosts[0]}` : `in ${config.kubernetes}`})`;
+function describeInstallation({ url, config }: Installation): string {
   return config.kubernetes ? `${url} (${config.kubernetes})` : url;
 }

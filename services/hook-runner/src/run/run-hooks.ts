@@ -59,6 +59,8 @@ export type RunOptions = {
   unknownStops: boolean;
   /** Whether to rerun hooks that failed in an earlier attempt. */
   isRetry: boolean;
+  /** If set, no hook is started, and each one gets this outcome. */
+  substitute?: HookOutcome | undefined;
   /** Chooses where each hook runs. Without it, they all run here. */
   reserveSlot?: ((hook: Hook) => Promise<HookSlot>) | undefined;
 };
@@ -180,6 +182,7 @@ async function executeHook(
   ledger: RunLedger,
   signal: AbortSignal | undefined,
 ): Promise<HookOutcome> {
+  if (options.substitute) return options.substitute;
   const { name, file, declared, fault } = hook;
   if (fault !== undefined) return buildEmptyOutcome('error', fault);
   for (const headerProblem of declared.faults) listener.onHeaderProblem(name, headerProblem);

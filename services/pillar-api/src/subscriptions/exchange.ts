@@ -104,7 +104,7 @@ export function createExchangeGateway(config: ExchangeConfig, deps: ExchangeDeps
       const { exchange } = connection;
       if (access === undefined || exchange === undefined) return undefined;
       const { store, bus, telemetry } = deps;
-      const { inboxEvents, webhookOrigins } = config;
+      const { inboxEvents, webhookOrigins, isRehearsal } = config;
       return {
         store,
         bus,
@@ -112,6 +112,7 @@ export function createExchangeGateway(config: ExchangeConfig, deps: ExchangeDeps
         key: access.key,
         inboxEvents,
         webhookOrigins,
+        isRehearsal,
         teams: deps.signInSetup.signInSettings?.teams ?? {},
         telemetry: telemetry.delivery,
       };

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Inbox, InboxEvent } from '@colonnade/bus';
-import { LIMITS, toColonnadeError } from '@colonnade/contracts';
+import { ColonnadeError, LIMITS, toColonnadeError } from '@colonnade/contracts';
 import type { NextRound } from '@colonnade/service-kit/jobs';
 import type { DeliveryTelemetry } from '../delivery-telemetry.ts';
 import type { Subscriber } from './subscriber.ts';
@@ -18,6 +18,7 @@ import {
 export type WebhookPushDeps = {
   key: string;
   webhookOrigins: readonly string[] | undefined;
+  isRehearsal: boolean;
   telemetry: DeliveryTelemetry;
 };
 
@@ -54,7 +55,7 @@ const CATCH_UP_MS = 45_000;
  * exchange redelivers any event that the webhook does not accept.
  */
 export async function openWebhookPush(
-  { key, webhookOrigins, telemetry }: WebhookPushDeps,
+  { key, webhookOrigins, isRehearsal, telemetry }: WebhookPushDeps,
   subscriber: Subscriber,
   url: string,
   inbox: Inbox,
@@ -69,6 +70,7 @@ export async function openWebhookPush(
   };
 
   try {
+    if (isRehearsal) throw new ColonnadeError('unavailable', 'this is a rehearsal, so it calls no webhook');
     assertWebhookAllowed(url, webhookOrigins);
   } catch (error) {
     // Keep filling the inbox, so that this subscriber does not hold events in the streams.

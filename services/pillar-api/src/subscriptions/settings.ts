@@ -41,5 +41,6 @@ export const exchangeSettings = {
 export type ExchangeConfig = InferConfig<typeof exchangeSettings> & {
   apiRole: 'all' | 'api' | 'events';
   requestBudgetMs: number;
+  isRehearsal: boolean;
   hostName?: string | undefined;
 };

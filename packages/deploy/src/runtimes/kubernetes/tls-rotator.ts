@@ -6,6 +6,7 @@ import { parseAllDocuments } from 'yaml';
 import { ensureCaCertificate } from '../../certificates.ts';
 import { buildNatsUrl } from '../../config/nats.ts';
 import type { Installation } from '../../installation.ts';
+import { isRehearsal } from '../../rehearsal.ts';
 import { computeDigest } from '../../text.ts';
 import type { KubernetesManifest } from './manifest.ts';
 import { buildPodTemplate } from './pod-settings.ts';
@@ -28,9 +29,9 @@ type Deployment = ShippedManifest & {
   };
 };
 
-/** The group of tls-rotator's objects, if colonnade.yaml asks for it. */
+/** The group of tls-rotator's objects, if colonnade.yaml asks for it. A rehearsal would take over production's. */
 export function buildTlsRotatorManifestGroups(site: Installation): [string, KubernetesManifest[]][] {
-  if (site.config.tls_rotator === undefined) return [];
+  if (site.config.tls_rotator === undefined || isRehearsal(site)) return [];
   requireFullPackage('"tls_rotator" in colonnade.yaml');
   const manifests = [
     ...readShippedManifests<ShippedManifest>('crd').map(disablePruning),
