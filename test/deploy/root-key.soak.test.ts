@@ -141,7 +141,7 @@ colonnade deploy apply; mv protected.yaml colonnade.yaml; mkdir path`);
         },
       });
     const withPass = 'export PASS_FILE=files/crypto-kms/pass;';
-    const restore = `${withPass} colonnade backup restore last --recovery-key recovery`;
+    const restore = `${withPass} colonnade backup restore last --recovery-key recovery --production`;
     await operator.run('openssl rand -hex 16 >files/crypto-kms/pass');
     await writeConfigWithUnwrap('echo other');
     await operator.assertRefused(restore, /gets another key/u);
@@ -235,7 +235,8 @@ colonnade deploy apply; mv protected.yaml colonnade.yaml; mkdir path`);
     });
 
     test('restoring an older backup does not bring back the token, and the root key can sign in', async () => {
-      const restore = 'colonnade backup restore last --recovery-key recovery --replace --verify --yes';
+      const restore =
+        'colonnade backup restore last --recovery-key recovery --replace --verify --yes --production';
       assert.match(await operator.run(`rm -r secrets; ${WITH_PASS} ${restore}`), /^sign_in +works/mu);
       await assertRetired();
       await operator.run('colonnade deploy login --recovery-key recovery');
@@ -245,7 +246,7 @@ colonnade deploy apply; mv protected.yaml colonnade.yaml; mkdir path`);
 
     test('once the protector is gone, the recovery key alone restores a backup', async () => {
       const key = await readCurrentKey();
-      const restore = 'colonnade backup restore retired --recovery-key recovery';
+      const restore = 'colonnade backup restore retired --recovery-key recovery --production';
       await operator.run('colonnade logout; rm -r secrets files cli.env');
       await b.destroy();
       const { root_key, sign_in } = parse(await readFile(operator.resolvePath('colonnade.yaml'), 'utf8'));

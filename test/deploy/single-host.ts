@@ -20,7 +20,7 @@ export async function startSingleHost() {
   await using setup = new AsyncDisposableStack();
   const operator = setup.use(await createOperator());
   const { all, ssh } = setup.use(await startHosts(3, [], [], 1));
-  const [host] = all;
+  const [host, spare] = all;
   await operator.writeConfig({ hosts: [host.address], ssh });
   await mkdir(operator.resolvePath('path'));
   await writeFile(operator.resolvePath('path/ssh'), INTERRUPTING_SSH, { mode: 0o755 });
@@ -36,6 +36,9 @@ printf first | colonnade pillar create password --root --secret`);
   return {
     operator,
     host,
+    /** Not booted. */
+    spare,
+    ssh,
     assertAudited,
     async assertReveals() {
       const reveal = () => operator.run('colonnade pillar reveal password --root');

@@ -1,5 +1,6 @@
 export { SETTING_NAMES } from '@colonnade/embedded';
 export { applyPlan, provision } from './apply.ts';
+export { announceRestore } from './backup/announce.ts';
 export { createBackup } from './backup/create.ts';
 export { runBackupCycle } from './backup/cycle.ts';
 export { runRestoreDrill } from './backup/drill.ts';
@@ -27,6 +28,7 @@ export { getReachableApiUrl } from './hosts/unreachable-hosts.ts';
 export { type Installation, openInstallation } from './installation.ts';
 export { signInWithRootKey } from './key-sign-ins.ts';
 export { addMaster, buildModuleOptions } from './masters.ts';
+export { adviseOnMovedMasters } from './moved-masters.ts';
 export { openConfigMapStateStore } from './notify/config-map.ts';
 export { openFileStateStore } from './notify/state.ts';
 export { runWatcher } from './notify/watcher.ts';

@@ -58,6 +58,8 @@ export type Installation = CallerContext & {
   isCluster: boolean;
   /** The API's public address. */
   url: string;
+  /** Set by a restore, whose backup may need a later nats-server than a new installation does. */
+  minNatsVersion?: string;
   /** How long a server may take to answer. The default depends on the kind of server. */
   timeoutMs?: number;
   /**

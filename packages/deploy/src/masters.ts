@@ -198,7 +198,7 @@ export function findMasterBridgeKey({ secrets, config }: Installation, master: s
   );
 }
 
-function getBridgeAddress(site: Installation): object {
+export function getBridgeAddress(site: Installation): object {
   const endpoint = listGatewayEndpoints(site).find(({ name }) => name === 'bridge');
   if (endpoint) return { host: endpoint.address, port: endpoint.port };
   return site.isCluster

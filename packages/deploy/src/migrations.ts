@@ -1,6 +1,7 @@
 // Works out what the operator's folders of earlier releases did not record.
 import { existsSync } from 'node:fs';
 import path from 'node:path';
+import { parse } from 'yaml';
 import type { Installation } from './installation.ts';
 import type { SecretsFolder } from './secrets.ts';
 
@@ -19,4 +20,10 @@ export const getFormerMasterOptionsFile = (id: string): string => `masters/${id}
 export function findMasterOptionsFile(secrets: SecretsFolder, id: string): string {
   const current = `masters/${id}/options.yaml`;
   return [current, getFormerMasterOptionsFile(id)].find(secrets.has) ?? current;
+}
+
+/** Reads the Salt module's options from either file. @throws Error if there is none, or it is damaged */
+export function readMasterOptions(secrets: SecretsFolder, id: string): unknown {
+  const config = parse(secrets.find(findMasterOptionsFile(secrets, id)) ?? '');
+  return config.colonnade ?? config.ext_pillar[0].colonnade;
 }

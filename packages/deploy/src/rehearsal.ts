@@ -1,22 +1,11 @@
-// A copy of an installation has production's credentials for its backup storage and its heartbeat. The folder therefore
-// records where production runs, and anywhere else is a rehearsal until the operator says otherwise.
-import { z } from 'zod';
+// A copy of an installation has production's hooks, webhooks and credentials. The folder and each backup therefore
+// record where production runs, and anywhere else is a rehearsal until the operator says otherwise.
+import { type Production, zProduction } from './backup/manifest.ts';
 import { writeFolderRecord } from './history/folder-record.ts';
 import type { Installation } from './installation.ts';
 import type { SecretsFolder } from './secrets.ts';
 
 const PRODUCTION_FILE = '.production';
-
-const zProduction = z.looseObject({
-  /** The hosts, or the namespace. */
-  places: z.array(z.string()),
-  /** The addresses that clients use, keyed by their settings in colonnade.yaml. */
-  addresses: z.record(z.string(), z.string()),
-  /** The digests of the CAs of production's cluster, but only if this folder was restored into another one. */
-  other_cluster: z.array(z.string()).optional(),
-});
-
-type Production = z.infer<typeof zProduction>;
 
 /** The result of a restore's checks. It is saved only once the restore goes ahead. */
 const unsavedRecords = new WeakMap<SecretsFolder, Production>();
@@ -40,12 +29,21 @@ function readProduction({ secrets }: Installation): Production | undefined {
   }
 }
 
-/** Whether this installation must send no backup and no heartbeat. A cluster that keeps any host is still production. */
+/** Whether this installation must call nothing outside itself. A cluster that keeps any host is still production. */
 export function isRehearsal(site: Installation): boolean {
   const production = readProduction(site);
   if (production === undefined || site.isProduction) return false;
   if (production.other_cluster !== undefined) return true;
   return !describeInstallation(site).places.some((place) => production.places.includes(place));
+}
+
+/** The record for a backup. One that a rehearsal takes still names production. */
+export const describeProduction = (site: Installation): Production | undefined =>
+  isRehearsal(site) ? readProduction(site) : describeInstallation(site);
+
+/** Takes a backup's record, unless the folder has its own, which is never older. */
+export function adoptProduction(site: Installation, record: Production | undefined): void {
+  if (record !== undefined && readProduction(site) === undefined) unsavedRecords.set(site.secrets, record);
 }
 
 /**
@@ -67,7 +65,11 @@ export const listRehearsalSecretFiles = (site: Installation): string[] =>
 /** Call this only once the hosts have passed their checks, so that a mistyped name doesn't become production. */
 export function recordProduction(site: Installation): void {
   const { config, secrets } = site;
-  const isNeeded = config.backup !== undefined || 'notify' in config || secrets.has(PRODUCTION_FILE);
+  const isNeeded =
+    config.backup !== undefined ||
+    'notify' in config ||
+    secrets.has(PRODUCTION_FILE) ||
+    unsavedRecords.has(secrets);
   const record = isRehearsal(site) ? unsavedRecords.get(secrets) : describeInstallation(site);
   if (isNeeded && record) writeFolderRecord(site, PRODUCTION_FILE, JSON.stringify(record));
 }
@@ -97,7 +99,7 @@ export function warnAboutRehearsal(site: Installation): void {
   const { kubernetes } = site.config;
   const where = production.places.join(', ') + (production.other_cluster ? ' in another cluster' : '');
   site.print(
-    `warning: production is recorded as ${where}, so this is a rehearsal, and sends no backups or heartbeats. If it replaces production, run "colonnade deploy ${kubernetes ? 'files DIR' : 'apply'} --production"`,
+    `warning: production is recorded as ${where}, so this is a rehearsal, which runs no hooks, calls no webhooks, and sends no backups or notifications. If it replaces production, run "colonnade deploy ${kubernetes ? 'files DIR' : 'apply'} --production"`,
   );
   const shared = Object.entries(describeInstallation(site).addresses)
     .filter(([setting]) => isProductionAddress(site, setting))

@@ -24,28 +24,42 @@ async function prepare(t: TestContext, settings = '') {
     print() {},
     createSecrets: false,
   });
-  const find = async () => {
+  const find = async (format = '2.11', writer = format) => {
     const env = { PATH: at('path/bin'), COLONNADE_CACHE: at('cache') };
-    return readFileSync(await findLocalNatsServer(site, env, at('shipped'))(temp.path), 'utf8');
+    return readFileSync(
+      await findLocalNatsServer(site, { format, writer }, env, at('shipped'))(temp.path),
+      'utf8',
+    )
+      .split('\n')
+      .at(-1)
+      ?.slice(2);
   };
-  const install = (folder: string) => {
+  const install = (folder: string, version = '') => {
     mkdirSync(at(folder, 'bin'), { recursive: true });
-    writeFileSync(at(folder, 'bin/nats-server'), folder, { mode: 0o755 });
+    writeFileSync(at(folder, 'bin/nats-server'), `#!/bin/sh\necho nats-server: v${version}\n# ${folder}`, {
+      mode: 0o755,
+    });
   };
   return { at, find, install };
 }
 
 test(
-  'a drill prefers the PATH, then the newest shipped nats-server, then a compiled one',
+  'a drill prefers the newest shipped nats-server, then a compiled one, then the PATH',
   onLinux,
   async (t) => {
     const { find, install } = await prepare(t);
     await assert.rejects(find(), { code: 'misconfigured', message: /colonnade-runtime-1\.0\.0-linux/u });
     const compiled = `cache/runtime-linux-${arch}/${pinnedFolder}`;
-    for (const folder of [compiled, 'shipped/nats-server-2.9.0', 'shipped/nats-server-2.15.0', 'path']) {
-      install(folder);
+    for (const folder of ['path', compiled, 'shipped/nats-server-2.12.0', 'shipped/nats-server-2.100.0']) {
+      install(folder, '2.200.1');
       assert.equal(await find(), folder);
     }
+    assert.equal(await find('2.15', '2.200'), 'path');
+    assert.equal(await find('2.15', '2.300'), 'shipped/nats-server-2.100.0');
+    await assert.rejects(find('2.300'), {
+      code: 'misconfigured',
+      message: /needs nats-server 2\.300 .* is 2\.200\.1/u,
+    });
   },
 );
 

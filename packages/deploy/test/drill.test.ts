@@ -16,11 +16,14 @@ import {
 import { openSqliteStore } from '@colonnade/estate-store';
 import { createFixedKeys, openValue, sealValue } from '@colonnade/keyring';
 import { startProgram } from '@colonnade/service-kit/subprocess';
-import { findTestServer, skipWithout } from '@colonnade/test-support/servers';
+import { findTestServer, skipWithout, startTestNats } from '@colonnade/test-support/servers';
 import { tempDir } from '@colonnade/test-support/temp';
+import { jetstreamManager } from '@nats-io/jetstream';
+import { connect } from '@nats-io/transport-node';
 import { isDamageError } from '../src/backup/damage.ts';
 import { runRestoreDrill } from '../src/backup/drill.ts';
-import { ESTATE_FILE, LAST_PROVEN_BACKUP_FILE, writeManifest } from '../src/backup/manifest.ts';
+import { ESTATE_FILE, LAST_PROVEN_BACKUP_FILE, readManifest, writeManifest } from '../src/backup/manifest.ts';
+import { saveStream } from '../src/backup/streams.ts';
 import { verifyAllSecretsDecrypt } from '../src/backup/trial-restore.ts';
 import { writeChecksums } from '../src/checksums.ts';
 import { openInstallation } from '../src/index.ts';
@@ -145,6 +148,64 @@ test('a drill runs the nats-server of the runtime archive', needsRuntime, async 
   process.env.PATH = '/usr/bin:/bin';
   process.env.COLONNADE_CACHE = site.dir;
   await assert.rejects(runRestoreDrill(site, dir), /failed the check of the keys/u);
+});
+
+/** Adds an empty stream to the backup, as the real server saves it. */
+async function addStream(dir: string, { recordsVersion }: { recordsVersion: boolean }): Promise<void> {
+  await using server = await startTestNats({ configText: 'jetstream {}' });
+  await using nats = await connect({ servers: server.url });
+  const { created } = await (await jetstreamManager(nats)).streams.add({ name: 'EVENTS' });
+  await saveStream(nats, 'EVENTS', created, dir);
+  const { config, state } = JSON.parse(await readFile(path.join(dir, 'EVENTS.json'), 'utf8'));
+  if (!recordsVersion) await writeFile(path.join(dir, 'EVENTS.json'), JSON.stringify({ config, state }));
+  await rewriteManifest(dir);
+}
+
+async function rewriteManifest(dir: string): Promise<void> {
+  const { files: _, ...manifest } = await readManifest(dir);
+  await rm(path.join(dir, 'backup.json'));
+  await writeManifest(dir, { ...manifest, streams: ['EVENTS'] });
+}
+
+for (const recordsVersion of [true, false]) {
+  const label = recordsVersion ? 'a backup' : 'a backup without a recorded version';
+  test(`an older nats-server is refused, and ${label} keeps its proof`, needsRuntime, async (t) => {
+    const { site, dir, isProven } = await prepare(t);
+    await addStream(dir, { recordsVersion });
+    writePrivateFile(
+      path.join(site.dir, 'bin/nats-server'),
+      '#!/bin/sh\necho nats-server: v2.14.11\n',
+      0o700,
+    );
+    process.env.PATH = `${site.dir}/bin:/usr/bin:/bin`;
+    process.env.COLONNADE_CACHE = site.dir;
+    await assert.rejects(runRestoreDrill(site, dir), {
+      code: 'misconfigured',
+      message: /needs nats-server 2\.15 or later/u,
+    });
+    assert.equal(isProven(), true);
+  });
+}
+
+test('a snapshot that fails on an earlier server than its own is not damage', needsNats, async (t) => {
+  const { site, dir, isProven } = await prepare(t);
+  await addStream(dir, { recordsVersion: true });
+  const file = path.join(dir, 'EVENTS.json');
+  const saved = JSON.parse(await readFile(file, 'utf8'));
+  assert.match(saved.server_version, /^2\./u);
+  await truncate(path.join(dir, 'EVENTS.snapshot'), 20);
+  const drill = async (server_version: string) => {
+    await writeFile(file, JSON.stringify({ ...saved, server_version }));
+    await rewriteManifest(dir);
+    return await runRestoreDrill(site, dir);
+  };
+  await assert.rejects(drill('2.99.0'), {
+    code: 'unavailable',
+    message: /needs nats-server 2\.99 or later/u,
+  });
+  assert.equal(isProven(), true);
+  await assert.rejects(drill(saved.server_version), { code: 'unprocessable' });
+  assert.equal(isProven(), false);
 });
 
 test('git ignores a backup, and its manifest lists no hidden file', needsNats, async (t) => {

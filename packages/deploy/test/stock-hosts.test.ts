@@ -14,6 +14,7 @@ import { type TestContext, test } from 'node:test';
 import { skipWithoutPrograms } from '@colonnade/test-support/programs';
 import { runShellIn } from '@colonnade/test-support/protectors';
 import { tempDir } from '@colonnade/test-support/temp';
+import { assertNatsCanLoad } from '../src/backup/nats-version.ts';
 import { buildInstanceFiles } from '../src/config/files.ts';
 import { extractCredentials } from '../src/credentials.ts';
 import { buildWriteUnitsScript } from '../src/hosts/install.ts';
@@ -317,5 +318,23 @@ test('Valkey replaces a missing or old Redis, and is prescribed from RHEL 9.7', 
     const system = { id: 'centos', version, machine: 'x86_64' };
     const { advice } = evaluate(site, { ...COMPLETE, 'redis-server': '' }, { system });
     assert.match(advice.join(), /as root:\n +dnf install -y valkey$/u);
+  }
+});
+
+test("a restore replaces a nats-server that is older than the backup's, or refuses", async (t) => {
+  const site = await createSite(t, ONE_HOST);
+  const listShipped = (minNatsVersion: string) => {
+    const { facts } = evaluate({ ...site, minNatsVersion }, COMPLETE);
+    site.facts.set('a', facts);
+    assertNatsCanLoad(site, minNatsVersion);
+    return facts.shipped?.map(({ name }) => name);
+  };
+  assert.deepEqual([listShipped('2.11'), listShipped('2.15')], [[], ['nats-server']]);
+  assert.throws(() => listShipped('2.99'), /nothing was changed: .* 2\.99 or later, but a would run/u);
+  for (const place of [ONE_HOST, 'kubernetes: k\nurl: https://k.example\n']) {
+    const withTag = (tag: string) => createSite(t, `${place}image: i\nimages: {nats: 'nats:${tag}'}`);
+    const old = await withTag('2.14.11-alpine');
+    assert.throws(() => assertNatsCanLoad(old, '2.15'), /Set images\.nats/u);
+    for (const tag of ['2.15', '2.15.0', '2-alpine', 'latest']) assertNatsCanLoad(await withTag(tag), '2.15');
   }
 });

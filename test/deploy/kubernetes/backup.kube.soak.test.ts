@@ -214,7 +214,7 @@ kill -KILL $pid`);
     site = drill;
     await site.writeSiteConfig(SMALL);
     // Kill the first attempt once it has loaded the servers.
-    await site.run(`(exec "${process.execPath}" colonnade.cjs backup restore monday >killed.log 2>&1) & pid=$!
+    await site.run(`(exec "${process.execPath}" colonnade.cjs backup restore monday --production >killed.log 2>&1) & pid=$!
 until kubectl -n drill get pvc state-audit-sink-0; do kill -0 $pid || { cat killed.log; exit 1; }; sleep 0.5; done
 kill -KILL $pid`);
     for (const trace of TRACES_OF_SERVICES) {
@@ -226,7 +226,7 @@ kill -KILL $pid`);
     }
     await site.run('kubectl exec nats-0 -- sh -c "echo kept >/var/lib/colonnade/nats/written-since"');
     assert.match(
-      await site.run('colonnade backup restore monday --verify 2>&1'),
+      await site.run('colonnade backup restore monday --production --verify 2>&1'),
       /moving the data of the interrupted restore/u,
     );
     await site.run(`grep kept ${await cluster.findVolumeDir('drill', 'state-nats-0')}/replaced-*/nats/written-since

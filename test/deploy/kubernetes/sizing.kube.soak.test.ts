@@ -232,7 +232,7 @@ kubectl create quota limits --hard limits.memory=100Gi`);
     const { stderr } = await moved.attempt('colonnade backup restore saved');
     await startOutsideMongodb(moved, host, stderr.match(/db\.getSiblingDB.*/gu) ?? assert.fail(stderr));
     await moved.run(`for user in admin pillar-api pillar-merger; do echo given >secrets/mongodb-$user; done
-colonnade backup restore saved`);
+colonnade backup restore saved --production`);
     await waitForPillar(moved);
     assert.doesNotMatch(await moved.run('kubectl get pods'), /mongodb/u);
   });

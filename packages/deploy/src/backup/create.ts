@@ -5,6 +5,7 @@ import { recordUnreachableHosts } from '../hosts/unreachable-hosts.ts';
 import { filterReachable, type Installation, listInstances } from '../installation.ts';
 import { lockHosts } from '../jobs/lock.ts';
 import { waitForPartsInJob } from '../jobs/wait-for-parts.ts';
+import { describeProduction } from '../rehearsal.ts';
 import { getRootKeyId } from '../root-key/keys.ts';
 import { fetchMetrics } from '../servers/http.ts';
 import { getErrorMessage } from '../text.ts';
@@ -63,6 +64,7 @@ export async function writeBackup(
     const metadata = {
       created_at: await saveSnapshot(site, source, filesDir),
       streams: await listSavedStreams(filesDir),
+      production: describeProduction(site),
       ...(site.secrets.has(SEALED_ONLY_FILE) && { sealed_only: true }),
     };
     if (withRootKeys) saveEncryptedRootKeys(site, filesDir);

@@ -8,7 +8,7 @@ import { createFirstInstallSecrets } from '../first-install.ts';
 import { getStateDir, type Installation, listHostsRunningPart, withEventsWorkload } from '../installation.ts';
 import { type Part, SCRATCH_DIR, SERVICES, THIRD_PARTY_SERVERS, toPart } from '../parts.ts';
 import { readOutput, saveOutput, startTar } from '../program.ts';
-import { recordProduction } from '../rehearsal.ts';
+import { isRehearsal, recordProduction } from '../rehearsal.ts';
 import { retryWithProgress } from '../retry.ts';
 import { getRootKeyId } from '../root-key/keys.ts';
 import { assertRootKeysMatchConfig, deletePlainKeys, protectRootKeys } from '../root-key/protect.ts';
@@ -24,6 +24,7 @@ import { renewReplacedAdminToken } from './admin-token.ts';
 import { HOOK_LEADER_METRIC_PATTERN, listFoldersToRestore, type StateFolder } from './folders.ts';
 import { readClusterRestoreMark, setAsidePartialRestore } from './interrupted-in-cluster.ts';
 import { type BackupManifest, ESTATE_FILE, LAST_BACKUP_FILE } from './manifest.ts';
+import { assertNatsCanLoad, readNatsRequirement } from './nats-version.ts';
 import { restoreOperatorFiles } from './operator-files.ts';
 import { buildPackerProgram } from './packer.ts';
 import { kubectl, startInPod, startPod, startVolumePod } from './pods.ts';
@@ -135,6 +136,7 @@ export async function restoreInCluster(
   verify: boolean,
 ): Promise<void> {
   assertRootKeysMatchConfig(site);
+  assertNatsCanLoad(site, (await readNatsRequirement(dir, manifest.streams)).writer);
   const id = computeRestoreId(site, manifest);
   const claims =
     (await kubectl(site, ['get', 'persistentvolumeclaims', '--output=name'])).match(/\S+/gu) ?? [];
@@ -178,7 +180,7 @@ export async function restoreInCluster(
   await applyGroups(groups.map(([group]) => group));
   await waitUntilReady(site, SERVICES);
   deletePlainKeys(site);
-  if (site.config.tls_rotator)
+  if (site.config.tls_rotator && !isRehearsal(site))
     site.print('to move tls-rotator here, run "colonnade deploy files out && kubectl apply -k out"');
 }
 

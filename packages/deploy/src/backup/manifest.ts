@@ -18,6 +18,18 @@ export const STATE_FOLDER_SERVICES = ['audit-sink', 'hook-runner'] as const;
 /** A backup's pod ends after this many seconds without a heartbeat from the CLI. */
 export const PAUSE_HEARTBEAT_TIMEOUT_S = 120;
 
+/** Where production runs. */
+export const zProduction = z.looseObject({
+  /** The hosts, or the namespace. */
+  places: z.array(z.string()),
+  /** The addresses that clients use, keyed by their settings in colonnade.yaml. */
+  addresses: z.record(z.string(), z.string()),
+  /** The digests of the CAs of production's cluster, but only if this folder was restored into another one. */
+  other_cluster: z.array(z.string()).optional(),
+});
+
+export type Production = z.infer<typeof zProduction>;
+
 const zName = z.string().regex(/^\w[\w.-]*$/u);
 const zBackupManifest = z.object({
   format: z.literal(1),
@@ -32,6 +44,8 @@ const zBackupManifest = z.object({
   trial: z
     .object({ root_key_file: z.string(), admin_token_id: zName.optional(), has_sample: z.boolean() })
     .optional(),
+  /** Tells a rehearsal from production if the operator's folder has no record of its own. */
+  production: zProduction.optional(),
   /** The SHA-256 of each file. */
   files: z.record(zName, z.string()),
 });

@@ -24,6 +24,7 @@ import { adviseOnUnscheduledJobs } from '../jobs/list.ts';
 import { lockHosts } from '../jobs/lock.ts';
 import { warnAboutOldCa } from '../master-trust.ts';
 import { adviseOnRestoredMasters } from '../masters.ts';
+import { adviseOnMovedMasters } from '../moved-masters.ts';
 import { CONFIG_ROOT } from '../parts.ts';
 import { requireReferencedFiles } from '../referenced-files.ts';
 import { recordProduction } from '../rehearsal.ts';
@@ -38,6 +39,7 @@ import { describeMissingFolders, listFoldersToRestore } from './folders.ts';
 import { recordInOperatorSecret, restoreInCluster } from './kubernetes.ts';
 import { beginLoading, hasState, loadBackup } from './load.ts';
 import { type BackupManifest, LAST_BACKUP_FILE, readManifest, verifyFiles } from './manifest.ts';
+import { assertNatsCanLoad, readNatsRequirement } from './nats-version.ts';
 import { restoreOperatorFiles } from './operator-files.ts';
 import { formatRankWarning, listBackupRankChanges } from './rank-changes.ts';
 import { computeRestoreId, RESTORE_MARK_KEY, RESUME_NOTICE } from './restore-mark.ts';
@@ -61,7 +63,7 @@ type RestoreOptions = {
 
 /**
  * Installs from colonnade.yaml using the data of a backup, which may come from other hosts or from the other kind of
- * store.
+ * store. Call `announceRestore` first.
  * @throws ColonnadeError `misconfigured` or `unprocessable` before anything is changed; `unavailable`
  */
 export async function restoreBackup(
@@ -112,8 +114,8 @@ export async function restoreBackup(
   for (const note of cleaned.notes) site.print(note);
   for (const step of adviseOnRestoredMasters(site, await readBackupMasters(cleaned.dir))) site.print(step);
   for (const step of adviseOnRestoredTrial(site, manifest)) site.print(step);
+  for (const step of adviseOnMovedMasters(site)) site.print(step);
   warnAboutOldCa(site);
-  recordProduction(site);
   await updateFolderCopy(site, 'restored');
   await (site.config.kubernetes
     ? recordInOperatorSecret(site, RESTORE_MARK_KEY, '')
@@ -127,7 +129,9 @@ async function restoreOnHosts(
   manifest: BackupManifest,
   { replace, verify, unprotects }: RestoreOptions & { unprotects: boolean },
 ) {
-  const release = await runPreflightChecks(site, true);
+  const { writer: minNatsVersion } = await readNatsRequirement(dir, manifest.streams);
+  const release = await runPreflightChecks({ ...site, minNatsVersion }, true);
+  assertNatsCanLoad(site, minNatsVersion);
   await using _lock = await lockHosts(site);
   const id = computeRestoreId(site, manifest);
   const records = await readHostRecords(site);
@@ -162,6 +166,8 @@ async function restoreOnHosts(
     site.print(
       `warning: ${host} belonged to this installation, and the restore leaves it as it is. Stop its units, and delete ${CONFIG_ROOT} there`,
     );
+  // `deploy apply` may finish this restore, and must know whether it is a rehearsal.
+  recordProduction(site);
   if (isLoaded) site.print(RESUME_NOTICE);
   else await beginLoading(site, id, hostsToClear);
   await markHostsAndUploadRelease(site, release);

@@ -30,6 +30,8 @@ import {
 import { BACKUP_AUDIT_READERS } from '../config/nats.ts';
 import type { Installation } from '../installation.ts';
 import { listAllStreams, withNats } from '../servers/nats.ts';
+import { isVersionAtLeast } from '../text.ts';
+import { readNatsRequirement } from './nats-version.ts';
 import { getTailFile, measureTail, readTail, saveTail } from './stream-tail.ts';
 
 const IDLE_TIMEOUT_MS = 60_000;
@@ -207,7 +209,11 @@ export async function saveStream(
   const request = JSON.stringify({ deliver_subject: chunks.getSubject() });
   const { config, state } = await callJetStream(nats, `$JS.API.STREAM.SNAPSHOT.${name}`, request);
   config.metadata = { [ORIGINAL_CREATION_TIME_KEY]: created, ...keepOnlyBackupDates(config.metadata ?? {}) };
-  await writeFile(path.join(dir, `${name}.json`), JSON.stringify({ config, state }), { mode: 0o600 });
+  await writeFile(
+    path.join(dir, `${name}.json`),
+    JSON.stringify({ config, state, server_version: nats.info?.version }),
+    { mode: 0o600 },
+  );
   await using file = await open(path.join(dir, `${name}.snapshot`), 'w', 0o600);
   using idleTimer = setTimeout(() => chunks.unsubscribe(), IDLE_TIMEOUT_MS);
   for await (const chunk of chunks) {
@@ -224,7 +230,8 @@ export async function saveStream(
  * Recreates a stream from its snapshot and its tail, with a single copy. Provisioning adds the other copies, or
  * pillar-api does for an inbox.
  * @returns the number of messages from the snapshot
- * @throws ColonnadeError `unavailable`; with `verify`, `unprocessable` if messages are missing
+ * @throws ColonnadeError `unavailable`; with `verify`, `unprocessable` if messages are missing; `misconfigured` for any
+ * failure on a server that is older than the backup's
  */
 export async function restoreStream(
   nats: NatsConnection,
@@ -232,6 +239,21 @@ export async function restoreStream(
   dir: string,
   verify: boolean,
 ): Promise<number> {
+  const version = nats.info?.version ?? '';
+  try {
+    return await loadStream(nats, name, dir, verify);
+  } catch (error) {
+    const { writer } = await readNatsRequirement(dir, [name]);
+    if (isVersionAtLeast(version, writer)) throw error;
+    // Leave out the server's words, which would pass for damage.
+    throw new ColonnadeError(
+      'misconfigured',
+      `nats-server ${version} could not load ${name}, which needs nats-server ${writer} or later`,
+    );
+  }
+}
+
+async function loadStream(nats: NatsConnection, name: string, dir: string, verify: boolean): Promise<number> {
   const { config, state } = JSON.parse(await readFile(path.join(dir, `${name}.json`), 'utf8'));
   // The copy may also have messages that were removed meanwhile, which a full stream would have no room for.
   if (config.max_bytes > 0) config.max_bytes += measureTail(dir, name);

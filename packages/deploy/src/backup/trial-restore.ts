@@ -30,6 +30,7 @@ import { getErrorMessage } from '../text.ts';
 import { createDamageError, isDamageError, isSystemError } from './damage.ts';
 import { testRestoreEstate } from './estate.ts';
 import { type BackupManifest, ESTATE_FILE } from './manifest.ts';
+import { type NatsRequirement, readNatsRequirement } from './nats-version.ts';
 import { verifySignInToRestoredCopy } from './sign-in.ts';
 import { restoreStream } from './streams.ts';
 
@@ -45,7 +46,7 @@ const MAX_LISTED_SECRETS = 5;
 
 /**
  * Restores the estate, streams and audit logs into a temporary folder, and checks that they are intact.
- * @throws ColonnadeError `misconfigured` without nats-server; `unprocessable`, describing the damage; `unavailable` if
+ * @throws ColonnadeError `misconfigured` without a suitable nats-server; `unprocessable`, describing the damage; `unavailable` if
  * this machine could not finish a check
  */
 export async function runTestRestore(
@@ -56,7 +57,11 @@ export async function runTestRestore(
 ): Promise<TestRestoreResult> {
   const rootKeys = canDecrypt ? loadRootKeys(site) : undefined;
   await using workspace = await createTempDir();
-  await using server = await startLocalNats(site, workspace.dir);
+  await using server = await startLocalNats(
+    site,
+    workspace.dir,
+    await readNatsRequirement(dir, manifest.streams),
+  );
   const check = <T>(label: string, runCheck: () => Promise<T>) => {
     site.signal.throwIfAborted();
     site.print(`checking ${label}`);
@@ -105,8 +110,8 @@ function rethrowAsDamage(error: unknown): never {
 }
 
 /** Starts a nats-server on the loopback address that accepts only this process and its services. */
-async function startLocalNats(site: Installation, dir: string) {
-  const binary = await findLocalNatsServer(site)(dir);
+async function startLocalNats(site: Installation, dir: string, requirement: NatsRequirement) {
+  const binary = await findLocalNatsServer(site, requirement)(dir);
   const { seed, publicKey } = createUserNkey();
   const configText = `max_payload: ${LIMITS.natsPayloadBytes}
 jetstream { max_file_store: ${MAX_FILE_BYTES} }

@@ -92,9 +92,13 @@ function listRequirements(site: Installation, host: string): Requirement[] {
   const parts = listPartsOnHost(site, host);
   const servers = parts.flatMap((part) => {
     if (isService(part) || part === 'sentinel' || part === 'exchange') return [];
-    return part === 'nats' && site.isCluster
-      ? { ...SERVER_PROGRAMS.nats, minVersion: MIN_CLUSTER_NATS_VERSION }
-      : SERVER_PROGRAMS[part];
+    if (part !== 'nats') return SERVER_PROGRAMS[part];
+    const usual = site.isCluster ? MIN_CLUSTER_NATS_VERSION : SERVER_PROGRAMS.nats.minVersion;
+    const { minNatsVersion = usual } = site;
+    return {
+      ...SERVER_PROGRAMS.nats,
+      minVersion: isVersionAtLeast(usual, minNatsVersion) ? usual : minNatsVersion,
+    };
   });
   // The backup's drill starts a server of its own.
   if (parts.includes('audit-sink') && !parts.includes('nats')) servers.push(SERVER_PROGRAMS.nats);
