@@ -15,6 +15,8 @@ const HOST_INIT = path.join(import.meta.dirname, '../support/host-init.sh');
 
 export type SimulatedHost = {
   address: string;
+  /** The folder on this machine that is the host's disk. */
+  rootDir: string;
   /** Runs a command over SSH, and returns its output. */
   sh(command: string): Promise<string>;
   /** Starts the host, with its link up. */
@@ -116,7 +118,7 @@ export async function startHosts(
       await rm(root, { recursive: true, force: true, maxRetries: 5 });
     };
     const setIsolated = (isIsolated: boolean) => network.setIsolated(number, isIsolated);
-    return { address, sh, boot, cutLink, restoreLink, setIsolated, cutPower, destroy };
+    return { address, rootDir: root, sh, boot, cutLink, restoreLink, setIsolated, cutPower, destroy };
   };
   const all = [
     createHost(1),

@@ -65,8 +65,14 @@ export async function startSaltOnHost(
       `[Service]\nExecStart=${venv}/bin/${daemon}\nEnvironment=LANG=C.UTF-8\nTimeoutStopSec=10\n`,
     );
   await host.sh(`set -e; echo 'salt:*:900:900::/var/cache/salt:/bin/false' >>/etc/passwd; echo salt:x:900: >>/etc/group
-install -d -o salt /etc/salt/pki/master /var/cache/salt/master /var/log/salt /var/run/salt/master
-mkdir /opt/bin; cp -p ${venv}/bin/salt* /opt/bin; mount --bind /opt/bin /usr/local/bin
+mkdir /opt/bin; cp -p ${venv}/bin/salt* /opt/bin`);
+  await startSaltDaemons(host);
+}
+
+/** A simulated host doesn't do this by itself after a reboot. */
+export async function startSaltDaemons(host: SimulatedHost): Promise<void> {
+  await host.sh(`set -e; install -d -o salt /etc/salt/pki/master /var/cache/salt/master /var/log/salt /var/run/salt/master
+mount --bind /opt/bin /usr/local/bin
 chmod 1777 /dev/shm
 systemctl daemon-reload; systemctl start salt-master salt-minion`);
 }

@@ -1,6 +1,6 @@
 // Sets up one host with both timers, a WebDAV server for its backups, and a mailbox for its messages.
 import assert from 'node:assert/strict';
-import { mkdir, readdir, writeFile } from 'node:fs/promises';
+import { chmod, mkdir, readdir, symlink, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { type Child, startChild } from '@colonnade/embedded/servers';
 import { skipWithoutPrograms } from '@colonnade/test-support/programs';
@@ -39,13 +39,26 @@ export const readJournal = (host: SimulatedHost, job: string): Promise<string> =
 
 export type TimerSite = Awaited<ReturnType<typeof startTimerSite>>;
 
+type TimerSiteOptions = {
+  /** The words that run the operator's commands. */
+  commandPrefix?: readonly string[];
+  /** A folder that holds the host's disk until it is destroyed. */
+  diskDir?: string;
+};
+
 /** Boots the host, and writes colonnade.yaml. Nothing is installed yet, and no backup is due for half a day. */
-export async function startTimerSite() {
+export async function startTimerSite({ commandPrefix, diskDir }: TimerSiteOptions = {}) {
   await using setup = new AsyncDisposableStack();
-  const operator = setup.use(await createOperator());
+  const operator = setup.use(await createOperator(commandPrefix));
   const safe = setup.use(await tempDir('safe')).path;
-  const { all, ssh, gateway } = setup.use(await startHosts(3, [], [], 1));
+  const hosts = setup.use(await startHosts(3, [], [], 0));
+  const { all, ssh, gateway } = hosts;
   const [host] = all;
+  if (diskDir !== undefined) {
+    await chmod(diskDir, 0o755);
+    await symlink(diskDir, host.rootDir);
+  }
+  await host.boot();
   const vault = path.join(safe, 'vault');
   const storageUrl = `http://${gateway}:${STORAGE_PORT}`;
   await mkdir(vault);
@@ -73,6 +86,7 @@ export async function startTimerSite() {
   return {
     operator,
     host,
+    hosts,
     config,
     /** A folder that outlives the host and the operator's folder. */
     safe,
