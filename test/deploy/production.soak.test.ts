@@ -167,8 +167,8 @@ describe('the path from a Salt master to production', { skip, timeout: 2_400_000
 
   test('the page has as many commands and files as it says', () => {
     const blocks = [...page.matchAll(/^```sh\n(.*?)^```$/gmsu)].map(([, block]) => block).join('');
-    assert.match(page, /fourteen commands, three new files/u);
-    assert.equal(blocks.match(/^[^#\n]/gmu)?.length, 14);
+    assert.match(page, /sixteen commands, three new files/u);
+    assert.equal(blocks.match(/^[^#\n]/gmu)?.length, 16);
     assert.doesNotMatch(blocks, /[;|&]/u, 'each line is one command');
     assert.equal(pageFiles.length, 3);
   });

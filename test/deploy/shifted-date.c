@@ -19,7 +19,9 @@ static typeof(clock_gettime) *read_real_clock = nullptr;
 
 [[gnu::constructor]] static void map_shift(void) {
   read_real_clock = dlsym(RTLD_NEXT, "clock_gettime");
-  if (strncmp(program_invocation_short_name, "systemd", strlen("systemd")) == 0) return;
+  const char *program = program_invocation_short_name;
+  // tar would warn of every file that it comes from the future.
+  if (strncmp(program, "systemd", strlen("systemd")) == 0 || strcmp(program, "tar") == 0) return;
   const char *name = getenv("SECONDS_BEHIND_FILE");
   int file = open(name ? name : "/etc/seconds-behind", O_RDONLY);
   void *shift = mmap(nullptr, sizeof *seconds_behind, PROT_READ, MAP_SHARED, file, 0);
