@@ -2,6 +2,7 @@
 // time. Nobody repairs or renews anything. Each test builds on the previous one.
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { describeSaltAnswer, type HealthReport } from '@colonnade/contracts';
 import { skipWithoutPrograms } from '@colonnade/test-support/programs';
 import { skipWithoutSalt } from '@colonnade/test-support/python';
@@ -20,6 +21,7 @@ const MONTH_S = 30.5 * 86_400;
 const SKIPPED_OUTAGE_S = 4 * 60;
 const LAST_MINUTE = { limitMs: 60_000, everyMs: 2000 };
 const SLOW_POLL = { ...LONG_WAIT, everyMs: 2000 };
+const DATE_SAVED_MS = 12_000;
 const DISK_MIB = 1500;
 const FILLER = '/var/lib/colonnade/filler';
 const PILLAR = { db_password: 'hunter2', api_key: 's3cret' };
@@ -97,6 +99,8 @@ describe('a host and a master that are left alone for three years', { skip, time
     );
 
   async function reboot(machine: SimulatedHost): Promise<void> {
+    // The services save the date every few seconds. With an older one, they would rightly distrust the jump.
+    await sleep(DATE_SAVED_MS);
     await machine.cutPower();
     await machine.boot();
     if (machine === master) await startSaltDaemons(master);
