@@ -90,6 +90,7 @@ const EXPECTED_ACCESS: Readonly<Record<BusUser, Access>> = {
       'kms.release.merger',
       'kms.jwks',
       'estate.register-minion',
+      'estate.relist-token',
       'estate.generate',
       'estate.incarnation',
       'estate.note-outcomes',

@@ -1,12 +1,20 @@
 import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
+import { once } from 'node:events';
+import { writeFileSync } from 'node:fs';
+import { type AddressInfo, createServer } from 'node:net';
+import path from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { TLSSocket } from 'node:tls';
 import { DAY_MS } from '@colonnade/contracts';
 import { runProgramOrThrowSync } from '@colonnade/service-kit/subprocess';
+import { createTestCa, formatDaysFromNow } from '@colonnade/test-support/pki';
 import { skipWithoutPrograms } from '@colonnade/test-support/programs';
 import { tempDir } from '@colonnade/test-support/temp';
 import { ensureCaCertificate, ensureCertificate, isCertificateDue, renewCa } from '../src/certificates.ts';
+import { openInstallation } from '../src/installation.ts';
 import { openSecrets } from '../src/secrets.ts';
+import { listAllStreams } from '../src/servers/nats.ts';
 
 const skip = skipWithoutPrograms('openssl');
 const HOSTS = ['a.example'];
@@ -73,4 +81,24 @@ test('an expired CA is refused, with the way out', { skip }, async (t) => {
   const { ensure } = await openFolder(t);
   t.mock.timers.enable({ apis: ['Date'], now: Date.now() + 3660 * DAY_MS });
   assert.throws(ensure, { code: 'misconfigured', message: /ca\.crt expired on .*--renew ca\.key/u });
+});
+
+test('a server with an expired certificate gives an error that says what to do', { skip }, async (t) => {
+  await using dir = await tempDir('expired');
+  const ca = createTestCa(dir.path, 'ca');
+  const { cert, key } = ca.issue('nats', { notAfter: formatDaysFromNow(-1) });
+  // The handshake fails right after NATS's greeting.
+  await using server = createServer((socket) => {
+    socket.write('INFO {"tls_required":true,"version":"2.12.0"}\r\n');
+    new TLSSocket(socket, { isServer: true, cert, key }).on('error', () => {}).resume();
+  }).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const file = path.join(dir.path, 'colonnade.yaml');
+  writeFileSync(file, `hosts: [127.0.0.1]\nports: { nats: ${(server.address() as AddressInfo).port} }`);
+  const site = openInstallation(file, { version: '1', signal: t.signal, print() {}, createSecrets: true });
+  site.secrets.put('ca.crt', ca.cert);
+  await assert.rejects(listAllStreams(site), {
+    code: 'unavailable',
+    message: /^the certificate of NATS has expired\. .*"colonnade deploy apply"/u,
+  });
 });

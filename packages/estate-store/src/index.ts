@@ -18,6 +18,7 @@ export {
 } from './location.ts';
 export { createEstateDateStore, createExpectedServiceStore, type MetadataStore } from './metadata.ts';
 export { createAbsentGrainMigration } from './migrations/absent-grains.ts';
+export { createExtendedTokenCheck } from './migrations/extended-tokens.ts';
 export { hasSecretsCollection, RANKED_SINCE_KEY } from './migrations/secrets-rank.ts';
 export type { MongoAccessReport } from './mongo/inspect.ts';
 export {
@@ -66,6 +67,7 @@ export type { RecordState, RecordsWithHistory } from './records/record-history.t
 export type * from './records/records.ts';
 export type { MasterReportRow, RefusedMinion } from './records/reports.ts';
 export { type ScopedLookup, type SecretUse, usesEverything } from './records/secret-uses.ts';
+export { isFromEarlierIncarnation } from './rules/clock.ts';
 export { checkTreePosition } from './rules/collection-tree.ts';
 export { checkNoDependents } from './rules/expect.ts';
 export { digestInventory } from './rules/inventory-digest.ts';

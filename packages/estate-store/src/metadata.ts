@@ -3,11 +3,12 @@ import type { LastSeenDateStore } from '@colonnade/service-kit/date-guard';
 
 export const EXPECTED_SERVICE_PREFIX = 'expected:';
 
-/** A copy keeps only `installation`, `veto-hook` and `secrets-ranked-since`. A new incarnation clears the expected services. */
+/** A copy keeps only `installation`, `veto-hook`, `extended-master-tokens` and `secrets-ranked-since`. A new incarnation clears the expected services. */
 export type MetadataName =
   | 'installation'
   | 'veto-hook'
   | 'secrets-ranked-since'
+  | 'extended-master-tokens'
   | 'last-date'
   | 'secret-use-epoch'
   | 'secret-use-refreshed-epoch'

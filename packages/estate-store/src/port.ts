@@ -82,6 +82,8 @@ export interface EstateReader extends AsyncDisposable {
   getMinionStates: MinionStateReads['getMinionStates'];
   /** Fails on a store that has not been migrated. */
   getSecretUses: SecretUseReads['getSecretUses'];
+  /** May fail on a store that has not been migrated. */
+  readMetadata: MetadataStore['readMetadata'];
   /** Rejects with `unavailable` when the store cannot answer. */
   ping(): Promise<void>;
   /** Whether a call has found the file corrupt. Only SQLite has this. */

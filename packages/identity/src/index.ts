@@ -19,6 +19,7 @@ export {
   type VerifyKey,
 } from './kms-public-key-cache.ts';
 export { createLiveTaskCache, type LiveTaskCache, type LiveTaskCacheOptions } from './live-task-cache.ts';
+export { EXACT_EXPIRY_CLAIMS, TOKEN_EXTENSION_S } from './migrations.ts';
 export { createIssuerKeyProvider, fetchOidcDiscovery } from './oidc-discovery.ts';
 export { type GrantedRoles, mapClaimsToRoles, readGroupRoles, splitRolesByScope } from './oidc-roles.ts';
 export { requireUserName, toUserName } from './oidc-user.ts';

@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
 import { ColonnadeError } from '@colonnade/contracts';
-import { errors, type JWTPayload, type JWTVerifyOptions, jwtVerify } from 'jose';
+import { decodeJwt, errors, type JWTPayload, type JWTVerifyOptions, jwtVerify } from 'jose';
 import type { VerifyKey } from './kms-public-key-cache.ts';
 
 /** Canonical base64url for at least one byte: no padding, no whitespace and no stray bits after the last byte. */
@@ -41,7 +41,9 @@ type TokenRules<K extends VerifyKey, T> = {
    * Extracts the token's content from its claims.
    * @throws ColonnadeError `unauthorized`
    */
-  read(payload: JWTPayload, kid: string): T;
+  read(payload: JWTPayload, kid: string, graceMs: number): T;
+  /** How long after its `exp` this token is still accepted. */
+  readGraceMs?(token: string): number;
   nowMs: () => number;
 };
 
@@ -80,7 +82,7 @@ export function createCachingTokenVerifier<
 }
 
 async function checkSignature<K extends VerifyKey, T>(
-  { subject, invalidReason, findKey, options, read, nowMs }: TokenRules<K, T>,
+  { subject, invalidReason, findKey, options, read, readGraceMs, nowMs }: TokenRules<K, T>,
   token: string,
 ): Promise<VerifiedToken<K, T>> {
   const unauthorizedError = (reason: string) => new ColonnadeError('unauthorized', `${subject} ${reason}`);
@@ -94,13 +96,16 @@ async function checkSignature<K extends VerifyKey, T>(
     return key.publicKey;
   };
   try {
+    const graceMs = readGraceMs?.(token) ?? 0;
+    const expiresAtMs = graceMs > 0 ? Number(decodeJwt(token).exp) * 1000 : 0;
+    const isInGrace = nowMs() >= expiresAtMs && nowMs() < expiresAtMs + graceMs;
     const { payload } = await jwtVerify(token, resolveKey, {
       ...(await options()),
-      currentDate: new Date(nowMs()),
+      currentDate: new Date(isInGrace ? expiresAtMs - 1 : nowMs()),
     });
     if (usedKey === undefined) throw new ColonnadeError('internal', 'a token was verified without a key');
     const { kid, key }: { kid: string; key: K } = usedKey;
-    return { content: read(payload, kid), key };
+    return { content: read(payload, kid, graceMs), key };
   } catch (error) {
     throw toTokenError(error, subject, invalidReason);
   }

@@ -12,6 +12,7 @@ import {
 } from '@colonnade/contracts';
 import type { JWTPayload } from 'jose';
 import type { VerifyKey } from './kms-public-key-cache.ts';
+import { readPossibleExtensionMs } from './migrations.ts';
 import { createCachingTokenVerifier, type VerifiedToken } from './signed-token.ts';
 
 /** The workload that a verified token belongs to. Whether that workload is still alive must be checked separately. */
@@ -90,29 +91,44 @@ export type VerifiedMasterCredential = {
  * host, whose `sid` takes the place of `jti`. The caller must check that the master is allowed and that the credential
  * hasn't been revoked.
  * @param deps.findKey looks up the public keys for admin-created tokens
- * @returns a function that throws ColonnadeError `unauthorized`, or whatever `findKey` and `verifyWorkload` throw
+ * @param deps.isExtended whether the upgrade extended a token that it could have. See migrations.ts
+ * @returns a function that throws ColonnadeError `unauthorized`, or whatever its dependencies throw
  */
 export function createMasterVerifier(deps: {
   findKey: (kid: string | undefined) => Promise<VerifyKey | undefined>;
   verifyWorkload: (token: string) => Promise<Pick<WorkloadIdentity, 'workload' | 'sid'>>;
+  isExtended?: ((tokenId: string, statedExpiryMs: number) => Promise<boolean>) | undefined;
   nowMs?: () => number;
 }): (token: string) => Promise<VerifiedMasterCredential> {
-  const { findKey, verifyWorkload, nowMs = Date.now } = deps;
+  const { findKey, verifyWorkload, isExtended, nowMs = Date.now } = deps;
   const checkAdminCreatedToken = createCachingTokenVerifier({
     subject: "the master's token",
     invalidReason: 'is not a token of the KMS',
     nowMs,
     findKey,
     options: () => masterTokenVerifyOptions,
-    read: ({ sub, jti, exp }, kid) => {
+    readGraceMs: readPossibleExtensionMs,
+    read: ({ sub, jti, exp }, kid, graceMs) => {
       // Claims can hold any value, whatever the library's types say.
       if (typeof sub !== 'string' || typeof jti !== 'string' || exp === undefined)
         throw new ColonnadeError('unauthorized', "the master's token is missing a claim");
-      return { sub, tokenId: jti, kid, expiresAtMs: exp * 1000 };
+      return { sub, tokenId: jti, kid, statedExpiryMs: exp * 1000, expiresAtMs: exp * 1000 + graceMs };
     },
   });
+  const verifyAdminCreatedToken = async (token: string): Promise<VerifiedMasterCredential> => {
+    const { content } = await checkAdminCreatedToken(token);
+    const { tokenId, statedExpiryMs, expiresAtMs } = content;
+    if (expiresAtMs === statedExpiryMs) return content;
+    const needsExtension = nowMs() >= statedExpiryMs;
+    const hasExtension = await isExtended?.(tokenId, statedExpiryMs).catch((error: unknown) => {
+      if (needsExtension) throw error;
+    });
+    if (hasExtension) return content;
+    if (needsExtension) throw new ColonnadeError('unauthorized', "the master's token has expired");
+    return { ...content, expiresAtMs: statedExpiryMs };
+  };
   return async (token) => {
-    if (!looksLikeWorkloadToken(token)) return (await checkAdminCreatedToken(token)).content;
+    if (!looksLikeWorkloadToken(token)) return await verifyAdminCreatedToken(token);
     const { workload, sid } = await verifyWorkload(token);
     if (workload.kind === 'master' && sid !== undefined)
       return { sub: masterTokenSubject(workload.master), tokenId: sid };

@@ -37,7 +37,13 @@ export { buildMinionNameFacts, type MinionNameFacts } from './outlines/resolver-
 export { GENERATED_PLACEHOLDER, isSecretStandIn } from './outlines/stand-ins.ts';
 export { describeStop, isStopActive, listStopReferences } from './outlines/stops.ts';
 export { isCycleOrOverLimit, type MarkerProblem, toResolveError } from './outlines/unresolvable.ts';
-export { type EstateLookup, type MergePlan, planMerge, requireAuthorizedMaster } from './plan.ts';
+export {
+  type EstateLookup,
+  type MergePlan,
+  planMerge,
+  requireAuthorizedMaster,
+  UNLISTED_TOKEN_MESSAGE,
+} from './plan.ts';
 export { hasPolicyDefinitions, withPolicies } from './policies.ts';
 export { describeRankChanges } from './rank-changes.ts';
 export {

@@ -4,6 +4,7 @@ import {
   kmsDeleteGrantKey,
   kmsHasBootstrapToken,
   kmsIssueMasterToken,
+  kmsIsTokenRevoked,
   kmsRegisterGrantKey,
   kmsRevokeIdentity,
   MASTER_TOKEN_LIFETIME_S,
@@ -46,6 +47,7 @@ export function identityIssueAndRevokeRoutes(
         },
       );
     }),
+    createBusRoute(kmsIsTokenRevoked, async ({ jti }) => ({ revoked: await revocations.isRevoked(jti) })),
     createBusRoute(kmsRevokeIdentity, async (message, call) => {
       const objectRef = { resource: 'identities', name: message.jti };
       // Revoking removes the record of the service, but a team must be able to repeat a request that failed later on.

@@ -13,7 +13,7 @@ import {
   masterTokenSubject,
   type PublicJwk,
 } from '@colonnade/contracts';
-import { createMasterVerifier, type VerifyKey } from '@colonnade/identity';
+import { createMasterVerifier, EXACT_EXPIRY_CLAIMS, type VerifyKey } from '@colonnade/identity';
 import { type KmsStateStore, readOrCreateEntry } from '@colonnade/keyring';
 import { calculateJwkThumbprint, SignJWT } from 'jose';
 import { z } from 'zod';
@@ -122,7 +122,13 @@ export function createMasterTokenService(
   nowS: () => number,
   verifyWorkload: Parameters<typeof createMasterVerifier>[0]['verifyWorkload'],
 ): MasterTokenService {
-  const verify = createMasterVerifier({ findKey: keys.find, verifyWorkload, nowMs: () => nowS() * 1000 });
+  const verify = createMasterVerifier({
+    findKey: keys.find,
+    verifyWorkload,
+    // Only the estate knows, so the merger has already refused a token that wasn't extended.
+    isExtended: async () => true,
+    nowMs: () => nowS() * 1000,
+  });
   return {
     issue: (master, lifetimeS) => issue(keys, master, lifetimeS, nowS()),
     async verify(token, master) {
@@ -137,7 +143,7 @@ export function createMasterTokenService(
 async function issue(keys: IdentityKeys, master: string, lifetimeS: number, nowS: number) {
   const jti = randomUUID();
   const expS = nowS + lifetimeS;
-  const token = await new SignJWT()
+  const token = await new SignJWT(EXACT_EXPIRY_CLAIMS)
     .setProtectedHeader({ alg: 'EdDSA', typ: MASTER_TOKEN_TYP, kid: keys.active.kid })
     .setIssuer(IDENTITY_ISSUER)
     .setSubject(masterTokenSubject(master))

@@ -8,6 +8,7 @@ import {
   KMS_USED_GRANTS_PREFIX,
   KMS_USED_GRANTS_RETENTION_MS,
 } from '@colonnade/contracts';
+import { TOKEN_EXTENSION_S } from '@colonnade/identity';
 import {
   type KmsStateStore,
   listStateDir,
@@ -29,7 +30,8 @@ const zRevocation = z.strictObject({ until_s: int({ min: 0 }) });
 
 /**
  * Stores one file per revoked token, `revoked/<jti>`. With no shared list to rewrite or reload, processes can't undo
- * each other's changes or fall out of sync. A file is removed once its token is sure to have expired.
+ * each other's changes or fall out of sync. A file is removed once its token is sure to have expired, even if
+ * an upgrade has extended it.
  * @param nowS must never be ahead, or a revoked token would work again once the date is corrected
  */
 export async function openRevocationStore(
@@ -38,7 +40,8 @@ export async function openRevocationStore(
 ): Promise<RevocationStore> {
   const dir = 'revoked';
   state.open(dir);
-  const prune = () => removeExpiredEntries(state, dir, zRevocation, ({ until_s }) => until_s < nowS());
+  const prune = () =>
+    removeExpiredEntries(state, dir, zRevocation, ({ until_s }) => until_s + TOKEN_EXTENSION_S < nowS());
   await prune();
   return {
     async revoke(jti, untilS) {

@@ -4,6 +4,7 @@ import {
   estateGenerateMinionValues,
   estateRecordRequestOutcomes,
   estateRegisterMinion,
+  estateRelistMasterToken,
   hooksGetAcceptedPillar,
   kmsDecryptForMerger,
   kmsJwks,
@@ -13,7 +14,7 @@ import {
   mergerRequestMinionRefresh,
   type ServiceVitals,
 } from '@colonnade/contracts';
-import { type EstateReader, openEstateReader } from '@colonnade/estate-store';
+import { createExtendedTokenCheck, type EstateReader, openEstateReader } from '@colonnade/estate-store';
 import { getEstateLocation } from '@colonnade/estate-store/settings';
 import { createKmsPublicKeyCache, type KmsPublicKeyCache } from '@colonnade/identity';
 import {
@@ -57,6 +58,7 @@ import {
   withBridgeOutcomeRecording,
   withSaltBoxOutcomeRecording,
 } from './outcomes.ts';
+import { createTokenRelister } from './relist-token.ts';
 import { createSaltBoxListener } from './salt-box/listener.ts';
 import { createTelemetry, type Telemetry } from './telemetry.ts';
 import { createTrialMerger, type TrialMerger } from './trial-merge.ts';
@@ -235,14 +237,19 @@ function createRequestHandlers(config: MergerConfig, deps: MergeHandlerDeps): Br
     readUse: async (minion) => (await deps.reader.getSecretUses([minion]))[0],
     reporter: deps.uses,
   });
+  const forwardStatus = createMasterStatusForwarder({
+    ...mergeDeps,
+    send: (status, call) =>
+      deps.bus.request(estateRecordRequestOutcomes, { outcomes: [], served: [], status }, call),
+  });
+  const withRelisting = createTokenRelister((request, call) =>
+    deps.bus.request(estateRelistMasterToken, request, call),
+  );
   return {
     budget: createByteBudget(LIMITS.mergerWorkBytes),
-    merge: (request, call, { reserve }) => merge(request, { ...mergeDeps, reserve }, call),
-    forwardStatus: createMasterStatusForwarder({
-      ...mergeDeps,
-      send: (status, call) =>
-        deps.bus.request(estateRecordRequestOutcomes, { outcomes: [], served: [], status }, call),
-    }),
+    merge: (request, call, { reserve }) =>
+      withRelisting(request, call, () => merge(request, { ...mergeDeps, reserve }, call)),
+    forwardStatus: (report, call) => withRelisting(report.status, call, () => forwardStatus(report, call)),
     async recordRefusal(refusal) {
       deps.telemetry.mergeRefused(refusal.code);
       await deps.trial.watchAudit(deps.refusals.record(refusal));
@@ -341,7 +348,12 @@ function createMergeDeps(
   const kms = withHedgedRequests(bus);
   return {
     estate,
-    verifyToken: createMasterTokenVerifier(keys, Date.now, vitals.recordTokenUse),
+    verifyToken: createMasterTokenVerifier(
+      keys,
+      Date.now,
+      vitals.recordTokenUse,
+      createExtendedTokenCheck(reader),
+    ),
     openFromBundles: createBundledSecretDecryptor(kms, config.cacheBytes * BUNDLES_SHARE),
     requestDecryption: (request, call) => kms.request(kmsDecryptForMerger, request, call),
     kmsBreaker: createKmsBreaker(),

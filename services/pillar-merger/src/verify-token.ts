@@ -12,10 +12,12 @@ export function createMasterTokenVerifier(
   keys: KmsPublicKeyCache,
   nowMs: () => number = Date.now,
   onUse?: (token: { master: string; id: string; ends_at_ms: number }) => void,
+  isExtended?: Parameters<typeof createMasterVerifier>[0]['isExtended'],
 ): VerifyMasterToken {
   const verify = createMasterVerifier({
     findKey: keys.findMasterKey,
     verifyWorkload: createWorkloadVerifier({ keys, audience: WORKLOAD_AUDIENCE, nowMs }),
+    isExtended,
     nowMs,
   });
   return async (token, master) => {

@@ -68,6 +68,7 @@ import {
   estateGenerateMinionValues,
   estateListAffectedMinions,
   estateRegisterMinion,
+  estateRelistMasterToken,
   estateTotals,
 } from '../pillars/estate.ts';
 import { mergerCompile, mergerExplain, mergerRequestMinionRefresh } from '../pillars/merger.ts';
@@ -102,6 +103,7 @@ export const ENDPOINTS: readonly Endpoint[] = [
   kmsTradeTokenForSignIn,
   kms.kmsIssueMasterToken,
   kms.kmsRevokeIdentity,
+  kms.kmsIsTokenRevoked,
   keys.kmsListKeys,
   keys.kmsRotateKey,
   keys.kmsSetMinVersion,
@@ -117,6 +119,7 @@ export const ENDPOINTS: readonly Endpoint[] = [
   ...WORKLOAD_ENDPOINTS,
   mergerExplain,
   estateRegisterMinion,
+  estateRelistMasterToken,
   estateGenerateMinionValues,
   hooksRunVetoEvent,
   hooksRequestGeneration,

@@ -245,6 +245,14 @@ export const kmsIssueMasterToken = defineGrantedEndpoint({
   response: z.strictObject({ token: z.string(), jti: z.string(), expires_at_ms: int() }),
 });
 
+export const kmsIsTokenRevoked = defineEndpoint({
+  subject: buildSubject('kms', 'identity-revoked.api'),
+  server: 'crypto-kms',
+  callers: ['pillar-api'],
+  request: z.strictObject({ jti: z.string().min(1).max(64) }),
+  response: z.strictObject({ revoked: z.boolean() }),
+});
+
 export const kmsRevokeIdentity = defineGrantedEndpoint({
   subject: buildSubject('kms', 'identity-revoke.api'),
   server: 'crypto-kms',

@@ -24,6 +24,18 @@ export const estateRegisterMinion = defineEndpoint({
 });
 
 /**
+ * Asks pillar-api to list a master's token that is newer than the backup from which the estate was restored.
+ * Errors: unauthorized.
+ */
+export const estateRelistMasterToken = defineEndpoint({
+  subject: buildSubject('estate', 'relist-token'),
+  server: 'pillar-api',
+  callers: ['pillar-merger'],
+  request: z.strictObject({ token: z.string().min(1).max(8192), master: zMasterId }),
+  response: z.strictObject({ listed: z.boolean() }),
+});
+
+/**
  * Asks pillar-api to create a minion's missing generated values from the recipes in the minion's scopes. Idempotent.
  * Errors: unauthorized, unknown_master.
  */

@@ -7,6 +7,7 @@ import { COLLECTION_NAME_BY_TABLE } from '../mongo/table-names.ts';
 import { getPillarMaster } from '../rules/pillar-target.ts';
 import { moveHiddenData } from './mongo-12.ts';
 import { addAbsentGrains } from './mongo-absent-grains.ts';
+import { noteExtendedTokens } from './mongo-extended-tokens.ts';
 import { addHistoryIndexes } from './mongo-history-indexes.ts';
 import { noteRankClock } from './mongo-secrets-rank.ts';
 
@@ -113,6 +114,7 @@ export const MIGRATIONS: Readonly<Record<number, (db: Db) => Promise<void>>> = {
     for (const keys of [INDEX.useEpoch, INDEX.useNames, INDEX.useUnchecked])
       await ensureIndex(db, { table: 'secret_uses', keys });
   },
+  16: noteExtendedTokens,
 };
 
 /** The schema that this release reads and writes. */

@@ -1,4 +1,5 @@
 import type { Db } from '../sqlite/connection.ts';
+import { noteExtendedTokensInFile } from './extended-tokens.ts';
 import { RANKED_SINCE_KEY } from './secrets-rank.ts';
 import { listMissingParts } from './sqlite-14.ts';
 import { moveHiddenData } from './sqlite-16.ts';
@@ -305,6 +306,7 @@ export const MIGRATIONS: Readonly<Record<number, string | ((db: Db) => void)>> =
   CREATE INDEX secret_users ON secret_uses (epoch, master, id, names);
   CREATE INDEX unchecked_uses ON secret_uses (master, id) WHERE unchecked_at_ms IS NOT NULL;
   `,
+  21: noteExtendedTokensInFile,
 };
 
 /** The schema that this release reads and writes. */

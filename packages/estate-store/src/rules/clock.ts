@@ -10,6 +10,10 @@ export type ClockState = Clock & { changesFloor: number; isUnmigrated?: boolean 
  */
 export const INCARNATION_JUMP = 2 ** 32;
 
+/** Whether a record has stayed unchanged since the estate was last restored or copied. */
+export const isFromEarlierIncarnation = ({ tick }: { tick: number }, clock: Clock): boolean =>
+  clock.tick - tick >= INCARNATION_JUMP;
+
 /** The default for how many ticks back a snapshot can report what changed. */
 export const CHANGE_TICKS_KEPT = 10_000;
 

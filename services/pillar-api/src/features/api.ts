@@ -10,6 +10,7 @@ import { createRegisterMinionBusRoute } from '../minions/register-minion.ts';
 import { createSecretUseKeeper, type SecretUseKeeper } from '../minions/secret-use-keeper.ts';
 import { createMinionReportBusRoutes } from '../minions/states/record.ts';
 import { allRoutes } from '../routes/index.generated.ts';
+import { createRelistTokenBusRoute } from '../routes/relist-token.ts';
 import type { BaseContext } from './base.ts';
 import { addEstateFeature, type EstateFeature } from './estate.ts';
 import type { EventsFeature } from './events.ts';
@@ -47,7 +48,13 @@ function listBusRoutes(
   const limits = { minionsPerMaster, minionsPerMinute, minionsAtOnce };
   const register = createRegisterMinionBusRoute({ estate, keys, lifecycle, auditor, telemetry, ...limits });
   const generate = createGenerateValuesBusRoute({ estate, kms, keys, auditor });
-  const writingRoutes = [register, generate, ...createMinionReportBusRoutes(store, bus, estate, uses)];
+  const relist = createRelistTokenBusRoute({ estate, kms, keys, auditor });
+  const writingRoutes = [
+    register,
+    generate,
+    relist,
+    ...createMinionReportBusRoutes(store, bus, estate, uses),
+  ];
   return [
     ...writingRoutes.map((route) => guardWritingBusRoute(route, installation)),
     guardBusRoute(createAffectedMinionsBusRoute({ store, references, uses }), installation),

@@ -23,6 +23,7 @@ import {
   kmsHasBootstrapToken,
   kmsIssueMasterToken,
   kmsIssueTaskToken,
+  kmsIsTokenRevoked,
   kmsJwks,
   kmsListAuthorities,
   kmsListKeys,
@@ -225,6 +226,8 @@ export function createKmsClient(bus: Pick<Bus, 'request'>) {
     ) => sendWithGrant(granter, kmsIssueMasterToken, request, call),
     revokeIdentity: (granter: Granter, jti: string, call: CallContext) =>
       sendWithGrant(granter, kmsRevokeIdentity, { jti }, call),
+    isRevoked: async (jti: string, call: CallContext) =>
+      (await send(kmsIsTokenRevoked, { jti }, call)).revoked,
     revokeUnlessEnrolled: (granter: Granter, jti: string, call: CallContext) =>
       sendWithGrant(granter, kmsRevokeIdentity, { jti, unless_enrolled: true }, call),
     issueTask: (

@@ -8,7 +8,7 @@ import {
   toColonnadeError,
   WORKLOAD_AUDIENCE,
 } from '@colonnade/contracts';
-import type { MasterRecord } from '@colonnade/estate-store';
+import { createExtendedTokenCheck, type MasterRecord } from '@colonnade/estate-store';
 import {
   createMasterVerifier,
   createWorkloadVerifier,
@@ -105,12 +105,13 @@ function toAuditFailure(error: unknown): { code: number; reason: string } {
  * `unknown_master`
  */
 export function createMasterAuthenticator(
-  store: Pick<Estate['store'], 'getMaster'>,
+  store: Pick<Estate['store'], 'getMaster' | 'readMetadata'>,
   keys: KmsPublicKeyCache,
 ) {
   const verify = createMasterVerifier({
     findKey: keys.findMasterKey,
     verifyWorkload: createWorkloadVerifier({ keys, audience: WORKLOAD_AUDIENCE }),
+    isExtended: createExtendedTokenCheck(store),
   });
   return async (token: string, id: string): Promise<MasterRecord> => {
     const claims = await verify(token);

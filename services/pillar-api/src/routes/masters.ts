@@ -207,7 +207,7 @@ function addToken(
   });
 }
 
-function changeTokens(
+export function changeTokens(
   estate: Estate,
   actor: Actor,
   id: string,

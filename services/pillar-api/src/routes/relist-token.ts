@@ -1,0 +1,69 @@
+// A restore forgets the tokens that masters were given after the backup, but crypto-kms's signature still shows that they
+// are genuine. It forgets later revocations too, so a master gets only one such token, and only while it is locked out.
+import type { Auditor } from '@colonnade/audit';
+import { type BusRoute, createBusRoute } from '@colonnade/bus';
+import {
+  ColonnadeError,
+  estateRelistMasterToken,
+  masterTokenSubject,
+  toColonnadeError,
+} from '@colonnade/contracts';
+import { isFromEarlierIncarnation, type MasterRecord } from '@colonnade/estate-store';
+import { createMasterVerifier, type KmsPublicKeyCache } from '@colonnade/identity';
+import type { Estate } from '../estate/estate.ts';
+import { createRequestlessActor } from '../estate/pipeline-types.ts';
+import { HTTP_PROBLEMS } from '../http/problem.ts';
+import { readCredentialMetadata } from '../identity/credentials.ts';
+import type { KmsClient } from '../kms/kms.ts';
+import { AUTO_REGISTRATION_AUTHOR } from '../minions/register-minion.ts';
+import { readClock } from '../minions/states/record.ts';
+import { changeTokens } from './masters.ts';
+
+type Deps = { estate: Estate; kms: KmsClient; keys: KmsPublicKeyCache; auditor: Auditor };
+
+export function createRelistTokenBusRoute({ estate, kms, keys, auditor }: Deps): BusRoute {
+  const verify = createMasterVerifier({
+    findKey: keys.findMasterKey,
+    verifyWorkload: () => Promise.reject(new ColonnadeError('unauthorized', 'an identity must enroll again')),
+  });
+  return createBusRoute(estateRelistMasterToken, async ({ token, master: id }, call) => {
+    const { sub, tokenId } = await verify(token);
+    const master = await estate.store.getMaster(id);
+    if (master === undefined || sub !== masterTokenSubject(id)) return { listed: false };
+    if (master.tokenIds.includes(tokenId)) return { listed: true };
+    if (!(await isUnheardSinceRestore(estate, master)) || (await kms.isRevoked(tokenId, call)))
+      return { listed: false };
+    const span = auditor.begin({
+      verb: 'create',
+      requestURI: estateRelistMasterToken.subject,
+      user: { username: sub, groups: [AUTO_REGISTRATION_AUTHOR] },
+      objectRef: { resource: 'masters', name: id, subresource: 'tokens' },
+    });
+    await span.received();
+    try {
+      await changeTokens(
+        estate,
+        createRequestlessActor(AUTO_REGISTRATION_AUTHOR),
+        id,
+        ({ tick, tokenIds }) => {
+          if (tokenIds.includes(tokenId)) return tokenIds;
+          if (tick !== master.tick) throw new ColonnadeError('conflict', 'the master has just changed');
+          return [...tokenIds, tokenId];
+        },
+      );
+    } catch (error) {
+      const { code } = toColonnadeError(error);
+      await span.complete({ code: HTTP_PROBLEMS[code].status, reason: code });
+      throw error;
+    }
+    await span.complete({ code: 201, annotations: { 'colonnade/decision': 'allow' } });
+    return { listed: true };
+  });
+}
+
+/** A master without tokens was cut off on purpose. A restore also clears the notes of the tokens' uses. */
+async function isUnheardSinceRestore({ store }: Estate, master: MasterRecord): Promise<boolean> {
+  if (master.tokenIds.length === 0 || !isFromEarlierIncarnation(master, await readClock(store))) return false;
+  const credentials = await readCredentialMetadata(store, master.tokenIds);
+  return credentials.every(({ usedAtMs }) => usedAtMs === undefined);
+}
