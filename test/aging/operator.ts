@@ -33,14 +33,6 @@ export const ADVICE: readonly Advice[] = [
     },
   },
   {
-    name: "replace the master's token",
-    pattern: /token (\S+) of the master lab expires.*"colonnade master token create", and revoke this one/u,
-    async follow({ site, master }, id) {
-      master.token = String((await sendOk(site.admin, 'POST /masters/lab/tokens')).token);
-      await site.run(`master token delete lab ${id}`);
-    },
-  },
-  {
     name: 'keep more audit files',
     pattern: /Raise AUDIT_LOG_MAXBACKUP to (\d+)/u,
     async follow({ site }, files) {

@@ -142,7 +142,8 @@ test('tokens near expiry are renewed under the same name, and the old ones stay 
   );
   for (const { created_at, expires_at } of await listTokens('west'))
     assert.equal(Date.parse(String(expires_at)) - Date.parse(created_at), 80 * DAY_MS);
-  assert.notEqual((await renewAfter(300)).files.token, token);
+  assert.equal((await renewAfter(3500)).files.token, token);
+  assert.notEqual((await renewAfter(3600)).files.token, token);
   assert.equal((await api.call('GET /masters/:id', { params: { id: 'west' } })).token_ids.length, 2);
 });
 

@@ -38,7 +38,7 @@ import { checkRootKeyProtector } from './root-key/check-protector.ts';
 import { listLeftoverPlainKeys } from './root-key/protect.ts';
 import { warnAboutUnusedKeysIfAccepted } from './root-key/unused-secrets.ts';
 import { checkExternalMongodb } from './servers/external-mongodb.ts';
-import { fetchAllPages, findDirectApiUrl } from './servers/http.ts';
+import { callApi, fetchAllPages, findDirectApiUrl } from './servers/http.ts';
 import {
   checkNatsVersion,
   checkStalledStreams,
@@ -205,7 +205,7 @@ async function checkAccess(site: Installation): Promise<DoctorFinding[]> {
     runCheck('tokens', async () => {
       const registered = await masters;
       tokens = await fetchAllPages<ListedToken>(await signedInSite, `${api}/tokens`);
-      return checkTokens(site, registered, tokens);
+      return await checkTokens(await signedInSite, api, registered, tokens);
     }),
   ]);
   findings.push(...(await issuers), ...(await bridgeKeys), ...(await partialMasters), ...(await problems));
@@ -228,14 +228,16 @@ export function checkMastersHaveRedisUsers(
 }
 
 /**
- * The API does not know when a master's token expires, so only the master tokens in `secrets` are checked. Short-lived
- * tokens are ignored, since they are meant to expire.
+ * Of the masters' tokens, only those in `secrets` are checked, because others may have been replaced. Short-lived tokens
+ * are ignored, since they are meant to expire.
  */
-function checkTokens(
-  { secrets }: Installation,
+async function checkTokens(
+  site: Installation,
+  api: string,
   masters: readonly Master[],
   tokens: readonly ListedToken[],
-): string {
+): Promise<string> {
+  const { secrets } = site;
   const expiring = tokens
     .filter(({ created_at, expires_at }) => {
       const daysLeft = expires_at === null ? TOKEN_WARNING_DAYS : daysUntil(new Date(expires_at));
@@ -249,8 +251,12 @@ function checkTokens(
   for (const { id, token_ids } of masters.filter((master) => secrets.has(`masters/${master.id}/token`))) {
     const [, claims = ''] = secrets.get(`masters/${id}/token`).split('.');
     const { jti, exp } = JSON.parse(Buffer.from(claims, 'base64url').toString());
-    if (token_ids.includes(jti) && daysUntil(new Date(exp * 1000)) < TOKEN_WARNING_DAYS)
-      expiring.push(`master ${id}`);
+    if (!token_ids.includes(jti) || daysUntil(new Date(exp * 1000)) >= TOKEN_WARNING_DAYS) continue;
+    // An upgrade may have extended the token.
+    type Notes = { credentials?: { id: string; expires_at: string | null }[] };
+    const { credentials = [] } = await callApi<Notes>(site, `${api}/masters/${id}`);
+    const expiresAt = credentials.find((credential) => credential.id === jti)?.expires_at;
+    if (expiresAt && daysUntil(new Date(expiresAt)) < TOKEN_WARNING_DAYS) expiring.push(`master ${id}`);
   }
   if (expiring.length > 0)
     throw new Error(

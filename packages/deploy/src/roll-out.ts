@@ -1,4 +1,5 @@
 // Starts, reloads and restarts processes in an order that keeps the installation working.
+import { X509Certificate } from 'node:crypto';
 import { ColonnadeError } from '@colonnade/contracts';
 import { hasFullDisk } from './hosts/checks.ts';
 import {
@@ -115,11 +116,18 @@ export async function startTogether(
  * @returns the restarted processes
  */
 async function restartStuck(site: Installation, suspects: readonly Instance[], rollout: RolloutContext) {
-  const timeoutMs = rollout.replacesCredentials ? 0 : RECOVERY_TIMEOUT_MS;
-  if (suspects.length > 0 && timeoutMs > 0)
-    site.print(`waiting for ${suspects.map(describeInstance).join(', ')}`);
+  const mayRecover = rollout.replacesCredentials
+    ? []
+    : suspects.filter(
+        (instance) => !hasExpiredCertificate(findInstalledInstance(rollout.installed, instance)),
+      );
+  if (mayRecover.length > 0) site.print(`waiting for ${mayRecover.map(describeInstance).join(', ')}`);
   const failures = await Promise.all(
-    suspects.map((instance) => tryUntilTimeout(site, timeoutMs, () => assertWorking(site, instance))),
+    suspects.map((instance) =>
+      tryUntilTimeout(site, mayRecover.includes(instance) ? RECOVERY_TIMEOUT_MS : 0, () =>
+        assertWorking(site, instance),
+      ),
+    ),
   );
   const stuck = suspects.filter((_, index) => failures[index] !== undefined);
   for (const instance of stuck) {
@@ -131,6 +139,14 @@ async function restartStuck(site: Installation, suspects: readonly Instance[], r
     );
   }
   return stuck;
+}
+
+function hasExpiredCertificate(installed: InstalledInstance | undefined): boolean {
+  try {
+    return new X509Certificate(installed?.files['tls.crt'] ?? '').validToDate.getTime() < Date.now();
+  } catch {
+    return false;
+  }
 }
 
 /** If this machine cannot even connect, then the fault may be its own, and would restart all servers at once. */

@@ -11,6 +11,7 @@ import {
   copyStore,
   createEstateDateStore,
   createExpectedServiceStore,
+  createExtendedTokenCheck,
   type EstateLocation,
   needsMigration,
   openEstateReader,
@@ -287,6 +288,31 @@ test('an interrupted migration of MongoDB can be run again', { skip }, async () 
   }
   await assertMigratesWhole(location);
 });
+
+for (const kind of ['sqlite', 'mongodb'] as const)
+  test(`in ${kind}, the migration extends a master's token that is in use, and a copy keeps that`, {
+    skip: kind === 'mongodb' && skip,
+  }, async () => {
+    const location = newLocation(kind);
+    const tokenIds = ['replaced', 'current'];
+    const expiresAtMs = Date.now() + 60_000;
+    {
+      await using store = await openEstateStore(location);
+      const record = { id: 'm1', envs: [], tokenIds, onUnknownMinion: 'register' } as const;
+      const { clock } = await store.write(h.batch([{ kind: 'master.put', expect: 'absent', record }]));
+      const note = { master: 'm1', kind: 'token', expiresAtMs } as const;
+      const credentials = tokenIds.map((id, index) => ({ ...note, id, usedAtMs: Date.now() - 1000 + index }));
+      await store.recordMinionEvidence({ clock, nowMs: Date.now(), credentials });
+    }
+    if (location.kind === 'sqlite') fillOldFile(location.path, 10);
+    else await fillOldDatabase(location.database, 7);
+    await (await openEstateStore(location))[Symbol.asyncDispose]();
+    const copy = newLocation(kind);
+    await copyStore(location, copy);
+    await using reader = await openEstateReader(copy);
+    const isExtended = createExtendedTokenCheck(reader);
+    assert.deepEqual(await Promise.all(tokenIds.map((id) => isExtended(id, expiresAtMs))), [false, true]);
+  });
 
 for (const kind of ['sqlite', 'mongodb'] as const)
   test(`in ${kind}, the records that rank are readable before the migration, whose clock a copy keeps`, {

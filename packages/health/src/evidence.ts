@@ -58,7 +58,15 @@ export type HealthEvidence = BusEvidence &
 
 /** Calls that need pillar-api's own logic. One that throws fails only the check that made it. */
 export type HealthQueries = {
-  readTokenExpiries(): Promise<{ id: string; atMs: number }[]>;
+  readTokenExpiries(): Promise<
+    {
+      id: string;
+      atMs: number;
+      lifetimeMs: number;
+      usedAtMs: number | undefined;
+      inventoriesOf: string | undefined;
+    }[]
+  >;
   findTokensUsedAfterExpiry(): Promise<ApiTokenRecord[]>;
   countSignIns(): Promise<number>;
   readValidCredentials(

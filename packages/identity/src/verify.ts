@@ -84,6 +84,7 @@ export type VerifiedMasterCredential = {
   tokenId: string;
   /** Set only for a token that an admin created, because a host's identity is renewed automatically. */
   expiresAtMs?: number;
+  issuedAtMs?: number;
 };
 
 /**
@@ -108,11 +109,18 @@ export function createMasterVerifier(deps: {
     findKey,
     options: () => masterTokenVerifyOptions,
     readGraceMs: readPossibleExtensionMs,
-    read: ({ sub, jti, exp }, kid, graceMs) => {
+    read: ({ sub, jti, iat = 0, exp }, kid, graceMs) => {
       // Claims can hold any value, whatever the library's types say.
       if (typeof sub !== 'string' || typeof jti !== 'string' || exp === undefined)
         throw new ColonnadeError('unauthorized', "the master's token is missing a claim");
-      return { sub, tokenId: jti, kid, statedExpiryMs: exp * 1000, expiresAtMs: exp * 1000 + graceMs };
+      return {
+        sub,
+        tokenId: jti,
+        kid,
+        issuedAtMs: iat * 1000,
+        statedExpiryMs: exp * 1000,
+        expiresAtMs: exp * 1000 + graceMs,
+      };
     },
   });
   const verifyAdminCreatedToken = async (token: string): Promise<VerifiedMasterCredential> => {

@@ -11,6 +11,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { BRIDGE_AUDIENCE, ColonnadeError, IDENTITY_ISSUER, MASTER_TOKEN_TYP } from '@colonnade/contracts';
+import { TOKEN_EXTENSION_S } from '@colonnade/identity';
 import { createFolderState } from '@colonnade/keyring';
 import { type JWTPayload, SignJWT } from 'jose';
 import {
@@ -181,9 +182,23 @@ test('refuses a previously accepted token once it expires or is revoked', async 
   await assert.rejects(reopened.verify(second.token, 'm1'), /is revoked/u);
 });
 
+test('accepts an earlier default lifetime for ten years, but not one that was chosen since', async () => {
+  const lifetimeS = 365 * 86_400;
+  const earlier = await sign({ claims: { exp: now + lifetimeS } });
+  const chosen = await tokens.issue('m1', lifetimeS);
+  now += lifetimeS + TOKEN_EXTENSION_S - 1;
+  await tokens.verify(earlier, 'm1');
+  assert.equal(await tryVerify(chosen.token), 'has expired');
+  now += 1;
+  assert.equal(await tryVerify(earlier), 'has expired');
+});
+
 test('forgets a revocation once its token must have expired', async () => {
   const jti = 'deadbeef-0000-4000-8000-000000000000';
   await revocations.revoke(jti, now + 10);
+  assert.equal(await revocations.isRevoked(jti), true);
+  now += TOKEN_EXTENSION_S;
+  await revocations.revoke('deadbeef-0000-4000-8000-000000000002', now + 10);
   assert.equal(await revocations.isRevoked(jti), true);
   now += 11;
   await revocations.revoke('deadbeef-0000-4000-8000-000000000001', now + 10);

@@ -11,7 +11,7 @@ export type VerifyMasterToken = (token: string, master: string) => Promise<{ tok
 export function createMasterTokenVerifier(
   keys: KmsPublicKeyCache,
   nowMs: () => number = Date.now,
-  onUse?: (token: { master: string; id: string; ends_at_ms: number }) => void,
+  onUse?: (token: { master: string; id: string; ends_at_ms: number; lifetime_ms: number }) => void,
   isExtended?: Parameters<typeof createMasterVerifier>[0]['isExtended'],
 ): VerifyMasterToken {
   const verify = createMasterVerifier({
@@ -21,10 +21,11 @@ export function createMasterTokenVerifier(
     nowMs,
   });
   return async (token, master) => {
-    const { sub, tokenId, expiresAtMs } = await verify(token);
+    const { sub, tokenId, expiresAtMs, issuedAtMs = 0 } = await verify(token);
     if (sub !== masterTokenSubject(master))
       throw new ColonnadeError('unauthorized', 'the token belongs to another master');
-    if (expiresAtMs !== undefined) onUse?.({ master, id: tokenId, ends_at_ms: expiresAtMs });
+    if (expiresAtMs !== undefined)
+      onUse?.({ master, id: tokenId, ends_at_ms: expiresAtMs, lifetime_ms: expiresAtMs - issuedAtMs });
     return { tokenId };
   };
 }

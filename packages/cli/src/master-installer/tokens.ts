@@ -55,7 +55,10 @@ function isApiTokenExpiring({ created_at, expires_at }: ApiToken): boolean {
 function isMasterTokenCurrent(master: Master, token: string): boolean {
   try {
     const { jti, iat, exp } = JSON.parse(String(Buffer.from(token.split('.')[1] ?? '', 'base64url')));
-    return master.token_ids.includes(jti) && !isNearExpiry(iat * 1000, exp * 1000);
+    // An upgrade may have extended the token.
+    const notedExpiry = master.credentials?.find(({ id }) => id === jti)?.expires_at;
+    const expiresAtMs = notedExpiry ? Date.parse(notedExpiry) : exp * 1000;
+    return master.token_ids.includes(jti) && !isNearExpiry(iat * 1000, expiresAtMs);
   } catch {
     return false;
   }

@@ -110,7 +110,13 @@ export const zVitals = z.object({
   expiry_stages: z.array(z.object({ name: z.string(), warn_at_ms: int(), urgent_at_ms: int() })).optional(),
   /** The tokens that Salt masters have used recently. */
   master_tokens: z.array(
-    z.object({ master: z.string(), id: z.string(), ends_at_ms: int(), used_at_ms: int().optional() }),
+    z.object({
+      master: z.string(),
+      id: z.string(),
+      ends_at_ms: int(),
+      lifetime_ms: int().optional(),
+      used_at_ms: int().optional(),
+    }),
   ),
   /** The streams that did not acknowledge the process's last message, and when that message was sent. */
   unanswered: z.array(z.object({ stream: z.string(), sent_at_ms: int() })),

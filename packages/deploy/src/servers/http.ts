@@ -16,6 +16,7 @@ import {
 } from '../installation.ts';
 import { getClientUrl } from '../rehearsal.ts';
 import { getErrorMessage } from '../text.ts';
+import { toExpiredCertificateError } from './expired-certificate.ts';
 
 const TIMEOUT_MS = 15_000;
 const SIGN_IN_HINT = 'run "colonnade login", or "colonnade deploy login" while the issuer is down';
@@ -37,9 +38,10 @@ async function send(site: Installation, url: string, options: RequestOptions = {
     const [response] = (await once(request.on('error', () => {}).end(body), 'response')) as [IncomingMessage];
     return { status: response.statusCode ?? 0, body: await text(response) };
   } catch (error) {
-    throw new ColonnadeError(
-      'unavailable',
-      `${new URL(url).host} does not answer: ${getErrorMessage(error)}`,
+    const { host } = new URL(url);
+    throw (
+      toExpiredCertificateError(site, host, error) ??
+      new ColonnadeError('unavailable', `${host} does not answer: ${getErrorMessage(error)}`)
     );
   }
 }

@@ -32,6 +32,7 @@ import {
 } from '../installation.ts';
 import { type NatsPart, SERVICES } from '../parts.ts';
 import { listUnmonitoredCertificates } from '../unmonitored-certificates.ts';
+import { toExpiredCertificateError } from './expired-certificate.ts';
 
 /** A silent bus logger, for commands that report errors themselves. */
 export const SILENT_LOGGER = { info() {}, warn() {}, error() {} };
@@ -65,7 +66,8 @@ export async function withNats<T>(
     timeout: site.timeoutMs ?? 5000,
     reconnect: false,
   }).catch((cause: unknown) => {
-    if (!(cause instanceof AuthorizationError)) throw cause;
+    if (!(cause instanceof AuthorizationError))
+      throw toExpiredCertificateError(site, part === 'nats' ? 'NATS' : 'the exchange', cause) ?? cause;
     throw new ColonnadeError(
       'unavailable',
       `NATS rejects the credentials in ${site.secrets.path('')} (${cause.message}). If they were renewed or recovered in another folder, use that folder's secrets`,

@@ -11,7 +11,7 @@ test("a master's token is urgent before it expires, but a short-lived one only n
       store: { getMaster: async () => ({ tokenIds: ['t'] }) },
       vitals: [{ master_tokens: [{ master: 'east', id: 't', ...times }] }],
     } as unknown as HealthEvidence);
-    return findings[0]?.problem?.urgency;
+    return findings?.[0]?.problem?.urgency;
   };
   assert.deepEqual(await Promise.all([15, 8, 6].map((daysLeft) => findUrgency(daysLeft, 365))), [
     undefined,
@@ -25,7 +25,7 @@ test('an API token is urgent before it expires only if it is in use', async () =
   const findProblem = async (token: object) => {
     const expiry = { id: 't', atMs: Date.now() + 6 * DAY_MS, lifetimeMs: 90 * DAY_MS, ...token };
     const evidence = { readTokenExpiries: async () => [expiry] } as unknown as HealthEvidence;
-    return (await tokenExpiryCheck.run(evidence))[0]?.problem;
+    return (await tokenExpiryCheck.run(evidence))?.[0]?.problem;
   };
   assert.equal((await findProblem({}))?.urgency, 'soon');
   assert.equal((await findProblem({ usedAtMs: Date.now() - 3 * DAY_MS }))?.urgency, 'soon');

@@ -1,15 +1,18 @@
+import { computeExpiryThreshold } from '@colonnade/contracts';
 import { DAY_MS } from '@colonnade/contracts/time';
 import type { HealthCheck, ProblemDefinition } from '../check.ts';
 import type { HealthEvidence } from '../evidence.ts';
 import { checkExpiry } from '../expiry.ts';
 import type { HealthFinding } from '../findings.ts';
 
+const URGENT_LIMITS = { urgentMs: 7 * DAY_MS, urgentShare: 0.1 };
+
 export const TOKEN_PROBLEM = {
   name: 'token',
   kind: 'token',
   needs: ['store'],
-  limits: { leftMs: 14 * DAY_MS, doctorMs: 30 * DAY_MS },
-  when: 'an API token expires within {leftMs}. Tokens issued for {leftMs} or less are ignored. `doctor` fails at {doctorMs}',
+  limits: { leftMs: 14 * DAY_MS, doctorMs: 30 * DAY_MS, usedMs: 2 * DAY_MS, ...URGENT_LIMITS },
+  when: 'an API token expires within {leftMs}. If it was used within {usedMs}, this is urgent with {urgentMs} or {urgentShare} of its lifetime left, whichever is less. Tokens issued for {leftMs} or less are ignored, except inventory tokens. `doctor` fails at {doctorMs}',
   alert: 'TokenExpires',
   summary: 'The token @ expires within 14 days.',
   remedy:
@@ -32,8 +35,8 @@ const MASTER_TOKEN_PROBLEM = {
   name: 'master_token',
   kind: 'token',
   needs: ['vitals', 'store'],
-  limits: { leftMs: 14 * DAY_MS },
-  when: 'a token that a Salt master used in the last day expires within {leftMs}',
+  limits: { leftMs: 14 * DAY_MS, ...URGENT_LIMITS },
+  when: 'a token that a Salt master used in the last day expires within {leftMs}. This is urgent with {urgentMs} or {urgentShare} of its lifetime left, whichever is less',
   alert: 'MasterTokenExpires',
   summary: 'The token @ expires within 14 days.',
   remedy:
@@ -51,12 +54,25 @@ export const masterTokenExpiryCheck: HealthCheck = {
 const TOKEN_ADVICE =
   '"colonnade token list" shows its user. Create a new token for that user, and then remove this one with "colonnade token delete".';
 const MASTER_TOKEN_ADVICE =
-  'Without a valid token, Salt gets no pillars. Give the master a new token with "colonnade master token create", and revoke this one.';
+  'Without a valid token, Salt gets no pillars. Run a new installer on the master, or give it a new token with "colonnade master token create", and revoke this one.';
+
+const adviseOnInventoryToken = (master: string): string =>
+  `Without it, new and changed minions of the master ${master} get no pillar. Run a new installer on that master, and then remove this token with "colonnade token delete".`;
+
+const computeUrgentAtMs = (expiresAtMs: number, lifetimeMs: number | undefined): number =>
+  computeExpiryThreshold(expiresAtMs, lifetimeMs, {
+    leftMs: URGENT_LIMITS.urgentMs,
+    leftShare: URGENT_LIMITS.urgentShare,
+  });
 
 async function checkTokenExpiry({ readTokenExpiries }: HealthEvidence): Promise<HealthFinding[]> {
   const expiries = await readTokenExpiries();
-  return expiries.map(({ id, atMs }) => ({
-    ...checkExpiry(TOKEN_PROBLEM, id, atMs, { detail: TOKEN_ADVICE }),
+  return expiries.map(({ id, atMs, lifetimeMs, usedAtMs = 0, inventoriesOf: master }) => ({
+    ...checkExpiry(TOKEN_PROBLEM, id, atMs, {
+      detail: master === undefined ? TOKEN_ADVICE : adviseOnInventoryToken(master),
+      urgentAtMs:
+        Date.now() - usedAtMs < TOKEN_PROBLEM.limits.usedMs ? computeUrgentAtMs(atMs, lifetimeMs) : atMs,
+    }),
     permission: 'token:read',
   }));
 }
@@ -71,12 +87,13 @@ async function checkMasterTokenExpiry({
     .flatMap((report) => report.master_tokens)
     .sort((a, b) => (a.used_at_ms ?? 0) - (b.used_at_ms ?? 0));
   const inUse = new Map(uses.map((token) => [token.id, token]));
-  for (const { master, id, ends_at_ms, used_at_ms: usedAtMs } of inUse.values()) {
+  for (const { master, id, ends_at_ms, lifetime_ms, used_at_ms: usedAtMs } of inUse.values()) {
     const isValid = (await store.getMaster(master))?.tokenIds.includes(id);
     if (!isValid) continue;
     findings.push(
       checkExpiry(MASTER_TOKEN_PROBLEM, `${id} of the master ${master}`, ends_at_ms, {
         detail: MASTER_TOKEN_ADVICE,
+        urgentAtMs: computeUrgentAtMs(ends_at_ms, lifetime_ms),
       }),
     );
     // Only the mergers see these tokens, and they forget them at a restart. The report doesn't wait for the write.

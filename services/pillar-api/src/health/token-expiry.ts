@@ -1,5 +1,5 @@
 import type { EstateStore } from '@colonnade/estate-store';
-import { TOKEN_PROBLEM } from '@colonnade/health';
+import { type HealthQueries, TOKEN_PROBLEM } from '@colonnade/health';
 import { isRevocation } from '../auth/revocations.ts';
 import type { Telemetry } from '../telemetry.ts';
 
@@ -7,15 +7,23 @@ type Store = Pick<EstateStore, 'listTokens'>;
 
 /**
  * Returns the tokens that will expire, with the time in epoch milliseconds. Short-lived tokens are meant to expire, so
- * they are left out.
+ * they are left out, unless a master depends on them.
  * @throws ColonnadeError `unavailable`
  */
-export async function readTokenExpiries(store: Store): Promise<{ id: string; atMs: number }[]> {
+export async function readTokenExpiries(store: Store): ReturnType<HealthQueries['readTokenExpiries']> {
   const tokens = (await store.listTokens()).filter((token) => !isRevocation(token));
-  return tokens.flatMap(({ id, createdAtMs, expiresAtMs = 0 }) =>
-    expiresAtMs > Date.now() && expiresAtMs - createdAtMs > TOKEN_PROBLEM.limits.leftMs
-      ? [{ id, atMs: expiresAtMs }]
-      : [],
+  return tokens.flatMap(
+    ({ id, createdAtMs, expiresAtMs: atMs = 0, lastUsedAtMs: usedAtMs, inventoriesOf }) => {
+      const lifetimeMs = atMs - createdAtMs;
+      const leftMs = atMs - Date.now();
+      const isEndingForMaster =
+        inventoriesOf !== undefined &&
+        usedAtMs !== undefined &&
+        leftMs <= TOKEN_PROBLEM.limits.urgentShare * lifetimeMs;
+      return leftMs > 0 && (lifetimeMs > TOKEN_PROBLEM.limits.leftMs || isEndingForMaster)
+        ? [{ id, atMs, lifetimeMs, usedAtMs, inventoriesOf }]
+        : [];
+    },
   );
 }
 
