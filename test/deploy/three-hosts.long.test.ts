@@ -122,12 +122,12 @@ describe('an installation on three hosts', { skip: await skipWithoutSite(), time
     async () => {
       await c.sh('mount -t tmpfs -o size=1m tmpfs /var/lib/colonnade/proxy');
       await operator.run(`colonnade master create salt-west
-echo 'const { now } = Date; Date.now = () => now() + 370 * 86400000' >next-year.cjs`);
+echo 'const { now } = Date; Date.now = () => now() + 3640 * 86400000' >tenth-year.cjs`);
       const { stdout } = await waitFor(
         'a report with the streams and the masters',
         async () => {
           const report = await operator.attempt(
-            'export NODE_OPTIONS=--require=./next-year.cjs; colonnade doctor',
+            'export NODE_OPTIONS=--require=./tenth-year.cjs; colonnade doctor',
           );
           assert.doesNotMatch(report.stdout, /^FAULT streams /mu);
           assert.match(report.stdout, /salt-west/u);
@@ -142,7 +142,7 @@ echo 'const { now } = Date; Date.now = () => now() + 370 * 86400000' >next-year.
         'disk .*proxy',
         'Redis users .*salt-west',
         'tokens .*salt-east',
-        'certificates .*renew',
+        'certificates .*replace the CA',
         'backup +none yet',
         'proven backup +none yet',
       ];
@@ -307,8 +307,7 @@ colonnade deploy apply --recovery-key ${away.path}/key`);
 
   test('a restore over a running host sets its data aside, and hooks and auditing continue', async () => {
     const output = await runExample('backup restore /mnt/backups/monday --replace', '--yes --verify 2>&1');
-    // The previous test gave the master a token that is newer than the backup.
-    assert.match(output, /the master salt-east may get no pillars/u);
+    assert.doesNotMatch(output, /salt-east gets no pillars yet/u);
     await operator.run('colonnade deploy master salt-east');
     await b.sh('ls /var/lib/colonnade/replaced-*/pillar-api/estate.db');
     await site.assertWorksAfterRestore([b], backedUp);

@@ -150,17 +150,13 @@ function hasRegisteredToken({ secrets }: Installation, id: string, tokenIds: rea
 }
 
 /** Returns instructions for each restored master whose local files no longer work. */
-export function adviseOnRestoredMasters(
-  site: Installation,
-  masters: readonly { id: string; tokenIds: readonly string[] }[],
-): string[] {
-  return masters.flatMap(({ id, tokenIds }) => {
-    const instruction = `Run "colonnade deploy master ${id}".`;
-    if (!site.secrets.has(`masters/${id}/users.acl`))
-      return `The master ${id} gets no pillars yet. ${instruction} On the master, replace token, redis-password and ca.crt in ${MASTER_CONFIG_DIR}, copy the options from the new options.yaml, and restart salt-master. Or add --installer FILE, and run that file there (docs/salt/salt-master.md#update-the-connection).`;
-    if (hasRegisteredToken(site, id, tokenIds)) return [];
-    return `The backup does not recognize the token in ${site.secrets.path(`masters/${id}`)}, so the master ${id} may get no pillars. ${instruction} On the master, replace ${MASTER_CONFIG_DIR}/token.`;
-  });
+export function adviseOnRestoredMasters(site: Installation, masters: readonly { id: string }[]): string[] {
+  return masters
+    .filter(({ id }) => !site.secrets.has(`masters/${id}/users.acl`))
+    .map(
+      ({ id }) =>
+        `The master ${id} gets no pillars yet. Run "colonnade deploy master ${id}". On the master, replace token, redis-password and ca.crt in ${MASTER_CONFIG_DIR}, copy the options from the new options.yaml, and restart salt-master. Or add --installer FILE, and run that file there (docs/salt/salt-master.md#update-the-connection).`,
+    );
 }
 
 /** @throws ColonnadeError `misconfigured` if applying these secrets would remove a registered master's Redis user */

@@ -148,7 +148,7 @@ test('teams reach pillar-api and crypto-kms in every runtime, without an identit
   }
 });
 
-test('creates secrets once, and reissues a certificate before it expires', async (t) => {
+test('creates secrets and certificates once', async (t) => {
   const site = await createSite(t, THREE_HOSTS);
   const nats = () => buildInstanceFiles(site, { part: 'nats', host });
   const first = nats();
@@ -156,12 +156,8 @@ test('creates secrets once, and reissues a certificate before it expires', async
   const certificate = (name: string) => new X509Certificate(first[name] ?? '');
   assert.ok(certificate('route.crt').verify(certificate('routes-ca.crt').publicKey));
   assert.ok(!certificate('tls.crt').verify(certificate('routes-ca.crt').publicKey));
-  t.mock.timers.enable({ apis: ['Date'], now: Date.now() + 350 * 86_400_000 });
-  const later = nats();
-  assert.deepEqual(
-    Object.keys(first).filter((name) => later[name] !== first[name]),
-    ['tls.crt', 'route.crt'],
-  );
+  t.mock.timers.enable({ apis: ['Date'], now: Date.now() + 3600 * 86_400_000 });
+  assert.deepEqual(nats(), first);
   rmSync(site.secrets.path('ca.key'));
   assert.throws(
     () => buildInstanceFiles(site, { part: 'redis', host }),
