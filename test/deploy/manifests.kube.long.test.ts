@@ -98,7 +98,7 @@ test('kube-apiserver accepts the kustomization with an operator’s overlay, an 
   });
   await apply(buildManifest('ServiceAccount', 'default'));
   const workloads = manifests.filter(({ spec }) => spec?.template ?? spec?.jobTemplate);
-  assert.equal(workloads.length, 15);
+  assert.equal(workloads.length, 16);
   for (const { metadata, spec } of workloads) {
     const pod = (spec.jobTemplate?.spec ?? spec).template.spec;
     assert.deepEqual(

@@ -62,11 +62,6 @@ export const CHECKLIST: readonly ChecklistItem[] = [
   {
     title: 'Backups run on a schedule',
     check: (site) => [
-      site.config.backup === undefined &&
-        site.config.kubernetes !== undefined &&
-        advise(
-          'No backups are scheduled. Add "backup", unless you have your own schedule (docs/operate/backup.md).',
-        ),
       site.hosts.length > 0 &&
         listJobHosts(site, 'backup').length === 0 &&
         formatUnchecked('whether one of your machines runs "colonnade backup run" on a schedule.'),
@@ -78,7 +73,7 @@ export const CHECKLIST: readonly ChecklistItem[] = [
       adviseOnRehearsal(site),
       site.config.backup?.send === undefined &&
         advise(
-          'Backups stay where they are made, and would be lost with that disk. Add "send" to "backup" (docs/operate/backup.md).',
+          'Backups stay where they are made, and would be lost with that disk. Add "send" and "to" to "backup" (docs/operate/backup.md).',
         ),
     ],
   },

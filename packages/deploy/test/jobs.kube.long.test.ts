@@ -152,7 +152,7 @@ describe('the jobs in Kubernetes', { skip }, () => {
     );
     recovery = [await createRecoveryKey(getPath('recovery'))];
     jobs = {
-      backup: { at: 'Sun 04:30', to: recovery, send: 'upload --key send-hunter2' },
+      backup: { at: 'Sun 04:30', to: recovery, send: './upload --key send-hunter2' },
       notify: { command: 'files/notify/send.sh command-hunter2' },
     };
   });
@@ -165,10 +165,10 @@ describe('the jobs in Kubernetes', { skip }, () => {
       );
     writeFiles({});
     const count = listObjects().length;
-    assert.doesNotMatch(readGitops() + read('out/secrets.yaml'), /notify|backup-job|backup\.colonnade/u);
+    assert.doesNotMatch(readGitops() + read('out/secrets.yaml'), /notify/u);
     const notify = { ...jobs.notify, heartbeat: 'https://beat.example/ping-hunter2' };
     writeFiles({ ...jobs, notify });
-    assert.equal(listObjects().length, count + 12);
+    assert.equal(listObjects().length, count + 6);
     const committed = readGitops();
     assert.doesNotMatch(committed, /hunter2/u);
     assert.match(
@@ -309,22 +309,20 @@ describe('the jobs in Kubernetes', { skip }, () => {
     async () => {
       const { root_key, settings } = parse(read('colonnade.yaml'));
       const output = writeFiles({ root_key, settings });
-      assert.deepEqual(globSync('out/**/*-job.yaml', { cwd: getPath('') }), []);
+      assert.deepEqual(globSync('out/**/notify-job.yaml', { cwd: getPath('') }), []);
       await apply('secrets');
       assert.doesNotMatch(
         Object.keys((await call('GET', `${CORE}/secrets/operator`)).data).join(),
         /files|notify/u,
       );
-      for (const job of ['backup', 'notify']) {
-        const { exitCode, log } = await (await createJobPod(job)).run();
-        const [command = 'a command'] = /kubectl .*/u.exec(log) ?? [];
-        assert.equal(exitCode, 1);
-        assert.ok(output.includes(command), `${output}\n${log}`);
-        await sh(command);
-      }
-      assert.equal(
-        await sh('kubectl -n pillars get cronjobs,roles,rolebindings,configmaps,pvc -o name'),
-        'persistentvolumeclaim/backups\n',
+      const { exitCode, log } = await (await createJobPod('notify')).run();
+      const [command = 'a command'] = /kubectl .*/u.exec(log) ?? [];
+      assert.equal(exitCode, 1);
+      assert.ok(output.includes(command), `${output}\n${log}`);
+      await sh(command);
+      assert.doesNotMatch(
+        await sh('kubectl -n pillars get cronjobs,roles,rolebindings,configmaps -o name'),
+        /notify/u,
       );
     },
   );

@@ -3,11 +3,12 @@ import { globSync, readdirSync, readFileSync, statSync, writeFileSync } from 'no
 import path from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { tempDir } from '@colonnade/test-support/temp';
-import { parse } from 'yaml';
+import { parse, parseAllDocuments } from 'yaml';
 import { compareSecrets, listInstalledCredentials } from '../src/compare-secrets.ts';
 import { runOnHost } from '../src/hosts/shell.ts';
 import { openInstallation, writeDeploymentFiles } from '../src/index.ts';
 import { listInstances } from '../src/installation.ts';
+import { checkJobCommandSyntax, warnAboutJobCommandSyntax } from '../src/jobs/command-syntax.ts';
 import { listMissingReferencedFiles } from '../src/referenced-files.ts';
 import { isRehearsal } from '../src/rehearsal.ts';
 import { getRootKeyId, loadRootKeys } from '../src/root-key/keys.ts';
@@ -45,6 +46,7 @@ async function createFolder(t: TestContext) {
     out,
     notes,
     list,
+    open: openConfig,
     write(config: string) {
       const site = openConfig(config);
       writeDeploymentFiles(site, out);
@@ -179,6 +181,56 @@ test('in a cluster, both hosts with an audit log take backups, at different time
     'only crypto-kms brings the key to a host',
   );
   assert.doesNotMatch(folder.notes.join('\n'), /always on/u);
+});
+
+test('send must mention BACKUP or run a script, except in a restore', async (t) => {
+  const folder = await createFolder(t);
+  const open = (send: string) => {
+    const backup = JSON.stringify({ to: [RECIPIENT], send });
+    return folder.open(`hosts: [a]\nbackup: ${backup}`);
+  };
+  const refused = [
+    's3://bucket/colonnade',
+    'rclone lsd vault:colonnade',
+    '/usr/bin/rclone --config files/backup/rclone.conf lsd vault:',
+    'vault:backups/colonnade',
+    'cp "$BACKUPS" /mnt',
+    "sh -c 'rclone lsd vault:a/b'",
+    'true',
+  ];
+  for (const send of refused) {
+    assert.throws(
+      () => checkJobCommandSyntax(open(send)),
+      /backup\.send neither mentions \$BACKUP nor runs a script/u,
+      send,
+    );
+    warnAboutJobCommandSyntax(open(send));
+  }
+  assert.equal(folder.notes.length, refused.length);
+  for (const send of [
+    SEND,
+    'cp $\u007bBACKUP} /mnt',
+    'files/backup/send',
+    '"/usr/local/bin/upload" --quiet',
+    'sh -e files/backup/send',
+    'cd /opt && REGION=eu timeout 1h ./upload',
+    'sudo -u archive /opt/upload',
+    'python3 upload.py',
+    '. files/backup/send',
+    'upload.sh',
+  ])
+    checkJobCommandSyntax(open(send));
+});
+
+test('Kubernetes gets the CronJob without being asked, and an evicted pod is replaced', async (t) => {
+  const folder = await createFolder(t);
+  folder.write('kubernetes: pillars\nsize: small\nurl: https://pillars.example\nimage: colonnade');
+  const { spec } = parseAllDocuments(folder.read('gitops/backup-job.yaml')).at(-1)?.toJS() ?? {};
+  assert.equal(spec?.schedule, '0 3 * * *');
+  assert.deepEqual(spec.jobTemplate.spec.podFailurePolicy?.rules, [
+    { action: 'Ignore', onPodConditions: [{ type: 'DisruptionTarget', status: 'True' }] },
+  ]);
+  assert.equal(spec.jobTemplate.spec.template.spec.restartPolicy, 'Never');
 });
 
 test('hosts that run containers get no timers, and the operator is told what to schedule', async (t) => {

@@ -31,7 +31,7 @@ const PRODUCTION_OPTION = {
   production: { help: 'end a rehearsal, so that these hosts or this namespace send backups and heartbeats' },
 } as const;
 const BACKUP_ARGUMENT = {
-  dir: { help: 'a folder written by "backup create", or the .tar.age file of a scheduled backup' },
+  dir: { help: 'the folder of a backup, or the .tar.age file of an encrypted one' },
 } as const;
 const MANUAL_MASTER_NOTES = [
   'Copy the folder to /etc/salt/colonnade on the master, and configure Salt with its options.yaml (docs/reference/salt-master.md).',
@@ -343,10 +343,10 @@ export const DEPLOY_COMMANDS = [
     path: 'backup run',
     summary: 'create, test, encrypt, send and prune a backup, as "backup" in colonnade.yaml says',
     details:
-      'A single host and Kubernetes run this on a schedule. With several hosts or containers, schedule it on your own machine. It checks the free space, creates and drills a backup in TMPDIR, and encrypts it into one file, colonnade-TIME.tar.age. It then runs "send", and deletes its own older backups, except for the newest "keep". While sending fails, it keeps the sent backups and only the newest unsent one. A failure appears in "health" until a later run succeeds.',
+      'Every installation runs this on a schedule, except on hosts that run containers, where you have to schedule it. It checks the free space, and creates and drills a backup in TMPDIR. With "to", it encrypts the backup into one file, colonnade-TIME.tar.age, and otherwise keeps the folder colonnade-TIME. It then runs "send", and deletes its own older backups, except for the newest "keep". While sending fails, it keeps the sent backups and only the newest unsent one. A failure appears in "health" until a later run succeeds.',
     args: {
       dir: {
-        help: 'where to keep the encrypted backups (default: ~/.local/state/colonnade/backups/HOST)',
+        help: 'where to keep the backups (default: ~/.local/state/colonnade/backups/HOST)',
         optional: true,
       },
     },
@@ -415,7 +415,7 @@ export const DEPLOY_COMMANDS = [
           if (folder) deploy.writeMissingFiles(target, folder, { keepsHooks: true });
           const { site } = await openDeployment(session, options, { createSecrets: true });
           // With a plain root key, and "backup" removed, the recovery key was only for the file.
-          if (folder && !site.config.root_key && !site.config.backup && !site.secrets.has('root-key.age'))
+          if (folder && !site.config.root_key && !site.config.backup?.to && !site.secrets.has('root-key.age'))
             site.recoveryKey = undefined;
           await deploy.detectOtherCluster(site, dir);
           deploy.warnAboutRehearsal(site);

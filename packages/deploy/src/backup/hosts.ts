@@ -23,8 +23,8 @@ export function describeBackupSchedule(site: Installation): BackupUpdate {
   const hostJob = hosts.length === 1 ? { host: hosts[0] } : null;
   const { intervalHours } = parseSchedule(getBackupConfig(site.config).at);
   return {
-    backupIntervalMs: backup || hosts.length > 0 ? intervalHours * 3_600_000 : null,
-    backupJob: backup && kubernetes ? { namespace: kubernetes } : hostJob,
+    backupIntervalMs: backup || kubernetes || hosts.length > 0 ? intervalHours * 3_600_000 : null,
+    backupJob: kubernetes ? { namespace: kubernetes } : hostJob,
     backupHosts: hosts.length > 1 ? hosts : [],
   };
 }

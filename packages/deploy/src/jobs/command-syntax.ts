@@ -2,6 +2,7 @@ import { ColonnadeError } from '@colonnade/contracts';
 import { runProgramSync } from '@colonnade/service-kit/subprocess';
 import { listCommandMistakes } from '../command-mistakes.ts';
 import type { Installation } from '../installation.ts';
+import { mayUseBackup } from './send-command.ts';
 
 /**
  * Has this machine's shell parse the jobs' commands, which would otherwise fail only when nobody is watching.
@@ -35,6 +36,10 @@ function findSyntaxErrors({ config, print }: Installation): string[] {
       print(`warning: ${setting} works only where sh is bash, so not on Debian or Ubuntu`);
     else problems.push(`${setting} is not a valid command for sh (${removeQuotedCommand(stderr)})`);
   }
+  if (config.backup?.send !== undefined && !mayUseBackup(config.backup.send))
+    problems.push(
+      'backup.send neither mentions $BACKUP nor runs a script, so it would send nothing. Write a command that copies "$BACKUP", or give the path of your script',
+    );
   return problems;
 }
 

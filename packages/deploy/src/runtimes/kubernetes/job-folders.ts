@@ -17,7 +17,7 @@ export const BACKUPS_DIR = '/backups';
 export type JobFolder = Readonly<Record<string, string | Buffer>>;
 
 export const listJobs = ({ config }: Installation): JobName[] =>
-  JOB_NAMES.filter((name) => config[name] !== undefined);
+  JOB_NAMES.filter((name) => name === 'backup' || config[name] !== undefined);
 
 export const getJobFileKey = (job: JobName, file: string): string => `${job}.${file.replaceAll('/', '.')}`;
 

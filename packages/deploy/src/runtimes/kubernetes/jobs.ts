@@ -1,8 +1,10 @@
-// The CronJobs that `backup` and `notify` in colonnade.yaml ask for, with their rights and their storage.
+// The CronJobs `backup` and `notify`, with their rights and their storage.
+
 import { existsSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { STATE_FOLDER_SERVICES } from '../../backup/manifest.ts';
 import { parseSchedule } from '../../backup/schedule.ts';
+import { getBackupConfig } from '../../backup/schema.ts';
 import { type Installation, listHostsRunningPart } from '../../installation.ts';
 import { JOB_NAMES, type JobName } from '../../jobs/job.ts';
 import { NOTIFY_CONFIG_MAP } from '../../notify/config-map.ts';
@@ -23,10 +25,14 @@ import { buildClaimSpec } from './workloads.ts';
 
 /** A pod that never starts would otherwise block every later run. */
 const DEADLINES_S = { backup: 6 * 3600, notify: 180 };
+/** A node drain would otherwise cost that day's backup. */
+const REPLACE_EVICTED_POD = {
+  rules: [{ action: 'Ignore', onPodConditions: [{ type: 'DisruptionTarget', status: 'True' }] }],
+};
 /** A Role takes no patterns, so it also names this many runners that `kubectl scale` may add. */
 const EXTRA_RUNNERS = 12;
 
-/** One group for each job that colonnade.yaml asks for. */
+/** One group for each job. */
 export const buildJobManifestGroups = (site: Installation): [string, KubernetesManifest[]][] =>
   listJobs(site).map((job) => [
     getJobObjectName(job),
@@ -35,11 +41,11 @@ export const buildJobManifestGroups = (site: Installation): [string, KubernetesM
 
 /**
  * Deletes the manifests that an earlier run wrote for a job that colonnade.yaml no longer has, and says how to delete its
- * objects. Its volume stays, because it holds backups.
+ * objects.
  * @param dirs the folders of the kustomizations
  */
 export function removeDroppedJobs(site: Installation, dirs: readonly string[]): void {
-  for (const job of JOB_NAMES.filter((name) => site.config[name] === undefined)) {
+  for (const job of JOB_NAMES.filter((name) => !listJobs(site).includes(name))) {
     const files = dirs.map((dir) => path.join(dir, `${getJobObjectName(job)}.yaml`)).filter(existsSync);
     for (const file of files) rmSync(file);
     if (files.length > 0)
@@ -50,7 +56,7 @@ export function removeDroppedJobs(site: Installation, dirs: readonly string[]): 
 }
 
 function buildBackupManifests(site: Installation): KubernetesManifest[] {
-  const schedule = { schedule: parseSchedule(String(site.config.backup?.at)).cron, timeZone: 'Etc/UTC' };
+  const schedule = { schedule: parseSchedule(getBackupConfig(site.config).at).cron, timeZone: 'Etc/UTC' };
   return [
     buildManifest('v1', 'PersistentVolumeClaim', BACKUPS_CLAIM, {
       metadata: { name: BACKUPS_CLAIM, annotations: NO_PRUNE_ANNOTATIONS },
@@ -125,7 +131,14 @@ function buildCronJob(
       spec: {
         ...schedule,
         concurrencyPolicy: 'Forbid',
-        jobTemplate: { spec: { backoffLimit: 0, activeDeadlineSeconds: DEADLINES_S[job], template } },
+        jobTemplate: {
+          spec: {
+            backoffLimit: 0,
+            activeDeadlineSeconds: DEADLINES_S[job],
+            ...(job === 'backup' && { podFailurePolicy: REPLACE_EVICTED_POD }),
+            template,
+          },
+        },
       },
     }),
   ];
