@@ -534,6 +534,20 @@ groups:
         annotations:
           summary: "The last {{ $labels.about }} failed or is overdue."
           runbook: docs/reference/health.md#backupfailed
+      - alert: NatsWasRestarted
+        expr: max by (about) (colonnade_health_problem{check="restarted"})
+        for: 2m
+        labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
+        annotations:
+          summary: "{{ $labels.about }} was restarted automatically."
+          runbook: docs/reference/health.md#natswasrestarted
+      - alert: NatsKeepsFailing
+        expr: max by (about) (colonnade_health_problem{check="restart_brake"})
+        for: 2m
+        labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
+        annotations:
+          summary: "{{ $labels.about }} keeps failing, and restarts do not help."
+          runbook: docs/reference/health.md#natskeepsfailing
       - alert: MasterIsNotRegistered
         expr: max by (about) (colonnade_health_problem{check="unregistered_master"})
         for: 2m

@@ -63,7 +63,7 @@ describe('a half-broken host', { skip: await skipWithoutSite(), timeout: 2_700_0
     assert.equal(await findLeader([a, b]), a);
     await runWithTraffic(site, t, async (waitUntilSteady) => {
       try {
-        await a.sh(FILL_DISK);
+        await a.sh(`systemctl stop colonnade-repair.timer\n${FILL_DISK}`);
         await waitFor('a hook on the standby', async () => (await countHookRuns(b)) > 0, LONG_WAIT);
         await waitUntilSteady();
         await site.operator.assertRefused(
@@ -76,6 +76,28 @@ describe('a half-broken host', { skip: await skipWithoutSite(), timeout: 2_700_0
       const output = await site.operator.run('colonnade deploy apply 2>&1');
       t.diagnostic(output);
       assert.match(output, new RegExp(`${a.address}: restarted nats out of turn`, 'u'));
+    });
+  });
+
+  test('a host restarts its own NATS in its turn, once its disk has room again', async (t) => {
+    const readJournal = () => a.sh('journalctl -o cat -t colonnade-repair');
+    await runWithTraffic(site, t, async (waitUntilSteady) => {
+      try {
+        await a.sh(FILL_DISK);
+        await waitFor(
+          'a lost copy',
+          () => site.operator.run('colonnade health | grep "missing a copy"'),
+          LONG_WAIT,
+        );
+        await waitUntilSteady();
+      } finally {
+        await a.sh(FREE_DISK);
+      }
+      await waitFor('the restart', async () => (await readJournal()).includes('restarting nats'), {
+        ...LONG_WAIT,
+        limitMs: 600_000,
+      });
+      await site.retryCommand('colonnade doctor | grep "NATS on .* was restarted"');
     });
   });
 

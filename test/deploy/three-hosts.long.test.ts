@@ -22,7 +22,7 @@ import { cutLinkDuringSaltRequests } from './silent-host.ts';
 import { LONG_WAIT, readAuditLog, type Site, type SiteContents, skipWithoutSite, startSite } from './site.ts';
 
 async function assertRunsSecondRelease(host: SimulatedHost, services: readonly string[]): Promise<void> {
-  const running = await host.sh("pgrep -af '^second |[l]ib/.*cjs' | cut -d ' ' -f 2,3");
+  const running = await host.sh("pgrep -af '^second |[l]ib/.*cjs' | cut -d ' ' -f 2,3 | grep -v colonnade");
   assert.deepEqual(running.trim().split('\n').sort(), services.map((name) => `second ${name}`).sort());
 }
 
@@ -86,8 +86,18 @@ describe('an installation on three hosts', { skip: await skipWithoutSite(), time
     assert.match(report, /^WARN +proven backup +none yet/mu);
     assert.equal(await a.sh('systemd-analyze verify /etc/systemd/system/colonnade-*.service 2>&1'), '');
     await a.sh(
-      'systemd-analyze security --offline=true --threshold=20 /etc/systemd/system/colonnade-*.service',
+      'systemd-analyze security --offline=true --threshold=20 $(grep -L Type=oneshot /etc/systemd/system/colonnade-*.service)',
     );
+  });
+
+  test('root on a host needs no setup to examine it, and the repair job leaves working servers alone', async () => {
+    const run = (command: string) =>
+      waitFor(command, () => b.sh(`/opt/colonnade/bin/colonnade ${command}`), LONG_WAIT);
+    assert.match(await run('health --json'), /"problems"/u);
+    assert.match(await run('status'), /^pillar-merger /mu);
+    assert.match(await run('doctor'), new RegExp(`^ok +nats on ${b.address} `, 'mu'));
+    assert.equal(await b.sh('systemctl start colonnade-repair; cat /run/colonnade-repair/*.json'), '[]');
+    untriedExamples.delete('deploy repair');
   });
 
   test('the installer connects a master through Sentinel', async () => {

@@ -11,6 +11,7 @@ import {
 } from './checklist.ts';
 import { checkLeftoverPlainRootKeys, runDoctor } from './doctor.ts';
 import type { DoctorFinding } from './doctor-finding.ts';
+import { runHostDoctor } from './doctor-host.ts';
 import { runDoctorJob, warnIfClusterDiffers } from './doctor-job.ts';
 import { type Installation, listHostsRunningPart } from './installation.ts';
 import { signInAsDoctor } from './key-sign-ins.ts';
@@ -35,6 +36,10 @@ export async function examineInstallation(
   timeoutMs: number,
 ): Promise<DoctorReport> {
   const site = { ...originalSite, timeoutMs };
+  if (site.jobHost !== undefined) {
+    const advice = `This checked ${site.jobHost}. In the operator's folder, doctor also checks every other host, the masters' credentials and the checklist.`;
+    return { findings: await runHostDoctor(site, site.jobHost), advice: [advice], warnings: [] };
+  }
   const canReachServers =
     site.config.kubernetes === undefined || isInsideCluster(site) || (await canResolveClusterNames(site));
   if (canReachServers) return await examineFromHere(site);

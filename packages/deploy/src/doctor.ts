@@ -53,7 +53,7 @@ import { checkTokenLifetimes, type ListedToken } from './token-lifetimes.ts';
 
 type Master = { id: string; token_ids: string[] };
 
-const CERTIFICATE_WARNING_DAYS = OWN_CERTIFICATE_PROBLEM.limits.doctorMs / DAY_MS;
+export const CERTIFICATE_WARNING_DAYS = OWN_CERTIFICATE_PROBLEM.limits.doctorMs / DAY_MS;
 const TOKEN_WARNING_DAYS = TOKEN_PROBLEM.limits.doctorMs / DAY_MS;
 const MAX_FILL_PERCENT = 100 * STREAM_PROBLEM.limits.doctorShare;
 
@@ -141,13 +141,17 @@ function suggestKubectl({ config }: Installation, { part, host }: Instance): str
     : `See "${kubectl} describe pod ${name}"`;
 }
 
-async function describeProcessState(site: Installation, instance: Instance): Promise<string> {
+export async function describeProcessState(
+  site: Installation,
+  instance: Instance,
+  startCommand = 'colonnade deploy apply',
+): Promise<string> {
   // If SSH fails, `readInstanceLogTail` reports it.
   const [isUp, log] = await Promise.all([
     isRunning(site, instance).catch(() => true),
     readInstanceLogTail(site, instance),
   ]);
-  return `${isUp ? '' : 'It is not running, so start it with "colonnade deploy apply". '}Its log: ${log}`;
+  return `${isUp ? '' : `It is not running, so start it with "${startCommand}". `}Its log: ${log}`;
 }
 
 async function checkStreams(

@@ -2,7 +2,7 @@ import { createBridgeKey, SEALED_ONLY_FILE, SEALED_ONLY_TEXT } from '@colonnade/
 import { BRIDGE_KEY_FILE } from './bridge-keys.ts';
 import type { SecretsFolder } from './secrets.ts';
 
-/** The token of Prometheus and the `notify` job. */
+/** The token of Prometheus, the `notify` job and root on a host. */
 export const HEALTH_TOKEN_FILE = 'health-token';
 
 /**

@@ -36,6 +36,7 @@ export { keepOperatorFilesOutOfGit } from './operator-git-ignore.ts';
 export { buildConfirmationPrompt, listDeploymentChanges, planDeployment } from './plan.ts';
 export { recoverFilesFromHosts } from './recover.ts';
 export { getClientUrl, warnAboutRehearsal } from './rehearsal.ts';
+export { repairHost } from './repair-host.ts';
 export { adviseOnDeletedPlainKey, adviseOnSafeCopy } from './root-key/advice.ts';
 export { deletePlainKeys, listLeftoverPlainKeys } from './root-key/protect.ts';
 export { findApiUrl, getApiToken } from './servers/http.ts';

@@ -139,6 +139,10 @@ export function openInstallation(
 /** Pods cannot share a SQLite file, so Kubernetes uses MongoDB at every size. */
 export const usesSqlite = ({ hosts }: Installation): boolean => hosts.length === 1;
 
+/** Hosts that run containers need not have systemd or Node.js. */
+export const hasRepairJob = ({ hosts, config }: Installation): boolean =>
+  hosts.length > 0 && config.image === undefined;
+
 export const isBootstrapTokenRetired = ({ config }: Installation): boolean =>
   config.sign_in?.retire_bootstrap_token === true;
 

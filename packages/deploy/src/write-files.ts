@@ -9,8 +9,9 @@ import { CODE_ROOT } from './hosts/release.ts';
 import { type Installation, listInstances } from './installation.ts';
 import { checkJobCommandSyntax } from './jobs/command-syntax.ts';
 import { buildJobFiles } from './jobs/files.ts';
-import { getJobAccountFile, getJobDir, getJobUnitPath, JOB_NAMES } from './jobs/job.ts';
+import { getJobAccountFile, getJobDir, getJobUnitPath, HOST_JOB_NAMES } from './jobs/job.ts';
 import { adviseOnUnscheduledJobs, listHostJobs } from './jobs/list.ts';
+import { listRepairJobs } from './jobs/repair.ts';
 import { warnAboutOldCa } from './master-trust.ts';
 import { getConfigDir, SERVICES } from './parts.ts';
 import { keepNewerPreviousImages } from './previous-images.ts';
@@ -90,7 +91,7 @@ export function writeDeploymentFiles(
     `*${getConfigDir(service)}`,
     `*/etc/systemd/system/colonnade-${service}*.service`,
   ]);
-  const jobs = JOB_NAMES.flatMap((name) =>
+  const jobs = HOST_JOB_NAMES.flatMap((name) =>
     [
       getJobDir(name),
       getJobUnitPath(name, 'service'),
@@ -129,7 +130,7 @@ function buildHostFiles(site: Installation): FileMap {
     prefixPaths(instance.host + getConfigDir(instance.part), buildInstanceFiles(site, instance)),
     prefixPaths(instance.host, getHostRuntime(site, instance.host).files(instance, CODE_ROOT)),
   ]);
-  const jobs = listHostJobs(site, CODE_ROOT).map((job) => {
+  const jobs = [...listHostJobs(site, CODE_ROOT), ...listRepairJobs(site)].map((job) => {
     const { files, units } = buildJobFiles(site, job, CODE_ROOT);
     return prefixPaths(job.host, { ...files, ...units });
   });

@@ -221,7 +221,7 @@ describe('the jobs in Kubernetes', { skip }, () => {
         'get pods/exec hook-runner-3',
         'get statefulsets hook-runner',
       ],
-      'notify-job': ['get configmaps notify-job', 'patch configmaps notify-job'],
+      'notify-job': ['get configmaps notify-job', 'patch configmaps notify-job', 'get pods nats-0'],
     };
     const forbidden = [
       'create pods',
@@ -252,6 +252,21 @@ describe('the jobs in Kubernetes', { skip }, () => {
     assert.match(log, /sent: /u);
     assert.match(read('messages'), /notifications are on/u);
     assert.match(saved.data['notify-state.json'], /announcedCommand/u);
+  });
+
+  test("the watcher learns from a pod's status that its liveness probe has restarted NATS", async () => {
+    const containers = [{ name: 'nats', image: 'nats' }];
+    const spec = { containers, automountServiceAccountToken: false, serviceAccountName: 'notify-job' };
+    const pod = await call('POST', `${CORE}/pods`, { metadata: { name: 'nats-0' }, spec });
+    const terminated = { exitCode: 137, message: 'frozen\n', finishedAt: new Date().toISOString() };
+    const containerStatuses = [
+      { ...containers[0], imageID: '', ready: true, restartCount: 1, lastState: { terminated } },
+    ];
+    await call('PUT', `${CORE}/pods/nats-0/status`, { ...pod, status: { containerStatuses } });
+    assert.partialDeepStrictEqual(await (await createJobPod('notify')).run(), { exitCode: 0 });
+    await call('DELETE', `${CORE}/pods/nats-0`);
+    const { data } = await call('GET', `${CORE}/configmaps/notify-job`);
+    assert.match(data['notify-state.json'], /NATS on nats-0 was restarted automatically/u);
   });
 
   soakTest(

@@ -106,13 +106,13 @@ test('pillar-api knows the health token in a new installation, and in an earlier
   assert.deepEqual(compareSecrets(site, listInstalledCredentials(site, installed)).lost, ['health-token']);
   assert.throws(() => folder.write('hosts: [a]'), /are missing in .*: health-token\./u);
   site.secrets.remove('.used');
-  folder.write('hosts: [a]');
+  folder.write('hosts: [a]\nimage: colonnade');
   assert.doesNotMatch(folder.read('a/etc/colonnade/*/start'), /HEALTH_TOKEN/u);
   writeDeploymentFiles(site, folder.out, ['health-token']);
   assert.equal(readToken(), site.secrets.find('health-token'));
   for (const name of ['health-token', '.used']) site.secrets.remove(name);
-  folder.write('hosts: [a]\nnotify: cat');
-  assert.equal(folder.openJob('a', 'notify').secrets.get('health-token'), readToken());
+  folder.write('hosts: [a]');
+  assert.equal(folder.openJob('a', 'repair').secrets.get('health-token'), readToken());
 });
 
 test("Compose's containers have no room for swap", async (t) => {
@@ -250,7 +250,7 @@ test('the jobs add nothing to the parts, and removing their keys removes their f
   const names = folder.list('**');
   const parts = folder.read('a/etc/colonnade/*/*');
   folder.write(`hosts: [a]\n${JOBS}`);
-  assert.equal(folder.list('**/*.timer').length, 2);
+  assert.equal(folder.list('**/*.timer').length, 3);
   assert.equal(folder.read('a/etc/colonnade/*/*'), parts);
   folder.write(`hosts: [a]\n${settings}`);
   assert.deepEqual(folder.list('**'), names);

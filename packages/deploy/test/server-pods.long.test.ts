@@ -1,10 +1,14 @@
 import assert from 'node:assert/strict';
-import { writeFile } from 'node:fs/promises';
+import { readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
+import { auditSubject, NATS_RESTART_BRAKE } from '@colonnade/contracts';
+import { fillDisk } from '@colonnade/test-support/faulty-host';
 import { findMongod } from '@colonnade/test-support/replica-set';
 import { findTestServer } from '@colonnade/test-support/servers';
+import { mountSmallDisk, skipWithoutMount } from '@colonnade/test-support/small-disk';
 import { waitFor } from '@colonnade/test-support/wait-for';
+import { connect, nkeyAuthenticator } from '@nats-io/transport-node';
 import { MongoClient } from 'mongodb';
 import { buildInstanceFiles } from '../src/config/files.ts';
 import { listHostsRunningPart } from '../src/installation.ts';
@@ -12,12 +16,16 @@ import { getConfigDir, THIRD_PARTY_SERVERS } from '../src/parts.ts';
 import { buildPartPod } from '../src/runtimes/kubernetes/pods.ts';
 import { createPod, openLocalSite } from './local-pods.ts';
 
-async function startPod(stack: AsyncDisposableStack, part: 'nats' | 'mongodb', size: string) {
+async function startPod(stack: AsyncDisposableStack, part: 'nats' | 'mongodb', size: string, disk?: string) {
   const site = await openLocalSite(stack, { size }, [part, 'natsMonitor', 'natsRoutes']);
   const host = String(listHostsRunningPart(site, part)[0]);
   const program = part === 'nats' ? (await findTestServer('nats')).path : await findMongod();
   const PATH = `${path.dirname(program)}:${process.env.PATH}`;
   const pod = await createPod(stack, part, 0, buildInstanceFiles(site, { part, host }), { PATH });
+  if (disk !== undefined) {
+    await rm(`${pod.root}/state/${part}`, { recursive: true });
+    await symlink(disk, `${pod.root}/state/${part}`);
+  }
   await pod.start();
   await pod.waitForLog(part === 'nats' ? 'Server is ready' : 'Waiting for connections', {
     limitMs: 120_000,
@@ -83,4 +91,49 @@ test('a lone NATS pod is killed, because a graceful stop can drop an acknowledge
   const fetchHealth = () => fetch(`http://${pod.address}:${site.ports.natsMonitor}/healthz`);
   await waitFor('the server to exit', () => assert.rejects(fetchHealth).then(() => true));
   assert.doesNotMatch(await pod.log(), /Shutdown/u);
+});
+
+test("a NATS pod's liveness probe fails while it is frozen, until the brake engages", async () => {
+  await using stack = new AsyncDisposableStack();
+  const { pod } = await startPod(stack, 'nats', 'small');
+  await pod.run('alive');
+  const pid = Number(/^\[(\d+)\]/u.exec(await pod.log())?.[1]);
+  process.kill(pid, 'SIGSTOP');
+  await assert.rejects(pod.run('alive'), /has stopped answering/u);
+  const restarts = `${pod.root}/config/nats/restarts`;
+  await writeFile(restarts, `${Math.floor(Date.now() / 1000)}\n`.repeat(NATS_RESTART_BRAKE.restarts));
+  await pod.run('alive');
+  await pod.kill('SIGTERM');
+  await writeFile(restarts, '');
+  // A server that isn't listening yet is left to the startup probe.
+  await waitFor('the port to close', () => pod.run('alive'));
+});
+
+test("a NATS pod's liveness probe fails after a full disk, once it has room", {
+  skip: skipWithoutMount(),
+}, async () => {
+  await using stack = new AsyncDisposableStack();
+  const disk = stack.use(await mountSmallDisk(64)).path;
+  const { site, pod } = await startPod(stack, 'nats', 'small', disk);
+  await using nats = await connect({
+    servers: `${pod.address}:${site.ports.nats}`,
+    authenticator: nkeyAuthenticator(Buffer.from(site.secrets.nkey('provisioner').seed)),
+    inboxPrefix: '_INBOX.provisioner',
+    tls: { ca: site.secrets.get('ca.crt') },
+  });
+  const subject = auditSubject('provisioner');
+  await nats.request('$JS.API.STREAM.CREATE.AUDIT', JSON.stringify({ name: 'AUDIT', subjects: [subject] }));
+  await fillDisk(`${disk}/filler`);
+  await nats.request(subject, 'x'.repeat(100_000)).catch(() => {});
+  await pod.run('alive');
+  await rm(`${disk}/filler`);
+  await assert.rejects(pod.run('alive'), /write error|not enabled/u);
+  await pod.kill('SIGTERM');
+  await pod.start();
+  await waitFor(
+    'the server',
+    async () => (await fetch(`http://${pod.address}:${site.ports.natsMonitor}/healthz`)).ok,
+  );
+  await pod.run('alive');
+  assert.match(await readFile(`${pod.root}/config/nats/restarts`, 'utf8'), /^\d+\n$/u);
 });

@@ -13,6 +13,7 @@ type ExchangeOptions = {
   dir: string;
   report: ReportProgress;
   syncAlways?: boolean;
+  hasMonitor?: boolean;
 };
 
 /**
@@ -20,7 +21,7 @@ type ExchangeOptions = {
  * @throws ColonnadeError `unavailable` if the server fails to start
  */
 export async function startExchangeNatsServer(
-  { dir, report, syncAlways = true }: ExchangeOptions,
+  { dir, report, syncAlways = true, hasMonitor }: ExchangeOptions,
   binary: string,
   heldPort: HeldPort,
 ) {
@@ -34,6 +35,7 @@ export async function startExchangeNatsServer(
     configText,
     port: await releasePort(heldPort),
     report,
+    hasMonitor,
   });
   report(`exchange on ${server.url}`);
   return Object.assign(server, { apiEnv: { EXCHANGE_URL: server.url, EXCHANGE_KEY_FILE: keyFile } });

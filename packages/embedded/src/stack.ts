@@ -60,6 +60,8 @@ export type StackOptions = {
    * nothing.
    */
   syncAlways?: boolean;
+  /** Gives both nats-servers the monitoring port that `keepNatsWorking` needs. */
+  hasMonitor?: boolean;
 };
 
 type ServiceEnv = Readonly<Record<string, string>>;
@@ -250,7 +252,7 @@ async function launchNats(
   binary: string,
   heldPort: HeldPort,
 ): Promise<NatsServer> {
-  const { report, syncAlways = true } = options;
+  const { report, syncAlways = true, hasMonitor } = options;
   const configText = renderNatsConfig({
     host: '127.0.0.1',
     port: -1,
@@ -263,7 +265,8 @@ async function launchNats(
   // that was synced.
   const stopSignal = syncAlways ? 'SIGKILL' : 'SIGTERM';
   const port = await releasePort(heldPort);
-  return startNats({ binary, dir: path.join(options.dir, 'nats'), configText, port, report, stopSignal });
+  const dir = path.join(options.dir, 'nats');
+  return startNats({ binary, dir, configText, port, report, stopSignal, hasMonitor });
 }
 
 async function launchRedis(

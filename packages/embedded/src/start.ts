@@ -24,6 +24,7 @@ import { lockFolder } from './lock-folder.ts';
 import { listLostDataWarnings } from './lost-data.ts';
 import { waitForReadinessChecks } from './readiness-checks.ts';
 import { readRedisUsers, watchRedisUsers } from './redis-users.ts';
+import { getNatsRestartsFile, keepNatsWorking } from './repair-nats.ts';
 import { loadSample } from './sample/load.ts';
 import type { RunningServer } from './servers/index.ts';
 import type { ServiceProcess } from './service-process.ts';
@@ -89,6 +90,7 @@ export async function start(options: StartOptions): Promise<void> {
       mergers: options.mergers,
       redisUsers: await readRedisUsers(redisUsersDir),
       httpPort: options.httpPort,
+      hasMonitor: !options.once,
       // Nothing could connect to the exchange before `--once` exits.
       exchangePort: options.exchangePort ?? (options.once ? undefined : 0),
       onExchangeFailed: options.exchangePort === undefined ? recordExchangeWarning : undefined,
@@ -107,7 +109,8 @@ export async function start(options: StartOptions): Promise<void> {
           ...settings
         } = getForwardedSettings(name, env);
         if (name === 'pillar-merger') return { ...buildSealDefault(dir, settings), ...settings };
-        return name === 'pillar-api' ? { ...settings, REDIS_USERS_DIR: redisUsersDir } : settings;
+        if (name !== 'pillar-api') return settings;
+        return { ...settings, REDIS_USERS_DIR: redisUsersDir, NATS_RESTARTS_FILE: getNatsRestartsFile(dir) };
       },
     }),
   );
@@ -142,6 +145,7 @@ export async function start(options: StartOptions): Promise<void> {
   const stopped = new AbortController();
   for (const [name, server] of listParts(stack))
     void keepRunning(name, server, report, stopped.signal, options.logMib);
+  void keepNatsWorking(stack, report, stopped.signal);
   await stopRequested;
   report('stopping');
   stopped.abort();

@@ -54,7 +54,7 @@ test('does not advise starting a server or a reader on a host that is down', () 
   assert.match(String(copy?.problem?.detail), /^Start the audit-sink with AUDIT_LOG_COPY/u);
   const [lost, stopped] = checkUnreachableReplicas('NATS server', [{ behind: ['a', 'b'] }], ['a']);
   assert.match(String(lost?.problem?.detail), /MongoDB, Redis and Sentinel.*Bring the host back/u);
-  assert.match(String(stopped?.problem?.detail), /start the server/u);
+  assert.match(String(stopped?.problem?.detail), /If the host is up.*restart it/u);
 });
 
 test('AUDIT is a problem once it is 10% full, and the report estimates the time left', () => {

@@ -39,6 +39,7 @@ import {
   unknownMinionStatesCheck,
 } from './checks/minion-problems.ts';
 import { missingAuditFilesCheck } from './checks/missing-audit-files.ts';
+import { natsRestartsCheck } from './checks/nats-restarts.ts';
 import { outboxCheck } from './checks/outbox.ts';
 import { ownCertificatesCheck } from './checks/own-certificates.ts';
 import {
@@ -108,6 +109,7 @@ export const ALL_CHECKS: readonly HealthCheck[] = [
   failedBackupCheck,
   provisionedStreamsCheck,
   stalledStreamsCheck,
+  natsRestartsCheck,
   streamUsageCheck,
   streamReplicasCheck,
   flowsCheck,

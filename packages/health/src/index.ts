@@ -11,6 +11,7 @@ export { listIssuerStates } from './checks/issuers.ts';
 export { MASTER_REPORTS_PROBLEM } from './checks/master-reports.ts';
 export { listDatabaseMembers } from './checks/members.ts';
 export { MINION_STATES_PROBLEM } from './checks/minion-problems.ts';
+export { describeNatsRestarts } from './checks/nats-restarts.ts';
 export { OWN_CERTIFICATE_PROBLEM } from './checks/own-certificates.ts';
 export { CLOCK_PROBLEM, findUnresponsiveServices } from './checks/processes.ts';
 export { buildBrokenReferencesFinding } from './checks/references.ts';

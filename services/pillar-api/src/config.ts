@@ -64,6 +64,9 @@ export const settings = {
   healthTokenFile: optionalSetting('HEALTH_TOKEN_FILE', filePath, {
     help: 'For Prometheus and `notify`: file (0600) with a random token that can read only `GET /metrics` and `GET /health`',
   }),
+  natsRestartsFile: optionalSetting('NATS_RESTARTS_FILE', filePath, {
+    help: 'For `deploy` and `colonnade start`: the file in which they record their restarts of NATS, for `health`',
+  }),
   consoleCodeFile: optionalSetting('CONSOLE_CODE_FILE', filePath, {
     help: 'For `colonnade start`: file (0600) with a one-time code that signs the first admin in to the console from this host',
   }),

@@ -8,6 +8,7 @@ import { undefinedIfNotFound } from '../not-found.ts';
 import { describeForeignStream } from '../ownership.ts';
 import { supportsBatches } from '../publish-batch.ts';
 import { readStream } from '../read-stream.ts';
+import { isTimeout } from '../wire-error.ts';
 import { getServiceSubjects, INBOX_STREAM_PREFIX } from './config.ts';
 import { buildOwnerMetadata, type InboxOwner, mayDeleteInbox, planInboxReuse } from './inbox-owner.ts';
 import { type OutgoingEvent, publishEvents } from './publish-events.ts';
@@ -109,7 +110,7 @@ export async function createOrUpdateInbox(
   const backoff = attemptsS.map((seconds) => nanos(seconds * 1000));
   const attempts = { backoff, max_deliver: backoff.length, max_ack_pending: LIMITS.unacknowledgedEvents };
   if (await manager.consumers.info(stream, service).catch(undefinedIfNotFound)) {
-    await manager.consumers.update(stream, service, attempts);
+    await manager.consumers.update(stream, service, attempts).catch(explainFailedWrite);
     return;
   }
   await manager.consumers.add(stream, {
@@ -118,6 +119,12 @@ export async function createOrUpdateInbox(
     ack_policy: AckPolicy.Explicit,
     ...attempts,
   });
+}
+
+/** After a failed write, the server still answers questions about a stream, but ignores what is published to it. */
+function explainFailedWrite(error: unknown): never {
+  if (!isTimeout(error) && !String(error).includes('no space left')) throw error;
+  throw new ColonnadeError('unavailable', 'the exchange stores nothing in this inbox', { cause: error });
 }
 
 /** The operations that pillar-api uses to fill an inbox. */
@@ -129,7 +136,7 @@ export function createInboxWriter({ connection, manager, client, stream, service
     rollupHeaders.set('Nats-Rollup', 'sub');
     if (replacedSeq !== undefined)
       rollupHeaders.set('Nats-Expected-Last-Subject-Sequence', String(replacedSeq));
-    return (await client.publish(subject, text, { headers: rollupHeaders })).seq;
+    return (await client.publish(subject, text, { headers: rollupHeaders }).catch(explainFailedWrite)).seq;
   };
   return {
     /**
@@ -155,7 +162,8 @@ export function createInboxWriter({ connection, manager, client, stream, service
     },
     countUnacknowledged: async () => (await manager.consumers.info(stream, service)).num_ack_pending,
     /** Stores events in order. An ID that repeats within two minutes is stored only once. */
-    put: (events: readonly OutgoingEvent[]) => publishEvents({ connection, client }, subjects.event, events),
+    put: (events: readonly OutgoingEvent[]) =>
+      publishEvents({ connection, client }, subjects.event, events).catch(explainFailedWrite),
     readPosition: () => readState(subjects.position),
     /** Reads the position in order to move it. The server refuses `write` once anyone else has written one. */
     async openPosition() {

@@ -18,6 +18,7 @@ import { escapeLine, maskAgeKeys } from '../terminal/escape.ts';
 import { parseOptionalSeconds } from '../terminal/option-values.ts';
 import { confirm, confirmEffect, YES_OPTION } from '../terminal/prompt.ts';
 import { describeRecord, printRecordDescription } from '../terminal/record-description.ts';
+import { findHostConfigFile } from './host-defaults.ts';
 import { resolveApiSettings, resolveProfileToSave, saveProfile } from './profiles.ts';
 import { describeSignIn } from './sign-in-flows.ts';
 
@@ -278,17 +279,30 @@ export const DEPLOY_COMMANDS = [
     },
   }),
   defineCommand({
+    path: 'deploy repair',
+    summary: 'restart NATS or the exchange on this host, if it is frozen or refuses writes',
+    details:
+      'A job on each host runs this every minute. It restarts a server only once its disk has room, at most three times an hour, and one member of a cluster at a time. It leaves a server alone while it is starting or stopped, and during a backup, restore or apply. "health" shows each restart for an hour.',
+    options: FILE_OPTION,
+    examples: [['deploy repair', 'what the job runs']],
+    async run(session, { options }) {
+      const { deploy, site } = await openDeployment(session, options);
+      const restarts = await deploy.repairHost(site);
+      if (session.json) await session.out.json(fromPlain({ restarts }));
+    },
+  }),
+  defineCommand({
     path: 'doctor',
     summary: 'check what "deploy" installed, and go through the checklist for production',
     details:
-      'Checks every process, quorums, the NATS version and storage, stream replicas, Redis users, unsealed masters, masters on an old or unknown bridge key, standby hook-runners and their hooks, clocks, disks, file permissions, certificates, tokens, the root key’s protector, and the age of the last backup and the last tested backup. The problems that "health" reports appear as warnings. Advice from the checklist goes to standard error, and does not affect the exit code. For Kubernetes, it runs in a temporary Job through the current kubectl context, unless this machine resolves the cluster’s names. Changes nothing. Exits with 8 if a check fails.',
+      'Checks every process, quorums, the NATS version and storage, stream replicas, Redis users, unsealed masters, masters on an old or unknown bridge key, standby hook-runners and their hooks, clocks, disks, file permissions, certificates, tokens, the root key’s protector, and the age of the last backup and the last tested backup. The problems that "health" reports appear as warnings. Advice from the checklist goes to standard error, and does not affect the exit code. For Kubernetes, it runs in a temporary Job through the current kubectl context, unless this machine resolves the cluster’s names. On a host, root needs no colonnade.yaml, and gets the checks of that host. Changes nothing. Exits with 8 if a check fails.',
     options: {
       ...FILE_OPTION,
       timeout: { value: 'SPAN', help: 'how long to wait for a slow process (default: 15s)' },
     },
     examples: [['doctor', 'one line per check, with failures last']],
     async run(session, { options }) {
-      const { deploy, site } = await openDeployment(session, options);
+      const { deploy, site } = await openDeployment(session, { file: options.file ?? findHostConfigFile() });
       const { findings, advice, warnings } = await deploy.examineInstallation(
         site,
         Number(parseOptionalSeconds('timeout', options.timeout) ?? 15n) * 1000,

@@ -2,6 +2,7 @@ import { z } from 'zod';
 import { int } from '../bus/codec.ts';
 import type { ErrorReason } from '../error-reasons.ts';
 import type { ErrorCode } from '../errors.ts';
+import { FREE_SPACE_ADVICE } from './messages.ts';
 import type { PartName } from './parts.ts';
 
 /** How `health` describes a flow. In `label` and `advice`, `@` stands for the flow's subject, such as a master. */
@@ -13,6 +14,8 @@ export type FlowDefinition = {
   /** The things that can be dropped, in the singular. */
   item: string;
   advice: string;
+  /** Replaces `advice` when the work keeps failing. */
+  failingAdvice?: string;
   /** More advice, by the reason or code of the last error. */
   remedies?: { readonly [Cause in ErrorReason | ErrorCode]?: string };
   /** The urgency of a problem under each rule. Anything not listed is `soon`. */
@@ -114,6 +117,7 @@ export const FLOWS = {
     label: 'Events for the subscriber @',
     item: 'event',
     advice: 'Run "colonnade subscription get @". If the subscriber is gone, delete its subscription.',
+    failingAdvice: `The subscriber is not at fault, and its events are waiting. If the exchange stores nothing, its disk is or was full. ${FREE_SPACE_ADVICE}: "systemctl restart colonnade-exchange".`,
     urgent: ['failing'],
     // A subscriber may poll only once a day, or pause for a weekend.
     waitMs: 72 * HOUR_MS,

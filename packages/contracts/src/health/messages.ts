@@ -1,9 +1,11 @@
 import type { HealthProblem } from '../http/overview.ts';
 import type { SaltAnswer } from './salt-answer.ts';
 
+export const FREE_SPACE_ADVICE =
+  'Free space, and a server that Colonnade runs restarts by itself within minutes. Otherwise, restart it';
+
 /** The advice that `health`, `status` and `doctor` give when NATS cannot store messages. */
-export const RESTART_NATS_ADVICE =
-  'Its disk is or was full. Free space, then restart nats-server: "systemctl restart colonnade-nats".';
+export const RESTART_NATS_ADVICE = `Its disk is or was full. ${FREE_SPACE_ADVICE}: "systemctl restart colonnade-nats".`;
 
 export const REPLACE_CA_DOCS_LINK = 'docs/operate/routine.md#replace-the-ca';
 

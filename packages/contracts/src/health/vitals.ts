@@ -4,6 +4,7 @@ import { int } from '../bus/codec.ts';
 import { zInstallationFault } from '../installation.ts';
 import { zDateJump } from './date-jump.ts';
 import { zFlowState } from './flows.ts';
+import { zNatsRestarts } from './nats-restarts.ts';
 
 /** Every service process responds on this subject, as it does on `$SRV.PING`. */
 export const VITALS_SUBJECT = '$SRV.VITALS';
@@ -65,6 +66,8 @@ export const zVitals = z.object({
   date_jump: zDateJump.optional(),
   /** Sent by pillar-api and pillar-merger: the requests over HTTP, or from masters, since it started. */
   requests: zAmount.optional(),
+  /** Sent only by pillar-api: the servers that its host has restarted in the past hour. */
+  nats_restarts: z.array(zNatsRestarts).optional(),
   /** Sent only by pillar-api: its API_ROLE. */
   api_role: z.string().optional(),
   /** Sent only by audit-sink: the records that its webhook has accepted since the process started. */

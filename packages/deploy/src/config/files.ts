@@ -22,8 +22,8 @@ const SERVER_FILE_BUILDERS = {
 
 /** On hosts, `deploy apply` checks the servers and hands over their duties. In Kubernetes, each pod does that itself. */
 const POD_SCRIPTS: Partial<Record<Part, (site: Installation, host: string) => FileMap>> = {
-  nats: (site) => buildNatsScripts(site, 'nats'),
-  exchange: (site) => buildNatsScripts(site, 'exchange'),
+  nats: (site, host) => buildNatsScripts(site, 'nats', host),
+  exchange: (site, host) => buildNatsScripts(site, 'exchange', host),
   mongodb: buildMongodbScripts,
   redis: buildRedisScripts,
   sentinel: buildSentinelScripts,

@@ -1,4 +1,5 @@
 import { ColonnadeError, shellQuote } from '@colonnade/contracts';
+import { HOST_NATS_RESTARTS_FILE } from '@colonnade/contracts/host-folder';
 import { getBundlePath } from '@colonnade/service-kit/programs';
 import {
   BRIDGE_KEY_FILE,
@@ -12,6 +13,7 @@ import { HEALTH_TOKEN_FILE } from '../first-install.ts';
 import {
   getStateDir,
   hasEventsWorkload,
+  hasRepairJob,
   type Installation,
   isBootstrapTokenRetired,
   listAddresses,
@@ -153,7 +155,8 @@ function buildServiceSettings(site: Installation, service: Service, isFirst: boo
         ...buildBridgeKeySettings(secrets, service),
         ...(hasEventsWorkload(site) && { API_ROLE: 'api' }),
         ...(site.config.exchange && buildExchangeSettings(site)),
-        ...((site.config.notify || secrets.has(HEALTH_TOKEN_FILE)) && {
+        ...(hasRepairJob(site) && { NATS_RESTARTS_FILE: HOST_NATS_RESTARTS_FILE }),
+        ...((site.config.notify || hasRepairJob(site) || secrets.has(HEALTH_TOKEN_FILE)) && {
           HEALTH_TOKEN_FILE: { text: secrets.get(HEALTH_TOKEN_FILE) },
         }),
         ...(site.config.kubernetes && { HTTP_HOST: '0.0.0.0' }),

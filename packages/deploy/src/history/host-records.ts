@@ -11,7 +11,7 @@ import { recordLatestRevision } from './folder-record.ts';
 import { appendRevision, parseRevisions, type Revision } from './revisions.ts';
 
 export const HISTORY_FILE = `${CONFIG_ROOT}/history.json`;
-const RESTORE_MARK_FILE = `${STARTED_DIGESTS_DIR}/.restore`;
+export const RESTORE_MARK_FILE = `${STARTED_DIGESTS_DIR}/.restore`;
 /** Tells this process's marks from those of a second restore, which takes the first for interrupted. */
 const RUN_ID = randomUUID();
 

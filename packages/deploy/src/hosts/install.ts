@@ -3,7 +3,7 @@ import { stripPermissions } from '@colonnade/bus';
 import { buildInstanceFiles } from '../config/files.ts';
 import { TPM_DIR } from '../config/root-key.ts';
 import { getInstanceName, getStateDir, type Installation, type Instance } from '../installation.ts';
-import { buildRemoveJobScript, JOB_NAMES } from '../jobs/job.ts';
+import { buildRemoveJobScript, HOST_JOB_NAMES } from '../jobs/job.ts';
 import { CONFIG_ROOT, getConfigDir, isNats, PARTS, type Part } from '../parts.ts';
 import { createComposeRuntime } from '../runtimes/compose.ts';
 import { type HostRuntime, TRIAL_RUN_DIR } from '../runtimes/runtime.ts';
@@ -178,7 +178,7 @@ rm -rf ${pathsToDelete.join(' ')}`;
 
 /** A script that permanently stops everything that is installed on a host, the servers last. */
 export const buildStopAllScript = (site: Installation, host: string): string =>
-  `${JOB_NAMES.map(buildRemoveJobScript).join('\n')}
+  `${HOST_JOB_NAMES.map(buildRemoveJobScript).join('\n')}
 for file in ${STOP_ORDER}; do
   name=\${file##*/}; [ ! -e $file ] || ${getHostRuntime(site, host).remove('$name')}
 done`;

@@ -26,7 +26,7 @@ export function buildJobFiles(site: Installation, job: HostJob, releaseDir: stri
   const rehearsalFiles = listRehearsalSecretFiles(site).map((name) => [name, site.secrets.get(name)]);
   const files = {
     ...prefixPaths('secrets', { ...job.secrets, ...Object.fromEntries(rehearsalFiles) }),
-    ...prefixPaths(`files/${job.name}`, readOperatorFiles(site, job.name)),
+    ...(job.name !== 'repair' && prefixPaths(`files/${job.name}`, readOperatorFiles(site, job.name))),
     ...job.files,
     [JOB_HOST_FILE]: `${job.host}\n`,
     'colonnade.yaml': toYaml({ hosts, url, ports, instances, exchange, mongodb, ...job.config }),

@@ -3,7 +3,7 @@ import path from 'node:path';
 import { buildWriteFileScript, buildWriteUnitsScript, runPrivately } from '../hosts/install.ts';
 import type { ReleaseLocation } from '../hosts/release.ts';
 import { runOnHost } from '../hosts/shell.ts';
-import { filterReachable, type Installation } from '../installation.ts';
+import { filterReachable, hasRepairJob, type Installation } from '../installation.ts';
 import { computeDigest } from '../text.ts';
 import { buildJobFiles, getJobUser, type JobFiles } from './files.ts';
 import {
@@ -11,19 +11,20 @@ import {
   getJobDir,
   getJobUnitName,
   getJobUnitPath,
+  HOST_JOB_NAMES,
   type HostJob,
-  JOB_NAMES,
-  type JobName,
+  type HostJobName,
 } from './job.ts';
 import { listHostJobs, listJobHosts } from './list.ts';
+import { listRepairJobs } from './repair.ts';
 
 /** `digest` is empty if the job lacks a file, or its timer is off. */
-export type InstalledJob = { name: JobName; host: string; digest: string };
+export type InstalledJob = { name: HostJobName; host: string; digest: string };
 
 /** Holds the digest of a job's files, and then their paths. It is written last. */
-const getRecordFile = (name: JobName): string => `${getJobDir(name)}/.installed`;
+const getRecordFile = (name: HostJobName): string => `${getJobDir(name)}/.installed`;
 
-const READ_SCRIPT = JOB_NAMES.map((name) => {
+const READ_SCRIPT = HOST_JOB_NAMES.map((name) => {
   const timer = getJobUnitName(name, 'timer');
   const record = getRecordFile(name);
   return `if [ -e ${getJobDir(name)} ] || [ -e ${getJobUnitPath(name, 'timer')} ]; then
@@ -35,16 +36,19 @@ fi`;
 export async function readInstalledJobs(site: Installation): Promise<InstalledJob[]> {
   const readHost = async (host: string) =>
     [...(await runOnHost(site, host, READ_SCRIPT)).matchAll(/^(\w+) ?(\w*)$/gmu)].map(
-      ([, name, digest = '']) => ({ name: name as JobName, host, digest }),
+      ([, name, digest = '']) => ({ name: name as HostJobName, host, digest }),
     );
   return (await Promise.all(filterReachable(site, site.hosts).map(readHost))).flat();
 }
 
 const listSurplusJobs = (site: Installation, installed: readonly InstalledJob[]): InstalledJob[] =>
-  installed.filter(({ name, host }) => !listJobHosts(site, name).includes(host));
+  installed.filter(({ name, host }) =>
+    name === 'repair' ? !hasRepairJob(site) : !listJobHosts(site, name).includes(host),
+  );
 
 function listOutdatedJobs(site: Installation, installed: readonly InstalledJob[], release: ReleaseLocation) {
-  return filterReachable(site, listHostJobs(site, release.folder)).flatMap((job) => {
+  const jobs = [...listHostJobs(site, release.folder), ...listRepairJobs(site)];
+  return filterReachable(site, jobs).flatMap((job) => {
     const desired = buildJobFiles(site, job, release.folder);
     const current = installed.find(({ name, host }) => name === job.name && host === job.host);
     return current?.digest === computeDigest(desired) ? [] : { job, desired, isNew: current === undefined };

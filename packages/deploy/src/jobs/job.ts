@@ -8,10 +8,13 @@ import type { FileMap } from '../text.ts';
 /** Each job is named after the key of colonnade.yaml that turns it on. */
 export const JOB_NAMES = ['backup', 'notify'] as const;
 export type JobName = (typeof JOB_NAMES)[number];
+/** Hosts also get the repair job, which needs no key. */
+export const HOST_JOB_NAMES = [...JOB_NAMES, 'repair'] as const;
+export type HostJobName = (typeof HOST_JOB_NAMES)[number];
 
 /** A command of the CLI that a systemd timer runs in a job folder: a small copy of the operator's folder. */
 export type HostJob = {
-  name: JobName;
+  name: HostJobName;
   host: string;
   /** The command, such as `backup run`. */
   args: readonly string[];
@@ -32,8 +35,8 @@ export type HostJob = {
 };
 
 export const JOBS_ROOT = `${CONFIG_ROOT}/jobs`;
-export const getJobDir = (name: JobName): string => `${JOBS_ROOT}/${name}`;
-export const getJobStateDir = (name: JobName): string => `${STATE_ROOT}/${name}`;
+export const getJobDir = (name: HostJobName): string => `${JOBS_ROOT}/${name}`;
+export const getJobStateDir = (name: HostJobName): string => `${STATE_ROOT}/${name}`;
 
 /** Marks a job folder, and names its host. */
 export const JOB_HOST_FILE = '.job-host';
@@ -48,16 +51,16 @@ export function findJobHost(dir: string): string | undefined {
 export const getRootKeyScriptName = (keyName: string): string => `print-${keyName}`;
 
 type UnitKind = 'service' | 'timer';
-export const getJobUnitName = (name: JobName, kind: UnitKind): string => `colonnade-${name}.${kind}`;
-export const getJobUnitPath = (name: JobName, kind: UnitKind): string =>
+export const getJobUnitName = (name: HostJobName, kind: UnitKind): string => `colonnade-${name}.${kind}`;
+export const getJobUnitPath = (name: HostJobName, kind: UnitKind): string =>
   `/etc/systemd/system/${getJobUnitName(name, kind)}`;
-export const getJobAccountFile = (name: JobName): string => `/etc/sysusers.d/colonnade-${name}.conf`;
+export const getJobAccountFile = (name: HostJobName): string => `/etc/sysusers.d/colonnade-${name}.conf`;
 
 /** Returns a script that stops a job, if it is installed, and deletes its units and secrets. Backups stay. */
-export function buildRemoveJobScript(name: JobName): string {
+export function buildRemoveJobScript(name: HostJobName): string {
   const service = getJobUnitName(name, 'service');
   const timer = getJobUnitName(name, 'timer');
-  const state = name === 'notify' ? `${getJobStateDir(name)} /run/colonnade-${name}` : '';
+  const state = name === 'backup' ? '' : `${getJobStateDir(name)} /run/colonnade-${name}`;
   return `(cd /etc/systemd/system 2>/dev/null || exit 0
 [ ! -e ${timer} ] || systemctl disable --quiet --now ${timer} || [ ! -e ${timer} ]
 [ ! -e ${service} ] || { systemctl stop ${service} || [ ! -e ${service} ]; systemctl reset-failed ${service} 2>/dev/null || true; }

@@ -5,6 +5,7 @@ import { computeDigest } from '../text.ts';
 import { deliverMessage, sendHeartbeat } from './deliver.ts';
 import { composeMessage } from './message.ts';
 import { observeProblems } from './observe.ts';
+import { observePodRestarts } from './pod-restarts.ts';
 import { isSaltNews, recordSaltDelivered, trackSalt } from './salt-news.ts';
 import { findSendingHost } from './sender.ts';
 import { type NotifyStateStore, readState, writeState } from './state.ts';
@@ -41,6 +42,7 @@ export async function runWatcher(site: Installation, store: NotifyStateStore): P
     observeProblems(site),
     host === undefined || findSendingHost(site, host).then((sender) => sender === host),
   ]);
+  observation.problems.push(...(await observePodRestarts(site)));
   state.problems = trackProblems(state.problems, observation);
   const { salt, problems: observed } = observation;
   state.salt = trackSalt(state.salt, salt);

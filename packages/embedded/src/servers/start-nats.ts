@@ -20,9 +20,17 @@ export type NatsOptions = {
   report?: ReportProgress;
   /** Defaults to SIGTERM. */
   stopSignal?: StopSignal;
+  /** Also serves the monitoring endpoints, on any free port. */
+  hasMonitor?: boolean | undefined;
 };
 
-export type NatsServer = RunningServer & { readonly url: string; readonly port: number };
+export type NatsServer = RunningServer & {
+  readonly url: string;
+  readonly port: number;
+  readonly storeDir: string;
+  /** Changes on restart. */
+  readonly monitorPort: number | undefined;
+};
 
 /**
  * Starts a nats-server with JetStream on 127.0.0.1. It exits with this process, and keeps its port and store across
@@ -36,16 +44,22 @@ export async function startNats(options: NatsOptions): Promise<NatsServer> {
   // Keep the file private, because a test's configuration may contain a password.
   await writeFile(path.join(dir, 'nats.conf'), configText, { mode: 0o600 });
   const start = (requestedPort: number) => launch(options, storeDir, requestedPort);
-  const { child, port, logFile } = await start(options.port || (await findFreePort()));
-  const server = createRestartableServer(child, logFile, async () => (await start(port)).child);
+  let current = await start(options.port || (await findFreePort()));
+  const { port } = current;
+  const server = createRestartableServer(current.child, current.logFile, async () => {
+    current = await start(port);
+    return current.child;
+  });
   return Object.defineProperties(server, {
     url: { value: `nats://127.0.0.1:${port}`, enumerable: true },
     port: { value: port, enumerable: true },
+    storeDir: { value: storeDir, enumerable: true },
+    monitorPort: { get: () => current.monitorPort, enumerable: true },
   }) as NatsServer;
 }
 
 async function launch(
-  { binary, dir, report, stopSignal }: NatsOptions,
+  { binary, dir, report, stopSignal, hasMonitor }: NatsOptions,
   storeDir: string,
   requestedPort: number,
 ) {
@@ -54,22 +68,32 @@ async function launch(
   const store = ['--jetstream', '--store_dir', storeDir];
   const child = await startChild({
     command: binary,
-    args: ['--config', path.join(dir, 'nats.conf'), ...address, ...store],
+    args: [
+      '--config',
+      path.join(dir, 'nats.conf'),
+      ...address,
+      ...store,
+      ...(hasMonitor ? ['--http_port', '-1'] : []),
+    ],
     logFile,
     stopSignal,
   });
   const portsFile = path.join(dir, `${path.basename(binary)}_${child.pid}.ports`);
-  const port = await waitUntilReady('nats-server', child, logFile, () => readPort(portsFile), { report });
+  const ports = await waitUntilReady('nats-server', child, logFile, () => readPorts(portsFile), { report });
   await rm(portsFile, { force: true });
-  return { child, port, logFile };
+  return { child, ...ports, logFile };
 }
 
 /**
  * Reads the port file, which the server writes once it accepts connections. Returns undefined for a partly written
  * file, so that the caller retries.
  */
-async function readPort(file: string): Promise<number | undefined> {
+async function readPorts(
+  file: string,
+): Promise<{ port: number; monitorPort: number | undefined } | undefined> {
   const text = await readFile(file, 'utf8').catch(() => '');
-  const match = /"(?:nats|tls):\/\/[^"]*:(\d+)"/.exec(text);
-  return match ? Number(match[1]) : undefined;
+  const [, port] = /"(?:nats|tls):\/\/[^"]*:(\d+)"/u.exec(text) ?? [];
+  const [, monitorPort] = /"http:\/\/[^"]*:(\d+)"/u.exec(text) ?? [];
+  if (port === undefined || !text.trimEnd().endsWith('}')) return undefined;
+  return { port: Number(port), monitorPort: monitorPort === undefined ? undefined : Number(monitorPort) };
 }

@@ -149,7 +149,8 @@ function buildFindings(
 ): HealthFinding[] {
   const [first] = flows;
   if (first === undefined) return [];
-  const { label, advice, remedies = {}, urgent } = getFlowDefinition(first.name);
+  const { label, advice: usualAdvice, failingAdvice, remedies = {}, urgent } = getFlowDefinition(first.name);
+  const advice = (rule === 'failing' && failingAdvice) || usualAdvice;
   // Drops have causes of their own.
   const cause = rule === 'dropping' ? undefined : findLastFailures(flows)?.cause;
   const remedy = Object.entries(remedies).find(([name]) => name === cause)?.[1];

@@ -5,6 +5,7 @@ import {
   AUDIT_STREAM,
   CONSUMERS,
   EVENTS_STREAM,
+  FREE_SPACE_ADVICE,
   formatQuantity,
   getStreamCapacityAdvice,
   KMS_STATE_STREAM,
@@ -47,11 +48,11 @@ const STORING_PROBLEM = {
   name: 'storing',
   kind: 'stream',
   needs: ['vitals', 'streams'],
-  when: "a stream isn't acknowledging messages. After its disk fills up, nats-server stays in this state until you restart it",
+  when: "a stream isn't acknowledging messages. After its disk fills up, nats-server stays in this state until it restarts",
   alert: 'NatsStoresNothing',
   summary: 'NATS cannot store messages in @.',
   remedy:
-    "Free up space on nats-server's disk without deleting its own files, and then restart it. With `deploy` and systemd, run `systemctl restart colonnade-nats`.",
+    "Free up space on nats-server's disk without deleting its own files. Colonnade then [restarts its own servers](../operate/outages.md#automatic-restarts). Restart any other server yourself.",
 } as const satisfies ProblemDefinition;
 
 export const stalledStreamsCheck: HealthCheck<BusEvidence> = {
@@ -69,7 +70,7 @@ const COPIES_PROBLEM = {
   alert: 'CopiesAreLost',
   summary: 'Stream replicas are missing from the @.',
   remedy:
-    "If the server's host is down, bring it back or [replace it](../operate/hosts.md#replace-a-lost-host) before another one fails. Otherwise, check the server's disk and restart it, because it doesn't recover from a full disk by itself.",
+    "If the server's host is down, bring it back or [replace it](../operate/hosts.md#replace-a-lost-host) before another one fails. Otherwise, check the server's disk. After a full disk it needs a restart, which is [automatic](../operate/outages.md#automatic-restarts) for the servers that Colonnade runs.",
 } as const satisfies ProblemDefinition;
 
 export const streamReplicasCheck: HealthCheck<BusEvidence> = {
@@ -242,7 +243,7 @@ export function checkUnreachableReplicas(
       title: `The ${kind} ${server} is unreachable, so ${formatQuantity(length, 'stream is', 'streams are')} missing a copy`,
       detail: lostHosts.includes(server)
         ? 'Its host is down, so MongoDB, Redis and Sentinel have each lost a member too. Losing another of their hosts would stop the installation. Bring the host back, or replace it.'
-        : 'If another server fails, these streams stop working. If the host is up, restart the server, because it does not recover from a full disk by itself: "systemctl restart colonnade-nats", or "colonnade-exchange" for the exchange.',
+        : `If another server fails, these streams stop working. If the host is up, its disk may have filled. ${FREE_SPACE_ADVICE}: "systemctl restart colonnade-nats", or "colonnade-exchange" for the exchange.`,
     },
   }));
 }

@@ -1,4 +1,5 @@
 import path from 'node:path';
+import { readNatsRestarts } from '@colonnade/bus/repair';
 import type { ServiceVitals } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 import { createVitalsReader, parseTlsServers, type TlsServer } from '@colonnade/service-kit/vitals';
@@ -25,6 +26,7 @@ export function createOwnVitalsReader(
     ...(await read()),
     is_store_corrupt: estateStore.isCorrupt?.(),
     api_role: config.apiRole,
+    ...(config.natsRestartsFile && { nats_restarts: await readNatsRestarts(config.natsRestartsFile) }),
     requests: await countRequests(),
     generated: getLastPass(),
     members: (estateStore.listMembers?.() ?? []).map((member) => ({ kind: 'MongoDB', ...member })),

@@ -8,6 +8,7 @@ import { getBackupConfig } from '../../backup/schema.ts';
 import { type Installation, listHostsRunningPart } from '../../installation.ts';
 import { JOB_NAMES, type JobName } from '../../jobs/job.ts';
 import { NOTIFY_CONFIG_MAP } from '../../notify/config-map.ts';
+import { listNatsPodNames } from '../../notify/pod-restarts.ts';
 import { listJobs } from './job-folders.ts';
 import {
   BACKUPS_CLAIM,
@@ -75,11 +76,17 @@ function buildNotifyManifests(site: Installation): KubernetesManifest[] {
     resourceNames: [NOTIFY_CONFIG_MAP],
     verbs: ['get', 'patch'],
   };
+  const podRule = {
+    apiGroups: [''],
+    resources: ['pods'],
+    resourceNames: listNatsPodNames(site),
+    verbs: ['get'],
+  };
   // Without a starting deadline, the controller counts every minute that it has missed, and complains.
   const schedule = { schedule: '* * * * *', startingDeadlineSeconds: 60, successfulJobsHistoryLimit: 1 };
   return [
     buildManifest('v1', 'ConfigMap', NOTIFY_CONFIG_MAP, {}),
-    ...buildRbac(site, 'notify', [rule]),
+    ...buildRbac(site, 'notify', [rule, podRule]),
     ...buildCronJob(site, 'notify', schedule, buildNotifyJobPod(site)),
   ];
 }

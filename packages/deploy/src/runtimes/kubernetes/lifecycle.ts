@@ -1,4 +1,5 @@
 // When a pod counts as ready, when it restarts, and how it stops. The scripts are in config/pod-scripts.
+import { CHECKS_TO_RESTART } from '@colonnade/bus/restart-rule';
 import type { Installation } from '../../installation.ts';
 import { DEFAULT_PORTS, getConfigDir, isNats, isService, type Part } from '../../parts.ts';
 import { computeDigest, type FileMap } from '../../text.ts';
@@ -23,14 +24,22 @@ export function buildProbesAndStopHook(site: Installation, part: Part): object {
   const preStop = buildPreStopHook(site, part);
   return {
     startupProbe: { ...alive, periodSeconds: 5, failureThreshold: 120 },
-    // A script costs far more than a request, so it runs less often.
-    livenessProbe: { ...alive, failureThreshold: 6, ...('exec' in alive && { periodSeconds: 30 }) },
+    livenessProbe: isNats(part)
+      ? buildNatsLivenessProbe(part)
+      : // A script costs far more than a request, so it runs less often.
+        { ...alive, failureThreshold: 6, ...('exec' in alive && { periodSeconds: 30 }) },
     readinessProbe: {
       ...ready,
       ...(site.isCluster && !isService(part) && { initialDelaySeconds: DNS_TTL_S }),
     },
     ...(preStop && { lifecycle: { preStop } }),
   };
+}
+
+/** A pod may start before its Secret has been updated, and then lacks the script. */
+function buildNatsLivenessProbe(part: Part): object {
+  const command = ['/bin/sh', '-ec', '[ ! -e "$0" ] || exec sh -e "$0"', `${getConfigDir(part)}/alive`];
+  return { exec: { command }, periodSeconds: 10, timeoutSeconds: 20, failureThreshold: CHECKS_TO_RESTART };
 }
 
 /** Changes whenever a part's pods must restart. Redis loads its users while it runs. */

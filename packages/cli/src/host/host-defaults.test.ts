@@ -1,0 +1,21 @@
+import assert from 'node:assert/strict';
+import { writeFile } from 'node:fs/promises';
+import { test } from 'node:test';
+import { HOST_CLI_SETTINGS_FILE } from '@colonnade/contracts/host-folder';
+import { tempDir } from '@colonnade/test-support/temp';
+import { withHostDefaults } from './host-defaults.ts';
+import { saveProfile } from './profiles.ts';
+
+test("the host's credentials are used only to examine it, and only by a user without settings", async () => {
+  await using dir = await tempDir('host');
+  await writeFile(`${dir.path}/${HOST_CLI_SETTINGS_FILE}`, '{"COLONNADE_TOKEN_FILE": "health-token"}');
+  const home = { XDG_CONFIG_HOME: dir.path };
+  const isUsed = (command: string, env = {}, url?: string) =>
+    withHostDefaults({ ...home, ...env }, command, { url, profile: undefined }, dir.path)
+      .COLONNADE_TOKEN_FILE === 'health-token';
+  assert.deepEqual([isUsed('health'), isUsed('status'), isUsed('pillar list')], [true, true, false]);
+  assert.ok(!isUsed('health', {}, 'https://other.example'));
+  assert.ok(!isUsed('health', { COLONNADE_URL: 'https://other.example' }));
+  await saveProfile(home, 'default', { url: 'https://other.example' });
+  assert.ok(!isUsed('health'));
+});
