@@ -10,6 +10,7 @@ import {
   type Mutation,
   openMongoStore,
   openSqliteStore,
+  parseMasterHosts,
   snapshotStore,
 } from '@colonnade/estate-store';
 import {
@@ -251,6 +252,22 @@ describe('copying an estate', { skip: await skipWithoutMongo() }, () => {
       const lease = await copy.acquireLease('relay', 'r2', 1000);
       assert.equal(lease?.fence, 2, 'held by nobody, its fence higher');
     }
+  });
+
+  test('copies and snapshots remember the hosts of a master that has reported', async () => {
+    const first = await createSeededEstate(newSqliteLocation());
+    {
+      await using store = await open(first);
+      const { clock } = await write(store, createPillar('new'));
+      await store.recordMinionEvidence({ clock, nowMs: 7, status: { master: 'm1', host: 'salt' } });
+    }
+    const second = newMongoLocation();
+    await copyStore(first, second);
+    const file = path.join(dir.path, 'snapshot.db');
+    const { to } = await snapshotStore(second, file);
+    await using copy = await openSqliteStore({ path: file });
+    const [report] = await copy.getMasterReports(to.incarnation, ['m1']);
+    assert.deepEqual(parseMasterHosts(report).hosts, [{ host: 'salt', atMs: 7, isRestored: true }]);
   });
 
   test('refuses to copy over an existing estate', async () => {
