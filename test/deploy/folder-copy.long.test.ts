@@ -5,13 +5,14 @@ import path from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
 import { skipWithoutPrograms } from '@colonnade/test-support/programs';
 import { parseAllDocuments } from 'yaml';
-import { writeManifest } from '../../packages/deploy/src/backup/manifest.ts';
+import { readManifest, writeManifest } from '../../packages/deploy/src/backup/manifest.ts';
 import { writeCliAndPrometheusConfigs } from '../../packages/deploy/src/client-configs.ts';
+import { buildServiceFiles } from '../../packages/deploy/src/config/services.ts';
 import { parseFolderCopy, requireUsableCopy } from '../../packages/deploy/src/folder-copy/store.ts';
 import { packTar } from '../../packages/deploy/src/folder-copy/tar.ts';
 import { updateFolderCopy } from '../../packages/deploy/src/folder-copy/update.ts';
 import { openInstallation } from '../../packages/deploy/src/installation.ts';
-import { isRehearsal } from '../../packages/deploy/src/rehearsal.ts';
+import { adoptProduction, isRehearsal, recordProduction } from '../../packages/deploy/src/rehearsal.ts';
 import { getRootKeyId } from '../../packages/deploy/src/root-key/keys.ts';
 import { prepareFolders } from './operator-folder.ts';
 
@@ -347,6 +348,65 @@ describe("the copy of the operator's folder", { skip: skipWithoutPrograms('age')
     assert.equal(isRehearsal(openSite(t, job)), false);
     first.writeConfig({ ...config, hosts: ['a.example', 'c.example', 'd.example'] });
     assert.equal(isRehearsal(openSite(t, first.dir)), false);
+  });
+
+  test('a backup knows where production runs, and a rehearsal gets its setting until it is promoted', async (t) => {
+    const { openFolder } = await prepareFolders(t);
+    const folder = openFolder('first');
+    const config = { ...KUBERNETES, tls_rotator: { source_namespaces: ['certs'] } };
+    folder.writeConfig(config);
+    await folder.run('deploy files out');
+    await folder.sh('mkdir ../data');
+    await writeManifest(path.join(folder.dir, '../data'), {
+      version: '0',
+      created_at: new Date().toISOString(),
+      root_key: 'other',
+      streams: [],
+      production: { places: ['the namespace pillars'], addresses: {} },
+    });
+    assert.doesNotMatch((await folder.attempt('backup restore ../data')).stderr, /rehearsal/u);
+    folder.writeConfig({ ...config, kubernetes: 'practice' });
+    await folder.assertRefused('backup restore ../data', /this is a rehearsal/u);
+    // A restore records this once it goes ahead.
+    const site = openSite(t, folder.dir);
+    adoptProduction(site, (await readManifest(path.join(folder.dir, '../data'))).production);
+    recordProduction(site);
+    const inspect = async (flags: string) => {
+      await folder.run(`deploy files out${flags}`);
+      const start = String(buildServiceFiles(openSite(t, folder.dir), 'hook-runner', '').start);
+      return [
+        start.includes('REHEARSAL='),
+        (await folder.sh('cat out/gitops/*.yaml')).includes('IngressTLS'),
+      ];
+    };
+    assert.deepEqual(await inspect(''), [true, false]);
+    assert.deepEqual(await inspect(' --production'), [false, true]);
+  });
+
+  test('a restore first says what it will undo, and names the masters whose address changes', async (t) => {
+    const { first, config } = await prepareBackup(t);
+    const options = { east: 'host: a.example, port: 6380', west: 'host: b.example, port: 6380' };
+    for (const [id, address] of Object.entries(options))
+      await first.sh(
+        `mkdir -p secrets/masters/${id}; echo 'colonnade: {${address}}' >secrets/masters/${id}/options.yaml`,
+      );
+    // Without the token, the restore doesn't ask the hosts what has changed.
+    await first.sh(`rm secrets/admin-token; mkdir secrets/masters/old
+echo 'ext_pillar: [{colonnade: {host: a.example, port: 6380}}]' >secrets/masters/old/colonnade.conf`);
+    first.writeConfig({ ...config, hosts: ['b.example'] });
+    // Without --yes, this stops at the question.
+    const { stderr } = await first.attempt('backup restore ../data --replace --production');
+    assert.match(
+      stderr,
+      /backup is [\d,]+ days old \(2026-01-31T12:00:00\.000Z\).*old value.*minions.*--yes/su,
+    );
+    for (const id of ['east', 'old'])
+      assert.match(
+        stderr,
+        RegExp(`master ${id} .* a\\.example:6380.* b\\.example:6380.*deploy master ${id} --installer`, 'u'),
+      );
+    assert.doesNotMatch(stderr, /west/u);
+    assert.doesNotMatch((await first.attempt('backup restore ../data')).stderr, /east|minions/u);
   });
 
   test('another namespace is a rehearsal, whose gateway leaves the production address alone', async (t) => {

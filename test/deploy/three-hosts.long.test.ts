@@ -317,6 +317,7 @@ colonnade deploy apply --recovery-key ${away.path}/key`);
 
   test('a restore over a running host sets its data aside, and hooks and auditing continue', async () => {
     const output = await runExample('backup restore /mnt/backups/monday --replace', '--yes --verify 2>&1');
+    assert.match(output, /old value back.*stopping everything/su);
     assert.doesNotMatch(output, /salt-east gets no pillars yet/u);
     await operator.run('colonnade deploy master salt-east');
     await b.sh('ls /var/lib/colonnade/replaced-*/pillar-api/estate.db');

@@ -206,7 +206,7 @@ export function adviseOnRehearsal(site: Installation): string | undefined {
   if (!isRehearsal(site)) return undefined;
   const command = `colonnade deploy ${site.config.kubernetes ? 'files DIR' : 'apply'} --production`;
   return advise(
-    `This is a rehearsal, so it sends no backups or heartbeats. If it replaces production, run "${command}".`,
+    `This is a rehearsal, so it runs no hooks, calls no webhooks, and sends no backups or notifications. If it replaces production, run "${command}".`,
   );
 }
 

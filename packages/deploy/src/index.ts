@@ -14,7 +14,6 @@ export { createTrialBackup } from './backup/trial-source.ts';
 export { writeCliAndPrometheusConfigs } from './client-configs.ts';
 export type { DoctorFinding } from './doctor-finding.ts';
 export { examineInstallation } from './doctor-report.ts';
-export { detectOtherCluster } from './folder-copy/cluster.ts';
 export { requireRecoveryKeyProof } from './folder-copy/proof.ts';
 export { recoverFromFolderCopy } from './folder-copy/recover.ts';
 export { writeMissingFiles } from './folder-copy/unpack.ts';

@@ -29,7 +29,7 @@ const RECOVERY_KEY_OPTION = {
   'recovery-key': { value: 'FILE', help: 'age private key, for "root_key" and for scheduled backups' },
 } as const;
 const PRODUCTION_OPTION = {
-  production: { help: 'end a rehearsal, so that these hosts or this namespace send backups and heartbeats' },
+  production: { help: 'end a rehearsal, so that hooks, webhooks, notifications and sending backups start' },
 } as const;
 const BACKUP_ARGUMENT = {
   dir: { help: 'the folder of a backup, or the .tar.age file of an encrypted one' },
@@ -182,6 +182,7 @@ export const DEPLOY_COMMANDS = [
       }
       await deploy.addFolderCopyToFiles(site, args.dir, clusterCopy);
       for (const advice of deploy.adviseOnSafeCopy(site)) session.out.note(advice);
+      if (options.production) for (const step of deploy.adviseOnMovedMasters(site)) session.out.note(step);
       if (deploy.listLeftoverPlainKeys(site).length > 0)
         session.out.note(
           'The plain root key is still in "secrets". Once crypto-kms is running with these files, run this again with --delete-plain-key.',
@@ -404,7 +405,7 @@ export const DEPLOY_COMMANDS = [
     path: 'backup restore',
     summary: 'deploy colonnade.yaml with the data from a backup',
     details:
-      'You can restore to one or more hosts, including new ones, or into a new Kubernetes namespace. A scheduled backup needs only --recovery-key, because it first restores colonnade.yaml, "secrets", "files" and "hooks.d", without overwriting any file. On other hosts, or in another namespace or cluster, the result is a rehearsal unless you add --production. For a folder from "backup create", all you need is the root key in the "secrets" folder, or a recovery key if you use "root_key". If the protector is gone, remove "root_key", and the command offers to store the key as a plain file. It regenerates the other files and lists what each master needs. If there is no "hooks.d" folder, it uses the one in the backup. It checks the backup, key and hosts before changing anything. After an interruption, run it again.',
+      'You can restore to one or more hosts, including new ones, or into a new Kubernetes namespace. A scheduled backup needs only --recovery-key, because it first restores colonnade.yaml, "secrets", "files" and "hooks.d", without overwriting any file. On other hosts, or in another namespace or cluster, the result is a rehearsal unless you add --production. For a folder from "backup create", all you need is the root key in the "secrets" folder, or a recovery key if you use "root_key". If the protector is gone, remove "root_key", and the command offers to store the key as a plain file. It regenerates the other files and lists what each master needs. If there is no "hooks.d" folder, it uses the one in the backup. Before changing anything, it says what it will undo, and checks the backup, key and hosts. After an interruption, run it again.',
     args: BACKUP_ARGUMENT,
     options: {
       ...FILE_OPTION,
@@ -431,8 +432,7 @@ export const DEPLOY_COMMANDS = [
           // With a plain root key, and "backup" removed, the recovery key was only for the file.
           if (folder && !site.config.root_key && !site.config.backup?.to && !site.secrets.has('root-key.age'))
             site.recoveryKey = undefined;
-          await deploy.detectOtherCluster(site, dir);
-          deploy.warnAboutRehearsal(site);
+          await deploy.announceRestore(site, dir, options.replace);
           if (options.replace && site.hosts.length > 0)
             await confirm(`replace all data on ${site.hosts.join(', ')}`, options.yes);
           const restored = await deploy.restoreBackup(site, dir, {
@@ -500,6 +500,7 @@ async function applyDeployment(
     secrets: site.secrets.path(''),
   });
   for (const step of steps) session.out.note(step);
+  if (site.isProduction) for (const step of deploy.adviseOnMovedMasters(site)) session.out.note(step);
   for (const { when, text } of deploy.listUpgradeSteps(site, plan))
     if (when === 'After') session.out.note(text);
   session.out.note(
