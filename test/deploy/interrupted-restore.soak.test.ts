@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { LIST_PART_UNITS } from './part-units.ts';
 import { startSingleHost } from './single-host.ts';
 import { skipWithoutSite } from './site.ts';
 
@@ -7,8 +8,8 @@ const RESTORE = 'colonnade backup restore backup';
 /** The SSH calls that write a mark, copy data or start a process. */
 const STEPS = /[.]new|cat >|tar -x|^sh -e.$/u;
 /** Keeps only the code, because unpacking it takes longer than any other step. */
-const WIPE = `set -e; cd /etc/systemd/system; systemctl kill --signal KILL colonnade-*.service
-systemctl disable --quiet --now colonnade-*.service; rm -r colonnade-*.service /etc/colonnade /var/lib/colonnade`;
+const WIPE = `set -e; cd /etc/systemd/system; systemctl kill --signal KILL $(${LIST_PART_UNITS})
+systemctl disable --quiet --now colonnade-*; rm -r colonnade-* /etc/colonnade /var/lib/colonnade`;
 
 test('a restore that is killed at any step can be run again', {
   skip: await skipWithoutSite(),

@@ -1,9 +1,11 @@
 // Follows one host through lost data and outdated folders. Each test builds on the previous one.
+
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import type { SimulatedHost } from './hosts.ts';
 import { compileInSalt, type Operator } from './operator.ts';
+import { LIST_PART_UNITS } from './part-units.ts';
 import { type SingleHost, startSingleHost } from './single-host.ts';
 import { LONG_WAIT, skipWithoutSite } from './site.ts';
 
@@ -26,7 +28,7 @@ describe('deploy on one host', { skip: await skipWithoutSite(), timeout: 1_800_0
 
   /** Runs a script for each `$part` while everything is stopped. */
   const changeState = (parts: string, script: string) =>
-    host.sh(`set -e; units=$(cd /etc/systemd/system; ls colonnade-*.service); systemctl stop $units
+    host.sh(`set -e; units=$(${LIST_PART_UNITS}); systemctl stop $units
 cd /var/lib/colonnade; for part in ${parts}; do ${script}; done; systemctl start $units`);
 
   before(async () => {

@@ -1,4 +1,5 @@
 // Renews, restarts and upgrades three hosts under traffic. Each test reports the requests that failed.
+
 import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
@@ -7,6 +8,7 @@ import { after, before, describe, test } from 'node:test';
 import tls from 'node:tls';
 import { openInstallation } from '../../packages/deploy/src/installation.ts';
 import { listAllStreams } from '../../packages/deploy/src/servers/nats.ts';
+import { LIST_PART_UNITS } from './part-units.ts';
 import { BUILD_SECOND_RELEASE } from './second-release.ts';
 import { type Site, skipWithoutSite, startSite } from './site.ts';
 import { installForTraffic, runWithTraffic } from './traffic.ts';
@@ -108,7 +110,7 @@ describe('planned work on three hosts', { skip: await skipWithoutSite(), timeout
       /^FAULT crypto-kms on .* It is not running, so start it/mu,
     );
     const start = async () => {
-      await host.sh('cd /etc/systemd/system; systemctl start colonnade-*.service');
+      await host.sh(`systemctl start $(${LIST_PART_UNITS}) $(cd /etc/systemd/system; ls colonnade-*.timer)`);
       await site.retryCommand('colonnade doctor');
     };
     let elected: unknown;

@@ -74,6 +74,7 @@ cp -p colonnade.yaml ../job; cp -p secrets/root-key ../job/secrets`,
           return { ...JSON.parse(await readFile(path.join(dir, 'backup.json'), 'utf8')), created_at };
         },
         drill: async () => {},
+        measureDisk: () => ({ freeBytes: 1e12, totalBytes: 1e12 }),
       },
     );
   };

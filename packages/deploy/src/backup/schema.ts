@@ -28,7 +28,7 @@ export const zBackupConfig = z.strictObject({
     .optional(),
 });
 
-export type BackupConfig = z.infer<typeof zBackupConfig>;
+type BackupConfig = z.infer<typeof zBackupConfig>;
 
 type RecipientConfig = { backup?: BackupConfig | undefined; root_key?: { recovery: string[] } | undefined };
 
