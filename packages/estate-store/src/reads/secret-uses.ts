@@ -67,11 +67,11 @@ export function createSecretUseReads(read: ReadRunner) {
         );
         return new Set(changed.map(toMinionKey)).difference(new Set(older.map(toMinionKey)));
       }),
-    /** Whether the estate has a lookup secret, or a record of one that it had. */
+    /** Whether the estate has a lookup secret, or had one when some record was completed. */
     hasLookups: () =>
       read(
         async (rows) =>
-          (await rows.count('secret_uses', {}, 1)) > 0 ||
+          (await rows.count('secret_uses', { epoch: { from: '' } }, 1)) > 0 ||
           (await rows.count('pillars', { name: { begins: LOOKUP_PILLAR_PREFIX } }, 1)) > 0,
       ),
     /** Returns some of the records that hook-runner has yet to hear of. */

@@ -27,10 +27,10 @@ export function testSecretUses(create: h.CreateHarness): void {
       const { clock, read, report, restart } = await prepare(store);
       assert.equal(await store.hasLookups(), false);
       assert.ok(usesEverything(await report({ lookups: toLookups('db/"a"') })));
-      assert.equal(await store.hasLookups(), true);
       assert.ok(
         !usesEverything(await report({ restart, lookups: [{ name: 'b', env: 'stage', digest: 'd' }] })),
       );
+      assert.equal(await store.hasLookups(), true);
       await report({ id: 'stranger', restart, lookups: toLookups('b') });
       for (const names of [['db/"a"'], ['b'], ['b', 'db/"a"', 'c']])
         assert.deepEqual(await store.listSecretUserKeys(names), ['m1/web']);
