@@ -393,5 +393,5 @@ test('a full disk is reported once, even across a reboot', { skip: skip || skipW
   await rm(filler);
   await stack.nats.restart();
   await waitForProblems(/^$/u);
-  assertOne(await check(5, job), /problems fixed\n\nFixed: The disk of/u);
+  assertOne(await check(5, job), /problems? fixed\n\nFixed: The disk of/u);
 });
