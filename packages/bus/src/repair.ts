@@ -14,7 +14,7 @@ import { CHECKS_TO_RESTART, findNatsFault } from './restart-rule.ts';
 const CHECK_PAUSE_MS = 2000;
 const zRecords = zNatsRestarts.array();
 
-export type RepairTarget = {
+type RepairTarget = {
   server: NatsRestarts['server'];
   monitorPort: number;
   storeDir: string;

@@ -17,6 +17,7 @@ import { parse, parseAllDocuments } from 'yaml';
 import { deletePlainKeys, type Installation, openInstallation, writeDeploymentFiles } from '../src/index.ts';
 import { loadRootKeys } from '../src/root-key/keys.ts';
 import { buildJobSecretData } from '../src/runtimes/kubernetes/job-folders.ts';
+import { CONTAINER_SECURITY_CONTEXT, POD_DEFAULTS } from '../src/runtimes/kubernetes/pods.ts';
 import { writePrivateFile } from '../src/secrets.ts';
 import { toYaml } from '../src/text.ts';
 
@@ -254,21 +255,6 @@ describe('the jobs in Kubernetes', { skip }, () => {
     assert.match(saved.data['notify-state.json'], /announcedCommand/u);
   });
 
-  test("the watcher learns from a pod's status that its liveness probe has restarted NATS", async () => {
-    const containers = [{ name: 'nats', image: 'nats' }];
-    const spec = { containers, automountServiceAccountToken: false, serviceAccountName: 'notify-job' };
-    const pod = await call('POST', `${CORE}/pods`, { metadata: { name: 'nats-0' }, spec });
-    const terminated = { exitCode: 137, message: 'frozen\n', finishedAt: new Date().toISOString() };
-    const containerStatuses = [
-      { ...containers[0], imageID: '', ready: true, restartCount: 1, lastState: { terminated } },
-    ];
-    await call('PUT', `${CORE}/pods/nats-0/status`, { ...pod, status: { containerStatuses } });
-    assert.partialDeepStrictEqual(await (await createJobPod('notify')).run(), { exitCode: 0 });
-    await call('DELETE', `${CORE}/pods/nats-0`);
-    const { data } = await call('GET', `${CORE}/configmaps/notify-job`);
-    assert.match(data['notify-state.json'], /NATS on nats-0 was restarted automatically/u);
-  });
-
   soakTest(
     'a new pod of the watcher remembers what was sent, even after the manifests were applied again',
     async () => {
@@ -281,6 +267,22 @@ describe('the jobs in Kubernetes', { skip }, () => {
       assert.match(read('messages').slice(first.length), /NATS is unreachable/u);
     },
   );
+
+  test("the watcher learns from a pod's status that its liveness probe has restarted NATS", async () => {
+    const container = { name: 'nats', image: 'nats' };
+    const containers = [{ ...container, securityContext: CONTAINER_SECURITY_CONTEXT }];
+    const spec = { ...POD_DEFAULTS, containers, serviceAccountName: 'notify-job' };
+    const pod = await call('POST', `${CORE}/pods`, { metadata: { name: 'nats-0' }, spec });
+    const terminated = { exitCode: 137, message: 'frozen\n', finishedAt: new Date().toISOString() };
+    const containerStatuses = [
+      { ...container, imageID: '', ready: true, restartCount: 1, lastState: { terminated } },
+    ];
+    await call('PUT', `${CORE}/pods/nats-0/status`, { ...pod, status: { containerStatuses } });
+    assert.partialDeepStrictEqual(await (await createJobPod('notify')).run(), { exitCode: 0 });
+    await call('DELETE', `${CORE}/pods/nats-0`);
+    const { data } = await call('GET', `${CORE}/configmaps/notify-job`);
+    assert.match(data['notify-state.json'], /NATS on nats-0 was restarted automatically/u);
+  });
 
   test("the backup's pod gets nats-server, the files for send, and crypto-kms's plain root key", async () => {
     const { root, spec, configFile, run } = await createJobPod('backup');
