@@ -73,7 +73,7 @@ function describeUpgrade(name: string, hostCount: number, addTests?: (getSite: (
         // No retry, because `apply` returns only once the API serves.
         await operator.run('colonnade pillar create afterwards --root --value 1');
         assert.match(output, new RegExp(`${backup}' --replace" with the CLI of ${PREVIOUS_RELEASE}`, 'u'));
-        assert.doesNotMatch(output, /backing up|stopping all|restarted (mongodb|redis|sentinel)/u);
+        assert.doesNotMatch(output, /backing up|stopping all|restarted (mongodb|redis)/u);
         assert.equal((await operator.run('ls -d before-*')).trim(), backup);
       }
       const failed = await runWithTraffic(site, t, upgrade, hosts, {

@@ -76,6 +76,7 @@ test('the upgrade extends only the tokens in use, and a restore locks no master 
   await snapshotStore(estate, path.join(backup, 'estate.sqlite'));
   const leaked = await createToken(upgraded, 'west');
   await upgraded.send(`DELETE /masters/west/tokens/${leaked.jti}`);
+  const spare = await createToken(upgraded, 'east');
   const newer = await createToken(upgraded, 'west');
   await upgraded[Symbol.asyncDispose]();
 
@@ -86,7 +87,8 @@ test('the upgrade extends only the tokens in use, and a restore locks no master 
   await using later = await startSite('checkout', { ...options, settings: shiftDate(9 * 365) });
   const assertRefused = (master: string, token: Token, message: RegExp) =>
     assert.rejects(requestWith(later, master, token), { message });
-  await assertServed(later, 'east', current);
+  await useUntilNoted(later, 'east', current);
+  await assertRefused('east', spare, /was revoked/u);
   await assertRefused('east', superseded, /has expired/u);
   await assertRefused('east', unused, /has expired/u);
   await assertRefused('west', chosen, /has expired/u);

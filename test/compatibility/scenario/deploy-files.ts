@@ -44,7 +44,12 @@ export const DEPLOY_FILES_SCENARIO: Scenario = {
       scriptStep(`configure ${folder}`, `mkdir ${folder}; echo '${config}' > ${folder}/colonnade.yaml`),
       writeFiles(folder, 'in a new folder'),
     ]),
-    scriptStep('note the secrets', 'find */secrets -type f -exec cksum {} + > checksums', { upgrades: true }),
+    // An upgrade may reissue the servers' certificates, but keeps their keys and CAs.
+    scriptStep(
+      'note the secrets',
+      "find */secrets -type f '(' ! -name '*.crt' -o -name '*ca.crt' ')' -exec cksum {} + > checksums",
+      { upgrades: true },
+    ),
     ...Object.keys(CONFIGS).map((folder) => writeFiles(folder, 'once more')),
     scriptStep(
       'check that no secret has changed',
