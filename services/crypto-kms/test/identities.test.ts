@@ -278,6 +278,7 @@ test('the fingerprint is the same on every replica and depends on the key', asyn
 test('a token includes its expiry and nothing secret', async () => {
   assert.deepEqual(Object.keys(decodeJwt((await issue('m1')).token)).sort(), [
     'aud',
+    'exact_exp',
     'exp',
     'iat',
     'iss',
