@@ -5,7 +5,7 @@ import { startSingleHost } from './single-host.ts';
 import { LONG_WAIT, skipWithoutSite } from './site.ts';
 
 test('a restore says what it undoes, and on another host runs no hook until it is promoted', {
-  skip: skipWithoutSite,
+  skip: await skipWithoutSite(),
 }, async () => {
   await using site = await startSingleHost();
   const { operator, host, spare, ssh } = site;
