@@ -23,10 +23,11 @@ export type LoadResult = {
   failures: Record<'write' | 'known minion' | 'new minion' | 'health', string[]>;
 };
 
-export async function startBusyHost(config: object = {}) {
+/** @param bootCount the hosts after the first stay empty */
+export async function startBusyHost(config: object = {}, bootCount = 1) {
   await using setup = new AsyncDisposableStack();
   const operator = setup.use(await createOperator());
-  const { all, ssh } = setup.use(await startHosts(3, [], [], 1));
+  const { all, ssh } = setup.use(await startHosts(Math.max(3, bootCount), [], [], bootCount));
   const [host] = all;
   await operator.writeConfig({ hosts: [host.address], ssh, exchange: true, ...config });
   await operator.run(`mkdir -p hooks.d/pillar-changed; cat >hooks.d/pillar-changed/10-note <<'END'
@@ -125,6 +126,7 @@ printf first | colonnade pillar create password --root --secret`);
   return {
     operator,
     host,
+    hosts: all,
     ssh,
     callApi,
     readHookTimes,

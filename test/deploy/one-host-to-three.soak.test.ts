@@ -1,97 +1,167 @@
-// The reverse of three-hosts.long.test.ts: a move from SQLite on one host to MongoDB on three, first in a
-// replica set that the operator runs and then in one that `deploy` installs. The hosts have no Node.js or nats-server.
+// `deploy apply` grows one host into three while clients write, and a real Salt master runs on a fourth. Each test builds
+// on the previous one.
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { waitFor } from '@colonnade/test-support/wait-for';
+import { type BusyHost, startBusyHost } from './busy-host.ts';
 import type { SimulatedHost } from './hosts.ts';
-import { type OutsideMongodb, startOutsideMongodb } from './outside-mongodb.ts';
-import { stageRuntimeArchive } from './runtime-archive.ts';
-import { HOOK_LOG, LONG_WAIT, type Site, type SiteContents, skipWithoutSite, startSite } from './site.ts';
+import { startSaltOnHost } from './salt-host.ts';
+import { LONG_WAIT, readAuditLog, skipWithoutSite } from './site.ts';
 
-describe('an installation on one host', { skip: await skipWithoutSite(), timeout: 2_400_000 }, () => {
-  let site: Site;
+/** An event becomes a dead letter after one attempt. */
+const SETTINGS = { 'pillar-api': { DELIVERY_ATTEMPTS_S: '2' } };
+
+describe('one host that grows into three', { skip: await skipWithoutSite(), timeout: 2_400_000 }, () => {
+  let site: BusyHost;
   let a: SimulatedHost;
   let b: SimulatedHost;
-  let backedUp: SiteContents;
-  let outside: OutsideMongodb;
+  let c: SimulatedHost;
+  let master: SimulatedHost;
+  let growthOutput: string;
+  const acknowledgedPids: string[] = [];
+  const stopWriting = new AbortController();
+  let writing: Promise<void> | undefined;
+
+  const writeConfig = (hosts: readonly SimulatedHost[]) =>
+    site.operator.writeConfig({
+      hosts: hosts.map(({ address }) => address),
+      ssh: site.ssh,
+      exchange: true,
+      settings: SETTINGS,
+    });
+  const readHealth = async (): Promise<string> => JSON.stringify(JSON.parse(await site.callApi('/health')).problems);
+  const runInstaller = () =>
+    site.operator.run(`colonnade deploy master salt-east --installer join-east
+ssh ${site.ssh.join(' ')} ${master.address} 'cat >join-east' <join-east
+ssh ${site.ssh.join(' ')} ${master.address} sh join-east --yes`);
+  const waitForPassword = (password: string) =>
+    waitFor(
+      'the secret on the minion',
+      async () => (await master.sh('salt-call pillar.items --out json')).includes(`"${password}"`),
+      LONG_WAIT,
+    );
+  const killApplyAt = (message: string) =>
+    site.operator.run(`: >apply.log; "${process.execPath}" colonnade.cjs deploy apply --yes >apply.log 2>&1 &
+until grep -q '${message}' apply.log; do kill -0 $! || { cat apply.log; exit 1; }; sleep 0.05; done; kill -9 $!`);
+
+  async function waitForWrites(): Promise<void> {
+    const count = acknowledgedPids.length;
+    await waitFor('more writes', () => acknowledgedPids.length > count + 2, LONG_WAIT);
+  }
+
+  /** A write that fails is repeated with the same key, so each one takes effect once. */
+  async function writeUntilStopped(): Promise<void> {
+    while (!stopWriting.signal.aborted) {
+      const name = `p${acknowledgedPids.length}`;
+      const pillar = { tgt_type: 'minion', master: 'salt-east', minion_id: 'web-1', name, value: 1 };
+      await site.callApi('/pillars', JSON.stringify(pillar), { 'idempotency-key': name }).then(
+        (body) => acknowledgedPids.push(JSON.parse(body).pid),
+        () => {},
+      );
+      await sleep(1000);
+    }
+  }
 
   before(async () => {
-    site = await startSite(3, ['node', 'nats-server']);
-    [a, b] = site.hosts.all;
-    await stageRuntimeArchive(site.operator);
-    outside = await startOutsideMongodb(site.hosts.gateway);
+    site = await startBusyHost({ settings: SETTINGS }, 4);
+    [a, b, c, master] = site.hosts as [SimulatedHost, SimulatedHost, SimulatedHost, SimulatedHost];
   });
-  after(() => outside?.[Symbol.asyncDispose]());
-  after(() => site?.[Symbol.asyncDispose]());
+  after(async () => {
+    stopWriting.abort();
+    await site?.[Symbol.asyncDispose]();
+  });
 
-  test('is installed and backed up', async () => {
-    await site.writeSiteConfig({ hosts: [b.address] });
+  test('a dry run shows the plan, and the old host has to stay first', async () => {
+    await writeConfig([a, b, c]);
+    const plan = await site.operator.run('colonnade deploy apply --dry-run');
+    assert.match(plan, /all services +stop.*copy to the cluster.*mongodb +install/su);
+    await writeConfig([b, a, c]);
+    await site.operator.assertRefused('colonnade deploy apply --yes', /list \S+ first/u);
+    await writeConfig([a]);
+  });
+
+  test('has a master, a writer, an event that waits and a dead letter', async () => {
+    await startSaltOnHost(master, site.ssh, {});
+    await site.operator.run(`colonnade service create shop --type note --save shop
+colonnade subscription set shop 'shop:*'; colonnade events publish note '"refused"' --key-file shop/key`);
+    const key = (await site.operator.run('cat shop/key')).trim();
+    const { token } = JSON.parse(await site.callApi('/identity/token', '', { authorization: `Bearer ${key}` }));
+    const isDead = async () => {
+      await site.callApi('/events/next', '{"wait_s":5}', { authorization: `Bearer ${token}` });
+      return /note/u.test(await site.operator.run('colonnade events dead --subscriber shop --json'));
+    };
+    await waitFor('a dead letter', isDead, LONG_WAIT);
+    await site.operator.run(`colonnade events publish note '"waiting"' --key-file shop/key`);
+    await runInstaller();
+    await waitForPassword('first');
+    writing = writeUntilStopped();
+    await waitForWrites();
+  });
+
+  test('a run that is killed during the copy can be taken back', async () => {
+    await writeConfig([a, b, c]);
+    await killApplyAt('copying the folder');
+    await writeConfig([a]);
     await site.operator.run('colonnade deploy apply');
-    await site.operator.run('colonnade deploy master salt-east');
-    await site.operator.run('printf first | colonnade pillar create password --root --secret');
-    await site.waitForSaltPassword('first');
-    await waitFor('its hook', () => b.sh(`cat ${HOOK_LOG}`), LONG_WAIT);
-    backedUp = await site.readContents(b);
-    await site.operator.run('colonnade backup create one');
+    await waitForWrites();
   });
 
-  test("a restore onto the operator's replica set prints the commands for its users", async () => {
-    const { operator } = site;
-    await site.writeSiteConfig({ mongodb: outside.url });
-    await operator.run(`cp '${outside.caFile}' secrets/mongodb-ca.crt
-for user in pillar-api pillar-merger admin; do echo '${outside.password}' >secrets/mongodb-$user; done`);
-    const { stderr } = await operator.attempt('colonnade backup restore one --replace --yes');
-    assert.match(stderr, /nothing was changed: MongoDB has no user colonnade-pillar-api/u);
-    await outside.runPrintedCommands(stderr);
+  test('a run that is killed after the switch is finished by the next', async (t) => {
+    await writeConfig([a, b, c]);
+    await killApplyAt('loading the data');
+    await writeConfig([a]);
+    await site.operator.assertRefused('colonnade deploy apply --yes', /has not finished.*apply again/u);
+    await writeConfig([a, b, c]);
+    growthOutput = await site.operator.run('colonnade deploy apply --yes 2>&1');
+    t.diagnostic(growthOutput);
+    await waitForWrites();
+    stopWriting.abort();
+    await writing;
+    assert.doesNotMatch(growthOutput, /restor/iu);
+    assert.equal(await site.operator.run('colonnade deploy apply --dry-run; find . -name estate.db'), '');
   });
 
-  test('is restored onto three hosts and that replica set, and its old data is set aside', async () => {
-    await site.operator.run('colonnade backup restore one --replace --yes --verify');
-    await b.sh('ls /var/lib/colonnade/replaced-*/pillar-api/estate.db; [ ! -e /etc/colonnade/mongodb ]');
-    await site.assertRestored(a, backedUp, 'first');
-    assert.match(await site.retryCommand('colonnade doctor'), /^ok +mongodb +all three users/mu);
-    assert.equal(await site.operator.run('colonnade deploy apply --dry-run'), '');
+  test('every acknowledged write is there, with its hook and its audit record', async () => {
+    for (const pid of acknowledgedPids) await site.callApi(`/pillars/${pid}`);
+    const hasEveryHook = async () => {
+      const hookTimes = await site.readHookTimes();
+      return acknowledgedPids.every((pid) => hookTimes.has(pid));
+    };
+    await waitFor('the hooks', hasEveryHook, LONG_WAIT);
+    for (const host of [a, b]) {
+      const hasEveryRecord = async () => {
+        const log = await readAuditLog(host);
+        return acknowledgedPids.every((pid) => log.includes(pid));
+      };
+      await waitFor('the audit records', hasEveryRecord, LONG_WAIT);
+      assert.doesNotMatch(await readAuditLog(host), /stream_recreated|stream_went_back|before_this_file/u);
+    }
+    await site.operator.run(`mkdir log; ssh ${site.ssh.join(' ')} ${a.address} tar -c -C /var/lib/colonnade/audit-sink . | tar -x -C log
+colonnade audit verify --log log/audit.log`);
   });
 
-  test('a missing privilege is reported, along with the command that grants it', async () => {
-    const privileges = [{ resource: { db: 'pillars', collection: 'pillars' }, actions: ['remove'] }];
-    await outside.run('pillars', { revokePrivilegesFromRole: 'colonnade_api', privileges });
-    const { stderr } = await site.operator.attempt('colonnade deploy apply --dry-run');
-    assert.match(stderr, /colonnade-pillar-api lacks remove on pillars/u);
-    await outside.runPrintedCommands(stderr);
-    await site.operator.run('colonnade deploy apply --dry-run');
+  test("the services' events are there, and backups continue", async () => {
+    const { run } = site.operator;
+    assert.match(await run("colonnade events list 'shop:*' --json"), /refused.*waiting|waiting.*refused/su);
+    assert.match(await run('colonnade events receive --key-file shop/key'), /waiting/u);
+    assert.match(await run('colonnade events dead --subscriber shop --json'), /note/u);
+    await a.sh('systemctl is-active colonnade-backup.timer');
   });
 
-  test('its data cannot be overwritten or left behind by accident', async () => {
-    const { assertRefused } = site.operator;
-    await assertRefused(
-      'colonnade backup restore one --replace --yes',
-      /nothing was changed: .* already has an estate/u,
-    );
-    await assertRefused(
-      'colonnade deploy apply --renew mongodb-pillar-api --yes',
-      /Change the password in MongoDB/u,
-    );
-    const otherDatabaseUrl = outside.url.replace('/pillars?', '/other?');
-    await outside.run('admin', { grantRolesToUser: 'colonnade-admin', roles: ['readWriteAnyDatabase'] });
-    for (const user of ['colonnade-pillar-api', 'colonnade-pillar-merger'])
-      await outside.run('admin', { grantRolesToUser: user, roles: [{ role: 'readWrite', db: 'other' }] });
-    await site.writeSiteConfig({ mongodb: otherDatabaseUrl });
-    await assertRefused('colonnade deploy apply', /the database other has no estate/u);
-    await site.writeSiteConfig();
-    await assertRefused('colonnade deploy apply', /an outside MongoDB: to change that, restore a backup/u);
+  test('the master keeps working, and apply and health say that it depends on the first host', async (t) => {
+    await waitForPassword('first');
+    assert.match(growthOutput, /colonnade deploy master salt-east --installer/u);
+    t.diagnostic(await readHealth());
+    await waitFor('health to name it', async () => (await readHealth()).includes('salt-east'), LONG_WAIT);
   });
 
-  test('is backed up from that replica set, and restored onto a MongoDB of its own', async () => {
-    await site.writeSiteConfig({ mongodb: outside.url });
-    backedUp = await site.readContents(a);
-    await site.operator.run('colonnade backup create two');
-    await site.writeSiteConfig();
-    await site.operator.run('colonnade backup restore two --replace --yes --verify');
-  });
-
-  test('has all its data on the new hosts, and keeps working', async () => {
-    await site.assertRestored(a, backedUp, 'first');
-    await site.assertWorksAfterRestore([a, b], backedUp);
+  test('once it has run that command, the master survives the loss of the first host', async () => {
+    await runInstaller();
+    await waitFor('health to clear', async () => !(await readHealth()).includes('salt-east'), LONG_WAIT);
+    await a.cutPower();
+    const replace = `printf second | colonnade pillar replace password --root --url https://${b.address}:8443`;
+    await waitFor('a write', () => site.operator.run(replace).then(() => true), LONG_WAIT);
+    await waitForPassword('second');
   });
 });
