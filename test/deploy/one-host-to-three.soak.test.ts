@@ -30,7 +30,8 @@ describe('one host that grows into three', { skip: await skipWithoutSite(), time
       exchange: true,
       settings: SETTINGS,
     });
-  const readHealth = async (): Promise<string> => JSON.stringify(JSON.parse(await site.callApi('/health')).problems);
+  const readHealth = async (): Promise<string> =>
+    JSON.stringify(JSON.parse(await site.callApi('/health')).problems);
   const runInstaller = () =>
     site.operator.run(`colonnade deploy master salt-east --installer join-east
 ssh ${site.ssh.join(' ')} ${master.address} 'cat >join-east' <join-east
@@ -86,7 +87,9 @@ until grep -q '${message}' apply.log; do kill -0 $! || { cat apply.log; exit 1; 
     await site.operator.run(`colonnade service create shop --type note --save shop
 colonnade subscription set shop 'shop:*'; colonnade events publish note '"refused"' --key-file shop/key`);
     const key = (await site.operator.run('cat shop/key')).trim();
-    const { token } = JSON.parse(await site.callApi('/identity/token', '', { authorization: `Bearer ${key}` }));
+    const { token } = JSON.parse(
+      await site.callApi('/identity/token', '', { authorization: `Bearer ${key}` }),
+    );
     const isDead = async () => {
       await site.callApi('/events/next', '{"wait_s":5}', { authorization: `Bearer ${token}` });
       return /note/u.test(await site.operator.run('colonnade events dead --subscriber shop --json'));

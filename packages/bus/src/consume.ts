@@ -7,6 +7,7 @@ import type { NatsConnection } from '@nats-io/transport-node';
 import { createHeldDeliveries } from './held-deliveries.ts';
 import { isNotFound } from './not-found.ts';
 import { type Delivery, openPullReader, type PullOptions, type PullReader } from './pull.ts';
+import { CONTINUED_STREAM_KEY } from './read-stream.ts';
 import { fromNatsError } from './wire-error.ts';
 
 /**
@@ -233,7 +234,7 @@ export async function readConsumerState(
     ackedSeq: consumer.ack_floor.stream_seq,
     waiting: consumer.num_pending + consumer.num_ack_pending,
     stream: {
-      created: String(created),
+      created: config.metadata?.[CONTINUED_STREAM_KEY] ?? String(created),
       firstSeq: state.first_seq,
       lastSeq: state.last_seq,
       messages: state.messages,

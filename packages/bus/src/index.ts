@@ -46,6 +46,7 @@ export type { StreamConfigChange } from './provision.ts';
 export type { DurableMessage } from './publish.ts';
 export type { Delivery, PullOptions } from './pull.ts';
 export {
+  CONTINUED_STREAM_KEY,
   ORIGINAL_CREATION_TIME_KEY,
   type StoredMessage,
   type StreamBounds,

@@ -38,6 +38,12 @@ export type StreamBoundsAndSize = StreamBounds & {
  */
 export const ORIGINAL_CREATION_TIME_KEY = 'colonnade.created';
 
+/**
+ * The metadata key that holds the creation time of the stream that this one continues. Unlike a restored stream, it lacks
+ * no message of the original and reuses no sequence number, so the audit log has no gap to record.
+ */
+export const CONTINUED_STREAM_KEY = 'colonnade.continues';
+
 const PAGE_BYTES = 1024 * 1024;
 const WAIT_MS = 3000;
 const END_OF_PAGE = 204;

@@ -1,3 +1,4 @@
+import { rm } from 'node:fs/promises';
 import { UPGRADE_ORDER } from '@colonnade/contracts/handover';
 import { STATE_FOLDER_SERVICES } from './backup/manifest.ts';
 import { assertNoPartialRestore, parseRestoreMark, RESTORE_MARK_KEY } from './backup/restore-mark.ts';
@@ -7,6 +8,8 @@ import { adviseOnCaRotation } from './ca-rotation.ts';
 import { writeCliAndPrometheusConfigs } from './client-configs.ts';
 import { deleteHostCopies } from './folder-copy/store.ts';
 import { saveFolderCopy, updateFolderCopy } from './folder-copy/update.ts';
+import { adviseOnGrownMasters, getGrowthCopyDir, isMovingData } from './grow/plan.ts';
+import { clearHostsForCluster, loadIntoCluster, startFirstRedis } from './grow/switch.ts';
 import { recordDeployed, wasDeployed } from './history/folder-record.ts';
 import { clearRestoreMarks, recordRevision } from './history/host-records.ts';
 import { dropHost, wasNatsClusterMember } from './hosts/drop.ts';
@@ -76,7 +79,9 @@ const STOP_FIRST: readonly Part[] = ['exchange', ...STATE_FOLDER_SERVICES];
  * @throws ColonnadeError `misconfigured`; `unavailable` for the first process that does not become ready
  */
 export async function applyPlan(site: Installation, plan: DeploymentPlan): Promise<string[]> {
-  const { release, installed, replaced, upgrade } = plan;
+  const { release, replaced, upgrade, growth } = plan;
+  // Growing installs every process again.
+  const installed = isMovingData(growth) ? [] : plan.installed;
   // Until the hosts are marked for the upgrade, a failure starts the installed services again.
   await using restarter = new AsyncDisposableStack();
   if (upgrade?.stopsServices) await stopServices(site, installed, upgrade.isResumed ? undefined : restarter);
@@ -91,7 +96,9 @@ export async function applyPlan(site: Installation, plan: DeploymentPlan): Promi
   createMissingSecrets(site);
   recordDeployed(site, isDeployed);
   await verifyRootKeysOnHosts(site, release);
-  await verifyNewIssuers(site, release, installed);
+  await verifyNewIssuers(site, release, plan.installed);
+  const growthMark =
+    growth && isMovingData(growth) && (await clearHostsForCluster(site, growth, plan.installed, release));
   const cleanupSteps: string[] = [];
   // Drop these hosts before updating the proxies, whose files are the only record of them.
   for (const host of plan.droppedHosts) {
@@ -132,7 +139,9 @@ export async function applyPlan(site: Installation, plan: DeploymentPlan): Promi
     part === 'pillar-api' && copy === undefined ? [{ part: 'proxy', host }] : [],
   );
   const rollout = { release, installed, replacesCredentials: replaced.length > 0 };
+  if (growthMark) await startFirstRedis(site, release);
   await startThirdPartyServers(site, rollout, lateProxies);
+  if (growthMark) await loadIntoCluster(site, growthMark);
   let remaining = surplus.filter((instance) => !stopsFirst(instance));
   if (upgrade?.stopsServices === false) {
     await handOverServices(
@@ -153,9 +162,11 @@ export async function applyPlan(site: Installation, plan: DeploymentPlan): Promi
   await stopSurplus(site, remaining);
   await installJobs(site, plan.jobs, release);
   if (upgrade || plan.records.some((record) => record.upgrade)) await clearUpgradeMarks(site);
-  if (plan.records.some(({ restore }) => restore !== undefined)) await clearRestoreMarks(site);
+  if (growth) await rm(getGrowthCopyDir(site), { recursive: true, force: true });
+  if (growth || plan.records.some(({ restore }) => restore !== undefined)) await clearRestoreMarks(site);
   const steps = [
     ...(upgrade ? [describeWayBack(upgrade)] : []),
+    ...(growth ? adviseOnGrownMasters(site) : []),
     ...cleanupSteps,
     ...adviseOnUnreachableHosts(site),
     ...adviseOnUnscheduledJobs(site),

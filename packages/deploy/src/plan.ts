@@ -10,6 +10,8 @@ import { keepKnownAddresses } from './config/hosts-file.ts';
 import { readOperatorFiles } from './config/operator-files.ts';
 import { checkConsoleCertificate } from './console-certificate.ts';
 import { requireProofForHostKeys, requireRecoveryKeyProof } from './folder-copy/proof.ts';
+import { checkGrowth } from './grow/checks.ts';
+import { findGrowth, type Growth, getGrowthCopyDir, isMovingData } from './grow/plan.ts';
 import { assertAdminTokenNotReplaced, assertDataNotLost, compareWithHosts } from './history/compare.ts';
 import { type HostRecord, readHostRecords } from './history/host-records.ts';
 import { assertAuditLogHostsNotSwapped } from './hosts/audit-roles.ts';
@@ -71,6 +73,8 @@ export type DeploymentPlan = {
   jobs: readonly InstalledJob[];
   records: readonly HostRecord[];
   upgrade: Upgrade | undefined;
+  /** Set if a single host becomes a cluster. */
+  growth?: Growth | undefined;
   /** The masters that the upgrade makes subject to the hooks' vetoes. */
   gatedMasters?: GatedMasters | undefined;
   /** Effects that the operator has been warned of, and must confirm. */
@@ -115,9 +119,11 @@ export async function planDeployment(
   await requireRecoveryKeyProof(site);
   site.print(`checking ${site.hosts.join(', ')}`);
   await recordUnreachableHosts(site);
-  const release = await runPreflightChecks(site);
+  const growth = await findGrowth(site);
+  const movesData = isMovingData(growth);
+  const release = await runPreflightChecks(site, movesData);
   const records = await readHostRecords(site);
-  for (const { restore, host } of records) assertNoPartialRestore(restore, host);
+  if (growth === undefined) for (const { restore, host } of records) assertNoPartialRestore(restore, host);
   assertNoDowngrade(site, records);
   await requireProofForHostKeys(site);
   const installed = await readInstalledInstances(site);
@@ -125,8 +131,8 @@ export async function planDeployment(
   assertNewHostsReachable(site, installed);
   assertMoveTargetsReachable(site, installed);
   const hasData = records.some((record) => record.hasData);
-  await assertExternalDatabaseMatchesHosts(site, installed, renewed, hasData);
-  assertDataNotLost(site, records);
+  if (!movesData) await assertExternalDatabaseMatchesHosts(site, installed, renewed, hasData);
+  if (growth?.phase !== 'loading') assertDataNotLost(site, records);
   keepKnownAddresses(site, installed);
   assertAuditLogHostsNotSwapped(site, installed);
   await assertNewRunnersCanTakeOver(site, installed);
@@ -159,15 +165,21 @@ export async function planDeployment(
   await assertNoMasterLockedOut(site, credentials);
   const replaced = [...new Set([...changed, ...renewed])];
   const running = await findRunningServices(site, records);
-  const upgrade = planUpgrade(site, { records, installed, replaced, running });
+  // While the copy is loaded, the hosts have no services to tell their release by.
+  const upgrade =
+    growth?.phase === 'loading' ? undefined : planUpgrade(site, { records, installed, replaced, running });
+  if (growth)
+    await checkGrowth(site, growth, { records, installed, replaced, isUpgrade: upgrade !== undefined });
+  // Growing installs every process again, and takes its data along.
+  const kept = movesData ? [] : installed;
   const uncheckedEffects = await checkUpgrade(site, upgrade);
   warnAboutOldCa(site);
   warnIfSaltRejectsCa(site);
-  await warnAboutPlacement(site, installed);
+  await warnAboutPlacement(site, kept);
   const droppedHosts = listDroppedHosts(site, installed);
   const mastersLosingTrust = listMastersRejectingNewCertificates(site, renewed);
   const mastersLosingKey = await listMastersLosingKey(site, installed, renewed);
-  const abandonedLogs = listSurplusInstances(site, installed).flatMap(({ part, host }) =>
+  const abandonedLogs = listSurplusInstances(site, kept).flatMap(({ part, host }) =>
     part === 'audit-sink' ? host : [],
   );
   const findings = compareWithHosts(site, records, [...lost, ...changed]);
@@ -176,11 +188,15 @@ export async function planDeployment(
   const plan = {
     release,
     installed,
-    jobs: await readInstalledJobs(site),
+    jobs: movesData ? [] : await readInstalledJobs(site),
     records,
     upgrade,
+    growth,
     gatedMasters: upgrade && (await findNewlyGatedMasters(site, installed)),
     doubtfulEffects: [
+      ...(growth?.phase === 'copying'
+        ? [`pause writes and Salt's pillars while the data of ${site.hosts[0]} moves to the cluster`]
+        : []),
       ...findings.map(({ effect }) => effect),
       ...warnAboutUninstalledData(site, records),
       ...uncheckedEffects,
@@ -283,7 +299,8 @@ export async function listDeploymentChanges(
   const site = { ...realSite, secrets: openSecrets(copy.dir, true) };
   renewSecrets(site.secrets, plan.renewed);
   createMissingSecrets(site);
-  const processChanges = listProcessChanges(site, plan);
+  const installed = isMovingData(plan.growth) ? [] : plan.installed;
+  const processChanges = listProcessChanges(site, { ...plan, installed });
   const created = readdirSync(copy.dir).filter(
     (name) => !name.startsWith('.') && !realSite.secrets.has(name) && !plan.replaced.includes(name),
   );
@@ -316,8 +333,9 @@ export async function listDeploymentChanges(
       what: plan.release.folder,
       change: 'unpack',
     })),
+    ...listGrowthChanges(site, plan),
     ...processChanges,
-    ...listSurplusInstances(site, plan.installed).map((instance) => ({
+    ...listSurplusInstances(site, installed).map((instance) => ({
       where: instance.host,
       what: getInstanceName(instance),
       change: describeRemoval(instance.part),
@@ -336,6 +354,14 @@ function listUpgradeChanges({ upgrade }: DeploymentPlan): DeploymentChange[] {
   const stop = { where: 'all hosts', what: 'all services', change: 'stop until the upgrade is done' };
   const backup = { where: 'this machine', what: upgrade.backup.dir, change: 'create a backup' };
   return [...(upgrade.stopsServices ? [stop] : []), ...(upgrade.isResumed ? [] : [backup])];
+}
+
+function listGrowthChanges(site: Installation, { growth }: DeploymentPlan): DeploymentChange[] {
+  if (!isMovingData(growth)) return [];
+  const where = String(site.hosts[0]);
+  const stop = { where, what: 'all services', change: 'stop until the cluster is ready (asks first)' };
+  const change = `copy to the cluster, by way of ${getGrowthCopyDir(site)}`;
+  return [...(growth?.phase === 'copying' ? [stop] : []), { where, what: 'all data', change }];
 }
 
 function listProcessChanges(

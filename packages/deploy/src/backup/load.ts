@@ -38,10 +38,10 @@ export async function loadBackup(
   site: Installation,
   dir: string,
   manifest: BackupManifest,
-  { verify, keepsEstate }: { verify: boolean; keepsEstate: boolean },
+  { verify, keepsEstate, isMove }: { verify: boolean; keepsEstate: boolean; isMove?: boolean },
 ): Promise<void> {
   if (!keepsEstate) await restoreEstate(site, dir);
-  await restoreStreams(site, dir, verify);
+  await restoreStreams(site, dir, verify, isMove);
   for (const { host, file, unpack } of listFoldersToRestore(site, manifest))
     await runOnHost(site, host, unpack, createReadStream(path.join(dir, file)));
 }

@@ -3,6 +3,7 @@ import { createReadStream } from 'node:fs';
 import { open, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import {
+  CONTINUED_STREAM_KEY,
   INBOX_STREAM_PREFIX,
   isNoResponders,
   keepOnlyBackupDates,
@@ -146,9 +147,15 @@ export async function holdAuditRecords(
 
 /**
  * Recreates the streams that `saveStream` wrote.
+ * @param isMove set if nothing was written to the originals after their copy, and nothing will be
  * @throws ColonnadeError `conflict` before the first stream is restored, or an error from `restoreStream`
  */
-export async function restoreStreams(site: Installation, dir: string, verify: boolean): Promise<void> {
+export async function restoreStreams(
+  site: Installation,
+  dir: string,
+  verify: boolean,
+  isMove = false,
+): Promise<void> {
   const names = await listSavedStreams(dir);
   const conflictingNames = (await listAllStreams(site))
     .map(({ config }) => config.name)
@@ -160,7 +167,7 @@ export async function restoreStreams(site: Installation, dir: string, verify: bo
     );
   }
   for (const name of names)
-    await withNats(site, getNatsUser(name), (nats) => restoreStream(nats, name, dir, verify));
+    await withNats(site, getNatsUser(name), (nats) => restoreStream(nats, name, dir, verify, isMove));
 }
 
 /**
@@ -208,10 +215,11 @@ export async function saveStream(
   const chunks = nats.subscribe(createInbox('_INBOX.backup'));
   const request = JSON.stringify({ deliver_subject: chunks.getSubject() });
   const { config, state } = await callJetStream(nats, `$JS.API.STREAM.SNAPSHOT.${name}`, request);
-  config.metadata = { [ORIGINAL_CREATION_TIME_KEY]: created, ...keepOnlyBackupDates(config.metadata ?? {}) };
+  const { [CONTINUED_STREAM_KEY]: identity = created, ...metadata } = config.metadata ?? {};
+  config.metadata = { [ORIGINAL_CREATION_TIME_KEY]: created, ...keepOnlyBackupDates(metadata) };
   await writeFile(
     path.join(dir, `${name}.json`),
-    JSON.stringify({ config, state, server_version: nats.info?.version }),
+    JSON.stringify({ config, state, identity, server_version: nats.info?.version }),
     { mode: 0o600 },
   );
   await using file = await open(path.join(dir, `${name}.snapshot`), 'w', 0o600);
@@ -238,10 +246,11 @@ export async function restoreStream(
   name: string,
   dir: string,
   verify: boolean,
+  isMove = false,
 ): Promise<number> {
   const version = nats.info?.version ?? '';
   try {
-    return await loadStream(nats, name, dir, verify);
+    return await loadStream(nats, name, dir, verify, isMove);
   } catch (error) {
     const { writer } = await readNatsRequirement(dir, [name]);
     if (isVersionAtLeast(version, writer)) throw error;
@@ -253,8 +262,15 @@ export async function restoreStream(
   }
 }
 
-async function loadStream(nats: NatsConnection, name: string, dir: string, verify: boolean): Promise<number> {
-  const { config, state } = JSON.parse(await readFile(path.join(dir, `${name}.json`), 'utf8'));
+async function loadStream(
+  nats: NatsConnection,
+  name: string,
+  dir: string,
+  verify: boolean,
+  isMove: boolean,
+): Promise<number> {
+  const { config, state, identity } = JSON.parse(await readFile(path.join(dir, `${name}.json`), 'utf8'));
+  if (isMove) config.metadata[CONTINUED_STREAM_KEY] = identity;
   // The copy may also have messages that were removed meanwhile, which a full stream would have no room for.
   if (config.max_bytes > 0) config.max_bytes += measureTail(dir, name);
   const request = JSON.stringify({ config: { ...config, num_replicas: 1 }, state });

@@ -1,6 +1,7 @@
 // Reads and writes what the hosts remember about deployments and restores.
 import { randomUUID } from 'node:crypto';
 import { parseRestoreMark, type RestoreMark } from '../backup/restore-mark.ts';
+import { GROWTH_MARK_FILE } from '../grow/mark.ts';
 import { STARTED_DIGESTS_DIR } from '../hosts/install.ts';
 import { CODE_ROOT } from '../hosts/release.ts';
 import { runOnHost } from '../hosts/shell.ts';
@@ -110,7 +111,7 @@ export async function markRestoreLoaded(site: Installation, id: string): Promise
 }
 
 export async function clearRestoreMarks(site: Installation): Promise<void> {
-  await Promise.all(
-    filterReachable(site, site.hosts).map((host) => runOnHost(site, host, `rm -f ${RESTORE_MARK_FILE}`)),
-  );
+  // The order matters, because a growth's mark by itself says that the copy has yet to be loaded.
+  const script = `rm -f ${GROWTH_MARK_FILE} ${RESTORE_MARK_FILE}`;
+  await Promise.all(filterReachable(site, site.hosts).map((host) => runOnHost(site, host, script)));
 }

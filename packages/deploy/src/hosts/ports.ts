@@ -11,7 +11,7 @@ import type { HostSurvey } from './survey.ts';
 
 type Port = { number: number; key: keyof Ports; isLoopback: boolean };
 
-function listInstancePorts(site: Installation, instance: Instance): Port[] {
+export function listInstancePorts(site: Installation, instance: Instance): Port[] {
   const { part } = instance;
   const extraKeys: (keyof Ports)[] = part === 'proxy' ? ['proxyPeers'] : [];
   if (isNats(part)) extraKeys.push(`${part}Monitor`);

@@ -122,6 +122,12 @@ export function isOwnInstallationMarker(site: Installation, marker: string): boo
   return listRootKeyIds(site).some((id) => id === marker.split('\n')[0]);
 }
 
+const parseLayout = (marker: string) => marker.split('\n')[1]?.split(VERSION_SEPARATOR)[0];
+
+/** The host's name, if the marker is that of an installation on one host. */
+export const findSingleHost = (marker: string): string | undefined =>
+  /^\w+ on ([^,]+)$/u.exec(parseLayout(marker) ?? '')?.[1];
+
 /** Lists the reasons why a host belongs to another installation. */
 export async function findConflicts(
   site: Installation,
@@ -134,7 +140,7 @@ export async function findConflicts(
     `cat ${INSTALLATION_MARKER_FILE} 2>/dev/null || ls -A ${CONFIG_ROOT} 2>/dev/null | head -n 1`,
   );
   if (marker === '') return [];
-  const layout = marker.split('\n')[1]?.split(VERSION_SEPARATOR)[0];
+  const layout = parseLayout(marker);
   if (layout === undefined)
     return [`${host} has a ${CONFIG_ROOT} that "colonnade deploy apply" did not write`];
   const { secrets } = site;
@@ -149,6 +155,10 @@ export async function findConflicts(
   const isSameRuntime = layout.split(' ')[0] === describeLayout(site).split(' ')[0];
   if (layout === describeLayout(site) || (canChangeLayout && isSameRuntime) || isReplacement(site, layout))
     return [];
+  if (isSameRuntime && site.isCluster && findSingleHost(marker) === host)
+    return [
+      `${host} is installed as a single host. To grow it into a cluster, list ${host} first in "hosts", and run "colonnade deploy apply"`,
+    ];
   const spareHint = site.isCluster
     ? '. To replace one of these hosts, put the spare at its position in "hosts" while the other two run'
     : '';

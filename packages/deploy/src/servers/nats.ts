@@ -1,5 +1,6 @@
 import {
   type BackupUpdate,
+  type Bus,
   connectBus,
   connectInspector,
   deriveExchangeUserKey,
@@ -234,13 +235,14 @@ function buildConnectionOptions(site: Installation, user: 'operator' | 'provisio
   };
 }
 
-/**
- * Creates or updates the streams.
- * @throws ColonnadeError `misconfigured` if that would remove space or a reader and `canRemove` is false
- */
-export async function provisionStreams(site: Installation, canRemove: boolean): Promise<void> {
-  const { streams, settings } = site.config;
+/** @throws ColonnadeError `misconfigured` if `provisionStreams` would refuse colonnade.yaml */
+export async function checkStreamChanges(site: Installation): Promise<void> {
   await using bus = await connectBus({ ...buildConnectionOptions(site, 'provisioner'), user: 'provisioner' });
+  await planStreams(site, bus, false);
+}
+
+async function planStreams(site: Installation, bus: Bus, canRemove: boolean) {
+  const { streams, settings } = site.config;
   const plan = await bus.planStreams({
     replicas: listHostsRunningPart(site, 'nats').length,
     maxAuditBytes: streams.audit_mib * 2 ** 20,
@@ -263,6 +265,16 @@ export async function provisionStreams(site: Installation, canRemove: boolean): 
       `colonnade.yaml removes something (${losses.join('; ')}). If that is intended, run ${commands}`,
     );
   }
+  return plan;
+}
+
+/**
+ * Creates or updates the streams.
+ * @throws ColonnadeError `misconfigured` if that would remove space or a reader and `canRemove` is false
+ */
+export async function provisionStreams(site: Installation, canRemove: boolean): Promise<void> {
+  await using bus = await connectBus({ ...buildConnectionOptions(site, 'provisioner'), user: 'provisioner' });
+  const plan = await planStreams(site, bus, canRemove);
   await plan.apply();
   for (const warning of plan.warnings) site.print(`warning: ${warning}`);
   await bus.writeDeployNotes({
