@@ -1,7 +1,7 @@
 // `deploy apply` grows one host into three while clients write, and a real Salt master runs on a fourth. Each test builds
 // on the previous one.
 import assert from 'node:assert/strict';
-import { after, before, describe, test } from 'node:test';
+import { after, afterEach, before, describe, type TestContext, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import { type BusyHost, startBusyHost } from './busy-host.ts';
@@ -67,6 +67,11 @@ until grep -q '${message}' apply.log; do kill -0 $! || { cat apply.log; exit 1; 
   before(async () => {
     site = await startBusyHost({ settings: SETTINGS }, 4);
     [a, b, c, master] = site.hosts as [SimulatedHost, SimulatedHost, SimulatedHost, SimulatedHost];
+  });
+  afterEach(async (context) => {
+    const t = context as TestContext;
+    if (t.passed) return;
+    for (const host of site.hosts) t.diagnostic(await host.sh('journalctl --no-pager -n 40').catch(String));
   });
   after(async () => {
     stopWriting.abort();
