@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { type TestContext, test } from 'node:test';
-import { createUserNkey, deriveExchangeUserKey } from '@colonnade/bus';
+import { CONTINUED_STREAM_KEY, createUserNkey, deriveExchangeUserKey } from '@colonnade/bus';
 import {
   encode,
   eventSubject,
@@ -111,6 +111,24 @@ test('a restore names every stream that is in the way before it restores the fir
     for (const name of existingStreams) await streams.delete(name);
     await restoreStreams(site, dir.path, true);
     assert.deepEqual(await Array.fromAsync(streams.names()), ['AUDIT', ...existingStreams]);
+  });
+});
+
+test('a stream that moves continues the original, but not once it is restored from a backup', async () => {
+  await using dir = await tempDir('restore');
+  await using server = await startSite(dir.path);
+  const { site } = server;
+  await withNats(site, 'operator', async (nats) => {
+    const { streams } = await jetstreamManager(nats);
+    const { created } = await streams.add({ name: 'AUDIT' });
+    const copy = async (isMove: boolean) => {
+      await saveLiveStream(site, 'AUDIT', dir.path);
+      await streams.delete('AUDIT');
+      await restoreStreams(site, dir.path, true, isMove);
+      return (await streams.info('AUDIT')).config.metadata?.[CONTINUED_STREAM_KEY];
+    };
+    assert.equal(await copy(true), created);
+    assert.equal(await copy(false), undefined);
   });
 });
 

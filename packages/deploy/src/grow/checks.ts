@@ -13,7 +13,7 @@ import { runOnHost } from '../hosts/shell.ts';
 import { type Installation, listInstances } from '../installation.ts';
 import { PARTS, STATE_ROOT, THIRD_PARTY_SERVERS } from '../parts.ts';
 import { requireEmptyDatabase } from '../servers/external-mongodb.ts';
-import { checkStreamChanges, listAllStreams, surveyInstallationFaults } from '../servers/nats.ts';
+import { checkStreamChanges, listAllStreams, surveyVitals } from '../servers/nats.ts';
 import { getErrorMessage } from '../text.ts';
 import { readGrowthCopy, toSingleHost } from './copy.ts';
 import { createGrowthRefusal, type Growth, getGrowthCopyDir } from './plan.ts';
@@ -78,7 +78,9 @@ async function findSourceProblems(source: Installation): Promise<string[]> {
   try {
     await listAllStreams(source);
     await checkStreamChanges(source);
-    const [fault] = await surveyInstallationFaults(source);
+    const [fault] = (await surveyVitals(source)).flatMap(
+      ({ installation_fault }) => installation_fault ?? [],
+    );
     return fault === undefined ? [] : [`${fault.title}. ${advice}`];
   } catch (error) {
     return [`NATS on ${source.hosts[0]}: ${getErrorMessage(error)}. ${advice}`];
