@@ -116,7 +116,7 @@ async function findSpaceProblems(site: Installation): Promise<string[]> {
     freeBytes < neededBytes
       ? `${place} has ${Math.floor(freeBytes / MIB)} MiB free, and needs ${Math.ceil(neededBytes / MIB)} MiB`
       : [];
-  const freeScript = `dir=${STATE_ROOT}; [ -d $dir ] || dir=\${dir%/*}; df -k --output=avail $dir | sed 1d`;
+  const freeScript = `dir=${STATE_ROOT}; until [ -d $dir ]; do dir=$(dirname $dir); done; df -k --output=avail $dir | sed 1d`;
   const onHosts = site.hosts.map(async (host) =>
     describe(host, Number(await runOnHost(site, host, freeScript)) * 1024, 2 * dataBytes + SPARE_BYTES),
   );
