@@ -161,7 +161,11 @@ colonnade audit verify --log log/audit.log`);
     await waitForPassword('first');
     assert.match(growthOutput, /colonnade deploy master salt-east --installer/u);
     t.diagnostic(await readHealth());
-    await waitFor('health to name it', async () => (await readHealth()).includes('salt-east'), LONG_WAIT);
+    await waitFor(
+      'health to name it',
+      async () => (await readHealth()).includes('salt-east knows only'),
+      LONG_WAIT,
+    );
   });
 
   test('once it has run that command, the master survives the loss of the first host', async () => {

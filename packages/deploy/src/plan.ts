@@ -10,7 +10,7 @@ import { keepKnownAddresses } from './config/hosts-file.ts';
 import { readOperatorFiles } from './config/operator-files.ts';
 import { checkConsoleCertificate } from './console-certificate.ts';
 import { requireProofForHostKeys, requireRecoveryKeyProof } from './folder-copy/proof.ts';
-import { checkGrowth } from './grow/checks.ts';
+import { checkGrowth, runGrowthPreflight } from './grow/checks.ts';
 import { findGrowth, type Growth, getGrowthCopyDir, isMovingData } from './grow/plan.ts';
 import { assertAdminTokenNotReplaced, assertDataNotLost, compareWithHosts } from './history/compare.ts';
 import { type HostRecord, readHostRecords } from './history/host-records.ts';
@@ -121,7 +121,7 @@ export async function planDeployment(
   await recordUnreachableHosts(site);
   const growth = await findGrowth(site);
   const movesData = isMovingData(growth);
-  const release = await runPreflightChecks(site, movesData);
+  const release = await (movesData ? runGrowthPreflight(site) : runPreflightChecks(site));
   const records = await readHostRecords(site);
   if (growth === undefined) for (const { restore, host } of records) assertNoPartialRestore(restore, host);
   assertNoDowngrade(site, records);

@@ -5,15 +5,18 @@ import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { isEstateRestored } from '../backup/estate.ts';
 import { hasState } from '../backup/load.ts';
+import { assertNatsCanLoad } from '../backup/nats-version.ts';
 import type { HostRecord } from '../history/host-records.ts';
 import { checkClock } from '../hosts/checks.ts';
 import type { InstalledInstance } from '../hosts/installed.ts';
 import { listInstancePorts } from '../hosts/ports.ts';
+import { runPreflightChecks } from '../hosts/prepare.ts';
+import type { ReleaseLocation } from '../hosts/release.ts';
 import { runOnHost } from '../hosts/shell.ts';
 import { type Installation, listInstances } from '../installation.ts';
-import { PARTS, STATE_ROOT, THIRD_PARTY_SERVERS } from '../parts.ts';
+import { PARTS, SERVER_PROGRAMS, STATE_ROOT, THIRD_PARTY_SERVERS } from '../parts.ts';
 import { requireEmptyDatabase } from '../servers/external-mongodb.ts';
-import { checkStreamChanges, listAllStreams, surveyVitals } from '../servers/nats.ts';
+import { checkNatsVersion, checkStreamChanges, listAllStreams, surveyVitals } from '../servers/nats.ts';
 import { getErrorMessage } from '../text.ts';
 import { readGrowthCopy, toSingleHost } from './copy.ts';
 import { createGrowthRefusal, type Growth, getGrowthCopyDir } from './plan.ts';
@@ -30,6 +33,18 @@ type GrowthEvidence = {
   replaced: readonly string[];
   isUpgrade: boolean;
 };
+
+/** The usual checks, for hosts whose layout changes and whose nats-server must be able to load the first host's streams. */
+export async function runGrowthPreflight(site: Installation): Promise<ReleaseLocation> {
+  // NATS is stopped once the data has been copied. Before that, `checkGrowth` reports why it doesn't answer.
+  const version = await checkNatsVersion(toSingleHost(site, []), 'nats', String(site.hosts[0])).catch(
+    () => '',
+  );
+  const [minNatsVersion] = /^\d+\.\d+/u.exec(version) ?? [SERVER_PROGRAMS.nats.minVersion];
+  const release = await runPreflightChecks({ ...site, minNatsVersion }, true);
+  assertNatsCanLoad(site, minNatsVersion);
+  return release;
+}
 
 /** Refuses the changes that need a run of their own. @throws ColonnadeError `misconfigured` */
 export function assertOnlyGrowing(
