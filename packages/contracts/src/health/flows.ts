@@ -2,7 +2,6 @@ import { z } from 'zod';
 import { int } from '../bus/codec.ts';
 import type { ErrorReason } from '../error-reasons.ts';
 import type { ErrorCode } from '../errors.ts';
-import { FREE_SPACE_ADVICE } from './messages.ts';
 import type { PartName } from './parts.ts';
 
 /** How `health` describes a flow. In `label` and `advice`, `@` stands for the flow's subject, such as a master. */
@@ -31,6 +30,9 @@ const SEE_LOG = 'The log has the details.';
 
 export const REPLACE_MASTER_TOKEN_ADVICE =
   'Run "colonnade master token create MASTER --save DIR", and replace the token file on the master.';
+
+export const FREE_SPACE_ADVICE =
+  'Free space, and a server that Colonnade runs restarts by itself within minutes. Otherwise, restart it';
 
 /** Everything that moves through Colonnade and can fail, wait or be dropped on the way. */
 export const FLOWS = {

@@ -1,8 +1,6 @@
 import type { HealthProblem } from '../http/overview.ts';
+import { FREE_SPACE_ADVICE } from './flows.ts';
 import type { SaltAnswer } from './salt-answer.ts';
-
-export const FREE_SPACE_ADVICE =
-  'Free space, and a server that Colonnade runs restarts by itself within minutes. Otherwise, restart it';
 
 /** The advice that `health`, `status` and `doctor` give when NATS cannot store messages. */
 export const RESTART_NATS_ADVICE = `Its disk is or was full. ${FREE_SPACE_ADVICE}: "systemctl restart colonnade-nats".`;
