@@ -108,7 +108,7 @@ export function createRunner(
 
 /** A rehearsal may become production, so it must not delete a minion or release policies without the hook's consent. */
 function buildRehearsalOutcome(event: HookEventName): HookOutcome {
-  const needsConsent = event === 'node-pre-deletion' || event === 'policy-generation-node-ready';
+  const needsConsent = HOOK_EVENTS[event].veto;
   return buildEmptyOutcome(needsConsent ? 'error' : 'warning', 'was not run, because this is a rehearsal');
 }
 

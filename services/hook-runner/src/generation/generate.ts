@@ -74,6 +74,9 @@ export async function runGeneration(
   });
   const begin = async (): Promise<{ minions: AffectedMinionInfo[] } | { reason: string }> => {
     await step.runPendingHooks();
+    // Nothing retries a minion that was rejected, so it would keep its old pillar even after the promotion.
+    if (config.isRehearsal && (await hooks.hasHooks(VETO_HOOK_EVENT)))
+      return { reason: `this is a rehearsal, so changes wait for the ${VETO_HOOK_EVENT} hooks` };
     for (const event of ['policy-generation-pre-start', 'policy-generation-started'] as const) {
       const reason = await watch.time(GENERATION_STEPS.startHooks, () => hooks.run(event, id));
       if (reason !== undefined) return { reason };

@@ -39,6 +39,7 @@ type Message = { generation?: string; touched?: { id?: string }; minions: unknow
 async function generateWith(
   hooks: Readonly<Record<string, string | undefined>>,
   rounds: Round[] = [[{ kind: 'all' }]],
+  env: Readonly<Record<string, string>> = {},
 ) {
   await using resources = new AsyncDisposableStack();
   const dir = resources.use(await tempDir('refresh')).path;
@@ -46,6 +47,7 @@ async function generateWith(
     HOOKS_DIR: path.join(dir, 'hooks.d'),
     HOOKS_STATE_DIR: dir,
     NATS_NKEY_SEED: 'unused',
+    ...env,
   });
   await prepareHookFolders(config.hooksDir);
   await mkdir(getRefreshFolder(dir));
@@ -119,6 +121,7 @@ async function generateWith(
     isLastFullyQueued: generations.isFullyQueued(generations.find(lastId) ?? assert.fail()),
     before,
     told: refreshes,
+    isPending: generations.readPending() !== undefined,
     lastUpdatedCount: generations.history(1)[0]?.updatedCount,
     ran: hookStatuses,
     notRun: run?.not_run,
@@ -248,4 +251,15 @@ test('generations have their own log level', async () => {
     [...new Set(log.map(({ namespace }) => namespace))],
     ['policy.generation', 'policy.generation.timing'],
   );
+});
+
+test('a rehearsal holds the changes that a hook might have vetoed, so that they are checked once it is promoted', async () => {
+  const rehearse = async (event: string) => {
+    const hooks = { [`../policy-generation-${event}/20-check`]: 'exit 0' };
+    const { isPending, lastUpdatedCount } = await generateWith(hooks, undefined, { REHEARSAL: 'true' });
+    return [event, isPending, lastUpdatedCount];
+  };
+  for (const event of ['pre-start', 'started', 'node-ready'])
+    assert.deepEqual(await rehearse(event), [event, true, 0]);
+  assert.deepEqual(await rehearse('node-finished'), ['node-finished', false, 1]);
 });
