@@ -50,6 +50,7 @@ import {
 } from './checks/processes.ts';
 import { brokenReferencesCheck } from './checks/references.ts';
 import { refusedUnregisteredMinionsCheck } from './checks/refused-minions.ts';
+import { rehearsalCheck } from './checks/rehearsal.ts';
 import { rekeyedMinionsCheck } from './checks/rekeyed-minions.ts';
 import { eventsRoleCheck } from './checks/roles.ts';
 import { rootKeyCheck } from './checks/root-key.ts';
@@ -91,6 +92,7 @@ const PROCESS_CHECKS = [
 /** Every health check. Problems of the same urgency are reported in this order. */
 export const ALL_CHECKS: readonly HealthCheck[] = [
   ...PROCESS_CHECKS,
+  rehearsalCheck,
   unreadableSecretsCheck,
   dateJumpCheck,
   bridgeCheck,

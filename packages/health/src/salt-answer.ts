@@ -2,6 +2,7 @@
 import { AUDIT_STREAM, type SaltAnswer, toIsoTime } from '@colonnade/contracts';
 import { parseMasterHosts } from '@colonnade/estate-store/master-hosts';
 import { MASTER_REPORTS_PROBLEM } from './checks/master-reports.ts';
+import { PROMOTE_ADVICE } from './checks/rehearsal.ts';
 import { mergeDiskFindings } from './condense-disks.ts';
 import type { FleetEvidence, HealthEvidence } from './evidence.ts';
 import type { HealthFinding } from './findings.ts';
@@ -147,7 +148,7 @@ function findDoubt(fleet: FleetEvidence, { config }: Evidence, isConfirmed: bool
       ? undefined
       : toUnknown(
           'Merges work, but this is a rehearsal, which no master uses',
-          'To be sure, connect a test master.',
+          `${PROMOTE_ADVICE} Otherwise, connect a test master.`,
         );
   const overdue = listMasters(fleet).find(
     ({ lastReport, contactMs }) => lastReport && contactMs >= OVERDUE_MS,

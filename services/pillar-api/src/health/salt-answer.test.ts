@@ -120,8 +120,11 @@ test('a restored master is a problem until it reports, however old the backup, b
   assert.match(answer, /: no\. The master east has stopped reporting\. .*address/u);
   const rehearsal = await examine(store, { isRehearsal: true });
   assert.deepEqual(rehearsal.problems, []);
-  assert.match(rehearsal.answer, /: unknown\. .*rehearsal/u);
+  assert.match(rehearsal.answer, /: unknown\. .*rehearsal.*--production/u);
   await report(store, 'east');
+  // A recovery that lacked --production serves its masters, and must not look finished.
+  assert.match((await examine(store, { isRehearsal: true })).text, /rehearsal.*no hooks.*--production/u);
+  assert.doesNotMatch((await examine(store)).text, /rehearsal/u);
   assert.equal((await examine(store)).answer, 'Salt gets pillars: yes.');
 });
 
