@@ -151,7 +151,7 @@ describe("the copy of the operator's folder", { skip: skipWithoutPrograms('age')
     const folder = (await prepareBackup(t)).openFolder('second');
     folder.writeConfig({ ...HOSTS, notify: 'echo "unclosed' });
     // The restore gets as far as the root key, which this folder lacks.
-    const { stderr } = await folder.attempt('backup restore ../data');
+    const { stderr } = await folder.attempt('backup restore ../data --production');
     assert.match(stderr, /^warning: notify\.command is not a valid.*\n.*root.key/msu);
   });
 

@@ -1,5 +1,5 @@
 // Works out what the operator's folders of earlier releases did not record.
-import { existsSync } from 'node:fs';
+import { existsSync, globSync } from 'node:fs';
 import path from 'node:path';
 import { parse } from 'yaml';
 import type { Installation } from './installation.ts';
@@ -26,4 +26,14 @@ export function findMasterOptionsFile(secrets: SecretsFolder, id: string): strin
 export function readMasterOptions(secrets: SecretsFolder, id: string): unknown {
   const config = parse(secrets.find(findMasterOptionsFile(secrets, id)) ?? '');
   return config.colonnade ?? config.ext_pillar[0].colonnade;
+}
+
+/**
+ * Up to 0.7.0, backups didn't record where production runs, nor did a folder without `backup` or `notify`. The names of
+ * the servers' keys show every host or namespace that the folder has been used for.
+ */
+export function listUnrecordedPlaces({ secrets }: Installation): string[] {
+  return globSync('nats-*.key', { cwd: secrets.path('') }).map((file) =>
+    file.slice('nats-'.length, -'.key'.length).replace(/^nats-\d+\.nats\.([^.]+)\.svc$/u, 'the namespace $1'),
+  );
 }

@@ -1,11 +1,16 @@
 // A copy of an installation has production's hooks, webhooks and credentials. The folder and each backup therefore
 // record where production runs, and anywhere else is a rehearsal until the operator says otherwise.
-import { type Production, zProduction } from './backup/manifest.ts';
+import { ColonnadeError } from '@colonnade/contracts';
+import { type BackupManifest, type Production, zProduction } from './backup/manifest.ts';
 import { writeFolderRecord } from './history/folder-record.ts';
 import type { Installation } from './installation.ts';
+import { listUnrecordedPlaces } from './migrations.ts';
+import { parseMongoUrl } from './mongodb-url.ts';
 import type { SecretsFolder } from './secrets.ts';
 
 const PRODUCTION_FILE = '.production';
+/** The outside database that a rehearsal's restore found empty. */
+const DATABASE_FILE = '.rehearsal-database';
 
 /** The result of a restore's checks. It is saved only once the restore goes ahead. */
 const unsavedRecords = new WeakMap<SecretsFolder, Production>();
@@ -47,6 +52,38 @@ export function adoptProduction(site: Installation, record: Production | undefin
 }
 
 /**
+ * Call this after `adoptProduction` and `compareClusters`. If nothing shows whether a restore is production, the
+ * operator has to say so, because either guess would do harm.
+ * @param isDeclared whether `--rehearsal` was given
+ * @throws ColonnadeError `misconfigured`
+ */
+export function settleRehearsal(site: Installation, { trial }: BackupManifest, isDeclared: boolean): void {
+  const refuse = (reason: string) => new ColonnadeError('misconfigured', `nothing was changed: ${reason}`);
+  if (site.isProduction) {
+    if (isDeclared) throw refuse('give either --production or --rehearsal');
+    return;
+  }
+  const { places, addresses } = describeInstallation(site);
+  const former = listUnrecordedPlaces(site);
+  const others = [...new Set(former)].filter((place) => !places.includes(place));
+  const isKnown = readProduction(site) !== undefined || (former.length > 0 && others.length === 0);
+  if (isKnown) {
+    if (isDeclared && !isRehearsal(site))
+      throw refuse(`${places.join(', ')} is where production runs, so rehearse elsewhere`);
+  } else if (isDeclared) {
+    // Any address that colonnade.yaml names may still be production's.
+    if (site.config.url === undefined) delete addresses.url;
+    const record = { places: others, addresses };
+    unsavedRecords.set(site.secrets, record);
+    // Save it now, because the keys that an interrupted restore leaves behind would pass for production's.
+    writeFolderRecord(site, PRODUCTION_FILE, JSON.stringify(record));
+  } else if (trial === undefined)
+    throw refuse(
+      'neither the backup nor this folder shows where production runs. Add --production if this restore replaces it, or --rehearsal for a copy that runs no hooks and calls no webhooks',
+    );
+}
+
+/**
  * Notes whether a restore goes to another cluster than production's. Both lists are digests of a cluster's CAs.
  * @param source the backup's cluster, which is production's unless the record names another
  */
@@ -74,6 +111,28 @@ export function recordProduction(site: Installation): void {
   if (isNeeded && record) writeFolderRecord(site, PRODUCTION_FILE, JSON.stringify(record));
 }
 
+const getDatabaseAddress = ({ config }: Installation) => config.mongodb?.split('?')[0];
+
+/** Call this once a restore has found the outside database empty. */
+export function recordRehearsalDatabase(site: Installation): void {
+  const address = getDatabaseAddress(site);
+  if (address !== undefined && isRehearsal(site)) writeFolderRecord(site, DATABASE_FILE, address);
+}
+
+/**
+ * Production's database has the same passwords and installation ID as its copy, and may go by several names. A rehearsal
+ * therefore gets only the one that its own restore filled.
+ * @throws ColonnadeError `misconfigured`
+ */
+export function assertRehearsalOwnsDatabase(site: Installation): void {
+  const address = getDatabaseAddress(site);
+  if (address === undefined || !isRehearsal(site) || site.secrets.find(DATABASE_FILE) === address) return;
+  throw new ColonnadeError(
+    'misconfigured',
+    `nothing was changed: this is a rehearsal, and the database ${parseMongoUrl(address).database} may be production's. Set "mongodb" to the one that you restored into, or restore into an empty one. If this replaces production, add --production`,
+  );
+}
+
 /**
  * Whether this is a rehearsal, and the setting holds one of production's addresses. A rehearsal has production's CA and
  * credentials, so no client would notice that it had reached the wrong installation.
@@ -97,7 +156,8 @@ export function warnAboutRehearsal(site: Installation): void {
   const production = readProduction(site);
   if (production === undefined || !isRehearsal(site)) return;
   const { kubernetes } = site.config;
-  const where = production.places.join(', ') + (production.other_cluster ? ' in another cluster' : '');
+  const where =
+    (production.places.join(', ') || 'elsewhere') + (production.other_cluster ? ' in another cluster' : '');
   site.print(
     `warning: production is recorded as ${where}, so this is a rehearsal, which runs no hooks, calls no webhooks, and sends no backups or notifications. If it replaces production, run "colonnade deploy ${kubernetes ? 'files DIR' : 'apply'} --production"`,
   );

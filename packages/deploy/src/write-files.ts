@@ -16,7 +16,7 @@ import { warnAboutOldCa } from './master-trust.ts';
 import { getConfigDir, SERVICES } from './parts.ts';
 import { keepNewerPreviousImages } from './previous-images.ts';
 import { listMissingReferencedFiles } from './referenced-files.ts';
-import { recordProduction } from './rehearsal.ts';
+import { assertRehearsalOwnsDatabase, recordProduction } from './rehearsal.ts';
 import { getRootKeyId, hasRootKey, ROOT_KEY_NAMES } from './root-key/keys.ts';
 import { assertRootKeysMatchConfig, protectRootKeys } from './root-key/protect.ts';
 import { buildKubernetesFiles, GITOPS_DIR } from './runtimes/kubernetes/files.ts';
@@ -57,6 +57,7 @@ export function writeDeploymentFiles(
   }
   const { kubernetes } = site.config;
   checkJobCommandSyntax(site);
+  assertRehearsalOwnsDatabase(site);
   assertRootKeyNotLost(site, isGenerated);
   assertRootKeysMatchConfig(site);
   checkConsoleCertificate(site);

@@ -6,6 +6,7 @@ import { type TestContext, test } from 'node:test';
 import { skipWithoutPrograms } from '@colonnade/test-support/programs';
 import { tempDir } from '@colonnade/test-support/temp';
 import { parse } from 'yaml';
+import { assertPulledNatsCanLoad } from '../src/backup/nats-version.ts';
 import { pullImages } from '../src/hosts/images.ts';
 import { inspectHost } from '../src/hosts/requirements.ts';
 import { openInstallation } from '../src/installation.ts';
@@ -120,3 +121,18 @@ for (const [runtime, config, file] of [
     rmSync(out, { recursive: true });
     assert.match(write(), new RegExp(`^These files use nats:.*${PIN}`, 'u'));
   });
+
+test("a restore asks a nats image whose tag doesn't show its version", async (t) => {
+  await using dir = await tempDir('versions');
+  const ssh = `#!/bin/sh\ncase "$*" in *'docker run'*nats:latest*) echo nats-server: v2.14.11 ;; esac`;
+  writePrivateFile(path.join(dir.path, 'ssh'), ssh, 0o700);
+  const { PATH } = process.env;
+  t.after(() => Object.assign(process.env, { PATH }));
+  process.env.PATH = dir.path;
+  const { site } = openSite(t, dir.path, { ...COMPOSE, images: { nats: 'nats:latest' } });
+  await assert.rejects(
+    assertPulledNatsCanLoad(site, '2.15'),
+    /nothing was changed.*latest on .* is 2\.14\.11/u,
+  );
+  await assertPulledNatsCanLoad(site, '2.14');
+});

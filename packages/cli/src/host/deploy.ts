@@ -411,6 +411,9 @@ export const DEPLOY_COMMANDS = [
       ...FILE_OPTION,
       ...RECOVERY_KEY_OPTION,
       ...PRODUCTION_OPTION,
+      rehearsal: {
+        help: 'restore a copy that calls nothing outside itself, if nothing shows where production runs',
+      },
       replace: { help: 'stop the services on the hosts, and move their data aside' },
       verify: { help: 'run "backup drill" first, and count the messages in each restored stream' },
       ...YES_OPTION,
@@ -432,7 +435,7 @@ export const DEPLOY_COMMANDS = [
           // With a plain root key, and "backup" removed, the recovery key was only for the file.
           if (folder && !site.config.root_key && !site.config.backup?.to && !site.secrets.has('root-key.age'))
             site.recoveryKey = undefined;
-          await deploy.announceRestore(site, dir, options.replace);
+          await deploy.announceRestore(site, dir, options);
           if (options.replace && site.hosts.length > 0)
             await confirm(`replace all data on ${site.hosts.join(', ')}`, options.yes);
           const restored = await deploy.restoreBackup(site, dir, {

@@ -4,7 +4,7 @@ import { DAY_MS } from '@colonnade/contracts/time';
 import { detectOtherCluster } from '../folder-copy/cluster.ts';
 import { type Installation, isBootstrapTokenRetired } from '../installation.ts';
 import { adviseOnMovedMasters } from '../moved-masters.ts';
-import { adoptProduction, isRehearsal, warnAboutRehearsal } from '../rehearsal.ts';
+import { adoptProduction, isRehearsal, settleRehearsal, warnAboutRehearsal } from '../rehearsal.ts';
 import { findApiUrl } from '../servers/http.ts';
 import { describeLaterChanges } from './later-changes.ts';
 import { readManifest } from './manifest.ts';
@@ -16,12 +16,18 @@ const AGE_UNITS_MS = { day: DAY_MS, hour: 60 * MINUTE_MS };
 /**
  * Decides whether the restore is a rehearsal, and prints what it will undo and which masters it will cut off. Call it
  * before the operator is asked to confirm.
+ * @throws ColonnadeError `misconfigured` if the operator has to decide that
  */
-export async function announceRestore(site: Installation, dir: string, replaces: boolean): Promise<void> {
+export async function announceRestore(
+  site: Installation,
+  dir: string,
+  options: { replace: boolean; rehearsal: boolean },
+): Promise<void> {
   // The restore itself reports a folder that is not a backup.
   const manifest = await readManifest(dir).catch(() => undefined);
   adoptProduction(site, manifest?.production);
   await detectOtherCluster(site, dir);
+  if (manifest) settleRehearsal(site, manifest, options.rehearsal);
   warnAboutRehearsal(site);
   if (manifest === undefined) return;
   const createdAt = manifest.created_at;
@@ -30,7 +36,7 @@ export async function announceRestore(site: Installation, dir: string, replaces:
   site.print(
     `warning: ${age}, and the restore undoes every later change. A secret that was rotated since then gets its old value back, and Salt will deploy that value to the minions. To prevent that, stop salt-master until you have set those secrets again`,
   );
-  const changes = (replaces || site.isProduction) && (await askReplacedInstallation(site, createdAt));
+  const changes = (options.replace || site.isProduction) && (await askReplacedInstallation(site, createdAt));
   if (changes) site.print(changes);
   for (const step of adviseOnMovedMasters(site)) site.print(step);
 }

@@ -8,7 +8,7 @@ import { createFirstInstallSecrets } from '../first-install.ts';
 import { getStateDir, type Installation, listHostsRunningPart, withEventsWorkload } from '../installation.ts';
 import { type Part, SCRATCH_DIR, SERVICES, THIRD_PARTY_SERVERS, toPart } from '../parts.ts';
 import { readOutput, saveOutput, startTar } from '../program.ts';
-import { isRehearsal, recordProduction } from '../rehearsal.ts';
+import { isRehearsal, recordProduction, recordRehearsalDatabase } from '../rehearsal.ts';
 import { retryWithProgress } from '../retry.ts';
 import { getRootKeyId } from '../root-key/keys.ts';
 import { assertRootKeysMatchConfig, deletePlainKeys, protectRootKeys } from '../root-key/protect.ts';
@@ -176,6 +176,7 @@ export async function restoreInCluster(
     await recordInOperatorSecret(site, LAST_BACKUP_FILE, manifest.created_at);
     await recordInOperatorSecret(site, RESTORE_MARK_KEY, `starting ${id}`);
   }
+  recordRehearsalDatabase(site);
   site.print('starting the services');
   await applyGroups(groups.map(([group]) => group));
   await waitUntilReady(site, SERVICES);

@@ -3,6 +3,7 @@ import { open, readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
 import { compareVersions } from '@colonnade/contracts/versions';
+import { readImageVersion } from '../hosts/installed-images.ts';
 import { getImageOnHost, type Installation, listInstances } from '../installation.ts';
 import { SERVER_PROGRAMS } from '../parts.ts';
 import { isDefaultProduct, parseImage } from '../server-versions.ts';
@@ -44,27 +45,51 @@ async function hasArchiveFormat(snapshot: string): Promise<boolean> {
 
 /**
  * Checks the images and the shipped programs. The preflight checks have already replaced a host's own server if it is
- * older than `minNatsVersion`. An image whose tag has no minor version can be judged only once it runs.
+ * older than `minNatsVersion`. `assertPulledNatsCanLoad` checks the images whose tag doesn't tell.
  * @throws ColonnadeError `misconfigured`
  */
 export function assertNatsCanLoad(site: Installation, minVersion: string): void {
   for (const { part, host } of listInstances(site, ['nats', 'exchange'])) {
-    const refuse = (reason: string) =>
-      new ColonnadeError(
-        'misconfigured',
-        `nothing was changed: this backup needs nats-server ${minVersion} or later, but ${reason}`,
-      );
     if (site.config.image) {
       const image = String(getImageOnHost(site, part, host));
-      const { version } = parseImage(image);
-      if (isDefaultProduct('nats', image) && version.includes('.') && !isVersionAtLeast(version, minVersion))
-        throw refuse(`${part} would run ${image}. Set images.${part} in colonnade.yaml`);
+      const version = findTaggedVersion(image);
+      if (version !== undefined && !isVersionAtLeast(version, minVersion))
+        throw createRefusal(minVersion, `${part} would run ${image}. Set images.${part} in colonnade.yaml`);
     }
     const pin = site.facts.get(host)?.shipped?.find(({ name }) => name === 'nats-server');
     const shipped = pin && (pin.keptVersion ?? getPinnedVersion(pin));
     if (shipped !== undefined && !isVersionAtLeast(shipped, minVersion))
-      throw refuse(
+      throw createRefusal(
+        minVersion,
         `${host} would run ${shipped}, which "deploy" supplies. Use a later CLI, or a new host with its own nats-server`,
       );
   }
 }
+
+/**
+ * Asks the images whose tag doesn't show their version, such as `latest`. Call it once the hosts have them.
+ * @throws ColonnadeError `misconfigured`
+ */
+export async function assertPulledNatsCanLoad(site: Installation, minVersion: string): Promise<void> {
+  if (!site.config.image) return;
+  for (const { part, host } of listInstances(site, ['nats', 'exchange'])) {
+    const image = String(getImageOnHost(site, part, host));
+    const version = findTaggedVersion(image) ?? (await readImageVersion(site, host, 'nats', image));
+    if (version !== undefined && !isVersionAtLeast(version, minVersion))
+      throw createRefusal(
+        minVersion,
+        `${image} on ${host} is ${version}. Pull a later one there, or set images.${part} in colonnade.yaml`,
+      );
+  }
+}
+
+function findTaggedVersion(image: string): string | undefined {
+  const { version } = parseImage(image);
+  return isDefaultProduct('nats', image) && version.includes('.') ? version : undefined;
+}
+
+const createRefusal = (minVersion: string, reason: string) =>
+  new ColonnadeError(
+    'misconfigured',
+    `nothing was changed: this backup needs nats-server ${minVersion} or later, but ${reason}`,
+  );

@@ -27,7 +27,7 @@ import { adviseOnRestoredMasters } from '../masters.ts';
 import { adviseOnMovedMasters } from '../moved-masters.ts';
 import { CONFIG_ROOT } from '../parts.ts';
 import { requireReferencedFiles } from '../referenced-files.ts';
-import { recordProduction } from '../rehearsal.ts';
+import { recordProduction, recordRehearsalDatabase } from '../rehearsal.ts';
 import { cleanUpRootKeys, verifyRootKeysOnHosts } from '../root-key/hosts.ts';
 import { LOST_PROTECTOR_ADVICE } from '../root-key/protect.ts';
 import { hasEstate, requireEmptyDatabase } from '../servers/external-mongodb.ts';
@@ -39,7 +39,7 @@ import { describeMissingFolders, listFoldersToRestore } from './folders.ts';
 import { recordInOperatorSecret, restoreInCluster } from './kubernetes.ts';
 import { beginLoading, hasState, loadBackup } from './load.ts';
 import { type BackupManifest, LAST_BACKUP_FILE, readManifest, verifyFiles } from './manifest.ts';
-import { assertNatsCanLoad, readNatsRequirement } from './nats-version.ts';
+import { assertNatsCanLoad, assertPulledNatsCanLoad, readNatsRequirement } from './nats-version.ts';
 import { restoreOperatorFiles } from './operator-files.ts';
 import { formatRankWarning, listBackupRankChanges } from './rank-changes.ts';
 import { computeRestoreId, RESTORE_MARK_KEY, RESUME_NOTICE } from './restore-mark.ts';
@@ -153,6 +153,7 @@ async function restoreOnHosts(
   const installed = replace || isLoaded ? await readInstalledInstances(site) : [];
   if (!unprotects) assertBootstrapTokenStaysRetired(site, installed);
   await installProgramsOrPullImages(site, release);
+  await assertPulledNatsCanLoad(site, minNatsVersion);
   discardTrialToken(site, manifest);
   await renewReplacedAdminToken(site, dir);
   createMissingSecrets(site, manifest.sealed_only === true);
@@ -168,6 +169,7 @@ async function restoreOnHosts(
     );
   // `deploy apply` may finish this restore, and must know whether it is a rehearsal.
   recordProduction(site);
+  recordRehearsalDatabase(site);
   if (isLoaded) site.print(RESUME_NOTICE);
   else await beginLoading(site, id, hostsToClear);
   await markHostsAndUploadRelease(site, release);

@@ -64,6 +64,16 @@ async function readInstalledImage(
     `docker image inspect --format '{{.Id}}' ${shellQuote(name)} || true`,
   );
   const image = id === undefined || id === taggedId ? name : id;
+  return { image, version: await readImageVersion(site, host, part, image) };
+}
+
+/** Asks the server in an image that the host already has. */
+export async function readImageVersion(
+  site: Installation,
+  host: string,
+  part: ServerPart,
+  image: string,
+): Promise<string | undefined> {
   const { program } = SERVER_PROGRAMS[part];
   const run = `docker run --rm --pull never --network none --read-only --cap-drop ALL --entrypoint ${program}`;
   const output = await runOnHost(
@@ -71,5 +81,5 @@ async function readInstalledImage(
     host,
     `${run} ${shellQuote(image)} ${getVersionFlag(program)} || true`,
   );
-  return { image, version: /(?<=\bv=?|version )\d+\.\d+\.\d+/u.exec(output)?.[0] };
+  return /(?<=\bv=?|version )\d+\.\d+\.\d+/u.exec(output)?.[0];
 }

@@ -20,6 +20,7 @@ import { type DoctorFinding, runCheck } from '../doctor-finding.ts';
 import type { InstalledInstance } from '../hosts/installed.ts';
 import type { Installation } from '../installation.ts';
 import { parseMongoUrl } from '../mongodb-url.ts';
+import { assertRehearsalOwnsDatabase, isRehearsal } from '../rehearsal.ts';
 import { getErrorMessage } from '../text.ts';
 import { fetchInstallationId } from './nats.ts';
 
@@ -195,13 +196,14 @@ export async function assertExternalDatabaseMatchesHosts(
     throw createRefusal(
       `--renew cannot replace ${password}. Change the password in MongoDB and in that file, then apply`,
     );
+  const isMoved = installed.some(
+    ({ part, files }) => part === 'pillar-api' && !files.start?.includes(`STORE_URL=${shellQuote(url)}`),
+  );
+  if (isMoved || !installed.some(({ part }) => part === 'pillar-api')) assertRehearsalOwnsDatabase(site);
   if (installed.length === 0 && !hostsHaveData && (await hasEstate(site)))
     throw createRefusal(
       `the database ${getDatabaseName(site)} already has an estate, but the hosts have no keys for it. Name an empty database, and restore a backup if you need the data`,
     );
-  const isMoved = installed.some(
-    ({ part, files }) => part === 'pillar-api' && !files.start?.includes(`STORE_URL=${shellQuote(url)}`),
-  );
   if (isMoved && !(await hasEstate(site)))
     throw createRefusal(
       `"mongodb" has changed, and the database ${getDatabaseName(site)} has no estate. To move the data there, restore a backup`,
@@ -234,7 +236,10 @@ export async function assertDatabaseBelongsTo(
  */
 export async function requireEmptyDatabase(site: Installation): Promise<void> {
   if (site.config.mongodb === undefined || !(await hasEstate(site))) return;
+  // A pod can't tell whether it belongs to a rehearsal.
+  const mayBeRehearsal = isRehearsal(site) || site.config.kubernetes !== undefined;
+  const condition = mayBeRehearsal ? ', unless production still uses it' : '';
   throw createRefusal(
-    `the database ${getDatabaseName(site)} already has an estate. Name an empty database in "mongodb", or stop pillar-api and drop this one`,
+    `the database ${getDatabaseName(site)} already has an estate. Name an empty database in "mongodb", or stop pillar-api and drop this one${condition}`,
   );
 }
