@@ -1,4 +1,3 @@
-import { rm } from 'node:fs/promises';
 import { UPGRADE_ORDER } from '@colonnade/contracts/handover';
 import { STATE_FOLDER_SERVICES } from './backup/manifest.ts';
 import { assertNoPartialRestore, parseRestoreMark, RESTORE_MARK_KEY } from './backup/restore-mark.ts';
@@ -8,8 +7,14 @@ import { adviseOnCaRotation } from './ca-rotation.ts';
 import { writeCliAndPrometheusConfigs } from './client-configs.ts';
 import { deleteHostCopies } from './folder-copy/store.ts';
 import { saveFolderCopy, updateFolderCopy } from './folder-copy/update.ts';
-import { adviseOnGrownMasters, getGrowthCopyDir, isMovingData } from './grow/plan.ts';
-import { clearHostsForCluster, loadIntoCluster, startFirstRedis } from './grow/switch.ts';
+import { deleteGrowthCopy } from './grow/copy.ts';
+import { adviseOnGrownMasters, isMovingData } from './grow/plan.ts';
+import {
+  assertNotGrownMeanwhile,
+  clearHostsForCluster,
+  loadIntoCluster,
+  startFirstRedis,
+} from './grow/switch.ts';
 import { recordDeployed, wasDeployed } from './history/folder-record.ts';
 import { clearRestoreMarks, recordRevision } from './history/host-records.ts';
 import { dropHost, wasNatsClusterMember } from './hosts/drop.ts';
@@ -90,6 +95,7 @@ export async function applyPlan(site: Installation, plan: DeploymentPlan): Promi
   if (upgrade) site.print(describeWayBack(upgrade));
   await removeSurplusJobs(site, plan.jobs);
   await using _lock = await lockHosts(site);
+  await assertNotGrownMeanwhile(site, growth);
   await installProgramsOrPullImages(site, release);
   renewSecrets(site.secrets, plan.renewed);
   const isDeployed = wasDeployed(site);
@@ -98,7 +104,9 @@ export async function applyPlan(site: Installation, plan: DeploymentPlan): Promi
   await verifyRootKeysOnHosts(site, release);
   await verifyNewIssuers(site, release, plan.installed);
   const growthMark =
-    growth && isMovingData(growth) && (await clearHostsForCluster(site, growth, plan.installed, release));
+    growth && isMovingData(growth)
+      ? await clearHostsForCluster(site, growth, plan.installed, release)
+      : undefined;
   const cleanupSteps: string[] = [];
   // Drop these hosts before updating the proxies, whose files are the only record of them.
   for (const host of plan.droppedHosts) {
@@ -114,9 +122,9 @@ export async function applyPlan(site: Installation, plan: DeploymentPlan): Promi
   await recordRevision(site, plan.records);
   recordProduction(site);
   // The copy needs a new root key before the data does. A failure is reported at the end, if it happens again.
-  await (hasEncryptedBackups(site.config)
-    ? saveFolderCopy(site, 'applied').catch(() => {})
-    : deleteHostCopies(site));
+  // Growing changes no key, and Salt is waiting, so it leaves the upload until then.
+  if (!hasEncryptedBackups(site.config)) await deleteHostCopies(site);
+  else if (!growthMark) await saveFolderCopy(site, 'applied').catch(() => {});
   if (isUpToDate(site, plan))
     site.print('nothing to change on the hosts; checking that every process is ready');
   const surplus = listSurplusInstances(site, installed);
@@ -162,7 +170,8 @@ export async function applyPlan(site: Installation, plan: DeploymentPlan): Promi
   await stopSurplus(site, remaining);
   await installJobs(site, plan.jobs, release);
   if (upgrade || plan.records.some((record) => record.upgrade)) await clearUpgradeMarks(site);
-  if (growth) await rm(getGrowthCopyDir(site), { recursive: true, force: true });
+  const finishedMark = growth?.phase === 'starting' ? growth.mark : growthMark;
+  if (finishedMark) await deleteGrowthCopy(site, finishedMark);
   if (growth || plan.records.some(({ restore }) => restore !== undefined)) await clearRestoreMarks(site);
   const steps = [
     ...(upgrade ? [describeWayBack(upgrade)] : []),

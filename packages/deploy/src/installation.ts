@@ -49,8 +49,6 @@ export type Installation = CallerContext & {
   hosts: readonly string[];
   /** Set if this process is a job that runs on one of the hosts. */
   jobHost?: string | undefined;
-  /** Set if the caller has locked the hosts already. */
-  holdsLock?: boolean;
   ports: Ports;
   /** The results of `checkHosts` for each host. Empty for commands that do not contact the hosts. */
   facts: Map<string, HostFacts>;

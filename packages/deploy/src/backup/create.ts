@@ -44,21 +44,24 @@ export async function createBackup(site: Installation, dir: string): Promise<Bac
 /** Called with the preflight's warnings of lost or foreign data, if it has any, before anything is copied. */
 export type LostDataHandler = (warnings: readonly string[]) => Promise<void>;
 
-/** Like `createBackup`, for a caller that records the outcome itself. */
+/**
+ * Like `createBackup`, for a caller that records the outcome itself. `isPaused` says that it has also checked the
+ * servers, locked the hosts and stopped the services, whose answer the preflight would wait for in vain.
+ */
 export async function writeBackup(
   site: Installation,
   dir: string,
   onLostData: LostDataHandler,
-  { withRootKeys = true } = {},
+  { withRootKeys = true, isPaused = false } = {},
 ): Promise<BackupManifest> {
   const rootKey = getRootKeyId(site);
   await using resources = new AsyncDisposableStack();
   return await withStagingFolder(dir, async (filesDir) => {
     await recordUnreachableHosts(site);
-    resources.use(await lockHosts(site));
+    if (!isPaused) resources.use(await lockHosts(site));
     await waitForPartsInJob(site);
     const source = resources.use(await openSource(site));
-    const warnings = await source.check();
+    const warnings = isPaused ? [] : await source.check();
     for (const warning of warnings) if (warning !== NO_EVIDENCE_WARNING) site.print(warning);
     if (warnings.length > 0) await onLostData(warnings);
     const metadata = {

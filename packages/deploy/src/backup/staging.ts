@@ -12,6 +12,10 @@ const STAGING_DIR = '.colonnade-unfinished';
 /** The folder holds something else, or another backup is writing to it. */
 export class FolderInUseError extends ColonnadeError {}
 
+/** Whether a folder has files that cannot be those of an unfinished backup. */
+export const isOccupied = (dir: string): boolean =>
+  existsSync(dir) && readdirSync(dir).length > 0 && !existsSync(path.join(dir, STAGING_DIR));
+
 /**
  * Lets `write` fill a hidden folder inside `dir`, and then moves the files up.
  * @throws FolderInUseError `misconfigured`; whatever `write` throws
@@ -26,7 +30,7 @@ export async function withStagingFolder(
   const isEmpty = () => readdirSync(dir).every((name) => name === STAGING_DIR);
   const refuse = (reason: string) =>
     new FolderInUseError('misconfigured', `${dir} ${reason}: name a new folder`);
-  if (!isEmpty() && !existsSync(stagingDir)) throw refuse('is not empty');
+  if (isOccupied(dir)) throw refuse('is not empty');
   mkdirSync(stagingDir, { recursive: true, mode: 0o700 });
   const busy = new AbortController();
   const lock = await acquireFileLock(path.join(stagingDir, 'lock'), busy.signal, () => busy.abort());

@@ -3,9 +3,11 @@ import { once } from 'node:events';
 import { statfsSync } from 'node:fs';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
+import { shellQuote } from '@colonnade/contracts/shell-quote';
 import { isEstateRestored } from '../backup/estate.ts';
 import { hasState } from '../backup/load.ts';
 import { assertNatsCanLoad } from '../backup/nats-version.ts';
+import { isOccupied } from '../backup/staging.ts';
 import type { HostRecord } from '../history/host-records.ts';
 import { checkClock } from '../hosts/checks.ts';
 import type { InstalledInstance } from '../hosts/installed.ts';
@@ -25,6 +27,7 @@ const MIB = 2 ** 20;
 /** An empty MongoDB takes several hundred MiB for its journal. */
 const SPARE_BYTES = 1024 * MIB;
 const CONNECT_TIMEOUT_S = 5;
+const STATE_DIRS = PARTS.map((part) => `${STATE_ROOT}/${part}`).join(' ');
 
 type GrowthEvidence = {
   records: readonly HostRecord[];
@@ -55,9 +58,14 @@ export function assertOnlyGrowing(
   if (missingHost !== undefined)
     throw createGrowthRefusal(`${missingHost} is unreachable, and growing needs every host`);
   const dropsExchange = !site.config.exchange && installed.some(({ part }) => part === 'exchange');
+  const changesIssuer = installed.some(
+    ({ part, files }) =>
+      part === 'crypto-kms' && !files.start?.includes(`KMS_IDENTITY_ISSUER=${shellQuote(site.url)}\n`),
+  );
   const [change] = [
     ...(isUpgrade ? [`upgrade to ${site.version}`] : []),
     ...replaced.map((name) => `replace ${name}`),
+    ...(changesIssuer ? ["change the API's address, which ends every workload identity"] : []),
     ...(dropsExchange ? ['remove the exchange'] : []),
   ];
   if (change !== undefined)
@@ -78,7 +86,12 @@ export async function checkGrowth(
   if (growth.phase === 'copying' || !(await isEstateRestored(site, getGrowthCopyDir(site))))
     await requireEmptyDatabase(site);
   if (growth.phase === 'loading') return;
+  if (isOccupied(getGrowthCopyDir(site)))
+    throw createGrowthRefusal(
+      `${getGrowthCopyDir(site)} is not empty, and growing needs that folder. Move it away, or delete it if an earlier attempt left it`,
+    );
   const problems = await Promise.all([
+    findUnmovableFolders(site),
     findSourceProblems(toSingleHost(site, evidence.installed)),
     findUsedHosts(site, evidence.records.slice(1)),
     findWrongClocks(site),
@@ -113,6 +126,16 @@ async function findUsedHosts(site: Installation, records: readonly HostRecord[])
   return problems;
 }
 
+/** A mount point would stop the run while the services are down. Moving a link aside would put the data on another disk. */
+async function findUnmovableFolders(site: Installation): Promise<string[]> {
+  const host = String(site.hosts[0]);
+  const script = `for dir in ${STATE_DIRS}; do if [ -L $dir ] || mountpoint -q $dir; then echo $dir; fi; done`;
+  return ((await runOnHost(site, host, script)).match(/\S+/gu) ?? []).map(
+    (dir) =>
+      `${dir} on ${host} is a mount point or a link, so it cannot be moved aside. Make it an ordinary folder, and mount the disk at ${STATE_ROOT}`,
+  );
+}
+
 async function findWrongClocks(site: Installation): Promise<string[]> {
   const check = (host: string) =>
     checkClock(site, host).then(
@@ -124,8 +147,7 @@ async function findWrongClocks(site: Installation): Promise<string[]> {
 
 /** The first host keeps its old data too, but that is already on its disk. */
 async function findSpaceProblems(site: Installation): Promise<string[]> {
-  const dirs = PARTS.map((part) => `${STATE_ROOT}/${part}`).join(' ');
-  const sizeScript = `du -skcD ${dirs} 2>/dev/null | tail -n 1`;
+  const sizeScript = `du -skcD ${STATE_DIRS} 2>/dev/null | tail -n 1`;
   const dataBytes = Number.parseInt(await runOnHost(site, String(site.hosts[0]), sizeScript), 10) * 1024;
   const describe = (place: string, freeBytes: number, neededBytes: number) =>
     freeBytes < neededBytes

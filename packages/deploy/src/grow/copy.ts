@@ -50,13 +50,12 @@ export async function copySingleHost(
   const names = installed
     .filter((instance) => instance.host === host && isService(instance.part))
     .map(getInstanceName);
-  await rm(dir, { recursive: true, force: true });
-  let manifest: BackupManifest;
+  let manifest: BackupManifest | undefined;
   try {
     site.print(`${host}: stopping the services. Writes and Salt's pillars pause until the cluster is ready`);
     // audit-sink stops last, so that it can write the others' records.
     await runOnHost(site, host, [PAUSE_SCRIPT, ...names.toReversed().map(runtime.stop)].join('\n'));
-    manifest = await writeBackup({ ...source, holdsLock: true }, dir, async () => {});
+    manifest = await writeBackup(source, dir, async () => {}, { isPaused: true });
     if (Object.keys(manifest.files).some((file) => file.endsWith(PARTIAL_SUFFIX)))
       throw new Error('a stream kept changing');
   } catch (cause) {
@@ -66,7 +65,7 @@ export async function copySingleHost(
       () => `${host} runs as before`,
       (error) => `Its services are still stopped (${getErrorMessage(error)})`,
     );
-    await rm(dir, { recursive: true, force: true });
+    if (manifest !== undefined) await rm(dir, { recursive: true });
     if (site.signal.aborted) throw cause;
     throw new ColonnadeError(
       'unavailable',
@@ -83,11 +82,21 @@ export async function copySingleHost(
   return mark;
 }
 
+async function findMarkedManifest(site: Installation, mark: GrowthMark): Promise<BackupManifest | undefined> {
+  const manifest = await readManifest(getGrowthCopyDir(site)).catch(() => undefined);
+  return manifest && computeDigest(manifest.files) === mark.id ? manifest : undefined;
+}
+
+/** Another folder of that name may be the operator's own backup, so it stays. */
+export async function deleteGrowthCopy(site: Installation, mark: GrowthMark): Promise<void> {
+  if (await findMarkedManifest(site, mark)) await rm(getGrowthCopyDir(site), { recursive: true });
+}
+
 /** @throws ColonnadeError `misconfigured` unless this folder has the copy that the mark names; `unprocessable` */
 export async function readGrowthCopy(site: Installation, mark: GrowthMark): Promise<BackupManifest> {
   const dir = getGrowthCopyDir(site);
-  const manifest = await readManifest(dir).catch(() => undefined);
-  if (manifest === undefined || computeDigest(manifest.files) !== mark.id)
+  const manifest = await findMarkedManifest(site, mark);
+  if (manifest === undefined)
     throw createGrowthRefusal(
       `growing has not finished, and its data is in ${mark.copied_to}. Apply from there, or copy that folder to ${dir}. If it is lost, see ${GROWTH_PAGE}#if-growing-is-interrupted`,
     );

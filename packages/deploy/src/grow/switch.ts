@@ -5,12 +5,25 @@ import { beginLoading, hasState, loadBackup } from '../backup/load.ts';
 import { markRestoreLoaded } from '../history/host-records.ts';
 import { uninstallInstance } from '../hosts/install.ts';
 import { type InstalledInstance, listSurplusInstances } from '../hosts/installed.ts';
+import { findConflicts } from '../hosts/prepare.ts';
 import { type ReleaseLocation, uploadRelease } from '../hosts/release.ts';
 import { type Installation, listInstances } from '../installation.ts';
 import { startTogether } from '../roll-out.ts';
 import { copySingleHost, readGrowthCopy } from './copy.ts';
 import type { GrowthMark } from './mark.ts';
-import { createGrowthRefusal, findGrowth, type Growth, getGrowthCopyDir } from './plan.ts';
+import { createGrowthRefusal, findGrowth, type Growth, getGrowthCopyDir, isMovingData } from './plan.ts';
+
+/**
+ * A plan is older than the lock. If another run has grown the host since, acting on it would load the copy again, or
+ * turn a member of the cluster into an empty single host.
+ * @throws ColonnadeError `misconfigured`
+ */
+export async function assertNotGrownMeanwhile(site: Installation, growth: Growth | undefined): Promise<void> {
+  if (site.isCluster && !isMovingData(growth)) return;
+  const isSamePhase = isDeepStrictEqual(await findGrowth(site), growth);
+  if (!isSamePhase || (await findConflicts(site, String(site.hosts[0]), site.isCluster)).length > 0)
+    throw createGrowthRefusal('another run has changed the hosts in the meantime. Apply again');
+}
 
 /**
  * Copies the data unless an earlier run has, and leaves every host empty. The hosts must be locked.
@@ -22,9 +35,7 @@ export async function clearHostsForCluster(
   installed: readonly InstalledInstance[],
   release: ReleaseLocation,
 ): Promise<GrowthMark> {
-  // The plan is older than the lock, and acting on it could replace a cluster that another run has finished.
-  if (!isDeepStrictEqual(await findGrowth(site), growth))
-    throw createGrowthRefusal('another run has changed the hosts in the meantime. Apply again');
+  // Whatever is slow and can be done beforehand belongs above the copy, which begins the pause.
   await uploadRelease(site, release);
   const mark = growth.phase === 'copying' ? await copySingleHost(site, installed) : growth.mark;
   site.print(`the data is in ${mark.copied_to}. If this run stops, keep that folder and apply again`);

@@ -33,7 +33,7 @@ while timeout ${HEARTBEAT_TIMEOUT_S} sh -c 'read -r beat'; do :; done`;
  */
 export async function lockHosts(site: Installation): Promise<AsyncDisposable> {
   await using stack = new AsyncDisposableStack();
-  if (site.jobHost === undefined && !site.holdsLock)
+  if (site.jobHost === undefined)
     for (const host of filterReachable(site, site.hosts)) stack.use(await lockHost(site, host));
   return stack.move();
 }
