@@ -11,6 +11,7 @@ import { LONG_WAIT, readAuditLog, skipWithoutSite } from './site.ts';
 
 /** An event becomes a dead letter after one attempt. */
 const SETTINGS = { 'pillar-api': { DELIVERY_ATTEMPTS_S: '2' } };
+const SPARE_STATE_DIR = '/var/lib/colonnade/mongodb';
 
 describe('one host that grows into three', { skip: await skipWithoutSite(), timeout: 2_400_000 }, () => {
   let site: BusyHost;
@@ -19,6 +20,7 @@ describe('one host that grows into three', { skip: await skipWithoutSite(), time
   let c: SimulatedHost;
   let master: SimulatedHost;
   let growthOutput: string;
+  let revokedToken: string;
   const acknowledgedPids: string[] = [];
   const stopWriting = new AbortController();
   let writing: Promise<void> | undefined;
@@ -78,16 +80,22 @@ until grep -q '${message}' apply.log; do kill -0 $! || { cat apply.log; exit 1; 
     await site?.[Symbol.asyncDispose]();
   });
 
-  test('a dry run shows the plan, and the old host has to stay first', async () => {
+  test('a dry run shows the plan, and what would go wrong is refused beforehand', async () => {
     await writeConfig([a, b, c]);
     const plan = await site.operator.run('colonnade deploy apply --dry-run');
     assert.match(plan, /all services +stop.*copy to the cluster.*mongodb +install/su);
+    await site.operator.run('mkdir before-growth; : >before-growth/backup.json');
+    await site.operator.assertRefused('colonnade deploy apply --yes', /before-growth is not empty/u);
+    await site.operator.run('rm -r before-growth');
+    await a.sh(`mkdir ${SPARE_STATE_DIR}; mount -t tmpfs none ${SPARE_STATE_DIR}`);
+    await site.operator.assertRefused('colonnade deploy apply --yes', /mongodb on \S+ is a mount point/u);
+    await a.sh(`umount ${SPARE_STATE_DIR}; rmdir ${SPARE_STATE_DIR}`);
     await writeConfig([b, a, c]);
     await site.operator.assertRefused('colonnade deploy apply --yes', /list \S+ first/u);
     await writeConfig([a]);
   });
 
-  test('has a master, a writer, an event that waits and a dead letter', async () => {
+  test('has a master, a writer, an event that waits, a dead letter, tokens and a proposal', async () => {
     await startSaltOnHost(master, site.ssh, {});
     await site.operator.run(`colonnade service create shop --type note --save shop
 colonnade subscription set shop 'shop:*'; colonnade events publish note '"refused"' --key-file shop/key`);
@@ -101,23 +109,51 @@ colonnade subscription set shop 'shop:*'; colonnade events publish note '"refuse
     };
     await waitFor('a dead letter', isDead, LONG_WAIT);
     await site.operator.run(`colonnade events publish note '"waiting"' --key-file shop/key`);
+    await site.operator.run(`colonnade token create lead --role viewer --save lead
+colonnade collection create prod --name prod; colonnade minion set salt-east db-1 --collection prod
+colonnade pillar create workers --collection prod --value 1
+colonnade protection set prod --collection prod --approver lead
+colonnade pillar set workers --collection prod --value 2 --propose --reason More || [ $? = 9 ]`);
+    const leaver = JSON.parse(await site.callApi('/tokens', '{"sub":"leaver","roles":["viewer"]}'));
+    revokedToken = leaver.token;
+    await site.operator.run(`colonnade token delete ${leaver.id} --yes`);
     await runInstaller();
     await waitForPassword('first');
     writing = writeUntilStopped();
     await waitForWrites();
   });
 
-  test('a run that is killed during the copy can be taken back', async () => {
+  test('a run that is killed during the copy stays paused after a reboot, and can be taken back', async () => {
     await writeConfig([a, b, c]);
     await killApplyAt('copying the folder');
+    const [beforePause, pause] = (await site.operator.run('cat apply.log')).split('stopping the services');
+    assert.match(String(beforePause), /unpacking/u);
+    assert.doesNotMatch(String(pause), /unpacking|install/u);
+    await a.cutPower();
+    await a.boot();
+    const isPaused = async () => /paused until/u.test(await a.sh('journalctl -t colonnade-pillar-api'));
+    await waitFor('pillar-api to refuse to start', isPaused, LONG_WAIT);
     await writeConfig([a]);
     await site.operator.run('colonnade deploy apply');
+    await waitForWrites();
+  });
+
+  test('the services start again if the copy fails', async () => {
+    await writeConfig([a, b, c]);
+    await site.operator.assertRefused(
+      `mkdir broken; printf '#!/bin/sh\\nexit 1\\n' >broken/tar; chmod +x broken/tar
+PATH=$PWD/broken:$PATH colonnade deploy apply --yes`,
+      /could not be copied.*runs as before/su,
+    );
     await waitForWrites();
   });
 
   test('a run that is killed after the switch is finished by the next', async (t) => {
     await writeConfig([a, b, c]);
     await killApplyAt('loading the data');
+    const exposure =
+      'stat -c %a before-growth; git init -q; git status --porcelain before-growth; rm -rf .git';
+    assert.equal(await site.operator.run(exposure), '700\n');
     await writeConfig([a]);
     await site.operator.assertRefused('colonnade deploy apply --yes', /has not finished.*apply again/u);
     await writeConfig([a, b, c]);
@@ -155,6 +191,17 @@ colonnade audit verify --log log/audit.log`);
     assert.match(await run('colonnade events receive --key-file shop/key'), /waiting/u);
     assert.match(await run('colonnade events dead --subscriber shop --json'), /note/u);
     await a.sh('systemctl is-active colonnade-backup.timer');
+    for (const host of [a, b, c]) await host.sh('systemctl is-active colonnade-repair.timer');
+  });
+
+  test('a token still approves the proposal, and a deleted one stays deleted', async () => {
+    const [{ id }] = JSON.parse(await site.operator.run('colonnade proposal list --json')).items;
+    const approve = `COLONNADE_TOKEN_FILE=lead/token colonnade proposal approve ${id} --apply --yes 2>&1`;
+    assert.match(await site.operator.run(approve), /applied/u);
+    await assert.rejects(
+      site.callApi('/masters', undefined, { authorization: `Bearer ${revokedToken}` }),
+      /401/u,
+    );
   });
 
   test('the master keeps working, and apply and health say that it depends on the first host', async (t) => {
