@@ -99,6 +99,8 @@ printf first | colonnade pillar create password --root --secret`);
   });
 
   test('a full disk notifies once, and once more when it has space again', async () => {
+    // Its restart of NATS would be news of its own.
+    await site.host.sh('systemctl stop colonnade-repair.timer');
     await site.host.sh(`cat /dev/zero >${FILLER} || true`);
     await waitFor(
       'the full disk in health',
@@ -108,7 +110,8 @@ printf first | colonnade pillar create password --root --secret`);
     await assertOneMessage(/new problem/u, /^Now: The disk of .* has 0 MiB free/mu);
     // The job keeps running until NATS can record its failure.
     await site.host.sh('systemctl start --no-block colonnade-backup');
-    const hasRefused = async () => (await readJournal(site.host, 'backup')).includes('not enough space');
+    const hasRefused = async () =>
+      (await readJournal(site.host, 'backup')).match(/not enough space|was skipped/u);
     await waitFor('the backup to fail', hasRefused, LONG_WAIT);
     assert.deepEqual(await collectMessages(), []);
     await site.host.sh(`rm ${FILLER}`);

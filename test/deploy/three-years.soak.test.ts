@@ -24,6 +24,9 @@ const SLOW_POLL = { ...LONG_WAIT, everyMs: 2000 };
 const DATE_SAVED_MS = 12_000;
 const DISK_MIB = 1500;
 const FILLER = '/var/lib/colonnade/filler';
+/** The mailbox stands for another machine, so it must not share the full disk. The new one is empty. */
+const MOVE_MAILBOX =
+  'install -g maildrop -m 620 /dev/null /run/box && mount --bind /run/box /var/spool/maildrop/box';
 const PILLAR = { db_password: 'hunter2', api_key: 's3cret' };
 const SALT_FILES = {
   '/srv/pillar/top.sls': "base: {'*': [db]}\n",
@@ -44,7 +47,7 @@ describe('a host and a master that are left alone for three years', { skip, time
 
   /** @returns what went wrong, unless the minion gets both its secrets in a new pillar */
   async function findSaltFailure(): Promise<string | undefined> {
-    const output = await master.sh('salt -t 60 --static --out=json web-1 pillar.items unmask=True 2>&1 || :');
+    const output = await master.sh('timeout 60 salt-call --out=json pillar.items unmask=True 2>&1 || :');
     const hasSecrets = Object.entries(PILLAR).every(([key, value]) =>
       output.includes(`"${key}": "${value}"`),
     );
@@ -114,12 +117,12 @@ describe('a host and a master that are left alone for three years', { skip, time
     assert.equal((await site.listSentBackups()).length, before + 1);
   }
 
-  const waitForMessage = (pattern: RegExp, skippedCount: number) =>
+  const waitForMessage = (pattern: RegExp) =>
     waitFor(
       `a message like ${pattern}`,
       async () => {
         await site.runJob('notify');
-        assert.match((await site.readMessages()).slice(skippedCount).join('\n'), pattern);
+        assert.match((await site.readMessages()).join('\n'), pattern);
         return true;
       },
       SLOW_POLL,
@@ -178,12 +181,12 @@ printf ${PILLAR.api_key} | colonnade pillar create api_key --base --secret`),
   testMonth(14, 'the host reboots, so every connection is made again', () => reboot(host));
 
   testMonth(19, 'the disk fills up, and later has room again', async () => {
-    const messageCount = (await site.readMessages()).length;
+    await host.sh(MOVE_MAILBOX);
     await host.sh(`cat /dev/zero >${FILLER} || :`);
     try {
       await waitFor('Salt to fail', findSaltFailure, SLOW_POLL);
       assert.match(await assertOutageIsAdmitted(), /^Salt gets pillars: no\. .*disk/u);
-      await waitForMessage(/^Salt gets pillars: no\./mu, messageCount);
+      await waitForMessage(/^Salt gets pillars: no\./mu);
     } finally {
       await host.sh(`rm ${FILLER}`);
     }
