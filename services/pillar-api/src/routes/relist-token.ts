@@ -8,7 +8,7 @@ import {
   masterTokenSubject,
   toColonnadeError,
 } from '@colonnade/contracts';
-import { isFromEarlierIncarnation, type MasterRecord } from '@colonnade/estate-store';
+import { isFromEarlierIncarnation, type MasterRecord, parseMasterHosts } from '@colonnade/estate-store';
 import { createMasterVerifier, type KmsPublicKeyCache } from '@colonnade/identity';
 import type { Estate } from '../estate/estate.ts';
 import { createRequestlessActor } from '../estate/pipeline-types.ts';
@@ -21,17 +21,22 @@ import { changeTokens } from './masters.ts';
 
 type Deps = { estate: Estate; kms: KmsClient; keys: KmsPublicKeyCache; auditor: Auditor };
 
+const CLOCK_SKEW_MS = 300_000;
+
 export function createRelistTokenBusRoute({ estate, kms, keys, auditor }: Deps): BusRoute {
   const verify = createMasterVerifier({
     findKey: keys.findMasterKey,
     verifyWorkload: () => Promise.reject(new ColonnadeError('unauthorized', 'an identity must enroll again')),
   });
   return createBusRoute(estateRelistMasterToken, async ({ token, master: id }, call) => {
-    const { sub, tokenId } = await verify(token);
+    const { sub, tokenId, issuedAtMs = 0 } = await verify(token);
     const master = await estate.store.getMaster(id);
     if (master === undefined || sub !== masterTokenSubject(id)) return { listed: false };
     if (master.tokenIds.includes(tokenId)) return { listed: true };
-    if (!(await isUnheardSinceRestore(estate, master)) || (await kms.isRevoked(tokenId, call)))
+    if (
+      !(await mayHaveBeenForgotten(estate.store, master, issuedAtMs)) ||
+      (await kms.isRevoked(tokenId, call))
+    )
       return { listed: false };
     const span = auditor.begin({
       verb: 'create',
@@ -61,9 +66,21 @@ export function createRelistTokenBusRoute({ estate, kms, keys, auditor }: Deps):
   });
 }
 
-/** A master without tokens was cut off on purpose. A restore also clears the notes of the tokens' uses. */
-async function isUnheardSinceRestore({ store }: Estate, master: MasterRecord): Promise<boolean> {
-  if (master.tokenIds.length === 0 || !isFromEarlierIncarnation(master, await readClock(store))) return false;
+/**
+ * Whether an unlisted token can be newer than the backup, and its master has used no other since the restore. A token
+ * that an earlier restore forgot was never revoked, so only its age keeps it out.
+ */
+export async function mayHaveBeenForgotten(
+  store: Estate['store'],
+  master: MasterRecord,
+  issuedAtMs: number,
+): Promise<boolean> {
+  const clock = await readClock(store);
+  // A master without tokens was cut off on purpose.
+  if (master.tokenIds.length === 0 || !isFromEarlierIncarnation(master, clock)) return false;
+  // A backup keeps the masters' reports, but not the notes of their tokens' uses.
+  const [report] = await store.getMasterReports(clock.incarnation, [master.id]);
+  if (parseMasterHosts(report).hosts.some(({ atMs }) => atMs > issuedAtMs + CLOCK_SKEW_MS)) return false;
   const credentials = await readCredentialMetadata(store, master.tokenIds);
   return credentials.every(({ usedAtMs }) => usedAtMs === undefined);
 }
