@@ -3,6 +3,7 @@ import {
   buildMasterAclRules,
   ColonnadeError,
   masterRedisUser,
+  parseApiTokenId,
   type zMasterCreated,
 } from '@colonnade/contracts';
 import type { z } from 'zod';
@@ -150,13 +151,17 @@ function hasRegisteredToken({ secrets }: Installation, id: string, tokenIds: rea
 }
 
 /** Returns instructions for each restored master whose local files no longer work. */
-export function adviseOnRestoredMasters(site: Installation, masters: readonly { id: string }[]): string[] {
-  return masters
-    .filter(({ id }) => !site.secrets.has(`masters/${id}/users.acl`))
-    .map(
-      ({ id }) =>
-        `The master ${id} gets no pillars yet. Run "colonnade deploy master ${id}". On the master, replace token, redis-password and ca.crt in ${MASTER_CONFIG_DIR}, copy the options from the new options.yaml, and restart salt-master. Or add --installer FILE, and run that file there (docs/salt/salt-master.md#update-the-connection).`,
-    );
+export function adviseOnRestoredMasters(
+  { secrets }: Pick<Installation, 'secrets'>,
+  masters: readonly { id: string; inventoryTokenIds: readonly string[] }[],
+): string[] {
+  return masters.flatMap(({ id, inventoryTokenIds }) => {
+    if (!secrets.has(`masters/${id}/users.acl`))
+      return `The master ${id} gets no pillars yet. Run "colonnade deploy master ${id}". On the master, replace token, redis-password and ca.crt in ${MASTER_CONFIG_DIR}, copy the options from the new options.yaml, and restart salt-master. Or add --installer FILE, and run that file there (docs/salt/salt-master.md#update-the-connection).`;
+    const tokenId = parseApiTokenId(secrets.find(`masters/${id}/inventory-token`) ?? '');
+    if (tokenId === undefined || inventoryTokenIds.includes(tokenId)) return [];
+    return `The backup lacks the inventory token of the master ${id}, so its new and changed minions get no pillar. Run "colonnade deploy master ${id} --installer FILE", and run that file on the master.`;
+  });
 }
 
 /** @throws ColonnadeError `misconfigured` if applying these secrets would remove a registered master's Redis user */

@@ -123,10 +123,14 @@ export async function testRestoreEstate(dir: string, targetDir: string): Promise
   return Object.values(actualCounts).reduce((sum, rows) => sum + rows);
 }
 
-export async function readBackupMasters(dir: string): Promise<{ id: string; tokenIds: readonly string[] }[]> {
+export async function readBackupMasters(dir: string): Promise<{ id: string; inventoryTokenIds: string[] }[]> {
   await using copy = await createWritableCopy(dir);
   await using source = await openSqliteSource(toSqliteLocation(copy.dir).path);
-  return (await Array.fromAsync(source.readRows('masters'))).flat();
+  const tokens = (await Array.fromAsync(source.readRows('tokens'))).flat();
+  return (await Array.fromAsync(source.readRows('masters'))).flat().map(({ id }) => ({
+    id,
+    inventoryTokenIds: tokens.filter(({ inventoriesOf }) => inventoriesOf === id).map((token) => token.id),
+  }));
 }
 
 /** Whether the backup knows this token as a bootstrap token that was replaced or retired. */
