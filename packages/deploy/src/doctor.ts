@@ -235,7 +235,7 @@ export function checkMastersHaveRedisUsers(
  * Of the masters' tokens, only those in `secrets` are checked, because others may have been replaced. Short-lived tokens
  * are ignored, since they are meant to expire.
  */
-async function checkTokens(
+export async function checkTokens(
   site: Installation,
   api: string,
   masters: readonly Master[],

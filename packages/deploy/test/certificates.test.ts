@@ -77,6 +77,13 @@ test('a new CA signs nothing before the masters can trust it', { skip }, async (
   assert.equal(ensure(), shorter);
 });
 
+test('a shorter certificate is not extended while its CA is being replaced', { skip }, async (t) => {
+  const { secrets, ensure, sign } = await openFolder(t);
+  const shorter = sign('redis', '/CN=Colonnade redis', 397);
+  renewCa(secrets, 'ca');
+  assert.equal(ensure(), shorter);
+});
+
 test('an expired CA is refused, with the way out', { skip }, async (t) => {
   const { ensure } = await openFolder(t);
   t.mock.timers.enable({ apis: ['Date'], now: Date.now() + 3660 * DAY_MS });

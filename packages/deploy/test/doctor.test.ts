@@ -3,8 +3,9 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
+import { DAY_MS } from '@colonnade/contracts';
 import type { StreamInfo } from '@nats-io/jetstream';
-import { checkMastersHaveRedisUsers, checkStreamReplicasAndUsage } from '../src/doctor.ts';
+import { checkMastersHaveRedisUsers, checkStreamReplicasAndUsage, checkTokens } from '../src/doctor.ts';
 import { withSlowResponseNote } from '../src/doctor-finding.ts';
 import { checkMastersKnowAllHosts } from '../src/doctor-masters.ts';
 import { fetchHealthAsDoctorWarnings } from '../src/health-problems.ts';
@@ -182,4 +183,24 @@ test('fails for a silent master, and names one without the engine that knows onl
     findings.map(({ check }) => check),
     ['master early'],
   );
+});
+
+test("goes by the server's expiry for a master's token, because the upgrade may have extended it", async () => {
+  const inDays = (days: number) => Date.now() + days * DAY_MS;
+  await using api = createServer(({ url = '' }, response) => {
+    const expires_at = new Date(inDays(url.endsWith('/extended') ? 3000 : 10));
+    response.end(JSON.stringify({ credentials: [{ id: 't', expires_at }] }));
+  });
+  await once(api.listen(0, '127.0.0.1'), 'listening');
+  const url = `http://127.0.0.1:${(api.address() as AddressInfo).port}`;
+  const claims = Buffer.from(JSON.stringify({ jti: 't', exp: inDays(10) / 1000 })).toString('base64url');
+  const site = {
+    config: {},
+    apiToken: 'x',
+    timeoutMs: 60_000,
+    signal: new AbortController().signal,
+    secrets: { has: () => true, get: () => `header.${claims}.signature` },
+  } as unknown as Installation;
+  const masters = ['extended', 'chosen'].map((id) => ({ id, token_ids: ['t'] }));
+  await assert.rejects(checkTokens(site, url, masters, []), { message: /30 days: master chosen$/u });
 });
