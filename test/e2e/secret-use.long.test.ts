@@ -227,25 +227,42 @@ test('a minion is refreshed if its report is lost, and its secrets then go back 
   await waitForRefresh(['reverted-0']);
 });
 
+/** Copies the store, and returns a function that puts the copy back while Redis keeps running. */
+function copyStore(): (options: { newIncarnation: boolean }) => Promise<void> {
+  const { api, mergers, storePath, dir } = world.stack;
+  const backup = path.join(dir, `${crypto.randomUUID()}.sqlite`);
+  using db = new DatabaseSync(storePath, { readOnly: true, timeout: 5000 });
+  db.prepare('VACUUM INTO ?').run(backup);
+  return async (options) => {
+    await Promise.all([api, ...mergers].map((service) => service.kill('SIGTERM')));
+    for (const suffix of ['-wal', '-shm']) await rm(storePath + suffix, { force: true });
+    await copyFile(backup, storePath);
+    await (await openSqliteStore({ path: storePath, ...options }))[Symbol.asyncDispose]();
+    await Promise.all([api, ...mergers].map((service) => service.restart()));
+  };
+}
+
 test('after a restore, a compile for another pillarenv does not hide the usual lookups', async () => {
   const { secret } = await createGroup('restored');
-  const { api, mergers, storePath, dir } = world.stack;
-  const backup = path.join(dir, 'backup.sqlite');
-  {
-    using db = new DatabaseSync(storePath, { readOnly: true, timeout: 5000 });
-    db.prepare('VACUUM INTO ?').run(backup);
-  }
+  const restore = copyStore();
   const compileAsUsual = () => compile('restored-0', { secret: 'restored' });
   await compileAsUsual();
-  await Promise.all([api, ...mergers].map((service) => service.kill('SIGTERM')));
-  for (const suffix of ['-wal', '-shm']) await rm(storePath + suffix, { force: true });
-  await copyFile(backup, storePath);
-  await (await openSqliteStore({ path: storePath, newIncarnation: true }))[Symbol.asyncDispose]();
-  await Promise.all([api, ...mergers].map((service) => service.restart()));
+  await restore({ newIncarnation: true });
   await waitFor('the merger', () => ask('restored-0', { pillarenv: 'auto,stage' }), WAIT);
   if ((await takeRefreshed()).includes('restored-0')) await compileAsUsual();
   await secret.rotate('second');
   assert.ok((await takeRefreshed()).includes('restored-0'));
+});
+
+test('a rotation reaches a minion whose first use was lost with a store that silently went back', async () => {
+  const { secret } = await createGroup('rewound');
+  await compile('rewound-0');
+  await takeRefreshed();
+  const restore = copyStore();
+  await compile('rewound-0', { secret: 'rewound' });
+  await restore({ newIncarnation: false });
+  await secret.rotate('second');
+  await waitForRefresh(['rewound-0']);
 });
 
 test('a rotation reaches a minion whose report was lost along with the data in Redis', async () => {

@@ -48,6 +48,7 @@ export type * from './port-history.ts';
 export type * from './port-keys.ts';
 export type { MinionStateFilter } from './reads/minion-states.ts';
 export type { MinionFilter } from './reads/records.ts';
+export { readSecretUseCount } from './reads/secret-uses.ts';
 export type * from './records/bookkeeping.ts';
 export {
   listReportedGrains,

@@ -10,6 +10,7 @@ export type MetadataName =
   | 'secrets-ranked-since'
   | 'extended-master-tokens'
   | 'last-date'
+  | 'secret-use-count'
   | 'secret-use-epoch'
   | 'secret-use-refreshed-epoch'
   | `${typeof EXPECTED_SERVICE_PREFIX}${string}`;

@@ -126,6 +126,14 @@ export function mergerJobs(deps: Deps) {
       run: () => deps.uses.updateMark().then(deps.uses.reportLoss),
       logFailure: (error) => telemetry.jobFailed('watchLostUses', error),
     },
+    // This waits for the store, which must not delay the renewal of the mark.
+    watchStoredUses: {
+      everyMs: 2000,
+      waitsFirst: true,
+      when: isPrepared,
+      run: () => deps.uses.reportRollback(),
+      logFailure: (error) => telemetry.jobFailed('watchStoredUses', error),
+    },
     recordRefusals: {
       everyMs: 10_000,
       waitsFirst: true,

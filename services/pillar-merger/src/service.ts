@@ -124,7 +124,7 @@ export async function createMerger(config: MergerConfig, deps: { logger: Logger 
     onDropped: telemetry.outcomeDropped,
     onWaiting: telemetry.outcomesWaiting,
   });
-  const uses: UseReporter = createUseReporter(bus, () => bridge.backlogMarks);
+  const uses: UseReporter = createUseReporter(bus, reader, () => bridge.backlogMarks);
   const readChannelVitals = (): ServiceVitals => ({
     members: members.list(),
     bridge_fault: bridge.session.getLastingFailure(),

@@ -45,6 +45,8 @@ export const estateRecordRequestOutcomes = defineEndpoint({
     served: z.array(z.object({ master: z.string(), at_ms: int() })),
     /** Sent by themselves. */
     uses: z.array(zSecretUseReport).max(LIMITS.pageRows).optional(),
+    /** Comes with `uses`: how many such messages the store is known to have had. */
+    seen_use_count: int().optional(),
     /** Also sent by itself. Reports of use that are older than this may have been lost. */
     uses_lost_ms_ago: int().optional(),
     /** A master's own report, which is sent by itself. Without one, the response is empty. */

@@ -1,7 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import type { SecretUseReport } from '@colonnade/contracts';
-import type { MetadataStore } from '../metadata.ts';
-import { readSecretUseEpoch } from '../reads/secret-uses.ts';
+import { readSecretUseCount, readSecretUseEpoch } from '../reads/secret-uses.ts';
 import type { Clock } from '../records/bookkeeping.ts';
 import type { RowStore } from '../records/rows.ts';
 import { SECRET_USE_EPOCH_KEY, type SecretUseRow } from '../records/secret-uses.ts';
@@ -10,6 +9,8 @@ import { applySecretUseReport, markUnchecked } from '../rules/secret-use.ts';
 
 export type SecretUseEvidence = {
   uses?: readonly SecretUseReport[];
+  /** The highest `readSecretUseCount` that any merger has seen. A store with a lower one has gone back in time. */
+  seenUseCount?: number | undefined;
   /** Minions whose stored reports a write has overtaken. */
   overtakenUses?: readonly Pick<SecretUseRow, 'master' | 'id'>[];
   /** The records that hook-runner has heard of. One that has changed since stays unchecked. */
@@ -20,10 +21,10 @@ export type SecretUseEvidence = {
  * Starts a new epoch, because a report may have been lost. Every minion then counts as using everything until it
  * compiles again, and its digest changes.
  */
-export const voidSecretUses = (
-  store: Pick<MetadataStore, 'writeMetadata'>,
+export const voidSecretUses = async (
+  store: Pick<RowStore, 'writeMetadata'>,
   { tick, incarnation }: Clock,
-): Promise<void> => store.writeMetadata(SECRET_USE_EPOCH_KEY, `${tick}:${randomUUID()}:${incarnation}`);
+): Promise<void> => await store.writeMetadata(SECRET_USE_EPOCH_KEY, `${tick}:${randomUUID()}:${incarnation}`);
 
 export async function recordSecretUses(
   rows: RowStore,
@@ -31,10 +32,16 @@ export async function recordSecretUses(
     clock,
     nowMs,
     uses = [],
+    seenUseCount,
     checkedUses = [],
     overtakenUses = [],
   }: SecretUseEvidence & { clock: Clock; nowMs: number },
 ): Promise<void> {
+  if (seenUseCount !== undefined) {
+    const count = await readSecretUseCount(rows);
+    if (count < seenUseCount) await voidSecretUses(rows, clock);
+    await rows.writeMetadata('secret-use-count', String(Math.max(count, seenUseCount) + 1));
+  }
   const keys = [...uses, ...checkedUses, ...overtakenUses].map(toMinionKey);
   if (keys.length === 0) return;
   const registered = await rows.filterExistingKeys('minions', keys);

@@ -10,6 +10,10 @@ export type SecretUseReads = ReturnType<typeof createSecretUseReads>;
 export const readSecretUseEpoch = async (rows: RowStore) =>
   (await rows.readMetadata(SECRET_USE_EPOCH_KEY)) ?? 'first';
 
+/** How many messages with reports of use have been stored. Reports don't advance the clock, so this takes its place. */
+export const readSecretUseCount = async (rows: Pick<RowStore, 'readMetadata'>): Promise<number> =>
+  Number((await rows.readMetadata('secret-use-count')) ?? 0);
+
 export function createSecretUseReads(read: ReadRunner) {
   return {
     /** Returns the record of each minion, in the same order. */

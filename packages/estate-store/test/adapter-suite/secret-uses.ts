@@ -1,7 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LIMITS, type SecretUseReport } from '@colonnade/contracts';
-import { type EstateStore, type SecretUse, usesEverything, voidSecretUses } from '@colonnade/estate-store';
+import {
+  type EstateStore,
+  readSecretUseCount,
+  type SecretUse,
+  usesEverything,
+  voidSecretUses,
+} from '@colonnade/estate-store';
 import * as h from '@colonnade/test-support/estate-store/harness';
 
 const WEB = { master: 'm1', id: 'web' };
@@ -22,6 +28,22 @@ async function prepare(store: EstateStore) {
 }
 
 export function testSecretUses(create: h.CreateHarness): void {
+  test('a store that has fewer reports of use than a merger has seen voids its records once', async () => {
+    await h.withStore(create, async (store) => {
+      const { clock, read, report, restart } = await prepare(store);
+      const send = async (seenUseCount: number) => {
+        await store.recordMinionEvidence({ clock, nowMs: h.NOW_MS, uses: [], seenUseCount });
+        return (await read()).storeEpoch;
+      };
+      await report({ restart });
+      for (const seen of [0, 1, 0]) assert.equal(await send(seen), restart.epoch);
+      assert.equal(await readSecretUseCount(store), 3);
+      const epoch = await send(10);
+      assert.ok(usesEverything(await read()));
+      assert.equal(await send(10), epoch);
+    });
+  });
+
   test('a record of use is complete from a compile until it is voided, and the clock stays', async () => {
     await h.withStore(create, async (store) => {
       const { clock, read, report, restart } = await prepare(store);

@@ -49,10 +49,10 @@ export function createSecretUseKeeper({ store, bus, canWrite }: Deps) {
   }
 
   /** If this fails, the merger repeats the reports. */
-  async function record(uses: readonly SecretUseReport[]): Promise<void> {
+  async function record(uses: readonly SecretUseReport[], seenUseCount?: number): Promise<void> {
     await voidIfDoubtful();
     const clock = await readClock(store);
-    await store.recordMinionEvidence({ clock, nowMs: Date.now(), uses });
+    await store.recordMinionEvidence({ clock, nowMs: Date.now(), uses, seenUseCount });
     const timely = uses.filter((report) => report.clock === clock.tick);
     // A rotation may have been written, and its users listed, while the reports waited for the store.
     if (timely.length > 0 && (await readClock(store)).tick !== clock.tick)

@@ -122,3 +122,13 @@ test('without references to grains, a second minion reads no secret and no inven
   assert.equal(digest(view, 'db-2'), first);
   assert.equal(reads, 0);
 });
+
+test('a new epoch changes the digest only if the minion has a secret to look up', () => {
+  const use = { master: 'm1', id: 'db-1', lookups: [], isComplete: false, voidedTick: 1 };
+  const digestIn = (storeEpoch: string, secrets: PillarRecord[]) =>
+    compileForHooks(createView({ [DB]: secrets }), REQUEST, 'entitled', { ...use, storeEpoch }).compiled
+      .pillar.colonnade;
+  const secrets = [hidden(SECRET, 'value')];
+  assert.notDeepEqual(digestIn('a', secrets), digestIn('b', secrets));
+  assert.equal(digestIn('b', []), undefined);
+});

@@ -8,7 +8,7 @@ import {
   type SecretUseReport,
   startCall,
 } from '@colonnade/contracts';
-import { toLookupKey } from '@colonnade/estate-store';
+import { type EstateReader, readSecretUseCount, toLookupKey } from '@colonnade/estate-store';
 import type { BacklogMarks } from '../bridge/backlog-marks.ts';
 
 /** Keeps reports of use until pillar-api has stored them. */
@@ -24,7 +24,9 @@ export type UseReporter = {
   updateMark(): Promise<void>;
   /** Tells pillar-api if reports of any merger may have been lost. If it doesn't answer, the next call tries again. */
   reportLoss(): Promise<void>;
-  /** @throws ColonnadeError `unavailable`, in which case the unsent reports are kept */
+  /** Tells pillar-api if the store has lost reports that it once had. */
+  reportRollback(): Promise<void>;
+  /** @throws ColonnadeError `unavailable` or `redis_unavailable`, in which case the unsent reports are kept */
   send(budgetMs?: number): Promise<void>;
 };
 
@@ -37,9 +39,11 @@ const MAX_UNSENT = 20_000;
 /** Keeps a message well below NATS's limit. */
 const BATCH_CHARS = 256 * 1024;
 
-export function createUseReporter(bus: Pick<Bus, 'request'>, getMarks: () => BacklogMarks): UseReporter {
-  const sendReports = (uses: SecretUseReport[], call: CallContext) =>
-    bus.request(estateRecordRequestOutcomes, { outcomes: [], served: [], uses }, call);
+export function createUseReporter(
+  bus: Pick<Bus, 'request'>,
+  reader: Pick<EstateReader, 'readMetadata'>,
+  getMarks: () => BacklogMarks,
+): UseReporter {
   const unsent = new Map<string, SecretUseReport>();
   let urgent: SecretUseReport[] = [];
   let nextMessage: Promise<boolean> | undefined;
@@ -47,6 +51,19 @@ export function createUseReporter(bus: Pick<Bus, 'request'>, getMarks: () => Bac
   let isAnswering = true;
   /** When a first use last didn't fit in `unsent`, in milliseconds since this process started. */
   let droppedAtMs: number | undefined;
+
+  /** Every message carries the count, or new reports could make up for those that the store has lost. */
+  async function sendReports(uses: SecretUseReport[], call: CallContext): Promise<void> {
+    const message = { outcomes: [], served: [], uses, seen_use_count: await getMarks().readStoredCount() };
+    await bus.request(estateRecordRequestOutcomes, message, call);
+    await getMarks().noteStoredCount(await readSecretUseCount(reader));
+  }
+
+  async function reportRollback(): Promise<void> {
+    const seen = await getMarks().readStoredCount();
+    if (seen > 0 && (await readSecretUseCount(reader)) < seen)
+      await sendReports([], startCall(SEND_TIMEOUT_MS));
+  }
 
   async function reportLoss(): Promise<void> {
     const loss = await getMarks().findLoss();
@@ -56,6 +73,8 @@ export function createUseReporter(bus: Pick<Bus, 'request'>, getMarks: () => Bac
     const message = { outcomes: [], served: [], uses_lost_ms_ago: agoMs };
     try {
       await bus.request(estateRecordRequestOutcomes, message, startCall(LOSS_TIMEOUT_MS));
+      // The store could lose the new epoch too.
+      await sendReports([], startCall(LOSS_TIMEOUT_MS));
     } catch {
       // A merger may run without pillar-api.
       return;
@@ -124,6 +143,7 @@ export function createUseReporter(bus: Pick<Bus, 'request'>, getMarks: () => Bac
     reportLater: keep,
     updateMark,
     reportLoss,
+    reportRollback,
     async send(budgetMs = SEND_TIMEOUT_MS) {
       for (const batch of splitIntoBatches([...unsent], ([, report]) => report)) {
         await sendReports(

@@ -38,7 +38,7 @@ export function createMinionReportBusRoutes(
   bus: Pick<Bus, 'request'>,
   estate: Estate,
   keeper: {
-    record(uses: readonly SecretUseReport[]): Promise<void>;
+    record(uses: readonly SecretUseReport[], seenUseCount?: number): Promise<void>;
     recordLoss(msAgo: number): Promise<void>;
   },
 ): readonly BusRoute[] {
@@ -46,8 +46,8 @@ export function createMinionReportBusRoutes(
   return [
     createBusRoute(
       estateRecordRequestOutcomes,
-      async ({ outcomes, served, status, uses, uses_lost_ms_ago }) => {
-        if (uses !== undefined) return await keeper.record(uses).then(() => ({}));
+      async ({ outcomes, served, status, uses, seen_use_count, uses_lost_ms_ago }) => {
+        if (uses !== undefined) return await keeper.record(uses, seen_use_count).then(() => ({}));
         if (uses_lost_ms_ago !== undefined) return await keeper.recordLoss(uses_lost_ms_ago).then(() => ({}));
         if (status !== undefined) {
           const droppedGrains = await listDroppedGrains(estate, status);
