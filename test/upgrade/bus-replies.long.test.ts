@@ -111,8 +111,12 @@ const NEW_FIELDS = new Map([
   // Mergers add these once the store is migrated.
   [current.mergerCompile.subject, ['.items.result.provenance']],
   [current.hooksGetAcceptedPillar.subject, ['.provenance']],
-  // A merger sends the first two once the store is migrated, and repeats the last until a new pillar-api accepts it.
-  [current.estateRecordRequestOutcomes.subject, ['.uses', '.seen_use_count', '.uses_lost_ms_ago']],
+  // A merger sends the first two once the store is migrated, and repeats the third until a new pillar-api accepts it.
+  // The previous pillar-api ignores the last, which comes with every report of a master's setup.
+  [
+    current.estateRecordRequestOutcomes.subject,
+    ['.uses', '.seen_use_count', '.uses_lost_ms_ago', '.status.setup.redis'],
+  ],
   // The handover removes these from its replies to the previous pillar-api.
   [current.auditSearch.subject, ['.items.secrets', '.coverage.lookups_since']],
   [current.auditSearchLogCopy.subject, ['.items.secrets', '.coverage.lookups_since']],
