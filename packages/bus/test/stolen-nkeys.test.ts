@@ -90,7 +90,6 @@ const EXPECTED_ACCESS: Readonly<Record<BusUser, Access>> = {
       'kms.release.merger',
       'kms.jwks',
       'estate.register-minion',
-      'estate.relist-token',
       'estate.generate',
       'estate.incarnation',
       'estate.note-outcomes',

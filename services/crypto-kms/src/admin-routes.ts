@@ -4,7 +4,6 @@ import {
   kmsDeleteGrantKey,
   kmsHasBootstrapToken,
   kmsIssueMasterToken,
-  kmsIsTokenRevoked,
   kmsRegisterGrantKey,
   kmsRevokeIdentity,
   MASTER_TOKEN_LIFETIME_S,
@@ -47,7 +46,6 @@ export function identityIssueAndRevokeRoutes(
         },
       );
     }),
-    createBusRoute(kmsIsTokenRevoked, async ({ jti }) => ({ revoked: await revocations.isRevoked(jti) })),
     createBusRoute(kmsRevokeIdentity, async (message, call) => {
       const objectRef = { resource: 'identities', name: message.jti };
       // Revoking removes the record of the service, but a team must be able to repeat a request that failed later on.

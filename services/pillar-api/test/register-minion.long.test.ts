@@ -247,7 +247,7 @@ describe('a merger registers a new minion', () => {
     assert.deepEqual(await sendRaw('not json'), badRequest);
     assert.deepEqual(await sendRaw(''), badRequest);
     assert.deepEqual(await sendRaw(new Uint8Array([0xff])), badRequest);
-    assert.deepEqual(await sendRaw(buildBody('')), badRequest);
+    assert.deepEqual(await sendRaw('{"token":"x"}'), badRequest);
     assert.deepEqual(await sendRaw(buildBody(',"minion_id":"a;b"')), badRequest);
     assert.deepEqual(await sendRaw(buildBody(',"minion_id":"a\\u0000"')), badRequest);
     assert.deepEqual(await sendRaw(buildBody(',"minion_id":"a","minion_id":"b"')), badRequest);

@@ -13,16 +13,14 @@ const ASK_BUDGET_MS = 3000;
  * Returns a function that runs `work` again if it refused a token that pillar-api then lists, as it may after a restore.
  * No other request depends on pillar-api.
  */
-export function createTokenRelister(
-  ask: (request: Credentials, call: CallContext) => Promise<{ listed: boolean }>,
-) {
+export function createTokenRelister(ask: (request: Credentials, call: CallContext) => Promise<unknown>) {
   const answers = new LRUCache<string, Promise<boolean>>({ max: 1000, ttl: ASK_EVERY_MS });
   const isListed = (request: Credentials, call: CallContext): Promise<boolean> => {
     const key = hash('sha256', request.token, 'base64');
     const cached = answers.get(key);
     if (cached !== undefined) return cached;
     const answer = ask(request, withNewDeadline(Math.min(ASK_BUDGET_MS, remainingMs(call) / 2), call)).then(
-      ({ listed }) => listed,
+      () => true,
       () => false,
     );
     answers.set(key, answer);

@@ -4,7 +4,6 @@ import {
   estateGenerateMinionValues,
   estateRecordRequestOutcomes,
   estateRegisterMinion,
-  estateRelistMasterToken,
   hooksGetAcceptedPillar,
   kmsDecryptForMerger,
   kmsJwks,
@@ -243,7 +242,7 @@ function createRequestHandlers(config: MergerConfig, deps: MergeHandlerDeps): Br
       deps.bus.request(estateRecordRequestOutcomes, { outcomes: [], served: [], status }, call),
   });
   const withRelisting = createTokenRelister((request, call) =>
-    deps.bus.request(estateRelistMasterToken, request, call),
+    deps.bus.request(estateRegisterMinion, request, call),
   );
   return {
     budget: createByteBudget(LIMITS.mergerWorkBytes),

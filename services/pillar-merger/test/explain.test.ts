@@ -243,14 +243,17 @@ test("a minion's first request registers it through pillar-api", async () => {
   assert.equal(await fetchPillar('new-1'), 'unavailable', 'nobody there to register it');
   const registrations: string[] = [];
   const api = await world.bus.connectAs('pillar-api');
-  const registerRoute = createBusRoute(estateRegisterMinion, async ({ token, master: id, minion_id }) => {
-    registrations.push(minion_id);
-    assert.equal(token, master.token);
-    if (minion_id === 'bad-1') throw new ColonnadeError('unknown_minion', 'not this one');
-    if (minion_id === 'lost-1') return {};
-    await world.addMinion(id, minion_id, []);
-    return {};
-  });
+  const registerRoute = createBusRoute(
+    estateRegisterMinion,
+    async ({ token, master: id, minion_id = '' }) => {
+      registrations.push(minion_id);
+      assert.equal(token, master.token);
+      if (minion_id === 'bad-1') throw new ColonnadeError('unknown_minion', 'not this one');
+      if (minion_id === 'lost-1') return {};
+      await world.addMinion(id, minion_id, []);
+      return {};
+    },
+  );
   const service = { name: 'pillar-api', version: '0.1.0', description: 'registers minions' } as const;
   await using _served = await api.serve(service, [registerRoute]);
   assert.deepEqual(await fetchPillar('new-1'), { role: 'none', password: 'of root' });

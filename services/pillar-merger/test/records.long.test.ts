@@ -79,7 +79,7 @@ test('concurrent merges with secrets each get an audit record, in fewer messages
 
 test('the record of a slow merge or refusal says when its request was received', async () => {
   const reachedMs = new Map<string, number>();
-  const registerSlowly = createBusRoute(estateRegisterMinion, async ({ minion_id }) => {
+  const registerSlowly = createBusRoute(estateRegisterMinion, async ({ minion_id = '' }) => {
     await delay(100);
     reachedMs.set(minion_id, Date.now());
     await delay(100);

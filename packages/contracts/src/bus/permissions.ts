@@ -68,7 +68,6 @@ import {
   estateGenerateMinionValues,
   estateListAffectedMinions,
   estateRegisterMinion,
-  estateRelistMasterToken,
   estateTotals,
 } from '../pillars/estate.ts';
 import { mergerCompile, mergerExplain, mergerRequestMinionRefresh } from '../pillars/merger.ts';
@@ -103,7 +102,6 @@ export const ENDPOINTS: readonly Endpoint[] = [
   kmsTradeTokenForSignIn,
   kms.kmsIssueMasterToken,
   kms.kmsRevokeIdentity,
-  kms.kmsIsTokenRevoked,
   keys.kmsListKeys,
   keys.kmsRotateKey,
   keys.kmsSetMinVersion,
@@ -119,7 +117,6 @@ export const ENDPOINTS: readonly Endpoint[] = [
   ...WORKLOAD_ENDPOINTS,
   mergerExplain,
   estateRegisterMinion,
-  estateRelistMasterToken,
   estateGenerateMinionValues,
   hooksRunVetoEvent,
   hooksRequestGeneration,

@@ -245,14 +245,6 @@ export const kmsIssueMasterToken = defineGrantedEndpoint({
   response: z.strictObject({ token: z.string(), jti: z.string(), expires_at_ms: int() }),
 });
 
-export const kmsIsTokenRevoked = defineEndpoint({
-  subject: buildSubject('kms', 'identity-revoked.api'),
-  server: 'crypto-kms',
-  callers: ['pillar-api'],
-  request: z.strictObject({ jti: z.string().min(1).max(64) }),
-  response: z.strictObject({ revoked: z.boolean() }),
-});
-
 export const kmsRevokeIdentity = defineGrantedEndpoint({
   subject: buildSubject('kms', 'identity-revoke.api'),
   server: 'crypto-kms',
@@ -304,8 +296,10 @@ export const kmsJwks = defineEndpoint({
   subject: buildSubject('kms', 'jwks'),
   server: 'crypto-kms',
   callers: ['pillar-api', 'pillar-merger', 'operator'],
-  request: z.strictObject({}),
+  request: z.strictObject({ jti: z.string().min(1).max(64).optional() }),
   response: z.strictObject({
+    /** Whether the token with the request's `jti` was revoked. Absent if the request has none. */
+    revoked: z.boolean().optional(),
     /** The `iss` claim of workload tokens. */
     issuer: z.string(),
     keys: z.array(zPublicJwk),

@@ -8,6 +8,7 @@ import { zCollectionId, zMasterId, zMinionId } from '../names.ts';
  * Reports a minion that a merger has not seen before. pillar-api registers it if the master's policy allows. The call
  * is idempotent, and it requires the master's token so that a merger cannot invent minions for other masters. With
  * `register: false`, nothing is written, and the response lists the collections that an unknown minion would join.
+ * Without `minion_id`, it registers the token itself, if that is newer than the backup from which the estate was restored.
  * Errors: unauthorized, unknown_master, unknown_minion (policy `refuse`).
  */
 export const estateRegisterMinion = defineEndpoint({
@@ -17,22 +18,10 @@ export const estateRegisterMinion = defineEndpoint({
   request: z.strictObject({
     token: z.string().min(1).max(8192),
     master: zMasterId,
-    minion_id: zMinionId,
+    minion_id: zMinionId.optional(),
     register: z.boolean().optional(),
   }),
   response: z.strictObject({ collections: z.array(zCollectionId).optional() }),
-});
-
-/**
- * Asks pillar-api to list a master's token that is newer than the backup from which the estate was restored.
- * Errors: unauthorized.
- */
-export const estateRelistMasterToken = defineEndpoint({
-  subject: buildSubject('estate', 'relist-token'),
-  server: 'pillar-api',
-  callers: ['pillar-merger'],
-  request: z.strictObject({ token: z.string().min(1).max(8192), master: zMasterId }),
-  response: z.strictObject({ listed: z.boolean() }),
 });
 
 /**

@@ -10,7 +10,7 @@ import { createRegisterMinionBusRoute } from '../minions/register-minion.ts';
 import { createSecretUseKeeper, type SecretUseKeeper } from '../minions/secret-use-keeper.ts';
 import { createMinionReportBusRoutes } from '../minions/states/record.ts';
 import { allRoutes } from '../routes/index.generated.ts';
-import { createRelistTokenBusRoute } from '../routes/relist-token.ts';
+import { createTokenRelister } from '../routes/relist-token.ts';
 import type { BaseContext } from './base.ts';
 import { addEstateFeature, type EstateFeature } from './estate.ts';
 import type { EventsFeature } from './events.ts';
@@ -46,15 +46,18 @@ function listBusRoutes(
 ) {
   const { minionsPerMaster, minionsPerMinute, minionsAtOnce } = config;
   const limits = { minionsPerMaster, minionsPerMinute, minionsAtOnce };
-  const register = createRegisterMinionBusRoute({ estate, keys, lifecycle, auditor, telemetry, ...limits });
+  const relistToken = createTokenRelister({ estate, kms, keys, auditor });
+  const register = createRegisterMinionBusRoute({
+    estate,
+    keys,
+    lifecycle,
+    auditor,
+    telemetry,
+    relistToken,
+    ...limits,
+  });
   const generate = createGenerateValuesBusRoute({ estate, kms, keys, auditor });
-  const relist = createRelistTokenBusRoute({ estate, kms, keys, auditor });
-  const writingRoutes = [
-    register,
-    generate,
-    relist,
-    ...createMinionReportBusRoutes(store, bus, estate, uses),
-  ];
+  const writingRoutes = [register, generate, ...createMinionReportBusRoutes(store, bus, estate, uses)];
   return [
     ...writingRoutes.map((route) => guardWritingBusRoute(route, installation)),
     guardBusRoute(createAffectedMinionsBusRoute({ store, references, uses }), installation),

@@ -23,7 +23,6 @@ import {
   kmsHasBootstrapToken,
   kmsIssueMasterToken,
   kmsIssueTaskToken,
-  kmsIsTokenRevoked,
   kmsJwks,
   kmsListAuthorities,
   kmsListKeys,
@@ -227,7 +226,7 @@ export function createKmsClient(bus: Pick<Bus, 'request'>) {
     revokeIdentity: (granter: Granter, jti: string, call: CallContext) =>
       sendWithGrant(granter, kmsRevokeIdentity, { jti }, call),
     isRevoked: async (jti: string, call: CallContext) =>
-      (await send(kmsIsTokenRevoked, { jti }, call)).revoked,
+      (await send(kmsJwks, { jti }, call)).revoked !== false,
     revokeUnlessEnrolled: (granter: Granter, jti: string, call: CallContext) =>
       sendWithGrant(granter, kmsRevokeIdentity, { jti, unless_enrolled: true }, call),
     issueTask: (

@@ -1,6 +1,7 @@
 import type { Auditor } from '@colonnade/audit';
 import { type BusRoute, createBusRoute } from '@colonnade/bus';
 import {
+  type CallContext,
   ColonnadeError,
   estateRegisterMinion,
   formatQuantity,
@@ -33,6 +34,7 @@ export function createRegisterMinionBusRoute(deps: {
   lifecycle: Pick<MinionLifecycle, 'readFacts'>;
   auditor: Auditor;
   telemetry: Telemetry;
+  relistToken(token: string, master: string, call: CallContext): Promise<void>;
   /** See the fields of the same names in `PillarApiConfig`. */
   minionsPerMaster: number;
   minionsPerMinute: number;
@@ -45,7 +47,11 @@ export function createRegisterMinionBusRoute(deps: {
   const checkMaster = createMasterAuthenticator(estate.store, keys);
   return createBusRoute(
     estateRegisterMinion,
-    async ({ token, master: masterId, minion_id: id, register = true }) => {
+    async ({ token, master: masterId, minion_id: id, register = true }, call) => {
+      if (id === undefined) {
+        await deps.relistToken(token, masterId, call);
+        return {};
+      }
       const master = await checkMaster(token, masterId);
       if ((await estate.store.getMinion(masterId, id)) !== undefined) return {};
       if (master.onUnknownMinion === 'refuse') {

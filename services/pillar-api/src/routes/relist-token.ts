@@ -1,10 +1,10 @@
 // A restore forgets the tokens that masters were given after the backup, but crypto-kms's signature still shows that they
 // are genuine. It forgets later revocations too, so a master gets only one such token, and only while it is locked out.
 import type { Auditor } from '@colonnade/audit';
-import { type BusRoute, createBusRoute } from '@colonnade/bus';
 import {
+  type CallContext,
   ColonnadeError,
-  estateRelistMasterToken,
+  estateRegisterMinion,
   masterTokenSubject,
   toColonnadeError,
 } from '@colonnade/contracts';
@@ -23,24 +23,27 @@ type Deps = { estate: Estate; kms: KmsClient; keys: KmsPublicKeyCache; auditor: 
 
 const CLOCK_SKEW_MS = 300_000;
 
-export function createRelistTokenBusRoute({ estate, kms, keys, auditor }: Deps): BusRoute {
+const createRefusal = () => new ColonnadeError('unauthorized', 'the token is not valid for this master');
+
+/** @returns a function that resolves once the token is listed, or throws ColonnadeError `unauthorized` */
+export function createTokenRelister({ estate, kms, keys, auditor }: Deps) {
   const verify = createMasterVerifier({
     findKey: keys.findMasterKey,
     verifyWorkload: () => Promise.reject(new ColonnadeError('unauthorized', 'an identity must enroll again')),
   });
-  return createBusRoute(estateRelistMasterToken, async ({ token, master: id }, call) => {
+  return async (token: string, id: string, call: CallContext): Promise<void> => {
     const { sub, tokenId, issuedAtMs = 0 } = await verify(token);
     const master = await estate.store.getMaster(id);
-    if (master === undefined || sub !== masterTokenSubject(id)) return { listed: false };
-    if (master.tokenIds.includes(tokenId)) return { listed: true };
+    if (master === undefined || sub !== masterTokenSubject(id)) throw createRefusal();
+    if (master.tokenIds.includes(tokenId)) return;
     if (
       !(await mayHaveBeenForgotten(estate.store, master, issuedAtMs)) ||
       (await kms.isRevoked(tokenId, call))
     )
-      return { listed: false };
+      throw createRefusal();
     const span = auditor.begin({
       verb: 'create',
-      requestURI: estateRelistMasterToken.subject,
+      requestURI: estateRegisterMinion.subject,
       user: { username: sub, groups: [AUTO_REGISTRATION_AUTHOR] },
       objectRef: { resource: 'masters', name: id, subresource: 'tokens' },
     });
@@ -62,8 +65,7 @@ export function createRelistTokenBusRoute({ estate, kms, keys, auditor }: Deps):
       throw error;
     }
     await span.complete({ code: 201, annotations: { 'colonnade/decision': 'allow' } });
-    return { listed: true };
-  });
+  };
 }
 
 /**
