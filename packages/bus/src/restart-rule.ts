@@ -1,6 +1,7 @@
 // When one of our own nats-servers needs a restart. Hosts and `colonnade start` run the rule here, and a pod, which has
 // no Node.js, gets it as a shell script.
 import { once } from 'node:events';
+import { existsSync } from 'node:fs';
 import { statfs } from 'node:fs/promises';
 import http, { type IncomingMessage } from 'node:http';
 import { text } from 'node:stream/consumers';
@@ -12,7 +13,13 @@ const HEALTH_PATH = '/healthz?details=true';
  * What a server reports after a failed write, until it restarts. One that is starting, stopping, catching up or without
  * a majority says something else, and no restart would help it.
  */
-const WRITE_FAILURE = 'write error|JetStream not enabled|could not be recovered';
+const WRITE_FAILURE = 'write error|JetStream not enabled';
+/**
+ * A server that started on a full disk may lack a stream until it restarts. It says the same of any stray folder, which
+ * no restart would remove, so a name with a dot or a folder without `STREAM_FILE` doesn't count.
+ */
+const UNLOADED_STREAM = '"account":"([^"]+)","stream":"([^".]+)","error":"[^"]*could not be recovered';
+const STREAM_FILE = 'meta.inf';
 const ANSWER_TIMEOUT_S = 8;
 /** Room for a few of a stream's blocks. With less, the server would fail again at once. */
 const MIN_FREE_KIB = 32 * 1024;
@@ -28,13 +35,13 @@ type ClusterSeat = { index: number; members: number };
 
 /** @returns undefined if the server works, isn't listening, or still has a full disk */
 export async function findNatsFault(monitorPort: number, storeDir: string): Promise<NatsFault | undefined> {
-  const fault = await askServer(monitorPort);
+  const fault = await askServer(monitorPort, storeDir);
   if (fault === undefined) return undefined;
   const disk = await statfs(storeDir).catch(() => undefined);
   return disk && disk.bavail * disk.bsize >= MIN_FREE_KIB * 1024 ? fault : undefined;
 }
 
-async function askServer(port: number): Promise<NatsFault | undefined> {
+async function askServer(port: number, storeDir: string): Promise<NatsFault | undefined> {
   const signal = AbortSignal.timeout(ANSWER_TIMEOUT_S * 1000);
   try {
     const request = http.get({ host: '127.0.0.1', port, path: HEALTH_PATH, agent: false, signal });
@@ -42,7 +49,13 @@ async function askServer(port: number): Promise<NatsFault | undefined> {
       request.on('error', () => {}),
       'response',
     )) as [IncomingMessage];
-    return new RegExp(WRITE_FAILURE, 'u').test(await text(response)) ? 'refused_writes' : undefined;
+    const answer = await text(response);
+    const lacksStream = answer
+      .matchAll(new RegExp(UNLOADED_STREAM, 'gu'))
+      .some(([, account, stream]) =>
+        existsSync(`${storeDir}/jetstream/${account}/streams/${stream}/${STREAM_FILE}`),
+      );
+    return lacksStream || new RegExp(WRITE_FAILURE, 'u').test(answer) ? 'refused_writes' : undefined;
   } catch {
     return signal.aborted ? 'frozen' : undefined;
   }
@@ -69,8 +82,9 @@ export function renderRestartScripts(
 [ $second -ge 0 ] && [ $second -lt ${TURN_OPEN_S} ] || pass
 `;
   // The fault is recorded before the question, because the probe itself is killed if `nc` ignores its timeout.
+  // A record that can't be written, as on a node with a full disk, must not fail the probe.
   const probe = `cd ${recordDir}; touch restarts; now=$(date +%s)
-record() { [ ! -w /dev/termination-log ] || echo $1 >/dev/termination-log; }
+record() { [ ! -w /dev/termination-log ] || echo $1 >/dev/termination-log || :; }
 pass() { rm -f fault; record; exit 0; }
 ${members === 1 ? '' : waitForTurn}[ "$(awk -v now=$now '$1 > now - ${spanMs / 1000} && $1 < now + ${spanMs / 1000}' restarts | wc -l)" -lt ${restarts} ] || pass
 [ "$(df -Pk ${storeDir}/ | awk 'END { print $4 }')" -ge ${MIN_FREE_KIB} ] || pass
@@ -81,7 +95,8 @@ else
   answer=$(${request} | nc -w ${ANSWER_TIMEOUT_S} 127.0.0.1 ${monitorPort}) || pass
 fi
 [ -n "$answer" ] || { echo 'nats-server has stopped answering'; exit 1; }
-echo "$answer" | grep -E '${WRITE_FAILURE}' || pass
+streams=$(echo "$answer" | grep -oE '${UNLOADED_STREAM}' | awk -F'"' '{ print "${storeDir}/jetstream/" $4 "/streams/" $8 "/${STREAM_FILE}" }')
+echo "$answer" | grep -E '${WRITE_FAILURE}' || { [ -n "$streams" ] && ls $streams 2>/dev/null | grep .; } || pass
 record refused_writes; exit 1
 `;
   const onStart = `[ ! -e ${recordDir}/fault ] || { rm ${recordDir}/fault; date +%s >>${recordDir}/restarts; }\n`;

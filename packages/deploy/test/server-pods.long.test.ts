@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
-import { readFile, rm, symlink, writeFile } from 'node:fs/promises';
+import { cp, mkdir, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
+import { findNatsFault } from '@colonnade/bus/restart-rule';
 import { auditSubject, NATS_RESTART_BRAKE } from '@colonnade/contracts';
 import { fillDisk } from '@colonnade/test-support/faulty-host';
 import { findMongod } from '@colonnade/test-support/replica-set';
@@ -11,7 +12,7 @@ import { waitFor } from '@colonnade/test-support/wait-for';
 import { connect, nkeyAuthenticator } from '@nats-io/transport-node';
 import { MongoClient } from 'mongodb';
 import { buildInstanceFiles } from '../src/config/files.ts';
-import { listHostsRunningPart } from '../src/installation.ts';
+import { type Installation, listHostsRunningPart } from '../src/installation.ts';
 import { getConfigDir, THIRD_PARTY_SERVERS } from '../src/parts.ts';
 import { buildPartPod } from '../src/runtimes/kubernetes/pods.ts';
 import { createPod, openLocalSite } from './local-pods.ts';
@@ -47,6 +48,14 @@ for (const size of ['small', 'standard']) {
     }
   });
 }
+
+const connectAsProvisioner = (site: Installation, address: string) =>
+  connect({
+    servers: `${address}:${site.ports.nats}`,
+    authenticator: nkeyAuthenticator(Buffer.from(site.secrets.nkey('provisioner').seed)),
+    inboxPrefix: '_INBOX.provisioner',
+    tls: { ca: site.secrets.get('ca.crt') },
+  });
 
 test('a MongoDB pod is ready only as a working member, or while its key is being renewed', async () => {
   await using stack = new AsyncDisposableStack();
@@ -109,18 +118,32 @@ test("a NATS pod's liveness probe fails while it is frozen, until the brake enga
   await waitFor('the port to close', () => pod.run('alive'));
 });
 
+test('a stream that failed to load needs a restart, but a stray folder or a full node does not', async () => {
+  await using stack = new AsyncDisposableStack();
+  const { site, pod } = await startPod(stack, 'nats', 'small');
+  await using nats = await connectAsProvisioner(site, pod.address);
+  await nats.request('$JS.API.STREAM.CREATE.AUDIT', JSON.stringify({ name: 'AUDIT' }));
+  const store = `${pod.root}/state/nats`;
+  const streams = `${store}/jetstream/COLONNADE/streams`;
+  // A stream whose creation failed, and a copy that somebody has made.
+  await mkdir(`${streams}/EMPTY`);
+  await cp(`${streams}/AUDIT`, `${streams}/AUDIT.old`, { recursive: true });
+  assert.equal(await findNatsFault(site.ports.natsMonitor, store), undefined);
+  const probe = `${pod.root}/config/nats/alive`;
+  await writeFile(probe, (await readFile(probe, 'utf8')).replaceAll('/dev/termination-log', '/dev/full'));
+  await pod.run('alive');
+  await cp(`${streams}/AUDIT`, `${streams}/EVENTS`, { recursive: true });
+  assert.equal(await findNatsFault(site.ports.natsMonitor, store), 'refused_writes');
+  await assert.rejects(pod.run('alive'), /EVENTS/u);
+});
+
 test("a NATS pod's liveness probe fails after a full disk, once it has room", {
   skip: skipWithoutMount(),
 }, async () => {
   await using stack = new AsyncDisposableStack();
   const disk = stack.use(await mountSmallDisk(64)).path;
   const { site, pod } = await startPod(stack, 'nats', 'small', disk);
-  await using nats = await connect({
-    servers: `${pod.address}:${site.ports.nats}`,
-    authenticator: nkeyAuthenticator(Buffer.from(site.secrets.nkey('provisioner').seed)),
-    inboxPrefix: '_INBOX.provisioner',
-    tls: { ca: site.secrets.get('ca.crt') },
-  });
+  await using nats = await connectAsProvisioner(site, pod.address);
   const subject = auditSubject('provisioner');
   await nats.request('$JS.API.STREAM.CREATE.AUDIT', JSON.stringify({ name: 'AUDIT', subjects: [subject] }));
   await fillDisk(`${disk}/filler`);
