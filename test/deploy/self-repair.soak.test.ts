@@ -68,9 +68,10 @@ describe('a host by itself', { skip: await skipWithoutSite(), timeout: 1_200_000
     for (const mark of [UPGRADE_MARK_FILE, RESTORE_MARK_FILE]) {
       await host.sh(`touch ${mark}`);
       assert.equal(await repair(), false);
-      await host.sh(`rm ${mark}`);
+      await host.sh(`touch -d '25 hours ago' ${mark}`);
     }
     assert.equal(await repair(), true);
+    await host.sh(`rm ${UPGRADE_MARK_FILE} ${RESTORE_MARK_FILE}`);
     await waitForOutput(`${CLI} health`, /NATS on \S+ was restarted automatically/u);
     await waitForOutput(`${CLI} doctor`, /^0 of \d+ checks failed/mu);
   });

@@ -3,6 +3,7 @@ import { readNatsRestarts, repairNatsServer, writeNatsRestarts } from '@colonnad
 import { isTurnToRestart } from '@colonnade/bus/restart-rule';
 import { ColonnadeError, type NatsRestarts } from '@colonnade/contracts';
 import { HOST_NATS_RESTARTS_FILE } from '@colonnade/contracts/host-folder';
+import { GROWTH_MARK_FILE } from './grow/mark.ts';
 import { RESTORE_MARK_FILE } from './history/host-records.ts';
 import { runOnHost } from './hosts/shell.ts';
 import { getStateDir, type Installation, listHostsRunningPart, listPartsOnHost } from './installation.ts';
@@ -13,6 +14,10 @@ import { UPGRADE_MARK_FILE } from './upgrade/mark.ts';
 
 /** A member that isn't listening may be starting. It may also be down for days, so the others wait only this long. */
 const PEER_WAIT_MS = 300_000;
+
+const MARK_FILES = [UPGRADE_MARK_FILE, RESTORE_MARK_FILE, GROWTH_MARK_FILE];
+/** A change that is still running also holds the lock. One that was abandoned must not end repairs for good. */
+const MARK_MINUTES = 24 * 60;
 
 /**
  * @returns the restarts of the past hour
@@ -53,7 +58,7 @@ async function repairPart(
   };
   // The process must still be the one that was checked. Unlike a restart, a signal can't start a stopped unit.
   const killScript = `${EXIT_IF_LOCKED_SCRIPT}
-[ ! -e ${UPGRADE_MARK_FILE} ] && [ ! -e ${RESTORE_MARK_FILE} ] && [ "$(${readPid})" = ${pid} ] || exit 0
+[ -z "$(find ${MARK_FILES.join(' ')} -mmin -${MARK_MINUTES} 2>/dev/null)" ] && [ "$(${readPid})" = ${pid} ] || exit 0
 systemctl kill --signal KILL ${unit} || true; echo killed`;
   const kill = async () => {
     if ((await runOnHost(site, host, killScript)) === 'killed') return true;

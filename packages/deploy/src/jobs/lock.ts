@@ -8,7 +8,7 @@ import { filterReachable, type Installation } from '../installation.ts';
 
 const LOCK_FILE = '/run/colonnade-maintenance.lock';
 /** Ends a script if a backup, restore or apply is running, and otherwise keeps them out until it exits. */
-export const EXIT_IF_LOCKED_SCRIPT = `umask 077; exec 8>>${LOCK_FILE}; flock -n 8 || exit 0`;
+export const EXIT_IF_LOCKED_SCRIPT = `umask 077; exec 8>>${LOCK_FILE}; flock -ns 8 || exit 0`;
 const HEARTBEAT_INTERVAL_MS = 10_000;
 /** Long enough for the operator to type a passphrase, which blocks the heartbeats. */
 const HEARTBEAT_TIMEOUT_S = 600;
