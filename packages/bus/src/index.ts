@@ -39,7 +39,7 @@ export {
   renderPublicKeys,
   stripPermissions,
 } from './nats-config.ts';
-export { createUserNkey, getPublicKeys, parseUserNkey, type UserNkey } from './nkey.ts';
+export { createUserNkey, deriveUserNkey, getPublicKeys, parseUserNkey, type UserNkey } from './nkey.ts';
 export { isNotFound } from './not-found.ts';
 export { EXCHANGE_PING_CONFIG, SERVER_PING_CONFIG } from './ping-settings.ts';
 export type { StreamConfigChange } from './provision.ts';

@@ -1,4 +1,4 @@
-import { createPublicKey, type KeyObject, randomBytes, sign } from 'node:crypto';
+import { createHmac, createPublicKey, type KeyObject, randomBytes, sign } from 'node:crypto';
 import { type BusUser, ColonnadeError } from '@colonnade/contracts';
 import { createEd25519Key } from '@colonnade/service-kit/ed25519';
 import { Prefix } from '@nats-io/nkeys';
@@ -26,6 +26,11 @@ export function deriveKeysFromSeed(seed: string): { privateKey: KeyObject; publi
 
 export function createUserNkey(): UserNkey {
   return parseUserNkey(encodeSeed(Prefix.User, randomBytes(32)));
+}
+
+/** The result reveals nothing about `parent`, and changes whenever that does. */
+export function deriveUserNkey(parent: UserNkey, purpose: string): UserNkey {
+  return parseUserNkey(encodeSeed(Prefix.User, createHmac('sha256', parent.seed).update(purpose).digest()));
 }
 
 /** @throws ColonnadeError `misconfigured` if this is not a user's nkey seed; the error never includes the seed */

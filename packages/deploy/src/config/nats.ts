@@ -10,6 +10,7 @@ import { ensureCertificate } from '../certificates.ts';
 import {
   getPublicHostname,
   getStateDir,
+  hasRepairJob,
   type Installation,
   listAddresses,
   listHostsRunningPart,
@@ -17,6 +18,7 @@ import {
 import { getConfigDir, type NatsPart } from '../parts.ts';
 import { renderPathExport } from '../shipped/path-export.ts';
 import type { FileMap } from '../text.ts';
+import { buildHostOperator } from './host-operator.ts';
 
 /** Room for the small streams, in addition to AUDIT, EVENTS and the streams sized from them. */
 const SPARE_MIB = 4096;
@@ -91,6 +93,7 @@ export function buildNatsFiles(site: Installation, host: string): FileMap {
     publicKeys: Object.fromEntries(keys) as Record<BusUser, string>,
     extraUsers: [
       { name: 'backup', publicKey: secrets.nkey('backup').publicKey, permissions: BACKUP_PERMISSIONS },
+      ...(hasRepairJob(site) ? [buildHostOperator(site)] : []),
     ],
     ...(site.hosts.length > 1 && {
       systemUser: {

@@ -1,7 +1,14 @@
 import { STATE_FOLDER_SERVICES } from '../backup/manifest.ts';
 import { isExternalMongodbPasswordFile } from '../config/external-mongodb.ts';
 import { extractCredentials } from '../credentials.ts';
-import { filterReachable, type Installation, isBootstrapTokenRetired, isStateless } from '../installation.ts';
+import { HEALTH_TOKEN_FILE } from '../first-install.ts';
+import {
+  filterReachable,
+  hasRepairJob,
+  type Installation,
+  isBootstrapTokenRetired,
+  isStateless,
+} from '../installation.ts';
 import { CONFIG_ROOT, PARTS, STATE_ROOT, THIRD_PARTY_SERVERS } from '../parts.ts';
 import { isRootKeyFile } from '../root-key/keys.ts';
 import { getErrorMessage } from '../text.ts';
@@ -27,7 +34,7 @@ export async function dropHost(
     await wipe(site, host);
     return undefined;
   } catch (error) {
-    const renewals = listSharedSecrets(host, installed)
+    const renewals = listSharedSecrets(site, host, installed)
       .filter((name) => !(isBootstrapTokenRetired(site) && name === 'admin-token'))
       .filter((name) => !isExternalMongodbPasswordFile(site, name))
       .map((name) => `--renew ${name}`);
@@ -71,7 +78,11 @@ export const wasNatsClusterMember = (host: string, installed: readonly Installed
   installed.some(({ files }) => files['nats.conf']?.includes(`@${host}:`));
 
 /** Lists the secrets on a host that grant access to other hosts and that `--renew` can replace. */
-function listSharedSecrets(host: string, installed: readonly InstalledInstance[]): string[] {
+function listSharedSecrets(
+  site: Installation,
+  host: string,
+  installed: readonly InstalledInstance[],
+): string[] {
   const isServer = wasNatsClusterMember(host, installed);
   const secretNames = installed
     .filter(({ part }) => isServer || isStateless(part))
@@ -80,5 +91,7 @@ function listSharedSecrets(host: string, installed: readonly InstalledInstance[]
     .filter((name) => !/\.(?:crt|key)$|^masters\//u.test(name) && !isRootKeyFile(name));
   // The lost host may have had the only hook-runner, and a backup job.
   const others = ['hook-runner.nk', 'backup.nk', 'operator.nk', 'provisioner.nk', 'mongodb-admin'];
-  return [...new Set([...secretNames, ...(isServer ? others : [])])];
+  // Every host's repair job has the health token, and a key that is derived from the operator's.
+  const ofJobs = hasRepairJob(site) ? [HEALTH_TOKEN_FILE, 'operator.nk'] : [];
+  return [...new Set([...secretNames, ...(isServer ? others : []), ...ofJobs])];
 }

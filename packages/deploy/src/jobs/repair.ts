@@ -1,6 +1,7 @@
 // The job that runs `deploy repair` on each host. Its folder also lets root examine the host.
 import { HOST_CLI_SETTINGS_FILE } from '@colonnade/contracts/host-folder';
 import { ensureCaCertificate } from '../certificates.ts';
+import { buildHostOperator } from '../config/host-operator.ts';
 import { buildNatsUrl } from '../config/nats.ts';
 import { HEALTH_TOKEN_FILE } from '../first-install.ts';
 import { hasRepairJob, type Installation, listAddresses } from '../installation.ts';
@@ -27,7 +28,7 @@ export const listRepairJobs = (site: Installation): HostJob[] =>
 function buildRepairJob(site: Installation, host: string): HostJob {
   const { secrets } = site;
   // pillar-api answers its readiness probe only to a proxy.
-  const names = [HEALTH_TOKEN_FILE, 'operator.nk', `proxy-${host}.crt`, `proxy-${host}.key`];
+  const names = [HEALTH_TOKEN_FILE, `proxy-${host}.crt`, `proxy-${host}.key`];
   return {
     name: 'repair',
     host,
@@ -38,6 +39,7 @@ function buildRepairJob(site: Installation, host: string): HostJob {
     config: {},
     secrets: {
       'ca.crt': ensureCaCertificate(secrets),
+      'operator.nk': buildHostOperator(site).seed,
       ...Object.fromEntries(names.map((name) => [name, secrets.get(name)])),
     },
     files: { [HOST_CLI_SETTINGS_FILE]: `${JSON.stringify(buildCliSettings(site, host), null, 2)}\n` },
