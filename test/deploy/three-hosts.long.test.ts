@@ -83,7 +83,7 @@ describe('an installation on three hosts', { skip: await skipWithoutSite(), time
     assert.match(report, /^ok +sealed bridge +no plain requests/mu);
     assert.match(report, /^ok +paths between hosts +every host/mu);
     assert.match(report, /^ok +hooks +the same on/mu);
-    assert.match(report, /^WARN +proven backup +none yet/mu);
+    assert.match(report, /^ok +proven backup +none yet/mu);
     assert.equal(await a.sh('systemd-analyze verify /etc/systemd/system/colonnade-*.service 2>&1'), '');
     await a.sh(
       'systemd-analyze security --offline=true --threshold=20 $(grep -L Type=oneshot /etc/systemd/system/colonnade-*.service)',

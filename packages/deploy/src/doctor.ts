@@ -8,6 +8,7 @@ import {
   TOKEN_PROBLEM,
 } from '@colonnade/health';
 import type { StreamInfo } from '@nats-io/jetstream';
+import { hasRootKeyOnHost, listBackupHosts } from './backup/hosts.ts';
 import { findBackupDates } from './backup/status.ts';
 import { checkOutdatedBridgeKeys } from './bridge-key-usage.ts';
 import { checkCertificateExpiry, readHostCertificates } from './certificate-files.ts';
@@ -281,13 +282,18 @@ export function checkLeftoverPlainRootKeys(site: Installation): DoctorFinding[] 
 }
 
 /** If there is no backup yet, uses the age of the installation, taken from its oldest stream. */
-async function checkBackups(
+export async function checkBackups(
   site: Installation,
   streamsPromise: Promise<StreamInfo[]>,
 ): Promise<DoctorFinding[]> {
   const streams = await streamsPromise.catch(() => []);
   const installedMs = Math.min(Date.now(), ...streams.map(({ created }) => Date.parse(created)));
-  const checkAge = (check: string, lastBackupAt: string | undefined, command: string): DoctorFinding => {
+  const checkAge = (
+    check: string,
+    lastBackupAt: string | undefined,
+    command: string,
+    jobHosts: readonly string[],
+  ): DoctorFinding => {
     const sinceMs = lastBackupAt ? Date.parse(lastBackupAt) : installedMs;
     const days = Math.max(0, Math.floor((Date.now() - sinceMs) / DAY_MS));
     const ok = checkBackupAge({ exists: Boolean(lastBackupAt), sinceMs })[0]?.problem === undefined;
@@ -295,8 +301,15 @@ async function checkBackups(
       ? `the last one is from ${lastBackupAt}, ${formatQuantity(days, 'day')} old`
       : 'none yet';
     if (ok && lastBackupAt) return { check, ok, detail: summary };
+    const isScheduled = site.config.kubernetes !== undefined || jobHosts.length > 0;
+    if (ok && isScheduled) return { check, ok, detail: `${summary}, but one is scheduled` };
     return { check, ok, warning: ok, detail: `${summary}: run "colonnade backup ${command}"` };
   };
   const { backupAt, provenAt } = findBackupDates(site, streams);
-  return [checkAge('backup', backupAt, 'create'), checkAge('proven backup', provenAt, 'drill')];
+  const hosts = listBackupHosts(site);
+  const provingHosts = hosts.filter((host) => hasRootKeyOnHost(site, host));
+  return [
+    checkAge('backup', backupAt, 'create', hosts),
+    checkAge('proven backup', provenAt, 'drill', provingHosts),
+  ];
 }

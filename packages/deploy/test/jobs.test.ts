@@ -4,11 +4,15 @@ import path from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { tempDir } from '@colonnade/test-support/temp';
 import { parse, parseAllDocuments } from 'yaml';
+import { listFoldersToSave } from '../src/backup/folders.ts';
 import { compareSecrets, listInstalledCredentials } from '../src/compare-secrets.ts';
+import { checkBackups } from '../src/doctor.ts';
 import { runOnHost } from '../src/hosts/shell.ts';
 import { openInstallation, writeDeploymentFiles } from '../src/index.ts';
 import { listInstances } from '../src/installation.ts';
+import { buildBackupJob } from '../src/jobs/backup.ts';
 import { checkJobCommandSyntax, warnAboutJobCommandSyntax } from '../src/jobs/command-syntax.ts';
+import { buildJobFiles } from '../src/jobs/files.ts';
 import { listMissingReferencedFiles } from '../src/referenced-files.ts';
 import { isRehearsal } from '../src/rehearsal.ts';
 import { getRootKeyId, loadRootKeys } from '../src/root-key/keys.ts';
@@ -183,6 +187,39 @@ test('in a cluster, both hosts with an audit log take backups, at different time
   assert.doesNotMatch(folder.notes.join('\n'), /always on/u);
 });
 
+test("a host's job saves only that host's folders", async (t) => {
+  const folder = await createFolder(t);
+  folder.write('hosts: [a, b, c]');
+  const listFiles = (host: string) =>
+    listFoldersToSave(folder.openJob(host, 'backup')).map(({ file }) => file);
+  assert.deepEqual(listFiles('a'), ['audit-sink.tar.gz', 'hook-runner.tar.gz']);
+  assert.deepEqual(listFiles('b'), ['audit-sink-copy.tar.gz']);
+});
+
+test("a host without crypto-kms doesn't get the commands that protect the root key", async (t) => {
+  const folder = await createFolder(t);
+  const { config, ...site } = folder.write('hosts: [a, b, c]\ninstances: {crypto-kms: [a, c]}');
+  site.secrets.put('root-key.id', getRootKeyId({ ...site, config }));
+  const root_key = { recovery: [RECIPIENT], tpm: false, wrap: 'put hunter2', unwrap: 'get hunter2' };
+  const protectedSite = { ...site, config: { ...config, root_key } };
+  const job = buildBackupJob(protectedSite, 'b', '/release');
+  const { files } = buildJobFiles(protectedSite, job, '/release');
+  assert.doesNotMatch(JSON.stringify(files), /hunter2/u);
+  const jobSite = folder.open(String(files['/etc/colonnade/jobs/backup/colonnade.yaml']));
+  assert.deepEqual(jobSite.config.root_key?.recovery, [RECIPIENT]);
+});
+
+test('before the first night, doctor asks only for what no schedule will do', async (t) => {
+  const listWarnings = async (config: string) => {
+    const findings = await checkBackups((await createFolder(t)).open(config), Promise.resolve([]));
+    return findings.filter(({ ok, warning }) => !ok || warning).map(({ check }) => check);
+  };
+  assert.deepEqual(await listWarnings('hosts: [a]'), []);
+  assert.deepEqual(await listWarnings('kubernetes: pillars\nurl: https://a.example\nimage: colonnade'), []);
+  assert.deepEqual(await listWarnings('hosts: [a, b, c]\ninstances: {crypto-kms: [c]}'), ['proven backup']);
+  assert.deepEqual(await listWarnings('hosts: [a]\nimage: colonnade'), ['backup', 'proven backup']);
+});
+
 test('send must mention BACKUP or run a script, except in a restore', async (t) => {
   const folder = await createFolder(t);
   const open = (send: string) => {
@@ -231,6 +268,7 @@ test('Kubernetes gets the CronJob without being asked, and an evicted pod is rep
     { action: 'Ignore', onPodConditions: [{ type: 'DisruptionTarget', status: 'True' }] },
   ]);
   assert.equal(spec.jobTemplate.spec.template.spec.restartPolicy, 'Never');
+  assert.match(folder.read('gitops/backup-job.yaml'), /argocd\.argoproj\.io\/ignore-healthcheck: "true"/u);
 });
 
 test('hosts that run containers get no timers, and the operator is told what to schedule', async (t) => {

@@ -32,6 +32,9 @@ Environment=TMPDIR=/var/tmp
 /** Keeps the two hosts of a cluster from reading everything at the same time. */
 const SECOND_HOST_DELAY_MINUTES = 30;
 
+/** These commands may contain credentials for the key. The job's own script has what it needs, where crypto-kms runs. */
+const NO_COMMANDS = { wrap: 'false', unwrap: 'false' };
+
 export function buildBackupJob(site: Installation, host: string, releaseDir: string): HostJob {
   const { secrets, config } = site;
   const { backup, root_key, sign_in } = config;
@@ -55,7 +58,7 @@ export function buildBackupJob(site: Installation, host: string, releaseDir: str
     timer: `OnCalendar=${parseSchedule(getBackupConfig(config).at, delayMinutes).onCalendar}\nPersistent=yes\n`,
     service: SERVICE,
     isRoot: true,
-    config: { backup, root_key, sign_in },
+    config: { backup, root_key: root_key?.unwrap ? { ...root_key, ...NO_COMMANDS } : root_key, sign_in },
     secrets: Object.fromEntries([
       ...secretNames.map((name) => [name, secrets.get(name)]),
       ...keyNames.map((name) => [`${name}.id`, findKeyId(site, name)]),

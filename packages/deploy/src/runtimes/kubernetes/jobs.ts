@@ -30,6 +30,8 @@ const DEADLINES_S = { backup: 6 * 3600, notify: 180 };
 const REPLACE_EVICTED_POD = {
   rules: [{ action: 'Ignore', onPodConditions: [{ type: 'DisruptionTarget', status: 'True' }] }],
 };
+/** With most storage classes, the claim is pending until the first backup. */
+const CLAIM_ANNOTATIONS = { ...NO_PRUNE_ANNOTATIONS, 'argocd.argoproj.io/ignore-healthcheck': 'true' };
 /** A Role takes no patterns, so it also names this many runners that `kubectl scale` may add. */
 const EXTRA_RUNNERS = 12;
 
@@ -60,7 +62,7 @@ function buildBackupManifests(site: Installation): KubernetesManifest[] {
   const schedule = { schedule: parseSchedule(getBackupConfig(site.config).at).cron, timeZone: 'Etc/UTC' };
   return [
     buildManifest('v1', 'PersistentVolumeClaim', BACKUPS_CLAIM, {
-      metadata: { name: BACKUPS_CLAIM, annotations: NO_PRUNE_ANNOTATIONS },
+      metadata: { name: BACKUPS_CLAIM, annotations: CLAIM_ANNOTATIONS },
       spec: buildClaimSpec(site, 'backups'),
     }),
     ...buildRbac(site, 'backup', listBackupRules(site)),
