@@ -1,6 +1,7 @@
 // The checklist for production, which `doctor` prints as advice. A test compares it with docs/operate/install.md.
 
 import { formatShortList } from '@colonnade/contracts';
+import { adviseOnBackupPlacement } from './backup/hosts.ts';
 import { hasEncryptedBackups } from './backup/schema.ts';
 import { refusesPlainRequests } from './bridge-keys.ts';
 import {
@@ -65,6 +66,7 @@ export const CHECKLIST: readonly ChecklistItem[] = [
       site.hosts.length > 0 &&
         listJobHosts(site, 'backup').length === 0 &&
         formatUnchecked('whether one of your machines runs "colonnade backup run" on a schedule.'),
+      ...adviseOnBackupPlacement(site).map(advise),
     ],
   },
   {

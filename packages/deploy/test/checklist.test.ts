@@ -84,6 +84,14 @@ test('says what it cannot check, with the ports and duties of this installation'
   assert.doesNotMatch(pods, /firewall|backup run/u);
 });
 
+test("says when no scheduled backup has hook-runner's folder", async () => {
+  const instances = { 'hook-runner': [THREE_HOSTS.hosts[2]] };
+  assert.match(
+    await evaluate({ ...THREE_HOSTS, ...READY, instances }),
+    /^advice: .*lack hook-runner's folder/mu,
+  );
+});
+
 test("groups the masters' findings, and never takes silence for a pass", async () => {
   const unsafe = { no_guard: '', minion_data_cache: '', stale_bytecode: 'Compile it.' };
   const undetermined = 'Could not check the guard: the top file may not be on this host.';

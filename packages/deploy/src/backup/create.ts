@@ -10,6 +10,7 @@ import { getRootKeyId } from '../root-key/keys.ts';
 import { fetchMetrics } from '../servers/http.ts';
 import { getErrorMessage } from '../text.ts';
 import { describeMissingFolders, HOOK_LEADER_METRIC_PATTERN, listFoldersToSave } from './folders.ts';
+import { adviseOnBackupPlacement } from './hosts.ts';
 import {
   createInClusterBackupSource,
   openKubernetesBackupSource,
@@ -91,8 +92,10 @@ async function saveSnapshot(site: Installation, source: BackupSource, dir: strin
       'unavailable',
       'both audit logs are on unreachable hosts, and a backup needs one',
     );
-  if (site.jobHost === undefined)
-    for (const warning of describeMissingFolders(site, folders)) site.print(warning);
+  // What a job lacks is usually in the other host's backup.
+  const gaps =
+    site.jobHost === undefined ? describeMissingFolders(site, folders) : adviseOnBackupPlacement(site);
+  for (const gap of gaps) site.print(gap);
   const timestamp = new Date().toISOString();
   site.print('copying the estate and the streams');
   for (const warning of await source.saveServers(dir)) site.print(warning);
