@@ -58,3 +58,15 @@ test('the brake holds a server for an hour, and a server that is left alone uses
     [1, undefined, undefined],
   ]);
 });
+
+test('a fault that passes, at once or before its turn, causes no restart', async (t) => {
+  const countRestarts = async (failures: number, hasTurn: boolean) => {
+    let checks = 0;
+    const monitorPort = await serveHealth(t, () => (checks++ < failures ? 'write error' : ''));
+    const kill = t.mock.fn(async () => true);
+    const target = { monitorPort, storeDir: tmpdir(), kill, hasTurn: async () => hasTurn };
+    await repairNatsServer({ ...target, server: 'nats' }, undefined, { signal: t.signal, report() {} });
+    return kill.mock.callCount();
+  };
+  assert.deepEqual(await Promise.all([countRestarts(2, true), countRestarts(3, false)]), [0, 0]);
+});
