@@ -122,6 +122,11 @@ test('without "backup", two private folders stay, which hold neither a root key 
   assertKept(getName(await run({ keep: 1 })));
 });
 
+test('plain backups never displace an encrypted one', async (t) => {
+  const { run, assertKept } = await prepare(t);
+  assertKept(getName(await run({ keep: 1 })), getName(await run({ keep: 1, to: undefined })));
+});
+
 test('a run that would leave less than a fifth of the disk free is skipped', async (t) => {
   const { run, assertKept, readFailure, at } = await prepare(t);
   const withFree = (freeBytes: number) => ({ measureDisk: () => ({ freeBytes, totalBytes: 5e12 }) });
