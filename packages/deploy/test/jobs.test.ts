@@ -85,7 +85,12 @@ test('each job gets only its own secrets and files, and no copy of the root key'
     'ca.crt',
     'health-token',
   ]);
-  for (const secret of [site.secrets.rootKey(), site.secrets.adminToken(), 'setting-secret'])
+  for (const secret of [
+    site.secrets.rootKey(),
+    site.secrets.adminToken(),
+    site.secrets.get('operator.nk'),
+    'setting-secret',
+  ])
     assert.ok(!folder.read('a/etc/colonnade/jobs/**').includes(secret));
   assert.doesNotMatch(folder.read('a/etc/colonnade/jobs/notify/**'), /rclone|storage-secret/u);
   assert.doesNotMatch(folder.read('a/etc/colonnade/jobs/backup/**'), /hook-secret|beat-secret/u);

@@ -6,6 +6,7 @@ import { hasRootKeyOnHost, isSecondBackupHost } from '../backup/hosts.ts';
 import { parseSchedule } from '../backup/schedule.ts';
 import { getBackupConfig, hasEncryptedBackups } from '../backup/schema.ts';
 import { EXTERNAL_MONGODB_CA_FILE } from '../config/external-mongodb.ts';
+import { buildHostOperator } from '../config/host-operator.ts';
 import { getKeyCommandSetting, getTpmFileName, TPM_DIR } from '../config/root-key.ts';
 import { buildServiceFiles } from '../config/services.ts';
 import { getStateDir, type Installation } from '../installation.ts';
@@ -41,7 +42,7 @@ export function buildBackupJob(site: Installation, host: string, releaseDir: str
   const keyNames = listRootKeysInUse(site);
   const secretNames = [
     'ca.crt',
-    ...['backup', 'operator', 'provisioner'].map((user) => `${user}.nk`),
+    ...['backup', 'provisioner'].map((user) => `${user}.nk`),
     // pillar-api answers its readiness probe only to a proxy.
     `proxy-${host}.crt`,
     `proxy-${host}.key`,
@@ -61,6 +62,7 @@ export function buildBackupJob(site: Installation, host: string, releaseDir: str
     config: { backup, root_key: root_key?.unwrap ? { ...root_key, ...NO_COMMANDS } : root_key, sign_in },
     secrets: Object.fromEntries([
       ...secretNames.map((name) => [name, secrets.get(name)]),
+      ['operator.nk', buildHostOperator(site).seed],
       ...keyNames.map((name) => [`${name}.id`, findKeyId(site, name)]),
     ]),
     files: Object.fromEntries(
