@@ -26,7 +26,7 @@ const FILE_OPTION = {
   file: { value: 'FILE', help: 'file that describes the installation (default: colonnade.yaml)' },
 } as const;
 const RECOVERY_KEY_OPTION = {
-  'recovery-key': { value: 'FILE', help: 'age private key, for "root_key" and for scheduled backups' },
+  'recovery-key': { value: 'FILE', help: 'age private key, for "root_key" and for encrypted backups' },
 } as const;
 const PRODUCTION_OPTION = {
   production: { help: 'end a rehearsal, so that hooks, webhooks, notifications and sending backups start' },
@@ -79,10 +79,10 @@ export const DEPLOY_COMMANDS = [
   }),
   defineCommand({
     path: 'deploy recover',
-    summary: 'rebuild the operator’s folder from a scheduled backup, or from the hosts',
+    summary: 'rebuild the operator’s folder from an encrypted backup, or from the hosts',
     details:
-      'With "backup" and --recovery-key, takes the missing files from the encrypted copy of the folder, which is in the installation and in every scheduled backup. That changes nothing in the installation, so other operators can keep working. Without such a copy, it fetches each missing file back from the hosts, including the root key and the contents of "files" and "hooks.d". The hosts don\'t have the CA keys or the operator\'s own keys and passwords, so the command asks, regenerates those, and applies colonnade.yaml, which restarts the servers. Salt masters keep their credentials.',
-    args: { backup: { help: 'the .tar.age file of a scheduled backup', optional: true } },
+      'With encrypted backups and --recovery-key, takes the missing files from the encrypted copy of the folder, which is in the installation and in every encrypted backup. That changes nothing in the installation, so other operators can keep working. Without such a copy, it fetches each missing file back from the hosts, including the root key and the contents of "files" and "hooks.d". The hosts don\'t have the CA keys or the operator\'s own keys and passwords, so the command asks, regenerates those, and applies colonnade.yaml, which restarts the servers. Salt masters keep their credentials.',
+    args: { backup: { help: 'the .tar.age file of an encrypted backup', optional: true } },
     options: { ...FILE_OPTION, ...RECOVERY_KEY_OPTION, ...YES_OPTION },
     examples: [
       ['deploy recover --yes', 'with only colonnade.yaml in this folder'],
@@ -383,7 +383,7 @@ export const DEPLOY_COMMANDS = [
     path: 'backup drill',
     summary: 'test a backup by restoring it on this machine',
     details:
-      'Restores into a temporary folder, counts rows and messages, decrypts every secret, verifies the audit logs, and signs in with a new admin token. No hooks run. Requires nats-server, on the PATH or in the runtime archive, and the root key in the "secrets" folder. A protected root key is decrypted with --recovery-key, or else with "unwrap". A scheduled backup needs only --recovery-key. Afterward, "doctor" shows the age of this backup. Exits with 7 if the backup is damaged, or 2 if its backup.json cannot be read.',
+      'Restores into a temporary folder, counts rows and messages, decrypts every secret, verifies the audit logs, and signs in with a new admin token. No hooks run. Requires nats-server, on the PATH or in the runtime archive, and the root key in the "secrets" folder. A protected root key is decrypted with --recovery-key, or else with "unwrap". An encrypted backup needs only --recovery-key. Afterward, "doctor" shows the age of this backup. Exits with 7 if the backup is damaged, or 2 if its backup.json cannot be read.',
     args: BACKUP_ARGUMENT,
     options: { ...FILE_OPTION, ...RECOVERY_KEY_OPTION },
     examples: [
@@ -405,7 +405,7 @@ export const DEPLOY_COMMANDS = [
     path: 'backup restore',
     summary: 'deploy colonnade.yaml with the data from a backup',
     details:
-      'You can restore to one or more hosts, including new ones, or into a new Kubernetes namespace. A scheduled backup needs only --recovery-key, because it first restores colonnade.yaml, "secrets", "files" and "hooks.d", without overwriting any file. On other hosts, or in another namespace or cluster, the result is a rehearsal unless you add --production. For a folder from "backup create", all you need is the root key in the "secrets" folder, or a recovery key if you use "root_key". If the protector is gone, remove "root_key", and the command offers to store the key as a plain file. It regenerates the other files and lists what each master needs. If there is no "hooks.d" folder, it uses the one in the backup. Before changing anything, it says what it will undo, and checks the backup, key and hosts. After an interruption, run it again.',
+      'You can restore to one or more hosts, including new ones, or into a new Kubernetes namespace. An encrypted backup needs only --recovery-key, because it first restores colonnade.yaml, "secrets", "files" and "hooks.d", without overwriting any file. On other hosts, or in another namespace or cluster, the result is a rehearsal unless you add --production. For a backup that is a folder, all you need is the root key in the "secrets" folder, or a recovery key if you use "root_key". If the protector is gone, remove "root_key", and the command offers to store the key as a plain file. It regenerates the other files and lists what each master needs. If there is no "hooks.d" folder, it uses the one in the backup. Before changing anything, it says what it will undo, and checks the backup, key and hosts. After an interruption, run it again.',
     args: BACKUP_ARGUMENT,
     options: {
       ...FILE_OPTION,
@@ -457,7 +457,7 @@ export const DEPLOY_COMMANDS = [
     options: RECOVERY_KEY_OPTION,
     examples: [
       ['backup verify /mnt/backups/monday', 'works without hosts or secrets'],
-      ['backup verify monday.tar.age --recovery-key recovery.txt', 'a scheduled backup'],
+      ['backup verify monday.tar.age --recovery-key recovery.txt', 'an encrypted backup'],
     ],
     async run(session, { args, options }) {
       const { verifyBackupChecksums, withBackup } = await import('@colonnade/deploy');
@@ -530,7 +530,7 @@ async function recoverFromBackup(session: Session, options: DeploymentOptions, f
   if (folder === undefined)
     throw new ColonnadeError(
       'misconfigured',
-      `cannot get the operator's folder from ${file}: name the file of a scheduled backup, and add --recovery-key FILE`,
+      `cannot get the operator's folder from ${file}: name the file of an encrypted backup, and add --recovery-key FILE`,
     );
   deploy.writeMissingFiles({ configFile: getConfigFile(options), print: session.out.note }, folder, {
     keepsHooks: false,
