@@ -31,7 +31,9 @@ const createRefusal = (reason: string) =>
 export function assertRootKeysMatchConfig(site: Installation): void {
   const isProtected = site.config.root_key !== undefined;
   if (!isProtected && !hasEncryptedBackups(site.config) && site.recoveryKey !== undefined)
-    throw createRefusal('--recovery-key needs "root_key" in colonnade.yaml: see docs/security/root-key.md');
+    throw createRefusal(
+      '--recovery-key needs "root_key" or "backup.to" in colonnade.yaml: see docs/security/root-key.md or docs/operate/backup.md#encrypt-backups',
+    );
   for (const name of listRootKeysInUse(site)) {
     findKeyId(site, name);
     if (!isProtected) requirePlain(site, name);
