@@ -217,6 +217,28 @@ test('an urgent problem that lasts is repeated daily, together with the other ur
   assert.equal(run(3000, [OTHER_DISK]).length, 1, 'only that the urgent ones are fixed');
 });
 
+test('a full disk is still repeated daily after the service that reported it has stopped', () => {
+  const run = createWatcher();
+  const stopped: Sample = { check: 'service', about: 'audit-sink', title: 'No audit-sink' };
+  const sameDisk = { ...createDisk(0), about: 'crypto-kms on a', part: 'crypto-kms' };
+  run(3, [createDisk(0)]);
+  assert.deepEqual(run(1440, [sameDisk, stopped]), []);
+  for (const _ of [1, 2]) assert.match(run(1440, [sameDisk, stopped]).join('\n'), /^.*0 MiB free.*$/u);
+
+  const seen = createWatcher();
+  seen(3, [createDisk(0)]);
+  assert.deepEqual(seen(2000, [createDisk(0), OUTBOX]), ['Still urgent: 0 MiB free. Fix it.']);
+});
+
+test('it is news when Salt goes from some pillars to none, but not each time that it wavers', () => {
+  const answers: string[] = [];
+  const run = createWatcher(false, (text) => answers.push(String(/: (\w+)/u.exec(text)?.[1])));
+  run(9, [createDisk(0)]);
+  for (const answer of ['partly', 'no', 'partly', 'no', 'yes'] as const)
+    run(20, [createDisk(0)], true, { gets_pillars: answer });
+  assert.deepEqual(answers, ['yes', 'partly', 'no', 'yes']);
+});
+
 test('a change for Salt is news, even while a full disk holds back its effects', () => {
   const firstLines: string[] = [];
   const run = createWatcher(false, (text) => firstLines.push(String(text.split('\n')[0])));

@@ -5,22 +5,35 @@ import type { SaltAnswer } from '@colonnade/contracts';
 const CHECKS_TO_REPORT_FAILURE = 5;
 const CHECKS_TO_REPORT_RECOVERY = 10;
 
-/** What the messages have said about Salt, and how many checks in a row have contradicted it. */
-export type TrackedSalt = { isFailing: boolean; contraryChecks: number };
+/** From best to worst. */
+const ANSWERS = ['yes', 'partly', 'no'] as const;
 
-const isFailing = ({ gets_pillars: answer }: SaltAnswer, before: TrackedSalt | undefined): boolean =>
-  answer === 'unknown' ? before?.isFailing === true : answer !== 'yes';
+/** The worst that the messages have said about Salt since it last worked, and how many checks in a row differ. */
+export type TrackedSalt = { told: (typeof ANSWERS)[number]; worseChecks: number; workingChecks: number };
 
-export function trackSalt(before: TrackedSalt | undefined, answer: SaltAnswer): TrackedSalt {
-  const { isFailing: wasFailing = false, contraryChecks = 0 } = before ?? {};
-  const isContrary = isFailing(answer, before) !== wasFailing;
-  return { isFailing: wasFailing, contraryChecks: isContrary ? contraryChecks + 1 : 0 };
+const isWorse = (answer: SaltAnswer['gets_pillars'], told: TrackedSalt['told']): answer is 'partly' | 'no' =>
+  answer !== 'unknown' && ANSWERS.indexOf(answer) > ANSWERS.indexOf(told);
+
+export function trackSalt(
+  before: TrackedSalt | undefined,
+  { gets_pillars: answer }: SaltAnswer,
+): TrackedSalt {
+  const { told = 'yes', worseChecks = 0, workingChecks = 0 } = before ?? {};
+  return {
+    told,
+    worseChecks: isWorse(answer, told) ? worseChecks + 1 : 0,
+    workingChecks: answer === 'yes' && told !== 'yes' ? workingChecks + 1 : 0,
+  };
 }
 
-export const isSaltNews = ({ isFailing, contraryChecks }: TrackedSalt): boolean =>
-  contraryChecks >= (isFailing ? CHECKS_TO_REPORT_RECOVERY : CHECKS_TO_REPORT_FAILURE);
+export const isSaltNews = ({ worseChecks, workingChecks }: TrackedSalt): boolean =>
+  worseChecks >= CHECKS_TO_REPORT_FAILURE || workingChecks >= CHECKS_TO_REPORT_RECOVERY;
 
-export const recordSaltDelivered = (before: TrackedSalt, answer: SaltAnswer): TrackedSalt => ({
-  isFailing: isFailing(answer, before),
-  contraryChecks: 0,
+export const recordSaltDelivered = (
+  { told }: TrackedSalt,
+  { gets_pillars: answer }: SaltAnswer,
+): TrackedSalt => ({
+  told: answer === 'yes' || isWorse(answer, told) ? answer : told,
+  worseChecks: 0,
+  workingChecks: 0,
 });

@@ -122,13 +122,17 @@ const isFullDisk = ({ check, urgency, reportedUrgency }: TrackedProblem): boolea
 /**
  * Picks the news, and counts how long the rest has been held back. An outage or a full disk causes other problems one
  * after another, so those are reported only if they outlast it. A cluster may work for days with one full disk, so
- * there they wait an hour at most.
+ * there they wait an hour at most. A cause that is out of sight gets no reminder, so they wait a day at most for it.
  */
 export function selectNews(problems: readonly TrackedProblem[], isCluster: boolean): News {
   const causes = problems.filter(
     (problem) => problem.status === 'reported' && problem.absentChecks < CHECKS_TO_CLEAR,
   );
+  const isCauseSeen = causes.some(
+    (cause) => (isOutage(cause) || isFullDisk(cause)) && (cause.urgentChecks > 0 || cause.absentChecks > 0),
+  );
   const isHeld = (problem: TrackedProblem) =>
+    (isCauseSeen || problem.heldChecks < CHECKS_PER_DAY) &&
     problem.check !== 'api' &&
     !isOutage(problem) &&
     (causes.some(isOutage) ||
