@@ -10,9 +10,11 @@ import { findFreePort } from '@colonnade/embedded/servers';
 import { skipWithoutPrograms } from '@colonnade/test-support/programs';
 import { createPublicCa } from '@colonnade/test-support/public-certificate';
 import { tempDir } from '@colonnade/test-support/temp';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { openFileStateStore, openInstallation, runWatcher, writeDeploymentFiles } from '../src/index.ts';
 import { warnAboutJobCommandSyntax } from '../src/jobs/command-syntax.ts';
-import { PORT_NAMES } from '../src/parts.ts';
+import { PORT_NAMES, resolvePorts } from '../src/parts.ts';
+import { getExtraInstancePort } from '../src/placement.ts';
 import { listMissingReferencedFiles } from '../src/referenced-files.ts';
 import { writePrivateFile } from '../src/secrets.ts';
 import { toYaml } from '../src/text.ts';
@@ -43,8 +45,8 @@ async function createFolder(t: TestContext) {
   return { dir: temp.path, notes, write, install };
 }
 
-async function listen(t: TestContext, server: net.Server): Promise<number> {
-  await once(server.listen(0, HOST), 'listening');
+async function listen(t: TestContext, server: net.Server, port = 0): Promise<number> {
+  await once(server.listen(port, HOST), 'listening');
   t.after(() => void server.close());
   return (server.address() as AddressInfo).port;
 }
@@ -116,6 +118,35 @@ test('without pillar-api, a message says only what the ports prove about Salt', 
     assert.match(readFileSync(inbox, 'utf8'), expected);
     rmSync(path.join(folder.dir, 'out'), { recursive: true });
   }
+});
+
+test('only the loss of the last merger is an outage, which gets a message without a new problem', async (t) => {
+  const folder = await createFolder(t);
+  const createServer = () => net.createServer((socket) => socket.end());
+  const secondMerger = createServer();
+  const firstPort = await waitFor('a free port for each merger', async () => {
+    const port = await findFreePort();
+    const ports = resolvePorts({ 'pillar-merger': port });
+    await listen(t, secondMerger, getExtraInstancePort(ports, 'pillar-merger', 2));
+    return port;
+  });
+  const check = await folder.install(
+    { notify: 'cat >/dev/null', instances: { 'pillar-merger': 2 } },
+    {
+      nats: await listen(t, createServer()),
+      redis: await listen(t, createServer()),
+      'pillar-merger': firstPort,
+    },
+  );
+  async function listAnswers(checkCount: number): Promise<string[]> {
+    const answers: string[] = [];
+    for (let index = 0; index < checkCount; index++)
+      answers.push(...((await check())?.match(/(?<=^Salt gets pillars: )\w+/u) ?? []));
+    return answers;
+  }
+  assert.deepEqual(await listAnswers(3), ['unknown', 'unknown']);
+  await once(secondMerger.close(), 'close');
+  assert.deepEqual(await listAnswers(7), ['no']);
 });
 
 test('deploy refuses what is no command, or is cut at #, but a restore only warns', async (t) => {

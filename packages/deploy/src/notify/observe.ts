@@ -5,7 +5,7 @@ import type { HealthProblem, HealthReport, SaltAnswer } from '@colonnade/contrac
 import { retry } from '@colonnade/service-kit/retry';
 import { ensureCaCertificate } from '../certificates.ts';
 import { HEALTH_TOKEN_FILE } from '../first-install.ts';
-import { type Installation, listHostsRunningPart } from '../installation.ts';
+import { getInstancePort, type Installation, listInstances } from '../installation.ts';
 import type { Part } from '../parts.ts';
 import { callApi, findDirectApiUrl } from '../servers/http.ts';
 import { type FileMap, getErrorMessage } from '../text.ts';
@@ -143,7 +143,9 @@ async function judgeSaltWithoutReport(site: Installation, problem: ObservedProbl
 }
 
 const probePart = (site: Installation, part: Part) =>
-  Promise.all(listHostsRunningPart(site, part).map((host) => probePort(host, site.ports[part])));
+  Promise.all(
+    listInstances(site, [part]).map((instance) => probePort(instance.host, getInstancePort(site, instance))),
+  );
 
 async function isDown(site: Installation, part: Part): Promise<boolean> {
   const states = await probePart(site, part);
