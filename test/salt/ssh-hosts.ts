@@ -42,9 +42,10 @@ export async function checkSshHosts(
   });
   assert.ok(response.ok, await response.text());
   await write.minion('ssh', 'old1', []);
+  let secret: { pid: string } | undefined;
   if (source === 'lookup') {
     await createLookupSecret(world.api, 'agent', { '!secret': 'unset' });
-    await createLookupSecret(
+    secret = await createLookupSecret(
       world.api,
       'agent',
       { '!secret': 'on' },
@@ -66,6 +67,7 @@ export async function checkSshHosts(
   assert.deepEqual(await queryHost('new1'), ['on', false]);
   assert.equal((await world.api.call('GET', '/masters/ssh/minions/new1')).status, 200);
   assert.deepEqual(await queryHost('old1'), ['unset', true]);
+  if (secret !== undefined) await assertMoveNamesUser(world, secret.pid);
   if (!isSoakTest) return;
   await writeFile(
     resolvePath('hosts.json'),
@@ -73,6 +75,12 @@ export async function checkSshHosts(
   );
   await salt('salt-run', 'colonnade.inventory', `hosts=${resolvePath('hosts.json')}`);
   assert.deepEqual(await queryHost('old1'), ['on', false]);
+}
+
+/** A salt-ssh host has no key and no engine, so only its lookups show that it uses a secret. */
+async function assertMoveNamesUser({ api }: TestStack, pid: string): Promise<void> {
+  const target = { tgt_type: 'minion', master: 'ssh', minion_id: 'old1' };
+  await assert.rejects(api.call('POST', `/pillars/${pid}/move`, target, { 'if-match': '*' }), /ssh\/new1/u);
 }
 
 /** @returns a function that runs one of Salt's programs */

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { getCliPath } from '@colonnade/test-support/bundles';
+import { soakTest } from '@colonnade/test-support/soak-test';
 import { tempDir } from '@colonnade/test-support/temp';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import { startAsUser } from '../../newcomer/start-as-user.ts';
@@ -37,6 +38,7 @@ describe('moving the secrets of two branches', { skip, timeout: 1_500_000 }, () 
   const resources = new AsyncDisposableStack();
   let colonnade: Awaited<ReturnType<typeof startAsUser>>;
   let master: MasterRoot;
+  let adminDir: string;
 
   async function changeRepository(script: string): Promise<void> {
     await master.shell(`mkdir -p var/repo; cd var/repo; chown -R root .
@@ -72,7 +74,7 @@ git checkout -q master; chown -R nobody .`);
   }
 
   before(async () => {
-    const adminDir = resources.use(await tempDir('admin')).path;
+    adminDir = resources.use(await tempDir('admin')).path;
     colonnade = resources.use(await startAsUser(getCliPath(), adminDir, ['--empty']));
     await colonnade.shell(`colonnade master create north --installer join-north
 colonnade token create migration --role admin --save migration`);
@@ -158,5 +160,35 @@ git checkout -q master; git merge --no-edit stage; git branch feature stage`);
       `git checkout -q feature; echo 'pay: {key: none}' >pay.sls; git commit -qam 'Pay nobody'`,
     );
     await waitForKey('none', 'pillar.items', 'pillarenv=feature');
+  });
+
+  soakTest('a second master moves its own secret with a name that the first has narrowed', async () => {
+    await colonnade.shell(`colonnade collection create north-db; colonnade minion add north web-1 --collection north-db
+printf old-North | colonnade secret create db/password --collection north-db
+colonnade master create east --installer join-east`);
+    await using east = await createMasterRoot();
+    await east.shell('install -m 600 -o nobody "$1/migration/token" var/api-token', adminDir);
+    await east.write('etc/salt/master.d/budget.conf', GENEROUS_BUDGET);
+    await east.write('srv/pillar/top.sls', "base: {'*': [db]}");
+    await east.write('srv/pillar/db.sls', 'db:\n  password: old-East-1234\n');
+    await east.write('var/hosts', '{"db-1": {"os": "Debian"}}');
+    await east.shell('chown -R nobody: srv');
+    await east.install(path.join(adminDir, 'join-east'), '--no-restart');
+    const command = [
+      'colonnade.move_secrets',
+      east.resolvePath('var/api-token'),
+      `hosts=${east.resolvePath('var/hosts')}`,
+      `review=${east.resolvePath('var/review')}`,
+    ];
+    await east.run('salt-run', ...command);
+    await east.shell("sed -i 's/^?/move/' var/review");
+    const { code, text } = await east.run('salt-run', ...command, 'apply=True');
+    assert.equal(code, 0, text);
+    assert.match(await east.read('srv/pillar/db.sls'), /colonnade\.secret'\]\('db\/password'\)/u);
+    assert.equal(Object(await east.compilePillar('db-1', {})).db.password, 'old-East-1234');
+    assert.match(
+      await colonnade.shell('colonnade secret reveal db/password --collection north-db'),
+      /old-North/u,
+    );
   });
 });
