@@ -292,6 +292,16 @@ test('the manifests limit disruptions and connections, and scale the stateless s
     assert.deepEqual(listKinds(part), ['Service', 'Deployment', 'HorizontalPodAutoscaler', ...guards]);
 });
 
+test('a small installation keeps pillar-api in its Service, so that health can report an outage of NATS', async (t) => {
+  const readProbe = async (size: string, part: string) => {
+    const read = await writeSite(t, `kubernetes: colonnade\nimage: i\nurl: https://a.example\n${size}`);
+    return /readinessProbe:\s+httpGet:\s+path: (\S+)/u.exec(read(`${part}.yaml`))?.[1];
+  };
+  assert.equal(await readProbe('size: small', 'pillar-api'), '/healthz');
+  assert.equal(await readProbe('size: small', 'pillar-merger'), '/readyz');
+  assert.equal(await readProbe('', 'pillar-api'), '/readyz');
+});
+
 test('without instances, every runtime has its default placement', async (t) => {
   const getPlacement = async (text: string) => {
     const site = await createSite(t, text);

@@ -20,7 +20,7 @@ const buildExecAction = (part: Part, script: string) => ({
 
 /** The probes and hooks of a part's container. */
 export function buildProbesAndStopHook(site: Installation, part: Part): object {
-  const { alive, ready } = buildProbes(part);
+  const { alive, ready } = buildProbes(site, part);
   const preStop = buildPreStopHook(site, part);
   return {
     startupProbe: { ...alive, periodSeconds: 5, failureThreshold: 120 },
@@ -50,8 +50,11 @@ export function computeRestartDigest(part: Part, files: FileMap): string {
 }
 
 /** Only MongoDB gets a bare TCP probe, because the other servers would log each one as a TLS error. */
-function buildProbes(part: Part): { alive: object; ready: object } {
+function buildProbes({ isCluster }: Installation, part: Part): { alive: object; ready: object } {
   const port = DEFAULT_PORTS[part];
+  // With one NATS server, no other pod is better off, and this one can still answer `health`.
+  if (part === 'pillar-api' && !isCluster)
+    return { alive: buildHttpProbe('/healthz', port), ready: buildHttpProbe('/healthz', port) };
   if (isService(part))
     return { alive: buildHttpProbe('/healthz', port), ready: buildHttpProbe('/readyz', port) };
   if (isNats(part)) {
