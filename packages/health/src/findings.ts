@@ -36,6 +36,10 @@ export type HealthFinding = {
   action?: string | undefined;
   /** Set on a master's problem that leaves some of its minions with their pillars. */
   sparesSomeMinions?: boolean;
+  /** Set on a silent master that went on getting pillars after its reports had stopped. */
+  mayBeIdle?: boolean;
+  /** Set on failed requests if their master has received no pillar since. */
+  isLatestOutcome?: boolean;
   /** For a disk. Findings with the same host and size are taken to be about one file system. */
   disk?: { host: string; totalBytes: number; isOnlyHost: boolean };
   /** The warning for people to read, with only a few examples. */

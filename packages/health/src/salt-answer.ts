@@ -1,21 +1,19 @@
 // Answers the question that `health` begins with: does Salt get pillars?
-import { AUDIT_STREAM, type SaltAnswer, toIsoTime } from '@colonnade/contracts';
-import { parseMasterHosts } from '@colonnade/estate-store/master-hosts';
-import { MASTER_REPORTS_PROBLEM } from './checks/master-reports.ts';
-import { PROMOTE_ADVICE } from './checks/rehearsal.ts';
+import { AUDIT_STREAM, type SaltAnswer } from '@colonnade/contracts';
 import { mergeDiskFindings } from './condense-disks.ts';
-import type { FleetEvidence, HealthEvidence } from './evidence.ts';
+import type { HealthEvidence } from './evidence.ts';
 import type { HealthFinding } from './findings.ts';
+import { findDoubt, listMasters, OVERDUE_MS, toUnknown } from './salt-doubts.ts';
 
 type Evidence = Pick<HealthEvidence, 'vitals' | 'pinged' | 'missing' | 'fleet' | 'config'>;
 /** A check, and optionally its subject. */
 type Selector = readonly [check: string, about?: string];
 
 const MERGER = 'pillar-merger';
-/** Two reports have been missed by then. */
-const OVERDUE_MS = MASTER_REPORTS_PROBLEM.limits.restoredMs;
 /** A failing master that got a pillar this recently still gets some. */
 const JUST_SERVED_MS = 30_000;
+/** From here on, the stream has no room for another record. */
+const FULL_AUDIT_SHARE = 0.999;
 
 /** Every merge needs an audit record. */
 const STOPS_ALL: readonly Selector[] = [
@@ -60,9 +58,6 @@ const SERVER_CAUSES: readonly Selector[] = [
 ];
 const NATS_ACTION =
   'If it does not recover within a few minutes, restart nats-server: "systemctl restart colonnade-nats".';
-const CHECK_MASTER_ACTION = 'Run "salt-run colonnade.check" on the master.';
-
-const toUnknown = (cause: string, action: string): SaltAnswer => ({ gets_pillars: 'unknown', cause, action });
 
 /** @param allFindings only those that the caller may see, because the answer quotes one */
 export function judgeSalt(evidence: Evidence, allFindings: readonly HealthFinding[]): SaltAnswer {
@@ -70,13 +65,14 @@ export function judgeSalt(evidence: Evidence, allFindings: readonly HealthFindin
   const findings = mergeDiskFindings(allFindings).filter(({ problem }) => problem !== undefined);
   const urgent = findings.filter(({ problem }) => problem?.urgency === 'now');
   const serverCause = findFirst(urgent, SERVER_CAUSES);
-  if (!canAnyMergerWork(evidence) || findFirst(urgent, STOPS_ALL))
+  const isAuditFull = (findFirst(urgent, [['stream', AUDIT_STREAM]])?.usedShare ?? 0) >= FULL_AUDIT_SHARE;
+  if (!canAnyMergerWork(evidence) || findFirst(urgent, STOPS_ALL) || isAuditFull)
     return explain('no', serverCause ?? findings.find(({ part }) => part === MERGER || part === 'redis'));
 
   const stops = new Map<string, HealthFinding>();
   for (const finding of urgent) {
     const master = getStoppedMaster(finding);
-    if (master !== undefined && !finding.sparesSomeMinions) stops.set(master, finding);
+    if (master !== undefined && !finding.sparesSomeMinions && !finding.mayBeIdle) stops.set(master, finding);
   }
   const [stoppedMaster] = stops.keys();
   const served = listMasters(fleet).filter(({ id, contactMs, servedMs }) =>
@@ -94,21 +90,36 @@ export function judgeSalt(evidence: Evidence, allFindings: readonly HealthFindin
   }
   if (fleet?.masters.length === 0)
     return toUnknown('No master is registered', 'Connect one, as docs/salt/salt-master.md describes.');
-  const hasMergerMetCorruption = vitals.some(
-    (report) => report.service === MERGER && report.is_store_corrupt,
-  );
-  const partialCause = hasMergerMetCorruption
-    ? serverCause
-    : (findFirst(urgent, STOPS_SOME) ?? urgent.find(({ sparesSomeMinions }) => sparesSomeMinions));
-  if (partialCause !== undefined) return explain('partly', partialCause);
+  const partialCause = findPartialCause(evidence, urgent);
+  if (partialCause !== undefined)
+    return explain(hasEveryMinionFailed(evidence) ? 'no' : 'partly', partialCause);
 
   if (fleet === undefined || !vitals.some(({ service }) => service === MERGER))
     return explain('unknown', serverCause ?? findFirst(findings, [['unknown']]));
-  const idleMaster = findFirst(findings, [['silent_master']]);
-  return (
-    findDoubt(fleet, evidence, served.length > 0) ??
-    (idleMaster ? explain('unknown', idleMaster) : { gets_pillars: 'yes' })
+  const doubt = findDoubt(fleet, evidence.config.isRehearsal, served.length > 0);
+  // Without the store, even a master that works seems to be silent.
+  const storeCause = doubt && findFirst(urgent, [['failing', 'store pillar-api']]);
+  if (storeCause !== undefined) return explain('unknown', serverCause ?? storeCause);
+  const unproven =
+    findings.find(({ isLatestOutcome }) => isLatestOutcome) ?? findFirst(findings, [['silent_master']]);
+  return doubt ?? (unproven ? explain('unknown', unproven) : { gets_pillars: 'yes' });
+}
+
+function findPartialCause({ vitals }: Evidence, urgent: readonly HealthFinding[]): HealthFinding | undefined {
+  if (vitals.some(({ service, is_store_corrupt }) => service === MERGER && is_store_corrupt))
+    return findFirst(urgent, SERVER_CAUSES);
+  const isSaltBoxServed = vitals.some(
+    (merger) => merger.uses_salt_box && merger.salt_box_fault === undefined,
   );
+  return (
+    findFirst(urgent, isSaltBoxServed ? STOPS_SOME : [...STOPS_SOME, ['service', "Salt.Box's Redis"]]) ??
+    urgent.find(({ sparesSomeMinions }) => sparesSomeMinions)
+  );
+}
+
+function hasEveryMinionFailed({ fleet }: Evidence): boolean {
+  const total = fleet?.sizes.values().reduce((sum, size) => sum + size, 0) ?? 0;
+  return total > 0 && fleet?.counts.failed === total;
 }
 
 /** A merger that answers pings but sent no report may work. */
@@ -126,43 +137,6 @@ function canAnyMergerWork({ vitals, pinged, missing }: Evidence): boolean {
 function getStoppedMaster({ check, about }: HealthFinding): string | undefined {
   if (check === 'failing') return /^merges (.+)/u.exec(about)?.[1];
   return MASTER_CHECKS.includes(check) ? about : undefined;
-}
-
-/** Lists how long ago each master got a pillar, and how long ago it got one or sent a report. */
-function listMasters(fleet: FleetEvidence | undefined) {
-  return (fleet?.masters ?? []).map((id, index) => {
-    const report = fleet?.reports[index];
-    const getAgeMs = (atMs: number | undefined) =>
-      atMs === undefined ? Infinity : Math.abs((fleet?.nowMs ?? 0) - atMs);
-    const [lastReport] = parseMasterHosts(report).hosts;
-    const servedMs = getAgeMs(report?.servedAtMs);
-    const contactMs = Math.min(servedMs, getAgeMs(lastReport?.isRestored ? undefined : lastReport?.atMs));
-    return { id, servedMs, contactMs, lastReport };
-  });
-}
-
-/** Explains why working mergers are not enough for a yes. */
-function findDoubt(fleet: FleetEvidence, { config }: Evidence, isConfirmed: boolean): SaltAnswer | undefined {
-  if (config.isRehearsal)
-    return isConfirmed
-      ? undefined
-      : toUnknown(
-          'Merges work, but this is a rehearsal, which no master uses',
-          `${PROMOTE_ADVICE} Otherwise, connect a test master.`,
-        );
-  const overdue = listMasters(fleet).find(
-    ({ lastReport, contactMs }) => lastReport && contactMs >= OVERDUE_MS,
-  );
-  if (overdue?.lastReport !== undefined)
-    return toUnknown(
-      `The master ${overdue.id} has not reported since ${toIsoTime(overdue.lastReport.atMs)}`,
-      CHECK_MASTER_ACTION,
-    );
-  if (isConfirmed) return undefined;
-  return toUnknown(
-    'Merges work, but no master has reported or received a pillar in the last few minutes',
-    'Check that the colonnade engine runs on the master, with "salt-run colonnade.check".',
-  );
 }
 
 function findFirst(

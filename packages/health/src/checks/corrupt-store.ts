@@ -5,7 +5,7 @@ const CORRUPT_STORE_PROBLEM = {
   name: 'corrupt_store',
   kind: 'service',
   needs: ['vitals'],
-  when: "SQLite has found the store's file corrupt. The problem lasts until the file is replaced or the services restart, even if most requests still work",
+  when: "a service or the last backup has found SQLite's file corrupt, even if most requests still work. A service remembers this until it restarts or the file is replaced. Only a backup reads every record",
   alert: 'StoreIsCorrupt',
   summary: 'The file of @ is corrupt.',
   remedy:
@@ -23,6 +23,15 @@ export const corruptStoreCheck: HealthCheck<BusEvidence> = {
   name: 'corrupt_store',
   part: 'store',
   defines: [CORRUPT_STORE_PROBLEM],
-  run: ({ vitals }) =>
-    vitals.some(({ is_store_corrupt }) => is_store_corrupt) ? [{ about: 'the store', problem: PROBLEM }] : [],
+  run({ vitals, notes }) {
+    const { failure, runFailure } = notes.lastBackup ?? {};
+    const isCorrupt =
+      vitals.some(({ is_store_corrupt }) => is_store_corrupt) ||
+      [failure, runFailure].some((failed) => failed && isAboutCorruptStore(failed.reason));
+    return isCorrupt ? [{ about: 'the store', problem: PROBLEM }] : [];
+  },
 };
+
+/** A backup that fails its own check says nothing about the store. */
+const isAboutCorruptStore = (reason: string): boolean =>
+  /the estate file is (?:corrupt|not a database)/u.test(reason) && !reason.includes('failed the check of');

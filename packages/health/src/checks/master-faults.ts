@@ -62,12 +62,19 @@ function checkMasterFaults({ fleet }: HealthEvidence): HealthFinding[] | undefin
     const isMisconfigured = hosts.filter(isRecent).some(({ configFault }) => configFault !== undefined);
     const title = `The master ${master} reports that it cannot ${isLockedOut || isMisconfigured ? 'get pillars' : 'send grains'}`;
     const detail = clipText(problems.join(' '), MAX_DETAIL_CHARS);
+    const hasWorkingHost = hosts.some(
+      (report) =>
+        isRecent(report) &&
+        !report.isRestored &&
+        report.configFault === undefined &&
+        !(isLockedOut && report.host === lockout.host),
+    );
     return [
       {
         check: MASTER_FAULT_PROBLEM.name,
         about: master,
         explains,
-        sparesSomeMinions: !isLockedOut && !isMisconfigured,
+        sparesSomeMinions: hasWorkingHost,
         problem: { urgency: 'now', title, detail },
       },
     ];

@@ -14,7 +14,7 @@ export const MASTER_REPORTS_PROBLEM = {
   alert: 'MasterStoppedReporting',
   summary: 'Master @ has stopped reporting.',
   remedy:
-    'Check that salt-master is running on that host, with `colonnade` under `engines`. Then look in its log for an error about the Redis password, TLS or `bridge_key`. If a restore changed the address, [update its connection](../salt/salt-master.md#update-the-connection).',
+    'Check that salt-master is running on that host, with `colonnade` under `engines`. Then look in its log for an error about the Redis password, TLS or `bridge_key`. If a restore changed the address, [update its connection](../salt/salt-master.md#update-the-connection). If the master is retired, [remove it](../salt/salt-master.md#remove-a-master).',
 } as const satisfies ProblemDefinition;
 
 export const masterReportsCheck: HealthCheck = {
@@ -48,16 +48,22 @@ function checkMissingMasterReports({ fleet, config }: HealthEvidence): HealthFin
     const effect = receivesPillars
       ? 'It still receives pillars, but its minions may not be refreshed'
       : 'It receives no pillars either, so its minions no longer count as current';
-    const action = hosts.every(({ isRestored }) => isRestored)
+    const retirement = `If the master is retired, delete its minions and run "colonnade master delete ${master}".`;
+    const advice = hosts.every(({ isRestored }) => isRestored)
       ? `It has not found the restored installation. If the address has changed, run "colonnade deploy master ${master} --installer FILE", and run that file on the master. Otherwise, check that salt-master runs there.`
       : ADVICE;
+    const action = `${advice} ${retirement}`;
     const detail = `No report has come from ${hostList}. ${effect}. ${action}`;
+    const mayBeIdle = hosts.every(
+      ({ atMs }) => (report?.servedAtMs ?? 0) - atMs > MASTER_REPORTS_PROBLEM.limits.silentMs,
+    );
     const symptoms = { failures: hosts.map(({ host }) => toMasterFailure(master, 'silent', host)) };
     return [
       {
         ...finding,
         symptoms,
         action,
+        mayBeIdle,
         problem: { urgency, title: `The master ${master} has stopped reporting`, detail },
       },
     ];

@@ -138,11 +138,20 @@ const FAILURES = {
   },
 } as const satisfies Record<MinionFailureKind, object>;
 
-async function checkFailedMinions({ sample, nowMs }: FleetEvidence): Promise<HealthFinding[]> {
+async function checkFailedMinions({
+  sample,
+  nowMs,
+  masters,
+  reports,
+}: FleetEvidence): Promise<HealthFinding[]> {
   const sinceMs = nowMs - FAILURE_WINDOW_MS;
-  const findings = MINION_FAILURE_KINDS.map(async (fault) =>
-    toFailureFindings(fault, await sample({ fault, sinceMs })),
-  );
+  const isAfterLastPillar = ({ master, failedAtMs = 0 }: MinionStateRow) =>
+    failedAtMs > (reports[masters.indexOf(master)]?.servedAtMs ?? 0);
+  const findings = MINION_FAILURE_KINDS.map(async (fault) => {
+    const failed = await sample({ fault, sinceMs });
+    const isLatestOutcome = failed.rows.some(isAfterLastPillar);
+    return toFailureFindings(fault, failed).map((finding) => ({ ...finding, isLatestOutcome }));
+  });
   return (await Promise.all(findings)).flat();
 }
 

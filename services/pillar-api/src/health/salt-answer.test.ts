@@ -78,9 +78,21 @@ async function start() {
   };
 }
 
-async function report(store: EstateStore, master: string, agoMs = 0, setup?: HostSetup) {
-  const status = { master, host: 'salt', summary: { causes: [], failures: [] }, setup };
-  await store.recordMinionEvidence({ clock: await readClock(store), nowMs: Date.now() - agoMs, status });
+type Evidence = Omit<Parameters<EstateStore['recordMinionEvidence']>[0], 'clock' | 'nowMs'>;
+
+async function record(store: EstateStore, evidence: Evidence, agoMs = 0) {
+  await store.recordMinionEvidence({ clock: await readClock(store), nowMs: Date.now() - agoMs, ...evidence });
+}
+
+const SUMMARY = { causes: [], failures: [] };
+const report = (store: EstateStore, master: string, agoMs = 0, setup?: HostSetup) =>
+  record(store, { status: { master, host: 'salt', summary: SUMMARY, setup } }, agoMs);
+const serve = (store: EstateStore, id: string, agoMs = 0) =>
+  record(store, { masters: [{ id, servedAtMs: Date.now() - agoMs }] }, agoMs);
+
+function failInOutage(store: EstateStore, id: string) {
+  const failure = { fault: 'passing', code: 'kms_unavailable', reason: 'no answer' } as const;
+  return record(store, { outcomes: [{ master: 'east', id, at_ms: Date.now() - 1000, ...failure }] });
 }
 
 /** Plays the checks of the last few minutes. */
@@ -102,17 +114,75 @@ test('the answer is yes only once a master confirms it, and names the master tha
   await report(store, 'west', 6 * MINUTE_MS);
   await listen(store, 6);
   assert.match((await examine(store)).answer, /: partly\. The master west has stopped reporting\. Check/u);
+  assert.match((await examine(store)).answer, /retired.*colonnade master delete west/u);
+});
+
+test('reports do not outweigh failed requests, and it is a no once every minion has failed', async () => {
+  await using world = await start();
+  const { store } = world;
+  await writeTick(store, putMinion('east', 'db'), putMinion('east', 'web'));
+  await serve(store, 'east', MINUTE_MS);
+  await failInOutage(store, 'db');
+  await report(store, 'east');
+  assert.match((await examine(store)).answer, /: unknown\. The last request of 1 minion failed\..*refresh/u);
+  const withoutKms = { down: ['crypto-kms'] };
+  assert.match((await examine(store, withoutKms)).answer, /: partly\. crypto-kms/u);
+  await failInOutage(store, 'web');
+  assert.match((await examine(store, withoutKms)).answer, /: no\. crypto-kms/u);
+  await serve(store, 'east');
+  assert.equal((await examine(store)).answer, 'Salt gets pillars: yes.');
+});
+
+test('one master does not vouch for another that has minions and has never been heard from', async () => {
+  await using world = await start();
+  await writeTick(world.store, putMinion('west', 'web'));
+  await serve(world.store, 'west');
+  // Like a backup from before masters' reports were kept.
+  const store = await world.restore();
+  await report(store, 'east');
+  assert.match((await examine(store)).answer, /: unknown\. The master west has minions, but/u);
+  await serve(store, 'west', 60 * MINUTE_MS);
+  assert.equal((await examine(store)).answer, 'Salt gets pillars: yes.');
+});
+
+test('an engine that runs while Salt has lost the pillar module is no yes', async () => {
+  await using world = await start();
+  const describe = async (setting: string) => {
+    const message = `The master's configuration no longer lists Colonnade under ${setting}. Run it again.`;
+    const findings = [{ code: 'reverted_setting', level: 'warning', message }];
+    await report(world.store, 'east', 0, { module_version: '1', findings });
+    return (await examine(world.store)).answer;
+  };
+  assert.equal(await describe('engines'), 'Salt gets pillars: yes.');
+  assert.match(await describe('ext_pillar'), /: unknown\. The master east .*ext_pillar/u);
+});
+
+test('the answer is not no while a master works without its engine, or on its other host', async () => {
+  await using world = await start();
+  const { store } = world;
+  await report(store, 'east', 60 * MINUTE_MS);
+  await serve(store, 'east', 20 * MINUTE_MS);
+  await listen(store, 9);
+  assert.match((await examine(store)).answer, /: unknown\. The master east has not reported/u);
+  await record(store, { status: { master: 'east', host: 'spare', lockout: 'token' } });
+  assert.match((await examine(store)).answer, /: no\. The master east reports that it cannot get/u);
+  await report(store, 'east');
+  assert.match((await examine(store)).answer, /: partly\. The master east reports that it cannot get/u);
+});
+
+test('an overdue report is not blamed on the master while the store cannot record it', async () => {
+  await using world = await start();
+  await report(world.store, 'east', 4 * MINUTE_MS);
+  const flows = [{ name: 'store', about: '', failures: { count: 9, span_ms: 30_000, error: 'locked' } }];
+  const { answer } = await examine(world.store, { vitals: { 'pillar-api': { flows } } });
+  assert.match(answer, /: unknown\. Writes to the store keep failing/u);
 });
 
 test('a restored master is a problem until it reports, however old the backup, but not in a rehearsal', async () => {
   await using world = await start();
   await report(world.store, 'east', 30 * DAY_MS);
   const store = await world.restore();
-  await store.recordMinionEvidence({
-    clock: await readClock(store),
-    nowMs: Date.now(),
-    masters: [{ id: 'east' }],
-  });
+  await record(store, { masters: [{ id: 'east' }] });
   await listen(store, 3);
   await listen(store, 9);
   const { answer, text } = await examine(store);
@@ -141,7 +211,16 @@ test('each outage gives its own cause, and one that Salt does not notice leaves 
   await using world = await start();
   await report(world.store, 'east');
   const failures = { count: 9, span_ms: 30_000, error: 'no' };
+  const fillAudit = (bytes: number) => ({
+    streams: [{ name: 'AUDIT', copies: 1, lastAtMs: 0, lastSeq: 0, bytes, maxBytes: 1e6, behind: [] }],
+  });
   const cases: [Faults, RegExp][] = [
+    [{ survey: fillAudit(960_000) }, /: yes\.$/u],
+    [{ survey: fillAudit(999_500) }, /: no\. The stream AUDIT/u],
+    [
+      { vitals: { 'pillar-merger': { uses_salt_box: true, salt_box_fault: 'refused' } } },
+      /: partly\. .* cannot answer Salt\.Box's masters/u,
+    ],
     [{ down: ['pillar-merger'] }, /: no\. pillar-merger does not answer\. If it has stopped/u],
     [{ down: ['crypto-kms'] }, /: partly\. crypto-kms does not answer/u],
     [{ down: ['audit-sink', 'hook-runner'] }, /: yes\.$/u],
@@ -204,6 +283,18 @@ test('a zeroed page in the store is urgent, and suggests a restore', async () =>
   const { answer, text } = await examine(store, { vitals });
   assert.match(text, /^now: The store is corrupt\. .*colonnade backup restore/mu);
   assert.match(answer, /: no\. The store is corrupt\. .*colonnade backup restore/u);
+
+  // After a restart, or if no request reads that page, only the backup finds it.
+  const describeFailedBackup = async (reason: string) => {
+    const lastBackup = { sinceMs: Date.now(), exists: true, runFailure: { at: 'noon', reason } };
+    const notes = { certificates: [], placement: [], minimums: {}, lastBackup };
+    return (await examine(store, { survey: { notes } })).text;
+  };
+  const reason = await snapshotStore({ kind: 'sqlite', path }, `${path}.copy`).then(String, String);
+  const urgent = /^now: The store is corrupt/mu;
+  assert.match(await describeFailedBackup(reason), urgent);
+  assert.doesNotMatch(await describeFailedBackup(`/b failed the check of the estate: ${reason}`), urgent);
+  assert.doesNotMatch(await describeFailedBackup('the disk is full'), urgent);
 });
 
 test('a master that knows only some of the hosts is named, also after the store was copied', async () => {
