@@ -98,6 +98,8 @@ export type FleetEvidence = {
   nowMs: number;
   incarnation: string;
   tick: number;
+  /** Whether the store was ever restored or copied, which loses the times of the masters' last pillars. */
+  isRestored?: boolean;
   masters: readonly string[];
   /** The masters that neither report nor receive pillars. */
   silentMasters: readonly string[];

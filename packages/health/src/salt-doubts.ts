@@ -60,11 +60,13 @@ export function findDoubt(
       'Merges work, but no master has reported or received a pillar in the last few minutes',
       'Check that the colonnade engine runs on the master, with "salt-run colonnade.check".',
     );
+  // Elsewhere, such a master has just not been connected yet.
+  if (!fleet.isRestored) return undefined;
   const unheard = masters.find(({ id, contactMs }) => contactMs === Infinity && fleet.sizes.get(id));
   return (
     unheard &&
     toUnknown(
-      `The master ${unheard.id} has minions, but has not reported or received a pillar yet`,
+      `The master ${unheard.id} has minions, but has not reported or received a pillar since the restore`,
       CHECK_MASTER_ACTION,
     )
   );

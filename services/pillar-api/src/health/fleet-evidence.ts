@@ -1,5 +1,5 @@
 import { type MinionStateName, toIsoTime } from '@colonnade/contracts';
-import type { EstateStore, MinionStateFilter } from '@colonnade/estate-store';
+import { type EstateStore, isFromEarlierIncarnation, type MinionStateFilter } from '@colonnade/estate-store';
 import type { FleetEvidence, MinionSample, UnknownStatesReason } from '@colonnade/health';
 import type { MinionCountsByMaster } from '../minions/counts.ts';
 import { recordMinionEvidence } from '../minions/states/record.ts';
@@ -39,6 +39,7 @@ export async function readMinionStateSummary(
     nowMs,
     incarnation,
     tick,
+    isRestored: isFromEarlierIncarnation({ tick: 0 }, clock),
     masters,
     silentMasters,
     liveMasters,

@@ -133,9 +133,11 @@ test('reports do not outweigh failed requests, and it is a no once every minion 
   assert.equal((await examine(store)).answer, 'Salt gets pillars: yes.');
 });
 
-test('one master does not vouch for another that has minions and has never been heard from', async () => {
+test('after a restore, one master does not vouch for another that has minions', async () => {
   await using world = await start();
   await writeTick(world.store, putMinion('west', 'web'));
+  await serve(world.store, 'east');
+  assert.equal((await examine(world.store)).answer, 'Salt gets pillars: yes.', 'west is not connected yet');
   await serve(world.store, 'west');
   // Like a backup from before masters' reports were kept.
   const store = await world.restore();
