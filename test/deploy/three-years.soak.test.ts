@@ -169,8 +169,8 @@ colonnade deploy master salt-east --installer join-east
 printf ${PILLAR.db_password} | colonnade secret create db/password
 printf ${PILLAR.api_key} | colonnade pillar create api_key --base --secret`),
     ]);
-    await operator.run(`ssh ${hosts.ssh.join(' ')} ${master.address} 'cat >/root/join' <join-east`);
-    await master.sh(`sh /root/join --yes && rm /root/join && echo "${LOOKUP}" >/srv/pillar/db.sls`);
+    await operator.run(`ssh ${hosts.ssh.join(' ')} ${master.address} 'cat >join' <join-east`);
+    await master.sh(`sh join --yes && rm join && echo "${LOOKUP}" >/srv/pillar/db.sls`);
     await operator[Symbol.asyncDispose]();
     await waitFor('the first pillar', async () => (await findSaltFailure()) === undefined, SLOW_POLL);
   });

@@ -1,4 +1,4 @@
-// What `doctor` checks when root runs it on a host, which has neither an admin's token nor the servers' passwords.
+// The checks of `doctor` when root runs it on a host, which has neither an admin's token nor the servers' passwords.
 import { findNatsFault } from '@colonnade/bus/restart-rule';
 import { checkCertificateExpiry, readHostCertificates } from './certificate-files.ts';
 import { CERTIFICATE_WARNING_DAYS, describeProcessState } from './doctor.ts';

@@ -16,7 +16,7 @@ import { UPGRADE_MARK_FILE } from './upgrade/mark.ts';
 const PEER_WAIT_MS = 300_000;
 
 const MARK_FILES = [UPGRADE_MARK_FILE, RESTORE_MARK_FILE, GROWTH_MARK_FILE];
-/** A change that is still running also holds the lock. One that was abandoned must not end repairs for good. */
+/** A change that is still running also holds the lock. One that was abandoned must not end repairs permanently. */
 const MARK_MINUTES = 24 * 60;
 
 /**

@@ -32,7 +32,7 @@ export type HealthFinding = {
   explains?: ReadonlySet<string>;
   /** The failures that this problem reports. A cause must explain at least `count` different ones. */
   symptoms?: { failures: readonly string[]; count?: number; isSample?: boolean };
-  /** What to do first, if the problem's detail says more than that. */
+  /** The first step, if the problem's detail says more than that. */
   action?: string | undefined;
   /** Set on a master's problem that leaves some of its minions with their pillars. */
   sparesSomeMinions?: boolean;

@@ -48,4 +48,4 @@ export {
 } from './findings.ts';
 export { getCheckKind, listHealthProblems, listProblemDefinitions } from './problems.ts';
 export { runHealthChecks } from './run-checks.ts';
-export { judgeSalt } from './salt-answer.ts';
+export { buildSaltAnswer } from './salt-answer.ts';

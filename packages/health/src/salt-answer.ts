@@ -40,7 +40,7 @@ const MASTER_CHECKS = [
   'master_setup',
   'master_reports',
 ];
-/** What makes merges fail, from the deepest cause to the mergers' own errors. */
+/** The causes of failed merges, from the deepest to the mergers' own errors. */
 const SERVER_CAUSES: readonly Selector[] = [
   ['corrupt_store'],
   ['disk'],
@@ -60,7 +60,7 @@ const NATS_ACTION =
   'If it does not recover within a few minutes, restart nats-server: "systemctl restart colonnade-nats".';
 
 /** @param allFindings only those that the caller may see, because the answer quotes one */
-export function judgeSalt(evidence: Evidence, allFindings: readonly HealthFinding[]): SaltAnswer {
+export function buildSaltAnswer(evidence: Evidence, allFindings: readonly HealthFinding[]): SaltAnswer {
   const { fleet, vitals } = evidence;
   const findings = mergeDiskFindings(allFindings).filter(({ problem }) => problem !== undefined);
   const urgent = findings.filter(({ problem }) => problem?.urgency === 'now');

@@ -9,7 +9,7 @@ export const zSaltAnswer = z.strictObject({
   gets_pillars: z.enum(['yes', 'partly', 'no', 'unknown']),
   /** The most likely cause, without a final period. Absent if the answer is `yes`. */
   cause: z.string().optional(),
-  /** What to do first, in whole sentences. */
+  /** The first step, in whole sentences. */
   action: secretField(z.string()).optional(),
 });
 export type SaltAnswer = z.infer<typeof zSaltAnswer>;

@@ -1,4 +1,4 @@
-// What an operator must know about a restore before it changes anything.
+// Tells the operator about the effects of a restore before it changes anything.
 import { formatQuantity } from '@colonnade/contracts';
 import { DAY_MS } from '@colonnade/contracts/time';
 import { detectOtherCluster } from '../folder-copy/cluster.ts';

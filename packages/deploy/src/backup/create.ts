@@ -92,7 +92,7 @@ async function saveSnapshot(site: Installation, source: BackupSource, dir: strin
       'unavailable',
       'both audit logs are on unreachable hosts, and a backup needs one',
     );
-  // What a job lacks is usually in the other host's backup.
+  // The other host's backup usually has the folders that this job lacks.
   const gaps =
     site.jobHost === undefined ? describeMissingFolders(site, folders) : adviseOnBackupPlacement(site);
   for (const gap of gaps) site.print(gap);

@@ -62,15 +62,15 @@ export function assertOnlyGrowing(
     ({ part, files }) =>
       part === 'crypto-kms' && !files.start?.includes(`KMS_IDENTITY_ISSUER=${shellQuote(site.url)}\n`),
   );
-  const [change] = [
+  const changes = [
     ...(isUpgrade ? [`upgrade to ${site.version}`] : []),
     ...replaced.map((name) => `replace ${name}`),
     ...(changesIssuer ? ["change the API's address, which ends every workload identity"] : []),
     ...(dropsExchange ? ['remove the exchange'] : []),
   ];
-  if (change !== undefined)
+  if (changes.length > 0)
     throw createGrowthRefusal(
-      `one run cannot both grow and ${change}. Do one after the other, starting with only ${site.hosts[0]} in "hosts"`,
+      `one run cannot both grow and ${changes[0]}. Do one after the other, starting with only ${site.hosts[0]} in "hosts"`,
     );
 }
 

@@ -47,7 +47,7 @@ export async function observeProblems(site: Installation): Promise<Observation> 
     toObservation,
     async (error: unknown) => {
       const problem = await explainMissingReport(site, error);
-      const salt = await judgeSaltWithoutReport(site, problem);
+      const salt = await buildSaltAnswerWithoutReport(site, problem);
       return { salt, problems: [problem], isHidden: ({ check }) => check !== 'api' };
     },
   );
@@ -128,7 +128,10 @@ const describeRemedy = ({ config: { kubernetes } }: Installation): string =>
  * Masters don't need pillar-api, so only a refused connection to something that they do need proves an outage. Silence
  * may mean that the watcher is cut off.
  */
-async function judgeSaltWithoutReport(site: Installation, problem: ObservedProblem): Promise<SaltAnswer> {
+async function buildSaltAnswerWithoutReport(
+  site: Installation,
+  problem: ObservedProblem,
+): Promise<SaltAnswer> {
   const action = problem.about === 'token' ? problem.detail : describeRemedy(site);
   const needs: [Part, string][] = [['nats', 'NATS is unreachable']];
   // Network policies keep the watcher's pod away from these.

@@ -1,9 +1,9 @@
 import { cutHookOutput, type HealthReport, LIMITS, toIsoTime } from '@colonnade/contracts';
 import {
+  buildSaltAnswer,
   condenseFindings,
   getCheckKind,
   type HealthFinding,
-  judgeSalt,
   listBridgeKeyUses,
   listDatabaseMembers,
   listHealthProblems,
@@ -34,7 +34,7 @@ export function buildHealthReport(
   const isCondensed = visible.some((finding, index) => finding !== condensed[index]);
   return {
     at: toIsoTime(Date.now()),
-    salt: judgeSalt(examination, visible),
+    salt: buildSaltAnswer(examination, visible),
     ...toEntries(visible),
     ...(isCondensed && { condensed: toEntries(condensed) }),
     ...(fleet && { minions: fleet.counts }),
