@@ -1,6 +1,5 @@
 import type { HealthProblem } from '../http/overview.ts';
 import { FREE_SPACE_ADVICE } from './flows.ts';
-import type { SaltAnswer } from './salt-answer.ts';
 
 /** The advice that `health`, `status` and `doctor` give when NATS cannot store messages. */
 export const RESTART_NATS_ADVICE = `Its disk is or was full. ${FREE_SPACE_ADVICE}: "systemctl restart colonnade-nats".`;
@@ -20,9 +19,4 @@ export function describeHealthProblem({
   unknown,
 }: Pick<HealthProblem, 'title' | 'detail' | 'unknown'>): string {
   return `${title}. ${detail}${unknown ? ` Until then, these checks are unknown: ${unknown.join(', ')}.` : ''}`;
-}
-
-/** Formats the answer as one line, which `health`, the console and every notification begin with. */
-export function describeSaltAnswer({ gets_pillars: answer, cause, action }: SaltAnswer): string {
-  return [`Salt gets pillars: ${answer}.`, cause && `${cause}.`, action].filter(Boolean).join(' ');
 }

@@ -1,5 +1,5 @@
 import type { SaltAnswer } from '@colonnade/contracts';
-import { describeSaltAnswer } from '@colonnade/contracts/health-messages';
+import { describeSaltAnswer } from '@colonnade/contracts/describe-salt-answer';
 
 export function SaltAnswerLine({ salt }: { salt: SaltAnswer | undefined }) {
   if (salt === undefined) return null;
