@@ -18,7 +18,7 @@ import { skipWithoutTimers, startTimerSite, type TimerSite } from './timers.ts';
 const MONTHS = 36;
 const MONTH_S = 30.5 * 86_400;
 /** `health` has five minutes to admit an outage. The last one is real, so that its own checks can run. */
-const SKIPPED_OUTAGE_S = 4 * 60;
+const SKIPPED_MINUTES = 4;
 const LAST_MINUTE = { limitMs: 60_000, everyMs: 2000 };
 const SLOW_POLL = { ...LONG_WAIT, everyMs: 2000 };
 const DATE_SAVED_MS = 12_000;
@@ -59,7 +59,11 @@ describe('a host and a master that are left alone for three years', { skip, time
 
   /** Lets an outage that has just been seen last five minutes. By then, `health` must say so, unless it is over. */
   async function assertOutageIsAdmitted(): Promise<string> {
-    await date.advance(SKIPPED_OUTAGE_S);
+    // In a single step, the minutes would look like a suspended host, whose masters get more time.
+    for (let minute = 0; minute < SKIPPED_MINUTES; minute++) {
+      await fetchHealth();
+      await date.advance(60);
+    }
     const isAdmittedOrOver = async () => {
       const { salt } = await fetchHealth();
       if (salt?.gets_pillars === 'no') return describeSaltAnswer(salt);

@@ -105,7 +105,7 @@ test('the answer is yes only once a master confirms it, and names the master tha
   await using world = await start();
   const { store } = world;
   assert.match((await examine(store)).answer, /^Salt gets pillars: unknown\. Merges work, but no master/u);
-  await report(store, 'east', 4 * MINUTE_MS);
+  await report(store, 'east', 3 * MINUTE_MS);
   assert.match((await examine(store)).answer, /: unknown\. The master east has not reported since/u);
   await report(store, 'east');
   await listen(store, 9);
@@ -174,7 +174,7 @@ test('the answer is not no while a master works without its engine, or on its ot
 
 test('an overdue report is not blamed on the master while the store cannot record it', async () => {
   await using world = await start();
-  await report(world.store, 'east', 4 * MINUTE_MS);
+  await report(world.store, 'east', 3 * MINUTE_MS);
   const flows = [{ name: 'store', about: '', failures: { count: 9, span_ms: 30_000, error: 'locked' } }];
   const { answer } = await examine(world.store, { vitals: { 'pillar-api': { flows } } });
   assert.match(answer, /: unknown\. Writes to the store keep failing/u);

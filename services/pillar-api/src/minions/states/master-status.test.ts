@@ -121,12 +121,12 @@ test('silence counts only while Colonnade can listen, and a working master forge
     }
     return findMasterSilentSinceMs(await world.readMaster(), nowMs) !== undefined;
   };
-  assert.deepEqual([await isSilentAfter(20, 'no'), await isSilentAfter(4)], [false, false]);
+  assert.deepEqual([await isSilentAfter(20, 'no'), await isSilentAfter(3)], [false, false]);
   nowMs += 60 * MINUTE_MS;
-  assert.equal(await isSilentAfter(5), false, 'after a step of the clock');
+  assert.equal(await isSilentAfter(4), false, 'after a step of the clock');
   markSilentHosts = createMasterSilenceTracker({ store });
-  assert.equal(await isSilentAfter(5), false, 'after a restart');
-  assert.deepEqual([await isSilentAfter(9, 'no'), await isSilentAfter(4)], [false, false]);
+  assert.equal(await isSilentAfter(4), false, 'after a restart');
+  assert.deepEqual([await isSilentAfter(9, 'no'), await isSilentAfter(3)], [false, false]);
   assert.equal(await isSilentAfter(1), true);
 
   nowMs += 8 * 24 * 60 * MINUTE_MS;
