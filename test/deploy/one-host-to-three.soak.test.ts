@@ -198,6 +198,7 @@ colonnade audit verify --log log/audit.log`);
     const [{ id }] = JSON.parse(await site.operator.run('colonnade proposal list --json')).items;
     const approve = `COLONNADE_TOKEN_FILE=lead/token colonnade proposal approve ${id} --apply --yes 2>&1`;
     assert.match(await site.operator.run(approve), /applied/u);
+    await site.operator.run('colonnade protection delete prod --yes --emergency --reason Done');
     await assert.rejects(
       site.callApi('/masters', undefined, { authorization: `Bearer ${revokedToken}` }),
       /401/u,

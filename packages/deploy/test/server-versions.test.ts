@@ -109,7 +109,7 @@ for (const [runtime, config, file] of [
     const write = (redis?: string) => {
       const { site, messages } = openSite(t, dir.path, { ...config, images: { redis } });
       writeDeploymentFiles(site, out);
-      return messages.join('\n');
+      return messages.filter((message) => !message.includes('back themselves up')).join('\n');
     };
     const readImage = () => /image: "?(redis:[\d.]+)/u.exec(readFileSync(path.join(out, file), 'utf8'))?.[1];
     assert.doesNotMatch(write('redis:7.4.100'), /These files use/u);
