@@ -22,6 +22,7 @@ const SKIPPED_MINUTES = 4;
 const LAST_MINUTE = { limitMs: 60_000, everyMs: 2000 };
 const SLOW_POLL = { ...LONG_WAIT, everyMs: 2000 };
 const DATE_SAVED_MS = 12_000;
+const NEXT_REPORT_MS = 70_000;
 const DISK_MIB = 1500;
 const FILLER = '/var/lib/colonnade/filler';
 /** The mailbox stands for another machine, so it must not share the full disk. The new one is empty. */
@@ -200,6 +201,8 @@ printf ${PILLAR.api_key} | colonnade pillar create api_key --base --secret`),
 
   testMonth(30, 'the master is cut off from servers that all work', async () => {
     await assertSaltRecovers();
+    // The jump skipped five months of reports, and a master that gets pillars without any is taken to have no engine.
+    await sleep(NEXT_REPORT_MS);
     await Promise.all([host.setIsolated(true), master.setIsolated(true)]);
     try {
       assert.notEqual(await findSaltFailure(), undefined);
