@@ -28,7 +28,7 @@ export const SCREENS: readonly (readonly [line: string, shows: RegExp])[] = [
   ['master create south', /token +\S{40}.*redis_password +\S{20}.*ACL SETUSER master-south /su],
   ['master enrol north --save new', /The token is in new\/token, and expires in /u],
   ['master token create north', /^Created token \S+ of master north\n.*\n\ntoken {2}\S{40}/u],
-  ['master get north', /^master +north\n.*\S{36} +token +in \d+d/su],
+  ['master get north', /^master +north\n.*\S{36} +token +in 10y/su],
   ['master list', /north +prod +register +3/u],
   [
     'token create bot --scope editor:collections=web --expires-in 30d --save new',
