@@ -11,6 +11,7 @@ export * from './pillars/enc.ts';
 export * from './pillars/inventory-grains.ts';
 export * from './pillars/pillarenv.ts';
 export * from './pillars/secret-order.ts';
+export * from './pillars/service-members.ts';
 export * from './pillars/stored-outline.ts';
 export * from './pillars/task-lifecycle.ts';
 export * from './pillars/task-states.ts';

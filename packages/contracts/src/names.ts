@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { LIMITS } from './limits.ts';
+import { SERVICES_MASTER } from './pillars/service-members.ts';
 
 const CONTROL_CHARS = /[\u0000-\u001f\u007f-\u009f\u2028\u2029]/u;
 const SEPARATORS = /[:;,]/u;
@@ -51,13 +52,15 @@ export const zPlainEnv = zEnvName.refine((text) => text !== 'auto', 'environment
 export const zMinionId = identifierSchema('minion id')
   .refine((text) => !/[/\\]/u.test(text), 'minion id contains a slash')
   .refine((text) => text !== '.' && text !== '..', 'minion id is "." or "..", which cannot be part of a URL');
+const MASTER_ID_PATTERN = /^[A-Za-z0-9][A-Za-z0-9._-]{0,127}$/u;
+const MASTER_ID_RULE =
+  'master id must be 1–128 characters from A–Z a–z 0–9 . _ - and begin with a letter or digit';
 /** A logical master's ID. The character set is narrow because the ID becomes part of Redis keys and ACL patterns. */
-export const zMasterId = z
+export const zMasterId = z.string().regex(MASTER_ID_PATTERN, MASTER_ID_RULE);
+/** Use this only where a service may stand in for a minion. `zMasterId` keeps services out of everything else. */
+export const zMasterIdOrServices = z
   .string()
-  .regex(
-    /^[A-Za-z0-9][A-Za-z0-9._-]{0,127}$/u,
-    'master id must be 1–128 characters from A–Z a–z 0–9 . _ - and begin with a letter or digit',
-  );
+  .regex(new RegExp(`^${SERVICES_MASTER}$|${MASTER_ID_PATTERN.source}`, 'u'), MASTER_ID_RULE);
 
 /** Names that Salt itself acts on, and that nobody may write. */
 const RESERVED_NAMES: ReadonlySet<string> = new Set(['_errors']);

@@ -1,6 +1,6 @@
-import { isLiveTask, minionEnv, parseEnv } from '@colonnade/contracts';
+import { isLiveTask, isServiceMember, minionEnv, parseEnv } from '@colonnade/contracts';
 import type { MasterRecord, MinionRecord, TaskRecord } from '@colonnade/contracts/records';
-import { BASE_ENV } from './scopes.ts';
+import { BASE_ENV, listServiceScopes } from './scopes.ts';
 import type { CollectionTree } from './tree.ts';
 
 export const PILLARENV_POLICIES = ['entitled', 'trust'] as const;
@@ -36,6 +36,10 @@ export function createScopeFilter(
   requester: PillarRequester,
   policy: PillarenvPolicy,
 ): (pillarenv: string) => boolean {
+  if (isServiceMember(requester.minion)) {
+    const scopes = new Set(listServiceScopes(requester.minion, requester.tree));
+    return (pillarenv) => scopes.has(pillarenv);
+  }
   if (policy === 'trust') return () => true;
   const ownScope = minionEnv(requester.minion.id, requester.minion.master);
   const branches = collectBranches(requester);

@@ -1,4 +1,4 @@
-import { ColonnadeError, clipText, type InventoryFacts } from '@colonnade/contracts';
+import { ColonnadeError, clipText, type InventoryFacts, isServiceMember } from '@colonnade/contracts';
 import type {
   InventoryRecord,
   MasterRecord,
@@ -9,7 +9,7 @@ import type {
 import { findForbiddenEnv, type PillarenvPolicy } from './entitlement.ts';
 import { type MergedRecords, mergeScopes } from './merge-scopes.ts';
 import { assertMembershipsDecided } from './rules/unknown-grains.ts';
-import { resolveScopes } from './scopes.ts';
+import { AUTO_ENV, resolveScopes } from './scopes.ts';
 import { type CollectionTree, withAncestors } from './tree.ts';
 
 const MAX_QUOTED_CHARS = 200;
@@ -60,6 +60,7 @@ export function planMerge(
   policy: PillarenvPolicy,
   nowMs: number = Date.now(),
 ): MergePlan {
+  if (isServiceMember(request)) return planServiceMerge(view, request);
   const master = view.master(request.master);
   const minion = view.minion(request.master, request.minionId);
   const tree = view.tree();
@@ -78,6 +79,28 @@ export function planMerge(
   const readFacts = () => view.inventory(minion.master, minion.id)?.facts as InventoryFacts | undefined;
   if (isMigrated) assertMembershipsDecided(minion, tree, readFacts);
   const collections = withAncestors(minion.collections, tree);
+  return { kind: 'merged', envs, scopes, merged: mergeScopes(scopes, view.scope), collections };
+}
+
+/** A service has no master, so a master's token never gets its pillar, and no policy lets it choose a pillarenv. */
+function planServiceMerge(
+  view: EstateLookup,
+  { master, minionId, pillarenv, tokenId }: PlanRequest,
+): MergePlan {
+  if (tokenId !== undefined) requireAuthorizedMaster(undefined, tokenId);
+  if (pillarenv !== AUTO_ENV)
+    throw new ColonnadeError(
+      'forbidden',
+      'a service gets only its collections and its own pillars, so its pillarenv must be "auto"',
+      {
+        reason: 'foreign_pillarenv',
+      },
+    );
+  const service = view.minion(master, minionId);
+  if (service === undefined) return { kind: 'unknown_minion', onUnknownMinion: 'refuse' };
+  const tree = view.tree();
+  const { envs, scopes } = resolveScopes(pillarenv, service, tree);
+  const collections = withAncestors(service.collections, tree);
   return { kind: 'merged', envs, scopes, merged: mergeScopes(scopes, view.scope), collections };
 }
 

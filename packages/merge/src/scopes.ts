@@ -2,10 +2,12 @@ import {
   ColonnadeError,
   collectionEnv,
   getStarCollectionId,
+  isServiceMember,
   LIMITS,
   LOOKUP_COLLECTION_SUFFIX,
   minionEnv,
   parseEnv,
+  serviceEnv,
 } from '@colonnade/contracts';
 import type { MinionRecord } from '@colonnade/contracts/records';
 import type { CollectionTree } from './tree.ts';
@@ -27,6 +29,9 @@ type RequestedScopes = { envs: readonly string[]; scopes: readonly string[] };
  * `auto` expands to `base` and the minion's collections, in order. Within `auto`, a scope's first position counts, so
  * that a parent never overrides a child in another branch. The exception is the master's `MASTER.secrets`, which comes
  * right after `base`, because all of its minions share it. Any other names come after these.
+ *
+ * A service gets only its collections' branches and its own scope, whatever the pillarenv, because `base`, environments
+ * and tasks are written for hosts.
  * @param masterEnvs the master's plain environments. With `auto`, other plain names are ignored. If undefined, all names
  * count.
  * @param isRanked if false, `MASTER.secrets` keeps its place among the memberships, as it does in an unmigrated store
@@ -39,6 +44,7 @@ export function resolveScopes(
   masterEnvs?: readonly string[],
   isRanked = true,
 ): RequestedScopes {
+  if (isServiceMember(minion)) return { envs: [AUTO_ENV], scopes: listServiceScopes(minion, tree) };
   const requestedEnvs = pillarenv.split(',');
   if (requestedEnvs.length > LIMITS.envsPerRequest) {
     throw new ColonnadeError(
@@ -61,6 +67,15 @@ export function resolveScopes(
   ];
   if (envs.includes(BASE_ENV)) scopes.push(minionEnv(minion.id, minion.master));
   return { envs, scopes: dedupeKeepingLast(scopes) };
+}
+
+/** Lists all that a service can read, in the order of the merge. Its own scope comes last. */
+export function listServiceScopes(
+  { id, collections }: Pick<MinionRecord, 'id' | 'collections'>,
+  tree: CollectionTree,
+): string[] {
+  const branches = collections.flatMap((member) => listBranchScopes(toCollectionEnv(member, tree), tree));
+  return [...new Set(branches), serviceEnv(id)];
 }
 
 /** Moves only that one scope, so that its ancestors keep their rank among the other collections. */

@@ -1,4 +1,5 @@
 // Matches names against a team's patterns. This file also runs in the browser, so it imports no schemas.
+import { SERVICES_MASTER } from '../pillars/service-members.ts';
 import type { Team, Teams } from './teams.ts';
 
 /** Marks an entry of `uses` as a plain environment. A collection's ID never contains a colon. */
@@ -27,7 +28,13 @@ export function canPatternsOverlap(a: string, b: string): boolean {
   );
 }
 
-export function ownsMinion({ minions }: Pick<Team, 'minions'>, master: string, id: string): boolean {
+/** A service's record follows the `services` patterns, so a wildcard for masters never claims it. */
+export function ownsMinion(
+  { minions, services = [] }: Pick<Team, 'minions'> & Partial<Team>,
+  master: string,
+  id: string,
+): boolean {
+  if (master === SERVICES_MASTER) return ownsService({ services }, id);
   return minions.some((pattern) => {
     const [masterPattern = '', minionPattern = ''] = pattern.split('/');
     return matchesTeamPattern(masterPattern, master) && matchesTeamPattern(minionPattern, id);
@@ -39,6 +46,6 @@ export function namesMaster({ minions }: Pick<Team, 'minions'>, master: string):
   return minions.some((pattern) => matchesTeamPattern(pattern.split('/')[0] ?? '', master));
 }
 
-export function ownsService({ services }: Team, id: string): boolean {
+export function ownsService({ services }: Pick<Team, 'services'>, id: string): boolean {
   return services.some((pattern) => matchesTeamPattern(pattern, id));
 }

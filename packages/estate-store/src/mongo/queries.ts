@@ -107,6 +107,7 @@ const OPERATORS: { readonly [O in keyof RangeCondition]-?: string } = {
   from: '$gte',
   upTo: '$lte',
   below: '$lt',
+  not: '$ne',
   begins: '$regex',
   contains: '',
   like: '$regex',
@@ -150,6 +151,9 @@ export function addCursorFilter(table: Table, filter: Document, after: string): 
     return { ...filter, [name]: { $gt: after } };
   }
   const { master, id } = parseMinionCursor(after);
-  const range = { $gte: master, ...(filter.master === undefined ? {} : { $eq: filter.master }) };
+  const range = {
+    $gte: master,
+    ...(typeof filter.master === 'string' ? { $eq: filter.master } : filter.master),
+  };
   return { ...filter, master: range, $or: [{ master: { $gt: master } }, { master, id: { $gt: id } }] };
 }

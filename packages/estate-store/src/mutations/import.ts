@@ -1,4 +1,4 @@
-import { ColonnadeError, LIMITS } from '@colonnade/contracts/basics';
+import { ColonnadeError, isServiceMember, LIMITS } from '@colonnade/contracts/basics';
 import type { Value } from '@colonnade/value';
 import type { Awaitable } from '../records/awaitable.ts';
 import type { Clock, OutboxDraft } from '../records/bookkeeping.ts';
@@ -31,10 +31,11 @@ export type PackedMinionChange = Extract<PackedMutation, { kind: 'minion.put' | 
 
 /**
  * A minion change with a quota cannot be written in bulk, because the quota check must count the minions added before
- * it.
+ * it. Neither can a service's, which writes other tables too.
  */
 const isPlainMinionChange = (change: PackedMutation): change is PackedMinionChange =>
-  change.kind === 'minion.ruled' || (change.kind === 'minion.put' && change.maxOfMaster === undefined);
+  change.kind === 'minion.ruled' ||
+  (change.kind === 'minion.put' && change.maxOfMaster === undefined && !isServiceMember(change.record));
 
 /** An adapter's access to the staged changes of one import. */
 export type StagedImport = {

@@ -1,7 +1,9 @@
 import type { ProposalState } from '@colonnade/contracts';
+import { SERVICES_MASTER } from '@colonnade/contracts/basics';
 import type { Awaitable } from '../records/awaitable.ts';
 import {
   getRowKey,
+  type MasterRecord,
   type MinionRecord,
   type RowByTable,
   type Table,
@@ -19,6 +21,8 @@ export type MinionFilter = {
   search?: string;
   /** Only direct members of any of these collections. */
   collections?: readonly string[];
+  /** Services are left out unless this is set, or `master` is theirs. */
+  withServices?: boolean;
 };
 export type TaskFilter = { templateId?: string; state?: TaskState };
 export type InventoryFilter = { master?: string; idPrefix?: string; accepted?: boolean };
@@ -34,11 +38,20 @@ export function createRecordReads(read: ReadRunner) {
     getCollection: (id: string) => read((rows) => rows.get('collections', id)),
     listChildren: (parentId: readonly string[]) =>
       read((rows) => rows.find('collections', { where: { parentId } })),
-    getMaster: (id: string) => read((rows) => rows.get('masters', id)),
-    listMasters: () => read((rows) => rows.find('masters')),
+    getMaster: (id: string) => read((rows) => (id === SERVICES_MASTER ? undefined : rows.get('masters', id))),
+    listMasters: () => read(readMasters),
     getMinion: (master: string, id: string) => read((rows) => rows.get('minions', toKey(master, id))),
-    listMinions: ({ search, idPrefix, ...filter }: MinionFilter, pageRequest: StorePageRequest) =>
-      listPage('minions', { ...filter, id: { like: search, ...toPrefixRange(idPrefix) } }, pageRequest),
+    listMinions: (
+      { search, idPrefix, withServices, ...filter }: MinionFilter,
+      pageRequest: StorePageRequest,
+    ) => {
+      const master = filter.master ?? (withServices ? undefined : { not: SERVICES_MASTER });
+      return listPage(
+        'minions',
+        { ...filter, master, id: { like: search, ...toPrefixRange(idPrefix) } },
+        pageRequest,
+      );
+    },
     /** The minion states that were superseded after a tick, oldest first for each minion. This scans their history. */
     listPreviousMinionStates: (since: number) =>
       read(async (rows): Promise<MinionRecord[]> => {
@@ -52,7 +65,8 @@ export function createRecordReads(read: ReadRunner) {
         async (rows) => (await rows.find('minions', { where: { master, id }, skip: n - 1, limit: 1 }))[0]?.id,
       ),
     hasMinion: (query: MembershipQuery) => read((rows) => rows.hasMinion(query)),
-    countMinions: (filter: { master?: string } = {}) => read((rows) => rows.count('minions', filter)),
+    countMinions: ({ master }: { master?: string } = {}) =>
+      read((rows) => (master === undefined ? countAllMinions(rows) : rows.count('minions', { master }))),
     /**
      * Counts the base and collection pillars whose names start with the prefix. Minions' own pillars are left out,
      * because they make up most of the store and SQLite would read them all.
@@ -93,6 +107,16 @@ export function createRecordReads(read: ReadRunner) {
     /** The changes that an open proposal would write. */
     getProposalContent: (id: string) => read(async (rows) => (await rows.get('proposed', id))?.content),
   };
+}
+
+/** Leaves out the row that only anchors the services' records. */
+export async function readMasters(rows: RowStore): Promise<MasterRecord[]> {
+  return (await rows.find('masters')).filter(({ id }) => id !== SERVICES_MASTER);
+}
+
+/** Subtracts the services, because SQLite counts a whole table without reading a row. */
+export async function countAllMinions(rows: RowStore): Promise<number> {
+  return (await rows.count('minions', {})) - (await rows.count('minions', { master: SERVICES_MASTER }));
 }
 
 /** Unlike `begins`, a range lets SQLite seek in the key's index. */

@@ -1,6 +1,8 @@
 // Reads rows of the `reports` table as the kind that their key stands for.
+
 import { type EvidenceReportRow, type MasterReportRow, masterReportKey } from '../records/reports.ts';
 import type { RowStore } from '../records/rows.ts';
+import { readMasters } from './records.ts';
 
 export type ReportKey = EvidenceReportRow['id'];
 type ReportByKey<K extends ReportKey> = Extract<EvidenceReportRow, { id: K }>;
@@ -15,7 +17,7 @@ export async function readReports<K extends ReportKey>(rows: RowStore, keys: rea
 
 /** Reads the rows of the masters that have reported, which are the only evidence that a copy keeps. */
 export async function readReportingMasters(rows: RowStore): Promise<MasterReportRow[]> {
-  const keys = (await rows.find('masters')).map(({ id }) => masterReportKey(id));
+  const keys = (await readMasters(rows)).map(({ id }) => masterReportKey(id));
   return [...(await readReports(rows, keys)).values()].flatMap((row) =>
     row?.hosts === undefined ? [] : row,
   );

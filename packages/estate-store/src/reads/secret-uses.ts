@@ -1,9 +1,11 @@
+import { parseServiceKey } from '@colonnade/contracts/basics';
 import { LOOKUP_PILLAR_PREFIX } from '@colonnade/contracts/lookup-names';
 import type { MinionRecord } from '../records/records.ts';
 import type { RowStore } from '../records/rows.ts';
 import { SECRET_USE_EPOCH_KEY, type SecretUse } from '../records/secret-uses.ts';
 import { toMinionKey } from '../rules/page.ts';
 import type { ReadRunner } from './records.ts';
+import { countAllMinions } from './records.ts';
 
 export type SecretUseReads = ReturnType<typeof createSecretUseReads>;
 
@@ -45,11 +47,13 @@ export function createSecretUseReads(read: ReadRunner) {
       read(async (rows) => {
         const epoch = await readSecretUseEpoch(rows);
         // Counting is much cheaper than listing. The last count rules out a registration in between.
-        const total = await rows.count('minions', {});
+        const total = await countAllMinions(rows);
         const areAllComplete = (await rows.count('secret_uses', { epoch })) === total;
-        if (areAllComplete && (await rows.count('minions', {})) === total) return [];
+        if (areAllComplete && (await countAllMinions(rows)) === total) return [];
         const complete = new Set(await rows.findSecretUseKeys({ epoch }));
-        return (await rows.findMinionKeys({ collections })).filter((key) => !complete.has(key)).sort();
+        return (await rows.findMinionKeys({ collections }))
+          .filter((key) => !complete.has(key) && parseServiceKey(key) === undefined)
+          .sort();
       }),
     /** Returns the `master/id` keys of the minions that were first registered after a tick. This scans their history. */
     listMinionsNewSince: (tick: number) =>

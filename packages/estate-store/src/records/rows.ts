@@ -11,7 +11,9 @@ type Scalar = string | number | boolean;
 export type FieldCondition = Scalar | readonly string[] | RangeCondition;
 /** `like` matches a substring, ignoring the case of ASCII letters. */
 export type RangeCondition = {
-  readonly [O in 'above' | 'from' | 'upTo' | 'below' | 'begins' | 'contains' | 'like']?: Scalar | undefined;
+  readonly [O in 'above' | 'from' | 'upTo' | 'below' | 'begins' | 'contains' | 'like' | 'not']?:
+    | Scalar
+    | undefined;
 };
 
 /** Conditions by field name. Undefined conditions are ignored. */

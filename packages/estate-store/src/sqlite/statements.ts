@@ -101,6 +101,7 @@ const OPERATORS: { readonly [O in keyof RangeCondition]-?: (column: string, boun
   from: (column) => `${column} >= ?`,
   upTo: (column) => `${column} <= ?`,
   below: (column) => `${column} < ?`,
+  not: (column) => `${column} <> ?`,
   // SQLite uses the index `pillars_with_slash` only if the query repeats its condition literally.
   begins: (column, prefix) =>
     `instr(${column}, ?) = 1${String(prefix).includes('/') ? ` AND instr(${column}, '/') > 0` : ''}`,

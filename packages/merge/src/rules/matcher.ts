@@ -1,5 +1,5 @@
 // Finds the rules that match a minion without evaluating them all, because large fleets also have many rules.
-import type { CollectionRule } from '@colonnade/contracts';
+import { type CollectionRule, isServiceMember } from '@colonnade/contracts';
 import { type CandidateMinion, getCandidateField, matchesRule, toFactItems } from './evaluate.ts';
 import { toGlobMatchableStrings } from './like.ts';
 
@@ -26,6 +26,8 @@ export function createRuleMatcher(
     }
   }
   return (candidate) => {
+    // Joining a collection gives a service secrets, so only an explicit write may do that.
+    if (isServiceMember(candidate)) return [];
     const positions = new Set(unindexed);
     for (const index of indexes.values())
       for (const text of getIndexedStrings(index, candidate))

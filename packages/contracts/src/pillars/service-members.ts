@@ -1,0 +1,25 @@
+// A service that reads pillars is stored and merged as a minion of a reserved master. This file also runs in the
+// browser, so it imports no schemas.
+import { minionEnv, minionTarget, type ResolvedTarget } from './pillarenv.ts';
+
+/** A real master's ID begins with a letter or digit, so no stored master can have this one. */
+export const SERVICES_MASTER = '_services';
+
+/** Whether a minion's record, or anything else that names its master, stands for a service. */
+export function isServiceMember({ master }: { master?: string | undefined }): boolean {
+  return master === SERVICES_MASTER;
+}
+
+/** Returns the service that a `master/id` key stands for, or undefined for a real minion. */
+export function parseServiceKey(key: string): string | undefined {
+  return key.startsWith(`${SERVICES_MASTER}/`) ? key.slice(SERVICES_MASTER.length + 1) : undefined;
+}
+
+/** The pillarenv of a service's own pillars. */
+export function serviceEnv(service: string): string {
+  return minionEnv(service, SERVICES_MASTER);
+}
+
+export function serviceTarget(service: string): ResolvedTarget {
+  return minionTarget(service, SERVICES_MASTER);
+}
