@@ -121,7 +121,7 @@ const NEW_FIELDS = new Map([
   [current.auditSearch.subject, ['.items.secrets', '.coverage.lookups_since']],
   [current.auditSearchLogCopy.subject, ['.items.secrets', '.coverage.lookups_since']],
   // Only a new pillar-api asks for these.
-  [current.kmsJwks.subject, ['.revoked']],
+  [current.kmsJwks.subject, ['.revoked', '.reading_keys']],
   [current.hooksRequestGeneration.subject, ['.stranded']],
   [current.hooksGetMinionPolicyStatus.subject, ['.sources']],
 ]);

@@ -19,6 +19,7 @@ import type { RevocationStore } from './spent-tokens.ts';
 import { ANY_SERVICE } from './team-rights.ts';
 import type { EnrolledServiceRegistry } from './workloads/enrolled-services.ts';
 import type { HostKeyRegistry } from './workloads/host-keys.ts';
+import type { ServiceReaderRegistry } from './workloads/service-readers.ts';
 
 /** The maximum lifetime of an identity, which is also how long a revoked jti must be remembered. */
 const MAX_LIFETIME_S = MASTER_TOKEN_LIFETIME_S + 60;
@@ -29,7 +30,15 @@ const SKEW_S = 60;
 export function identityIssueAndRevokeRoutes(
   tokens: MasterTokenService,
   revocations: RevocationStore,
-  { hostKeys, enrolledServices }: { hostKeys: HostKeyRegistry; enrolledServices: EnrolledServiceRegistry },
+  {
+    hostKeys,
+    enrolledServices,
+    serviceReaders,
+  }: {
+    hostKeys: HostKeyRegistry;
+    enrolledServices: EnrolledServiceRegistry;
+    serviceReaders: ServiceReaderRegistry;
+  },
   guard: GrantGuard,
   nowS: () => number,
 ): BusRoute[] {
@@ -58,6 +67,7 @@ export function identityIssueAndRevokeRoutes(
           throw new ColonnadeError('conflict', 'a host has a key for this enrollment');
         await revocations.revoke(message.jti, nowS() + MAX_LIFETIME_S);
         await enrolledServices.remove(message.jti);
+        await serviceReaders.removeKey(message.jti);
         return {};
       });
     }),

@@ -10,7 +10,7 @@ import {
   taskEnv,
   taskTemplateEnv,
   zCollectionId,
-  zMasterId,
+  zMasterIdOrServices,
   zMinionId,
   zPillarName,
   zPlainEnv,
@@ -93,7 +93,7 @@ export function isCanonical({ tgt_type, tgt_id, pillarenv }: DecryptContext): bo
       return (
         env.kind === 'minion' &&
         zMinionId.safeParse(tgt_id).success &&
-        zMasterId.safeParse(env.master).success &&
+        zMasterIdOrServices.safeParse(env.master).success &&
         pillarenv === minionEnv(tgt_id, env.master)
       );
     case 'collection':

@@ -17,6 +17,7 @@ import {
   type AuditTrail,
   contextToPillarRef,
   runAudited,
+  runAuditedChange,
   toFailureOutcome,
   verifyWithAudit,
 } from './audit-trail.ts';
@@ -26,6 +27,7 @@ import type { GrantGuard } from './grants.ts';
 import type { MasterTokenService } from './master-tokens.ts';
 import { pickSecretFields } from './secret-fields.ts';
 import type { Telemetry } from './telemetry.ts';
+import type { ServiceReaderRegistry } from './workloads/service-readers.ts';
 
 type Request = z.output<typeof kmsDecryptForMerger.request>;
 type Response = z.output<typeof kmsDecryptForMerger.response>;
@@ -117,7 +119,11 @@ function buildRefusalAnnotations(
 }
 
 /** Routes that reveal or verify one encrypted value. Each needs a grant for that exact value and context. */
-export function revealAndVerifyRoutes(keys: KekProvider, guard: GrantGuard): BusRoute[] {
+export function revealAndVerifyRoutes(
+  keys: KekProvider,
+  guard: GrantGuard,
+  serviceReaders: ServiceReaderRegistry,
+): BusRoute[] {
   const open = async ({ context, enc }: { context: DecryptContext; enc: Value }) => {
     checkOpenContext(context);
     return openValue(keys, buildAad(context), enc);
@@ -135,6 +141,19 @@ export function revealAndVerifyRoutes(keys: KekProvider, guard: GrantGuard): Bus
       return { value: await guard(guarded, runAudited, reveal) };
     }),
     createBusRoute(kmsVerifySuppliedCiphertext, async (message, call) => {
+      if ('service' in message) {
+        const { service, collections } = message;
+        const request = {
+          endpoint: kmsVerifySuppliedCiphertext,
+          message,
+          call,
+          verb: 'give',
+          reveals: [{ tgt_type: 'collection' as const }],
+          objectRef: { resource: 'services', name: service, subresource: 'collections' },
+        };
+        await guard(request, runAuditedChange, () => serviceReaders.addCollections(service, collections));
+        return {};
+      }
       const guarded = {
         endpoint: kmsVerifySuppliedCiphertext,
         message,

@@ -12,6 +12,7 @@ import {
   kmsDeleteGrantKey,
   type ObjectRef,
   type RequestWithoutGrant,
+  type RevealRights,
   type RoleScope,
   type Teams,
   zGrantClaims,
@@ -28,12 +29,15 @@ import { type RevealTarget, resolveTeamRights, type TeamRights } from './team-ri
 export type GrantHolder = Omit<RegisteredToken, 'origin'> & { isSignIn?: true };
 type HolderLookup = { find(tokenId: string): Promise<GrantHolder | undefined> };
 
+/** The user whose grant a request carries. */
+type Granter = { sub: string; tokenId: string; revealRights: RevealRights };
+
 /**
  * The result of using a grant. If there is no refusal, the grant was valid and is now used up. `holder` is set once the
  * signature has been verified.
  */
 type GrantUse = {
-  holder?: { sub: string; tokenId: string };
+  holder?: Granter;
   /** `unauthorized`, `forbidden` (the token lacks the right), or an error on our side. */
   refusal?: ColonnadeError;
 };
@@ -93,7 +97,7 @@ export function createGrantVerifier(
       const use: GrantUse = {};
       try {
         const { holder, claims } = await verifySignature(holders, grant, nowS());
-        use.holder = { sub: holder.sub, tokenId: holder.token_id };
+        use.holder = { sub: holder.sub, tokenId: holder.token_id, revealRights: getRevealRights(holder) };
         checkPurpose(holder, claims, act, resource);
         const teamRights = resolveTeamRights(teams, holder.team_roles);
         if (!teamRights.allowsAction(act, service)) checkRight(holder, act, resource);
@@ -157,6 +161,24 @@ function checkReveals(holder: GrantHolder, teamRights: TeamRights, reveals: read
   )
     return;
   throw new ColonnadeError('forbidden', 'the API token is not allowed to reveal this target or name');
+}
+
+function getRevealRights({ rights, reveal_scopes, team_roles = [] }: GrantHolder): RevealRights {
+  const hasRight = rights.includes('reveal');
+  return {
+    everywhere: hasRight && reveal_scopes === undefined,
+    scopes: hasRight ? (reveal_scopes ?? []) : [],
+    team_roles: team_roles.filter(({ role }) => role === 'secret-reader'),
+  };
+}
+
+/** Judges rights that were stored earlier as those of a grant are judged. */
+export function canRevealWith(
+  { everywhere, scopes, team_roles }: RevealRights,
+  teams: Teams,
+): (target: RevealTarget) => boolean {
+  const teamRights = resolveTeamRights(teams, team_roles);
+  return (target) => everywhere || canReveal(scopes, target) || teamRights.canReveal(target);
 }
 
 async function verifySignature(holders: HolderLookup, grant: string, nowS: number) {
@@ -231,7 +253,7 @@ type GuardedRequest<Req extends z.ZodType> = {
 export type GrantGuard = <T, Req extends z.ZodType>(
   request: GuardedRequest<Req>,
   record: (span: AuditSpan, work: () => Promise<T>) => Promise<T>,
-  work: (holder: { sub: string; tokenId: string }) => Promise<T>,
+  work: (holder: Granter) => Promise<T>,
 ) => Promise<T>;
 
 export function createGrantGuard(grants: GrantVerifier, trail: AuditTrail): GrantGuard {

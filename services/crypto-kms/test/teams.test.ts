@@ -11,14 +11,18 @@ import {
   type GrantedEndpoint,
   generateServiceEnrollmentId,
   kmsCreateEnrollment,
+  kmsDecryptForWorkload,
   kmsDeleteGrantKey,
+  kmsEnroll,
   kmsIssueMasterToken,
   kmsIssueTaskToken,
+  kmsJwks,
   kmsRegisterGrantKey,
   kmsResealMovedSecrets,
   kmsRevealSecret,
   kmsRevokeIdentity,
   kmsSeal,
+  kmsVerifySuppliedCiphertext,
   type RequestWithoutGrant,
   type TeamRole,
   taskEnv,
@@ -207,4 +211,61 @@ test('an enrollment without an entry is judged by the service that its token nam
     results.push(await enroll(web, 'web-shop', sid), await revoke(web, sid));
   }
   assert.deepEqual(results, ['forbidden', 'ok', 'forbidden', 'forbidden', 'conflict', 'forbidden']);
+});
+
+const inCollection = (id: string): DecryptContext => ({
+  tgt_type: 'collection',
+  tgt_id: id,
+  pillarenv: `collection:${id};user:ann`,
+  name: 'pw',
+});
+const give = (holder: Holder, service: string, ...collections: string[]) =>
+  attempt(holder, kmsVerifySuppliedCiphertext, { service, collections });
+
+async function createIdentity(creator: Holder, service: string) {
+  const sid = generateServiceEnrollmentId();
+  const message = { workload: { kind: 'service', service }, sid, lifetime_s: 60 } as const;
+  const request = await withGrant(creator, kmsCreateEnrollment, message);
+  const enrollment = await api.request(kmsCreateEnrollment, request, call());
+  const { token } = await api.request(kmsEnroll, { token: enrollment.token }, call());
+  const decrypt = async (context: DecryptContext) =>
+    await api
+      .request(kmsDecryptForWorkload, { token, items: [{ context, enc: await seal(context) }] }, call())
+      .then(
+        ({ items: [item] }) => (item?.ok ? item.result : item?.error.code),
+        (error) => toColonnadeError(error).code,
+      );
+  return { sid, decrypt };
+}
+
+test("a service's token decrypts only its own scope and the collections that it was given", async () => {
+  const { decrypt } = await createIdentity(admin, 'shop');
+  assert.equal(await decrypt(inCollection('web-shop')), 'kms_refused');
+  assert.equal(await give(await register('web', ['editor']), 'shop', 'db'), 'forbidden');
+  const limited = await register('web', ['editor'], {
+    rights: ['reveal'],
+    reveal_scopes: [{ name_prefixes: ['pw'] }],
+  });
+  assert.equal(await give(limited, 'shop', 'db'), 'forbidden');
+  assert.deepEqual([await give(admin, 'shop', 'web-shop'), await give(admin, 'other', 'db')], ['ok', 'ok']);
+  for (const context of [inCollection('web-shop'), inMinion('shop', '_services')])
+    assert.equal(await decrypt(context), 'secret', context.pillarenv);
+  for (const context of [inCollection('db'), BASE, inMinion('other', '_services'), inMinion('shop')])
+    assert.equal(await decrypt(context), 'kms_refused', context.pillarenv);
+});
+
+test("a service's key decrypts nothing unless its creator could reveal secrets", async () => {
+  assert.equal(await give(admin, 'web-cart', 'web'), 'ok');
+  const editors = await createIdentity(await register('web', ['editor']), 'web-cart');
+  const readers = await createIdentity(await register('web', ['editor', 'secret-reader']), 'web-cart');
+  assert.equal(await editors.decrypt(inCollection('web')), 'forbidden');
+  assert.equal(await readers.decrypt(inCollection('web')), 'secret');
+  const listReading = async () =>
+    (await api.request(kmsJwks, { sids: [editors.sid, readers.sid, '../x'] }, call())).reading_keys?.map(
+      ({ sid, creator }) => [sid, creator],
+    );
+  assert.deepEqual(await listReading(), [[readers.sid, 'web']]);
+  assert.equal(await revoke(admin, readers.sid), 'ok');
+  assert.deepEqual(await listReading(), []);
+  assert.equal(await readers.decrypt(inCollection('web')), 'unauthorized');
 });

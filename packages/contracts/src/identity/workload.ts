@@ -6,6 +6,7 @@ import { zDecryptContext } from '../kms/kms.ts';
 import { zMasterId, zMinionId, zTaskId, zTemplateId, zUserSub } from '../names.ts';
 import { minionEnv, type ParsedEnv, parseEnv, taskEnv, taskTemplateEnv } from '../pillars/pillarenv.ts';
 import { HOST_KEY_PATTERN, zHostSecret, zPlatformTrust } from './host-keys.ts';
+import { zServiceName } from './service-name.ts';
 
 /**
  * The `typ` header of a workload's token, so that no other token from the same issuer can pass for one (RFC 8725,
@@ -41,12 +42,7 @@ export const STALE_JWKS_TRUST_MS = 5 * 60_000;
  */
 export const JWKS_CLIENT_CACHE_S = 30;
 
-export const zServiceName = z
-  .string()
-  .regex(
-    /^[a-z][a-z0-9-]{0,47}$/u,
-    'a service name must be 1–48 characters from a–z 0–9 - and begin with a letter',
-  );
+export { zServiceName };
 
 /**
  * The subject of an identity. `owner` is the user who created the task, and the task gets only the template defaults

@@ -31,7 +31,9 @@ export function defineGrantedEndpoint<Req extends z.ZodType, Res extends z.ZodTy
   return { ...defineEndpoint(endpoint), grant: endpoint.grant };
 }
 
-export type RequestWithoutGrant<Req extends z.ZodType> = Omit<z.output<Req>, 'grant'>;
+export type RequestWithoutGrant<Req extends z.ZodType> = OmitGrant<z.output<Req>>;
+/** Distributes over a union of requests. */
+type OmitGrant<Request> = Request extends unknown ? Omit<Request, 'grant'> : never;
 
 /**
  * Derives the key that signs an API token's grants. This lets crypto-kms verify a grant without ever seeing the token,

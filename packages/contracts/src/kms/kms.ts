@@ -3,8 +3,10 @@ import { z } from 'zod';
 import { int, zValue } from '../bus/codec.ts';
 import { batchSchema, buildSubject, defineEndpoint, itemResultSchema } from '../bus/endpoints.ts';
 import { zRoleScope, zTeamRole } from '../http/tokens.ts';
+import { zReadingKey } from '../identity/reading-keys.ts';
+import { zServiceName } from '../identity/service-name.ts';
 import { LIMITS } from '../limits.ts';
-import { zMasterId, zMinionId, zPillarName, zTgtType } from '../names.ts';
+import { zCollectionId, zMasterId, zMinionId, zPillarName, zTgtType } from '../names.ts';
 import { zEnc } from '../pillars/enc.ts';
 import { decryptForMergerCodec } from './decrypt-codec.ts';
 import { defineGrantedEndpoint, zGrant } from './grant.ts';
@@ -55,13 +57,18 @@ export const kmsRevealSecret = defineGrantedEndpoint({
 /**
  * Checks that a user-supplied `$enc` value decrypts under its exact AAD, without returning the plaintext. It needs a
  * reveal grant, because only users who can read secrets may store encrypted values.
+ *
+ * With `service`, it checks that the user may reveal whole collections instead, and lets that service's keys decrypt them.
  */
 export const kmsVerifySuppliedCiphertext = defineGrantedEndpoint({
   subject: buildSubject('kms', 'verify.api'),
   server: 'crypto-kms',
   callers: ['pillar-api'],
   grant: 'reveal',
-  request: z.strictObject({ grant: zGrant, context: zItemContext, enc: zStoredEnc }),
+  request: z.union([
+    z.strictObject({ grant: zGrant, context: zItemContext, enc: zStoredEnc }),
+    z.strictObject({ grant: zGrant, service: zServiceName, collections: batchSchema(zCollectionId) }),
+  ]),
   response: z.strictObject({}),
 });
 
@@ -296,10 +303,15 @@ export const kmsJwks = defineEndpoint({
   subject: buildSubject('kms', 'jwks'),
   server: 'crypto-kms',
   callers: ['pillar-api', 'pillar-merger', 'operator'],
-  request: z.strictObject({ jti: z.string().min(1).max(64).optional() }),
+  request: z.strictObject({
+    jti: z.string().min(1).max(64).optional(),
+    sids: batchSchema(z.string().min(1).max(64)).optional(),
+  }),
   response: z.strictObject({
     /** Whether the token with the request's `jti` was revoked. Absent if the request has none. */
     revoked: z.boolean().optional(),
+    /** The enrollments among the request's `sids` that may read pillars. Absent if the request has none. */
+    reading_keys: z.array(zReadingKey).optional(),
     /** The `iss` claim of workload tokens. */
     issuer: z.string(),
     keys: z.array(zPublicJwk),

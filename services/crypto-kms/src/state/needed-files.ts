@@ -89,9 +89,9 @@ function buildRulesByPattern(
     );
   return {
     'keyring/*/v*.json': () => ({ check: checkVersion }),
-    '{identity-key,mac-key,keyring/*.changes/*}.json': () => ({}),
+    '{identity-key,mac-key,keyring/*.changes/*,service-collections/*}.json': () => ({}),
     'authorities/*.json': (file) => ({ isRetired: () => hasLaterStep(path.basename(file)) }),
-    '{readers,team-roles,revoked,host-keys,enrolled-services}/*': (file) => ({
+    '{readers,team-roles,revoked,host-keys,enrolled-services,service-keys}/*': (file) => ({
       isRetired: (content) => wasRemoved(file, content),
     }),
   };

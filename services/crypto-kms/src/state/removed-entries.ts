@@ -27,7 +27,7 @@ export function trackRemovedEntries(dir: string) {
     },
     wasRemoved(file: string, lastContent: Buffer): boolean {
       const group = path.basename(path.dirname(file));
-      if (group === 'host-keys' || group === 'enrolled-services')
+      if (['host-keys', 'enrolled-services', 'service-keys'].includes(group))
         return existsSync(path.join(dir, 'revoked', path.basename(file, '.json')));
       const { isTombstone, expiresAtMs } = parseEntry(lastContent);
       if (isTombstone) return false;

@@ -3,6 +3,7 @@ import {
   type CallContext,
   ColonnadeError,
   canWorkloadReadScope,
+  type DecryptContext,
   type Endpoint,
   isServiceEnrollmentId,
   kmsCreateEnrollment,
@@ -33,6 +34,7 @@ import type { RevocationStore } from '../spent-tokens.ts';
 import type { Telemetry } from '../telemetry.ts';
 import type { EnrolledServiceRegistry } from './enrolled-services.ts';
 import type { HostKeyRegistry } from './host-keys.ts';
+import type { ServiceReaderRegistry } from './service-readers.ts';
 import type { IssueOptions, PendingEnrollmentStore, WorkloadTokenService } from './tokens.ts';
 
 export type WorkloadRouteDeps = {
@@ -40,6 +42,7 @@ export type WorkloadRouteDeps = {
   enrollments: PendingEnrollmentStore;
   enrolledServices: EnrolledServiceRegistry;
   hostKeys: HostKeyRegistry;
+  serviceReaders: ServiceReaderRegistry;
   revocations: Pick<RevocationStore, 'isRevoked'>;
   tasks: Pick<LiveTaskCache, 'requireLive'>;
   /** The other audiences that tokens may be issued for. */
@@ -140,6 +143,7 @@ function createEnrollmentRoute({
   enrollments,
   enrolledServices,
   hostKeys,
+  serviceReaders,
   guard,
 }: WorkloadRouteDeps): BusRoute {
   return createBusRoute(kmsCreateEnrollment, (message, call) => {
@@ -155,8 +159,11 @@ function createEnrollmentRoute({
       service: trust === undefined && isServiceEnrollmentId(sid) ? service : undefined,
       objectRef: { ...toObjectRef(workload), subresource: 'enrolments' },
     };
-    return guard(request, runAuditedChange, async () => {
-      if (service !== undefined) await enrolledServices.add(sid, service);
+    return guard(request, runAuditedChange, async ({ sub: creator, revealRights: rights }) => {
+      if (service !== undefined) {
+        await enrolledServices.add(sid, service);
+        await serviceReaders.addKey({ sid, service, creator, rights });
+      }
       return trust === undefined
         ? enrollments.create(workload, sid, lifetime_s)
         : { token: await hostKeys.trust({ workload, sid }, trust), expires_at_ms: 0 };
@@ -209,6 +216,7 @@ type WorkloadOpenDeps = {
   keys: KekProvider;
   tokens: Pick<WorkloadTokenService, 'verify'>;
   tasks: Pick<LiveTaskCache, 'requireLive'>;
+  serviceReaders: ServiceReaderRegistry;
   rateLimiter: RateLimiter;
   trail: AuditTrail;
   telemetry: Telemetry;
@@ -222,6 +230,7 @@ export function decryptForWorkloadRoute({
   keys,
   tokens,
   tasks,
+  serviceReaders,
   rateLimiter,
   trail,
   telemetry,
@@ -230,7 +239,7 @@ export function decryptForWorkloadRoute({
     const begin: BeginAuditSpan = (user) =>
       trail.begin({ verb: 'open', endpoint: kmsDecryptForWorkload, call, user, caller: 'pillar-api' });
     const identity = await verifyWithAudit(begin, () => tokens.verify(token));
-    const { workload, sub } = identity;
+    const { workload, sub, sid } = identity;
     const results = await runAudited(
       begin(toAuditUser(identity)),
       async () => {
@@ -241,9 +250,17 @@ export function decryptForWorkloadRoute({
             'rate_limited',
             'the workload has exceeded its rate limit for items per second',
           );
+        const canRead =
+          workload.kind === 'service'
+            ? await serviceReaders.createFilter(
+                workload.service,
+                sid,
+                items.map(({ context }) => context),
+              )
+            : (context: DecryptContext) => canWorkloadReadScope(workload, context);
         return processEachItem(items, call, ({ context, enc }) => {
           checkOpenContext(context);
-          if (!canWorkloadReadScope(workload, context) || context.tgt_id.includes(':'))
+          if (!canRead(context) || context.tgt_id.includes(':'))
             throw new ColonnadeError('kms_refused', 'the scope does not belong to this workload', {
               field: 'context',
             });

@@ -1,5 +1,5 @@
 import type { Bus, BusRoute } from '@colonnade/bus';
-import { IDENTITY_KEY_NAME, type PublicJwk, TASK_STATES_STREAM } from '@colonnade/contracts';
+import { IDENTITY_KEY_NAME, type PublicJwk, TASK_STATES_STREAM, type Teams } from '@colonnade/contracts';
 import { createLiveTaskCache, type LiveTaskCache } from '@colonnade/identity';
 import type { KekProvider, KmsStateStore } from '@colonnade/keyring';
 import { type Keyring, openKeyring } from '@colonnade/keyring';
@@ -17,6 +17,7 @@ import { type EnrolledServiceRegistry, openEnrolledServiceRegistry } from './enr
 import { type HostKeyRegistry, openHostKeyRegistry } from './host-keys.ts';
 import { decryptForWorkloadRoute, workloadRoutes } from './routes.ts';
 import { loadRsaKey } from './rsa-keys.ts';
+import { openServiceReaderRegistry, type ServiceReaderRegistry } from './service-readers.ts';
 import { createSigningKeyProvider, type SigningKey } from './signing-keys.ts';
 import {
   createWorkloadTokenService,
@@ -30,6 +31,7 @@ type WorkloadState = {
   enrollments: PendingEnrollmentStore;
   enrolledServices: EnrolledServiceRegistry;
   hostKeys: HostKeyRegistry;
+  serviceReaders: ServiceReaderRegistry;
   rsaKeys: readonly SigningKey[];
 };
 
@@ -43,6 +45,7 @@ export async function openWorkloadState(
   { root, oldRoot }: ConfiguredRootKeys,
   state: KmsStateStore,
   dateGuard: DateGuard,
+  teams: Teams | undefined,
 ): Promise<WorkloadState> {
   const prepublishMs = config.keyPrepublishS * 1000;
   const keyring =
@@ -52,7 +55,9 @@ export async function openWorkloadState(
   const enrollments = await openPendingEnrollmentStore(state, Date.now, dateGuard);
   const rsaKeys = await Promise.all((config.identityRsaKeyFiles ?? []).map(loadRsaKey));
   const hostKeys = openHostKeyRegistry(state, enrollments);
-  return { keyring, rsaKeys, enrollments, hostKeys, enrolledServices: openEnrolledServiceRegistry(state) };
+  const enrolledServices = openEnrolledServiceRegistry(state);
+  const serviceReaders = openServiceReaderRegistry(state, teams);
+  return { keyring, rsaKeys, enrollments, hostKeys, enrolledServices, serviceReaders };
 }
 
 export type WorkloadIdentityService = {
@@ -93,13 +98,12 @@ export function createWorkloadIdentityService(
       telemetry.taskStatesFailed(error);
     },
   });
-  const { enrollments, enrolledServices, hostKeys } = state;
   const audiences = config.identityAudiences ?? [];
   return {
     routes: [
-      ...workloadRoutes({ ...deps, tokens, enrollments, enrolledServices, hostKeys, tasks, audiences }),
+      ...workloadRoutes({ ...deps, ...state, tokens, tasks, audiences }),
       ...taskTokenDeliveryRoutes({ ...deps, tokens, signingKeys, tasks, audiences }),
-      decryptForWorkloadRoute({ ...deps, tokens, tasks }),
+      decryptForWorkloadRoute({ ...deps, tokens, tasks, serviceReaders: state.serviceReaders }),
     ],
     tokens,
     jwks: () => signingKeys.jwks(),

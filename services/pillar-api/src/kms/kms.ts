@@ -43,7 +43,9 @@ import {
   kmsTradeTokenForSignIn,
   kmsUndestroyKey,
   kmsVerifySuppliedCiphertext,
+  LIMITS,
   type PillarContext,
+  type ReadingKey,
   type RequestWithoutGrant,
   restoreKeyOrder,
   type SecretFieldsChange,
@@ -196,6 +198,22 @@ export function createKmsClient(bus: Pick<Bus, 'request'>) {
       await requireDecryptable({ check }, sealed, call);
       return results;
     },
+    /** Lets a service's keys decrypt these collections. Call it before the commit that gives them to the service. */
+    async giveServiceCollections(
+      granter: Granter,
+      { service, collections }: { service: string; collections: readonly string[] },
+      call: CallContext,
+    ): Promise<void> {
+      for (const batch of toBatches(collections))
+        await sendWithGrant(granter, kmsVerifySuppliedCiphertext, { service, collections: batch }, call);
+    },
+    /** Leaves out the enrollments that handle only events. */
+    async findReadingKeys(enrollmentIds: readonly string[], call: CallContext): Promise<ReadingKey[]> {
+      const keys: ReadingKey[] = [];
+      for (const sids of toBatches(enrollmentIds))
+        keys.push(...((await send(kmsJwks, { sids }, call)).reading_keys ?? []));
+      return keys;
+    },
     check,
     types: (message: z.output<typeof kmsGetSecretValueTypes.request>, call: CallContext) =>
       send(kmsGetSecretValueTypes, message, call),
@@ -291,6 +309,11 @@ export function createKmsClient(bus: Pick<Bus, 'request'>) {
     ) => sendWithGrant(granter, kmsRotateAuthority, request, call),
     jwks: (call: CallContext) => send(kmsJwks, {}, call),
   };
+}
+
+function toBatches(ids: readonly string[]): string[][] {
+  const size = LIMITS.kmsBatchItems;
+  return Array.from({ length: Math.ceil(ids.length / size) }, (_, i) => ids.slice(i * size, (i + 1) * size));
 }
 
 /** Keeps a timeout or a refused grant from looking like a problem with the caller's own API token. */
