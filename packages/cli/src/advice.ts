@@ -141,6 +141,7 @@ const ADVICE_BY_REASON: Readonly<Partial<Record<ErrorReason, Advice>>> = {
   outdated: undefined,
   foreign_pillarenv: SEE_ENVS,
   event_type_refused: undefined,
+  event_id_reused: undefined,
   event_stream_full: undefined,
   exchange_down:
     'start or restart the exchange’s nats-server; "colonnade health" shows whether it is responding',

@@ -44,6 +44,8 @@ export const ERROR_REASONS = {
   foreign_pillarenv: {},
   /** The service is not allowed to publish events of this type. */
   event_type_refused: {},
+  /** An event's ID already belongs to a different event. `fields` names each such ID, as in `3.id` for the fourth event of a batch. The rest of the batch is stored. */
+  event_id_reused: { fields: z.array(z.string()) },
   /** The event stream has no room for this service's events. */
   event_stream_full: {},
   /** The NATS server that delivers events to other services is not responding. */

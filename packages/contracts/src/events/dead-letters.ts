@@ -12,6 +12,10 @@ export const DEAD_LETTER_REASONS = [
   'type_refused',
   /** The event's data does not match the schema for its type. */
   'schema_refused',
+  /** The event's ID already belongs to a different event. */
+  'id_reused',
+  /** The event came with a JetStream option that Colonnade can't honor. */
+  'option_refused',
   /** One of the event's hooks failed repeatedly. */
   'hook_failed',
 ] as const;

@@ -130,7 +130,8 @@ export const IDENTITY_OPERATIONS = [
     ],
   }),
   defineOperation('POST /identity/token', {
-    summary: "Exchanges a host's long-lived key for a 15-minute token",
+    summary:
+      "Exchanges a host's long-lived key for a 15-minute token. Also answers OAuth's client-credentials form, in OAuth's format",
     permission: 'identity:enrol',
     scope: 'none',
     team: 'never',

@@ -47,6 +47,7 @@ import { registerRouteWithParser } from './custom-parser.ts';
 import { type DenialLimit, limitDenials } from './denials.ts';
 import { getHostRateKey } from './host-rate-keys.ts';
 import { createEventsOnlyServerError, createNoRouteError, rejectIfEmptyId } from './no-route.ts';
+import { isOAuthRequest, readOAuthKey, toOAuthResponse } from './oauth.ts';
 import { addWriteOutcomeToResponse } from './outcome.ts';
 import { fromHttpError, HTTP_PROBLEMS, writeProblem } from './problem.ts';
 import { enforceRateLimit } from './rate-limit.ts';
@@ -187,7 +188,7 @@ function addHooks(app: FastifyInstance, options: AppOptions): void {
     reply.header('x-content-type-options', 'nosniff');
     // A kept-alive connection would delay the shutdown until the client closes it.
     if (closing) reply.header('connection', 'close');
-    return addWriteOutcomeToResponse(request, reply, payload);
+    return toOAuthResponse(request, reply, addWriteOutcomeToResponse(request, reply, payload));
   });
   app.addHook('onResponse', async (request, reply) => {
     const { method, id, routeOptions, startedMs } = request;
@@ -248,6 +249,12 @@ async function authenticateRequest(
   request: FastifyRequest,
 ): Promise<Principal> {
   const { headers } = request;
+  if (isOAuthRequest(request))
+    return authenticate(
+      authenticator,
+      { authorization: `Bearer ${await readOAuthKey(request)}` },
+      Date.now(),
+    );
   const watcher = healthToken && findWatcher(request, healthToken, authenticator.store);
   if (watcher) return watcher;
   const hasToken = headers.authorization !== undefined || headers['x-colonnade-token'] !== undefined;

@@ -1,6 +1,7 @@
 import { JWKS_CLIENT_CACHE_S, toColonnadeError } from '@colonnade/contracts';
 import type { KmsPublicKeyCache } from '@colonnade/identity';
 import type { OpsResponse, OpsRoute } from '@colonnade/service-kit';
+import { TOKEN_PATH } from '../http/oauth.ts';
 
 /**
  * OpenID Connect Discovery 1.0 and RFC 7517. These routes need no token, because they serve verifiers that know only
@@ -17,6 +18,9 @@ export function discoveryRoutes(keys: KmsPublicKeyCache): readonly OpsRoute[] {
           return {
             issuer,
             jwks_uri: `${issuer}/.well-known/jwks.json`,
+            token_endpoint: `${issuer}${TOKEN_PATH}`,
+            token_endpoint_auth_methods_supported: ['client_secret_basic', 'client_secret_post'],
+            grant_types_supported: ['client_credentials'],
             response_types_supported: ['id_token'],
             subject_types_supported: ['public'],
             id_token_signing_alg_values_supported: [...algorithms],

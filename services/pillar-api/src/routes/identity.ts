@@ -14,6 +14,7 @@ import type { Principal } from '../auth/authenticate.ts';
 import { recordAuditSummary } from '../estate/audit-annotations.ts';
 import type { Estate } from '../estate/estate.ts';
 import { recordAcceptedKey } from '../http/host-rate-keys.ts';
+import { createClientError, getOAuthClientId } from '../http/oauth.ts';
 import { encodeCursor, parsePageOptions, slicePage } from '../http/pagination.ts';
 import { implement, type Route } from '../http/route.ts';
 import { recordCredentialMetadata } from '../identity/credentials.ts';
@@ -70,16 +71,19 @@ export function identityRoutes({ estate, kms, rates, telemetry }: RouteDeps): re
         },
       };
     }),
-    implement('POST /identity/token', async ({ principal, call }) => {
+    implement('POST /identity/token', async ({ principal, call }, { request }) => {
       const [key, sid] = requireCredential(
         principal,
         HOST_KEY_PATTERN,
         'a host key from POST /identity/enrol',
       );
       const issued = await kms.useHostKey(key, call).catch(rethrowCredentialError);
+      const clientId = getOAuthClientId(request);
+      const service = issued.workload.kind === 'service' ? issued.workload.service : undefined;
+      if (clientId !== undefined && clientId !== service) throw createClientError();
       recordAcceptedKey(rates, key);
       recordUse(issued.workload, sid);
-      return { body: toIdentityTokenView(issued) };
+      return { body: toIdentityTokenView(issued), ...(clientId !== undefined && { status: 200 }) };
     }),
     implement('GET /identity/pillars', async ({ principal, call }) => {
       const { identity, token } = requireWorkloadIdentity(principal);

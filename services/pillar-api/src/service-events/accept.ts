@@ -15,6 +15,8 @@ import { decodeInput } from '../http/body.ts';
 import type { SchemaEngine } from '../schemas/schema-engine.ts';
 import type { Telemetry } from '../telemetry.ts';
 import { deadLetterServiceEvent } from './dead-letters.ts';
+import type { OriginalReader } from './duplicates.ts';
+import { assertOptionsHonored } from './jetstream-options.ts';
 import type { EventLoopPacer } from './pace.ts';
 import {
   checkServiceEvent,
@@ -25,7 +27,7 @@ import {
 import { NoRoom, type StreamCapacityManager } from './stream-capacity.ts';
 
 export type AcceptEventDeps = {
-  bus: Pick<Bus, 'publishDurable' | 'isConnected'>;
+  bus: Pick<Bus, 'publishDurable' | 'isConnected'> & OriginalReader;
   streamCapacity: Pick<StreamCapacityManager, 'store'>;
   eventSchemas: Pick<SchemaEngine, 'findViolations'>;
   telemetry: Pick<Telemetry, 'serviceEvent' | 'eventPublished'>;
@@ -57,26 +59,38 @@ export async function identifySendingService(
  * @throws ColonnadeError if the event is rejected. A permanent rejection stores a dead letter first
  */
 export async function validateOrDeadLetterEvent(
-  { bus, eventSchemas, telemetry, pace }: AcceptEventDeps,
+  deps: AcceptEventDeps,
   { service, rateKey }: SendingService,
   body: Value,
   call: CallContext,
+  natsHeaders: Readonly<Record<string, string>> = {},
 ): Promise<IncomingEvent> {
-  await pace(service.id);
+  await deps.pace(service.id);
   try {
     const incoming = {
       event: decodeEvent(body),
       dataJson: splitJsonMembers(stringifyOrdered(body)).get('data') ?? 'null',
     };
-    await checkServiceEvent(eventSchemas, rateKey, service, incoming);
+    assertOptionsHonored(natsHeaders, incoming.event.id);
+    await checkServiceEvent(deps.eventSchemas, rateKey, service, incoming);
     return incoming;
   } catch (error) {
-    const reason = getDeadLetterReason(error);
-    if (reason === undefined) throw error;
-    await deadLetterServiceEvent(bus, service, body, { reason, error: toColonnadeError(error) }, call);
-    telemetry.serviceEvent(reason);
+    await recordIfPermanent(deps, service, body, error, call);
     throw error;
   }
+}
+
+async function recordIfPermanent(
+  { bus, telemetry }: AcceptEventDeps,
+  service: OutsideServiceRecord,
+  body: Value,
+  error: unknown,
+  call: CallContext,
+): Promise<void> {
+  const reason = getDeadLetterReason(error);
+  if (reason === undefined) return;
+  await deadLetterServiceEvent(bus, service, body, { reason, error: toColonnadeError(error) }, call);
+  telemetry.serviceEvent(reason);
 }
 
 /** Decodes an event. In the CloudEvents JSON format, a null attribute counts as unset, but the data may be null. */
@@ -91,7 +105,8 @@ function decodeEvent(body: Value): SubmittedServiceEvent {
 
 /**
  * Stores an accepted event and counts it in the metrics.
- * @throws ColonnadeError `bus_unavailable`
+ * @throws ColonnadeError `conflict` if its ID belongs to a different event, after storing a dead letter |
+ * `bus_unavailable`
  */
 export async function storeEvent(
   deps: AcceptEventDeps,
@@ -101,15 +116,16 @@ export async function storeEvent(
 ) {
   await deps.pace(service.id);
   const stored = await publishServiceEvent(deps, { service: service.id, enrolment }, incoming, call).catch(
-    (error) => {
+    async (error) => {
       if (error instanceof NoRoom) deps.telemetry.serviceEvent('stream_full');
+      await recordIfPermanent(deps, service, incoming.event as Value, error, call);
       throw error;
     },
   );
   if (!stored.duplicate) deps.onEventStored();
   deps.telemetry.serviceEvent(stored.duplicate ? 'duplicate' : 'stored');
   if (!stored.duplicate) deps.telemetry.eventPublished(service.id);
-  const warnings = listEventWarnings(incoming.event);
+  const warnings = [...(stored.warnings ?? []), ...listEventWarnings(incoming.event)];
   return { ...stored, ...(warnings.length > 0 && { warnings }) };
 }
 

@@ -1,4 +1,10 @@
-import { type CallContext, ColonnadeError, LIMITS, toColonnadeError } from '@colonnade/contracts';
+import {
+  type CallContext,
+  ColonnadeError,
+  formatShortList,
+  LIMITS,
+  toColonnadeError,
+} from '@colonnade/contracts';
 import type { RateLimiter } from '@colonnade/service-kit/rate-limiter';
 import type { Value } from '@colonnade/value';
 import type { Estate } from '../estate/estate.ts';
@@ -15,6 +21,8 @@ import {
 import { parseEventRequest } from './http-binding.ts';
 import type { IncomingEvent } from './publish.ts';
 import { inPublishSpan } from './trace.ts';
+
+const MAX_LISTED_EVENTS = 10;
 
 export type PublishRouteDeps = AcceptEventDeps & {
   estate: Pick<Estate, 'store'>;
@@ -51,13 +59,37 @@ export function createPublishRoute(deps: PublishRouteDeps): Route {
         throw new ColonnadeError('too_large', `a batch may have at most ${maxEvents} events`);
       // The request itself already counted as one event.
       if (body.length > 1) enforceRateLimit(deps.eventRates, sender.rateKey, reply, body.length - 1);
-      const items = await Promise.all((await acceptBatch(deps, sender, body, call)).map(store));
+      const items = await waitForBatch((await acceptBatch(deps, sender, body, call)).map(store));
       return writeResponse(reply, answer, {
         status: items.every(({ duplicate }) => duplicate) ? 200 : 201,
         body: { items },
       });
     },
   };
+}
+
+/**
+ * Only storing an event shows that its ID is taken, so the rest of its batch is stored all the same.
+ * @throws ColonnadeError `conflict`, naming the refused events, unless another one failed for a different reason
+ */
+async function waitForBatch<T>(storing: readonly Promise<T>[]): Promise<T[]> {
+  const indexes: number[] = [];
+  for (const [index, result] of (await Promise.allSettled(storing)).entries()) {
+    if (result.status === 'fulfilled') continue;
+    if (toColonnadeError(result.reason).reason !== 'event_id_reused') throw result.reason;
+    indexes.push(index);
+  }
+  if (indexes.length === 0) return await Promise.all(storing);
+  const fields = indexes.map((index) => `${index}.id`);
+  const positions = formatShortList(
+    indexes.map((index) => `event ${index + 1}`),
+    MAX_LISTED_EVENTS,
+  );
+  throw new ColonnadeError(
+    'conflict',
+    `the batch is stored except for ${positions}, because a different event already has the same ID. Give each event its own ID, such as a UUID`,
+    { field: fields[0], reason: 'event_id_reused', details: { fields } },
+  );
 }
 
 async function acceptBatch(

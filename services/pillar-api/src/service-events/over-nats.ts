@@ -50,7 +50,13 @@ async function checkPublication(
     throw new ColonnadeError('unauthorized', 'the enrollment was revoked');
   const sender = { service, enrolment: from.enrolment, rateKey: getRateKey(service.id) };
   const call = startCall(budgetMs);
-  const event = await validateOrDeadLetterEvent(deps, sender, parsePublication(publication), call);
+  const event = await validateOrDeadLetterEvent(
+    deps,
+    sender,
+    parsePublication(publication),
+    call,
+    publication.headers,
+  );
   return () =>
     inPublishSpan(service.id, event, publication.headers, (tracedEvent) =>
       storeEvent(deps, sender, tracedEvent, call),

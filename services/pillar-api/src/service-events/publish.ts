@@ -8,6 +8,7 @@ import {
   eventMsgId,
   formatShortList,
   LIMITS,
+  type ReasonWithDetails,
   type SubmittedServiceEvent,
   serviceEventSubject,
   type TraceContext,
@@ -22,10 +23,13 @@ import {
   type Value,
 } from '@colonnade/value';
 import type { SchemaEngine } from '../schemas/schema-engine.ts';
+import { compareWithOriginal, type OriginalReader } from './duplicates.ts';
 import { getEventTypes } from './event-types.ts';
 import type { StreamCapacityManager } from './stream-capacity.ts';
 
 const MAX_LISTED_TYPES = 10;
+const UNCOMPARED_WARNING =
+  'id: the earlier event with this ID has left the stream, so the two could not be compared; if this is a different event, send it with a new ID';
 
 /** A parsed event, and its data as JSON with the numbers exactly as sent. */
 export type IncomingEvent = {
@@ -103,20 +107,20 @@ async function findViolations(
 /**
  * Stores an event and returns once the stream has it. This bypasses the outbox, which only orders the estate's own
  * events. A repeated event is stored once.
- * @throws ColonnadeError `bus_unavailable`
+ * @throws EventRefusal if its ID belongs to a different event | ColonnadeError `bus_unavailable`
  */
 export async function publishServiceEvent(
   {
     bus,
     streamCapacity,
   }: {
-    bus: Pick<Bus, 'publishDurable' | 'isConnected'>;
+    bus: Pick<Bus, 'publishDurable' | 'isConnected'> & OriginalReader;
     streamCapacity: Pick<StreamCapacityManager, 'store'>;
   },
   sender: { service: string; enrolment: string },
   { event: sentEvent, dataJson, trace }: IncomingEvent,
   call: CallContext,
-): Promise<{ seq: number; duplicate: boolean }> {
+): Promise<{ seq: number; duplicate: boolean; warnings?: string[] }> {
   const { subject = '', time = new Date().toISOString(), ...attributes } = sentEvent;
   const event = buildServiceEvent(sender, {
     ...attributes,
@@ -132,12 +136,22 @@ export async function publishServiceEvent(
     headers: { ...trace },
     allowDuplicate: true,
   };
-  return await streamCapacity.store(message, call, async () => {
+  const stored = await streamCapacity.store(message, call, async () => {
     // Fail early when disconnected. The NATS client would buffer the event and send it after reconnecting, even though
     // we had already told the service that publishing failed.
     if (!bus.isConnected()) throw new ColonnadeError('bus_unavailable', 'not connected to NATS');
     return await bus.publishDurable(message, call);
   });
+  if (!stored.duplicate) return stored;
+  const differences = await compareWithOriginal(bus, stored.seq, message.payload, call);
+  if (differences === undefined) return { ...stored, warnings: [UNCOMPARED_WARNING] };
+  if (differences.length === 0) return stored;
+  throw new EventRefusal(
+    'id_reused',
+    'conflict',
+    `id: already belongs to an event that differs in its ${differences.join(' and ')}. Give each event its own ID, such as a UUID`,
+    'id',
+  );
 }
 
 /**
@@ -149,12 +163,17 @@ function buildUnsetAttribute(event: SubmittedServiceEvent): Record<string, strin
   return { [UNSET_FIELDS_ATTRIBUTE]: 'datacontenttype' in event ? 'data' : 'data datacontenttype' };
 }
 
+const ERROR_REASON_BY_DEAD_LETTER: Partial<Record<DeadLetterReason, ReasonWithDetails>> = {
+  type_refused: { reason: 'event_type_refused' },
+  id_reused: { reason: 'event_id_reused', details: { fields: ['id'] } },
+};
+
 /** A permanent rejection, which turns the event into a dead letter. */
-class EventRefusal extends ColonnadeError {
+export class EventRefusal extends ColonnadeError {
   readonly deadLetter: DeadLetterReason;
 
   constructor(deadLetter: DeadLetterReason, code: ErrorCode, message: string, field: string) {
-    super(code, message, deadLetter === 'type_refused' ? { field, reason: 'event_type_refused' } : { field });
+    super(code, message, { field, ...ERROR_REASON_BY_DEAD_LETTER[deadLetter] });
     this.deadLetter = deadLetter;
   }
 }

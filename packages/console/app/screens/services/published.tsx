@@ -21,6 +21,8 @@ const REASON_LABELS: Partial<Record<RefusedEvent['reason'], string>> = {
   too_large: 'Too large',
   type_refused: 'Unknown type',
   schema_refused: 'Does not match its schema',
+  id_reused: 'ID of a different event',
+  option_refused: 'Unsupported JetStream option',
   hook_failed: 'Stored, but a hook failed',
 };
 

@@ -1,0 +1,5 @@
+module go-oauth
+
+go 1.27.0
+
+require golang.org/x/oauth2 v0.38.0
