@@ -34,6 +34,8 @@ export const ERROR_REASONS = {
   needs_right: { permission: z.string(), place: z.string() },
   /** The operation needs an API token, and the caller used another kind of credential. */
   needs_api_token: {},
+  /** The master no longer lists the token. */
+  unlisted_token: {},
   /** The token can only send the inventories of one master's minions. */
   only_inventories: {},
   /** The operation only applies to secrets, and the pillar is a plain value. */

@@ -42,7 +42,6 @@ export {
   type MergePlan,
   planMerge,
   requireAuthorizedMaster,
-  UNLISTED_TOKEN_MESSAGE,
 } from './plan.ts';
 export { hasPolicyDefinitions, withPolicies } from './policies.ts';
 export { describeRankChanges } from './rank-changes.ts';

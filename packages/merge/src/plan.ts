@@ -104,8 +104,6 @@ function planServiceMerge(
   return { kind: 'merged', envs, scopes, merged: mergeScopes(scopes, view.scope), collections };
 }
 
-export const UNLISTED_TOKEN_MESSAGE = 'the token was revoked';
-
 /** @throws ColonnadeError `unknown_master`, or `unauthorized` if the master no longer lists the token */
 export function requireAuthorizedMaster(
   master: { tokenIds: readonly string[] } | undefined,
@@ -113,5 +111,5 @@ export function requireAuthorizedMaster(
 ): asserts master {
   if (master === undefined) throw new ColonnadeError('unknown_master', 'the master is not registered');
   if (tokenId !== undefined && !master.tokenIds.includes(tokenId))
-    throw new ColonnadeError('unauthorized', UNLISTED_TOKEN_MESSAGE);
+    throw new ColonnadeError('unauthorized', 'the token was revoked', { reason: 'unlisted_token' });
 }

@@ -1,6 +1,5 @@
 import { hash } from 'node:crypto';
 import { type CallContext, ColonnadeError, remainingMs, withNewDeadline } from '@colonnade/contracts';
-import { UNLISTED_TOKEN_MESSAGE } from '@colonnade/merge';
 import { LRUCache } from 'lru-cache';
 
 type Credentials = { master: string; token: string };
@@ -34,7 +33,7 @@ export function createTokenRelister(ask: (request: Credentials, call: CallContex
     try {
       return await work();
     } catch (error) {
-      const isUnlisted = error instanceof ColonnadeError && error.message === UNLISTED_TOKEN_MESSAGE;
+      const isUnlisted = error instanceof ColonnadeError && error.reason === 'unlisted_token';
       if (!isUnlisted || token === undefined || !(await isListed({ master, token }, call))) throw error;
       return await work();
     }
