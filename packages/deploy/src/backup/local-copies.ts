@@ -1,6 +1,6 @@
 // Notices a `send` that only copied the backup next door, as rclone and scp do if their target lacks its colon.
 import { existsSync } from 'node:fs';
-import { copyFile, lstat, readdir, rm, stat } from 'node:fs/promises';
+import { copyFile, lstat, open, readdir, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
 import { hashFile } from '../hash-file.ts';
@@ -15,14 +15,20 @@ export async function refuseLocalCopies(
   file: string,
   send: () => Promise<void>,
 ): Promise<void> {
-  const { size } = await stat(file);
-  const hash = await hashFile(file);
+  // `send` may move the file.
+  await using original = await open(file);
+  const { size } = await original.stat();
   await send();
+  let hash: string | undefined;
+  const isCopy = async (candidate: string) => {
+    hash ??= await hashFile(original);
+    return (await hashFile(candidate).catch(() => '')) === hash;
+  };
   const isJob = site.jobHost !== undefined;
   const copies: string[] = [];
   for (const dir of isJob ? [site.dir, path.dirname(file)] : [site.dir])
     for await (const candidate of findFilesOfSize(dir, (await stat(dir)).dev, size))
-      if (candidate !== file && (await hashFile(candidate).catch(() => '')) === hash) copies.push(candidate);
+      if (candidate !== file && (await isCopy(candidate))) copies.push(candidate);
   const [copy] = copies;
   if (copy === undefined) return;
   if (!existsSync(file)) await copyFile(copy, file);

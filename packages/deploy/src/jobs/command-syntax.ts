@@ -9,14 +9,24 @@ import { mayUseBackup } from './send-command.ts';
  * @throws ColonnadeError `misconfigured`
  */
 export function checkJobCommandSyntax(site: Installation): void {
-  const [problem] = [...listCommandMistakes(site), ...findSyntaxErrors(site)];
+  const [problem] = listProblems(site);
   if (problem !== undefined) throw new ColonnadeError('misconfigured', `nothing was changed: ${problem}`);
 }
 
 /** For a restore, which is more urgent than a job. */
 export function warnAboutJobCommandSyntax(site: Installation): void {
-  for (const problem of [...listCommandMistakes(site), ...findSyntaxErrors(site)])
+  for (const problem of listProblems(site))
     site.print(`warning: ${problem}. Fix it in colonnade.yaml after the restore, and apply the change`);
+}
+
+function listProblems(site: Installation): string[] {
+  const problems = [...listCommandMistakes(site), ...findSyntaxErrors(site)];
+  const send = site.config.backup?.send;
+  if (send !== undefined && !mayUseBackup(send))
+    problems.push(
+      'backup.send neither mentions $BACKUP nor runs a script, so it would send nothing. Write a command that copies "$BACKUP", or give the path of your script',
+    );
+  return problems;
 }
 
 /** Prints a warning instead where this machine can't tell. */
@@ -36,10 +46,6 @@ function findSyntaxErrors({ config, print }: Installation): string[] {
       print(`warning: ${setting} works only where sh is bash, so not on Debian or Ubuntu`);
     else problems.push(`${setting} is not a valid command for sh (${removeQuotedCommand(stderr)})`);
   }
-  if (config.backup?.send !== undefined && !mayUseBackup(config.backup.send))
-    problems.push(
-      'backup.send neither mentions $BACKUP nor runs a script, so it would send nothing. Write a command that copies "$BACKUP", or give the path of your script',
-    );
   return problems;
 }
 
