@@ -34,7 +34,7 @@ export async function announceRestore(
   const age = `this backup is ${formatAge(Date.now() - Date.parse(createdAt))} old (${createdAt})`;
   if (isRehearsal(site)) return site.print(age);
   site.print(
-    `warning: ${age}, and the restore undoes every later change. A secret that was rotated since then gets its old value back, and Salt will deploy that value to the minions. To prevent that, stop salt-master until you have set those secrets again`,
+    `warning: ${age}, and the restore undoes every later change. A secret that was rotated since then gets its old value back, and Salt will deploy that value to the minions. To prevent that, stop salt-master until you have set those secrets again. Tokens that were revoked since then work again, so revoke them again`,
   );
   const changes = (options.replace || site.isProduction) && (await askReplacedInstallation(site, createdAt));
   if (changes) site.print(changes);
