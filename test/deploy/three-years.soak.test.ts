@@ -114,7 +114,7 @@ describe('a host and a master that are left alone for three years', { skip, time
     if (machine === master) await startSaltDaemons(master);
   }
 
-  /** systemd keeps the real date, so the test stands in for the daily timer. */
+  /** systemd keeps the real date, so the test starts what the daily timer would. */
   async function takeDailyBackup(): Promise<void> {
     await host.sh('systemctl is-active colonnade-backup.timer');
     const before = (await site.listSentBackups()).length;

@@ -28,7 +28,7 @@ test('a merger is ready only while it can merge, and its trials leave one audit 
   assert.deepEqual(toPillarOrCode(await waitForFirstReply(request)), { password: 'sesame' });
   assert.deepEqual(await listTrialRecords(), []);
 
-  // As after a full disk, NATS answers everything, but stores no audit record.
+  // NATS answers everything but stores no audit record, which is what a full disk leaves behind.
   const observer = await world.bus.connectObserver();
   const { config } = (await observer.request('$JS.API.STREAM.INFO.AUDIT')).json<{ config: object }>();
   const update = (change: object) =>
