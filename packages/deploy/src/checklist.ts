@@ -65,7 +65,9 @@ export const CHECKLIST: readonly ChecklistItem[] = [
     check: (site) => [
       site.hosts.length > 0 &&
         listJobHosts(site, 'backup').length === 0 &&
-        formatUnchecked('whether one of your machines runs "colonnade backup run" on a schedule.'),
+        formatUnchecked(
+          'whether the hosts have timers, or one of your machines runs "colonnade backup run" on a schedule.',
+        ),
       ...adviseOnBackupPlacement(site).map(advise),
     ],
   },
@@ -83,7 +85,9 @@ export const CHECKLIST: readonly ChecklistItem[] = [
     title: 'Somebody hears about problems',
     check: (site) => [
       lacksTimer(site, 'notify') &&
-        formatUnchecked('whether one of your machines runs "colonnade deploy notify" every minute.'),
+        formatUnchecked(
+          'whether the hosts have timers, or one of your machines runs "colonnade deploy notify" every minute.',
+        ),
       site.config.notify === undefined &&
         advise(
           'Nobody is told about problems, unless Prometheus has the alert rules. Add "notify" (docs/operate/monitoring.md).',

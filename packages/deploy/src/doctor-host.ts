@@ -6,7 +6,7 @@ import { type DoctorFinding, runCheck } from './doctor-finding.ts';
 import { HEALTH_TOKEN_FILE } from './first-install.ts';
 import { fetchHealthAsDoctorWarnings } from './health-problems.ts';
 import { checkDisk, checkFilePermissions } from './hosts/checks.ts';
-import { isRunning } from './hosts/install.ts';
+import { getHostRuntime, isRunning } from './hosts/install.ts';
 import {
   getInstanceName,
   getStateDir,
@@ -44,7 +44,7 @@ async function checkOwnProcess(site: Installation, instance: Instance): Promise<
   const name = getInstanceName(instance);
   const finding = await runCheck(`${name} on ${instance.host}`, () => probeOwnProcess(site, instance));
   if (finding.ok) return finding;
-  const state = await describeProcessState(site, instance, `systemctl start colonnade-${name}`);
+  const state = await describeProcessState(site, instance, getHostRuntime(site, instance.host).start(name));
   return { ...finding, detail: `${finding.detail}. ${state}` };
 }
 

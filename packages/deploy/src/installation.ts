@@ -81,6 +81,7 @@ export type HostFacts = {
   installedImages?: Partial<Record<Part, string>>;
   /** The images that the host uses because the default is older, or could not be pulled. */
   keptImages?: Partial<Record<Part, string>>;
+  canRunJobs?: boolean;
   /** The programs that `deploy` supplies because the host lacks its own. */
   shipped?: readonly (PinnedProgram & { isUnpacked: boolean })[];
 };
@@ -139,9 +140,12 @@ export function openInstallation(
 /** Pods cannot share a SQLite file, so Kubernetes uses MongoDB at every size. */
 export const usesSqlite = ({ hosts }: Installation): boolean => hosts.length === 1;
 
-/** Hosts that run containers need not have systemd or Node.js. */
-export const hasRepairJob = ({ hosts, config }: Installation): boolean =>
-  hosts.length > 0 && config.image === undefined;
+/** Hosts that run containers need not have systemd, and only a command that has inspected them knows. */
+export const hasHostJobs = ({ hosts, config, jobHost, facts }: Installation): boolean =>
+  hosts.length > 0 &&
+  (config.image === undefined ||
+    jobHost !== undefined ||
+    (facts.size > 0 && facts.values().every(({ canRunJobs }) => canRunJobs)));
 
 export const isBootstrapTokenRetired = ({ config }: Installation): boolean =>
   config.sign_in?.retire_bootstrap_token === true;

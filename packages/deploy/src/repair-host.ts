@@ -5,6 +5,7 @@ import { ColonnadeError, type NatsRestarts } from '@colonnade/contracts';
 import { HOST_NATS_RESTARTS_FILE } from '@colonnade/contracts/host-folder';
 import { GROWTH_MARK_FILE } from './grow/mark.ts';
 import { RESTORE_MARK_FILE } from './history/host-records.ts';
+import { getHostRuntime } from './hosts/install.ts';
 import { runOnHost } from './hosts/shell.ts';
 import { getStateDir, type Installation, listHostsRunningPart, listPartsOnHost } from './installation.ts';
 import { EXIT_IF_LOCKED_SCRIPT } from './jobs/lock.ts';
@@ -44,8 +45,8 @@ async function repairPart(
   part: NatsPart,
   previous: NatsRestarts | undefined,
 ) {
-  const unit = `colonnade-${part}.service`;
-  const readPid = `! systemctl is-active --quiet ${unit} || systemctl show --property MainPID --value ${unit}`;
+  const runtime = getHostRuntime(site, host);
+  const readPid = runtime.readPid(part);
   const pid = await runOnHost(site, host, readPid);
   if (!/^[1-9]\d*$/u.test(pid)) return previous && { ...previous, is_braked: false };
   const members = listHostsRunningPart(site, part);
@@ -59,7 +60,7 @@ async function repairPart(
   // The process must still be the one that was checked. Unlike a restart, a signal can't start a stopped unit.
   const killScript = `${EXIT_IF_LOCKED_SCRIPT}
 [ -z "$(find ${MARK_FILES.join(' ')} -mmin -${MARK_MINUTES} 2>/dev/null)" ] && [ "$(${readPid})" = ${pid} ] || exit 0
-systemctl kill --signal KILL ${unit} || true; echo killed`;
+${runtime.kill(part, pid)} || true; echo killed`;
   const kill = async () => {
     if ((await runOnHost(site, host, killScript)) === 'killed') return true;
     site.print(`${part} is left alone, because of a backup, restore, apply or stop that has not finished`);

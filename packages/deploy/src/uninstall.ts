@@ -168,7 +168,7 @@ rmdir ${CONFIG_ROOT} ${STATE_ROOT} 2>/dev/null || true`;
     `rm -f ${STARTED_DIGESTS_DIR}/*`,
     // The next account to be created may get a deleted one's ID, and must not inherit its files.
     `${listFolders}; do [ ! -d $dir ] || chown -hR 0:0 $dir/ || [ ! -d $dir ]; done`,
-    ...(site.config.image ? [] : [REMOVE_UNITS_AND_ACCOUNTS_SCRIPT]),
+    `if command -v systemctl >/dev/null; then\n${REMOVE_UNITS_AND_ACCOUNTS_SCRIPT}\nfi`,
     `find ${CONFIG_ROOT}/ -mindepth 1 -maxdepth 1 ${exclusions} -exec rm -rf {} + || [ ! -d ${CONFIG_ROOT} ]`,
     `rm -rf ${CODE_ROOT}`,
     ...(deleteData ? [deleteDataScript] : []),

@@ -115,8 +115,6 @@ test('pillar-api knows the health token in a new installation, and in an earlier
   assert.deepEqual(compareSecrets(site, listInstalledCredentials(site, installed)).lost, ['health-token']);
   assert.throws(() => folder.write('hosts: [a]'), /are missing in .*: health-token\./u);
   site.secrets.remove('.used');
-  folder.write('hosts: [a]\nimage: colonnade');
-  assert.doesNotMatch(folder.read('a/etc/colonnade/*/start'), /HEALTH_TOKEN/u);
   writeDeploymentFiles(site, folder.out, ['health-token']);
   assert.equal(readToken(), site.secrets.find('health-token'));
   for (const name of ['health-token', '.used']) site.secrets.remove(name);
@@ -276,14 +274,14 @@ test('Kubernetes gets the CronJob without being asked, and an evicted pod is rep
   assert.match(folder.read('gitops/backup-job.yaml'), /argocd\.argoproj\.io\/ignore-healthcheck: "true"/u);
 });
 
-test('hosts that run containers get no timers, and the operator is told what to schedule', async (t) => {
+test('containers get no timers until their hosts are inspected, and the operator is told what to schedule', async (t) => {
   const folder = await createFolder(t);
   folder.write(`hosts: [a]\nimage: colonnade\n${JOBS}`);
   assert.deepEqual(folder.list('a/etc/{systemd,colonnade/jobs}/**'), []);
   assert.match(folder.notes.join('\n'), /"colonnade backup run".*\n.*"colonnade deploy notify"/u);
   folder.notes.length = 0;
   folder.write('hosts: [a]\nimage: colonnade');
-  assert.match(folder.notes.join('\n'), /do not back themselves up.*"colonnade backup run"/u);
+  assert.match(folder.notes.join('\n'), /back themselves up only if.*"colonnade backup run"/u);
 });
 
 test('the jobs add nothing to the parts, and removing their keys removes their files', async (t) => {

@@ -358,7 +358,7 @@ export const DEPLOY_COMMANDS = [
     path: 'backup run',
     summary: 'create, test, encrypt, send and prune a backup, as "backup" in colonnade.yaml says',
     details:
-      'Every installation runs this on a schedule, except on hosts that run containers, where you have to schedule it. It checks the free space, and creates and drills a backup in TMPDIR. With "to", it encrypts the backup into one file, colonnade-TIME.tar.age, and otherwise keeps the folder colonnade-TIME. It then runs "send", and deletes its own older backups, except for the newest "keep". While sending fails, it keeps the sent backups and only the newest unsent one. A failure appears in "health" until a later run succeeds.',
+      'Every installation runs this on a schedule, except on hosts without systemd, where you have to schedule it. It checks the free space, and creates and drills a backup in TMPDIR. With "to", it encrypts the backup into one file, colonnade-TIME.tar.age, and otherwise keeps the folder colonnade-TIME. It then runs "send", and deletes its own older backups, except for the newest "keep". While sending fails, it keeps the sent backups and only the newest unsent one. A failure appears in "health" until a later run succeeds.',
     args: {
       dir: {
         help: 'where to keep the backups (default: ~/.local/state/colonnade/backups/HOST)',

@@ -1,12 +1,12 @@
 // Decides which hosts take backups. No host has access to another's files, so each saves only its own folders.
 import type { BackupUpdate } from '@colonnade/bus';
-import { type Installation, listHostsRunningPart } from '../installation.ts';
+import { hasHostJobs, type Installation, listHostsRunningPart } from '../installation.ts';
 import { parseSchedule } from './schedule.ts';
 import { getBackupConfig } from './schema.ts';
 
-/** A backup needs an audit log, and a cluster has two. Hosts that run containers may lack systemd and Node.js. */
+/** A backup needs an audit log, and a cluster has two. */
 export const listBackupHosts = (site: Installation): readonly string[] =>
-  site.hosts.length === 0 || site.config.image ? [] : listHostsRunningPart(site, 'audit-sink');
+  hasHostJobs(site) ? listHostsRunningPart(site, 'audit-sink') : [];
 
 /** Whether a host has the copy of the audit log. */
 export const isSecondBackupHost = (site: Installation, host: string | undefined): boolean =>

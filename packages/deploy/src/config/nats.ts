@@ -10,7 +10,6 @@ import { ensureCertificate } from '../certificates.ts';
 import {
   getPublicHostname,
   getStateDir,
-  hasRepairJob,
   type Installation,
   listAddresses,
   listHostsRunningPart,
@@ -93,7 +92,7 @@ export function buildNatsFiles(site: Installation, host: string): FileMap {
     publicKeys: Object.fromEntries(keys) as Record<BusUser, string>,
     extraUsers: [
       { name: 'backup', publicKey: secrets.nkey('backup').publicKey, permissions: BACKUP_PERMISSIONS },
-      ...(hasRepairJob(site) ? [buildHostOperator(site)] : []),
+      ...(site.hosts.length > 0 ? [buildHostOperator(site)] : []),
     ],
     ...(site.hosts.length > 1 && {
       systemUser: {

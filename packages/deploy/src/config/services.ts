@@ -13,7 +13,6 @@ import { HEALTH_TOKEN_FILE } from '../first-install.ts';
 import {
   getStateDir,
   hasEventsWorkload,
-  hasRepairJob,
   type Installation,
   isBootstrapTokenRetired,
   listAddresses,
@@ -155,8 +154,8 @@ function buildServiceSettings(site: Installation, service: Service, isFirst: boo
         ...buildBridgeKeySettings(secrets, service),
         ...(hasEventsWorkload(site) && { API_ROLE: 'api' }),
         ...(site.config.exchange && buildExchangeSettings(site)),
-        ...(hasRepairJob(site) && { NATS_RESTARTS_FILE: HOST_NATS_RESTARTS_FILE }),
-        ...((site.config.notify || hasRepairJob(site) || secrets.has(HEALTH_TOKEN_FILE)) && {
+        ...(site.hosts.length > 0 && { NATS_RESTARTS_FILE: HOST_NATS_RESTARTS_FILE }),
+        ...((site.config.notify || site.hosts.length > 0 || secrets.has(HEALTH_TOKEN_FILE)) && {
           HEALTH_TOKEN_FILE: { text: secrets.get(HEALTH_TOKEN_FILE) },
         }),
         ...(site.config.kubernetes && { HTTP_HOST: '0.0.0.0' }),

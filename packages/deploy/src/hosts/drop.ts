@@ -2,13 +2,7 @@ import { STATE_FOLDER_SERVICES } from '../backup/manifest.ts';
 import { isExternalMongodbPasswordFile } from '../config/external-mongodb.ts';
 import { extractCredentials } from '../credentials.ts';
 import { HEALTH_TOKEN_FILE } from '../first-install.ts';
-import {
-  filterReachable,
-  hasRepairJob,
-  type Installation,
-  isBootstrapTokenRetired,
-  isStateless,
-} from '../installation.ts';
+import { filterReachable, type Installation, isBootstrapTokenRetired, isStateless } from '../installation.ts';
 import { CONFIG_ROOT, PARTS, STATE_ROOT, THIRD_PARTY_SERVERS } from '../parts.ts';
 import { isRootKeyFile } from '../root-key/keys.ts';
 import { getErrorMessage } from '../text.ts';
@@ -92,6 +86,6 @@ function listSharedSecrets(
   // The lost host may have had the only hook-runner, and a backup job.
   const others = ['hook-runner.nk', 'backup.nk', 'operator.nk', 'provisioner.nk', 'mongodb-admin'];
   // Every host's repair job has the health token, and a key that is derived from the operator's.
-  const ofJobs = hasRepairJob(site) ? [HEALTH_TOKEN_FILE, 'operator.nk'] : [];
+  const ofJobs = site.hosts.length > 0 ? [HEALTH_TOKEN_FILE, 'operator.nk'] : [];
   return [...new Set([...secretNames, ...(isServer ? others : []), ...ofJobs])];
 }

@@ -8,7 +8,7 @@ import { hashAndVerify } from '../checksums.ts';
 import { filterReachable, type Installation } from '../installation.ts';
 import { STATE_ROOT } from '../parts.ts';
 import { listPackageFilesWithoutDocs, packRelease } from '../release-files.ts';
-import { renderPathExport } from '../shipped/path-export.ts';
+import { renderHostPathExports } from '../shipped/path-export.ts';
 import { createTempDir } from '../temp-dir.ts';
 import { runOnHost } from './shell.ts';
 
@@ -96,7 +96,7 @@ export function buildInstallCliLauncherScript(
 ): string {
   const command = `#!/bin/sh
 export COLONNADE_AUDIT_LOG="\${COLONNADE_AUDIT_LOG:-${STATE_ROOT}/audit-sink/audit.log}"
-${renderPathExport(site, host, 'node')}exec node ${folder}/${getBundlePath('colonnade')} "$@"`;
+${renderHostPathExports(site, host, ['node'])}exec node ${folder}/${getBundlePath('colonnade')} "$@"`;
   return `mkdir -p ${CODE_ROOT}/bin
 echo '${command}' >${CODE_ROOT}/bin/colonnade
 chmod 755 ${CODE_ROOT}/bin/colonnade`;

@@ -32,9 +32,15 @@ export type HostRequirementsReport = {
 /** Some distributions' Valkey packages have no `redis-server`. */
 const VALKEY: Requirement = { program: 'valkey-server', minVersion: SERVER_PROGRAMS.redis.minVersion };
 
+/** Hosts that run containers work without these, but get no jobs. */
+const JOB_REQUIREMENTS: readonly Requirement[] = [
+  { program: 'systemctl', minVersion: '247' },
+  { program: 'tar' },
+];
+
 /** Surveys a host, prints the notes, and records the results in `site.facts`. */
 export async function inspectHost(site: Installation, host: string): Promise<HostRequirementsReport> {
-  const programs = listRequirements(site, host).map(({ program }) => program);
+  const programs = [...listRequirements(site, host), ...JOB_REQUIREMENTS].map(({ program }) => program);
   if (programs.includes(SERVER_PROGRAMS.redis.program)) programs.push(VALKEY.program);
   const report = evaluateHost(site, host, await surveyHost(site, host, programs));
   site.facts.set(host, { ...report.facts, ...(await inspectInstalledImages(site, host)) });
@@ -76,6 +82,7 @@ export function evaluateHost(site: Installation, host: string, survey: HostSurve
       redisProgram: redis.program,
       redisVersion: survey.programs[redis.program] ?? '',
       addresses: survey.addresses,
+      canRunJobs: JOB_REQUIREMENTS.every(isMet),
       shipped,
     },
   };

@@ -9,7 +9,8 @@ import { EXTERNAL_MONGODB_CA_FILE } from '../config/external-mongodb.ts';
 import { buildHostOperator } from '../config/host-operator.ts';
 import { getKeyCommandSetting, getTpmFileName, TPM_DIR } from '../config/root-key.ts';
 import { buildServiceFiles } from '../config/services.ts';
-import { getStateDir, type Installation } from '../installation.ts';
+import { getHostRuntime } from '../hosts/install.ts';
+import type { Installation } from '../installation.ts';
 import { getConfigDir } from '../parts.ts';
 import { findKeyId, listRootKeysInUse, type RootKeyName } from '../root-key/keys.ts';
 import { getRootKeyScriptName, type HostJob } from './job.ts';
@@ -84,8 +85,7 @@ function buildKeyScript(site: Installation, host: string, name: RootKeyName, rel
   const { start = '' } = buildServiceFiles(site, 'crypto-kms', host, unwrap);
   // As root, `unwrap` could leave files that crypto-kms cannot open. The settings go through a pipe, because other
   // accounts can see arguments.
-  return `cd ${releaseDir}
-printf %s ${shellQuote(start)} |
-  setpriv --reuid=colonnade-crypto-kms --regid=colonnade-crypto-kms --init-groups --no-new-privs env -i PATH="$PATH" HOME=${getStateDir(site, 'crypto-kms')} sh -e
+  return `printf %s ${shellQuote(start)} |
+  ${getHostRuntime(site, host).runShell('crypto-kms', releaseDir)}
 `;
 }

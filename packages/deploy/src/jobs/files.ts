@@ -4,7 +4,7 @@ import { getBundlePath } from '@colonnade/service-kit/programs';
 import { readOperatorFiles } from '../config/operator-files.ts';
 import type { Installation } from '../installation.ts';
 import { listRehearsalSecretFiles } from '../rehearsal.ts';
-import { renderPathExport } from '../shipped/path-export.ts';
+import { IMAGE_RELEASE_DIR, renderHostPathExports } from '../shipped/path-export.ts';
 import { type FileMap, prefixPaths, toYaml } from '../text.ts';
 import {
   getJobAccountFile,
@@ -22,14 +22,14 @@ export const getJobUser = ({ name, isRoot }: HostJob): string => (isRoot ? 'root
 
 /** @throws ColonnadeError `misconfigured` */
 export function buildJobFiles(site: Installation, job: HostJob, releaseDir: string): JobFiles {
-  const { hosts, url, ports, instances, exchange, mongodb } = site.config;
+  const { hosts, url, ports, instances, exchange, mongodb, image } = site.config;
   const rehearsalFiles = listRehearsalSecretFiles(site).map((name) => [name, site.secrets.get(name)]);
   const files = {
     ...prefixPaths('secrets', { ...job.secrets, ...Object.fromEntries(rehearsalFiles) }),
     ...(job.name !== 'repair' && prefixPaths(`files/${job.name}`, readOperatorFiles(site, job.name))),
     ...job.files,
     [JOB_HOST_FILE]: `${job.host}\n`,
-    'colonnade.yaml': toYaml({ hosts, url, ports, instances, exchange, mongodb, ...job.config }),
+    'colonnade.yaml': toYaml({ hosts, url, ports, instances, exchange, mongodb, image, ...job.config }),
     start: renderStartScript(site, job, releaseDir),
   };
   const units = {
@@ -43,10 +43,9 @@ export function buildJobFiles(site: Installation, job: HostJob, releaseDir: stri
 }
 
 function renderStartScript(site: Installation, job: HostJob, releaseDir: string): string {
-  const pathExports = (['node', 'nats-server'] as const).map((name) =>
-    renderPathExport(site, job.host, name),
-  );
-  return `${job.prelude ?? ''}${pathExports.join('')}exec node ${releaseDir}/${getBundlePath('colonnade')} ${job.args.map(shellQuote).join(' ')}
+  const pathExports = renderHostPathExports(site, job.host, ['node', 'nats-server']);
+  const folder = site.config.image === undefined ? releaseDir : IMAGE_RELEASE_DIR;
+  return `${job.prelude ?? ''}${pathExports}exec node ${folder}/${getBundlePath('colonnade')} ${job.args.map(shellQuote).join(' ')}
 `;
 }
 

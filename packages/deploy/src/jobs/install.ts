@@ -3,9 +3,10 @@ import path from 'node:path';
 import { buildWriteFileScript, buildWriteUnitsScript, runPrivately } from '../hosts/install.ts';
 import type { ReleaseLocation } from '../hosts/release.ts';
 import { runOnHost } from '../hosts/shell.ts';
-import { filterReachable, hasRepairJob, type Installation } from '../installation.ts';
+import { filterReachable, hasHostJobs, type Installation } from '../installation.ts';
 import { computeDigest } from '../text.ts';
 import { buildJobFiles, getJobUser, type JobFiles } from './files.ts';
+import { copyProgramsFromImages } from './image-programs.ts';
 import {
   buildRemoveJobScript,
   getJobDir,
@@ -43,7 +44,7 @@ export async function readInstalledJobs(site: Installation): Promise<InstalledJo
 
 const listSurplusJobs = (site: Installation, installed: readonly InstalledJob[]): InstalledJob[] =>
   installed.filter(({ name, host }) =>
-    name === 'repair' ? !hasRepairJob(site) : !listJobHosts(site, name).includes(host),
+    name === 'repair' ? !hasHostJobs(site) : !listJobHosts(site, name).includes(host),
   );
 
 function listOutdatedJobs(site: Installation, installed: readonly InstalledJob[], release: ReleaseLocation) {
@@ -94,6 +95,7 @@ export async function installJobs(
   installed: readonly InstalledJob[],
   release: ReleaseLocation,
 ): Promise<void> {
+  await copyProgramsFromImages(site);
   for (const { job, desired, isNew } of listOutdatedJobs(site, installed, release)) {
     await runPrivately(site, job.host, buildInstallScript(job, desired));
     site.print(`${job.host}: ${isNew ? 'installed' : 'updated'} the ${job.name} timer`);

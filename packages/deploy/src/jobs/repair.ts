@@ -4,7 +4,7 @@ import { ensureCaCertificate } from '../certificates.ts';
 import { buildHostOperator } from '../config/host-operator.ts';
 import { buildNatsUrl } from '../config/nats.ts';
 import { HEALTH_TOKEN_FILE } from '../first-install.ts';
-import { hasRepairJob, type Installation, listAddresses } from '../installation.ts';
+import { hasHostJobs, type Installation, listAddresses } from '../installation.ts';
 import { getJobDir, type HostJob } from './job.ts';
 
 /** The record is in memory, so that the brake works on a full disk. pillar-api must be able to read it. */
@@ -23,7 +23,7 @@ ProtectSystem=full
 const TIMER = 'OnActiveSec=1min\nOnUnitActiveSec=1min\nAccuracySec=1s\n';
 
 export const listRepairJobs = (site: Installation): HostJob[] =>
-  hasRepairJob(site) ? site.hosts.map((host) => buildRepairJob(site, host)) : [];
+  hasHostJobs(site) ? site.hosts.map((host) => buildRepairJob(site, host)) : [];
 
 function buildRepairJob(site: Installation, host: string): HostJob {
   const { secrets } = site;

@@ -1,3 +1,5 @@
+import path from 'node:path';
+import { HOST_NATS_RESTARTS_FILE } from '@colonnade/contracts/host-folder';
 import { parseDocument } from 'yaml';
 import { buildHostsFile, HOSTS_FILE } from '../config/hosts-file.ts';
 import {
@@ -20,6 +22,7 @@ export const COMPOSE_FILE = `${CONFIG_ROOT}/compose.yaml`;
 const COMPOSE = `docker compose -f ${COMPOSE_FILE}`;
 const TRIAL_FILE = `${TRIAL_RUN_DIR}/compose.yaml`;
 const TRIAL_COMPOSE = `docker compose -f ${TRIAL_FILE}`;
+const RESTARTS_DIR = path.posix.dirname(HOST_NATS_RESTARTS_FILE);
 /** Docker limits swap only together with memory, so this is more than any host has. */
 const MEMORY_LIMIT = '65536g';
 
@@ -73,6 +76,7 @@ export function createComposeRuntime(site: Installation, host: string): HostRunt
     volumes: [
       `${config}:${getConfigDir(part)}:ro`,
       `${getStateDir(site, part)}:${getStateDir(site, part)}`,
+      ...(part === 'pillar-api' ? [`${RESTARTS_DIR}:${RESTARTS_DIR}:ro`] : []),
       ...(HOSTS_FILE in buildHostsFile(site, part, host)
         ? [`${getConfigDir(part)}/${HOSTS_FILE}:/etc/hosts:ro`]
         : []),
@@ -89,6 +93,10 @@ export function createComposeRuntime(site: Installation, host: string): HostRunt
     load: () => `${COMPOSE} config --quiet`,
     restart: (name) => `${COMPOSE} up --detach --no-deps --force-recreate ${name}`,
     isRunning,
+    readPid: (name) =>
+      `for id in $(${buildFindContainersScript(name)} --filter status=running); do docker inspect --format '{{.State.Pid}}' $id; done`,
+    // Docker doesn't restart a container after `docker kill`.
+    kill: (_name, pid) => `kill -s KILL ${pid}`,
     start: (name) => `${COMPOSE} up --detach --no-deps --no-recreate ${name}`,
     stop: (name) => `${COMPOSE} stop ${name}`,
     remove: buildRemoveScript,
@@ -96,6 +104,7 @@ export function createComposeRuntime(site: Installation, host: string): HostRunt
     // Prefer `exec`, because Docker also writes the output of `run` to a log.
     runNode: (part) => `if ${isRunning(part)}; then exec ${COMPOSE} exec -T ${part} node -; fi
 exec ${COMPOSE} run --rm -T --no-deps --entrypoint node ${part} -`,
+    runShell: (part) => `${COMPOSE} exec -T ${part} sh -e`,
     trial(part) {
       const trialService = {
         ...buildService({ part }, `${TRIAL_RUN_DIR}/config`),

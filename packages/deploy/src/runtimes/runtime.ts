@@ -26,6 +26,10 @@ export type HostRuntime = {
   signal?(name: string, signal: 'HUP' | 'USR2'): string;
   /** Succeeds if the process is running, whether or not it works. */
   isRunning(name: string): string;
+  /** Prints the ID of the process on the host, if it is running. */
+  readPid(name: string): string;
+  /** Ends a running process as a crash would, so that it is started again. */
+  kill(name: string, pid: string): string;
   start(name: string): string;
   stop(name: string): string;
   /** Stops a process permanently, even if the host's files no longer describe it. */
@@ -33,6 +37,8 @@ export type HostRuntime = {
   log(name: string): string;
   /** Runs the Node.js program on standard input where it sees the part's state folder, even if the part is down. */
   runNode(part: Part): string;
+  /** Runs the shell script on standard input with the part's account, and logs none of its output. */
+  runShell(part: Part, releaseDir: string): string;
   /**
    * Runs a trial's `start` script once, with the part's account and sandbox. `run` prints the script's output, and
    * fails if the script fails.

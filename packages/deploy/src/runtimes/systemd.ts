@@ -59,12 +59,17 @@ export function createSystemdRuntime(site: Installation, host: string): HostRunt
       `systemctl enable --quiet ${getUnitName(name)}; systemctl restart ${getUnitName(name)}`,
     signal: (name, signal) => `systemctl kill --signal ${signal} ${getUnitName(name)}`,
     isRunning: (name) => `systemctl is-active --quiet ${getUnitName(name)}`,
+    readPid: (name) =>
+      `! systemctl is-active --quiet ${getUnitName(name)} || systemctl show --property MainPID --value ${getUnitName(name)}`,
+    kill: (name) => `systemctl kill --signal KILL ${getUnitName(name)}`,
     start: (name) => `systemctl start ${getUnitName(name)}`,
     stop: (name) => `systemctl stop ${getUnitName(name)}`,
     remove: (name) =>
       `if [ -e ${getUnitPath(name)} ]; then systemctl disable --quiet --now ${getUnitName(name)} || [ ! -e ${getUnitPath(name)} ]; rm -f ${getUnitPath(name)}; fi`,
     runNode: () => `for bin in ${SHIPPED_PROGRAMS_ROOT}/node-*/bin; do PATH=$bin:$PATH; done
 TMPDIR=/var/tmp exec node -`,
+    runShell: (part, releaseDir) =>
+      `(cd ${releaseDir} && exec setpriv --reuid=${getUser(part)} --regid=${getUser(part)} --init-groups --no-new-privs env -i PATH="$PATH" HOME=${getStateDir(site, part)} sh -e)`,
     log: (name) => `journalctl --no-pager -o cat -n 3 -t colonnade-${name}`,
     trial: (part, releaseDir) => ({
       files: {
