@@ -374,6 +374,9 @@ export function testProtections(getStoreEnv: () => Promise<Record<string, string
     assert.deepEqual(changes[0].moved_from, { scope: 'collection prod', name: 'shop' });
     assert.equal(plan.changes[0].moved_from, undefined);
     await run('admin', `proposal close ${renameId}`);
+    assert.match(await run('lead', `proposal get ${renameId}`), /These values are kept until/u);
+    await run('admin', `proposal close ${renameId} --erase`);
+    assert.doesNotMatch(await run('lead', `proposal get ${renameId}`), /are kept/u);
   });
 
   test('an emergency needs an on-call user, closes proposals that would expose a sealed value, and alerts until acknowledged', async () => {

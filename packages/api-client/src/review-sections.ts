@@ -50,7 +50,7 @@ export type ReviewSection = {
 
 type AffectedMinions = Pick<Effects['changes'][number], 'count' | 'minions' | 'new_minion'> &
   EffectCollectionCoverage;
-/** A closed proposal keeps only the names of its changes. */
+/** An erased proposal has only the names of its changes. */
 type ReviewChange = ProposalView['changes'][number] & Partial<ChangeRow>;
 type ReviewProblem = string | (Plan['problems'][number] & { file?: string | undefined });
 type WrittenChanges = NonNullable<ProposalView['written']>;
@@ -77,7 +77,7 @@ export function buildReviewSections(input: ReviewInput, refusalTitle = 'Refused'
     secrets: proposedSecrets = [],
     ...remainingFields
   } = otherFields;
-  // The summary and the approvals show the last seven, the notes repeat `misfits` and `kept`, and the rows repeat `moves`.
+  // The summary and the approvals show the last eight, the notes repeat `misfits` and `kept`, and the rows repeat `moves`.
   const {
     protections = [],
     notes = [],
@@ -91,6 +91,7 @@ export function buildReviewSections(input: ReviewInput, refusalTitle = 'Refused'
     authors,
     approver_groups,
     needs,
+    approval_refusal,
     may,
     ...unhandledFields
   } = remainingFields;

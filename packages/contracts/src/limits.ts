@@ -262,6 +262,8 @@ export const LIMITS = {
   proposalsPerAuthor: 100,
   /** How long a proposal stays open. */
   proposalMs: 7 * DAY_MS,
+  /** How long a closed proposal keeps its plain values. */
+  closedProposalMs: 30 * DAY_MS,
 } as const;
 
 /** Earlier versions of nats-server can empty a copy of a stream when its leader changes. */

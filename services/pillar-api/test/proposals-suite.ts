@@ -92,6 +92,77 @@ export function defineProposalTests(getStoreEnv: () => Promise<Record<string, st
   const buildNumberedFields = (count: number, value: number) =>
     Object.fromEntries(Array.from({ length: count }, (_, i) => [`k${i}`, value]));
 
+  const close = ({ id }: Row, query = '') => sendOk(`POST /proposals/${id}/close${query}`);
+  const readKept = async (proposal: Row) => JSON.stringify((await read(proposal)).kept?.changes);
+
+  test('a closed proposal keeps its plain values but no secret, until they are erased', async () => {
+    await addCollection('kept');
+    const db = await addPillar('kept', 'db', { outline: { port: 1, old: { '!secret': 'one' } } });
+    const outline = { ...(db.outline as Row), port: 5432, key: { '!secret': 'two' } };
+    const proposal = await close(await proposeEdit(db, outline));
+    const { kept, pillars } = await read(proposal);
+    assert.match(await readKept(proposal), /"path":"db:port","before":1,"after":5432/u);
+    assert.equal(Math.round((Date.parse(String(kept?.until)) - Date.now()) / 86_400_000), 30);
+    assert.deepEqual(pillars?.[0]?.proposed?.outline, { ...outline, key: { '!secret': null } });
+    const reveal = `POST /pillars/${db.pid}/reveal?field=key&proposal=${proposal.id}`;
+    assert.equal((await send(reveal, undefined, {}, world.admin)).status, 409);
+    assert.equal((await send(`GET /proposals/${proposal.id}/effects`)).status, 409);
+
+    assert.equal(
+      (await send(`POST /proposals/${proposal.id}/close?erase=true`, undefined, {}, lead)).status,
+      403,
+    );
+    await close(proposal, '?erase=true');
+    assert.equal(await readKept(proposal), undefined);
+    assert.equal(await readKept(await close(await proposeEdit(db, outline), '?erase=true')), undefined);
+  });
+
+  test('sealing or purging a pillar erases the values that closed proposals had for it', async () => {
+    await addCollection('erased');
+    const creation = await close(await addPillar('erased', 'pin', { value: 'typed' }, '?propose=true'));
+    const pin = await addPillar('erased', 'pin', { value: 'typed' });
+    const other = await addPillar('erased', 'other', { value: 'old' });
+    const edit = await close(await proposeEdit(pin, 'edited'));
+    const otherEdit = await close(await proposeEdit(other, 'edited'));
+    assert.match(await readKept(creation), /typed/u);
+    await sendOk(`POST /pillars/${pin.pid}/seal`, undefined, IF_MATCH_ANY);
+    assert.deepEqual([await readKept(creation), await readKept(edit)], [undefined, undefined]);
+    assert.match(await readKept(otherEdit), /edited/u);
+    await sendOk(`POST /pillars/${other.pid}/purge`, undefined, IF_MATCH_ANY, world.admin);
+    assert.equal(await readKept(otherEdit), undefined);
+  });
+
+  test('a token lists what ends with it, and a newer token is told why it cannot approve', async () => {
+    await addProtected('ending', ['ending-1']);
+    const author = await world.createClient(['editor'], 'leaver');
+    const pillar = { tgt_type: 'collection', collection_id: 'ending', name: 'motd', value: 'mine' };
+    const proposal = await approve(await sendOk('POST /pillars?propose=true', pillar, {}, author));
+    const tokens = (await sendOk('GET /tokens', undefined, {}, world.admin)).items as Row[];
+    const leaver = tokens.find(({ sub }) => sub === 'leaver');
+    assert.deepEqual(leaver?.open_proposals, [proposal.id]);
+    assert.deepEqual(tokens.find(({ sub }) => sub === 'lead')?.approved_proposals, [proposal.id]);
+    const newLead = await world.createClient(['viewer'], 'lead');
+    const other = await addPillar('ending', 'ntp', { value: 1 }, '?propose=true');
+    const plan = await sendOk(`GET /proposals/${other.id}/effects`, undefined, {}, newLead);
+    assert.match(String(plan.approval_refusal), /Your token is newer than the protection ending/u);
+    await sendOk(`DELETE /tokens/${leaver?.id}`, undefined, {}, world.admin);
+    assert.match(await readKept(proposal), /mine/u);
+  });
+
+  test('a preview names the minions and the values that change through a reference', async () => {
+    await addCollection('seen');
+    for (const id of ['seen-1', 'seen-2']) await addMinion(id, 'seen');
+    const web = await addPillar('seen', 'web', { outline: { port: 80, key: { '!secret': 'one' } } });
+    await addPillar('seen', 'probe', { outline: { '!ref': 'web:port' } });
+    const outline = { ...(web.outline as Row), port: 81 };
+    const changes = [{ op: 'set', tgt_type: 'collection', collection_id: 'seen', name: 'web', outline }];
+    const { effects } = (await sendOk('POST /pillars/preview', { changes })) as Pick<ProposalPlan, 'effects'>;
+    assert.deepEqual(
+      effects?.changes.map(({ path, after, minions }) => [path, after, minions]).sort(),
+      ['probe', 'web:port'].map((path) => [path, 81, ['east/seen-1', 'east/seen-2']]),
+    );
+  });
+
   test('an approval ends when a secret that it covers is swapped', async () => {
     await addProtected('swap', ['swap-1']);
     await addCollection('extras');

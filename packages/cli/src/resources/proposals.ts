@@ -111,9 +111,14 @@ export const PROPOSAL_COMMANDS = [
   defineApiCommand('proposal close', {
     summary: 'withdraw your own proposal, or reject someone else’s',
     args,
-    options: IGNORED_YES_OPTION,
-    examples: [["proposal close 0my5sy05jf91 --reason 'Wrong servers'", 'close it and discard its values']],
+    details: '"proposal get" shows its plain values for another 30 days. Its secrets are deleted at once.',
+    options: { erase: { help: 'erase its values now, even if it is already closed' }, ...IGNORED_YES_OPTION },
+    examples: [
+      ["proposal close 0my5sy05jf91 --reason 'Wrong servers'", 'close it'],
+      ['proposal close 0my5sy05jf91 --erase', 'if it shows a password'],
+    ],
     calls: 'POST /proposals/:id/close',
+    query: ({ options }) => (options.erase ? { erase: 'true' } : {}),
     fields: getProposalFields,
   }),
   defineApiCommand('proposal acknowledge', {
@@ -192,6 +197,7 @@ async function showProposal(
 
 async function showEndedProposal(session: Session, proposal: Proposal): Promise<void> {
   const fields = (record: Proposal) => getEndedFields(record, session.isHumanReadable);
+  if (proposal.kept !== undefined) return await showKeptValues(session, proposal, fields);
   if (proposal.written === undefined) return await showResult(session, proposal, fields);
   await showResult(session, proposal, (record) => fields({ ...record, changes: [], changes_more: 0n }));
   const { written } = decodeTree(toTolerantSchema(zProposalView), proposal);
@@ -199,6 +205,20 @@ async function showEndedProposal(session: Session, proposal: Proposal): Promise<
   const summary = proposal.waiting
     ? `An approver acknowledges it with: colonnade proposal acknowledge ${proposal.id}`
     : 'These changes were written.';
+  await session.out.line(formatPlanText({ sections, summary, digest: undefined }));
+}
+
+async function showKeptValues(
+  session: Session,
+  proposal: Proposal,
+  fields: (record: Proposal) => OutputField[],
+): Promise<void> {
+  // Scripts read the rows that name the changes.
+  const omitted = session.isHumanReadable ? { changes: [], changes_more: 0n } : {};
+  await showResult(session, proposal, (record) => fields({ ...record, ...omitted }));
+  const { changes, changes_more, until } = decodeTree(toTolerantSchema(zProposalView), proposal).kept ?? {};
+  const sections = formatReviewSections(buildReviewSections({ changes, changes_more }), { values: true });
+  const summary = `Nothing was written. These values are kept until ${until}.`;
   await session.out.line(formatPlanText({ sections, summary, digest: undefined }));
 }
 

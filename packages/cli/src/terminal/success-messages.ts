@@ -5,7 +5,11 @@ import { formatRoles, type TokenRoles } from '../descriptions/access.ts';
 import { formatValue } from './results.ts';
 import { formatAge } from './times.ts';
 
-type ConfirmationFormatter = (args: CommandInput['args'], response: ValueObject) => string;
+type ConfirmationFormatter = (
+  args: CommandInput['args'],
+  response: ValueObject,
+  options: CommandInput['options'],
+) => string;
 
 const CLOSING_VERBS: Readonly<Record<string, string>> = { withdrawn: 'Withdrew', rejected: 'Rejected' };
 
@@ -68,8 +72,10 @@ const CONFIRMATIONS: Readonly<Record<string, ConfirmationFormatter>> = {
   'proposal acknowledge': ({ id }, { waiting }) =>
     `Acknowledged emergency ${id}${waiting === true ? '; it still needs another acknowledgment' : ''}`,
   'proposal apply': ({ id }) => `Applied proposal ${id}`,
-  'proposal close': ({ id }, { ended }) =>
-    `${CLOSING_VERBS[String((ended as { how?: string } | undefined)?.how)] ?? 'Closed'} proposal ${id}`,
+  'proposal close': ({ id }, { ended }, { erase }) =>
+    erase
+      ? `Proposal ${id} is closed, and its values are erased`
+      : `${CLOSING_VERBS[String((ended as { how?: string } | undefined)?.how)] ?? 'Closed'} proposal ${id}`,
   'protection delete': ({ name }) => `Deleted protection ${name}`,
   'protection set': ({ name }) => `Saved protection ${name}`,
   'protection trust': ({ name }) => `Saved protection ${name}`,
@@ -113,8 +119,8 @@ const CONFIRMATIONS: Readonly<Record<string, ConfirmationFormatter>> = {
 
 export function getSuccessMessageFormatter(
   { path }: Command,
-  { args }: CommandInput,
+  { args, options }: CommandInput,
 ): ((response: ValueObject) => string) | undefined {
   const format = CONFIRMATIONS[path.join(' ')];
-  return format && ((response) => format(args, response));
+  return format && ((response) => format(args, response, options));
 }

@@ -80,7 +80,7 @@ export const EMERGENCY_ANNOTATION = 'colonnade/emergency';
 /** The result of a change to the estate, or of closing a proposal. Other failed requests have no result. */
 export const RESULT_ANNOTATION = 'colonnade/result';
 export type AuditResult =
-  'written' | 'held' | 'proposed' | 'applied' | 'emergency' | 'rejected' | 'withdrawn';
+  'written' | 'held' | 'proposed' | 'applied' | 'emergency' | 'rejected' | 'withdrawn' | 'erased';
 /** The author of the proposal that a request applied. The history attributes the change to this user. */
 export const PROPOSAL_AUTHOR_ANNOTATION = 'colonnade/author';
 /** The clock of the version that a completed reveal showed. */

@@ -143,6 +143,7 @@ export const AUDIT_PHRASES = new Map(
 const RESULT_PHRASES = new Map([
   ['rejected', 'reject proposal *'],
   ['withdrawn', 'withdraw proposal *'],
+  ['erased', 'erase the values of proposal *'],
 ]);
 /** Records that report on the log itself, by verb. Their error status doesn't mean that the action failed. */
 const LOG_REPORT_PHRASES = new Map([

@@ -13,6 +13,7 @@ import {
 } from '../pillars/merger.ts';
 import { zExplainedPolicies } from '../pillars/policies.ts';
 import { secretField, secretIfMarked, zTime, zTimeInput } from './common.ts';
+import { zEffects, zPlanOutcome } from './effects.ts';
 import { zPointInTime, zTickText } from './history.ts';
 import { defineOperation } from './operation.ts';
 import { OUTLINE_FIELDS, zPillarCreate } from './pillars.ts';
@@ -178,6 +179,23 @@ export const zExplainPreviewRequest = z.strictObject({
 });
 
 export const EXPLAIN_OPERATIONS = [
+  defineOperation('POST /pillars/preview', {
+    summary:
+      'Shows which values unsaved changes would change, and for which minions, as a plan does. A team must be allowed to make them. Nothing is saved',
+    permission: 'estate:read',
+    scope: 'estate',
+    team: 'own',
+    audited: { verb: 'get', resource: 'pillars', subresource: 'preview' },
+    floor: false,
+    body: z.strictObject({
+      changes: z
+        .array(zPreviewChange)
+        .max(LIMITS.previewChanges, `more than ${LIMITS.previewChanges} changes`),
+    }),
+    answer: z.strictObject({ effects: zEffects, outcome: zPlanOutcome.optional() }),
+    fields: { changes: 'As in `POST /explain/preview`.' },
+    example: { body: { changes: [{ op: 'set', tgt_type: 'root', name: 'motd', value: 'hello' }] } },
+  }),
   defineOperation('GET /explain', {
     summary:
       'Shows what a minion gets and which scope each value comes from. The response is limited to 4 MiB',

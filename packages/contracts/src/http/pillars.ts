@@ -163,8 +163,11 @@ export const PILLAR_OPERATIONS = [
     scope: 'target',
     team: 'own',
     reviewable: true,
-    query: zForceQuery,
+    query: zForceQuery.extend({ unmerge: z.enum(['true', 'false'], 'must be "true" or "false"').optional() }),
     ifMatch: '/pillars/:pid',
+    fields: {
+      unmerge: "Also remove the pillar's name from `colonnade_merge` in its scope, in the same change.",
+    },
     example: { params: { pid: '$motd' } },
   }),
   defineOperation('POST /pillars/:pid/seal', {

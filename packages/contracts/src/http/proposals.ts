@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { int } from '../bus/codec.ts';
+import { int, zValue } from '../bus/codec.ts';
 import { pageSchema, zPageQuery, zTime } from './common.ts';
 import { zEffects, zPlanOutcome } from './effects.ts';
 import { zChangeRow, zPlanDigest, zPlannedMove } from './estate-files.ts';
@@ -16,7 +16,28 @@ const zProposalChangeRow = zChangeRow.extend({
 });
 export type ProposalChangeRow = z.output<typeof zProposalChangeRow>;
 
-/** A write that requires approval, or once did. Only `written` includes values. */
+/** A pillar's value, with markers. */
+const zPillarContent = z.strictObject({ outline: zValue, hidden: z.boolean() });
+
+/** A pillar that a proposal writes. */
+const zProposedPillar = z.strictObject({
+  /** Omitted for a new pillar. */
+  pid: z.string().optional(),
+  pillarenv: z.string(),
+  name: z.string(),
+  /** For a closed proposal that sets a value: that value. Each new secret is an empty `!secret`. */
+  proposed: zPillarContent
+    .extend({
+      /** The pillar is encrypted as a whole, so `outline` is null. */
+      is_secret: z.boolean(),
+      /** The version that the proposal was based on, if the history still has it. */
+      base: zPillarContent.extend({ clock: int() }).optional(),
+    })
+    .optional(),
+});
+export type ProposedPillar = z.output<typeof zProposedPillar>;
+
+/** A write that requires approval, or once did. Only `written`, `kept` and `pillars` include values. */
 export const zProposalView = z.strictObject({
   id: z.string(),
   state: z.enum(PROPOSAL_STATES),
@@ -84,6 +105,17 @@ export const zProposalView = z.strictObject({
       ...zPlanOutcome.pick({ secrets: true, secrets_more: true }).shape,
     })
     .optional(),
+  /** The plain values of a closed proposal, until they expire or are erased. Only `GET /proposals/:id` returns this. */
+  kept: z
+    .strictObject({
+      until: zTime,
+      changes: z.array(zProposalChangeRow),
+      changes_more: int(),
+      may_erase: z.boolean(),
+    })
+    .optional(),
+  /** The first 100 pillars of a proposal that is open or has `kept`. Only `GET /proposals/:id` returns this. */
+  pillars: z.array(zProposedPillar).optional(),
   clock: int(),
 });
 export type ProposalView = z.output<typeof zProposalView>;
@@ -138,6 +170,8 @@ export const zProposalPlan = z.strictObject({
   ),
   /** Reasons why the proposal cannot be applied even if it is approved. */
   problems: z.array(z.string()),
+  /** Why the caller may not approve a proposal that needs approvals. */
+  approval_refusal: z.string().optional(),
   /** The actions currently available to the caller. */
   may: z.strictObject({ approve: z.boolean(), apply: z.boolean(), close: z.boolean() }),
 });
@@ -191,7 +225,10 @@ export const PROPOSAL_OPERATIONS = [
   }),
   defineOperation('POST /proposals/:id/close', {
     ...SINGLE_PROPOSAL,
-    summary: 'Withdraws a proposal as its author, or rejects it as an approver or an admin',
+    summary:
+      'Withdraws a proposal as its author, or rejects it as an approver or an admin. It keeps its plain values for 30 days',
+    query: z.strictObject({ erase: z.enum(['true', 'false'], 'must be "true" or "false"').optional() }),
+    fields: { erase: 'Erase its values now. The proposal may already be closed.' },
   }),
   defineOperation('POST /proposals/:id/acknowledge', {
     ...SINGLE_PROPOSAL,

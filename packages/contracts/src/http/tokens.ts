@@ -161,7 +161,17 @@ export const zTokenView = z.strictObject({
 
 /** Includes the token itself, which is shown once. Only its hash is stored. */
 export const zTokenCreated = zTokenView.extend({ token: secretField(z.string()) });
-export const zTokenPage = pageSchema(zTokenView);
+export const zTokenPage = pageSchema(
+  zTokenView.extend({
+    /** The open proposals that deleting the token would close. Omitted if there are none. */
+    open_proposals: z.array(z.string()).optional(),
+    /** The other open proposals that would lose its approval. Omitted if there are none. */
+    approved_proposals: z.array(z.string()).optional(),
+  }),
+).extend({
+  /** The teams in which a token can have a role. Omitted if there are none. */
+  teams: z.array(z.string()).optional(),
+});
 
 const zJti = z.string().min(1, 'jti is empty').max(512, 'jti is too long');
 

@@ -1,4 +1,5 @@
 import { ColonnadeError, missingRecordErrorOptions } from '@colonnade/contracts/basics';
+import { parseProposedWrite } from '../records/proposed-write.ts';
 import type { ProposalRecord, ProtectionRecord } from '../records/records.ts';
 import { checkExpectedTick } from '../rules/expect.ts';
 import type { ExpectedTick, MutationHandlers, Tx } from './tx.ts';
@@ -9,7 +10,7 @@ export type ProtectionMutation =
   /** The collection and repository must exist (not_found). */
   | { kind: 'protection.put'; expect: ExpectedTick; record: ProtectionDraft }
   | { kind: 'protection.delete'; id: string; expect: number }
-  /** A new open proposal includes its `content`, which is deleted when the proposal ends. */
+  /** A new open proposal includes its `content`. One that ends loses it, unless it includes the part to keep. */
   | {
       kind: 'proposal.put';
       expect: number | 'absent';
@@ -18,6 +19,8 @@ export type ProtectionMutation =
     }
   /** Removes a proposal that has ended. It is not an error if the proposal is already gone. */
   | { kind: 'proposal.delete'; id: string }
+  /** Deletes the content that a closed proposal has kept, if any. */
+  | { kind: 'proposal.erase'; id: string }
   /**
    * Writes nothing. It tells the guard that crypto-kms is about to rotate a CA whose certificates are in these scopes.
    */
@@ -55,24 +58,50 @@ export const protectionMutations: MutationHandlers<ProtectionMutation> = {
     const { id, state } = record;
     checkExpectedTick('proposal', await rows.getTick('proposals', id), expect);
     await rows.put('proposals', { ...record, tick });
-    if (state !== 'open') await rows.delete('proposed', id);
-    else if (content !== undefined) await rows.put('proposed', { id, content, tick });
+    if (content !== undefined) await rows.put('proposed', { id, content, tick });
+    else if (state !== 'open') await rows.delete('proposed', id);
   },
 
   async 'proposal.delete'({ rows }, { id }) {
     await rows.delete('proposals', id);
+    await rows.delete('proposed', id);
+  },
+
+  async 'proposal.erase'({ rows }, { id }) {
+    await eraseIfClosed(rows, id);
   },
 
   async 'authority.rotate'() {},
 };
 
 /**
- * Closes the open proposals for a pillar that was just encrypted or purged, because they may contain its plain value.
+ * Closes the open proposals for a pillar that is being encrypted or purged, and erases the closed ones, because they may
+ * contain its plain value. It needs the pillar's history.
  */
 export async function closePillarProposals({ rows, tick }: Tx, pid: string): Promise<void> {
+  if (!(await rows.has('proposed', {}))) return;
   for (const { id, pids } of await rows.find('proposals', { where: { state: 'open' } })) {
     if (!pids.includes(pid)) continue;
     await rows.set('proposals', id, { state: 'closed', tick });
     await rows.delete('proposed', id);
   }
+  const findMentions = (text: string) =>
+    rows.find('proposed', { where: { content: { contains: JSON.stringify(text) } } });
+  for (const { id } of await findMentions(pid)) await eraseIfClosed(rows, id);
+  // A proposal to create the pillar gave it another pid.
+  const versions = await rows.find('versions', { where: { pid } });
+  for (const [name, places] of Map.groupBy(versions, (version) => version.name))
+    for (const { id, content } of await findMentions(name)) {
+      const isCreated = parseProposedWrite(content).mutations.some(
+        (mutation) =>
+          mutation.kind === 'pillar.create' &&
+          mutation.record.name === name &&
+          places.some(({ pillarenv }) => pillarenv === mutation.record.pillarenv),
+      );
+      if (isCreated) await eraseIfClosed(rows, id);
+    }
+}
+
+async function eraseIfClosed(rows: Tx['rows'], id: string): Promise<void> {
+  if ((await rows.get('proposals', id))?.state !== 'open') await rows.delete('proposed', id);
 }

@@ -105,7 +105,12 @@ export function createRecordReads(read: ReadRunner) {
         return toPage(await rows.find('proposals', query), limit, ({ id }) => id);
       }),
     /** The changes that an open proposal would write. */
-    getProposalContent: (id: string) => read(async (rows) => (await rows.get('proposed', id))?.content),
+    getProposalContent: (id: string) => read((rows) => readProposalContent(rows, id, 'open')),
+    /** What a closed proposal has kept of its changes. */
+    getKeptProposalContent: (id: string) => read((rows) => readProposalContent(rows, id, 'closed')),
+    /** Lists the IDs below this one whose proposals have any content. */
+    listProposalIdsWithContent: (below: string) =>
+      read(async (rows) => (await rows.find('proposed', { where: { id: { below } } })).map(({ id }) => id)),
   };
 }
 
@@ -117,6 +122,11 @@ export async function readMasters(rows: RowStore): Promise<MasterRecord[]> {
 /** Subtracts the services, because SQLite counts a whole table without reading a row. */
 export async function countAllMinions(rows: RowStore): Promise<number> {
   return (await rows.count('minions', {})) - (await rows.count('minions', { master: SERVICES_MASTER }));
+}
+
+async function readProposalContent(rows: RowStore, id: string, state: ProposalState) {
+  const row = await rows.get('proposed', id);
+  return row && (await rows.get('proposals', id))?.state === state ? row.content : undefined;
 }
 
 /** Unlike `begins`, a range lets SQLite seek in the key's index. */

@@ -160,8 +160,8 @@ export type ProposalRecord = {
 };
 
 /**
- * The content of an open proposal, under the proposal's ID. It is stored separately so that listing proposals reads no
- * values.
+ * The content of an open proposal, or the part of it that a closed one keeps, under the proposal's ID. It is stored
+ * separately so that listing proposals reads no values.
  */
 export type ProposalContentRow = { id: string; content: string; tick: number };
 

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type ProposalState, rootTarget } from '@colonnade/contracts';
 import { type EstateStore, openSqliteStore } from '@colonnade/estate-store';
+import type { DateGuard } from '@colonnade/service-kit/date-guard';
 import { tempDir } from '@colonnade/test-support/temp';
 import { fromPlain } from '@colonnade/value';
 import type { Estate } from '../estate/estate.ts';
@@ -10,7 +11,7 @@ import { findDriftWarnings } from '../git/drift-warnings.ts';
 import { addSecretsToReason } from '../git/file-secrets.ts';
 import { createSecretSupplierLookup } from '../git/suppliers.ts';
 import { listSealedIds } from '../secrets/sealed-ids.ts';
-import { closeReplacedProposals, removeEndedProposals } from './cleanup.ts';
+import { closeExpiredProposals, closeReplacedProposals, removeEndedProposals } from './cleanup.ts';
 import { createUnacknowledgedEmergencyCheck } from './emergencies.ts';
 import { compareWithCurrent } from './outdated.ts';
 import { buildProposalWrite, newProposalId, type Proposal } from './proposal.ts';
@@ -31,6 +32,7 @@ async function openEstate(stack: AsyncDisposableStack) {
     createdDaysAgo: number,
     endedDaysAgo?: number,
     overrides: Partial<Proposal> = {},
+    content?: string,
   ): Promise<void> {
     const proposal = {
       id: newProposalId(daysAgo(createdDaysAgo)),
@@ -44,7 +46,10 @@ async function openEstate(stack: AsyncDisposableStack) {
       ended: endedDaysAgo === undefined ? undefined : { by: 'lead', atMs: daysAgo(endedDaysAgo) },
       ...overrides,
     } as unknown as Proposal;
-    await write({ by: 'ann', ...buildProposalWrite(proposal, { type: 'proposal.created', by: 'ann' }) });
+    await write({
+      by: 'ann',
+      ...buildProposalWrite(proposal, { type: 'proposal.created', by: 'ann' }, content),
+    });
   }
   return { store, write, add: addProposal };
 }
@@ -65,6 +70,19 @@ test('removes only the proposals that ended before the given time', async () => 
     rows.map((row) => parseProposal(row).reason),
     ['closed lately', 'open', 'acknowledged lately', 'not acknowledged'],
   );
+});
+
+test('a closed proposal loses its values after 30 days, and an expired one keeps them', async () => {
+  await using stack = new AsyncDisposableStack();
+  const { store, write, add } = await openEstate(stack);
+  const content = '{"mutations":[],"events":[]}';
+  await add('closed long ago', 'closed', 35, 31, {}, content);
+  await add('closed lately', 'closed', 34, 29, {}, content);
+  await add('expired', 'open', 33, undefined, {}, content);
+  await closeExpiredProposals({ store, write }, { trustedNowMs: Date.now } as DateGuard);
+  const { rows } = await store.listProposals('closed', { after: undefined, limit: 10 });
+  const kept = await Promise.all(rows.map(({ id }) => store.getKeptProposalContent(id)));
+  assert.deepEqual(kept, [content, content, undefined]);
 });
 
 test('the health check does not read acknowledged emergencies again, and misses no other', async () => {

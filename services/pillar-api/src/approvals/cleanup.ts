@@ -1,10 +1,11 @@
 // Closes the proposals that can no longer be applied, and removes those that ended long ago.
-import type { EstateStore } from '@colonnade/estate-store';
+import { LIMITS } from '@colonnade/contracts';
 import type { DateGuard } from '@colonnade/service-kit/date-guard';
 import type { Estate } from '../estate/estate.ts';
 import { type ProposalCloseKind, parseProposal, readOpenProposals } from '../estate/stored-proposals.ts';
 import { listSealedIds } from '../secrets/sealed-ids.ts';
 import type { Telemetry } from '../telemetry.ts';
+import { buildKeptContent, computeKeptUntilMs } from './kept-values.ts';
 import {
   buildProposalWrite,
   endProposal,
@@ -13,25 +14,26 @@ import {
   toProposalIdPrefix,
 } from './proposal.ts';
 
-type Deps = Pick<Estate, 'write'> & { store: Pick<EstateStore, 'listProposals'> };
+type Deps = Pick<Estate, 'store' | 'write'>;
 
 const SYSTEM_ACTOR = 'pillar-api';
 /** The number of proposals that one transaction removes. */
 const REMOVAL_BATCH_SIZE = 100;
 
 export async function closeProposal(
-  { write }: Deps,
+  { store, write }: Deps,
   proposal: Proposal,
   by: string,
   reason: string,
   how?: ProposalCloseKind,
 ): Promise<void> {
   const closed = endProposal(proposal, 'closed', by, reason, how);
-  await write({ by, ...buildProposalWrite(closed, { type: 'proposal.closed', by }) });
+  const kept = await buildKeptContent(store, proposal.id);
+  await write({ by, ...buildProposalWrite(closed, { type: 'proposal.closed', by }, kept) });
 }
 
 /**
- * Closes expired proposals, which drops their values.
+ * Closes expired proposals, and erases the values that closed ones have kept long enough.
  * @throws ColonnadeError if the store fails
  */
 export async function closeExpiredProposals(deps: Deps, dateGuard: DateGuard): Promise<void> {
@@ -39,6 +41,12 @@ export async function closeExpiredProposals(deps: Deps, dateGuard: DateGuard): P
   if (nowMs === undefined) return;
   for (const proposal of await readOpenProposals(deps.store))
     if (proposal.expiresAtMs <= nowMs) await closeProposal(deps, proposal, SYSTEM_ACTOR, 'it expired');
+  const below = toProposalIdPrefix(nowMs - LIMITS.closedProposalMs);
+  for (const id of await deps.store.listProposalIdsWithContent(below)) {
+    const record = await deps.store.getProposal(id);
+    if (record === undefined || computeKeptUntilMs(parseProposal(record)) <= nowMs)
+      await deps.write({ by: SYSTEM_ACTOR, mutations: [{ kind: 'proposal.erase', id }] });
+  }
 }
 
 /**

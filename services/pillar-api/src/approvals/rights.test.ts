@@ -187,7 +187,11 @@ test('closes only the proposals that have expired', async () => {
   );
   const written: unknown[] = [];
   const deps: Parameters<typeof closeExpiredProposals>[0] = {
-    store: { listProposals: async () => ({ rows, next: undefined }) },
+    store: {
+      listProposals: async () => ({ rows, next: undefined }),
+      getProposalContent: async () => undefined,
+      listProposalIdsWithContent: async () => [],
+    } as unknown as Parameters<typeof closeExpiredProposals>[0]['store'],
     async write({ mutations: [mutation] }) {
       if (mutation?.kind === 'proposal.put')
         written.push([mutation.record.id, mutation.record.state, mutation.expect]);

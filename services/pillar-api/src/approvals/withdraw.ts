@@ -3,6 +3,7 @@
 import type { BookkeepingMutation, Estate } from '../estate/estate.ts';
 import { createRequestlessActor, type EstateWrite } from '../estate/pipeline-types.ts';
 import { readOpenProposals } from '../estate/stored-proposals.ts';
+import { buildKeptContent } from './kept-values.ts';
 import type { Person } from './people.ts';
 import { buildProposalWrite, endProposal, listAuthors, type Proposal } from './proposal.ts';
 
@@ -26,16 +27,18 @@ export async function withdrawProposals(
   mutations: readonly BookkeepingMutation[],
 ): Promise<void> {
   const { by } = withdrawal;
-  const findWrites = async () =>
-    (await readOpenProposals(estate.store)).flatMap((proposal) => withdrawFrom(proposal, withdrawal));
-  if ((await findWrites()).length === 0) await estate.write({ by, mutations, events: [] });
+  const findProposals = async () =>
+    Object.values(findDependentProposals(await readOpenProposals(estate.store), withdrawal)).flat();
+  if ((await findProposals()).length === 0) await estate.write({ by, mutations, events: [] });
   else await submit(mutations);
   // Handle the rest of a long list, and any request that was authenticated just before the write.
-  while ((await findWrites()).length > 0) await submit([]);
+  while ((await findProposals()).length > 0) await submit([]);
 
   function submit(leadingMutations: readonly BookkeepingMutation[]) {
     return estate.submit(async () => {
-      const writes = (await findWrites()).slice(0, PROPOSALS_PER_WRITE);
+      const writes: EstateWrite[] = [];
+      for (const proposal of (await findProposals()).slice(0, PROPOSALS_PER_WRITE))
+        writes.push(await withdrawFrom(estate.store, proposal, withdrawal));
       return {
         door: 'settings',
         actor: createRequestlessActor(by),
@@ -46,12 +49,31 @@ export async function withdrawProposals(
   }
 }
 
-function withdrawFrom(proposal: Proposal, { by, reason, isAffected }: Withdrawal): EstateWrite[] {
+/** Returns the proposals that a withdrawal would close, and the others that would lose an approval. */
+export function findDependentProposals(
+  open: readonly Proposal[],
+  { isAffected }: Pick<Withdrawal, 'isAffected'>,
+): { authored: Proposal[]; approved: Proposal[] } {
+  const isAuthored = (proposal: Proposal) => listAuthors(proposal).some(isAffected);
+  return {
+    authored: open.filter(isAuthored),
+    approved: open.filter(
+      (proposal) => !isAuthored(proposal) && proposal.approvals.some(({ person }) => isAffected(person)),
+    ),
+  };
+}
+
+async function withdrawFrom(
+  store: Estate['store'],
+  proposal: Proposal,
+  { by, reason, isAffected }: Withdrawal,
+): Promise<EstateWrite> {
   const event = { type: 'proposal.closed', by } as const;
-  if (listAuthors(proposal).some(isAffected))
-    return [buildProposalWrite(endProposal(proposal, 'closed', by, reason), event)];
+  if (listAuthors(proposal).some(isAffected)) {
+    const kept = await buildKeptContent(store, proposal.id);
+    return buildProposalWrite(endProposal(proposal, 'closed', by, reason), event, kept);
+  }
   const approvals = proposal.approvals.filter(({ person }) => !isAffected(person));
-  if (approvals.length === proposal.approvals.length) return [];
   // The proposal stays open, so it sends no event.
-  return [{ mutations: buildProposalWrite({ ...proposal, approvals }, event).mutations }];
+  return { mutations: buildProposalWrite({ ...proposal, approvals }, event).mutations };
 }

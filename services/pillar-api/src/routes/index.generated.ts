@@ -17,6 +17,7 @@ import { minionMoveRoutes } from './minion-move.ts';
 import { minionRoutes } from './minions.ts';
 import { overviewRoutes } from './overview.ts';
 import { pillarAccessRoutes } from './pillar-access.ts';
+import { pillarPreviewRoutes } from './pillar-preview.ts';
 import { pillarRestoreRoutes } from './pillar-restore.ts';
 import { pillarRoutes, secretRoutes } from './pillars.ts';
 import { proposalRoutes } from './proposals.ts';
@@ -58,6 +59,7 @@ export const allRoutes = (deps: RouteDeps): readonly (Route | OpenRoute)[] => [
   ...minionRoutes(deps),
   ...overviewRoutes(deps),
   ...pillarAccessRoutes(deps),
+  ...pillarPreviewRoutes(deps),
   ...pillarRestoreRoutes(deps),
   ...pillarRoutes(deps),
   ...secretRoutes(deps),

@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import {
   ColonnadeError,
   hasOutline,
+  MERGE_OPTIONS_PILLAR,
   minionTarget,
   type PillarCreate,
   type PillarView,
@@ -12,9 +13,16 @@ import {
   readOutline,
   rootTarget,
 } from '@colonnade/contracts';
-import type { Clock, PillarAddress, PillarRecord } from '@colonnade/estate-store';
+import type { Clock, Mutation, PillarAddress, PillarRecord } from '@colonnade/estate-store';
 import { assertValidOutline } from '@colonnade/merge';
-import { fromPlain, getValueType, type Value } from '@colonnade/value';
+import {
+  fromPlain,
+  getValueType,
+  isMapping,
+  orderedEntries,
+  toOrderedObject,
+  type Value,
+} from '@colonnade/value';
 import { GENERATED_PILLAR_PREFIX, valueToOutline } from '@colonnade/value/outline';
 import { readProposedPillar } from '../approvals/proposed-secrets.ts';
 import { findSecretSources } from '../approvals/restored-secrets.ts';
@@ -110,16 +118,35 @@ export function pillarRoutes({ estate, kms, idempotency }: RouteDeps): readonly 
     implement('GET /pillars/:pid', pillars.get),
     implement(
       'DELETE /pillars/:pid',
-      createPillarHandlers(estate, { takesGenerated: true }).remove(async (pillar, { principal }) => {
+      createPillarHandlers(estate, { takesGenerated: true }).remove(async (pillar, { principal, query }) => {
         await requireDeletable(estate, principal, pillar);
+        const unmerging = query.unmerge === 'true' ? await buildUnmerging(estate, principal, pillar) : [];
         return {
           door: 'pillar',
-          mutations: [{ kind: 'pillar.delete', pid: pillar.pid, expectTick: pillar.tick }],
+          mutations: [{ kind: 'pillar.delete', pid: pillar.pid, expectTick: pillar.tick }, ...unmerging],
           known: [pillar],
         };
       }),
     ),
   ];
+}
+
+/** Returns the mutation, if one is needed, that removes a pillar's name from the merge options of its scope. */
+async function buildUnmerging(
+  { store }: Estate,
+  principal: Principal,
+  pillar: PillarRecord,
+): Promise<Mutation[]> {
+  const { tgtType, tgtId, pillarenv, name } = pillar;
+  await requirePermissionOn(principal, 'pillar:write', { ...pillar, name: MERGE_OPTIONS_PILLAR });
+  const options = await store.findPillar(tgtType, tgtId, MERGE_OPTIONS_PILLAR, pillarenv);
+  if (options === undefined || options.pid === pillar.pid) return [];
+  if (!isMapping(options.value) || !Object.hasOwn(options.value, name)) return [];
+  const entries = orderedEntries(options.value).filter(([key]) => key !== name);
+  const version = { pid: options.pid, expectTick: options.tick };
+  return entries.length === 0
+    ? [{ kind: 'pillar.delete', ...version }]
+    : [{ kind: 'pillar.update', ...version, value: toOrderedObject(entries), isSecret: false }];
 }
 
 /** Shared lookup, permission checks and response format for the routes that act on one pillar. */

@@ -24,6 +24,7 @@ import {
   omitUnacknowledgedAdditions,
 } from '../approvals/emergencies.ts';
 import { annotateHeldWrite } from '../approvals/gate.ts';
+import { buildKeptContent, readProposedValues } from '../approvals/kept-values.ts';
 import { buildProposalNotes, buildUnreviewableNotes } from '../approvals/notes.ts';
 import {
   buildOutdatedNotes,
@@ -167,6 +168,16 @@ export function proposalRoutes(deps: RouteDeps): readonly Route[] {
     return { body: viewProposal(await mask(found, { ...transition.proposal, tick: clock.tick })) };
   }
 
+  async function erase(found: FoundProposal) {
+    const { proposal, reviewer } = found;
+    const refusal = findCloseRefusal(reviewer, proposal, proposal.protections);
+    if (refusal !== undefined) throw refusal;
+    const mutations = [{ kind: 'proposal.erase', id: proposal.id }] as const;
+    await estate.write({ by: reviewer.principal.sub, mutations });
+    annotateAudit({ [RESULT_ANNOTATION]: 'erased' });
+    return { body: viewProposal(await mask(found, proposal)) };
+  }
+
   /**
    * Plans a proposal before it is approved or applied, and adds the plan's digest and protections to the audit record.
    * Refusals must come from `shown`.
@@ -212,9 +223,12 @@ export function proposalRoutes(deps: RouteDeps): readonly Route[] {
         proposal,
         found.isShared,
       );
-      return {
-        body: { ...(await viewProposalWithFreshness(estate.store, proposal)), written: writtenChanges },
-      };
+      const values = await readProposedValues(estate.store, input.principal, proposal, {
+        isShared: found.isShared,
+        mayErase: !findCloseRefusal(found.reviewer, found.proposal, found.proposal.protections),
+      });
+      const view = await viewProposalWithFreshness(estate.store, proposal);
+      return { body: { ...view, written: writtenChanges, ...values } };
     }),
     implement('GET /proposals/:id/effects', async (input) => {
       const found = await find(input);
@@ -301,17 +315,22 @@ export function proposalRoutes(deps: RouteDeps): readonly Route[] {
         return await prepareApply(deps, proposal, planned, { ...input, isAuthorized });
       }),
     ),
-    implement('POST /proposals/:id/close', (input) =>
-      updateProposal(input, async ({ proposal, reviewer }) => {
+    implement('POST /proposals/:id/close', async (input) => {
+      const erases = input.query.erase === 'true';
+      const found = erases ? await find(input) : undefined;
+      if (found?.proposal.state === 'closed') return await erase(found);
+      return await updateProposal(input, async ({ proposal, reviewer }) => {
         if (proposal.state !== 'open') return createNotOpenError(proposal);
         const by = input.principal.sub;
         const resolution = isAuthor(input.principal, proposal) ? 'withdrawn' : 'rejected';
         const closed = endProposal(proposal, 'closed', by, getCurrentReason(), resolution);
         const finish = async () => annotateAudit({ [RESULT_ANNOTATION]: resolution });
-        const next = { ...transitionTo(closed, { type: 'proposal.closed', by }), finish };
-        return findCloseRefusal(reviewer, proposal, proposal.protections) ?? next;
-      }),
-    ),
+        const refusal = findCloseRefusal(reviewer, proposal, proposal.protections);
+        if (refusal !== undefined) return refusal;
+        const kept = erases ? undefined : await buildKeptContent(estate.store, proposal.id);
+        return { ...transitionTo(closed, { type: 'proposal.closed', by }, kept), finish };
+      });
+    }),
     implement('POST /proposals/:id/acknowledge', (input) =>
       updateProposal(input, async (found) => {
         const { proposal, reviewer, isShared } = found;
@@ -345,13 +364,14 @@ export function proposalRoutes(deps: RouteDeps): readonly Route[] {
 function transitionTo(
   proposal: Proposal,
   event: Parameters<typeof buildProposalWrite>[1],
+  content?: string,
 ): ProposalTransition {
   return {
     proposal,
     change: {
       door: 'settings',
       actor: createRequestlessActor(event.by),
-      ...buildProposalWrite(proposal, event),
+      ...buildProposalWrite(proposal, event, content),
     },
   };
 }
@@ -372,6 +392,7 @@ function toPlanView(
     approverGroups ? [[id, [...approverGroups]]] : [],
   );
   const hasApproved = needs.some(({ approvedBy }) => approvedBy.includes(getPersonName(reviewer.person)));
+  const approvalRefusal = findApprovalRefusal(reviewer, proposal, protections);
   const visibleFacts = showsDetails ? facts : undefined;
   return {
     digest,
@@ -385,8 +406,9 @@ function toPlanView(
       return { protection: id, approvals, approvers: [...approvers], approved_by: approvedBy };
     }),
     problems: problem === undefined ? [] : [problem.message],
+    approval_refusal: problem || hasApproved || needs.length === 0 ? undefined : approvalRefusal?.message,
     may: {
-      approve: !problem && !hasApproved && !findApprovalRefusal(reviewer, proposal, protections),
+      approve: !problem && !hasApproved && !approvalRefusal,
       apply: canApply && needs.every(hasEnoughApprovals),
       close: !findCloseRefusal(reviewer, proposal, proposal.protections),
     },

@@ -17,7 +17,7 @@ import {
   getRevealScopes,
   isKnownToKms,
 } from '@colonnade/identity';
-import { type Withdrawal, withdrawProposals } from '../approvals/withdraw.ts';
+import { findDependentProposals, type Withdrawal, withdrawProposals } from '../approvals/withdraw.ts';
 import {
   deriveGrantKeyHex,
   expireToken,
@@ -31,6 +31,7 @@ import { buildCreatorChain } from '../auth/person.ts';
 import { isRevocation } from '../auth/revocations.ts';
 import { recordAuditSummary } from '../estate/audit-annotations.ts';
 import type { BookkeepingMutation } from '../estate/estate.ts';
+import { readOpenProposals } from '../estate/stored-proposals.ts';
 import { encodeCursor, parsePageOptions, slicePage } from '../http/pagination.ts';
 import { implement, type Route } from '../http/route.ts';
 import { buildAdminGuard } from '../identity/admin-guard.ts';
@@ -73,10 +74,20 @@ export function tokenRoutes({ estate, kms, signInSettings }: RouteDeps): readonl
       await registerToken({ estate, kms }, { principal, call }, record, token);
       return { body: { ...toTokenView(record), token }, location: `/tokens/${record.id}` };
     }),
-    implement('GET /tokens', async ({ query }) => {
+    implement('GET /tokens', async ({ principal, query }) => {
       const tokens = (await estate.store.listTokens()).filter(isListed);
       const { rows, next } = slicePage(tokens, parsePageOptions(query), ({ id }) => id);
-      return { body: { items: rows.map(toTokenView), next_cursor: encodeCursor(next) } };
+      const proposals = await readOpenProposals(estate.store);
+      const items = rows.map((token) => {
+        const { authored, approved } = findDependentProposals(proposals, buildWithdrawal(principal, token));
+        return {
+          ...toTokenView(token),
+          ...(authored.length > 0 && { open_proposals: authored.map(({ id }) => id) }),
+          ...(approved.length > 0 && { approved_proposals: approved.map(({ id }) => id) }),
+        };
+      });
+      const teams = Object.keys(signInSettings?.teams ?? {});
+      return { body: { items, next_cursor: encodeCursor(next), ...(teams.length > 0 && { teams }) } };
     }),
     implement('DELETE /tokens/:id', async ({ principal, params: { id }, call }) => {
       const token = await estate.store.getToken(id);

@@ -112,6 +112,7 @@ const VALUES: Readonly<Record<string, readonly unknown[]>> = {
   collection: COLLECTIONS,
   collections: MEMBERSHIPS,
   env: ENVS,
+  erase: ['true'],
   events: PATTERNS,
   force: ['true'],
   from_defaults: [[], ['version']],
@@ -152,6 +153,7 @@ const VALUES: Readonly<Record<string, readonly unknown[]>> = {
   tgt_type: ['collection', 'minion', 'root', 'task', 'task_tpl'],
   tpl_id: ['deploy'],
   types: [SERVICE_TYPES],
+  unmerge: ['true'],
   value: ['changed', GUESS],
 };
 
