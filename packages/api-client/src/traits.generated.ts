@@ -22,6 +22,8 @@ export const REVIEWABLE: ReadonlySet<string> = new Set([
   'PUT /collections/:id/rule',
   'DELETE /collections/:id/rule',
   'PUT /masters/:id',
+  'PUT /services/:id',
+  'DELETE /services/:id',
   'PUT /masters/:master/minions/:id',
   'DELETE /masters/:master/minions/:id',
   'POST /masters/:master/minions/:id/move',

@@ -125,6 +125,8 @@ const ADVICE_BY_REASON: Readonly<Partial<Record<ErrorReason, Advice>>> = {
       'minion delete: pillars': `delete or move them; "colonnade pillar list --minion ${id} --master MASTER" lists them`,
       'collection delete: pillars': `delete or move them; "colonnade collection get ${id}" lists them`,
       'collection delete: members': `remove them; "colonnade minion list --collection ${id}" lists them`,
+      'collection delete: services':
+        'remove it from each with "colonnade service set"; "colonnade service list --json" shows their collections',
       'collection delete: children': 'delete or move them; "colonnade collection list" shows them',
     };
     return adviceByObstacle[`${command}: ${getErrorDetails(error, 'in_use')?.obstacle}`];

@@ -74,7 +74,7 @@ export {
   type Scope,
   withReferencedNames,
 } from './scope-index.ts';
-export { AUTO_ENV, BASE_ENV, listServiceScopes, resolveScopes } from './scopes.ts';
+export { AUTO_ENV, BASE_ENV, listRootScopes, listServiceScopes, resolveScopes } from './scopes.ts';
 export { parseEnvTarget } from './target.ts';
 export { type CollectionTree, createCollectionTree, withAncestors } from './tree.ts';
 export { unlessInvalid } from './unless-invalid.ts';

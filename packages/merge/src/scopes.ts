@@ -44,7 +44,10 @@ export function resolveScopes(
   masterEnvs?: readonly string[],
   isRanked = true,
 ): RequestedScopes {
-  if (isServiceMember(minion)) return { envs: [AUTO_ENV], scopes: listServiceScopes(minion, tree) };
+  if (isServiceMember(minion)) {
+    const envs = [...minion.collections.map((id) => toCollectionEnv(id, tree)), serviceEnv(minion.id)];
+    return { envs, scopes: listServiceScopes(minion, tree) };
+  }
   const requestedEnvs = pillarenv.split(',');
   if (requestedEnvs.length > LIMITS.envsPerRequest) {
     throw new ColonnadeError(
@@ -76,6 +79,14 @@ export function listServiceScopes(
 ): string[] {
   const branches = collections.flatMap((member) => listBranchScopes(toCollectionEnv(member, tree), tree));
   return [...new Set(branches), serviceEnv(id)];
+}
+
+/** Lists `base` and the plain environments that a minion may request. A service has none. */
+export function listRootScopes(
+  minion: Pick<MinionRecord, 'master'>,
+  masterEnvs: readonly string[],
+): string[] {
+  return isServiceMember(minion) ? [] : [BASE_ENV, ...masterEnvs];
 }
 
 /** Moves only that one scope, so that its ancestors keep their rank among the other collections. */

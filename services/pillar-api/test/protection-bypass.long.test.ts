@@ -29,6 +29,9 @@ const TESTED_ELSEWHERE = [
   'POST /repositories',
   'PUT /repositories/:id',
   'DELETE /repositories/:id',
+  // See service-members-suite.ts.
+  'PUT /services/:id',
+  'DELETE /services/:id',
 ];
 
 type Row = Record<string, unknown>;

@@ -3,9 +3,11 @@ import {
   ColonnadeError,
   type Explanation,
   formatQuantity,
+  isServiceMember,
   LIMITS,
   type mergerExplain,
   missingRecordErrorOptions,
+  NO_SERVICE_PILLAR_MESSAGE,
   type PastMemberships,
   type PastScopeContents,
   type PillarOrigin,
@@ -50,7 +52,10 @@ export async function explainMerge(
     return { ...plan, byRule };
   });
   if (result.kind === 'unknown_minion') {
-    throw new ColonnadeError('unknown_minion', 'the minion is not registered with this master');
+    const message = isServiceMember(request)
+      ? NO_SERVICE_PILLAR_MESSAGE
+      : 'the minion is not registered with this master';
+    throw new ColonnadeError('unknown_minion', message);
   }
   assertFitsInMessage(result.merged, request.omit_values === true);
   const sortedEntries = [...result.merged].sort(([a], [b]) => (a < b ? -1 : 1));

@@ -24,6 +24,7 @@ export async function describeService(
       service: id,
       publishes: undefinedIfEmpty(types.map(({ type }) => type)) ?? 'nothing',
       receives: service.subscription?.events ?? 'nothing',
+      collections: undefinedIfEmpty(service.collections ?? []),
       ...(state && describeSubscription(id, state).fields),
     },
     blocks: Object.fromEntries(schemas),

@@ -6,13 +6,21 @@ import {
   type ReviewRow,
   type ReviewSection,
 } from '@colonnade/api-client/review-sections';
-import { encodeTree, formatQuantity, toTolerantSchema, zPlan } from '@colonnade/contracts';
+import {
+  describeMinionKey,
+  encodeTree,
+  formatQuantity,
+  parseServiceKey,
+  toTolerantSchema,
+  zPlan,
+} from '@colonnade/contracts';
 import type { Value } from '@colonnade/value';
 import {
   type BeforeAfterOutlines,
   buildValueChangeDisplay,
   type DiffLine,
   describeAffectedMinions,
+  describeMinionsByCollection,
   escapeName,
   formatDiffLine,
   formatInlineChange,
@@ -136,14 +144,24 @@ function formatEffectRow(
   const location = `${escapeName(path)}${env === undefined ? '' : ` (in ${escapeName(env)})`}`;
   if (sides === undefined)
     return {
-      cells: [`! ${location}`, escapeLine(remark ?? ''), describeAffectedMinions(affected)],
+      cells: [`! ${location}`, escapeLine(remark ?? ''), describeMinionsAndServices(affected)],
       diff: [],
     };
   const sign = sides.before === undefined ? '+' : sides.after === undefined ? '-' : '~';
   const { text, diff } = formatSides(sides, path);
   const description = `${text} ${remark === undefined ? '' : `(${remark})`}`.trim();
-  const minions = `${isLookup ? 'may be looked up by ' : ''}${describeAffectedMinions(affected)}`;
+  const minions = `${isLookup ? 'may be looked up by ' : ''}${describeMinionsAndServices(affected)}`;
   return { cells: [`${sign} ${location}`, description, minions], diff };
+}
+
+/** Names the listed services even where the minions are described by their collections. */
+function describeMinionsAndServices(affected: MinionEffectRow['affected']): string {
+  const text = describeAffectedMinions({ ...affected, minions: affected.minions.map(describeMinionKey) });
+  const services = affected.minions
+    .filter((key) => parseServiceKey(key) !== undefined)
+    .map(describeMinionKey);
+  const isSummarized = services.length > 0 && describeMinionsByCollection(affected) !== undefined;
+  return isSummarized ? `${text}, including ${services.join(', ')}` : text;
 }
 
 function summarizePlan(

@@ -1,7 +1,14 @@
 import type { OperationBody, OperationResponse } from '@colonnade/api-client';
 import { describeOmittedLookups } from '@colonnade/api-client/explained-lookups';
 import { describeWithheldKeys, mayBeWithheld } from '@colonnade/api-client/lookups';
-import { ColonnadeError, parseLookupPillarName, SECRET_MASK, toLookupPillarName } from '@colonnade/contracts';
+import {
+  ColonnadeError,
+  isServiceMember,
+  parseLookupPillarName,
+  SECRET_MASK,
+  SERVICES_MASTER,
+  toLookupPillarName,
+} from '@colonnade/contracts';
 import { isMapping, type Value } from '@colonnade/value';
 import { createMarker, formatReference, mapMarkers, outlineToValue } from '@colonnade/value/outline';
 import { defineCommand } from '../command.ts';
@@ -20,11 +27,12 @@ const MAX_LISTED = 8;
 
 export const explainCommand = defineCommand({
   path: 'explain',
-  summary: 'show what a minion gets, and where each value comes from',
+  summary: 'show what a minion or a service gets, and where each value comes from',
   details:
     'The result comes from pillar-merger, just as it would for the master. Secrets are masked. Lookup secrets get the values of the last environment in --pillarenv, and those that the minion doesn’t use are only counted, unless you ask for one with --name. --with and --collection preview changes without saving them. FILE is a list of changes, each with op (set or delete), the API’s target and name fields, value, is_secret and hidden. YAML values may use tags. Secret values are not sent. --at uses the pillars, memberships and collections from that moment, but the current tasks.',
-  args: { minion: { help: 'minion' } },
+  args: { minion: { help: 'minion', optional: true } },
   options: {
+    service: { value: 'NAME', help: 'explain this service instead of a minion' },
     master: { value: 'ID', help: 'logical master; needed only if several masters have this minion' },
     pillarenv: { value: 'ENVS', help: 'comma-separated environments (default: auto)' },
     name: { value: 'NAME', help: 'only this pillar or lookup secret' },
@@ -45,15 +53,21 @@ export const explainCommand = defineCommand({
     ['explain shop-1.example --master salt-east --at 12h', 'what it would have received twelve hours ago'],
     ['explain shop-1.example --master salt-east --with changes.yaml', 'what these changes would do'],
     ['explain shop-1.example --master salt-east --collection linux', 'what it would get as a member'],
+    ['explain --service shop', 'what a service reads with its identity'],
     ['colonnade explain shop-1.example --master salt-east --json | jq .keys[].name', 'in a script'],
   ],
-  async run(session, { args: { minion }, options }) {
-    const { with: file, collection } = options;
+  async run(session, { args, options }) {
+    const { with: file, collection, service } = options;
+    const minion = service ?? args.minion;
+    if (minion === undefined) throw usageError('specify a minion, or a service with --service');
+    if (service !== undefined && (args.minion ?? options.master) !== undefined)
+      throw usageError('use either a minion or --service, not both');
     // An environment's value is shown under the secret's name.
     const lookup = parseLookupPillarName(options.name ?? '');
     const name = lookup ? toLookupPillarName({ name: lookup.name }) : options.name;
     const pillarenv = options.pillarenv ?? (lookup?.env && `auto,${lookup.env}`);
-    const master = options.master ?? (await findMaster(session.api(), minion));
+    const master =
+      service === undefined ? (options.master ?? (await findMaster(session.api(), minion))) : SERVICES_MASTER;
     if (master === undefined) throw new ColonnadeError('not_found', `no master has a minion ${minion}`);
     const at = options.at === undefined ? undefined : parseClockOrTime('at', options.at);
     const values = options['omit-values'] ? 'omit' : undefined;
@@ -134,7 +148,9 @@ export function formatExplanation(
     showsLayers || items.length <= MAX_LISTED
       ? items.join(separator)
       : `${items.length} ${noun} (--layers lists them)`;
-  const heading = `${minion_id} of ${master}, clock ${clockText}, pillarenv ${formatList(pillarenv.split(','), ',', 'scopes')}`;
+  const heading = isServiceMember(explanation)
+    ? `service ${minion_id}, clock ${at ?? clock}`
+    : `${minion_id} of ${master}, clock ${clockText}, pillarenv ${formatList(pillarenv.split(','), ',', 'scopes')}`;
   const lines = [
     ...formatExplainedKeys(matchingKeys, { showsLayers, omitsValues }),
     ...formatLookupLines(explanation, isWanted),

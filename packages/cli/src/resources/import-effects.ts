@@ -1,6 +1,13 @@
 import type { OperationResponse } from '@colonnade/api-client';
 import { buildReviewSections } from '@colonnade/api-client/review-sections';
-import { decodeTree, formatQuantity, toTolerantSchema, zEffects, zPlanOutcome } from '@colonnade/contracts';
+import {
+  decodeTree,
+  describeMinionKey,
+  formatQuantity,
+  toTolerantSchema,
+  zEffects,
+  zPlanOutcome,
+} from '@colonnade/contracts';
 import { stringifyOrdered, type Value } from '@colonnade/value';
 import { effectValueToOutline } from '@colonnade/value/changes';
 import { formatOutline, outlineToValue } from '@colonnade/value/outline';
@@ -53,9 +60,11 @@ function formatAfter({ after, secret, reason }: Row): string {
 
 function formatMinions({ minions, count, new_minion }: Row): string {
   const ellipsis = count > MAX_MINIONS_SHOWN ? ['…'] : [];
-  return [...minions.slice(0, MAX_MINIONS_SHOWN), ...ellipsis, ...(new_minion ? ['new minions'] : [])].join(
-    ', ',
-  );
+  return [
+    ...minions.slice(0, MAX_MINIONS_SHOWN).map(describeMinionKey),
+    ...ellipsis,
+    ...(new_minion ? ['new minions'] : []),
+  ].join(', ');
 }
 
 /** Formats a value as JSON, unless only an outline can express it. */

@@ -8,6 +8,7 @@ import {
 import {
   decodeTree,
   formatQuantity,
+  serviceEnv,
   toTolerantSchema,
   type WriteOutcome,
   zWriteOutcome,
@@ -164,5 +165,6 @@ function listWarnings({ warnings, repository, pillar }: WriteOutcome): string[] 
 function formatLocation({ tgt_type, tgt_id, pillarenv }: WrittenPillar): string {
   if (tgt_type === 'root') return pillarenv === 'base' ? 'base' : `environment ${pillarenv}`;
   if (tgt_type === 'collection') return tgt_id;
+  if (pillarenv === serviceEnv(tgt_id)) return `service ${tgt_id}`;
   return tgt_type === 'minion' ? `minion ${escapeName(tgt_id)}` : pillarenv;
 }

@@ -1,7 +1,9 @@
 // The API shows a minion's merged pillar only to someone who may read every scope in it. Asking here first avoids a
 // denied request in the audit log.
+
 import { LOOKUP_COLLECTION_SUFFIX } from '@colonnade/contracts/lookup-names';
 import { collectionEnv, minionEnv } from '@colonnade/contracts/pillarenv';
+import { isServiceMember } from '@colonnade/contracts/service-members';
 import { canReadEstate } from './client.ts';
 import { listMemberships, type Minion, readMinion } from './fleet.ts';
 import { canCall, canReadAsTeam, readCollections } from './permissions.ts';
@@ -10,7 +12,7 @@ type MinionId = Pick<Minion, 'master' | 'id'>;
 
 /** Whether the minion has a screen for the user, even if only to say why its pillar can't be shown. */
 export function canOpenMinion({ master, id }: MinionId): boolean {
-  return canCall('GET /explain') && canReadAsTeam(minionEnv(id, master));
+  return !isServiceMember({ master }) && canCall('GET /explain') && canReadAsTeam(minionEnv(id, master));
 }
 
 /**

@@ -1,6 +1,8 @@
 // Finds what a change to a scope has to get past. It requests only what the user may read.
+
 import type { ProposalView } from '@colonnade/contracts';
 import { parseEnv } from '@colonnade/contracts/pillarenv';
+import { isServiceMember } from '@colonnade/contracts/service-members';
 import { formatReference } from '@colonnade/value/outline';
 import { callApi, canReadEstate, isApiErrorWithStatus, type ListItem } from './client.ts';
 import { readScopedSafeguards } from './collection-safeguards.ts';
@@ -94,6 +96,7 @@ export function proposalAffectsTarget({ changes }: ProposalView, pillarenv: stri
 function toPlanScopeName(pillarenv: string): string {
   const env = parseEnv(pillarenv);
   if (env.kind === 'collection') return `collection ${env.collectionId}`;
+  if (env.kind === 'minion' && isServiceMember(env)) return `service ${env.minionId}`;
   if (env.kind === 'minion') return `minion ${env.master}/${env.minionId}`;
   return env.kind === 'plain' && pillarenv !== 'base' ? `env ${pillarenv}` : pillarenv;
 }

@@ -1,6 +1,8 @@
 // Looks up the pillars and minions that are visible from a scope.
+
 import type { PillarView } from '@colonnade/contracts';
 import { collectionEnv, minionEnv, parseEnv } from '@colonnade/contracts/pillarenv';
+import { isServiceMember } from '@colonnade/contracts/service-members';
 import { orderedEntries, type Value } from '@colonnade/value/json';
 import { formatReference, isGeneratedPillarName, valueToOutline } from '@colonnade/value/outline';
 import { callApi } from '../api/client.ts';
@@ -43,7 +45,11 @@ export async function readOwnAndInheritedPillars(pillarenv: string, name?: strin
 async function readScopes(pillarenv: string): Promise<string[]> {
   const env = parseEnv(pillarenv);
   const minion = getScopeMinion(pillarenv);
-  if (minion !== undefined && (await canReadMerge({ master: minion.master, id: minion.minion_id })))
+  if (minion !== undefined && isServiceMember(minion) && !canCall('GET /explain')) return [pillarenv];
+  if (
+    minion !== undefined &&
+    (isServiceMember(minion) || (await canReadMerge({ master: minion.master, id: minion.minion_id })))
+  )
     return (await callApi('GET /explain', { query: { ...minion, values: 'omit' } })).scopes;
   if (env.kind !== 'collection') return [...new Set(['base', pillarenv])];
   const { ancestors, owner } = await callApi('GET /collections/:id', { params: { id: env.collectionId } });

@@ -1,5 +1,6 @@
 import type { TgtType } from '@colonnade/contracts';
 import { parseEnv } from '@colonnade/contracts/pillarenv';
+import { isServiceMember } from '@colonnade/contracts/service-members';
 import { linkTo } from './router.ts';
 
 /** The display name of each target type. The API's `root` is the scope `base`. */
@@ -20,6 +21,10 @@ export function describeScope(pillarenv: string): { name: string; short: string;
       short: env.collectionId,
       link: linkTo(['collections', env.collectionId]),
     };
+  if (env.kind === 'minion' && isServiceMember(env)) {
+    const name = `service ${env.minionId}`;
+    return { name, short: name, link: linkToService(env.minionId) };
+  }
   if (env.kind === 'minion')
     return {
       name: env.minionId,
@@ -33,6 +38,10 @@ export function describeScope(pillarenv: string): { name: string; short: string;
     short: pillarenv,
     link: pillarenv === 'base' ? linkTo(['collections']) : undefined,
   };
+}
+
+export function linkToService(id: string): string {
+  return linkTo(['system', 'events', id]);
 }
 
 /** Shortens `shop-1.example` to `shop-1`. IP addresses are not shortened. */

@@ -14,7 +14,7 @@ const AFFECTED_MINIONS = {
   /** If set, the row applies only to minions that request this environment in addition to `auto`. */
   env: z.string().optional(),
   count: int(),
-  /** The first ten, as `master/id`. */
+  /** The first ten, as `master/id`. A service counts as a minion, and is `_services/NAME`. */
   minions: z.array(z.string()),
   /** Whether the row would also apply to a new minion that is in no collection. */
   new_minion: z.boolean(),

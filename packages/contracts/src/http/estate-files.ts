@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { int, zValue } from '../bus/codec.ts';
 import { LIMITS } from '../limits.ts';
-import { zCollectionId, zMasterId, zMinionId, zPillarName } from '../names.ts';
+import { zCollectionId, zMasterIdOrServices, zMinionId, zPillarName } from '../names.ts';
 import { zMovedEntries } from '../pillars/moved.ts';
 import { zCollectionName, zCollectionRule } from './collections.ts';
 import { zEffects, zForceQuery, zPlanOutcome, zSchemaViolationRow } from './effects.ts';
@@ -55,7 +55,7 @@ export const zEstateFileRecord = z.discriminatedUnion(
     }),
     z.strictObject({
       kind: z.literal('minion'),
-      master: zMasterId,
+      master: zMasterIdOrServices,
       id: zMinionId,
       collections: z.array(zCollectionId).max(LIMITS.collectionsPerMinion),
     }),

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { int, zValue } from '../bus/codec.ts';
 import { LIMITS } from '../limits.ts';
-import { zCollectionId, zMasterId, zMinionId } from '../names.ts';
+import { zCollectionId, zMasterIdOrServices, zMinionId } from '../names.ts';
 import { zMinionGenerationStatus } from '../pillars/accepted.ts';
 import { MERGE_STRATEGIES } from '../pillars/merge-options.ts';
 import {
@@ -19,7 +19,7 @@ import { defineOperation } from './operation.ts';
 import { OUTLINE_FIELDS, zPillarCreate } from './pillars.ts';
 
 const zExplainRequest = z.strictObject({
-  master: zMasterId,
+  master: zMasterIdOrServices,
   minion_id: zMinionId,
   pillarenv: zPillarenvRequest.optional(),
   /** With `omit`, every value is null, so that a pillar of any size can be explained. */
@@ -78,6 +78,8 @@ export type ExplainedField = z.infer<typeof zExplainedField>;
 export const zExplainResponse = zExplanation.extend({
   /** For unsaved changes: why saving them would be refused, and the warnings that it would give. */
   warnings: z.array(z.string()).optional(),
+  /** For a service's `collections`: the warning that names the keys that would stop reading pillars. */
+  stopped_keys: z.string().optional(),
   /** With `at`: the clock at which the pillars were read. Tasks are read at `clock`. */
   at: int().optional(),
   /** Set with `at`: the gaps in the history of memberships and collections at that clock. */

@@ -5,6 +5,7 @@ import { zTaskTokenDelivery } from '../identity/workload.ts';
 import {
   zCollectionId,
   zMasterId,
+  zMasterIdOrServices,
   zMinionId,
   zNewTemplateId,
   zPillarName,
@@ -67,7 +68,7 @@ export const zMasterRecord = z.strictObject({
 
 export const zMinionRecord = z.strictObject({
   kind: z.literal('minion'),
-  master: zMasterId,
+  master: zMasterIdOrServices,
   id: zMinionId,
   ...zMinionPut.partial().shape,
 });

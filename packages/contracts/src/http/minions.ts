@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { int } from '../bus/codec.ts';
 import { MINION_STATES } from '../health/minion-states.ts';
 import { LIMITS } from '../limits.ts';
-import { zCollectionId, zMasterId, zMinionId } from '../names.ts';
+import { zCollectionId, zMasterId, zMasterIdOrServices, zMinionId } from '../names.ts';
 import { pageSchema, zCursor, zPageLimitText, zPageQuery, zTime, zWarnings } from './common.ts';
 import { zForceQuery } from './effects.ts';
 import { defineOperation, UPSERT_PRECONDITION_HEADER_DOCS } from './operation.ts';
@@ -183,7 +183,7 @@ export const MINION_OPERATIONS = [
     permission: 'estate:read',
     scope: 'estate',
     team: 'own',
-    params: zMinionPathParams,
+    params: zMinionPathParams.extend({ master: zMasterIdOrServices }),
     query: zPageQuery,
     answer: pageSchema(zMinionVersion),
     example: { params: { master: 'salt-west', id: 'web-1.example' } },

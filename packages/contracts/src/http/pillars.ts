@@ -4,7 +4,7 @@ import { int, zValue } from '../bus/codec.ts';
 import {
   TGT_TYPES,
   zCollectionId,
-  zMasterId,
+  zMasterIdOrServices,
   zMinionId,
   zPillarName,
   zPlainEnv,
@@ -32,7 +32,7 @@ export const zPillarCreate = z.strictObject({
   env: zPlainEnv.optional(),
   /** Applies only if `tgt_type` is `minion`. */
   minion_id: zMinionId.optional(),
-  master: zMasterId.optional(),
+  master: zMasterIdOrServices.optional(),
   /** Applies only if `tgt_type` is `collection`. */
   collection_id: zCollectionId.optional(),
   tgt_id: z.string().min(1, 'tgt_id is empty').max(512, 'tgt_id is too long').optional(),

@@ -1,5 +1,13 @@
 import { z } from 'zod';
-import { TGT_TYPES, zMasterId, zMinionId, zPillarName, zPlainEnv, zTgtType, zUserSub } from '../names.ts';
+import {
+  TGT_TYPES,
+  zMasterIdOrServices,
+  zMinionId,
+  zPillarName,
+  zPlainEnv,
+  zTgtType,
+  zUserSub,
+} from '../names.ts';
 import {
   pageSchema,
   secretField,
@@ -48,7 +56,7 @@ export const zPillarListRequest = z.strictObject({
   name: zPillarName.optional(),
   env: zPlainEnv.optional(),
   minion_id: zMinionId.optional(),
-  master: zMasterId.optional(),
+  master: zMasterIdOrServices.optional(),
   limit: zPageLimit.optional(),
   cursor: zCursor.optional(),
 });

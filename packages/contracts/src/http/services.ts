@@ -7,6 +7,7 @@ import { documentedAs, schemaRef } from '../json-schema.ts';
 import { LIMITS } from '../limits.ts';
 import { pageSchema, secretField, zPageQuery, zTimeInput, zWarnings } from './common.ts';
 import { zEnrollment, zEnrollmentCreate } from './identity.ts';
+import { zMinionPut } from './minions.ts';
 import { defineOperation } from './operation.ts';
 import { zSubscription } from './subscriptions.ts';
 
@@ -29,12 +30,19 @@ export const zServiceCreate = z.strictObject({
   subscription: zSubscription.optional(),
 });
 
-export const zServiceUpdate = z.strictObject({ types: zServiceTypes });
+export const zServiceUpdate = z
+  .strictObject({ types: zServiceTypes.optional(), collections: zMinionPut.shape.collections.optional() })
+  .refine(
+    ({ types, collections }) => (types ?? collections) !== undefined,
+    'give types, collections or both',
+  );
 
 export const zServiceView = z.strictObject({
   id: z.string(),
   types: z.array(z.strictObject({ type: z.string(), schema: zValue.optional() })),
   subscription: zSubscription.optional(),
+  /** The collections whose pillars it reads, in merge order. Left out until it has been given a list. */
+  collections: z.array(z.string()).optional(),
   /** The enrollments of hosts that have this service's identity or can request it. */
   enrolment_ids: z.array(z.string()),
   clock: int(),
@@ -143,13 +151,19 @@ export const SERVICE_OPERATIONS = [
     example: { params: { id: 'shop' } },
   }),
   defineOperation('PUT /services/:id', {
-    summary: 'Changes the event types of a service',
+    summary: 'Changes the event types of a service, or the collections whose pillars it reads',
     permission: 'service:write',
     scope: 'estate',
     team: 'own',
     body: zServiceUpdate,
     answer: zServiceView.extend({ warnings: zWarnings }),
     ifMatch: '/services/:id',
+    reviewable: true,
+    fields: {
+      types: 'The event types that it may publish. Default: unchanged.',
+      collections:
+        'The collections whose pillars it reads, of which later ones win. Each new one, and its ancestors, needs `secret:reveal`. Default: unchanged.',
+    },
     example: {
       params: { id: 'shop' },
       body: {
@@ -160,11 +174,12 @@ export const SERVICE_OPERATIONS = [
     },
   }),
   defineOperation('DELETE /services/:id', {
-    summary: 'Deletes a service and immediately revokes its identities',
+    summary: 'Deletes a service with its memberships, and immediately revokes its identities',
     permission: 'service:write',
     scope: 'estate',
     team: 'own',
     ifMatch: '/services/:id',
+    reviewable: true,
     example: { params: { id: 'shop' } },
   }),
   defineOperation('POST /services/:id/enrolments', {

@@ -3,7 +3,7 @@ import { int, zValue } from '../bus/codec.ts';
 import { buildSubject, defineEndpoint, itemResultSchema } from '../bus/endpoints.ts';
 import { secretField } from '../http/common.ts';
 import { LIMITS } from '../limits.ts';
-import { zCollectionId, zMasterId, zMinionId, zPillarName, zTgtType } from '../names.ts';
+import { zCollectionId, zMasterId, zMasterIdOrServices, zMinionId, zPillarName, zTgtType } from '../names.ts';
 import { zProvenance, zSecretSources } from './accepted.ts';
 import { mergerCompileCodec } from './compile-codec.ts';
 
@@ -112,7 +112,7 @@ export const mergerExplain = defineEndpoint({
   server: 'pillar-merger',
   callers: ['pillar-api', 'operator'],
   request: z.strictObject({
-    master: zMasterId,
+    master: zMasterIdOrServices,
     minion_id: zMinionId,
     pillarenv: zPillarenvRequest,
     omit_values: z.boolean().optional(),

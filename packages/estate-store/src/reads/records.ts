@@ -115,7 +115,7 @@ export function createRecordReads(read: ReadRunner) {
 }
 
 /** Leaves out the row that only anchors the services' records. */
-export async function readMasters(rows: RowStore): Promise<MasterRecord[]> {
+export async function readMasters(rows: RowStore): Promise<readonly MasterRecord[]> {
   return (await rows.find('masters')).filter(({ id }) => id !== SERVICES_MASTER);
 }
 

@@ -4,6 +4,7 @@ import {
   cloudEventType,
   EVENT_DATA_SCHEMAS,
   getLookupName,
+  isServiceMember,
   parseEnv,
   zAffectedTarget,
   zPillarEventLocation,
@@ -106,7 +107,12 @@ function listTouchedByPillar({
   if (tgt_type !== 'minion') return [];
   // The format is `minion_id:{id};master:{master}`, and neither ID can contain a separator.
   const master = pillarenv.slice(pillarenv.lastIndexOf(';master:') + ';master:'.length);
-  return [zAffectedTarget.parse({ kind: 'minion', master, id: tgt_id })];
+  return listTouchedMinion(master, tgt_id);
+}
+
+/** A service has no generations. */
+function listTouchedMinion(master: string, id: string): AffectedTarget[] {
+  return isServiceMember({ master }) ? [] : [zAffectedTarget.parse({ kind: 'minion', master, id })];
 }
 
 /** An import event lists the scopes of its pillars. A plain environment or an unknown scope touches every minion. */
@@ -115,8 +121,7 @@ function listTouchedByScopes(scopes: readonly string[]): readonly AffectedTarget
     const env = parseEnv(scope);
     if (env.kind === 'collection')
       return [zAffectedTarget.parse({ kind: 'collection', id: env.collectionId })];
-    if (env.kind === 'minion')
-      return [zAffectedTarget.parse({ kind: 'minion', master: env.master, id: env.minionId })];
+    if (env.kind === 'minion') return listTouchedMinion(env.master, env.minionId);
     return env.kind === 'task' || env.kind === 'task_tpl' ? [] : [{ kind: 'all' }];
   });
   return touched.some(({ kind }) => kind === 'all') ? ALL_MINIONS : touched;

@@ -1,5 +1,5 @@
 // Tells a reviewer what a change to a protection does to the minions that it covers.
-import { formatQuantity, minionTarget, type TargetPlace } from '@colonnade/contracts';
+import { describeMinionKey, formatQuantity, minionTarget, type TargetPlace } from '@colonnade/contracts';
 import { type EstateStore, type ProtectionRecord, splitMinionKey } from '@colonnade/estate-store';
 import { iterateRows } from '../estate/estate.ts';
 import { formatMinionKey } from '../minions/reach.ts';
@@ -29,7 +29,7 @@ export async function describeCoverageChange(
       .map(splitMinionKey)
       .filter((minion) => canRead(minionTarget(minion.id, minion.master)))
       .slice(0, MAX_LISTED_MINIONS)
-      .map(formatMinionKey);
+      .map((minion) => describeMinionKey(formatMinionKey(minion)));
     const minionList =
       listed.length === 0
         ? ''
@@ -58,7 +58,7 @@ async function findUncoveredMinions(store: Store, before: Coverage, after: Cover
   if (after !== undefined && after.collection === undefined) return [];
   const branches = new Map<string, string[]>();
   const uncovered: string[] = [];
-  for await (const minion of iterateRows((page) => store.listMinions({}, page))) {
+  for await (const minion of iterateRows((page) => store.listMinions({ withServices: true }, page))) {
     for (const id of minion.collections)
       if (!branches.has(id))
         branches.set(

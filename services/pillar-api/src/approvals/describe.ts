@@ -1,4 +1,10 @@
-import { type ChangeRow, formatFileScope, type ProposalChangeRow, readOutline } from '@colonnade/contracts';
+import {
+  type ChangeRow,
+  formatFileScope,
+  isServiceMember,
+  type ProposalChangeRow,
+  readOutline,
+} from '@colonnade/contracts';
 import { type EstateStore, getExplicitCollections, type PillarDraft } from '@colonnade/estate-store';
 import { fromPlain, stringifyCanonical, type Value } from '@colonnade/value';
 import { formatReference, parsePath, valueToOutline } from '@colonnade/value/outline';
@@ -107,7 +113,10 @@ export function hasChangedSecrets(before: PillarDraft | undefined, after: Pillar
 
 function compareRecord(record: RecordChange): DescribedChange {
   const { kind, id, master } = record;
-  const scope = `${kind === 'inventory' ? 'inventory of' : kind} ${master === undefined ? id : formatMinionKey({ master, id })}`;
+  const noun = kind === 'inventory' ? 'inventory of' : kind;
+  const scope = isServiceMember(record)
+    ? `service ${id}`
+    : `${noun} ${master === undefined ? id : formatMinionKey({ master, id })}`;
   const compareWith = <R>(
     { before, after }: { before: R | undefined; after: R | undefined },
     toValue: (side: R) => Value,

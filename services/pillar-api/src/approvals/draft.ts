@@ -130,7 +130,9 @@ export function assertReviewable(
   text: string,
   rows: readonly ChangeRow[],
 ): void {
-  if (records.some(({ kind }) => kind === 'task' || kind === 'template' || kind === 'service')) {
+  if (
+    records.some(({ kind, after }) => kind === 'task' || kind === 'template' || (kind === 'service' && after))
+  ) {
     const message =
       'a proposal cannot contain tasks, templates or services. Nothing was written: import them separately';
     throw new ColonnadeError('unprocessable', message, { field: 'propose' });

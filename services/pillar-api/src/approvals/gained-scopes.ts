@@ -1,7 +1,7 @@
 // Finds what protected minions can request after a change, besides their merged pillars. A minion can request a task,
 // or one scope without its overrides, and those can be written without approval until a protected minion has them.
 import { hash } from 'node:crypto';
-import { ENC_MARKER, formatShortList, minionEnv, readOutline } from '@colonnade/contracts';
+import { ENC_MARKER, formatShortList, isServiceMember, minionEnv, readOutline } from '@colonnade/contracts';
 import {
   isLiveTask,
   type Mutation,
@@ -139,7 +139,7 @@ export function createGainFinder(
         .filter((env) => isEntering || !envsBefore.includes(env))
         .map((env) => `environment ${env}` as const),
       ...(isEntering && minion.id !== '' ? [`minion ${minionEnv(minion.id, minion.master)}` as const] : []),
-      ...unguarded.filter(reaches).map(({ id }) => `task ${id}` as const),
+      ...(isServiceMember(minion) ? [] : unguarded).filter(reaches).map(({ id }) => `task ${id}` as const),
     ];
   };
 }
@@ -229,7 +229,10 @@ async function buildGenerationNotes(
 ): Promise<string[]> {
   const nameLists: string[] = [];
   for (const [master, minions] of Map.groupBy(entering, (minion) => minion.master))
-    if (servesGenerations(await store.getMaster(master), await readHasVetoHook(store)))
+    if (
+      !isServiceMember({ master }) &&
+      servesGenerations(await store.getMaster(master), await readHasVetoHook(store))
+    )
       nameLists.push(formatNames(minions.map(formatMinionKey)));
   return nameLists.map(
     (names) =>

@@ -1,6 +1,6 @@
 // A rename or a move deletes one minion and writes another, so the pipeline compares only the new one, with a blank.
 // Checks and approvals rely on that comparison. This one is only shown.
-import { type Effects, LIMITS, minionEnv, type Rights } from '@colonnade/contracts';
+import { type Effects, isServiceMember, LIMITS, minionEnv, type Rights } from '@colonnade/contracts';
 import { getExplicitCollections, type MinionRecord, type Mutation } from '@colonnade/estate-store';
 import { findEffects } from '../effects/effects.ts';
 import type { ReferenceCache } from '../effects/reference-cache.ts';
@@ -67,6 +67,11 @@ async function simulateMove(
 
 async function simulateDeletion(store: Store, departed: MinionRecord): Promise<SimulatedDeparture> {
   const { master, id } = departed;
+  if (isServiceMember(departed))
+    return {
+      mutations: [buildMinionPut(departed, [], [])],
+      notes: [`The service ${id} loses all of its pillars.`],
+    };
   if ((await store.getMaster(master))?.onUnknownMinion === 'refuse') {
     const note = `${master} refuses unregistered minions, so ${formatMinionKey(departed)} also loses all the pillars that the effects do not list.`;
     return { mutations: [buildMinionPut(departed, [], [])], notes: [note] };

@@ -1,7 +1,14 @@
 // The facts that an approval covers: which protected minion gets what.
 
 import { createHash, hash } from 'node:crypto';
-import { type Effects, LIMITS, minionEnv, type Rights, startCall } from '@colonnade/contracts';
+import {
+  type Effects,
+  isServiceMember,
+  LIMITS,
+  minionEnv,
+  type Rights,
+  startCall,
+} from '@colonnade/contracts';
 import {
   getExplicitCollections,
   joinMemberships,
@@ -315,6 +322,7 @@ function toDeletedMember(stored: MinionRecord, { fleets }: EstateDiff): Compared
     rule === fleets[0].collections.get(id)?.rule
       ? stored.byRule?.includes(id)
       : rule !== undefined &&
+        !isServiceMember(stored) &&
         !explicitCollections.includes(id) &&
         matchesRule(parseRule(rule), { ...stored, facts: undefined });
   const byRule = [...fleets[1].collections.values()].filter(joins).map(({ id }) => id);

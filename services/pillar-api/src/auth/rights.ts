@@ -4,6 +4,7 @@ import {
   createBranchLookup,
   formatShortList,
   isSaltControlName,
+  isServiceMember,
   listScopedRolesWith,
   listTeamGrantsWith,
   may,
@@ -48,7 +49,7 @@ function describeTeamPatterns(grants: readonly Team[], place: Place): string | u
   const env = parseEnv(place.pillarenv ?? '');
   return env.kind !== 'minion' || grants.some((team) => ownsMinion(team, env.master, place.tgtId))
     ? undefined
-    : describe('minions');
+    : describe(isServiceMember(env) ? 'services' : 'minions');
 }
 
 /** The refusal of a member who has a permission only within their team. It lists no roles, because they have one. */

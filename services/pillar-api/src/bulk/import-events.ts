@@ -1,3 +1,4 @@
+import { isServiceMember } from '@colonnade/contracts';
 import type { CollectionRecord, OutboxDraft, TaskRecord, TaskTemplateRecord } from '@colonnade/estate-store';
 import {
   buildCollectionEvent,
@@ -63,7 +64,7 @@ function toEvent(record: RecordChange): OutboxDraft | undefined {
     );
   if (after === undefined) return undefined;
   if (kind === 'master') return buildMasterEvent(`master.${verb}`, after);
-  if (kind === 'minion') return buildMinionEvent(`minion.${verb}`, after);
+  if (kind === 'minion' && !isServiceMember(after)) return buildMinionEvent(`minion.${verb}`, after);
   if (kind === 'template')
     return buildTemplateEvent(`template.${getChangeVerb(record)}`, after as TaskTemplateRecord);
   if (kind === 'task')

@@ -1,4 +1,4 @@
-import { encodeTree, type InventoryFacts, zInventoryFacts } from '@colonnade/contracts';
+import { encodeTree, type InventoryFacts, isServiceMember, zInventoryFacts } from '@colonnade/contracts';
 import { getExplicitCollections, requireAllFields } from '@colonnade/estate-store';
 import { fromPlain, parseValue, type Value, type ValueObject } from '@colonnade/value';
 import { requirePermission } from '../auth/rights.ts';
@@ -96,9 +96,10 @@ export async function planMinion(
   input: ImportRecord<'minion'>,
 ): Promise<PlannedRecord> {
   const { master, id } = input;
-  if ((await lookup.getMaster(master)) === undefined) {
-    throw createUnknownMasterError();
-  }
+  if (isServiceMember(input)) {
+    if (!(await lookup.hasService(id)))
+      throw createFieldError('id', 'no such service; "colonnade service create" creates one');
+  } else if ((await lookup.getMaster(master)) === undefined) throw createUnknownMasterError();
   const existing = await lookup.getMinion(master, id);
   // Rule-based memberships cannot be imported.
   const explicit = existing && { collections: getExplicitCollections(existing) };

@@ -105,6 +105,7 @@ type Store = Pick<
 /** The estate as it will be after the changes planned so far, so that later records can refer to earlier ones. */
 export type ImportLookup = Store & {
   recordChange(change: ImportChange): void;
+  hasService(id: string): Promise<boolean>;
   /** Fetches the minions that are not cached yet, in a single query. */
   readMinions(
     minionRefs: readonly { master: string; id: string }[],
@@ -129,7 +130,9 @@ export function createImportLookup(store: Store): ImportLookup {
   const collections = new Map<string, CollectionRecord | undefined>();
   const templates = new Map<string, TaskTemplateRecord | undefined>();
   const tasks = new Map<string, TaskRecord | undefined>();
+  const plannedServices = new Set<string>();
   return {
+    hasService: async (id) => plannedServices.has(id) || (await store.getService(id)) !== undefined,
     getMaster: (id) => readCached(masters, id, () => store.getMaster(id)),
     getMinion: (master, id) => readCached(minions, `${master}/${id}`, () => store.getMinion(master, id)),
     getCollection: (id) => readCached(collections, id, () => store.getCollection(id)),
@@ -144,6 +147,7 @@ export function createImportLookup(store: Store): ImportLookup {
       for (const [key, minion] of await pick([...keys])) minions.set(key, minion);
     },
     recordChange(change) {
+      if (change.kind === 'service.put') plannedServices.add(change.record.id);
       if (change.kind === 'master.put')
         masters.set(change.record.id, { ...change.record, tick: PLANNED_TICK });
       if (change.kind === 'minion.put') {

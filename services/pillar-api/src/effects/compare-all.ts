@@ -1,5 +1,5 @@
 import { setImmediate } from 'node:timers/promises';
-import { ColonnadeError, type Effects, minionEnv, parseEnv } from '@colonnade/contracts';
+import { ColonnadeError, type Effects, isServiceMember, minionEnv, parseEnv } from '@colonnade/contracts';
 import type { EstateView, PillarRecord } from '@colonnade/estate-store';
 import { BASE_ENV } from '@colonnade/merge';
 import type { ValueObject } from '@colonnade/value';
@@ -217,7 +217,8 @@ function listReachedMinions(run: MinionRun, page: readonly ComparedMinion[]): Re
     const key = formatMinionKey(minion);
     const scope = minionEnv(minion.id, minion.master);
     const groups = comparer.getGroups(collections, minion.master);
-    const joined = findsMemberships ? compareMemberships(collections) : [];
+    // Only Salt is told a minion's collections.
+    const joined = findsMemberships && !isServiceMember(minion) ? compareMemberships(collections) : [];
     const isReached =
       options.againstEmpty ||
       joined.length > 0 ||
@@ -250,11 +251,7 @@ function compareMinion(
   const merges = { member, groups, ownScope };
   const outcomes = viewerMask?.maskOutcomes(merges, allOutcomes, run) ?? allOutcomes;
   // These rows bypass `notifyWatcher`, so that they change neither what an approval covers nor its limits.
-  const isAffected = tally.add(
-    { minion: key },
-    [...outcomes, ...joined],
-    coverage?.createCounter(minion.collections),
-  );
+  const isAffected = tally.add({ minion: key }, [...outcomes, ...joined], coverage?.createCounter(minion));
   if (!run.onlyBroken && viewerMask?.isPartial(member)) {
     if (isAffected) tally.addWithheldInPart();
     else if (viewerMask.mayChange(merges)) tally.addWithheld(1);

@@ -10,7 +10,7 @@ import type { ValueObject } from '@colonnade/value';
 import { describeFieldPath } from '@colonnade/value/outline';
 import { type BeforeAfter, mapBeforeAfter } from './before-after.ts';
 import { diffMergedPillar, type PillarDiffRow } from './diff-rows.ts';
-import { isEnvironmentValue, listEnvironmentLookups } from './environment-lookups.ts';
+import { isEnvironmentValue, isOnlyLookedUp, listEnvironmentLookups } from './environment-lookups.ts';
 import {
   createMerger,
   type LayerConverter,
@@ -195,7 +195,7 @@ function usesGrains({ names, graphs, usesGrainsByName }: ComparerState, name: st
 
 function compareNames(
   state: ComparerState,
-  { env, scopes, masterEnvs, schemas }: MinionGroup,
+  { env, scopes, masterEnvs, schemas, isForServices }: MinionGroup,
   candidateNames: Iterable<string>,
   grains?: BeforeAfter<ValueObject>,
   includeHidden = false,
@@ -228,12 +228,13 @@ function compareNames(
   let merges = startMerges(scopes);
   for (const name of candidates) {
     if (isEnvironmentValue(name, scopes)) continue;
+    if (isForServices && getLookupName(name) !== undefined && isOnlyLookedUp(name, scopes)) continue;
     // A minion's own pillars may fix the errors found so far. If a merge has hit the error limit, restart it so that
     // errors in other names are still found.
     if (merges.some((pillarMerge) => pillarMerge.hasHitErrorLimit())) merges = startMerges(scopes);
     addOutcome(name, merges, refersToOthers(name));
   }
-  if (graphs.every(({ envValues }) => envValues.size === 0)) return outcomes;
+  if (isForServices || graphs.every(({ envValues }) => envValues.size === 0)) return outcomes;
   for (const sharedName of new Set(candidates.map(toSharedName)))
     for (const { name, sources } of listEnvironmentLookups(sharedName, scopes, masterEnvs))
       addOutcome(name, startMerges(sources), refersToOthers(name) || refersToOthers(sharedName));

@@ -1,5 +1,11 @@
 // Describes the minions of an effect by the collections that they cover completely, as in "all 80 of prod-shop".
-import type { EffectCollectionCoverage, Effects, MergeWarning, PlanOutcome } from '@colonnade/contracts';
+import {
+  type EffectCollectionCoverage,
+  type Effects,
+  isServiceMember,
+  type MergeWarning,
+  type PlanOutcome,
+} from '@colonnade/contracts';
 import type { BatchLookups } from '@colonnade/estate-store';
 import type { CollectionTree } from '@colonnade/merge';
 import { stringifyOrdered } from '@colonnade/value';
@@ -31,6 +37,8 @@ export function createCollectionCoverageTracker(
   const writtenMinions = change.minions[1];
   const seen = new Set<string>();
   const groups = new Map<string, Group>();
+  // Services count toward a row, but not toward the size of a collection or of the estate.
+  const services: Group = { collections: new Set(), size: 0 };
   const rows = new Map<Row, Map<Group, number>>();
 
   function getGroup(memberships: readonly string[]): Group {
@@ -51,11 +59,11 @@ export function createCollectionCoverageTracker(
   return {
     addMinion(minion: MinionMemberships): void {
       if (reach !== 'all') seen.add(formatMinionKey(minion));
-      getGroup(minion.collections).size += 1;
+      if (!isServiceMember(minion)) getGroup(minion.collections).size += 1;
     },
-    /** Returns a function that counts one minion with these memberships toward a row. */
-    createCounter(memberships: readonly string[]): (row: Row) => void {
-      const group = getGroup(memberships);
+    /** Returns a function that counts one minion toward a row. */
+    createCounter(minion: MinionMemberships): (row: Row) => void {
+      const group = isServiceMember(minion) ? services : getGroup(minion.collections);
       return (row) => {
         const counts = rows.get(row) ?? new Map<Group, number>();
         rows.set(row, counts.set(group, (counts.get(group) ?? 0) + 1));
@@ -73,7 +81,7 @@ export function createCollectionCoverageTracker(
       return (row) => {
         const counts = byId.get(getEffectRowKey(row));
         if (counts === undefined) return {};
-        return isEstate && sumCounts(counts) === total
+        return isEstate && !counts.has(services) && sumCounts(counts) === total
           ? { all: true }
           : chooseCollections(counts, sizes, tree);
       };

@@ -1,4 +1,10 @@
-import { type Effects, formatQuantity, type SchemaViolationRow, shortenList } from '@colonnade/contracts';
+import {
+  describeMinionKey,
+  type Effects,
+  formatQuantity,
+  type SchemaViolationRow,
+  shortenList,
+} from '@colonnade/contracts';
 import { MAX_LISTED_MINIONS } from './tally.ts';
 
 const MAX_LISTED_PATHS = 10;
@@ -15,7 +21,10 @@ export function describeSchemaViolation({
   minions,
   new_minion,
 }: SchemaViolationRow): string {
-  const samples = [...minions.slice(0, MAX_SAMPLES), ...(count > MAX_SAMPLES ? ['…'] : [])].join(', ');
+  const samples = [
+    ...minions.slice(0, MAX_SAMPLES).map(describeMinionKey),
+    ...(count > MAX_SAMPLES ? ['…'] : []),
+  ].join(', ');
   const affected = [
     ...(count > 0 ? [`${formatQuantity(count, 'minion')} (${samples})`] : []),
     ...(new_minion ? ['new minions'] : []),
@@ -71,7 +80,7 @@ export function describeBrokenReferences(
           listedMinions.has(minion) || (listedMinions.size < MAX_LISTED_MINIONS && listedMinions.add(minion)),
       );
       const affected = [
-        ...samples,
+        ...samples.map(describeMinionKey),
         ...(count > samples.length ? ['more minions'] : []),
         ...(new_minion ? ['new minions'] : []),
       ];

@@ -38,7 +38,11 @@ export function resolveLookupInScopes(
 
 /** Whether only the lookups of one environment can get this name. */
 export function isEnvironmentValue(name: string, scopes: BeforeAfter<readonly ScopePillars[]>): boolean {
-  if (parseLookupPillarName(name)?.env === undefined) return false;
+  return parseLookupPillarName(name)?.env !== undefined && isOnlyLookedUp(name, scopes);
+}
+
+/** Whether the name is in nobody's pillar, before or after the change. */
+export function isOnlyLookedUp(name: string, scopes: BeforeAfter<readonly ScopePillars[]>): boolean {
   const records = scopes.flat().flatMap((scope) => scope.get(name) ?? []);
   return unlessInvalid(() => records.every(isLookupSecret)) ?? false;
 }

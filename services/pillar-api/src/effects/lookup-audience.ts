@@ -3,6 +3,7 @@
 import { setImmediate } from 'node:timers/promises';
 import {
   getLookupName,
+  isServiceMember,
   type Lookup,
   type LookupAudience,
   minionTarget,
@@ -82,7 +83,7 @@ export function createLookupAudienceReader(
     /** Counts those of the minions that can look the value up, and returns their use by `master/id`. */
     async add(minions: readonly MinionMemberships[]): Promise<Map<string, Use>> {
       const members = minions
-        .filter(({ master, id }) => canRead(minionTarget(id, master)))
+        .filter(({ master, id }) => !isServiceMember({ master }) && canRead(minionTarget(id, master)))
         .map((minion) => ({
           minion,
           stored: minion,

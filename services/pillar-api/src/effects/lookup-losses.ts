@@ -2,6 +2,7 @@
 import { setImmediate } from 'node:timers/promises';
 import {
   getLookupName,
+  isServiceMember,
   type Lookup,
   minionTarget,
   type Place,
@@ -96,7 +97,9 @@ export async function findLookupLosses(
   for await (const page of streamAffectedMinions(view, diff, changedScopes)) {
     const members = page.filter(
       ({ minion, stored }) =>
-        stored !== undefined && canRead?.(minionTarget(minion.id, minion.master)) !== false,
+        stored !== undefined &&
+        !isServiceMember(minion) &&
+        canRead?.(minionTarget(minion.id, minion.master)) !== false,
     );
     const suspects = [];
     for (const { member, context, shared } of await readContexts(members)) {

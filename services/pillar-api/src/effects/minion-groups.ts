@@ -1,3 +1,4 @@
+import { isServiceMember } from '@colonnade/contracts';
 import type { SchemaDraft } from '@colonnade/estate-store';
 import { AUTO_ENV, BASE_ENV, type CollectionTree, resolveScopes } from '@colonnade/merge';
 import { type BeforeAfter, mapBeforeAfter } from './before-after.ts';
@@ -24,6 +25,8 @@ export type MinionGroup = {
   /** Keyed by pillar name. */
   schemas: BeforeAfter<ReadonlyMap<string, readonly SchemaDraft[]>>;
   isTouched: boolean;
+  /** Services look nothing up. */
+  isForServices: boolean;
 };
 /** The groups that one minion belongs to, starting with the group for `auto`. */
 export type MinionGroups = readonly MinionGroup[];
@@ -58,8 +61,12 @@ export function createMinionGrouper(sides: BeforeAfter<ComparisonSide>, changed:
       sides,
       ({ envs, getMaster }) => envs.get(getMaster(master ?? '')) ?? [...new Set([...envs.values()].flat())],
     );
-    const key = JSON.stringify([env, before, after, listedEnvs]);
-    const group = byScopes.get(key) ?? buildGroup(sides, changed, env, [before, after], listedEnvs);
+    const isForServices = isServiceMember({ master });
+    const key = JSON.stringify([env, before, after, listedEnvs, isForServices]);
+    const group = byScopes.get(key) ?? {
+      ...buildGroup(sides, changed, env, [before, after], listedEnvs),
+      isForServices,
+    };
     byScopes.set(key, group);
     return group;
   }
@@ -86,7 +93,7 @@ function buildGroup(
   env: string | undefined,
   scopeNames: BeforeAfter<readonly string[]>,
   masterEnvs: MinionGroup['masterEnvs'],
-): MinionGroup {
+): Omit<MinionGroup, 'isForServices'> {
   const scopes = mapBeforeAfter(sides, (side, i) =>
     scopeNames[i].flatMap((scope) => side.scopes.get(scope) ?? []),
   );

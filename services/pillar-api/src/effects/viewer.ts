@@ -1,7 +1,7 @@
 // Says which minions and scopes of a comparison a team may see.
 import { collectionEnv, minionEnv, minionTarget, parseEnv, type Rights } from '@colonnade/contracts';
 import type { EstateView } from '@colonnade/estate-store';
-import { AUTO_ENV, BASE_ENV, type CollectionTree, resolveScopes } from '@colonnade/merge';
+import { AUTO_ENV, type CollectionTree, resolveScopes } from '@colonnade/merge';
 import { createMergeAccess } from '../minions/merge-access.ts';
 import { formatMinionKey } from '../minions/reach.ts';
 import type { ComparedMinion } from './affected-minions.ts';
@@ -56,7 +56,7 @@ export async function createEffectsViewer(
       return (
         previous.join() !== current.join() ||
         grains.has(formatMinionKey(minion)) ||
-        [BASE_ENV, minionEnv(minion.id, minion.master), ...current].some((scope) => changed.has(scope))
+        [minionEnv(minion.id, minion.master), ...current].some((scope) => changed.has(scope))
       );
     },
     /** Whether a scope is a `MASTER.secrets` that the team can't read, but that doesn't keep it from seeing a minion. */

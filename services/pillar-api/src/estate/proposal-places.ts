@@ -1,5 +1,5 @@
 // Says where a proposal's changes are, which decides who may read it once its content is gone.
-import { minionTarget, rootTarget, type TargetPlace } from '@colonnade/contracts';
+import { minionTarget, rootTarget, serviceTarget, type TargetPlace } from '@colonnade/contracts';
 import { filterChangesByKind, type RecordChange } from './pipeline-types.ts';
 
 /** `needsOwner` means that reading the place is not enough, as for the parent of a new collection. */
@@ -45,6 +45,8 @@ function listRecordPlaces(record: RecordChange): (ProposalPlace | undefined)[] {
     case 'minion':
     case 'inventory':
       return [minionTarget(record.id, record.master ?? '')];
+    case 'service':
+      return [serviceTarget(record.id)];
     case 'collection': {
       const { id, before, after } = record;
       const isMoved = before !== undefined && after !== undefined && before.parentId !== after.parentId;

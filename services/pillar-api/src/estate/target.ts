@@ -1,8 +1,10 @@
 import {
   ColonnadeError,
   collectionTarget,
+  isServiceMember,
   minionTarget,
   missingRecordErrorOptions,
+  NO_SERVICE_PILLAR_MESSAGE,
   type PillarCreate,
   type ResolvedTarget,
   ROOT_TGT_ID,
@@ -78,11 +80,14 @@ async function resolveMinion(estate: Lookup, request: TargetRequest): Promise<Re
   assertNoFields(request, ['collection_id']);
   const minionId = parseTargetId(request, 'minion_id', zMinionId);
   if (request.master === undefined) throw createFieldError('master', 'is required for a minion pillar');
-  if ((await estate.getMaster(request.master)) === undefined) {
+  const isService = isServiceMember(request);
+  if (!isService && (await estate.getMaster(request.master)) === undefined) {
     throw new ColonnadeError('unknown_master', 'master: no such master', { field: 'master' });
   }
   if ((await estate.getMinion(request.master, minionId)) === undefined) {
-    const reason = 'the master has no such minion; register it with PUT /masters/{master}/minions/{id}';
+    const reason = isService
+      ? NO_SERVICE_PILLAR_MESSAGE
+      : 'the master has no such minion; register it with PUT /masters/{master}/minions/{id}';
     throw new ColonnadeError('unknown_minion', `minion_id: ${reason}`, { field: 'minion_id' });
   }
   return minionTarget(minionId, request.master);

@@ -3,6 +3,7 @@ import {
   ColonnadeError,
   collectionEnv,
   type ExplainResponse,
+  isServiceMember,
   LOOKUP_DIGEST_KEY,
   minionEnv,
   minionTarget,
@@ -41,7 +42,9 @@ export async function createExplainGuard(store: Estate['store'], principal: Prin
     teamOnly,
     'estate:read',
     minion,
-    `${master}/${minionId} is not one of your team's minions`,
+    isServiceMember(subject)
+      ? `${minionId} is not one of your team's services`
+      : `${master}/${minionId} is not one of your team's minions`,
   );
   const access = await createMergeAccess(store, principal.access);
   const pastTargets = createPastTargetLocator(store, teamOnly);

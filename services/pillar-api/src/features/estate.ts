@@ -53,6 +53,7 @@ export function addEstateFeature(base: BaseContext, { subscriptions }: EventsFea
     references,
     lifecycle,
     createGate: createApprovalGate,
+    teams: signInSetup.signInSettings?.teams,
     listCollectionHolders: (id) => listCollectionHolders(id, signInSetup.signInSettings, oidc?.groupRoles),
     listSignInRoles: () => listSignInRoles(signInSetup.signInSettings, oidc?.groupRoles),
     describeWrite: (change, outcome) =>

@@ -48,7 +48,10 @@ export async function* findAllSlots(store: Store): AsyncGenerator<GeneratedSlot[
   const find = await createSlotFinder(store);
   let after: string | undefined;
   do {
-    const { rows, next } = await store.listMinions({}, { after, limit: LIMITS.batchPillars });
+    const { rows, next } = await store.listMinions(
+      { withServices: true },
+      { after, limit: LIMITS.batchPillars },
+    );
     yield await find(rows);
     after = next;
   } while (after !== undefined);

@@ -2,7 +2,7 @@
 import { isIPv6, SocketAddress } from 'node:net';
 import { ColonnadeError, collectionEnv, minionEnv, minionTarget, parseEnv } from '@colonnade/contracts';
 import type { EstateStore, MinionRecord, ProtectionRecord } from '@colonnade/estate-store';
-import { BASE_ENV } from '@colonnade/merge';
+import { listRootScopes } from '@colonnade/merge';
 import { ValueError } from '@colonnade/value';
 import { parseTextTemplate } from '@colonnade/value/outline';
 import { type CollectionIndex, indexCollections } from '../estate/collection-index.ts';
@@ -98,7 +98,7 @@ async function createOwnNameLookup(store: Store, { tree }: CollectionIndex) {
     const branches = minion.collections
       .flatMap(tree.branch)
       .map((id) => collectionEnv(id, tree.get(id)?.owner));
-    const shared = [BASE_ENV, ...(envsByMaster.get(minion.master) ?? []), ...branches]
+    const shared = [...listRootScopes(minion, envsByMaster.get(minion.master) ?? []), ...branches]
       .flatMap((scope) => byScope.get(scope) ?? [])
       .flatMap((source) => listCertificateNames({ minion, source }, isDerivedFromMinionId));
     const ownSources = byScope.get(minionEnv(minion.id, minion.master)) ?? [];
@@ -140,7 +140,9 @@ async function* iterateMembers(
   ids: ReadonlySet<string>,
   changed: Fleet['changed'] = new Map(),
 ) {
-  for await (const minion of iterateRows((page) => store.listMinions({ collections: [...ids] }, page)))
+  for await (const minion of iterateRows((page) =>
+    store.listMinions({ collections: [...ids], withServices: true }, page),
+  ))
     if (!changed.has(formatMinionKey(minion))) yield minion;
   for (const minion of changed.values()) if (minion !== undefined && isMember(ids, minion)) yield minion;
 }

@@ -167,7 +167,9 @@ async function checkUnused(
   { id, rule }: CollectionRecord,
 ): Promise<void> {
   if (rule !== undefined) throw createNeedsWholeEstateError(estate, 'it has no file, but deleting its rule');
-  for await (const minion of iterateRows((page) => store.listMinions({ collections: [id] }, page)))
+  for await (const minion of iterateRows((page) =>
+    store.listMinions({ collections: [id], withServices: true }, page),
+  ))
     if (!estate.minions.has(formatMinionKey(minion)))
       throw createInvalidFileError(
         `it has no file, but cannot be deleted because it has a member outside the repository${estate.isForTeam ? '' : `: ${formatMinionKey(minion)}`}`,

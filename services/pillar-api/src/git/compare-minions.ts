@@ -1,3 +1,4 @@
+import { isServiceMember } from '@colonnade/contracts';
 import { getExplicitCollections } from '@colonnade/estate-store';
 import { planRecord } from '../bulk/plan.ts';
 import { formatMinionKey } from '../minions/reach.ts';
@@ -45,7 +46,7 @@ export async function compareMinionMemberships(
       if (missing !== undefined)
         throw createInvalidFileError(`collections: no file defines the collection ${missing}`);
       if (before?.join() === after.join()) return;
-      if (!estate.masters.has(record.master))
+      if (!isServiceMember(record) && !estate.masters.has(record.master))
         throw createInvalidFileError('there is no such master; "colonnade master create" creates one');
       if (new Set(after).size < after.length)
         throw createInvalidFileError('collections: a collection is listed twice');

@@ -9,6 +9,7 @@ import {
   type RepositoryScope,
   ROOT_TGT_ID,
   readOutline,
+  SERVICES_MASTER,
 } from '@colonnade/contracts';
 import {
   type Clock,
@@ -78,6 +79,7 @@ export async function readOwnedEstate(
     new Map(pages.flat().map((record) => [record.id, record]));
   const collections = indexById(await Array.fromAsync(view.pages('collections')));
   const masters = indexById(await Array.fromAsync(view.pages('masters')));
+  masters.delete(SERVICES_MASTER);
   const isOwned = createOwnershipCheck(owns, collections.values());
   const minions = new Map<string, MinionRecord>();
   if (ownsWholeEstate(owns) || listOwnedIds(owns, 'master').length > 0)

@@ -2,6 +2,7 @@
 import {
   collectionEnv,
   isExportStopPillarName,
+  isServiceMember,
   MERGE_OPTIONS_PILLAR,
   minionEnv,
   parseEnv,
@@ -93,7 +94,9 @@ async function findStopped(
   { names, shared }: SharedStops,
   keys: readonly string[],
 ): Promise<ExportStoppedMinion[]> {
-  const minions = [...(await view.pickMinions(keys)).values()].filter((minion) => minion !== undefined);
+  const minions = [...(await view.pickMinions(keys)).values()]
+    .filter((minion) => minion !== undefined)
+    .filter((minion) => !isServiceMember(minion));
   const pillarenv = minions.map(({ master, id }) => minionEnv(id, master));
   const ownPillars = groupByScope(await view.pickPillars({ pillarenv, name: names }));
   const tree = getTree(await view.listCollections());

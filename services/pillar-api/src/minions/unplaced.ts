@@ -4,6 +4,7 @@
 import {
   ColonnadeError,
   formatQuantity,
+  SERVICES_MASTER,
   STOPS_COLLECTION_SUFFIX,
   UNPROVED_SUFFIX,
 } from '@colonnade/contracts';
@@ -39,7 +40,11 @@ async function readMarked(store: Store, master?: string): Promise<{ ids: string[
   const masters: string[] = [];
   if (ids.length === 0) return { ids, masters };
   for (const { id } of master === undefined ? await store.listMasters() : [{ id: master }])
-    if (!withStops.includes(id) && (await store.hasMinion({ masters: [id], inEach: [ids] })))
+    if (
+      id !== SERVICES_MASTER &&
+      !withStops.includes(id) &&
+      (await store.hasMinion({ masters: [id], inEach: [ids] }))
+    )
       masters.push(id);
   return { ids, masters };
 }

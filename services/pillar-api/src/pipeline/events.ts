@@ -1,3 +1,4 @@
+import { isServiceMember } from '@colonnade/contracts';
 import type { OutboxDraft } from '@colonnade/estate-store';
 import {
   buildMinionEvent,
@@ -39,7 +40,8 @@ export function withMembershipEvents(
 export function deriveEvents(outcome: Pick<ChangeEvaluation, 'records'>): OutboxDraft[] {
   const { records } = outcome;
   const events = [
-    buildMinionEvents(filterChangesByKind(records, 'minion')),
+    // Hooks and subscribers take a minion's events to be about a host.
+    buildMinionEvents(filterChangesByKind(records, 'minion').filter((record) => !isServiceMember(record))),
     filterChangesByKind(records, 'pillar').flatMap(buildPillarEvents),
   ];
   return (startsWithPillar(outcome) ? events.reverse() : events).flat();

@@ -1,4 +1,5 @@
 // Takes a checked change through the gate and the deletion hooks to its commit.
+
 import type { EstateStore, ProtectionClearance } from '@colonnade/estate-store';
 import type { CommittedWrite } from '../estate/estate.ts';
 import { waitForTrialWrite } from '../estate/held-writes.ts';
@@ -14,11 +15,13 @@ import { commitChange } from './commit.ts';
 import { getTeamViewer } from './compare-for-caller.ts';
 import { ENTRY_POINT_RULES } from './entry-points.ts';
 import { describeSkippedChecks } from './evaluate.ts';
+import { type ServiceGrantDeps, updateServiceGrants } from './service-grants.ts';
 
-export type GatedCommitDeps = Parameters<typeof describeSkippedChecks>[0] & {
-  store: EstateStore;
-  lifecycle: MinionLifecycle;
-};
+export type GatedCommitDeps = Parameters<typeof describeSkippedChecks>[0] &
+  ServiceGrantDeps & {
+    store: EstateStore;
+    lifecycle: MinionLifecycle;
+  };
 
 /** Returns the function that commits the attempts of one change, for which the hooks run only once. */
 export function createGatedCommit(
@@ -35,6 +38,10 @@ export function createGatedCommit(
         // The host may have come back while the hooks ran.
         if (haveHooksRun) await checkDeletionCondition(deps, outcome);
       }
+      if (!clearance.isTrial)
+        await updateServiceGrants(deps, change, outcome, () =>
+          requireCommittable(deps.store, change, outcome, clearance),
+        );
       return await commitChange(deps.store, change, outcome, clearance, extraWrite);
     };
     if (ENTRY_POINT_RULES[door].isAutomatic) return write({ isAutomatic: true });
@@ -63,6 +70,12 @@ export function runTrialCommit(
   return waitForTrialWrite(commitChange(store, change, outcome, { ...clearance, isTrial: true }));
 }
 
+/** @throws HeldError, and the store's other errors */
+async function requireCommittable(...args: Parameters<typeof runTrialCommit>): Promise<void> {
+  const trial = await runTrialCommit(...args);
+  if (trial.protections.length > 0) throw trial;
+}
+
 async function checkDeletionCondition(
   { store, lifecycle }: GatedCommitDeps,
   { mutations }: ChangeEvaluation,
@@ -89,8 +102,7 @@ async function runDeletionHooks(
   )?.before;
   if (minion === undefined || request === undefined) return false;
   if (!outcome.events.some(({ type }) => type === 'minion.deleted')) return false;
-  const trial = await runTrialCommit(store, change, outcome, clearance);
-  if (trial.protections.length > 0) throw trial;
+  await requireCommittable(store, change, outcome, clearance);
   await lifecycle.beforeDeletion(minion, request.principal, request.call);
   return true;
 }

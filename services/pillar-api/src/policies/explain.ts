@@ -3,6 +3,7 @@ import {
   type CallContext,
   type ExplainResponse,
   hooksGetMinionPolicyStatus,
+  isServiceMember,
   type Rights,
   toColonnadeError,
 } from '@colonnade/contracts';
@@ -36,6 +37,7 @@ export async function withGeneration(
   }: { store: Pick<EstateStore, 'getMaster' | 'readMetadata'>; bus: Pick<Bus, 'request'>; call: CallContext },
   rights: Rights,
 ): Promise<ExplainResponse> {
+  if (isServiceMember(explanation)) return explanation;
   const { master, minion_id } = explanation;
   const record = await store.getMaster(master);
   if (!servesGenerations(record, await readHasVetoHook(store))) return explanation;

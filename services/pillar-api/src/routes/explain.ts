@@ -1,4 +1,4 @@
-import { type ExplainResponse, minionEnv, type PastMemberships } from '@colonnade/contracts';
+import { type ExplainResponse, isServiceMember, minionEnv, type PastMemberships } from '@colonnade/contracts';
 import type { Mutation } from '@colonnade/estate-store';
 import { createFieldError } from '../estate/field-error.ts';
 import type { ChangeEntryPoint } from '../estate/pipeline-types.ts';
@@ -18,6 +18,7 @@ import { omitUnusedLookups } from '../explain/unused-lookups.ts';
 import { implement, type Route } from '../http/route.ts';
 import { previewMemberships } from '../minions/membership/preview.ts';
 import { requireLookupReferences } from '../pipeline/checks/lookup-access.ts';
+import { findServiceScopeChanges, listStoppedKeyWarnings } from '../pipeline/checks/service-scopes.ts';
 import { withGeneration, withPolicyOrder } from '../policies/explain.ts';
 import type { RouteDeps } from './deps.ts';
 
@@ -28,7 +29,7 @@ const EMPTY_MEMBERSHIPS: PastMemberships = { collections: [], tree: [] };
  * Routes that show which scope each key of a minion's pillar comes from, with secrets masked. A merger computes the
  * result.
  */
-export function explainRoutes({ estate, bus }: RouteDeps): readonly Route[] {
+export function explainRoutes({ estate, bus, kms }: RouteDeps): readonly Route[] {
   const respond = async (query: ExplainQuery, explanation: ExplainResponse) => {
     const shown = query.lookups === 'all' ? explanation : await omitUnusedLookups(estate.store, explanation);
     const body = withPolicyOrder(shown, toExplainRequest(query));
@@ -74,7 +75,8 @@ export function explainRoutes({ estate, bus }: RouteDeps): readonly Route[] {
         withRules || (collections && at === undefined)
           ? await previewMemberships(estate, principal.sub, rest, collections, viewer)
           : undefined;
-      const minionWithRules = withRules ? membershipPreview?.minion : undefined;
+      // A service has no record until it gets its first collections.
+      const minionWithRules = withRules || isServiceMember(rest) ? membershipPreview?.minion : undefined;
       const request = {
         ...toExplainRequest(rest),
         ...(collections && { collections }),
@@ -108,8 +110,13 @@ export function explainRoutes({ estate, bus }: RouteDeps): readonly Route[] {
         const pillarMutations = await buildPreviewMutations(estate.store, previewChanges);
         warnings.push(...(await findWarnings('pillar', pillarMutations, minionScopes)));
       }
+      const [stoppedKeys] = await listStoppedKeyWarnings(
+        { store: estate.store, kms, teams: principal.access.declaredTeams },
+        await findServiceScopeChanges(estate.store, membershipPreview?.records ?? []),
+      );
       return respond(rest, {
         ...explanation,
+        ...(stoppedKeys !== undefined && { stopped_keys: stoppedKeys }),
         ...(warnings.length > 0 && { warnings }),
         ...(minionWithRules?.byRule && { rule_collections: [...minionWithRules.byRule] }),
       });

@@ -7,17 +7,24 @@ import {
   missingRecordErrorOptions,
   type Workload,
 } from '@colonnade/contracts';
-import type { OutsideServiceRecord } from '@colonnade/estate-store';
+import type { Mutation, OutsideServiceRecord } from '@colonnade/estate-store';
 import { checkPlatformTrustSettings } from '@colonnade/identity';
 import type { Principal } from '../auth/authenticate.ts';
 import { createPermissionFilter, requirePermissionOn } from '../auth/rights.ts';
+import { recordAuditSummary } from '../estate/audit-annotations.ts';
 import type { Estate } from '../estate/estate.ts';
+import { createFieldError } from '../estate/field-error.ts';
 import { createRequestlessActor } from '../estate/pipeline-types.ts';
 import { slicePage } from '../http/pagination.ts';
 import { createRecordHandlers } from '../http/record-handlers.ts';
 import { implement, type Route } from '../http/route.ts';
 import { recordCredentialMetadata, revokeExpiredCredentials } from '../identity/credentials.ts';
 import { toPartialDeleteError } from '../identity/master-tokens.ts';
+import {
+  buildServiceMemberDeletion,
+  buildServiceMemberPut,
+  withServiceCollections,
+} from '../minions/service-members.ts';
 import { checkEventTypeSchemas, toStoredEventTypes } from '../service-events/event-types.ts';
 import { readServices, toSubscriber } from '../subscriptions/subscriber.ts';
 import { requireSubscriptionTeam } from '../subscriptions/team-rights.ts';
@@ -37,7 +44,7 @@ export function createServiceHandlers(estate: Estate) {
 }
 
 /** Routes for outside services and the event types that each may publish. */
-export function serviceRoutes({ estate, kms, schemas, subscriptions }: RouteDeps): readonly Route[] {
+export function serviceRoutes({ estate, schemas, subscriptions }: RouteDeps): readonly Route[] {
   const services = createServiceHandlers(estate);
   return [
     implement('POST /services', async ({ principal, body: { id, types, subscription } }) => {
@@ -69,43 +76,74 @@ export function serviceRoutes({ estate, kms, schemas, subscriptions }: RouteDeps
       const body = { ...toServiceView({ ...record, tick: clock.tick }, clock.incarnation), ...warningFields };
       return { body, location: `/services/${id}` };
     }),
-    implement('GET /services', (input) =>
-      services.page(input, input.query, async (page) => {
+    implement('GET /services', async (input) => {
+      const { body } = await services.page(input, input.query, async (page) => {
         if (input.principal.access.estateWide.has('estate:read'))
           return await estate.store.listServices(page);
         // Filter before paging, because a cursor holds the name of a service.
         const canRead = await createPermissionFilter(input.principal, 'estate:read');
         const readable = (await readServices(estate.store)).filter(({ id }) => canRead({ service: id }));
         return slicePage(readable, page, ({ id }) => id);
-      }),
-    ),
-    implement('GET /services/:id', services.get),
+      });
+      return { body: body && { ...body, items: await withServiceCollections(estate.store, body.items) } };
+    }),
+    implement('GET /services/:id', async (input) => {
+      const view = toServiceView(await services.find(input), await estate.incarnation());
+      return { body: (await withServiceCollections(estate.store, [view]))[0] };
+    }),
     implement('PUT /services/:id', async (input) => {
+      const {
+        principal,
+        actor,
+        body: { types, collections },
+      } = input;
       const { tick: expect, ...before } = await services.findToChange(input);
-      await checkEventTypeSchemas(schemas, input.principal.rateKey, input.body.types);
-      const record = { ...before, types: toStoredEventTypes(input.body.types) };
-      const canRead = await createPermissionFilter(input.principal, 'estate:read');
-      const findings = await checkRemovedTypes(estate.store, [record], canRead);
-      const warnings = findings.map(({ warning }) => warning);
-      const mutations = [{ kind: 'service.put', expect, record }] as const;
-      const { clock } = await estate.submit({ door: 'settings', actor: input.actor, mutations, events: [] });
-      const view = toServiceView({ ...record, tick: clock.tick }, clock.incarnation);
-      return { body: { ...view, ...toWarningsField(warnings) } };
+      const record = types === undefined ? before : { ...before, types: toStoredEventTypes(types) };
+      const mutations: Mutation[] = [];
+      const warnings: string[] = [];
+      if (types !== undefined) {
+        if (actor.way === 'propose')
+          throw createFieldError(
+            'types',
+            'need no approval and cannot be proposed, so change them separately',
+          );
+        await checkEventTypeSchemas(schemas, principal.rateKey, types);
+        const canRead = await createPermissionFilter(principal, 'estate:read');
+        const findings = await checkRemovedTypes(estate.store, [record], canRead);
+        warnings.push(...findings.map(({ warning }) => warning));
+        mutations.push({ kind: 'service.put', expect, record });
+      }
+      if (collections !== undefined)
+        mutations.push(await buildServiceMemberPut(estate.store, before.id, collections, principal.sub));
+      const door = collections === undefined ? 'settings' : 'membership';
+      const written = await estate.submit({ door, actor, mutations, events: [] });
+      if (collections !== undefined) recordAuditSummary(`collections: ${collections.join(', ') || 'none'}`);
+      const { tick, incarnation } = written.clock;
+      const [view] = await withServiceCollections(estate.store, [
+        toServiceView({ ...record, tick }, incarnation),
+      ]);
+      return { body: view && { ...view, ...toWarningsField([...warnings, ...written.warnings]) } };
     }),
     implement(
       'DELETE /services/:id',
       services.remove(
-        async ({ id, tick: expect, enrolmentIds }, { principal, call }) => {
-          // Revoke in crypto-kms first, so that a deleted service cannot get any more tokens.
-          for (const sid of enrolmentIds) await kms.revokeIdentity(principal, sid, call);
-          return { door: 'settings', mutations: [{ kind: 'service.delete', id, expect }], events: [] };
-        },
+        // The pipeline revokes the enrollments just before the commit.
+        async ({ id, tick: expect }) => ({
+          door: 'settings',
+          mutations: [
+            ...(await buildServiceMemberDeletion(estate.store, id)),
+            { kind: 'service.delete', id, expect },
+          ],
+          events: [],
+        }),
         (error) =>
-          toPartialDeleteError(
-            error,
-            'its enrollments were revoked, but the service still exists',
-            'delete it',
-          ),
+          error instanceof ColonnadeError && error.reason === 'held'
+            ? error
+            : toPartialDeleteError(
+                error,
+                'its enrollments were revoked, but the service still exists',
+                'delete it',
+              ),
       ),
     ),
   ];

@@ -8,6 +8,7 @@ import {
   type EstateFileRecord,
   type FileScope,
   formatShortList,
+  isServiceMember,
   LIMITS,
   MERGE_OPTIONS_PILLAR,
   minionEnv,
@@ -99,7 +100,10 @@ export function readFileEstate(folder: string): FileEstate {
       collections.map(({ id, name, parent }) => ({ id, name, parentId: parent, owner: OWNER, tick: 0 })),
     ),
     rules: collections.flatMap(({ id, rule }) => (rule === undefined ? [] : { id, rule })),
-    minions: records.filter((record) => record.kind === 'minion'),
+    // A service has no Salt tree.
+    minions: records
+      .filter((record) => record.kind === 'minion')
+      .filter((minion) => !isServiceMember(minion)),
     isForTeam: marker?.part === 'team',
     unreadable,
     pillars,

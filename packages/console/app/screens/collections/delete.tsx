@@ -9,6 +9,7 @@ import { ActionError } from '../../components/states.tsx';
 import { showToast } from '../../components/toast.tsx';
 import { focusOn } from '../../lib/keyboard.ts';
 import { linkTo, navigate } from '../../lib/router.ts';
+import { readMemberServices } from './member-services.tsx';
 import type { CollectionsById } from './tree.ts';
 
 const MAX_NAMES_SHOWN = 5;
@@ -57,9 +58,10 @@ async function findBlockers(
   id: string,
   signal: AbortSignal,
 ): Promise<DeletionBlocker[]> {
-  const [{ pillars }, members, protections] = await Promise.all([
+  const [{ pillars }, members, services, protections] = await Promise.all([
     callApi('GET /collections/:id', { params: { id }, signal }),
     callApi('GET /minions', { query: { collection: id, limit: String(MAX_NAMES_SHOWN + 1) }, signal }),
+    readMemberServices(id, signal),
     listProtections(signal),
   ]);
   const toIds = (records: readonly { id: string }[]) => records.map((record) => record.id);
@@ -75,6 +77,7 @@ async function findBlockers(
       names: toIds(members.items),
       remedy: hasRule ? 'Remove them and the membership rule first.' : 'Remove them first.',
     },
+    { label: 'services', names: services, remedy: 'Remove it from each with colonnade service set first.' },
     { label: 'pillars', names: pillars.map(({ name }) => name), remedy: 'Move or delete them first.' },
     {
       label: 'a protection',

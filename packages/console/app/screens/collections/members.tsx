@@ -3,6 +3,7 @@ import { hasCollectionPermission, hasMinionPermission, seesOnlyTeamMinions } fro
 import { Button, FilterInput } from '../../components/controls.tsx';
 import { MinionList } from '../minions/minion-list.tsx';
 import { AddOrRemoveMemberDialog, type MemberAction } from './member-dialog.tsx';
+import { MemberServices } from './member-services.tsx';
 
 /** Lists the direct members of a collection, or all minions if no collection is given. */
 export function Members({ collection }: { collection: string | undefined }) {
@@ -27,6 +28,7 @@ export function Members({ collection }: { collection: string | undefined }) {
         {isCovered && <FilterInput label="Filter by name" />}
       </header>
       {seesOnlyTeamMinions() && <p class="partial">Only your team’s minions are listed.</p>}
+      {collection && <MemberServices collection={collection} />}
       {isCovered ? (
         <MinionList collection={collection} />
       ) : (

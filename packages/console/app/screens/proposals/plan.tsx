@@ -1,4 +1,5 @@
 // Styles the sections of a review. What they contain, and in which order, is the same as in the CLI.
+
 import type {
   ChangedRecordRow,
   MinionEffectRow,
@@ -6,6 +7,7 @@ import type {
   ReviewSection,
 } from '@colonnade/api-client/review-sections';
 import type { ProposalPlan } from '@colonnade/contracts';
+import { describeMinionKey } from '@colonnade/contracts/service-members';
 import { type BeforeAfterOutlines, describeMinionsByCollection } from '@colonnade/value/changes';
 import { escapeInvisible } from '@colonnade/value/json';
 import { canOpenMinion } from '../../api/merge-access.ts';
@@ -174,7 +176,7 @@ function Minions({ affected, isLookup }: Pick<MinionEffectRow, 'affected' | 'isL
             {canOpenMinion({ master, id }) ? (
               <a href={linkTo(['minions', master, id])}>{escapeInvisible(minion)}</a>
             ) : (
-              escapeInvisible(minion)
+              escapeInvisible(describeMinionKey(minion))
             )}
           </>
         );

@@ -4,7 +4,7 @@ import { getExplicitCollections, type MinionRecord } from '@colonnade/estate-sto
 import { describeUndecidedMembership, findUndecidedMemberships } from '@colonnade/merge';
 import { indexCollections } from '../../estate/collection-index.ts';
 import type { Estate } from '../../estate/estate.ts';
-import { filterChangesByKind } from '../../estate/pipeline-types.ts';
+import { filterChangesByKind, type RecordChange } from '../../estate/pipeline-types.ts';
 import { previewWithWarnings } from '../../estate/preview-warnings.ts';
 import { formatMinionKey } from '../reach.ts';
 import { AUTO_REGISTRATION_AUTHOR } from '../register-minion.ts';
@@ -57,7 +57,7 @@ export async function previewMemberships(
   { master, minion_id: id }: { master: string; minion_id: string },
   desiredCollections: readonly string[] | undefined,
   viewer?: Rights,
-): Promise<{ minion: MinionRecord; warnings: string[] }> {
+): Promise<{ minion: MinionRecord; warnings: string[]; records: readonly RecordChange[] }> {
   const before = await estate.store.getMinion(master, id);
   const explicitCollections = before === undefined ? [] : getExplicitCollections(before);
   const record = {
@@ -84,5 +84,5 @@ export async function previewMemberships(
   const { collections } = indexCollections(await estate.store.listCollections());
   for (const membership of findUndecidedMemberships(minion, collections, () => change?.facts))
     warnings.push(`its pillar would fail: ${describeUndecidedMembership(membership, 'this minion')}`);
-  return { minion, warnings };
+  return { minion, warnings, records: outcome.records };
 }

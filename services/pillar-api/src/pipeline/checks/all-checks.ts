@@ -15,6 +15,7 @@ import { recipeLimitCheck, unsignableCertificateCheck } from './recipes.ts';
 import { renamedScopeCheck } from './renamed-scopes.ts';
 import { repositoryOverlapCheck } from './repository-overlap.ts';
 import { ruleFieldCheck } from './rule-fields.ts';
+import { serviceScopeCheck } from './service-scopes.ts';
 import { teamReachCheck } from './team-reach.ts';
 import { unknownGrainCheck } from './unknown-grains.ts';
 import { validityCheck } from './validity.ts';
@@ -23,6 +24,7 @@ import { validityCheck } from './validity.ts';
 export const CHANGE_CHECKS: readonly ChangeCheck[] = [
   permissionCheck,
   newReadersCheck,
+  serviceScopeCheck,
   teamReachCheck,
   repositoryOverlapCheck,
   validityCheck,

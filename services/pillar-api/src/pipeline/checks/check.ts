@@ -1,4 +1,4 @@
-import type { Effects, Rights } from '@colonnade/contracts';
+import type { Effects, Rights, Teams } from '@colonnade/contracts';
 import type { Principal } from '../../auth/authenticate.ts';
 import type { SignInRole } from '../../auth/sign-in-roles.ts';
 import type { VisiblePillarNames } from '../../effects/describe.ts';
@@ -31,7 +31,8 @@ export type ChangeCheckDeps = {
   store: Estate['store'];
   references: ReferenceCache;
   schemas: Pick<SchemaEngine, 'check' | 'findViolations'>;
-  kms: Pick<KmsClient, 'listAuthorities'>;
+  kms: Pick<KmsClient, 'listAuthorities' | 'findReadingKeys'>;
+  teams: Teams | undefined;
   /** The roles that the settings give to groups and CI jobs. */
   listSignInRoles(): readonly SignInRole[];
   /** Lists the teams, groups and CI jobs whose roles name this collection in the settings. */

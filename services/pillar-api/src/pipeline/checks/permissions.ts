@@ -1,5 +1,6 @@
 // The permissions that each change needs, whether it is a direct write, a proposal, an import or an apply. A route
 // checks earlier only to guard what it reads or decrypts.
+
 import {
   ColonnadeError,
   LOOKUP_COLLECTION_SUFFIX,
@@ -39,6 +40,7 @@ import { findOverlapRefusal } from './repository-overlap.ts';
 import { authorizeNewCollectionId } from './reserved-ids.ts';
 import { authorizeSchemaChange } from './schema-access.ts';
 import { authorizeSecretPlacement, type SecretPlacementDeps } from './secret-placement.ts';
+import { authorizeServiceScopes, findServiceScopeChanges, type ServiceScopeStore } from './service-scopes.ts';
 import { checkTeamCollectionChange, checkTeamTaskMembers } from './team-capture.ts';
 import { findTeamReachRefusal, type TeamReachStore } from './team-reach.ts';
 
@@ -211,7 +213,7 @@ function includeNewTasks(principal: Principal, records: readonly RecordChange[])
  * @throws ColonnadeError `forbidden`
  */
 export async function authorizeProposal(
-  deps: SecretPlacementDeps & NewReadersDeps & { store: TeamReachStore },
+  deps: SecretPlacementDeps & NewReadersDeps & { store: TeamReachStore & ServiceScopeStore },
   principal: Principal,
   entryPoint: ChangeEntryPoint,
   { records, ruled, pillars, faults }: ChangeEvaluation,
@@ -229,6 +231,7 @@ export async function authorizeProposal(
     entryPoint === 'git' && !principal.access.estateWide.has('minion:write') ? ruled.records : [];
   for (const record of [...records, ...byRule]) await authorizeRecordChange(deps, author, entryPoint, record);
   await authorizeNewReaders(deps, author, entryPoint, records);
+  authorizeServiceScopes(author, await findServiceScopeChanges(deps.store, records));
   const refusal =
     (await findTeamReachRefusal(deps.store, author, [...records, ...ruled.records])) ??
     (await findOverlapRefusal(deps.store, author, records));

@@ -11,7 +11,7 @@ import {
   startCall,
 } from '@colonnade/contracts';
 import { type EstateView, type PillarRecord, splitMinionKey } from '@colonnade/estate-store';
-import { BASE_ENV } from '@colonnade/merge';
+import { listRootScopes } from '@colonnade/merge';
 import { stringifyCanonical } from '@colonnade/value';
 import { describeFieldPath, getRecipe } from '@colonnade/value/outline';
 import { findAffectedCollections, streamAffectedMinions } from '../../effects/affected-minions.ts';
@@ -148,7 +148,7 @@ export async function* findMinionsGainingRecipes(
       .flatMap(tree.branch)
       .map((collectionId) => collectionEnv(collectionId, tree.get(collectionId)?.owner));
     const envs = change.fleets[side].envs.get(master) ?? [];
-    const scopes = new Set([BASE_ENV, ...envs, ...branches, minionEnv(id, master)]);
+    const scopes = new Set([...listRootScopes({ master }, envs), ...branches, minionEnv(id, master)]);
     return [...scopes].flatMap((scope) => byScope[side].get(scope) ?? []);
   };
   const previousCount =

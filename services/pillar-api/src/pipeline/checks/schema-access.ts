@@ -46,7 +46,7 @@ export async function authorizeSchemaChange(
   const withForeignMembers = new Set<string>();
   let foreignCount = 0;
   await forEachRow(
-    (page) => store.listMinions({ collections }, page),
+    (page) => store.listMinions({ collections, withServices: true }, page),
     (minion) => {
       if (access.canRead(minionTarget(minion.id, minion.master))) {
         for (const id of access.listUnreadable(minion.collections)) unreadable.add(id);

@@ -95,7 +95,9 @@ async function readMembers(
   const members = new Map<string, MemberChange>();
   const collections = collectionIds.length === 0 ? [] : [...(await includeDescendants(store, collectionIds))];
   if (collections.length > 0)
-    for await (const minion of iterateRows((page) => store.listMinions({ collections }, page)))
+    for await (const minion of iterateRows((page) =>
+      store.listMinions({ collections, withServices: true }, page),
+    ))
       members.set(formatMinionKey(minion), { before: minion, after: minion });
   const writtenKeys = new Set<string>();
   for (const { id, master = '', before, after } of filterChangesByKind(records, 'minion')) {
