@@ -46,7 +46,7 @@ export async function buildConsole(): Promise<ConsoleBuild> {
 /** The console needs to know who may call each operation, but must not bundle the operations' schemas. */
 function listOperationAccess() {
   return Object.fromEntries(
-    OPERATIONS.map(({ name, permission, scope, team }) => [name, [permission, scope, team]]),
+    OPERATIONS.map(({ name, permission, scope, team, floor }) => [name, [permission, scope, team, floor]]),
   );
 }
 

@@ -1,26 +1,20 @@
 import { effect, signal } from '@preact/signals';
-import { sendRequest, user } from './client.ts';
+import { isApiErrorWithStatus, sendRequest, user } from './client.ts';
 
 const RETRY_MS = 2000;
-/** pillar-api sends heartbeats more often than this. */
-const IDLE_TIMEOUT_MS = 45_000;
-const WILDCARD_KEY = '*';
+/** Each denial is recorded in the audit log. */
+const DENIED_RETRY_MS = 300_000;
+/** pillar-api sends a heartbeat every 15 seconds. */
+const IDLE_TIMEOUT_MS = 20_000;
 
+export const isConnected = signal(false);
 /** The time at which the stream was disconnected, in epoch milliseconds. */
 export const disconnectedSince = signal<number | undefined>(undefined);
-/** The clock of the last change that the stream reported. */
-export const latestClock = signal(0);
+/** Grows whenever something may have changed. */
+export const changeCount = signal(0);
 export const isTabVisible = signal(!document.hidden);
 
-const clockByChangeKey = new Map<string, number>();
 let lastEventId = '';
-
-/** Whether any of these change keys, such as `scope:base`, changed after the given clock. */
-export function hasChangedSinceClock(keys: readonly string[], clock: number): boolean {
-  return (
-    latestClock.value > 0 && [WILDCARD_KEY, ...keys].some((key) => (clockByChangeKey.get(key) ?? 0) > clock)
-  );
-}
 
 /** Keeps one stream of changes open while a user is signed in and the tab is visible. */
 export function subscribeToChanges(): void {
@@ -31,18 +25,21 @@ export function subscribeToChanges(): void {
     if (user.value === undefined || !isTabVisible.value) return;
     const controller = new AbortController();
     void readStreamWithRetry(controller.signal);
-    return () => controller.abort();
+    return () => {
+      controller.abort();
+      isConnected.value = false;
+    };
   });
 }
 
 async function readStreamWithRetry(stopSignal: AbortSignal): Promise<void> {
   while (!stopSignal.aborted) {
-    const hasFailed = await readStream(stopSignal).then(
-      () => false,
-      () => true,
-    );
-    if (hasFailed && !stopSignal.aborted) disconnectedSince.value ??= Date.now();
-    await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
+    const error = await readStream(stopSignal).catch((failure: unknown) => failure);
+    if (stopSignal.aborted) return;
+    isConnected.value = false;
+    disconnectedSince.value ??= Date.now();
+    const delayMs = isApiErrorWithStatus(error, 403) ? DENIED_RETRY_MS : RETRY_MS;
+    await new Promise((resolve) => setTimeout(resolve, delayMs));
   }
 }
 
@@ -52,11 +49,8 @@ async function readStream(stopSignal: AbortSignal): Promise<void> {
     const timer = setTimeout(() => idleController.abort(), IDLE_TIMEOUT_MS);
     return promise.finally(() => clearTimeout(timer));
   };
-  const init = {
-    signal: AbortSignal.any([stopSignal, idleController.signal]),
-    headers: { 'last-event-id': lastEventId },
-  };
-  const { body } = await withIdleTimeout(sendRequest('/changes', init));
+  const init = { signal: stopSignal, headers: { 'last-event-id': lastEventId, prefer: 'clock' } };
+  const { body } = await withIdleTimeout(sendRequest('/changes', init, idleController.signal));
   const reader = body?.pipeThrough(new TextDecoderStream()).getReader();
   for (let buffer = ''; reader !== undefined;) {
     const { done, value } = await withIdleTimeout(reader.read());
@@ -68,13 +62,11 @@ async function readStream(stopSignal: AbortSignal): Promise<void> {
 }
 
 function handleEvent(event: string): void {
-  const [, id, name, data = ''] = /^id: (\S+)\nevent: (\w+)\ndata: (.*)$/su.exec(event) ?? [];
+  const [, id, name] = /^id: (\S+)\nevent: (\w+)\n/u.exec(event) ?? [];
   if (id === undefined) return;
+  // The first stream starts at the present, so it misses what changed since the screen was loaded.
+  if (name !== 'ready' || lastEventId === '') changeCount.value += 1;
   lastEventId = id;
+  isConnected.value = true;
   disconnectedSince.value = undefined;
-  if (name === 'ready') return;
-  const { clock, changed = [WILDCARD_KEY] }: { clock: number; changed?: string[] } = JSON.parse(data);
-  if (name === 'reset') clockByChangeKey.clear();
-  for (const key of changed) clockByChangeKey.set(key, clock);
-  latestClock.value = clock;
 }

@@ -1,14 +1,17 @@
 import { signal } from '@preact/signals';
-import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { isTabVisible } from './change-stream.ts';
-import { ApiError } from './client.ts';
+import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
+import { type FollowOptions, follow, type Outcome, openFormCount, RETRY_SECONDS } from './follow.ts';
+import { isTransient } from './client.ts';
 
-export const RETRY_SECONDS = 5;
+export { useAction } from './action.ts';
+export { isTransient, RETRY_SECONDS };
+
 export const PAGE_SIZE = '500';
 
 /** While `isStale` is true, `data` is still the result of the previous query. */
 export type LoadState<T> = { data?: T; error?: Error; isStale: boolean; retry: () => void };
 type Page<T> = { items: T[]; next_cursor: string | null };
+type Pages<T> = Page<T> & { pageCount: number };
 
 const revision = signal(0);
 
@@ -17,84 +20,90 @@ export function refreshScreen(): void {
   revision.value += 1;
 }
 
-/** Whether the same request may succeed later. */
-export function isTransient(error: unknown): boolean {
-  return error instanceof ApiError && (error.status === 0 || error.status === 429 || error.status >= 500);
+/** While the calling component is mounted, what is on the screen stays as it is, and updates are only offered. */
+export function useHeldUpdates(): void {
+  useLayoutEffect(() => {
+    openFormCount.value += 1;
+    return () => {
+      openFormCount.value -= 1;
+    };
+  }, []);
 }
 
 /**
- * Loads data when `queryKey` changes, after `refreshScreen`, after a transient error, and every `pollIntervalMs` while the
- * tab is visible.
+ * Loads data when `queryKey` changes and after `refreshScreen`, and keeps it current while the tab is visible. `read`
+ * should pass its signal to `callApi`, because the operations that it calls decide how often it is repeated.
+ * @param options a number is `pollMs`
  */
 export function useLoad<T>(
   read: (signal: AbortSignal) => Promise<T> | undefined,
   queryKey: readonly unknown[],
-  pollIntervalMs?: number,
+  options?: number | FollowOptions<T>,
 ): LoadState<T> {
+  const followOptions = typeof options === 'object' ? options : { pollMs: options };
   const currentKey = [...queryKey, revision.value];
-  const [state, setState] = useState<{ data?: T; error?: Error; loadedKey: unknown[] }>({ loadedKey: [] });
+  const [state, setState] = useState<Outcome<T> & { loadedKey: unknown[] }>({ loadedKey: [] });
   const [attempt, setAttempt] = useState(0);
   const retry = () => setAttempt((count) => count + 1);
+  const latestRead = useRef(read);
+  latestRead.current = read;
   useLayoutEffect(() => {
     const controller = new AbortController();
-    const settle = (outcome: { data?: T; error?: Error }) => {
-      if (!controller.signal.aborted) setState({ ...outcome, loadedKey: currentKey });
-    };
-    Promise.resolve(read(controller.signal)).then(
-      (data) => settle({ data }),
-      (error) => settle({ error }),
-    );
+    const show = (outcome: Outcome<T>) => setState({ ...outcome, loadedKey: currentKey });
+    void follow((signal) => latestRead.current(signal), show, followOptions, controller.signal);
     return () => controller.abort();
-  }, [...currentKey, attempt]);
+  }, [...currentKey, attempt, followOptions.pollMs, followOptions.follows]);
   const isStale = currentKey.some((keyPart, index) => keyPart !== state.loadedKey[index]);
-  const delayMs = isTransient(state.error) ? RETRY_SECONDS * 1000 : state.error ? undefined : pollIntervalMs;
-  useEffect(() => {
-    if (delayMs === undefined || isStale || !isTabVisible.value) return;
-    const timer = setTimeout(retry, delayMs);
-    return () => clearTimeout(timer);
-  }, [state, delayMs, isStale, isTabVisible.value]);
   return { data: state.data, error: state.error, isStale, retry };
 }
 
 /**
- * Like `useLoad`, but for a paged list. `loadMore` loads the next page, and is undefined after the last one. It also
- * stops the polling, which would drop the later pages.
+ * Like `useLoad`, but for a paged list. `loadMore` loads the next page, and is undefined after the last one. A list
+ * that follows changes reloads as many pages as it shows.
  */
 export function usePages<T>(
   read: (cursor: string | undefined, signal?: AbortSignal) => Promise<Page<T>>,
   queryKey: readonly unknown[],
-  pollIntervalMs?: number,
+  options?: number | Omit<FollowOptions<never>, 'mustOffer'>,
 ): LoadState<T[]> & { loadMore?: () => void } {
-  const [isPolled, setPolled] = useState(true);
-  useEffect(() => setPolled(true), queryKey);
-  const firstPage = useLoad(
-    (signal) => read(undefined, signal),
+  const keepsPages = typeof options !== 'object' || options.follows !== false;
+  const wanted = useMemo(() => ({ pageCount: 1 }), queryKey);
+  const loaded = useLoad(
+    async (signal) => {
+      let pages = { ...(await read(undefined, signal)), pageCount: 1 };
+      while (keepsPages && pages.next_cursor && pages.pageCount < wanted.pageCount)
+        pages = appendPage(pages, await read(pages.next_cursor, signal));
+      return pages;
+    },
     queryKey,
-    isPolled ? pollIntervalMs : undefined,
+    options,
   );
-  const [accumulated, setAccumulated] = useState<Page<T> & { from: unknown; error?: Error }>();
-  const extendingPage = useRef<unknown>(undefined);
-  const currentAccumulated = accumulated?.from === firstPage.data ? accumulated : undefined;
-  const page = currentAccumulated ?? firstPage.data;
+  const [accumulated, setAccumulated] = useState<Pages<T> & { from: unknown; error?: Error }>();
+  const extendingPages = useRef<unknown>(undefined);
+  const currentAccumulated = accumulated?.from === loaded.data ? accumulated : undefined;
+  const pages = currentAccumulated ?? loaded.data;
   const loadMore = () => {
-    if (!page?.next_cursor || firstPage.isStale || extendingPage.current === page) return;
-    extendingPage.current = page;
-    if (pollIntervalMs !== undefined) setPolled(false);
-    read(page.next_cursor).then(
-      (nextPage) =>
-        setAccumulated({ ...nextPage, items: [...page.items, ...nextPage.items], from: firstPage.data }),
+    if (!pages?.next_cursor || loaded.isStale || extendingPages.current === pages) return;
+    extendingPages.current = pages;
+    wanted.pageCount = pages.pageCount + 1;
+    read(pages.next_cursor).then(
+      (nextPage) => setAccumulated({ ...appendPage(pages, nextPage), from: loaded.data }),
       (error) => {
-        setAccumulated({ ...page, error, from: firstPage.data });
-        if (isTransient(error)) setTimeout(firstPage.retry, RETRY_SECONDS * 1000);
+        setAccumulated({ ...pages, error, from: loaded.data });
+        if (isTransient(error)) setTimeout(loaded.retry, RETRY_SECONDS * 1000);
       },
     );
   };
   return {
-    ...firstPage,
-    data: page?.items,
-    error: firstPage.error ?? currentAccumulated?.error,
-    loadMore: page?.next_cursor ? loadMore : undefined,
+    ...loaded,
+    data: pages?.items,
+    error: loaded.error ?? currentAccumulated?.error,
+    loadMore: pages?.next_cursor ? loadMore : undefined,
   };
+}
+
+function appendPage<T>({ items, pageCount }: Pages<T>, page: Page<T>): Pages<T> {
+  return { ...page, items: [...items, ...page.items], pageCount: pageCount + 1 };
 }
 
 /** Reads pages until the list ends, or has at least `minItems` items. @throws ApiError */
@@ -110,18 +119,4 @@ export async function readPages<T>(
     cursor = page.next_cursor ?? undefined;
   } while (cursor !== undefined && items.length < minItems);
   return items;
-}
-
-/** Runs a button's action and tracks its error. Clicks are ignored while the action is running. */
-export function useAction() {
-  const [state, setState] = useState<{ isBusy?: boolean; error?: Error }>({});
-  const run = (action: () => Promise<unknown>) => {
-    if (state.isBusy) return;
-    setState({ isBusy: true });
-    action().then(
-      () => setState({}),
-      (error) => setState({ error }),
-    );
-  };
-  return { ...state, run };
 }

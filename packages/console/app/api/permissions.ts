@@ -17,6 +17,7 @@ import { computed, signal } from '@preact/signals';
 import { toScopeTarget } from '../lib/scopes.ts';
 import { type ApiResponse, callApi, type ListItem, user } from './client.ts';
 import { PAGE_SIZE, readPages, useLoad } from './load.ts';
+import { getOperationAccess } from './operation-traits.ts';
 
 /** Defined in src/build.ts. */
 declare const OPERATION_ACCESS: Record<OperationName, [Permission, scope: string, OperationTeamAccess]>;
@@ -101,7 +102,7 @@ export function useTaskForPermissions(pillarenv = 'base'): void {
 
 /** Whether the API lets the user call an operation at all. It may still refuse a particular target. */
 export function canCall(name: OperationName): boolean {
-  const [permission, scope, team] = OPERATION_ACCESS[name];
+  const [permission, scope, team] = getOperationAccess(name);
   return (
     rights.value.estateWide.has(permission) ||
     (scope !== 'estate' && listScopedRolesWith(rights.value, permission).length > 0) ||

@@ -6,6 +6,7 @@ import { ApiError, callApi, type ListItem } from './client.ts';
 import { useLoad } from './load.ts';
 import { canCall } from './permissions.ts';
 import { submitWrite, type WriteTarget } from './write.ts';
+import { hasUnconfirmedWrite } from './write-ids.ts';
 
 export type PillarVersionView = ListItem<'GET /pillars/:pid/versions'>;
 /** The state of a pillar: the clock of its version, or deleted. */
@@ -160,13 +161,20 @@ export async function sealPillar(pillar: PillarSnapshot, reason: string): Promis
   );
 }
 
+/** The ETag that each pillar had when it was last read for a write. */
+const lastVersions = new Map<string, Pick<PillarView, 'clock' | 'etag'>>();
+
 /**
  * Reads the pillar to get its ETag, because versions don't have one.
  * @throws ApiError, 412 if there is a newer version
  */
 async function readIfMatchHeader(pid: string, expectedClock: number): Promise<Record<string, string>> {
+  const last = lastVersions.get(pid);
+  // If a response was lost, the newer version may be the user's own, and only pillar-api can tell.
+  if (last?.clock === expectedClock && hasUnconfirmedWrite(`/pillars/${pid}`)) return { 'if-match': last.etag };
   const current = await callApi('GET /pillars/:pid', { params: { pid } });
   if (current.clock !== expectedClock)
     throw new ApiError(412, `${current.updated_by} changed ${current.name} in the meantime`);
+  lastVersions.set(pid, { clock: current.clock, etag: current.etag });
   return { 'if-match': current.etag };
 }

@@ -113,6 +113,8 @@ export async function submitWrite<N extends OperationName>(
     try {
       return await sendOnce(answer);
     } catch (error) {
+      const proposal = getErrorDetails(error, 'already_done')?.proposal;
+      if (proposal !== undefined) throw new Proposed(proposal);
       const prompt = { target, repository: undefined, reason: answer.reason };
       const likelySecrets = getErrorDetails(error, 'likely_secret')?.summary;
       const brokenLookups = getErrorDetails(error, 'breaks_lookups')?.summary;

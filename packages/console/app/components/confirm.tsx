@@ -1,10 +1,12 @@
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
-import { isTransient, useAction } from '../api/load.ts';
+import { hasOfferedUpdates } from '../api/follow.ts';
+import { isTransient, refreshScreen, useAction, useHeldUpdates } from '../api/load.ts';
 import { usePillarMinionCounts } from '../api/pillars.ts';
 import { catchProposed } from '../api/write.ts';
 import { formatCount } from '../lib/format.ts';
 import { onEscape } from '../lib/keyboard.ts';
+import { slowRequestCount } from '../api/connection.ts';
 import { Button } from './controls.tsx';
 import { useReasonField } from './reason.tsx';
 import { ActionError } from './states.tsx';
@@ -28,7 +30,7 @@ type ConfirmFormProps = {
   children: ComponentChildren;
 };
 
-/** A confirmation form that previews a change and has a button to make it. */
+/** A confirmation form that previews a change and has a button to make it. Nothing updates unasked while it is open. */
 export function ConfirmForm({
   title,
   action,
@@ -43,6 +45,7 @@ export function ConfirmForm({
 }: ConfirmFormProps) {
   const form = useRef<HTMLFormElement>(null);
   const { run, error, isBusy } = useAction();
+  useHeldUpdates();
   const { reason, field } = useReasonField(isHeld ? 'Reason' : 'Reason (optional)');
   const isReady = onConfirm !== undefined && reason !== undefined;
   useLayoutEffect(() => {
@@ -57,7 +60,7 @@ export function ConfirmForm({
   });
   const onSubmit = (event: Event) => {
     event.preventDefault();
-    if (isReady) run(() => onConfirm(reason).catch(closeProposed));
+    if (isReady) run(() => onConfirm(reason).catch(closeProposed), title);
   };
   const onKeyDown = (event: KeyboardEvent) => {
     // Holding down the Enter key that opened the form must not also confirm it.
@@ -85,7 +88,13 @@ export function ConfirmForm({
         </button>
         {otherButton}
         <Button onClick={onCancel}>{hasDraft ? 'Close' : 'Cancel'}</Button>
+        {hasOfferedUpdates.value && !isBusy && (
+          <Button class="link" onClick={refreshScreen}>
+            Something changed. Show it
+          </Button>
+        )}
       </div>
+      {isBusy && slowRequestCount.value > 0 && <p role="status">Waiting for pillar-api to answer…</p>}
     </form>
   );
 }

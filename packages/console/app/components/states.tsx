@@ -91,9 +91,9 @@ function LoadError({ error, subject, retry }: { error: Error; subject: string; r
 
 /**
  * Shows an action's error. Unless the server clearly refused the request, it may still have taken effect. Set `lead` if
- * part of the action succeeded.
+ * part of the action succeeded, and `subject` if the error is shown away from its form.
  */
-export function ActionError({ error, lead }: { error: Error | undefined; lead?: string }) {
+export function ActionError({ error, lead, subject }: { error: Error | undefined; lead?: string; subject?: string }) {
   const box = useRef<HTMLDivElement>(null);
   // In a long form, the button may be visible while the error is off screen.
   useLayoutEffect(() => void box.current?.scrollIntoView({ block: 'nearest' }), [error]);
@@ -101,11 +101,18 @@ export function ActionError({ error, lead }: { error: Error | undefined; lead?: 
   return (
     <div ref={box} class="alarm" role="alert">
       <p>
-        <b>{lead ?? (isTransient(error) ? 'Not confirmed' : 'Not done')}:</b> {describeError(error)}.
+        {subject && `${subject}. `}
+        <b>{lead ?? describeOutcome(error)}:</b> {describeError(error)}.
+        {isApiErrorWithStatus(error, 0) && ' The request may still take effect.'}
       </p>
       <RequestId error={error} />
     </div>
   );
+}
+
+function describeOutcome(error: Error): string {
+  if (getErrorDetails(error, 'already_done')) return 'Already done';
+  return isTransient(error) ? 'Not confirmed' : 'Not done';
 }
 
 /**

@@ -1,13 +1,15 @@
 import { signal } from '@preact/signals';
 import { useEffect, useLayoutEffect } from 'preact/hooks';
 import { ApiError } from '../api/client.ts';
-import { refreshScreen } from '../api/load.ts';
+import { isTransient, refreshScreen } from '../api/load.ts';
 import { runWritesCollectingProposals, takeWarnings } from '../api/write.ts';
+import { takeHasRepeated } from '../api/write-ids.ts';
 import { formatCount } from '../lib/format.ts';
 import { linkTo } from '../lib/router.ts';
 import { Button } from './controls.tsx';
 
 const TOAST_DURATION_MS = 20_000;
+const REPEAT_NOTE = 'Your first try had worked. ';
 
 type Write = () => Promise<unknown>;
 type Message = {
@@ -20,7 +22,8 @@ const message = signal<Message | undefined>(undefined);
 
 /** Shows a confirmation with the write's warnings and an optional Undo button, and refreshes the screen. */
 export function showToast(text: string, undo?: Message['undo']): void {
-  message.value = { text: withWarnings(text), undo };
+  // After a lost response, the version that an undo expects may be someone else's.
+  message.value = takeHasRepeated() ? { text: `${REPEAT_NOTE}${withWarnings(text)}` } : { text: withWarnings(text), undo };
   refreshScreen();
 }
 
@@ -39,8 +42,9 @@ export function showProposedToast(ids: readonly string[], saved: number | string
     ids.length === 1
       ? { href: linkTo(['proposals', ...ids]), text: 'Open the proposal' }
       : { href: linkTo(['proposals']), text: 'Open the proposals' };
+  const note = takeHasRepeated() ? REPEAT_NOTE : '';
   message.value = {
-    text: withWarnings(`${formatCount(ids.length, 'change')} proposed, not saved. ${savedNote}`.trim()),
+    text: withWarnings(`${note}${formatCount(ids.length, 'change')} proposed, not saved. ${savedNote}`.trim()),
     link,
   };
   refreshScreen();
@@ -80,7 +84,7 @@ export function Toast() {
     return () => clearInterval(timer);
   }, [message.value]);
   useEffect(() => dismiss, []);
-  const onUndo = () => undoAll(undos).catch((error: Error) => showToast(`Undo failed: ${error.message}.`));
+  const onUndo = () => undoAll(undos).catch((error: Error) => isTransient(error) ? showToast(`Undo was not confirmed: ${error.message}.`, undos) : showToast(`Undo failed: ${error.message}.`));
   return (
     <div class="toast" role="status">
       {text}

@@ -1,6 +1,8 @@
 import { toCondensedReport } from '@colonnade/api-client/condensed-health';
 import type { HealthReport } from '@colonnade/contracts';
+import type { ComponentChildren } from 'preact';
 import { useEffect, useErrorBoundary, useRef } from 'preact/hooks';
+import { disconnectedSince } from '../api/change-stream.ts';
 import { callApi, canReadEstate, user } from '../api/client.ts';
 import { type LoadState, useLoad } from '../api/load.ts';
 import { useCollectionTreeForPermissions } from '../api/permissions.ts';
@@ -22,6 +24,8 @@ import { ProposalsScreen } from '../screens/proposals/proposals.tsx';
 import { SystemScreen } from '../screens/system/system.tsx';
 import { isSystemView } from '../screens/system/views.ts';
 import { TokensScreen } from '../screens/tokens/tokens.tsx';
+import { Notices } from './notices.tsx';
+import { findRoute } from './routes.ts';
 import { canOpenView, getScreenShortcuts } from './screens.ts';
 import { SignIn } from './sign-in.tsx';
 import { TopBar } from './top-bar.tsx';
@@ -47,14 +51,11 @@ function Console() {
         : SYSTEM_POLL_MS;
   const health = useLoad(
     (signal) => (canReadEstate() ? callApi('GET /health', { signal }) : undefined),
-    [pollIntervalMs],
+    // A lost connection puts the last report in doubt.
+    [pollIntervalMs, disconnectedSince.value],
     pollIntervalMs,
   );
-  const waitingProposals = useLoad(
-    readWaitingProposals,
-    [screen === 'proposals' && linkTo(path)],
-    BADGE_POLL_MS,
-  );
+  const waitingProposals = useLoad(readWaitingProposals, [], BADGE_POLL_MS);
   useCollectionTreeForPermissions();
   useScreenShortcuts();
   useEffect(() => {
@@ -72,6 +73,7 @@ function Console() {
       <main tabIndex={-1}>
         <Screen key={view === undefined ? screen : 'system'} path={path} health={health} />
       </main>
+      <Notices />
       <EditorHost />
       <WritePromptDialog />
       <Toast />
@@ -85,8 +87,8 @@ function findSystemView([screen, view = 'diagram']: readonly string[]) {
   return screen === 'system' && isSystemView(view) ? view : undefined;
 }
 
-function Screen({ path, health }: { path: string[]; health: LoadState<HealthReport> }) {
-  const [screen = 'overview', first, second] = path;
+function Screen({ path, health }: { path: string[]; health: LoadState<HealthReport> }): ComponentChildren {
+  const [, first = '', second = ''] = path;
   const [error, reset] = useErrorBoundary(reportError);
   if (error) {
     return (
@@ -99,24 +101,34 @@ function Screen({ path, health }: { path: string[]; health: LoadState<HealthRepo
   const view = findSystemView(path);
   if (view && !canOpenView(view)) return <AccessDenied subject="the state of the installation" />;
 
-  if (screen === 'overview') return <OverviewScreen health={health} />;
-  if (screen === 'minions')
-    return first && second ? (
-      <GuardedMinionScreen key={linkTo(path)} master={first} id={second} />
-    ) : (
-      <Minions />
-    );
-  if (screen === 'pillars' && first) return <PillarScreen key={first} pid={first} />;
-  if (screen === 'collections') return <CollectionsScreen id={first} />;
-  if (screen === 'proposals') return first ? <ProposalScreen key={first} id={first} /> : <ProposalsScreen />;
-  if (screen === 'tokens') return <TokensScreen />;
-  if (screen === 'activity') return <ActivityScreen />;
-  if (view) return <SystemScreen view={view} item={second} health={health} />;
-  return (
-    <EmptyState title="There is no such screen">
-      <a href={linkTo(['overview'])}>Go to the overview</a>
-    </EmptyState>
-  );
+  switch (findRoute(path)) {
+    case 'overview':
+      return <OverviewScreen health={health} />;
+    case 'minions':
+      return <Minions />;
+    case 'minions/*/*':
+      return <GuardedMinionScreen key={linkTo(path)} master={first} id={second} />;
+    case 'pillars/*':
+      return <PillarScreen key={first} pid={first} />;
+    case 'collections':
+    case 'collections/*':
+      return <CollectionsScreen id={path[1]} />;
+    case 'proposals':
+      return <ProposalsScreen />;
+    case 'proposals/*':
+      return <ProposalScreen key={first} id={first} />;
+    case 'tokens':
+      return <TokensScreen />;
+    case 'activity':
+      return <ActivityScreen />;
+    default:
+      if (view) return <SystemScreen view={view} item={path[2]} health={health} />;
+      return (
+        <EmptyState title="There is no such screen">
+          <a href={linkTo(['overview'])}>Go to the overview</a>
+        </EmptyState>
+      );
+  }
 }
 
 function useScreenShortcuts(): void {

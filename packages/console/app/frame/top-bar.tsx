@@ -1,4 +1,6 @@
-import { disconnectedSince } from '../api/change-stream.ts';
+import { slowRequestCount, unansweredSince } from '../api/connection.ts';
+import { hasOfferedUpdates, outdatedSince } from '../api/follow.ts';
+import { disconnectedSince, isConnected } from '../api/change-stream.ts';
 import { user } from '../api/client.ts';
 import { signOut } from '../api/session.ts';
 import { Button } from '../components/controls.tsx';
@@ -20,7 +22,6 @@ const SHORTCUTS = {
 
 /** `counts` holds the number to show on a screen's tab, by the screen's ID. */
 export function TopBar({ screen, counts }: { screen: string; counts: Record<string, number | undefined> }) {
-  const since = disconnectedSince.value;
   return (
     <header class="top">
       <Button class="skip" onClick={() => focusOn('main')}>
@@ -38,15 +39,30 @@ export function TopBar({ screen, counts }: { screen: string; counts: Record<stri
           </a>
         ))}
       </nav>
-      <p class={since === undefined ? 'live' : 'live cut'} role="status">
-        <i />
-        {since === undefined ? 'Live' : `Not live since ${formatTimeOfDay(since)}`}
-      </p>
+      <LiveStatus />
       <DraftsMenu />
       <Search />
       <Account />
     </header>
   );
+}
+
+function LiveStatus() {
+  const fault = describeWhyNotLive();
+  return (
+    <p class={fault === undefined ? 'live' : 'live cut'} role="status">
+      <i />
+      {fault ?? 'Live'}
+    </p>
+  );
+}
+
+function describeWhyNotLive(): string | undefined {
+  const since = disconnectedSince.value ?? unansweredSince.value ?? outdatedSince.value;
+  if (since !== undefined) return `Not live since ${formatTimeOfDay(since)}`;
+  if (!isConnected.value) return 'Connecting…';
+  if (slowRequestCount.value > 0) return 'Waiting…';
+  return hasOfferedUpdates.value ? 'Paused' : undefined;
 }
 
 function Account() {

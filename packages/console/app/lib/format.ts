@@ -1,5 +1,6 @@
 import { pluralize } from '@colonnade/contracts/plural';
 import { DAY_MS } from '@colonnade/contracts/time';
+import { signal } from '@preact/signals';
 
 export const HOUR_MS = 3_600_000;
 
@@ -25,8 +26,17 @@ export function formatShortTime(time: Time): string {
   return distanceMs < 300 * DAY_MS ? formatDay(time) : formatMonth(time);
 }
 
+const agoRevision = signal(0);
+
+/** Renders every relative time again. */
+export function refreshRelativeTimes(): void {
+  agoRevision.value += 1;
+}
+
 /** Formats a relative time, such as `26 min ago`. */
 export function formatAgo(time: Time): string {
+  // Reading the signal subscribes the component that is rendering.
+  void agoRevision.value;
   const ms = Date.now() - new Date(time).getTime();
   if (ms < 60_000) return 'just now';
   if (ms < HOUR_MS) return `${Math.floor(ms / 60_000)} min ago`;

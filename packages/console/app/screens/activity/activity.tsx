@@ -1,5 +1,4 @@
 import { useEffect, useState } from 'preact/hooks';
-import { latestClock } from '../../api/change-stream.ts';
 import { canReadEstate } from '../../api/client.ts';
 import { refreshScreen, useLoad } from '../../api/load.ts';
 import { hasGlobalPermission } from '../../api/permissions.ts';
@@ -18,13 +17,8 @@ import type { ActivityEntry } from './entry.ts';
 import { EntryLine } from './entry-line.tsx';
 import { useActivitySearch } from './search.ts';
 
-/**
- * An audit record is written shortly after its change. Reveals and denied requests are not in the change stream, so
- * they are found by polling.
- */
-const FAST_POLL_MS = 400;
-const FAST_POLL_DURATION_MS = 3000;
-const IDLE_POLL_MS = 15_000;
+/** Reveals and denied requests are not in the change stream, so they are found by polling. */
+const POLL_MS = 30_000;
 /** Only this many changes to pillars show their values automatically, because each needs a request. */
 const MAX_ENTRIES_WITH_VALUES = 15;
 
@@ -120,17 +114,7 @@ export function ActivityScreen() {
 
 /** Counts the entries that have arrived since the list was loaded. */
 function useNewEntryCount(filter: EntryFilter, shownEntries: ActivityEntry[] | undefined): number {
-  const [settledClock, setSettledClock] = useState(latestClock.value);
-  useEffect(() => {
-    const timer = setTimeout(() => setSettledClock(latestClock.value), FAST_POLL_DURATION_MS);
-    return () => clearTimeout(timer);
-  }, [latestClock.value]);
-  // Don't poll the unfiltered list of requests, because each poll would show up in the next one.
-  const isWatched =
-    shownEntries !== undefined &&
-    filter.show !== 'all' &&
-    filter.show !== 'deleted' &&
-    filter.until === undefined;
+  const isWatched = shownEntries !== undefined && filter.until === undefined;
   const { data, isStale } = useLoad(
     (signal) =>
       isWatched
@@ -142,7 +126,7 @@ function useNewEntryCount(filter: EntryFilter, shownEntries: ActivityEntry[] | u
           )
         : undefined,
     [shownEntries],
-    settledClock === latestClock.value ? IDLE_POLL_MS : FAST_POLL_MS,
+    POLL_MS,
   );
   const shownIds = new Set(shownEntries?.map(({ id }) => id));
   return isStale ? 0 : (data?.items.filter(({ id }) => !shownIds.has(id)).length ?? 0);

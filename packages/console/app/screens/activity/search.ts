@@ -32,6 +32,6 @@ export function useActivitySearch(filter: EntryFilter) {
     } finally {
       if (currentSearch.current === search) setProgress(undefined);
     }
-  }, Object.values(filter));
+  }, Object.values(filter), { follows: false });
   return { loaded, progress, stop, coverageNote: notes.coverageNote, filterNote: notes.filterNote };
 }

@@ -5,7 +5,6 @@ import { minionEnv } from '@colonnade/contracts/pillarenv';
 import { formatShortList } from '@colonnade/contracts/short-list';
 import { formatName } from '@colonnade/value/json';
 import { useMemo } from 'preact/hooks';
-import { hasChangedSinceClock } from '../../api/change-stream.ts';
 import { refreshScreen } from '../../api/load.ts';
 import { canReadAsTeam } from '../../api/permissions.ts';
 import { Button, FilterInput, ShowUpdatesButton, ViewFilterChip } from '../../components/controls.tsx';
@@ -39,12 +38,6 @@ export function MinionScreen({ master, id }: { master: string; id: string }) {
   const drafts = usePreviewedDrafts({ master, minion_id: id });
   const minion = useMinionPillars(master, id, drafts.changes);
   const { rows, current, changes, span, policies, generation } = minion;
-  const watched = [
-    `minion:${master}/${id}`,
-    'collections',
-    ...(current?.scopes ?? []).map((scope) => `scope:${scope}`),
-  ];
-  const isOutdated = current !== undefined && !rows.isStale && hasChangedSinceClock(watched, current.clock);
   return (
     <div class="page">
       <Title master={master} id={id} current={current} rows={rows.data} policies={policies?.order.length} />
@@ -60,7 +53,6 @@ export function MinionScreen({ master, id }: { master: string; id: string }) {
         ) : (
           <Keys minion={minion} drafts={drafts} />
         )}
-        <ShowUpdatesButton text={isOutdated && 'Something changed. Show it'} onShow={refreshScreen} />
       </div>
       {drafts.changes.length > 0 && <DraftTray drafts={drafts} />}
     </div>

@@ -2,10 +2,8 @@ import { toCondensedReport } from '@colonnade/api-client/condensed-health';
 import type { HealthReport, ProposalView } from '@colonnade/contracts';
 import { pluralize } from '@colonnade/contracts/plural';
 import { DAY_MS } from '@colonnade/contracts/time';
-import { useMemo } from 'preact/hooks';
-import { latestClock } from '../../api/change-stream.ts';
 import { callApi, canReadEstate, isApiErrorWithStatus } from '../../api/client.ts';
-import { type LoadState, PAGE_SIZE, readPages, refreshScreen, useLoad } from '../../api/load.ts';
+import { type LoadState, PAGE_SIZE, readPages, useLoad } from '../../api/load.ts';
 import {
   hasGlobalPermission,
   hasMinionPermission,
@@ -15,7 +13,7 @@ import {
   listTeams,
 } from '../../api/permissions.ts';
 import { readProposalsWithUserAction } from '../../api/proposals.ts';
-import { CollectionLinks, ShowUpdatesButton, Time } from '../../components/controls.tsx';
+import { CollectionLinks, Time } from '../../components/controls.tsx';
 import { formatCount, formatDate, formatDateTime } from '../../lib/format.ts';
 import { linkTo } from '../../lib/router.ts';
 import { readActivityEntries } from '../activity/entries.ts';
@@ -27,16 +25,14 @@ import { MAX_CARD_ROWS, OverviewListCard } from './card.tsx';
 import { RegisterFirstMasterPrompt } from './first-step.tsx';
 import { TeamMinionsCard } from './team-minions.tsx';
 
-const POLL_INTERVAL_MS = 60_000;
 const LOOKAHEAD_DAYS = 30;
 
 type PendingAction = { text: string; link: string; note: string };
 
 /** The first screen: items waiting for the user, current problems, upcoming expirations and recent changes. */
 export function OverviewScreen({ health }: { health: LoadState<HealthReport> }) {
-  const actions = useLoad(readPendingActions, [], POLL_INTERVAL_MS);
+  const actions = useLoad(readPendingActions, []);
   const changes = useLoad(readChanges, []);
-  const shownClock = useMemo(() => latestClock.peek(), [changes.data]);
   const problems = canReadEstate()
     ? {
         ...health,
@@ -139,10 +135,6 @@ export function OverviewScreen({ health }: { health: LoadState<HealthReport> }) 
         >
           {(entry) => <EntryLine key={entry.id} entry={entry} hasValues />}
         </OverviewListCard>
-        <ShowUpdatesButton
-          text={latestClock.value > shownClock && !changes.isStale && 'Something changed. Show it'}
-          onShow={refreshScreen}
-        />
       </div>
     </div>
   );

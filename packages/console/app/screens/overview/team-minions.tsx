@@ -8,13 +8,12 @@ import { linkTo } from '../../lib/router.ts';
 import { StateCell } from '../minions/state.tsx';
 import { MAX_CARD_ROWS, OverviewListCard } from './card.tsx';
 
-const POLL_INTERVAL_MS = 60_000;
 /** The most urgent state is last. */
 const URGENT_STATES = ['behind', 'rejected', 'failed'];
 
 /** The minions of the user's teams, starting with those that lack their current pillar. */
 export function TeamMinionsCard() {
-  const loaded = useLoad(readTeamMinions, [], POLL_INTERVAL_MS);
+  const loaded = useLoad(readTeamMinions, []);
   return (
     <OverviewListCard
       title="Your minions"

@@ -29,6 +29,8 @@ export function ProposalScreen({ id }: { id: string }) {
   const plan = useLoad(
     (signal) => (isOpen ? callApi('GET /proposals/:id/effects', { params: { id }, signal }) : undefined),
     [id, isOpen],
+    // Approve takes one click, so the plan must not change just before it.
+    { mustOffer: (shown, fresh) => fresh.may.approve && fresh.digest !== shown.digest },
   );
   const isUndecided = isOpen ? Boolean(plan.data ?? plan.error) : proposal?.waiting;
   return (
