@@ -18,6 +18,8 @@ export const ERROR_REASONS = {
   held: { protections: z.array(z.string()) },
   /** Concurrent writes kept changing the records involved. Nothing was written, so it is safe to retry. */
   raced: {},
+  /** An earlier request with this `Colonnade-Write-ID` worked. The details name what it created, if anything. */
+  already_done: { location: z.string().optional(), proposal: z.string().optional() },
   /** The estate has changed since the proposal was made. Propose the change again. */
   outdated: {},
   /** The change would break a reference. `force` writes it anyway. */

@@ -1,4 +1,9 @@
-import { type HttpRequest, type OperationByName, type OperationRequest, toHttpRequest } from '@colonnade/api-client/operations';
+import {
+  type HttpRequest,
+  type OperationByName,
+  type OperationRequest,
+  toHttpRequest,
+} from '@colonnade/api-client/operations';
 import type {
   ErrorDetails,
   ErrorReason,
@@ -99,7 +104,10 @@ const operationsBySignal = new WeakMap<AbortSignal, OperationName[]>();
 let startingOperations: OperationName[] | undefined;
 
 /** Starts a load. `operations` collects those that it calls at once, or later with the signal that it is given. */
-export function recordOperations<T>(read: (signal: AbortSignal) => Promise<T> | undefined, stop: AbortSignal) {
+export function recordOperations<T>(
+  read: (signal: AbortSignal) => Promise<T> | undefined,
+  stop: AbortSignal,
+) {
   const operations: OperationName[] = [];
   const loadSignal = AbortSignal.any([stop]);
   operationsBySignal.set(loadSignal, operations);

@@ -1,7 +1,7 @@
 import { signal } from '@preact/signals';
 import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
-import { type FollowOptions, follow, type Outcome, openFormCount, RETRY_SECONDS } from './follow.ts';
 import { isTransient } from './client.ts';
+import { type FollowOptions, follow, type Outcome, openFormCount, RETRY_SECONDS } from './follow.ts';
 
 export { useAction } from './action.ts';
 export { isTransient, RETRY_SECONDS };

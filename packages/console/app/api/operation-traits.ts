@@ -1,6 +1,6 @@
 import type { Operation, OperationName, Permission } from '@colonnade/contracts';
 
-/** Defined by the build. */
+/** Defined in src/build.ts. */
 declare const OPERATION_ACCESS: Record<
   OperationName,
   [Permission, Operation['scope'], Operation['team'], isAlwaysAudited: boolean]

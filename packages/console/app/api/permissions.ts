@@ -1,6 +1,6 @@
 // Works out what the user's roles cover, so that the console offers only those actions. It asks the same `may` as the
 // API, which still enforces permissions.
-import type { OperationName, OperationTeamAccess, Permission, Team } from '@colonnade/contracts';
+import type { OperationName, Permission, Team } from '@colonnade/contracts';
 import {
   createBranchLookup,
   listScopedRolesWith,
@@ -18,9 +18,6 @@ import { toScopeTarget } from '../lib/scopes.ts';
 import { type ApiResponse, callApi, type ListItem, user } from './client.ts';
 import { PAGE_SIZE, readPages, useLoad } from './load.ts';
 import { getOperationAccess } from './operation-traits.ts';
-
-/** Defined in src/build.ts. */
-declare const OPERATION_ACCESS: Record<OperationName, [Permission, scope: string, OperationTeamAccess]>;
 
 /** These permissions require a grant for crypto-kms, which cannot be derived from an issuer's bearer token. */
 const API_TOKEN_ONLY_PERMISSIONS: readonly Permission[] = ['secret:reveal', 'token:write'];

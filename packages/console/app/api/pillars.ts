@@ -171,7 +171,8 @@ const lastVersions = new Map<string, Pick<PillarView, 'clock' | 'etag'>>();
 async function readIfMatchHeader(pid: string, expectedClock: number): Promise<Record<string, string>> {
   const last = lastVersions.get(pid);
   // If a response was lost, the newer version may be the user's own, and only pillar-api can tell.
-  if (last?.clock === expectedClock && hasUnconfirmedWrite(`/pillars/${pid}`)) return { 'if-match': last.etag };
+  if (last?.clock === expectedClock && hasUnconfirmedWrite(`/pillars/${pid}`))
+    return { 'if-match': last.etag };
   const current = await callApi('GET /pillars/:pid', { params: { pid } });
   if (current.clock !== expectedClock)
     throw new ApiError(412, `${current.updated_by} changed ${current.name} in the meantime`);

@@ -1,12 +1,12 @@
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
+import { slowRequestCount } from '../api/connection.ts';
 import { hasOfferedUpdates } from '../api/follow.ts';
 import { isTransient, refreshScreen, useAction, useHeldUpdates } from '../api/load.ts';
 import { usePillarMinionCounts } from '../api/pillars.ts';
 import { catchProposed } from '../api/write.ts';
 import { formatCount } from '../lib/format.ts';
 import { onEscape } from '../lib/keyboard.ts';
-import { slowRequestCount } from '../api/connection.ts';
 import { Button } from './controls.tsx';
 import { useReasonField } from './reason.tsx';
 import { ActionError } from './states.tsx';

@@ -93,7 +93,15 @@ function LoadError({ error, subject, retry }: { error: Error; subject: string; r
  * Shows an action's error. Unless the server clearly refused the request, it may still have taken effect. Set `lead` if
  * part of the action succeeded, and `subject` if the error is shown away from its form.
  */
-export function ActionError({ error, lead, subject }: { error: Error | undefined; lead?: string; subject?: string }) {
+export function ActionError({
+  error,
+  lead,
+  subject,
+}: {
+  error: Error | undefined;
+  lead?: string;
+  subject?: string;
+}) {
   const box = useRef<HTMLDivElement>(null);
   // In a long form, the button may be visible while the error is off screen.
   useLayoutEffect(() => void box.current?.scrollIntoView({ block: 'nearest' }), [error]);

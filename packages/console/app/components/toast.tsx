@@ -23,7 +23,9 @@ const message = signal<Message | undefined>(undefined);
 /** Shows a confirmation with the write's warnings and an optional Undo button, and refreshes the screen. */
 export function showToast(text: string, undo?: Message['undo']): void {
   // After a lost response, the version that an undo expects may be someone else's.
-  message.value = takeHasRepeated() ? { text: `${REPEAT_NOTE}${withWarnings(text)}` } : { text: withWarnings(text), undo };
+  message.value = takeHasRepeated()
+    ? { text: `${REPEAT_NOTE}${withWarnings(text)}` }
+    : { text: withWarnings(text), undo };
   refreshScreen();
 }
 
@@ -44,7 +46,9 @@ export function showProposedToast(ids: readonly string[], saved: number | string
       : { href: linkTo(['proposals']), text: 'Open the proposals' };
   const note = takeHasRepeated() ? REPEAT_NOTE : '';
   message.value = {
-    text: withWarnings(`${note}${formatCount(ids.length, 'change')} proposed, not saved. ${savedNote}`.trim()),
+    text: withWarnings(
+      `${note}${formatCount(ids.length, 'change')} proposed, not saved. ${savedNote}`.trim(),
+    ),
     link,
   };
   refreshScreen();
@@ -84,7 +88,12 @@ export function Toast() {
     return () => clearInterval(timer);
   }, [message.value]);
   useEffect(() => dismiss, []);
-  const onUndo = () => undoAll(undos).catch((error: Error) => isTransient(error) ? showToast(`Undo was not confirmed: ${error.message}.`, undos) : showToast(`Undo failed: ${error.message}.`));
+  const onUndo = () =>
+    undoAll(undos).catch((error: Error) =>
+      isTransient(error)
+        ? showToast(`Undo was not confirmed: ${error.message}.`, undos)
+        : showToast(`Undo failed: ${error.message}.`),
+    );
   return (
     <div class="toast" role="status">
       {text}

@@ -1,7 +1,7 @@
-import { slowRequestCount, unansweredSince } from '../api/connection.ts';
-import { hasOfferedUpdates, outdatedSince } from '../api/follow.ts';
 import { disconnectedSince, isConnected } from '../api/change-stream.ts';
 import { user } from '../api/client.ts';
+import { slowRequestCount, unansweredSince } from '../api/connection.ts';
+import { hasOfferedUpdates, outdatedSince } from '../api/follow.ts';
 import { signOut } from '../api/session.ts';
 import { Button } from '../components/controls.tsx';
 import { Icon } from '../components/icon.tsx';

@@ -151,6 +151,7 @@ const LOG_REPORT_PHRASES = new Map([
   ['suppress', 'counted refused requests without recording each one'],
 ]);
 const CAUSE_PHRASES: ReadonlyMap<string, string> = new Map<ErrorReason, string>([
+  ['already_done', 'the first try had worked'],
   ['breaks_certificates', 'it would break a certificate'],
   ['breaks_lookups', 'minions would lose a secret that they use'],
   ['breaks_references', 'it would break a reference'],

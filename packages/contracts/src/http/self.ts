@@ -55,6 +55,9 @@ export const SELF_OPERATIONS = [
       changed: z
         .strictObject({ clock: int(), changed: z.array(z.string()) })
         .describe('These parts of the estate have changed.'),
+      clock: z
+        .strictObject({ clock: int() })
+        .describe('Something else has changed, such as a proposal. Sent only with `Prefer: clock`.'),
       reset: z.strictObject({ clock: int() }).describe('Anything may have changed, so reload everything.'),
       end: z.strictObject({ code: z.string() }).describe('The stream is closing with this error code.'),
     },

@@ -2,6 +2,7 @@ import { createAffectedMinionsBusRoute } from '../effects/list-affected.ts';
 import { createTotalsBusRoute } from '../estate/totals.ts';
 import { createGenerateValuesBusRoute } from '../generated-values/generate-route.ts';
 import { createIdempotentRequestRunner } from '../http/idempotency.ts';
+import { acceptWriteIds } from '../http/write-id.ts';
 import { guardRoute, guardWritingBusRoute } from '../installation/guard-routes.ts';
 import { guardBusRoute } from '../installation/guards.ts';
 import { createIncarnationBusRoute } from '../installation/incarnation-route.ts';
@@ -30,7 +31,7 @@ export function addApiFeature(base: BaseContext, eventsFeature: EventsFeature) {
     ...addMaintenanceFeature(base, estate),
     ...addHealthFeature(base, estate, eventsFeature),
     idempotency: createIdempotentRequestRunner(base.store, base.kms),
-  }).map((route) => guardRoute(route, base.installation));
+  }).map((route) => guardRoute(acceptWriteIds(route, base.store), base.installation));
   const uses = createSecretUseKeeper({
     ...base,
     canWrite: () => base.installation.getFault()?.place !== 'store',

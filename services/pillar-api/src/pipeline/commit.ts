@@ -16,6 +16,7 @@ import {
   type EstateWrite,
   GENERATOR_AUTHOR,
 } from '../estate/pipeline-types.ts';
+import { writeWithReceipt } from '../estate/write-receipts.ts';
 import { ENTRY_POINT_RULES } from './entry-points.ts';
 import { withMembershipEvents } from './events.ts';
 import { deletesCollection, openStage } from './stage.ts';
@@ -78,7 +79,7 @@ export async function writeBatch(
     return await withSpan('store write', { kind: 'client' }, async () => {
       // Stamp the batch here so that its events continue the trace under this span.
       const batch = stampBatch(draft);
-      return { ...(await store.write(batch)), atMs: batch.atMs };
+      return { ...(await writeWithReceipt(batch, (final) => store.write(final))), atMs: batch.atMs };
     });
   } catch (error) {
     throw error instanceof HeldError ? error : toHttpError(error);

@@ -3,6 +3,7 @@ import { BACKUP_PROBLEM, DISK_PROBLEM, TOKEN_PROBLEM, WEBHOOK_PROBLEM } from '@c
 import { findCallerApproverGroups } from '../approvals/approver-groups.ts';
 import { parseEventId } from '../estate/live-feed/stream.ts';
 import { decodeInput } from '../http/body.ts';
+import { hasPreference } from '../http/prefer.ts';
 import { type DecodedOperationPart, getOperation, implement, type Route } from '../http/route.ts';
 import type { RouteDeps } from './deps.ts';
 
@@ -71,7 +72,8 @@ function changesRoute(changes: RouteDeps['changes']): Route {
       // A buffering proxy would delay changes until the next heartbeat.
       reply.header('x-accel-buffering', 'no');
       if (request.method === 'HEAD') return '';
-      return once === 'true' ? changes.readOnce(principal, since) : changes.open(principal, since);
+      if (once === 'true') return changes.readOnce(principal, since);
+      return changes.open(principal, since, hasPreference(String(request.headers.prefer), 'clock'));
     },
   };
 }

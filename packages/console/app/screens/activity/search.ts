@@ -16,22 +16,26 @@ export function useActivitySearch(filter: EntryFilter) {
     currentSearch.current.isStopped = true;
   };
   useEffect(() => stop, []);
-  const loaded = usePages(async (cursor, signal) => {
-    stop();
-    const search = { isStopped: false };
-    currentSearch.current = search;
-    setProgress(undefined);
-    try {
-      const page = await searchActivityEntries(filter, cursor, signal, (searchedBackTo) => {
-        if (!search.isStopped)
-          setProgress((previous) => ({ searchedBackTo: searchedBackTo ?? previous?.searchedBackTo }));
-        return !search.isStopped;
-      });
-      if (currentSearch.current === search) setNotes(page);
-      return page;
-    } finally {
-      if (currentSearch.current === search) setProgress(undefined);
-    }
-  }, Object.values(filter), { follows: false });
+  const loaded = usePages(
+    async (cursor, signal) => {
+      stop();
+      const search = { isStopped: false };
+      currentSearch.current = search;
+      setProgress(undefined);
+      try {
+        const page = await searchActivityEntries(filter, cursor, signal, (searchedBackTo) => {
+          if (!search.isStopped)
+            setProgress((previous) => ({ searchedBackTo: searchedBackTo ?? previous?.searchedBackTo }));
+          return !search.isStopped;
+        });
+        if (currentSearch.current === search) setNotes(page);
+        return page;
+      } finally {
+        if (currentSearch.current === search) setProgress(undefined);
+      }
+    },
+    Object.values(filter),
+    { follows: false },
+  );
   return { loaded, progress, stop, coverageNote: notes.coverageNote, filterNote: notes.filterNote };
 }

@@ -17,9 +17,11 @@ import { createEventStream, type EventStream, formatEventId } from './stream.ts'
 export type ChangeStreams = Disposable & {
   /**
    * Streams until the client disconnects.
+   * @param wantsClock also reports writes that have no key for this client, such as proposals. That tells it only the
+   * clock, which every `ready` event does too
    * @throws ColonnadeError `overloaded` | `rate_limited` (too many streams)
    */
-  open(principal: Principal, since: Clock | undefined): Promise<Readable>;
+  open(principal: Principal, since: Clock | undefined, wantsClock?: boolean): Promise<Readable>;
   /** Returns the changes so far without keeping a stream open. */
   readOnce(principal: Principal, since: Clock | undefined): Promise<string>;
   /**
@@ -34,6 +36,7 @@ export type ChangeStreams = Disposable & {
 type Client = {
   principal: Principal;
   stream: EventStream;
+  wantsClock: boolean;
   buffered: FeedUpdate[] | undefined;
   lastSentTick: number;
   sendQueue: Promise<void>;
@@ -59,16 +62,23 @@ export function createChangeStreams(store: Pick<EstateStore, 'snapshot'>): Chang
     client.sendQueue = client.sendQueue.then(async () => {
       const event = await toVisibleEvent(client.principal, change);
       if (event !== undefined) client.stream.send(event);
+      else if (client.wantsClock)
+        client.stream.send({
+          name: 'clock',
+          id: formatEventId(change.clock),
+          data: { clock: change.clock.tick },
+        });
     });
     client.sendQueue = client.sendQueue.catch((error) => client.stream.end(toColonnadeError(error).code));
   };
   return {
-    async open(principal, since) {
+    async open(principal, since, wantsClock = false) {
       assertStreamLimits(clients, principal);
       const stream = createEventStream(LIMITS.changeBacklogBytes);
       const client: Client = {
         principal,
         stream,
+        wantsClock,
         buffered: [],
         lastSentTick: -1,
         sendQueue: Promise.resolve(),
