@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, afterEach, before, describe, test } from 'node:test';
+import { IF_ABSENT, IF_MATCH_ANY, sendOk } from '@colonnade/test-support/pillar-api/review-requests';
 import { sendOk } from '@colonnade/test-support/pillar-api/review-requests';
 import { browserSkipReason, type ConsoleTab, launchBrowser, openTab, waitUntilLoaded } from './browser.ts';
 import { getEditorField } from './editor.ts';
@@ -155,5 +156,17 @@ describe('the console of a team member', { skip: browserSkipReason, timeout: 900
     await tab.waitForText('Copy it now.');
     await tab.button('Close').click();
     await tab.row(/token\/db-ci\s*editor and secret-reader in the team db/u).waitFor();
+  });
+
+  test('the overview counts a protection that is newer than the sign-in', async () => {
+    const { admin } = estate;
+    const headers = { 'colonnade-reason': 'Newer' };
+    await sendOk(admin, 'DELETE /protections/db?emergency=true', undefined, { ...IF_MATCH_ANY, ...headers });
+    const team_roles = [{ role: 'viewer', team: 'db' }];
+    await signIn(String((await sendOk(admin, 'POST /tokens', { sub: 'token/ed', team_roles })).token));
+    await sendOk(admin, 'PUT /protections/vault', { collection: 'db', approvers: [], approver_groups: ['db'] }, IF_ABSENT);
+    const pillar = { tgt_type: 'minion', master: 'm1', minion_id: 'db-1', name: 'pool', value: 4 };
+    await sendOk(admin, 'POST /pillars?propose=true', pillar, headers);
+    await region('Waiting for you').getByRole('link', { name: 'Approve: Newer' }).waitFor();
   });
 });
