@@ -13,11 +13,11 @@ import {
 } from '@colonnade/test-support/pillar-api/review-requests';
 import { createEstateWriter } from '@colonnade/test-support/stack';
 import type { Locator, Request } from 'playwright-core';
+import { ROUTES, type Route } from '../../packages/console/app/frame/routes.ts';
 import { browserSkipReason, type ConsoleTab, launchBrowser, openTab, waitUntilLoaded } from './browser.ts';
 import { getEditorField, readEditorText } from './editor.ts';
 import { MASTER, SHOP_SCREEN, writeHook } from './estate.ts';
 import { startTestSystem, type TestSystem } from './test-system.ts';
-import { ROUTES, type Route } from '../../packages/console/app/frame/routes.ts';
 
 /** How to see that a screen follows: `change` comes from outside once the screen has loaded, and `shows` appears. */
 type Scene = {
@@ -53,9 +53,12 @@ describe('the console stays current', { skip: browserSkipReason, timeout: 900_00
     author = await createToken(admin, 'author', 'editor');
     lead = await createToken(admin, 'lead', 'viewer');
     await sendOk(admin, 'PUT /protections/prod', { collection: 'prod', approvers: ['lead'] }, IF_ABSENT);
-    await sendOk(admin, 'POST /tasks/templates', { id: 'deploy', name: 'Deploy', schema: { type: 'object' } });
+    await sendOk(admin, 'POST /tasks/templates', {
+      id: 'deploy',
+      name: 'Deploy',
+      schema: { type: 'object' },
+    });
     tab = await openTab(resources.use(await launchBrowser()), api.url);
-    tab.page.setDefaultTimeout(12_000); // TEMP
     await tab.page.clock.install();
     await signIn(admin);
   });
@@ -65,7 +68,8 @@ describe('the console stays current', { skip: browserSkipReason, timeout: 900_00
   });
   after(() => resources.disposeAsync());
 
-  const text = (content: string | RegExp) => tab.page.locator('main').getByText(content).filter({ visible: true });
+  const text = (content: string | RegExp) =>
+    tab.page.locator('main').getByText(content).filter({ visible: true });
   const waitUntilLive = () => tab.page.locator('.live', { hasText: /^Live$/u }).waitFor();
   async function signIn({ token }: ApiUser, screen = ''): Promise<void> {
     await tab.signIn(String(token), screen);
@@ -84,11 +88,18 @@ describe('the console stays current', { skip: browserSkipReason, timeout: 900_00
     });
   async function propose(name: string, collection_id = 'prod'): Promise<string> {
     const body = { ...LAB, collection_id, name, value: 1 };
-    return String((await sendOk(author, 'POST /pillars?propose=true', body, { 'colonnade-reason': name })).id);
+    return String(
+      (await sendOk(author, 'POST /pillars?propose=true', body, { 'colonnade-reason': name })).id,
+    );
   }
   const addTask = async () =>
-    (await sendOk(admin, 'POST /tasks', { tpl_id: 'deploy', minions: [{ master: MASTER, minion_id: 'shop-1.example' }] }))
-      .id;
+    (
+      await sendOk(admin, 'POST /tasks', {
+        tpl_id: 'deploy',
+        pillars: [],
+        minions: [{ master: MASTER, minion_id: 'shop-1.example' }],
+      })
+    ).id;
   /** Lets the next matching write reach pillar-api, but not its response the page. */
   async function loseResponse(matches: (request: Request) => boolean): Promise<void> {
     let isLost = false;
@@ -100,7 +111,10 @@ describe('the console stays current', { skip: browserSkipReason, timeout: 900_00
     });
   }
 
-  const addPillar = (name: string, shows = name): Scene => ({ change: () => write.pillar(LAB, name, 'x'), shows });
+  const addPillar = (name: string, shows = name): Scene => ({
+    change: () => write.pillar(LAB, name, 'x'),
+    shows,
+  });
   const failHook = (name: string): Scene => ({
     async change() {
       await writeHook(system.world, 'exit 1', `pillar-changed/${name}`);
@@ -111,12 +125,18 @@ describe('the console stays current', { skip: browserSkipReason, timeout: 900_00
   });
   async function changeValue(name: string, toScreen: (pid: string) => string): Promise<Scene> {
     const { pid } = await write.pillar(LAB, name, 'before');
-    return { screen: toScreen(pid), change: () => write.update(pid, `${name} after`), shows: `${name} after` };
+    return {
+      screen: toScreen(pid),
+      change: () => write.update(pid, `${name} after`),
+      shows: `${name} after`,
+    };
   }
   let servedCount = 0;
   const servePillar = (): Scene => ({
     change: () => bridge.requestPillar({ minionId: 'shop-1.example', pillarenv: 'auto' }),
-    shows: tab.page.locator('.box-pillar-merger', { hasText: new RegExp(`\\D${++servedCount} request`, 'u') }),
+    shows: tab.page.locator('.box-pillar-merger', {
+      hasText: new RegExp(`\\D${++servedCount} request`, 'u'),
+    }),
     isPolled: true,
   });
   /** For a figure that any write moves. */
@@ -152,7 +172,10 @@ describe('the console stays current', { skip: browserSkipReason, timeout: 900_00
     activity: () => ({
       async change() {
         await write.pillar(LAB, 'on_activity', 'x');
-        await eventually('the record', async () => (await system.admin('GET /audit?name=on_activity')).items.length > 0);
+        await eventually(
+          'the record',
+          async () => (await system.admin('GET /audit?name=on_activity')).items.length > 0,
+        );
         await tab.button(/^Show \d+ new$/u).click();
       },
       shows: 'on_activity',
@@ -160,7 +183,14 @@ describe('the console stays current', { skip: browserSkipReason, timeout: 900_00
     // A failing hook stops those after it, so each of these sorts before the last.
     health: () => failHook('30-health'),
     'system/health': () => failHook('20-health'),
-    'system/generations': () => ({ ...failHook('10-runs'), shows: tab.page.locator('.event', { hasText: '10-runs' }) }),
+    'system/generations': () => ({
+      async change() {
+        await writeHook(system.world, 'exit 1');
+        await write.minion(MASTER, 'unbalanced', []);
+      },
+      shows: tab.page.getByRole('region', { name: 'Latest hook runs' }).getByText(/unbalanced/u),
+      isPolled: true,
+    }),
     system: servePillar,
     'system/diagram': servePillar,
     'system/tasks': () => ({ change: addTask, shows: /^deploy$/u }),
@@ -169,13 +199,18 @@ describe('the console stays current', { skip: browserSkipReason, timeout: 900_00
       const change = () => sendOk(admin, `POST /tasks/${id}/state`, { state: 'failed' });
       return { screen: `system/tasks/${id}`, change, shows: /^Failed$/u };
     },
-    'system/events': () => ({ change: () => sendOk(admin, 'POST /services', { id: 'ledger' }), shows: 'ledger' }),
+    'system/events': () => ({
+      change: () => sendOk(admin, 'POST /services', { id: 'ledger', types: [] }),
+      shows: 'ledger',
+    }),
     async 'system/events/*'() {
-      await sendOk(admin, 'POST /services', { id: 'shop' });
-      const change = () => sendOk(admin, 'PUT /services/shop', { types: [{ type: 'cart.filled' }] }, IF_MATCH_ANY);
+      await sendOk(admin, 'POST /services', { id: 'shop', types: [] });
+      const change = () =>
+        sendOk(admin, 'PUT /services/shop', { types: [{ type: 'cart.filled' }] }, IF_MATCH_ANY);
       return { screen: 'system/events/shop', change, shows: 'cart.filled' };
     },
-    'system/audit': () => moveFigure('on_audit', tab.page.getByRole('region', { name: 'Audit log', exact: true })),
+    'system/audit': () =>
+      moveFigure('on_audit', tab.page.getByRole('region', { name: 'Audit log', exact: true })),
     'system/api': () => moveFigure('on_store', tab.page.getByRole('region', { name: 'Store', exact: true })),
     'system/nats': () => moveFigure('on_nats', tab.page.getByRole('table', { name: 'Streams' })),
     // Only the report is changed here. system.long.test.ts watches a real rotation, which needs a cluster.
@@ -287,7 +322,10 @@ describe('the console stays current', { skip: browserSkipReason, timeout: 900_00
     await getEditorField(tab.page).fill('second');
     await loseResponse((request) => request.url().includes('propose=true'));
     await tab.button(/^Propose.*…$/u).click();
-    await tab.page.getByLabel(/^Reason/u).last().fill('Only once');
+    await tab.page
+      .getByRole('dialog', { name: /^Held by/u })
+      .getByLabel(/^Reason/u)
+      .fill('Only once');
     await tab.button('Propose').click();
     await tab.waitForText('Not confirmed');
     await tab.button(/^Propose.*…$/u).click();
@@ -311,7 +349,12 @@ describe('the console stays current', { skip: browserSkipReason, timeout: 900_00
   test('the overview ignores a lapsed approval, and tells an author of an outdated proposal', async () => {
     const waiting = tab.page.getByRole('region', { name: 'Waiting for you' });
     const emergency = (body: object) =>
-      sendOk(admin, 'POST /pillars?emergency=true', { ...LAB, collection_id: 'prod', ...body }, { 'colonnade-reason': 'now' });
+      sendOk(
+        admin,
+        'POST /pillars?emergency=true',
+        { ...LAB, collection_id: 'prod', ...body },
+        { 'colonnade-reason': 'now' },
+      );
     const { pid } = await emergency({ name: 'ntp', value: 'old' });
     const headers = { ...IF_MATCH_ANY, 'colonnade-reason': 'lapses' };
     const { id } = await sendOk(author, `PUT /pillars/${pid}?propose=true`, { value: 'new' }, headers);

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, afterEach, before, describe, test } from 'node:test';
-import { IF_ABSENT, IF_MATCH_ANY, sendOk } from '@colonnade/test-support/pillar-api/review-requests';
-import { sendOk } from '@colonnade/test-support/pillar-api/review-requests';
+import { IF_ABSENT, IF_MATCH_ANY, sendOk, sendOk } from '@colonnade/test-support/pillar-api/review-requests';
 import { browserSkipReason, type ConsoleTab, launchBrowser, openTab, waitUntilLoaded } from './browser.ts';
 import { getEditorField } from './editor.ts';
 import { startTeamsEstate, type TeamsEstate } from './teams-estate.ts';

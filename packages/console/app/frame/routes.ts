@@ -1,4 +1,20 @@
-import { SYSTEM_VIEWS, type ViewId } from '../screens/system/views.ts';
+// test/console/follow.long.test.ts imports this file, so it must not depend on a browser.
+
+/** The views of the System screen. */
+export const SYSTEM_VIEWS = {
+  diagram: { title: 'System', tab: 'Diagram' },
+  health: { title: 'Health', tab: 'Health' },
+  tasks: { title: 'Tasks', tab: 'Tasks' },
+  events: { title: 'Services and their events', tab: 'Events' },
+  generations: { title: 'Generations and hooks', tab: 'Generations' },
+  audit: { title: 'Audit backends', tab: 'Audit' },
+  certificates: { title: 'Certificate rotations', tab: 'TLS' },
+  masters: { title: 'Salt masters', tab: 'Masters' },
+  keys: { title: 'Keys', tab: 'Keys' },
+  api: { title: 'The API and the store', tab: 'Store' },
+  nats: { title: 'NATS', tab: 'NATS' },
+} as const;
+export type ViewId = keyof typeof SYSTEM_VIEWS;
 
 /** Every kind of address that the console shows a screen for. `*` stands for an ID. */
 const SCREEN_ROUTES = [
