@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, afterEach, before, describe, test } from 'node:test';
-import { IF_ABSENT, IF_MATCH_ANY, sendOk, sendOk } from '@colonnade/test-support/pillar-api/review-requests';
+import { IF_ABSENT, IF_MATCH_ANY, sendOk } from '@colonnade/test-support/pillar-api/review-requests';
 import { browserSkipReason, type ConsoleTab, launchBrowser, openTab, waitUntilLoaded } from './browser.ts';
 import { getEditorField } from './editor.ts';
 import { startTeamsEstate, type TeamsEstate } from './teams-estate.ts';
@@ -163,7 +163,12 @@ describe('the console of a team member', { skip: browserSkipReason, timeout: 900
     await sendOk(admin, 'DELETE /protections/db?emergency=true', undefined, { ...IF_MATCH_ANY, ...headers });
     const team_roles = [{ role: 'viewer', team: 'db' }];
     await signIn(String((await sendOk(admin, 'POST /tokens', { sub: 'token/ed', team_roles })).token));
-    await sendOk(admin, 'PUT /protections/vault', { collection: 'db', approvers: [], approver_groups: ['db'] }, IF_ABSENT);
+    await sendOk(
+      admin,
+      'PUT /protections/vault',
+      { collection: 'db', approvers: [], approver_groups: ['db'] },
+      IF_ABSENT,
+    );
     const pillar = { tgt_type: 'minion', master: 'm1', minion_id: 'db-1', name: 'pool', value: 4 };
     await sendOk(admin, 'POST /pillars?propose=true', pillar, headers);
     await region('Waiting for you').getByRole('link', { name: 'Approve: Newer' }).waitFor();
