@@ -38,6 +38,8 @@ export const ERROR_REASONS = {
   needs_api_token: {},
   /** The master no longer lists the token. */
   unlisted_token: {},
+  /** A service's key can't read pillars, because its creator could not reveal all of the service's scopes. */
+  events_only_key: {},
   /** The token can only send the inventories of one master's minions. */
   only_inventories: {},
   /** The operation only applies to secrets, and the pillar is a plain value. */

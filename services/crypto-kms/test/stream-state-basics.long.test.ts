@@ -6,12 +6,17 @@ import type { Bus } from '@colonnade/bus';
 import {
   type Enc,
   encodeTree,
+  generateServiceEnrollmentId,
   KMS_SNAPSHOT_SUBJECT,
   KMS_STATE_STREAM,
+  kmsCreateEnrollment,
+  kmsDecryptForWorkload,
+  kmsEnroll,
   kmsJwks,
   kmsRevealSecret,
   kmsRotateKey,
   kmsSeal,
+  kmsVerifySuppliedCiphertext,
   LIMITS,
   rootTarget,
   zEnc,
@@ -87,9 +92,37 @@ async function assertOpensOnce(enc: Enc): Promise<void> {
   await assertRejectsWithCode(api.request(kmsRevealSecret, request, call()), 'unauthorized');
 }
 
+/** Gives a service a collection and a key. Returns a function that asserts that its token decrypts a secret there. */
+async function prepareService(service: string): Promise<() => Promise<void>> {
+  const workload = { kind: 'service', service } as const;
+  const enrollment = { workload, sid: generateServiceEnrollmentId(), lifetime_s: 60 };
+  const created = await api.request(
+    kmsCreateEnrollment,
+    await kms.withAdminGrant(kmsCreateEnrollment, enrollment),
+    call(),
+  );
+  const { token } = await api.request(kmsEnroll, { token: created.token }, call());
+  const gift = await kms.withAdminGrant(kmsVerifySuppliedCiphertext, { service, collections: ['web'] });
+  await api.request(kmsVerifySuppliedCiphertext, gift, call());
+  const inWeb = {
+    tgt_type: 'collection',
+    tgt_id: 'web',
+    pillarenv: 'collection:web;user:ann',
+    name: 'pw',
+  } as const;
+  const [sealed] = (await api.request(kmsSeal, { items: [{ context: inWeb, value: 'kept' }] }, call())).items;
+  assert.ok(sealed?.ok);
+  const items = [{ context: inWeb, enc: encodeTree(zEnc, sealed.result) }];
+  return async () =>
+    assert.partialDeepStrictEqual(await api.request(kmsDecryptForWorkload, { token, items }, call()), {
+      items: [{ result: 'kept' }],
+    });
+}
+
 test('keys move from a folder to the stream, rotate on two hosts, and move back', async () => {
   const first = await start('a', 'folder');
   const old = await seal();
+  const assertShopReads = await prepareService('shop');
   const jwks = await api.request(kmsJwks, {}, call());
   await first[Symbol.asyncDispose]();
   await assert.rejects(start('a', 'stream'), /is empty: fill it/u);
@@ -108,6 +141,8 @@ test('keys move from a folder to the stream, rotate on two hosts, and move back'
   await waitFor('the new key to seal', async () => (await seal()).$enc.kid === 'pillars-v2');
   const fresh = await seal();
   for (let i = 0; i < 6; i++) for (const enc of [old, fresh]) await assertOpensOnce(enc);
+  const assertBillingReads = await prepareService('billing');
+  for (const assertReads of [assertShopReads, assertBillingReads]) await assertReads();
   for (const replica of replicas) await replica[Symbol.asyncDispose]();
 
   await assert.rejects(
@@ -118,6 +153,7 @@ test('keys move from a folder to the stream, rotate on two hosts, and move back'
   await assert.rejects(start('b', 'stream'), /was moved to a folder/u);
   await using _last = await start('c', 'folder');
   for (const enc of [old, fresh]) await assertOpensOnce(enc);
+  for (const assertReads of [assertShopReads, assertBillingReads]) await assertReads();
   assert.deepEqual(await api.request(kmsJwks, {}, call()), jwks);
 });
 

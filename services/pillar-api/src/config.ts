@@ -140,7 +140,7 @@ export const settings = {
   }),
   changesPollMs: setting('CHANGES_POLL_MS', milliseconds({ min: 10 }), {
     default: '500',
-    help: 'Milliseconds between checks for writes by other processes, for clients of /changes',
+    help: 'Milliseconds between checks for writes by other processes, for clients of /changes and for services that wait for their pillars',
   }),
   deletionHooks: setting('DELETION_HOOKS', oneOf(DELETION_HOOK_MODES), {
     default: 'required',

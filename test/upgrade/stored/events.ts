@@ -98,6 +98,11 @@ export const INBOXES: StoredFormat = {
         events.map(({ id }) => id),
         ['first', 'second', 'third'],
       );
+      // An editor may have created these keys.
+      await assert.rejects(
+        site.send('GET /identity/pillars', undefined, await fetchToken(site, shop)),
+        /"status":403/u,
+      );
     };
   },
 };

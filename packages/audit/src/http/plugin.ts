@@ -33,6 +33,11 @@ export type RouteAuditOptions = {
   /** A rule for `events/publish` can drop the records of a successful request, despite the floor. */
   isPublish?: boolean;
   /**
+   * A request with If-None-Match is recorded only once it is answered, and not at all if the answer is 304, which shows
+   * nothing. Waiting clients would otherwise fill the log.
+   */
+  isConditional?: boolean;
+  /**
    * The response stays open. ResponseStarted is recorded when it begins, and ResponseComplete when the connection
    * closes.
    */
@@ -120,7 +125,7 @@ export function createAuditPlugin(options: AuditPluginOptions): AuditPlugin {
   };
   const beginOnce = async (request: FastifyRequest, reply: FastifyReply) => {
     const state = getAuditState(request);
-    if (state.record !== undefined) return;
+    if (state.record !== undefined || isConditionalRequest(request)) return;
     const description = await locate(options, request);
     const isPublish = request.routeOptions.config.audit?.isPublish === true;
     if (isPublish && options.auditor.shouldDropPublish(toAuditRequest(options, request, description, true))) {
@@ -209,8 +214,13 @@ function toAuditRequest(
   };
 }
 
+function isConditionalRequest({ routeOptions, headers }: FastifyRequest): boolean {
+  return routeOptions.config.audit?.isConditional === true && headers['if-none-match'] !== undefined;
+}
+
 function isUnrecorded(options: AuditPluginOptions, request: FastifyRequest, reply: FastifyReply): boolean {
   if (getAuditState(request).dropped !== undefined && reply.statusCode < 400) return true;
+  if (isConditionalRequest(request) && reply.statusCode === 304) return true;
   return options.isUnrecorded?.(request, reply) === true;
 }
 

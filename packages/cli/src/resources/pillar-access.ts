@@ -9,7 +9,7 @@ export const pillarAccessCommand = defineApiCommand('pillar access', {
   ...PILLAR_LOOKUP,
   summary: 'list who can read a secret, and why',
   details:
-    'Lists who can reveal it, the minions that can request it, who could route it to a host, and the hosts that could get it by changing their own grains. Requires the auditor role, or a role in the team that owns it.',
+    'Lists who can reveal it, the minions and services that can request it, who could route it to a host, and the hosts that could get it by changing their own grains. Requires the auditor role, or a role in the team that owns it.',
   examples: [['pillar access motd --collection shop', 'people, tokens and hosts']],
   calls: 'GET /pillars/:pid/access',
   async print(session, access) {

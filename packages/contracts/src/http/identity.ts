@@ -8,6 +8,7 @@ import {
   zWorkloadAlgorithm,
   zWorkloadTokenType,
 } from '../identity/workload.ts';
+import { documentedAs } from '../json-schema.ts';
 import { zMinionId, zTaskId, zTgtType } from '../names.ts';
 import { pageSchema, secretField, secretIfMarked, zPageQuery, zTime } from './common.ts';
 import { defineOperation } from './operation.ts';
@@ -56,13 +57,26 @@ const zOwnPillar = z.strictObject({
   is_secret: z.boolean(),
 });
 
-/** `GET /identity/pillars`. A task gets its template's pillars, then its own, all read at one moment. */
+/**
+ * `GET /identity/pillars`. A task gets its template's pillars, then its own, all read at one moment. A service gets its
+ * merged pillars.
+ */
 export const zOwnPillars = z.strictObject({
   items: z.array(zOwnPillar),
-  /** The names of pillars that are hidden or contain references. Only a minion's merge can resolve these. */
+  /** The names of pillars that are hidden or contain references. Only a merge can resolve these. */
   left_out: z.array(z.string()).optional(),
   clock: int(),
+  /** Only for a service, which can send it in If-None-Match. */
+  etag: z.string().optional(),
 });
+
+const MAX_WAIT_S = 30;
+const zWaitText = documentedAs(
+  z
+    .string()
+    .refine((text) => /^[0-9]{1,2}$/u.test(text) && Number(text) <= MAX_WAIT_S, `must be 0–${MAX_WAIT_S}`),
+  { type: 'integer', minimum: 0, maximum: MAX_WAIT_S },
+);
 
 export const zOwnMinionPage = pageSchema(
   z.strictObject({ id: z.string(), collections: z.array(z.string()) }),
@@ -141,12 +155,20 @@ export const IDENTITY_OPERATIONS = [
     example: { bearer: '$service_key' },
   }),
   defineOperation('GET /identity/pillars', {
-    summary: "Shows the caller's own pillars, with secrets decrypted",
+    summary:
+      "Shows the caller's own pillars, with secrets decrypted. A service gets its merged pillars, and can wait for them to change",
     permission: 'identity:pillars',
     scope: 'none',
     team: 'never',
     floor: true,
+    query: z.strictObject({ wait_s: zWaitText.optional() }),
+    conditions: {
+      'If-None-Match':
+        "For a service: the ETag of its last answer. The status is 304 if its pillars haven't changed.",
+    },
+    fields: { wait_s: 'For a service that sends `If-None-Match`: seconds to wait for a change. Default: 0.' },
     answer: zOwnPillars,
+    otherStatus: 304,
     example: { bearer: '$task_token' },
   }),
   defineOperation('GET /identity/minions', {

@@ -3,13 +3,25 @@ import { int } from '../bus/codec.ts';
 import { defineOperation } from './operation.ts';
 
 const zAccessEntry = z.strictObject({
-  kind: z.enum(['group', 'ci_rule', 'token', 'sign_in', 'root_key', 'pillar_tree', 'master', 'minion']),
+  kind: z.enum([
+    'group',
+    'ci_rule',
+    'token',
+    'sign_in',
+    'root_key',
+    'pillar_tree',
+    'master',
+    'minion',
+    'service',
+  ]),
   /** A minion is named `MASTER/ID`, and a pillar tree after its master. */
   name: z.string(),
   /** The ID of a token or sign-in. Only auditors get it. */
   token_id: z.string().optional(),
-  /** The team that owns a minion. */
+  /** The team that owns a minion or a service. */
   team: z.string().optional(),
+  /** The users who created the keys with which a service reads pillars. Absent if crypto-kms doesn't answer. */
+  key_creators: z.array(z.string()).optional(),
   reason: z.string(),
 });
 export type AccessEntry = z.infer<typeof zAccessEntry>;
@@ -33,6 +45,8 @@ const zPillarAccess = z.strictObject({
   minions: zAccessList,
   /** The masters of those minions. */
   masters: zAccessList,
+  /** The services that get it, even if another scope overrides it. */
+  services: zAccessList,
   /** Those who could have it delivered to a host. */
   editors: zAccessList,
   /** The other minions that could get it by changing their own grains. */

@@ -6,6 +6,7 @@ export const ACCESS_LIST_TITLES = [
   ['readers', 'Can read it through the API'],
   ['minions', 'Minions that can request it, even where it is overridden'],
   ['masters', 'Masters of those minions'],
+  ['services', 'Services that get it'],
   ['editors', 'Could route it to a host'],
   ['by_grains', 'Hosts that could get it by changing their own grains'],
 ] as const satisfies readonly (readonly [keyof PillarAccess, string])[];
@@ -19,4 +20,5 @@ export const ACCESS_KIND_LABELS: Readonly<Record<AccessEntry['kind'], string>> =
   pillar_tree: 'pillar tree',
   master: 'master',
   minion: 'minion',
+  service: 'service',
 };

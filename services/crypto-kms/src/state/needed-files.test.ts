@@ -109,10 +109,12 @@ test('a single lost entry is reported, unlike one that another replica has remov
   const replica = openStateFolderWithCopies(dir.path, makeRoot()).state;
   const findLost = () => listFiles().filter((file) => file.findProblem() !== undefined);
   const lost = [
+    'service-collections/shop.1.json',
     'enrolled-services/web.json',
     'host-keys/web.json',
     'readers/ann.json',
     'revoked/stolen',
+    'service-keys/web.json',
     'team-roles/cy.json',
   ];
   const removed = [
@@ -120,6 +122,7 @@ test('a single lost entry is reported, unlike one that another replica has remov
     'host-keys/retired.json',
     'readers/bob.json',
     'revoked/expired',
+    'service-keys/retired.json',
     'team-roles/di.json',
   ];
   for (const name of [...lost, ...removed, 'revoked/retired']) {

@@ -51,7 +51,7 @@ export type ServiceReaderRegistry = {
 const isEnrollmentId = (sid: string) => /^[\w-]+$/u.test(sid);
 const getKeyPath = (sid: string) => `${KEYS_GROUP}/${sid}.json`;
 const getCollectionPath = (service: string, collection: string) =>
-  `${COLLECTIONS_GROUP}/${service}.${hash('sha256', collection)}.json`;
+  `${COLLECTIONS_GROUP}/${service}.${hash('sha256', collection).slice(0, 32)}.json`;
 
 export function openServiceReaderRegistry(state: KmsStateStore, teams: Teams = {}): ServiceReaderRegistry {
   state.open(KEYS_GROUP);
@@ -76,12 +76,16 @@ export function openServiceReaderRegistry(state: KmsStateStore, teams: Teams = {
       if (isEnrollmentId(sid)) await state.remove(getKeyPath(sid));
     },
     async addCollections(service, collections) {
-      await state.refresh();
-      for (const collection of collections) {
-        const name = getCollectionPath(service, collection);
-        if (!(await state.has(name)))
-          await state.create(name, zCollectionEntry, { format: COLLECTION_FORMAT, service, collection });
-      }
+      // A stream stores concurrent entries with a single write.
+      await Promise.all(
+        collections.map((collection) =>
+          state.create(getCollectionPath(service, collection), zCollectionEntry, {
+            format: COLLECTION_FORMAT,
+            service,
+            collection,
+          }),
+        ),
+      );
     },
     async createFilter(service, sid, contexts) {
       const [key] = await findKeys(sid === undefined ? [] : [sid]);

@@ -1,6 +1,6 @@
 // Finds the minions that can obtain a pillar today, and those that could by changing their grains.
 import { setImmediate } from 'node:timers/promises';
-import { type CollectionRule, minionEnv, parseEnv, readOutline } from '@colonnade/contracts';
+import { type CollectionRule, isServiceMember, minionEnv, parseEnv, readOutline } from '@colonnade/contracts';
 import {
   type CollectionRecord,
   isLiveTask,
@@ -159,7 +159,7 @@ async function* readCandidates(
   const env = parseEnv(pillarenv);
   if (env.kind === 'minion' && !isTrusting) {
     const minion = await store.getMinion(env.master, env.minionId);
-    if (minion !== undefined) yield minion;
+    if (minion !== undefined && !isServiceMember(minion)) yield minion;
     return;
   }
   yield* iterateRows(async (page) => {

@@ -10,6 +10,7 @@ import {
   minionTarget,
   type PillarAccess,
   type Place,
+  SERVICES_MASTER,
   type SignInSettings,
   type Teams,
   type Vitals,
@@ -26,6 +27,7 @@ import type { ReferenceCache } from '../effects/reference-cache.ts';
 import type { Estate } from '../estate/estate.ts';
 import { buildParentMap } from '../git/ownership.ts';
 import { listTrusts } from '../git/repository-permissions.ts';
+import type { KmsClient } from '../kms/kms.ts';
 import { formatMinionKey } from '../minions/reach.ts';
 import { findAcceptedHolders } from './accepted-pillars.ts';
 import { addEntry, createAccessList } from './access-list.ts';
@@ -33,6 +35,7 @@ import { holdsSecret, readCarriers } from './carriers.ts';
 import { listRoleHolders, listSingleRoles, type RoleHolder } from './holders.ts';
 import { createHostSearch, type HostAccess, type HostSearch } from './hosts.ts';
 import { canRepositoryRoute, createRouteFinder, type RoleJudgeDeps } from './roles.ts';
+import { describeKeyCreators, findServiceAccess, type ServiceAccess } from './services.ts';
 import { createMinionTeamLookup, describeOtherTeams } from './team-hosts.ts';
 import {
   describeMergerRisks,
@@ -46,6 +49,7 @@ import {
 type Deps = {
   store: Estate['store'];
   bus: Pick<Bus, 'collectVitals' | 'request'>;
+  kms: Pick<KmsClient, 'findReadingKeys'>;
   call: CallContext;
   references: ReferenceCache;
   signInSettings: SignInSettings | undefined;
@@ -83,6 +87,7 @@ export async function findPillarAccess(
     readers: createAccessList(),
     minions: createAccessList(),
     masters: createAccessList(),
+    services: createAccessList(),
     editors: createAccessList(),
     by_grains: createAccessList(),
     warnings: [
@@ -97,6 +102,11 @@ export async function findPillarAccess(
     ],
   };
   addHosts(access, question, receivers);
+  addServices(
+    access,
+    question,
+    await findServiceAccess(deps, { collections, teams: question.teams }, carriers),
+  );
   await addRepositories(access, question, store, collections);
   addHolders(access, question, store, holders);
   return access;
@@ -170,6 +180,22 @@ function addHosts(access: PillarAccess, question: Question, receivers: readonly 
         reason: "whoever edits this master's tree can look it up, whichever team owns it",
       }));
   }
+}
+
+function addServices(
+  { services }: PillarAccess,
+  question: Question,
+  receivers: readonly ServiceAccess[],
+): void {
+  const findTeam = createMinionTeamLookup(question.teams);
+  for (const receiver of receivers)
+    addEntry(services, question.viewer.canRead({ service: receiver.id }), () => ({
+      kind: 'service',
+      name: receiver.id,
+      team: findTeam(SERVICES_MASTER, receiver.id),
+      key_creators: receiver.keyCreators,
+      reason: `${describeHostAccess(receiver, question)}; ${describeKeyCreators(receiver)}`,
+    }));
 }
 
 function describeHostAccess({ deliveries, byRule }: HostAccess, { pillar, viewer }: Question): string {

@@ -13,7 +13,10 @@ import {
   type Teams,
 } from '@colonnade/contracts';
 import type { OutsideServiceRecord } from '@colonnade/estate-store';
-import type { KmsClient } from '../kms/kms.ts';
+
+type KeyLookup = {
+  findReadingKeys(enrollmentIds: readonly string[], call: CallContext): Promise<ReadingKey[]>;
+};
 
 /** The IDs of a service's collections, including their ancestors, and the tree that they are in. */
 export type ServiceCollections = { collections: readonly string[]; getBranch: BranchLookup };
@@ -36,7 +39,7 @@ export function canKeyRead(
 
 /** Returns a warning that names the keys that read pillars before a change, but not after it. */
 export async function describeStoppedKeys(
-  { kms, teams }: { kms: Pick<KmsClient, 'findReadingKeys'>; teams: Teams | undefined },
+  { kms, teams }: { kms: KeyLookup; teams: Teams | undefined },
   { id, enrolmentIds }: Pick<OutsideServiceRecord, 'id' | 'enrolmentIds'>,
   { before, after }: { before: ServiceCollections; after: ServiceCollections },
   call: CallContext,

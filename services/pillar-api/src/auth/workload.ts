@@ -33,7 +33,7 @@ export const WORKLOAD_PERMISSIONS: Readonly<Record<Workload['kind'] | 'enrolment
   task: ['identity:self', 'identity:pillars'],
   minion: ['identity:self', 'identity:pillars'],
   master: ['identity:self', 'identity:minions'],
-  service: ['identity:self', 'event:publish', 'event:receive'],
+  service: ['identity:self', 'identity:pillars', 'event:publish', 'event:receive'],
   enrolment: ['identity:enrol'],
 };
 

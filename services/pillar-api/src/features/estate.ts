@@ -1,4 +1,4 @@
-import { EVENTS_STREAM, LIMITS } from '@colonnade/contracts';
+import { EVENTS_STREAM, LIMITS, SERVICES_MASTER } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 import { createApprovalGate } from '../approvals/gate.ts';
 import { listCollectionHolders } from '../auth/collection-holders.ts';
@@ -6,7 +6,9 @@ import { listSignInRoles } from '../auth/sign-in-roles.ts';
 import { createReferenceCache } from '../effects/reference-cache.ts';
 import { createChangeStreams } from '../estate/live-feed/change-streams.ts';
 import { createOutboxRelay } from '../estate/outbox-relay.ts';
+import { generateMissingValues } from '../generated-values/generate-route.ts';
 import { createGeneratedValueScheduler } from '../generated-values/generator.ts';
+import { createServicePillarReader } from '../identity/service-pillars.ts';
 import { defineLeases, estateJobs } from '../jobs.ts';
 import { createChangingGrainTracker } from '../minions/changing-grains.ts';
 import { createMinionLifecycle } from '../minions/lifecycle.ts';
@@ -80,7 +82,34 @@ export function addEstateFeature(base: BaseContext, { subscriptions }: EventsFea
   const memberships = createMembershipRepair(estate, telemetry.membershipsRepaired);
   const generator = createGeneratedValueScheduler(store, { estate, kms, auditor }, base.dateGuard);
   const identities = createTaskIdentityIssuer({ store, kms, taskStates, telemetry });
-  const feature = { estate, schemas, references, lifecycle, changes, generator, identities, changingGrains };
+  const servicePillars = createServicePillarReader({
+    estate,
+    kms,
+    changes,
+    async generateValues(id, user, call) {
+      await base.installation.requireWritableStore();
+      await generateMissingValues(
+        { estate, kms, auditor },
+        { master: SERVICES_MASTER, id },
+        undefined,
+        call,
+        user,
+      );
+    },
+    teams: signInSetup.signInSettings?.teams,
+    requestBudgetMs: config.requestBudgetMs,
+  });
+  const feature = {
+    servicePillars,
+    estate,
+    schemas,
+    references,
+    lifecycle,
+    changes,
+    generator,
+    identities,
+    changingGrains,
+  };
   jobs.add(estateJobs({ ...base, ...feature, store: jobStore, relay, taskStates, memberships }));
   return feature;
 }

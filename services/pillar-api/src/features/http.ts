@@ -82,7 +82,8 @@ export async function serveHttp(
     registerCookieRoutes(app, { estate: api.estate, kms }, publicUrl);
   }
   stack.defer(() => app.close());
-  // Closing the app waits for open responses, so change streams and requests to the exchange must end first.
+  // Closing the app waits for open responses, so change streams and waiting requests must end first.
+  stack.use(api?.servicePillars);
   stack.use(api?.changes);
   stack.defer(eventsFeature.stop);
   const url = await app.listen({ host: config.httpHost, port: config.httpPort });

@@ -1,8 +1,14 @@
 import type { Auditor } from '@colonnade/audit';
 import { type BusRoute, createBusRoute } from '@colonnade/bus';
-import { estateGenerateMinionValues, LIMITS, masterTokenSubject } from '@colonnade/contracts';
+import {
+  type CallContext,
+  estateGenerateMinionValues,
+  LIMITS,
+  masterTokenSubject,
+} from '@colonnade/contracts';
 import type { KmsPublicKeyCache } from '@colonnade/identity';
 import type { Estate } from '../estate/estate.ts';
+import type { MinionKey } from '../minions/reach.ts';
 import { createMasterAuthenticator } from '../minions/register-minion.ts';
 import { findMinionSlots } from './find-slots.ts';
 import { type GenerateDeps, generateValuesWithAudit, isRaceError } from './generate-values.ts';
@@ -18,23 +24,35 @@ export function createGenerateValuesBusRoute(
   const checkMaster = createMasterAuthenticator(store, deps.keys);
   return createBusRoute(estateGenerateMinionValues, async ({ token, master, minion_id: id, names }, call) => {
     await checkMaster(token, master);
-    const slots = (await Array.fromAsync(findMinionSlots(store, [{ master, id }], names))).flat();
-    const refused = names
-      .filter((name) => !slots.some(({ address }) => address.name === name))
-      .map((name) => ({ name, reason: NO_SLOT }));
-    const missing = slots.filter(({ stored }) => stored === undefined);
-    while (missing.length > 0) {
-      const batch = missing.splice(0, LIMITS.batchPillars);
-      for (const [{ address }, error] of await generateValuesWithAudit(
-        deps,
-        batch,
-        call,
-        masterTokenSubject(master),
-      )) {
-        if (error.retryable) throw error;
-        if (!isRaceError(error)) refused.push({ name: address.name, reason: error.message });
-      }
-    }
-    return { refused };
+    return {
+      refused: await generateMissingValues(deps, { master, id }, names, call, masterTokenSubject(master)),
+    };
   });
+}
+
+/**
+ * Generates the values that a minion or a service lacks.
+ * @param names the values to treat as needed
+ * @returns those that can't be generated
+ */
+export async function generateMissingValues(
+  deps: GenerateDeps & { estate: Estate; auditor: Auditor },
+  minion: MinionKey,
+  names: readonly string[] | undefined,
+  call: CallContext,
+  user: string,
+): Promise<{ name: string; reason: string }[]> {
+  const slots = (await Array.fromAsync(findMinionSlots(deps.estate.store, [minion], names))).flat();
+  const refused = (names ?? [])
+    .filter((name) => !slots.some(({ address }) => address.name === name))
+    .map((name) => ({ name, reason: NO_SLOT }));
+  const missing = slots.filter(({ stored }) => stored === undefined);
+  while (missing.length > 0) {
+    const batch = missing.splice(0, LIMITS.batchPillars);
+    for (const [{ address }, error] of await generateValuesWithAudit(deps, batch, call, user)) {
+      if (error.retryable) throw error;
+      if (!isRaceError(error)) refused.push({ name: address.name, reason: error.message });
+    }
+  }
+  return refused;
 }

@@ -21,15 +21,25 @@ export function parsePreconditions(
     throw new ColonnadeError('bad_request', 'only If-None-Match: * is supported', { field: 'If-None-Match' });
   }
   return {
-    ifMatch: ifMatch === undefined ? undefined : parseTags(ifMatch.trim()),
+    ifMatch: ifMatch === undefined ? undefined : parseTags(ifMatch.trim(), 'If-Match'),
     ifNoneMatch: ifNoneMatch === undefined ? undefined : '*',
   };
 }
 
-function parseTags(text: string): '*' | readonly string[] {
+/**
+ * Returns the ETags of a conditional GET. They are compared weakly, because a proxy that compresses the answer marks them
+ * as weak.
+ * @throws ColonnadeError `bad_request`
+ */
+export function parseKnownEtags(ifNoneMatch: string | undefined): string[] {
+  const tags = ifNoneMatch === undefined ? '*' : parseTags(ifNoneMatch.trim(), 'If-None-Match');
+  return tags === '*' ? [] : tags.map((tag) => tag.replace(/^W\//u, ''));
+}
+
+function parseTags(text: string, field: string): '*' | readonly string[] {
   if (text === '*') return '*';
   if (!TAG_LIST.test(text)) {
-    throw new ColonnadeError('bad_request', 'If-Match is not a list of quoted ETags', { field: 'If-Match' });
+    throw new ColonnadeError('bad_request', `${field} is not a list of quoted ETags`, { field });
   }
   return text.split(/\s*,\s*/u);
 }

@@ -78,7 +78,7 @@ function isSelfContained({ value }: PillarRecord): boolean {
   return outline === undefined || (!outline.hidden && outline.refersTo.size === 0);
 }
 
-function checkSize(rows: readonly PillarRecord[]): void {
+export function checkSize(rows: readonly PillarRecord[]): void {
   const bytes = rows.reduce((sum, { value }) => sum + toCanonicalBytes(value).length, 0);
   if (bytes <= LIMITS.ownPillarsBytes) return;
   throw new ColonnadeError('too_large', `the pillars add up to more than ${LIMITS.ownPillarsBytes} bytes`);
@@ -101,7 +101,7 @@ function getDecryptedValue(decrypted: ReadonlyMap<PillarRecord, Value>, row: Pil
   return value;
 }
 
-async function decryptAll(
+export async function decryptAll(
   kms: Pick<KmsClient, 'openForWorkload'>,
   token: string,
   rows: readonly PillarRecord[],

@@ -12,6 +12,7 @@ import type { HistoryRetention } from '../estate/retention.ts';
 import type { GeneratedValueScheduler } from '../generated-values/generator.ts';
 import type { HealthExaminer } from '../health/examine.ts';
 import type { IdempotentRequestRunner } from '../http/idempotency.ts';
+import type { ServicePillarReader } from '../identity/service-pillars.ts';
 import type { InstallationMonitor } from '../installation/monitor.ts';
 import type { KmsClient } from '../kms/kms.ts';
 import type { StateReliabilityMonitor } from '../minions/states/reliability.ts';
@@ -59,6 +60,7 @@ export type RouteDeps = SignInSetup & {
   /** Undefined if no issuer is configured. */
   oidc: OidcVerifier | undefined;
   changes: ChangeStreams;
+  servicePillars: ServicePillarReader;
   config: Pick<
     PillarApiConfig,
     | 'masterSilenceS'

@@ -13,6 +13,8 @@ import type { WorkloadIdentity } from '@colonnade/identity';
 import type { Principal } from '../auth/authenticate.ts';
 import { recordAuditSummary } from '../estate/audit-annotations.ts';
 import type { Estate } from '../estate/estate.ts';
+import { createDisconnectSignal } from '../http/client-disconnect.ts';
+import { parseKnownEtags } from '../http/etag.ts';
 import { recordAcceptedKey } from '../http/host-rate-keys.ts';
 import { createClientError, getOAuthClientId } from '../http/oauth.ts';
 import { encodeCursor, parsePageOptions, slicePage } from '../http/pagination.ts';
@@ -24,7 +26,13 @@ import { listTaskTokenDeliveries, requireTaskTokenDelivery } from '../tasks/toke
 import type { RouteDeps } from './deps.ts';
 
 /** Routes that workloads call with their own identity. */
-export function identityRoutes({ estate, kms, rates, telemetry }: RouteDeps): readonly Route[] {
+export function identityRoutes({
+  estate,
+  kms,
+  rates,
+  telemetry,
+  servicePillars,
+}: RouteDeps): readonly Route[] {
   // Renewals count too, in case the record of the enrollment is missing.
   const recordUse = (workload: Workload, id: string | undefined): void => {
     if (id === undefined || (workload.kind !== 'master' && workload.kind !== 'service')) return;
@@ -85,9 +93,29 @@ export function identityRoutes({ estate, kms, rates, telemetry }: RouteDeps): re
       recordUse(issued.workload, sid);
       return { body: toIdentityTokenView(issued), ...(clientId !== undefined && { status: 200 }) };
     }),
-    implement('GET /identity/pillars', async ({ principal, call }) => {
+    implement('GET /identity/pillars', async ({ principal, query, call }, reply) => {
       const { identity, token } = requireWorkloadIdentity(principal);
-      const { workload } = identity;
+      const { workload, sid = '', expiresAtMs } = identity;
+      const knownEtags = parseKnownEtags(reply.request.headers['if-none-match']);
+      if (workload.kind === 'service') {
+        const { etag, body } = await servicePillars.read({
+          principal,
+          service: workload.service,
+          sid,
+          token,
+          expiresAtMs,
+          knownEtags,
+          waitMs: Number(query.wait_s ?? 0) * 1000,
+          signal: createDisconnectSignal(reply),
+          call,
+        });
+        reply.header('etag', etag);
+        return body === undefined ? { status: 304 } : { body };
+      }
+      if (query.wait_s !== undefined)
+        throw new ColonnadeError('unprocessable', 'wait_s: only a service can wait for its pillars', {
+          field: 'wait_s',
+        });
       return {
         body: await readWorkloadPillars({ estate, kms }, workload, token, listWorkloadScopes(workload), call),
       };

@@ -9,6 +9,7 @@ import type { RouteDeps } from './deps.ts';
 export function pillarAccessRoutes({
   estate,
   bus,
+  kms,
   references,
   signInSettings,
   oidc,
@@ -20,6 +21,7 @@ export function pillarAccessRoutes({
       if (!isAuditor && access.teams.length === 0) throw createRefusal();
       const deps = {
         store: estate.store,
+        kms,
         bus,
         call,
         references,

@@ -29,6 +29,7 @@ export type ChangeStreams = Disposable & {
    * @throws ColonnadeError `unavailable`
    */
   poll(): Promise<void>;
+  listen: ChangeFeed['listen'];
   /** Rechecks each client's token and sends a heartbeat. */
   sendHeartbeats(): void;
 };
@@ -116,6 +117,7 @@ export function createChangeStreams(store: Pick<EstateStore, 'snapshot'>): Chang
       return stream.drain();
     },
     poll: feed.poll,
+    listen: feed.listen,
     sendHeartbeats() {
       // One slow check must not delay the others.
       for (const client of clients) void renew(client);
