@@ -22,6 +22,7 @@ import { effectsFigure } from './figures/effects.ts';
 import { eventCostsFigure } from './figures/event-costs.ts';
 import { eventDelayFigure } from './figures/event-delay.ts';
 import { eventsFigure } from './figures/events.ts';
+import { failingEventsFigure } from './figures/failing-events.ts';
 import { generationsFigure } from './figures/generations.ts';
 import { growthFigure } from './figures/growth.ts';
 import { heapFigure } from './figures/heap.ts';
@@ -88,6 +89,7 @@ const figures: readonly BenchFigure[] = [
   hooksFigure,
   eventsFigure,
   eventDelayFigure,
+  failingEventsFigure,
   companyFigure,
   eventCostsFigure,
   generationsFigure,

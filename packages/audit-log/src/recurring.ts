@@ -6,6 +6,8 @@ const WORKLOAD_RESOURCES: ReadonlySet<string> = new Set([
   'events',
   'events/next',
   'events/ack',
+  'events/delay',
+  'events/reject',
   'identity/token',
   'identity/renew',
 ]);

@@ -5,7 +5,7 @@ import { BUS_USERS, ENDPOINTS, eventSubject, serviceEventSubject } from '@colonn
 import { isPermissionDenied } from '@colonnade/test-support/bus-refusal';
 import { startTestNats } from '@colonnade/test-support/servers';
 import { waitFor } from '@colonnade/test-support/wait-for';
-import { jetstream } from '@nats-io/jetstream';
+import { jetstream, jetstreamManager } from '@nats-io/jetstream';
 import {
   type ConnectionOptions,
   connect,
@@ -174,6 +174,19 @@ test('a plain nak waits for the backoff of its attempt, and a nak with a delay w
   assert.deepEqual(await inbox.take(10, 0), []);
   await redelivery?.ackAck();
   await waitFor('one event to be left', async () => (await inbox.readUsage()).events === 1);
+});
+
+test('preparing an inbox lifts its limit on unacknowledged events, and keeps them', async () => {
+  const inbox = exchange.getInbox('limited');
+  await inbox.prepare('first');
+  const { consumers } = await jetstreamManager(await open(buildInternalLogin('EXCHANGE')));
+  await consumers.update('INBOX_limited', 'limited', { max_ack_pending: 1 });
+  await inbox.put(['bad', 'good'].map((id) => ({ id, payload: id })));
+  const take = async () => (await inbox.take(1, 0)).map(({ payload }) => Buffer.from(payload).toString());
+  assert.deepEqual(await take(), ['bad']);
+  await inbox.prepare('first');
+  assert.deepEqual(await take(), ['good']);
+  assert.equal((await inbox.readUsage()).unacknowledged, 2);
 });
 
 test('a position is refused if another process has stored one since it was read', async () => {

@@ -181,13 +181,21 @@ export const LIMITS = {
   /** Patterns per subscription. */
   patternsPerSubscription: 64,
   /** The inbox of one subscriber. Further events wait in their streams. */
-  inboxBytes: 64 * 1024 * 1024,
-  /** Unacknowledged events per subscriber. At this limit, it receives no new ones. */
-  unacknowledgedEvents: 1000,
+  inboxBytes: 256 * 1024 * 1024,
+  /** Retrying events and dead letters in one inbox, as a multiple of `INBOX_EVENTS`. Further events wait in their streams. */
+  failedPerInboxEvent: 5,
+  /** The longest delay of an event over HTTP, or by a webhook. */
+  eventDelayMs: 86_400_000,
+  /** Over NATS, a `nak` with a longer delay than this rejects the event. */
+  rejectingNakMs: 7 * 86_400_000,
+  /** Characters that a dead letter keeps of the reason for its rejection. */
+  rejectionChars: 300,
   /** Events whose hooks kept failing, which hook-runner keeps for `events retry-hooks`. */
   failedHookEvents: 1000,
   /** Concurrent requests to one webhook. */
   webhookRequests: 16,
+  /** How many of a webhook's concurrent requests can be retries. */
+  webhookRetries: 8,
   /** Time for a webhook to respond. */
   webhookAnswerMs: 10_000,
   /** How long a webhook is paused after a 410, and the longest pause after `Retry-After`. */

@@ -222,6 +222,41 @@ for (const [name, user, retention] of [
   });
 }
 
+test('a receipt from before a restore acknowledges nothing after it', async () => {
+  await using dir = await tempDir('restore');
+  await using server = await startSite(dir.path);
+  const { site } = server;
+  await withNats(site, 'exchange', async (nats) => {
+    const { streams, consumers } = await jetstreamManager(nats);
+    const client = jetstream(nats);
+    const name = 'INBOX_shop';
+    await streams.add({
+      name,
+      subjects: ['inbox.*'],
+      retention: RetentionPolicy.Workqueue,
+      allow_direct: true,
+    });
+    await consumers.add(name, {
+      durable_name: 'shop',
+      filter_subject: 'inbox.event',
+      ack_policy: AckPolicy.Explicit,
+    });
+    const take = async () => (await client.consumers.get(name, 'shop')).next();
+    await client.publish('inbox.event', 'saved', { msgID: 'saved' });
+    await saveLiveStream(site, name, dir.path);
+    await client.publish('inbox.event', 'not saved');
+    await take();
+    const stale = await take();
+    await streams.delete(name);
+    await restoreStreams(site, dir.path, true);
+    assert.equal((await client.publish('inbox.event', 'saved', { msgID: 'saved' })).duplicate, true);
+    await client.publish('inbox.event', 'new');
+    assert.deepEqual([(await take())?.string(), (await take())?.string()], ['saved', 'new']);
+    await stale?.ackAck();
+    assert.equal((await streams.info(name)).state.messages, 2);
+  });
+});
+
 test('without a hold, a copy of AUDIT with a hole is taken again, and would fail a drill', async () => {
   await using dir = await tempDir('restore');
   await using server = await startSite(dir.path, WITHOUT_READERS);

@@ -16,6 +16,11 @@ export function createDeliveryTelemetry(logger: Logger, metrics: Metrics) {
     "Events that became a subscriber's dead letters",
     ['subscriber'],
   );
+  const terminated = metrics.counter(
+    'api_events_terminated_total',
+    'Events that a subscriber dropped with `term` over NATS',
+    ['subscriber'],
+  );
   const groups = metrics.gauge(
     'api_delivery_groups',
     'Groups of subscribers that this process serves, out of eight',
@@ -41,13 +46,14 @@ export function createDeliveryTelemetry(logger: Logger, metrics: Metrics) {
     },
     /** Starts a subscriber's series at zero, so that `rate` sees its first event. */
     initSubscriber(subscriber: string) {
-      for (const counter of [delivered, deadLetters]) counter.inc({ subscriber }, 0);
+      for (const counter of [delivered, deadLetters, terminated]) counter.inc({ subscriber }, 0);
     },
     delivered: (subscriber: string, count: number) => delivered.inc({ subscriber }, count),
     deadLettered(subscriber: string, count: number) {
       deadLetters.inc({ subscriber }, count);
       warn('dead_letter', { subscriber, count }, 'events became dead letters', count);
     },
+    terminated: (subscriber: string) => terminated.inc({ subscriber }),
     webhookFailed: (subscriber: string, eventId: string, attempt: number, why: string) =>
       warn('webhook', { subscriber, eventId, attempt, why }, 'a webhook did not accept an event'),
     loginRefused: (user: string, why: string) => logger.info({ user, why }, 'login to the exchange refused'),

@@ -74,6 +74,8 @@ const EXCEPTIONS: Readonly<Record<string, readonly Role[]>> = {
   'POST /events': [],
   'POST /events/next': [],
   'POST /events/ack': [],
+  'POST /events/reject': [],
+  'POST /events/delay': [],
   'POST /identity/token': [],
   'GET /identity': [],
   'POST /identity/renew': [],

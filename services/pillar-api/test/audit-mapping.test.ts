@@ -25,7 +25,7 @@ const READS_WITH_BODY = [
   'POST /estate-files/plan',
 ];
 /** A subscriber reads its own inbox. */
-const INBOX_ROUTES = ['POST /events/next', 'POST /events/ack'];
+const INBOX_ROUTES = ['POST /events/next', 'POST /events/ack', 'POST /events/reject', 'POST /events/delay'];
 /** Reads that expose a secret, a credential, the holders of credentials, or the whole estate. */
 const READS_WITH_FLOOR = [
   'GET /tokens',

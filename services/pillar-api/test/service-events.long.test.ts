@@ -274,6 +274,8 @@ describe('outside services', () => {
       'POST /events',
       'POST /events/next',
       'POST /events/ack',
+      'POST /events/reject',
+      'POST /events/delay',
     ]);
     for (const { method, path: url, permission } of OPERATIONS) {
       if (permission === 'anonymous') continue;

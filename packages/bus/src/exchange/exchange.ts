@@ -28,11 +28,12 @@ import {
 import { watchInboxes } from './inbox-advisories.ts';
 import { createInboxDeadLetterQueue } from './inbox-dead-letters.ts';
 import { deriveExchangeUserKey, type InternalAccount } from './keys.ts';
-import { forwardDelayedNaks } from './naks.ts';
+import { type NakDeps, serveNaks } from './naks.ts';
 import { watchPeers } from './peers.ts';
 import { openStoredHints } from './stored-hints.ts';
 
 type ExchangeOptions = Pick<BusOptions, 'servers' | 'caFile' | 'hostName' | 'logger'> &
+  NakDeps &
   InboxSettings & {
     key: string;
     authenticate: AuthenticateClient;
@@ -79,9 +80,21 @@ export async function connectExchange(options: ExchangeOptions) {
   const { onPublication } = options;
   const publications =
     onPublication && subscribeOn(connection, () => servePublications(connection, onPublication));
-  forwardDelayedNaks(connection);
   subscribeOn(auth, () => serveLogins(auth, options.key, options.authenticate));
   const watchInbox = watchInboxes(connection);
+  const getInbox = (service: string) => {
+    const context = buildInboxContext(connection, manager, service);
+    const reader = createInboxReader(context, options);
+    return {
+      ...createInboxWriter(context),
+      ...reader,
+      ...createInboxDeadLetterQueue(context, options, reader),
+      watch: watchInbox.bind(undefined, service),
+      prepare: (subscription: string) => createOrUpdateInbox(context, subscription, options),
+      delete: () => deleteInbox(context, options),
+    };
+  };
+  serveNaks(connection, getInbox, options);
   await Promise.all([connection, auth].map(confirmSubscriptions));
   const resources = stack.move();
   return {
@@ -104,17 +117,7 @@ export async function connectExchange(options: ExchangeOptions) {
       ),
     /** Resolves if JetStream responds. In a cluster, that requires a majority of the servers. */
     ping: async () => void (await manager.getAccountInfo()),
-    getInbox(service: string) {
-      const context = buildInboxContext(connection, manager, service);
-      return {
-        ...createInboxWriter(context),
-        ...createInboxReader(context),
-        ...createInboxDeadLetterQueue(context, options),
-        watch: watchInbox.bind(undefined, service),
-        prepare: (subscription: string) => createOrUpdateInbox(context, subscription, options),
-        delete: () => deleteInbox(context, options),
-      };
-    },
+    getInbox,
     /** The services that have an inbox. */
     async listInboxes(): Promise<string[]> {
       const streams = await Array.fromAsync(manager.streams.names(getInboxEventSubject('*')));

@@ -1,16 +1,32 @@
+import { clipText, LIMITS } from '@colonnade/contracts';
 import { headers, type MsgHdrs } from '@nats-io/transport-node';
 import { readStream, type StoredMessage } from '../read-stream.ts';
-import type { InboxContext, InboxEvent, InboxSettings } from './inbox.ts';
+import {
+  buildReceipt,
+  type InboxContext,
+  type InboxEvent,
+  type InboxReader,
+  type InboxSettings,
+  parseReceiptSeq,
+} from './inbox.ts';
 import { buildEventHeaders } from './publish-events.ts';
 
 const PAGE_SIZE = 100;
 const REASON_HEADER = 'Colonnade-Reason';
+const DETAIL_HEADER = 'Colonnade-Detail';
 const ATTEMPTS_HEADER = 'Colonnade-Attempts';
+
+/** Events that were delivered but not acknowledged are `retrying`, even while their first attempt lasts. */
+export type FailedEventKind = 'dead' | 'retrying';
+
+/** `detail` is in the subscriber's words, so it may quote the event's data. */
+type Rejection = { reason: string; detail?: string | undefined };
 
 /** The dead letters of an inbox. Each step stores before it deletes, so a crash can repeat an event but not lose it. */
 export function createInboxDeadLetterQueue(
   { connection, manager, client, stream, service, subjects }: InboxContext,
   { attemptsS }: InboxSettings,
+  reader: InboxReader,
 ) {
   const read = (subject: string, afterSeq = 0, limit = PAGE_SIZE) =>
     readStream(connection, stream, { from: { afterSeq }, limit, subject });
@@ -23,6 +39,16 @@ export function createInboxDeadLetterQueue(
     await client.publish(subject, payload, { msgID: `moved:${seq}`, headers: messageHeaders });
     await remove(seq);
   };
+  const reject = async (receipt: string, rejection: Rejection): Promise<boolean> => {
+    const payload = await reader.readDelivered(receipt);
+    if (payload === undefined) return false;
+    const { duplicate } = await client.publish(subjects.dead, payload, {
+      msgID: `moved:${parseReceiptSeq(receipt)}`,
+      headers: buildDeadLetterHeaders(rejection, Number.parseInt(receipt, 10)),
+    });
+    await reader.acknowledge([receipt]);
+    return !duplicate;
+  };
   /** At the last check, every event up to this one was acknowledged or out of attempts. */
   let settledSeq = 0;
   return {
@@ -30,18 +56,34 @@ export function createInboxDeadLetterQueue(
       (await read(subjects.dead, afterSeq, limit)).map((letter) => ({
         ...letter,
         reason: letter.headers?.get(REASON_HEADER) || undefined,
+        detail: letter.headers?.get(DETAIL_HEADER) || undefined,
         attempts: Number(letter.headers?.get(ATTEMPTS_HEADER)) || undefined,
       })),
     /**
      * Turns an event into a dead letter if this was its last attempt.
      * @returns whether the event was moved
      */
-    async deadLetterIfLast({ receipt, attempt, payload }: InboxEvent, reason: string): Promise<boolean> {
-      if (attempt < attemptsS.length) return false;
-      const seq = Number(receipt.split('.')[1]);
-      await move({ seq, payload }, subjects.dead, buildDeadLetterHeaders(reason, attempt));
-      return true;
+    deadLetterIfLast: async ({ receipt, attempt }: InboxEvent, reason: string): Promise<boolean> =>
+      attempt >= attemptsS.length && (await reject(receipt, { reason })),
+    /**
+     * Turns an event into a dead letter at once.
+     * @returns false if the event was no longer waiting
+     */
+    reject,
+    /** Returns a reader of the dead letters or the retrying events. It leaves out those that fail from now on. */
+    async openFailed(kind: FailedEventKind) {
+      const lastSeq =
+        kind === 'dead'
+          ? (await manager.streams.info(stream)).state.last_seq
+          : (await manager.consumers.info(stream, service)).delivered.stream_seq;
+      const subject = kind === 'dead' ? subjects.dead : subjects.event;
+      return {
+        lastSeq,
+        read: async (afterSeq: number, limit: number) =>
+          (await read(subject, afterSeq, limit)).filter(({ seq }) => seq <= lastSeq),
+      };
     },
+    discardRetrying: ({ seq }: StoredMessage) => reader.acknowledge([buildReceipt(seq)]),
     replay: (letter: StoredMessage) => move(letter, subjects.event, buildEventHeaders(letter.payload)),
     discard: (letter: StoredMessage) => remove(letter.seq),
     /**
@@ -51,17 +93,19 @@ export function createInboxDeadLetterQueue(
     async deadLetterExhausted(): Promise<number> {
       const exhausted = new Map<number, StoredMessage>();
       const advisories = await read(subjects.exhausted);
-      for (const { payload } of advisories) {
-        const seq: number = JSON.parse(Buffer.from(payload).toString()).stream_seq;
-        const [event] = await read(subjects.event, seq - 1, 1);
-        if (event?.seq === seq) exhausted.set(seq, event);
-      }
+      await Promise.all(
+        advisories.map(async ({ payload }) => {
+          const seq: number = JSON.parse(Buffer.from(payload).toString()).stream_seq;
+          const [event] = await read(subjects.event, seq - 1, 1);
+          if (event?.seq === seq) exhausted.set(seq, event);
+        }),
+      );
       // Check the oldest event too, because a killed server may lose an advisory, leaving the event stuck in the inbox.
       const [oldest] = await read(subjects.event, 0, 1);
       if (oldest !== undefined && oldest.seq <= settledSeq) exhausted.set(oldest.seq, oldest);
-      for (const event of exhausted.values())
-        await move(event, subjects.dead, buildDeadLetterHeaders('not acknowledged', attemptsS.length));
-      for (const { seq } of advisories) await remove(seq);
+      const buildHeaders = () => buildDeadLetterHeaders({ reason: 'not acknowledged' }, attemptsS.length);
+      for (const event of exhausted.values()) await move(event, subjects.dead, buildHeaders());
+      await Promise.all(advisories.map(({ seq }) => remove(seq)));
       const { num_ack_pending: pendingAcks, delivered } = await manager.consumers.info(stream, service);
       settledSeq = pendingAcks === 0 ? delivered.stream_seq : 0;
       return exhausted.size;
@@ -69,9 +113,12 @@ export function createInboxDeadLetterQueue(
   };
 }
 
-function buildDeadLetterHeaders(reason: string, attempts: number): MsgHdrs {
+function buildDeadLetterHeaders({ reason, detail }: Rejection, attempts: number): MsgHdrs {
   const messageHeaders = headers();
-  messageHeaders.set(REASON_HEADER, reason.replaceAll(/\s+/gu, ' '));
+  const toLine = (text: string) =>
+    clipText(text.replaceAll(/[\s\p{Cc}]+/gu, ' ').trim(), LIMITS.rejectionChars);
+  messageHeaders.set(REASON_HEADER, toLine(reason));
+  if (detail) messageHeaders.set(DETAIL_HEADER, toLine(detail));
   messageHeaders.set(ATTEMPTS_HEADER, String(attempts));
   return messageHeaders;
 }

@@ -1,6 +1,6 @@
 import { addAbortListener } from 'node:events';
 import { isDeepStrictEqual } from 'node:util';
-import { ColonnadeError, LIMITS } from '@colonnade/contracts';
+import { ColonnadeError } from '@colonnade/contracts';
 import { withTimeout } from '@colonnade/service-kit/scheduling';
 import { AckPolicy, type JetStreamManager, RetentionPolicy, type StreamInfo } from '@nats-io/jetstream';
 import { headers, type NatsConnection, nanos, type Subscription } from '@nats-io/transport-node';
@@ -61,6 +61,12 @@ async function findInbox(manager: JetStreamManager, stream: string): Promise<Str
   throw new ColonnadeError('conflict', `on the exchange, ${describeForeignStream(info.config)}`);
 }
 
+/**
+ * The server matches an acknowledgment by sequence number alone, so no inbox may reuse the numbers of an earlier one.
+ * None takes a million messages a second.
+ */
+export const pickFirstInboxSeq = (): number => Date.now() * 1000;
+
 /** Leaves an inbox alone if another store created it. */
 export async function deleteInbox(
   { manager, stream }: InboxContext,
@@ -93,6 +99,7 @@ export async function createOrUpdateInbox(
         retention: RetentionPolicy.Workqueue,
         allow_direct: true,
         allow_rollup_hdrs: true,
+        first_seq: pickFirstInboxSeq(),
         ...updatableConfig,
         metadata: { incarnation: crypto.randomUUID(), ...buildOwnerMetadata(owner, subscription) },
       })
@@ -108,7 +115,8 @@ export async function createOrUpdateInbox(
   )
     await manager.streams.update(stream, { ...updatableConfig, metadata });
   const backoff = attemptsS.map((seconds) => nanos(seconds * 1000));
-  const attempts = { backoff, max_deliver: backoff.length, max_ack_pending: LIMITS.unacknowledgedEvents };
+  // With a limit, the events that wait for a retry would block all others. The feed bounds the inbox instead.
+  const attempts = { backoff, max_deliver: backoff.length, max_ack_pending: -1 };
   if (await manager.consumers.info(stream, service).catch(undefinedIfNotFound)) {
     await manager.consumers.update(stream, service, attempts).catch(explainFailedWrite);
     return;
@@ -144,11 +152,17 @@ export function createInboxWriter({ connection, manager, client, stream, service
      * its `incarnation`.
      */
     async readUsage() {
-      const { state, config } = await manager.streams.info(stream, { subjects_filter: '>' });
+      const [{ state, config }, consumer] = await Promise.all([
+        manager.streams.info(stream, { subjects_filter: '>' }),
+        manager.consumers.info(stream, service),
+      ]);
       const events = state.subjects?.[subjects.event] ?? 0;
       const dead = state.subjects?.[subjects.dead] ?? 0;
       return {
         events,
+        /** The events that have never been delivered. */
+        untried: Math.min(events, consumer.num_pending),
+        unacknowledged: consumer.num_ack_pending,
         dead,
         bytes: state.bytes,
         subscription: config.description,
@@ -160,7 +174,6 @@ export function createInboxWriter({ connection, manager, client, stream, service
       const range = { from: { afterSeq: 0 }, limit: 1, subject: subjects.event };
       return (await readStream(connection, stream, range))[0]?.storedAtMs;
     },
-    countUnacknowledged: async () => (await manager.consumers.info(stream, service)).num_ack_pending,
     /** Stores events in order. An ID that repeats within two minutes is stored only once. */
     put: (events: readonly OutgoingEvent[]) =>
       publishEvents({ connection, client }, subjects.event, events).catch(explainFailedWrite),
@@ -181,7 +194,11 @@ export function createInboxWriter({ connection, manager, client, stream, service
   };
 }
 
-const parseReceiptSeq = (receipt: string): number => Number(receipt.split('.')[1]);
+/** A receipt is the end of a reply subject: `attempt.event.delivery.time.pending`. */
+export const parseReceiptSeq = (receipt: string): number => Number(receipt.split('.')[1]);
+
+/** The server finds an event by the second number of its receipt, and ignores a delay without the third. */
+export const buildReceipt = (seq: number): string => `0.${seq}.0.0.0`;
 
 /** Draining needs an answer from the server. Without one, the subscription is simply closed. */
 function drainBriefly(replies: Subscription): Promise<void> {
@@ -191,7 +208,10 @@ function drainBriefly(replies: Subscription): Promise<void> {
 }
 
 /** The operations for subscribers that receive events over HTTP. */
-export function createInboxReader({ connection, manager, stream, service, subjects }: InboxContext) {
+export function createInboxReader(
+  { connection, manager, stream, service, subjects }: InboxContext,
+  { attemptsS }: InboxSettings,
+) {
   const { next, ack } = getServiceSubjects(service);
   /** The inbox is known to have delivered its events up to this one. */
   let deliveredSeq = 0;
@@ -225,7 +245,29 @@ export function createInboxReader({ connection, manager, stream, service, subjec
     if (signal?.aborted) requeue(events.splice(0));
     return events;
   };
+  /** The server never confirms a receipt for an event that this inbox has not delivered. */
+  const keepDelivered = async (receipts: readonly string[]): Promise<string[]> => {
+    if (receipts.some((receipt) => parseReceiptSeq(receipt) > deliveredSeq)) {
+      const { delivered } = await manager.consumers.info(stream, service);
+      deliveredSeq = Math.max(deliveredSeq, delivered.stream_seq);
+    }
+    return receipts.filter(
+      (receipt) => parseReceiptSeq(receipt) >= 1 && parseReceiptSeq(receipt) <= deliveredSeq,
+    );
+  };
+  const answer = async (
+    receipts: readonly string[],
+    getAnswer: (receipt: string) => string,
+  ): Promise<void> => {
+    const send = (receipt: string) =>
+      connection.request(ack.replace('>', receipt), getAnswer(receipt), { timeout: REPLY_TIMEOUT_MS });
+    await Promise.all((await keepDelivered(receipts)).map(send));
+  };
+  /** How long the server waits after an attempt. */
+  const getAckWaitMs = (attempt: number): number =>
+    (attemptsS[Math.min(attempt, attemptsS.length) - 1] ?? 0) * 1000;
   return {
+    getAckWaitMs,
     /** Takes the events that are due, or waits up to `waitMs` for the next one. Takes none once `signal` aborts. */
     async take(limit: number, waitMs: number, signal?: AbortSignal) {
       const due = await fetch(limit, 0, signal);
@@ -242,28 +284,25 @@ export function createInboxReader({ connection, manager, stream, service, subjec
         subject: subjects.event,
       });
       if (event === undefined || event.seq > delivered.stream_seq) return undefined;
-      // The server finds an event by the second number of its receipt.
-      return { seq: event.seq, receipt: `1.${event.seq}.0.0.0`, attempt: 0, payload: event.payload };
+      return { seq: event.seq, receipt: buildReceipt(event.seq), attempt: 0, payload: event.payload };
     },
     /** Restarts the acknowledgement timer while the subscriber is still working on the event. */
-    extendAckDeadline: ({ receipt }: InboxEvent) => connection.publish(ack.replace('>', receipt), '+WPI'),
-    /**
-     * Ignores receipts for events that this inbox has not delivered, such as after a restore, because the server would
-     * never confirm them.
-     */
-    async acknowledge(receipts: readonly string[]) {
-      if (receipts.some((receipt) => parseReceiptSeq(receipt) > deliveredSeq)) {
-        const { delivered } = await manager.consumers.info(stream, service);
-        deliveredSeq = Math.max(deliveredSeq, delivered.stream_seq);
-      }
-      const deliveredReceipts = receipts.filter(
-        (receipt) => parseReceiptSeq(receipt) >= 1 && parseReceiptSeq(receipt) <= deliveredSeq,
-      );
-      await Promise.all(
-        deliveredReceipts.map((receipt) =>
-          connection.request(ack.replace('>', receipt), '+ACK', { timeout: REPLY_TIMEOUT_MS }),
-        ),
-      );
+    extendAckDeadline: (receipt: string) => connection.publish(ack.replace('>', receipt), '+WPI'),
+    /** Returns the payload of a delivered event, or undefined if it has left the inbox or become a dead letter. */
+    async readDelivered(receipt: string): Promise<Uint8Array | undefined> {
+      if ((await keepDelivered([receipt])).length === 0) return undefined;
+      const message = await manager.streams.getMessage(stream, { seq: parseReceiptSeq(receipt) });
+      return message?.subject === subjects.event ? message.data : undefined;
     },
+    acknowledge: (receipts: readonly string[]) => answer(receipts, () => '+ACK'),
+    /** Ends the current attempt of each event after `delayMs`, whether that is sooner or later than usual. */
+    delay: (receipts: readonly string[], delayMs: number) =>
+      answer(receipts, (receipt) => {
+        // The server adds the difference between this attempt's wait and the first's. It accepts a negative delay.
+        const offsetMs = getAckWaitMs(Number.parseInt(receipt, 10)) - getAckWaitMs(1);
+        return `-NAK ${delayMs - offsetMs}ms`;
+      }),
   };
 }
+
+export type InboxReader = ReturnType<typeof createInboxReader>;

@@ -25,11 +25,17 @@ import { countBacklog, fetchServicePage, readSubscriptions } from './subscribers
 
 const args = { service: { help: 'the subscribing service' } } as const;
 
-const DEAD_LETTER_OPTION = {
+const DEAD_LETTER_OPTIONS = {
   number: { value: 'N', help: 'only this dead letter, as shown by "events dead --subscriber"' },
+  type: { value: 'TYPE', help: 'only events of this type; write SERVICE:TYPE for one service’s' },
 } as const;
-const buildDeadLetterBody = ({ options: { number } }: { options: { number: string | undefined } }) => ({
+const buildDeadLetterBody = ({
+  options: { number, type },
+}: {
+  options: Record<'number' | 'type', string | undefined>;
+}) => ({
   number: number === undefined ? undefined : BigInt(parseIntegerOption('number', number)),
+  type,
 });
 
 function printSecret(session: Session, response: { secret: string }): Promise<void> {
@@ -79,8 +85,11 @@ export const EVENT_COMMANDS = [
   defineApiCommand('events replay', {
     summary: "redeliver a subscriber's dead letters",
     args,
-    options: DEAD_LETTER_OPTION,
-    examples: [['events replay billing', 'all of them']],
+    options: DEAD_LETTER_OPTIONS,
+    examples: [
+      ['events replay billing', 'all of them'],
+      ['events replay billing --type shop:order.placed', 'those of one type'],
+    ],
     calls: 'POST /services/:id/dead-letters/replay',
     body: buildDeadLetterBody,
   }),
@@ -100,11 +109,18 @@ export const EVENT_COMMANDS = [
   defineApiCommand('events discard', {
     summary: "delete a subscriber's dead letters",
     args,
-    options: DEAD_LETTER_OPTION,
-    examples: [['events discard billing --number 17 --yes', 'one of them, without asking']],
-    confirmation: ({ service }) => `delete dead letters of ${service}`,
+    options: {
+      ...DEAD_LETTER_OPTIONS,
+      retrying: { help: 'with --type, also delete the events that were delivered but not acknowledged' },
+    },
+    examples: [
+      ['events discard billing --number 17 --yes', 'one of them, without asking'],
+      ['events discard billing --type shop:order.placed --retrying', 'give up on a type that keeps failing'],
+    ],
+    confirmation: ({ service }, _, { retrying }) =>
+      `delete dead letters${retrying ? ' and retrying events' : ''} of ${service}`,
     calls: 'POST /services/:id/dead-letters/discard',
-    body: buildDeadLetterBody,
+    body: (input) => ({ ...buildDeadLetterBody(input), retrying: input.options.retrying || undefined }),
   }),
   defineApiCommand('subscription set', {
     group: 'choose which events one of your services receives',

@@ -23,10 +23,12 @@ const describeMemberships: ConfirmationFormatter = (
 
 const describeDeadLetters =
   (verb: string): ConfirmationFormatter =>
-  ({ service }, { count }) =>
-    Number(count) === 0
-      ? `Found no dead letters of ${service}`
-      : `${verb} ${formatQuantity(Number(count), 'dead letter')} of ${service}`;
+  ({ service }, { count }, { retrying }) => {
+    const noun = retrying ? 'failed event' : 'dead letter';
+    return Number(count) === 0
+      ? `Found no ${noun}s of ${service}`
+      : `${verb} ${formatQuantity(Number(count), noun)} of ${service}`;
+  };
 
 /** The sentence with which each write answers on a terminal. Writes to pillars are described by pillar-api instead. */
 const CONFIRMATIONS: Readonly<Record<string, ConfirmationFormatter>> = {

@@ -130,7 +130,7 @@ const operations = {
     ...channelRef('inbox'),
     summary: 'Colonnade delivers an event from the inbox',
     description:
-      '`+ACK` acknowledges it, and `+TERM` drops it. Otherwise it is retried until it becomes a dead letter.',
+      '`+ACK` acknowledges it, and `+TERM` drops it. `-NAK` with a delay postpones it, or rejects it if the delay is over seven days. Otherwise it is retried until it becomes a dead letter.',
     reply: channelRef('inbox-ack'),
   },
   webhook: {

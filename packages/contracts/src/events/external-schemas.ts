@@ -57,8 +57,8 @@ export const WEBHOOK_DELIVERY_DOCS = {
   summary: "Colonnade posts each event to the subscription's webhook",
   description:
     'Verify the request with a Standard Webhooks library and the secret from `colonnade subscription secret`. ' +
-    `A 2xx response within ${LIMITS.webhookAnswerMs / 1000} seconds acknowledges the event, and anything else counts as a failed attempt. ` +
-    `A 410, or a failure with \`Retry-After\`, also pauses all requests for up to ${LIMITS.webhookPauseMs / 60_000} minutes.`,
+    `A 2xx response within ${LIMITS.webhookAnswerMs / 1000} seconds acknowledges the event, a 422 makes it a dead letter, and anything else counts as a failed attempt. ` +
+    `\`Retry-After\` sets the time of the event's next attempt. With 429 or 503 it instead pauses all requests for up to ${LIMITS.webhookPauseMs / 60_000} minutes, as a 410 does.`,
   headers: {
     type: 'object',
     properties: {

@@ -28,6 +28,13 @@ export type OperationPermissionScope = 'target' | 'estate' | 'none';
 export type OperationTeamAccess = 'own' | 'never' | 'public';
 
 /**
+ * How a service's identity may use an operation without having its permission.
+ * `own`: if the `id` in the path is its name.
+ * `subscribed`: the handler shows it only what its subscription covers.
+ */
+export type OperationServiceAccess = 'own' | 'subscribed';
+
+/**
  * A working request. A test runs all examples in the order of OPERATIONS, so each can use what earlier ones created.
  * Deletions run last, in reverse order. An example that uses a kept value waits until that value is available.
  */
@@ -60,6 +67,7 @@ type OperationSpec<P, Q, B, A> = {
   permission: Permission | 'anonymous';
   scope: OperationPermissionScope;
   team: OperationTeamAccess;
+  service?: OperationServiceAccess;
   /**
    * Whether the operation is recorded regardless of the audit policy, and waits for its record to be stored before
    * responding. Defaults to true for every method except GET. Set it to true for a GET that shows credentials, and to

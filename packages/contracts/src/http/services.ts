@@ -147,6 +147,7 @@ export const SERVICE_OPERATIONS = [
     permission: 'estate:read',
     scope: 'estate',
     team: 'own',
+    service: 'subscribed',
     answer: zServiceView,
     example: { params: { id: 'shop' } },
   }),

@@ -41,8 +41,11 @@ const zSubscriptionState = zSubscription.extend({
 /** A CloudEvent. Its data could contain anything, so it is kept out of audit records. */
 const zEvent = secretField(documentedAs(zValue, schemaRef('Event')));
 export const zStoredEvent = z.strictObject({ number: int(), stored_at: zTime, event: zEvent });
-/** `reason` says why the last attempt failed. Both fields are absent if the attempts weren't recorded. */
-const zInboxDeadLetter = zStoredEvent.extend({ attempts: int().optional(), reason: z.string().optional() });
+/** `reason` says why the last attempt failed, and may quote the subscriber. Both fields are absent if the attempts weren't recorded. */
+const zInboxDeadLetter = zStoredEvent.extend({
+  attempts: int().optional(),
+  reason: secretField(z.string()).optional(),
+});
 const zReceipt = z
   .string()
   .regex(/^[0-9]{1,20}(?:\.[0-9]{1,20}){4}$/u, 'is not a receipt from POST /events/next');
@@ -50,12 +53,32 @@ const zReceipt = z
 const ownerAccess = { permission: 'service:write', scope: 'estate', team: 'own' } as const;
 const subscriberAccess = { permission: 'event:receive', scope: 'none', team: 'never', floor: false } as const;
 const params = { id: 'shop' };
+const zReceipts = z.array(zReceipt).max(LIMITS.eventsPerRequest);
+const RECEIPTS_HELP = 'The receipts that came with the events. Those of an earlier subscription are ignored.';
+const EXAMPLE_RECEIPTS = ['1.1.1.1769860800000000000.0'];
+
+const zDeadLetterSelection = z
+  .strictObject({
+    number: int({ min: 1 }).optional(),
+    type: z
+      .string()
+      .max(256)
+      .regex(/^(?:[a-z][a-z0-9-]*:)?[\w.-]+$/u, 'write TYPE or SERVICE:TYPE, without *')
+      .optional(),
+  })
+  .refine(
+    ({ number, type }) => number === undefined || type === undefined,
+    'give a number or a type, not both',
+  );
 const deadLetterOperation = {
   ...ownerAccess,
-  body: z.strictObject({ number: int({ min: 1 }).optional() }).optional(),
+  service: 'own',
   answer: z.strictObject({ count: int() }),
-  fields: { number: 'The number of a single dead letter. Default: all dead letters.' },
   example: { params, body: {} },
+} as const;
+const SELECTION_FIELDS = {
+  number: 'The number of a single dead letter. Default: all dead letters.',
+  type: "Only events with this `type`. Write `SERVICE:TYPE` for one service's.",
 };
 
 export const SUBSCRIPTION_OPERATIONS = [
@@ -80,6 +103,7 @@ export const SUBSCRIPTION_OPERATIONS = [
     permission: 'estate:read',
     scope: 'estate',
     team: 'own',
+    service: 'own',
     answer: zSubscriptionState,
     example: { params },
   }),
@@ -107,8 +131,9 @@ export const SUBSCRIPTION_OPERATIONS = [
     example: { params, refused: 409 },
   }),
   defineOperation('GET /services/:id/dead-letters', {
-    summary: 'Lists the events that a subscriber failed to acknowledge after all attempts',
+    summary: 'Lists the events that a subscriber rejected, or failed to acknowledge after all attempts',
     ...ownerAccess,
+    service: 'own',
     query: zPageQuery,
     answer: pageSchema(zInboxDeadLetter),
     example: { params },
@@ -116,10 +141,23 @@ export const SUBSCRIPTION_OPERATIONS = [
   defineOperation('POST /services/:id/dead-letters/replay', {
     summary: 'Redelivers dead letters to their subscriber',
     ...deadLetterOperation,
+    body: zDeadLetterSelection.optional(),
+    fields: SELECTION_FIELDS,
   }),
   defineOperation('POST /services/:id/dead-letters/discard', {
     summary: "Deletes a subscriber's dead letters",
     ...deadLetterOperation,
+    body: zDeadLetterSelection
+      .safeExtend({ retrying: z.boolean().optional() })
+      .refine(({ type, retrying }) => !retrying || type !== undefined, {
+        path: ['retrying'],
+        error: 'needs a type, because events that the subscriber is still working on count as retrying',
+      })
+      .optional(),
+    fields: {
+      ...SELECTION_FIELDS,
+      retrying: 'Also deletes the events of this `type` that were delivered but not acknowledged.',
+    },
     audited: { verb: 'delete' },
   }),
   defineOperation('GET /events', {
@@ -154,8 +192,29 @@ export const SUBSCRIPTION_OPERATIONS = [
   defineOperation('POST /events/ack', {
     summary: 'Acknowledges events so that they are not redelivered',
     ...subscriberAccess,
-    body: z.strictObject({ receipts: z.array(zReceipt).max(LIMITS.eventsPerRequest) }),
-    fields: { receipts: 'The receipts that came with the events.' },
-    example: { bearer: '$service_token', body: { receipts: ['1.1.1.1769860800000000000.0'] } },
+    body: z.strictObject({ receipts: zReceipts }),
+    fields: { receipts: RECEIPTS_HELP },
+    example: { bearer: '$service_token', body: { receipts: EXAMPLE_RECEIPTS } },
+  }),
+  defineOperation('POST /events/reject', {
+    summary: 'Turns events into dead letters at once, because no retry can succeed',
+    ...subscriberAccess,
+    body: z.strictObject({ receipts: zReceipts, reason: secretField(z.string()).optional() }),
+    fields: {
+      receipts: RECEIPTS_HELP,
+      reason: `What is wrong with the events. The dead letters keep ${LIMITS.rejectionChars} characters of it.`,
+    },
+    example: { bearer: '$service_token', body: { receipts: EXAMPLE_RECEIPTS, reason: 'no such order' } },
+  }),
+  defineOperation('POST /events/delay', {
+    summary: 'Sets when events are redelivered, to retry them later or to get more time for them',
+    ...subscriberAccess,
+    body: z.strictObject({ receipts: zReceipts, delay_s: int({ min: 0, max: LIMITS.eventDelayMs / 1000 }) }),
+    fields: {
+      receipts: RECEIPTS_HELP,
+      delay_s:
+        'Seconds from now until the attempt ends, up to a day. After its last attempt, an event becomes a dead letter.',
+    },
+    example: { bearer: '$service_token', body: { receipts: EXAMPLE_RECEIPTS, delay_s: 300 } },
   }),
 ] as const;

@@ -33,6 +33,7 @@ import type { Installation } from '../installation.ts';
 import { listAllStreams, withNats } from '../servers/nats.ts';
 import { isVersionAtLeast } from '../text.ts';
 import { readNatsRequirement } from './nats-version.ts';
+import { renumberInbox } from './renumber-inbox.ts';
 import { getTailFile, measureTail, readTail, saveTail } from './stream-tail.ts';
 
 const IDLE_TIMEOUT_MS = 60_000;
@@ -167,7 +168,10 @@ export async function restoreStreams(
     );
   }
   for (const name of names)
-    await withNats(site, getNatsUser(name), (nats) => restoreStream(nats, name, dir, verify, isMove));
+    await withNats(site, getNatsUser(name), async (nats) => {
+      await restoreStream(nats, name, dir, verify, isMove);
+      if (isSubscriberInboxStream(name) && !isMove) await renumberInbox(nats, name);
+    });
 }
 
 /**

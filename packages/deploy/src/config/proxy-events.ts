@@ -3,7 +3,7 @@ import { getInstancePort, type Installation, listInstances } from '../installati
 /** Lines for the proxy's two frontends, and the backends that they name. */
 type EventRouting = { clients: string; peers: string; backends: string };
 
-const ACLS = `  acl is_event path /events /events/next /events/ack
+const ACLS = `  acl is_event path /events /events/next /events/ack /events/delay /events/reject
   acl is_probe path /healthz /readyz /metrics
 `;
 

@@ -14,7 +14,7 @@ const INBOX_PROBLEM = {
   alert: 'InboxFills',
   summary: 'The inbox of @ is nearly full.',
   remedy:
-    'Run `colonnade subscription get SERVICE` to see what fills the inbox, and get the subscriber running again. If it has been retired, run `colonnade subscription delete SERVICE`, which also deletes its waiting events and dead letters.',
+    'Run `colonnade subscription get SERVICE` to see what fills the inbox, and get the subscriber running again. If one type keeps failing, `colonnade health` names it, and you can [discard it](../automation/events.md#retries-dead-letters-and-gaps). If the service has been retired, run `colonnade subscription delete SERVICE`, which also deletes its waiting events and dead letters.',
 } as const satisfies ProblemDefinition;
 
 const DEAD_LETTERS_PROBLEM = {
@@ -46,16 +46,28 @@ export function checkMissingInbox(service: string, missingMs: number): HealthFin
   return [buildUnresponsiveFinding(about, `${about} is missing`, detail)];
 }
 
-export function checkInboxUsage(
+/** @param findFailingType is called only if failed events threaten to fill the inbox */
+export async function checkInboxUsage(
   about: string,
-  { events, dead, bytes }: InboxUsage,
+  { events, untried, dead, bytes }: InboxUsage,
   inboxEvents: number,
-): HealthFinding {
-  const usedShare = Math.min(1, Math.max((events + dead) / inboxEvents, bytes / LIMITS.inboxBytes));
+  findFailingType: () => Promise<string | undefined>,
+): Promise<HealthFinding> {
+  const failed = events - untried + dead;
+  const failedShare = failed / (inboxEvents * LIMITS.failedPerInboxEvent);
+  const bytesShare = bytes / LIMITS.inboxBytes;
+  const usedShare = Math.min(1, Math.max(untried / inboxEvents, failedShare, bytesShare));
+  const isFailing =
+    Math.max(failedShare, failed > untried ? bytesShare : 0) >= INBOX_PROBLEM.limits.usedShare;
+  const type = isFailing ? await findFailingType() : undefined;
+  const advice =
+    type === undefined
+      ? `"colonnade subscription get ${about}" shows what fills it.`
+      : `The type that fails most is ${type}. Fix the subscriber, or give up on those events with "colonnade events discard ${about} --type ${type} --retrying".`;
   const problem = {
     urgency: usedShare === 1 ? 'now' : 'soon',
     title: `The inbox of ${about} is ${usedShare === 1 ? 'full' : formatPercentFull(usedShare)}`,
-    detail: `While it is full, new events wait for room, and are lost if they expire first. "colonnade subscription get ${about}" shows what fills it.`,
+    detail: `While it is full, new events wait for room, and are lost if they expire first. ${advice}`,
   } as const;
   return {
     check: INBOX_PROBLEM.name,

@@ -17,6 +17,7 @@ import {
 } from '@colonnade/health';
 import type { PillarApiConfig } from '../config.ts';
 import { ADD_EXCHANGE_ADVICE, type ExchangeGateway } from '../subscriptions/exchange.ts';
+import { findCommonestFailingType } from '../subscriptions/failed-events.ts';
 import { readInboxProgress } from '../subscriptions/position.ts';
 import { readSubscribers, type Subscriber } from '../subscriptions/subscriber.ts';
 import { isAllowedOrigin } from '../subscriptions/webhook.ts';
@@ -137,7 +138,7 @@ async function examineInbox(
   };
   return {
     findings: [
-      checkInboxUsage(service, usage, inboxEvents),
+      await checkInboxUsage(service, usage, inboxEvents, () => findCommonestFailingType(inbox, usage)),
       ...checkDeadLetters(service, usage),
       ...webhookFindings,
       ...backlogFindings,

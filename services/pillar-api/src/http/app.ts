@@ -10,6 +10,7 @@ import {
   LIMITS,
   listTeamGrantsWith,
   type OperationPermissionScope,
+  type OperationServiceAccess,
   type OperationTeamAccess,
   type Permission,
   PROPOSAL_ANNOTATION,
@@ -27,6 +28,7 @@ import {
   dropTeamRoles,
   type Principal,
 } from '../auth/authenticate.ts';
+import { admitService } from '../auth/calling-service.ts';
 import { readConsoleCookie } from '../auth/console-cookie.ts';
 import { createBeyondTeamError, createInventoryOnlyError, requirePermission } from '../auth/rights.ts';
 import { findWatcher } from '../auth/watcher.ts';
@@ -76,6 +78,7 @@ declare module 'fastify' {
     scope?: OperationPermissionScope;
     /** If this is not set, team roles don't count. */
     team?: OperationTeamAccess;
+    service?: OperationServiceAccess | undefined;
     /** The media types accepted for a streamed body. */
     accepts?: readonly string[] | undefined;
     rates?: RateLimiter | undefined;
@@ -267,7 +270,7 @@ async function authenticateRequest(
  * Denies by default: a route without a permission is closed. Only authenticated callers learn that a path is unknown.
  */
 function authorize(request: FastifyRequest): void {
-  const { permission, scope = 'estate', team = 'never' } = request.routeOptions.config;
+  const { permission, scope = 'estate', team = 'never', service } = request.routeOptions.config;
   if (permission === 'anonymous') return;
   if (request.denial !== undefined) throw request.denial;
   if (request.principal === undefined) throw new ColonnadeError('unauthorized', 'no API token');
@@ -281,6 +284,7 @@ function authorize(request: FastifyRequest): void {
     );
   if (request.is404) return;
   if (permission === undefined) throw new ColonnadeError('forbidden', 'nobody may use this route');
+  if (admitService(request.principal, service, request.params)) return;
   const isTeamPermission = listTeamGrantsWith(request.principal.access, permission).length > 0;
   if (isTeamPermission && team !== 'never') return;
   if (team === 'never') request.principal = dropTeamRoles(request.principal);
@@ -297,11 +301,11 @@ function registerRoute(
   app: FastifyInstance,
   { operation, audit, rates, sizeHint, onRefused, run }: Route,
 ): void {
-  const { method, path: url, permission, scope, team, accepts } = operation;
+  const { method, path: url, permission, scope, team, service, accepts } = operation;
   app.route({
     method,
     url,
-    config: { permission, scope, team, audit, accepts, rates, sizeHint, onRefused },
+    config: { permission, scope, team, service, audit, accepts, rates, sizeHint, onRefused },
     handler: async (request, reply) => {
       const { principal, call } = requireCaller(request);
       rejectIfEmptyId(request);

@@ -30,7 +30,7 @@ export function createNoRouteError(
 export function createEventsOnlyServerError(): ColonnadeError {
   return new ColonnadeError(
     'not_found',
-    'this pillar-api has API_ROLE=events, so it serves only POST /events, /events/next and /events/ack: send other requests to one with another role',
+    'this pillar-api has API_ROLE=events, so it serves only POST /events, /events/next, /events/ack, /events/delay and /events/reject: send other requests to one with another role',
   );
 }
 

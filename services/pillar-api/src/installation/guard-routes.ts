@@ -24,7 +24,9 @@ const WORKS_WITH_ANY_STORE: ReadonlySet<string> = new Set<OperationName>([
   // These go to the streams, whose guard tells the service to try again.
   'POST /events',
   'POST /events/ack',
+  'POST /events/delay',
   'POST /events/next',
+  'POST /events/reject',
   // Only its content shows whether an import recovers the store, so `watchImport` decides.
   'POST /import',
 ]);

@@ -143,11 +143,16 @@ const SCOPES = {
   none: '',
 } as const;
 
-function describePermissions({ permission, scope, floor, idempotency }: Operation): string {
+const SERVICE_ACCESS = {
+  own: " A service's identity may use it for that service.",
+  subscribed: " A service's identity gets only the types that it subscribes to.",
+} as const;
+
+function describePermissions({ permission, scope, service, floor, idempotency }: Operation): string {
   const auditNote = floor ? ' Always recorded in the audit log.' : '';
   const idempotencyNote = idempotency === 'kept' ? ' Accepts an Idempotency-Key.' : '';
   if (permission === 'anonymous') return `Needs no token.${auditNote}`;
-  return `Needs the permission \`${permission}\`${SCOPES[scope]}.${auditNote}${idempotencyNote}`;
+  return `Needs the permission \`${permission}\`${SCOPES[scope]}.${service ? SERVICE_ACCESS[service] : ''}${auditNote}${idempotencyNote}`;
 }
 
 const OPERATIONS_WITH_NEW_VALUES: readonly string[] = [

@@ -129,6 +129,8 @@ export const SCHEMA_NAMES: Readonly<Record<string, string>> = {
   EventPublish: 'POST /events body',
   EventPoll: 'POST /events/next body',
   EventAck: 'POST /events/ack body',
+  EventRejection: 'POST /events/reject body',
+  EventDelay: 'POST /events/delay body',
   Deliveries: 'POST /events/next',
   Delivery: 'Deliveries > items',
   StoredEvent: 'GET /events > items',
@@ -136,6 +138,7 @@ export const SCHEMA_NAMES: Readonly<Record<string, string>> = {
   RefusedEvent: 'RefusedEvents > items',
   DeadLetter: 'GET /services/:id/dead-letters > items',
   DeadLetterSelection: 'POST /services/:id/dead-letters/replay body',
+  DiscardSelection: 'POST /services/:id/dead-letters/discard body',
   DeadLetterCount: 'POST /services/:id/dead-letters/replay',
 
   Identity: 'GET /identity',

@@ -156,5 +156,15 @@ function pullRoutes({ estate, subscriptions }: PullDeps): readonly Route[] {
       );
       return {};
     }),
+    implement('POST /events/reject', async ({ principal, body: { receipts, reason } }) => {
+      await subscriptions.reject(await resolveSubscriber(principal), receipts, reason);
+      return {};
+    }),
+    implement('POST /events/delay', async ({ principal, body: { receipts, delay_s: delayS } }) => {
+      await subscriptions.withInbox(await resolveSubscriber(principal), (inbox) =>
+        inbox.delay(receipts, delayS * 1000),
+      );
+      return {};
+    }),
   ];
 }

@@ -10,6 +10,7 @@ import {
 import type { Mutation, OutsideServiceRecord } from '@colonnade/estate-store';
 import { checkPlatformTrustSettings } from '@colonnade/identity';
 import type { Principal } from '../auth/authenticate.ts';
+import { getCallingService } from '../auth/calling-service.ts';
 import { createPermissionFilter, requirePermissionOn } from '../auth/rights.ts';
 import { recordAuditSummary } from '../estate/audit-annotations.ts';
 import type { Estate } from '../estate/estate.ts';
@@ -31,6 +32,7 @@ import { requireSubscriptionTeam } from '../subscriptions/team-rights.ts';
 import { checkRemovedTypes, checkUnmatchedPatterns, toWarningsField } from '../subscriptions/warnings.ts';
 import type { RouteDeps } from './deps.ts';
 import { createEnrollment } from './masters.ts';
+import { readSubscribedView } from './subscribed-view.ts';
 import { toServiceView } from './views.ts';
 
 /** Shared lookup, ETag handling and response format for the routes that act on one service. */
@@ -44,7 +46,12 @@ export function createServiceHandlers(estate: Estate) {
 }
 
 /** Routes for outside services and the event types that each may publish. */
-export function serviceRoutes({ estate, schemas, subscriptions }: RouteDeps): readonly Route[] {
+export function serviceRoutes({
+  estate,
+  schemas,
+  subscriptions,
+  signInSettings,
+}: RouteDeps): readonly Route[] {
   const services = createServiceHandlers(estate);
   return [
     implement('POST /services', async ({ principal, body: { id, types, subscription } }) => {
@@ -88,6 +95,11 @@ export function serviceRoutes({ estate, schemas, subscriptions }: RouteDeps): re
       return { body: body && { ...body, items: await withServiceCollections(estate.store, body.items) } };
     }),
     implement('GET /services/:id', async (input) => {
+      const reader = getCallingService(input.principal);
+      if (reader !== undefined)
+        return {
+          body: await readSubscribedView(estate, signInSettings?.teams ?? {}, reader, input.params.id),
+        };
       const view = toServiceView(await services.find(input), await estate.incarnation());
       return { body: (await withServiceCollections(estate.store, [view]))[0] };
     }),

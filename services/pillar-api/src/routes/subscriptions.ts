@@ -1,9 +1,11 @@
 import type { Inbox, StoredMessage } from '@colonnade/bus';
-import { ColonnadeError, LIMITS } from '@colonnade/contracts';
+import { ColonnadeError } from '@colonnade/contracts';
 import type { OutsideServiceRecord } from '@colonnade/estate-store';
+import { getCallingService } from '../auth/calling-service.ts';
 import { createPermissionFilter } from '../auth/rights.ts';
 import { type HandlerInput, implement, type Route } from '../http/route.ts';
 import { buildEventViews, parseSeqCursor } from '../service-events/event-views.ts';
+import { readFailedEvents } from '../subscriptions/failed-events.ts';
 import { type Subscriber, serializeSubscriber, toSubscriber } from '../subscriptions/subscriber.ts';
 import { requireSubscriptionTeam } from '../subscriptions/team-rights.ts';
 import { buildRotationView, buildSubscriptionView } from '../subscriptions/view.ts';
@@ -12,6 +14,12 @@ import { rotateWebhookSecret } from '../subscriptions/webhook-secret.ts';
 import { resumeWebhook } from '../subscriptions/webhook-state.ts';
 import type { RouteDeps } from './deps.ts';
 import { createServiceHandlers } from './services.ts';
+
+type DeadLetterSelection = {
+  number?: number | undefined;
+  type?: string | undefined;
+  retrying?: boolean | undefined;
+};
 
 /** @throws ColonnadeError `not_found` if the service has no subscription */
 export function requireSubscriber(service: Omit<OutsideServiceRecord, 'tick'>): Subscriber {
@@ -98,14 +106,18 @@ export function deadLetterRoutes({ estate, subscriptions }: RouteDeps): readonly
   const services = createServiceHandlers(estate);
   const createDeadLetterHandler =
     (action: 'replay' | 'discard') =>
-    async (input: HandlerInput<{ id: string }, unknown, { number?: number | undefined } | undefined>) =>
+    async (input: HandlerInput<{ id: string }, unknown, DeadLetterSelection | undefined>) =>
       subscriptions.withInbox(requireSubscriber(await services.find(input)), async (inbox) => {
-        let count = 0;
-        for await (const page of readSelectedDeadLetters(inbox, input.body?.number)) {
-          await Promise.all(page.map(inbox[action]));
-          count += page.length;
-        }
-        return { body: { count } };
+        const { number, type, retrying } = input.body ?? {};
+        const letters =
+          number === undefined
+            ? readFailedEvents(inbox, 'dead', type)
+            : [await readDeadLetter(inbox, number)];
+        // These go first, because they may become dead letters meanwhile.
+        const retryingCount = retrying
+          ? await applyToAll(readFailedEvents(inbox, 'retrying', type), inbox.discardRetrying)
+          : 0;
+        return { body: { count: retryingCount + (await applyToAll(letters, inbox[action])) } };
       });
   return [
     implement('GET /services/:id/dead-letters', async (input) =>
@@ -118,7 +130,9 @@ export function deadLetterRoutes({ estate, subscriptions }: RouteDeps): readonly
         const hasMore = last !== undefined && (await inbox.readDeadLetters(last.seq, 1)).length > 0;
         return {
           body: {
-            items: await buildEventViews(estate.store, page),
+            items: await buildEventViews(estate.store, page, {
+              isRecipient: getCallingService(input.principal) !== undefined,
+            }),
             next_cursor: hasMore ? String(last.seq) : null,
           },
         };
@@ -129,26 +143,21 @@ export function deadLetterRoutes({ estate, subscriptions }: RouteDeps): readonly
   ];
 }
 
-/**
- * Yields one dead letter, or all that exist right now. The count is fixed up front, because a replayed event may soon
- * become a dead letter again.
- */
-async function* readSelectedDeadLetters(
-  inbox: Inbox,
-  number: number | undefined,
-): AsyncGenerator<StoredMessage[]> {
-  if (number !== undefined) {
-    const page = await inbox.readDeadLetters(number - 1, 1);
-    if (page[0]?.seq !== number)
-      throw new ColonnadeError('not_found', 'the subscriber has no dead letter with this number');
-    return yield page;
+/** @returns the number of events */
+async function applyToAll(
+  pages: AsyncIterable<StoredMessage[]> | StoredMessage[][],
+  apply: (event: StoredMessage) => Promise<void>,
+): Promise<number> {
+  let count = 0;
+  for await (const page of pages) {
+    await Promise.all(page.map(apply));
+    count += page.length;
   }
-  for (let remaining = (await inbox.readUsage()).dead, afterSeq = 0; remaining > 0;) {
-    const page = await inbox.readDeadLetters(afterSeq, Math.min(remaining, LIMITS.eventsPerRequest));
-    const last = page.at(-1);
-    if (last === undefined) return;
-    yield page;
-    remaining -= page.length;
-    afterSeq = last.seq;
-  }
+  return count;
+}
+
+async function readDeadLetter(inbox: Inbox, number: number): Promise<StoredMessage[]> {
+  const page = await inbox.readDeadLetters(number - 1, 1);
+  if (page[0]?.seq === number) return page;
+  throw new ColonnadeError('not_found', 'the subscriber has no dead letter with this number');
 }

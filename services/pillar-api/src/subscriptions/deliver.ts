@@ -84,6 +84,7 @@ function createSweep(inbox: Inbox, usage: InboxUsage, report: (count: number) =>
       const count = await inbox.deadLetterExhausted();
       if (count > 0) report(count);
       remainingSweeps = Math.max(remainingSweeps - 1, count > 0 ? 1 : 0);
+      if (count > 1) return 'more';
       return { pauseMs: remainingSweeps > 0 ? SWEEP_REPEAT_MS : SWEEP_MS * (1 - Math.random() / 2) };
     },
   };

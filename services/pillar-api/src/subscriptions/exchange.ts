@@ -90,6 +90,10 @@ export function createExchangeGateway(config: ExchangeConfig, deps: ExchangeDeps
         authenticate: (...login) => authenticateClient(deps, ...login),
         onPublication: config.apiRole === 'api' ? undefined : intake.enqueue,
         fitness: deps.fitness,
+        onGivenUp: (service, how) =>
+          how === 'rejected'
+            ? deps.telemetry.delivery.deadLettered(service, 1)
+            : deps.telemetry.delivery.terminated(service),
       });
       connection.exchange = await connection.connecting;
     },
@@ -146,6 +150,22 @@ export function createExchangeGateway(config: ExchangeConfig, deps: ExchangeDeps
     async withInbox<T>(subscriber: Subscriber, work: (inbox: Inbox) => Promise<T>): Promise<T> {
       requireAccess();
       return await withExchange(connection, (exchange) => useInbox(exchange, subscriber, work));
+    },
+    /**
+     * Turns the events that still wait for these receipts into dead letters.
+     * @throws ColonnadeError `bus_unavailable`
+     */
+    async reject(
+      subscriber: Subscriber,
+      receipts: readonly string[],
+      detail: string | undefined,
+    ): Promise<void> {
+      requireAccess();
+      const rejectAll = (inbox: Inbox) =>
+        Promise.all(receipts.map((receipt) => inbox.reject(receipt, { reason: 'rejected', detail })));
+      const results = await withExchange(connection, (exchange) => useInbox(exchange, subscriber, rejectAll));
+      const count = results.filter(Boolean).length;
+      if (count > 0) deps.telemetry.delivery.deadLettered(subscriber.service, count);
     },
     /** Makes disposal wait briefly for the delivery of events to end, so that it can store its positions. */
     closeAfter(delivering: Promise<void>): Promise<void> {

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Inbox, StoredMessage } from '@colonnade/bus';
 import { SERVICE_EVENTS_STREAM as SOURCE, serviceEventSubject } from '@colonnade/contracts';
 import { type InboxFeedDeps, openInboxFeed } from './feed.ts';
@@ -8,7 +9,7 @@ import type { PageBus } from './stream-pages.ts';
 import { SOURCE_STREAMS, type Subscriber } from './subscriber.ts';
 
 /** Opens a feed for `shop:wanted` on an empty stream. The test runs the rounds of the scan and the feed itself. */
-async function openShopFeed(checkLease: () => void = () => {}) {
+async function openShopFeed(checkLease: () => void = () => {}, events = 0) {
   const stream: StoredMessage[] = [];
   const received: string[] = [];
   let lastSeq = 0;
@@ -21,7 +22,8 @@ async function openShopFeed(checkLease: () => void = () => {}) {
     }),
     readStream: async (_, { from }) => stream.filter(({ seq }) => 'afterSeq' in from && seq > from.afterSeq),
   };
-  const inbox: Pick<Inbox, 'openPosition' | 'put'> = {
+  const inbox: Pick<Inbox, 'openPosition' | 'put' | 'readUsage'> = {
+    readUsage: async () => ({ ...usage }),
     openPosition: async () => ({ text: undefined, async write() {} }),
     put: async (events) =>
       void received.push(...events.map(({ payload }) => JSON.parse(String(payload)).type)),
@@ -35,7 +37,15 @@ async function openShopFeed(checkLease: () => void = () => {}) {
     wants: { events: ['shop:wanted'] },
     start,
   } as Subscriber;
-  const usage = { events: 0, dead: 0, bytes: 0, subscription: 'one', incarnation: 'first' };
+  const usage = {
+    events,
+    untried: events,
+    unacknowledged: 0,
+    dead: 0,
+    bytes: 0,
+    subscription: 'one',
+    incarnation: 'first',
+  };
   const round = { signal: new AbortController().signal, checkLease };
   const feed = await openInboxFeed({ ...deps, scan }, subscriber, { inbox: inbox as Inbox, usage }, round);
   scan.listen(feed.onScanned);
@@ -44,7 +54,7 @@ async function openShopFeed(checkLease: () => void = () => {}) {
     const payload = Buffer.from(JSON.stringify({ specversion: '1.0', id: type, source: 'shop', type }));
     stream.push({ seq: ++lastSeq, subject: serviceEventSubject('shop', type), storedAtMs: 1, payload });
   };
-  return { stream, received, scan, feed, publish };
+  return { stream, received, scan, feed, publish, usage };
 }
 
 test('a feed that is behind does not skip its events along with a later page', async () => {
@@ -73,4 +83,26 @@ test('a feed that has lost its lease adds nothing to the inbox', async () => {
   await scan.read();
   await assert.rejects(feed.fill(), /taken over/u);
   assert.deepEqual(received, []);
+});
+
+test('a full inbox is checked less and less often, but its feed still counts new events and notices room', async () => {
+  const { received, scan, feed, publish, usage } = await openShopFeed(undefined, 10);
+  let isWoken = false;
+  scan.listen((source, summary) => {
+    isWoken = feed.onScanned(source, summary);
+  });
+  const runRound = async (): Promise<number> => {
+    const next = await feed.fill();
+    const pauseMs = typeof next === 'object' ? next.pauseMs : 0;
+    if (received.length === 0) await sleep(pauseMs);
+    return pauseMs;
+  };
+  publish('wanted');
+  await scan.read();
+  for (let rounds = 1; (await runRound()) < 150; rounds++) assert.ok(rounds < 20, 'the pause does not grow');
+  publish('wanted');
+  await scan.read();
+  assert.ok(isWoken);
+  Object.assign(usage, { events: 0, untried: 0 });
+  while (received.length < 2) await runRound();
 });

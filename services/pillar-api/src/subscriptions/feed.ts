@@ -35,7 +35,7 @@ export type InboxFeedDeps = CollectionAncestryDeps & {
   store: PredecessorStore & TeamProposalStore & TeamTaskStore;
   teams: Teams;
   telemetry: DeliveryTelemetry;
-  /** The maximum number of events and dead letters in one inbox. */
+  /** The maximum number of untried events in one inbox. */
   inboxEvents: number;
 };
 
@@ -51,7 +51,7 @@ type Feed = {
   store(): Promise<void>;
 };
 
-/** How often a feed tries again while it cannot move, usually because its inbox is full. */
+/** How often a feed tries again while it cannot move, unless its inbox has been full for a while and no events arrive. */
 const RETRY_MS = 100;
 
 /**
@@ -185,15 +185,19 @@ export async function openInboxFeed(
       (freeSlots === 0 || Boolean(backlog[source]?.length)) && (await countAhead(source, scanned));
     return freeSlots === 0 ? hasCounted : await copy(source, scanned, freeSlots);
   };
+  /** Whether the feed or a stream has moved since the last round began. */
+  let isActive = false;
+  let isDozing = false;
   return {
     onScanned(source, summary) {
       const bounds = scan.getScanned(source)?.bounds;
       if (signal.aborted || bounds === undefined) return false;
+      isActive = true;
       // The stream may have shrunk, which makes the unstored part a larger share of it.
       if (summary === undefined) bookmark.markDue();
       if (summary === undefined || isStreamLikelyReplaced(bounds, progress, source)) return true;
-      // A feed with a backlog polls, unless it was waiting for the scan to reach it.
-      if (backlog[source]?.length) return position[source].seq >= summary.afterSeq;
+      // A feed with a backlog polls, unless it has dozed off or was waiting for the scan to reach it.
+      if (backlog[source]?.length) return isDozing || position[source].seq >= summary.afterSeq;
       if (position[source].seq !== summary.afterSeq || summary.subjects.some(matches)) return true;
       bookmark.move(source, {
         seq: summary.untilSeq,
@@ -203,12 +207,18 @@ export async function openInboxFeed(
       return bookmark.isFarAhead();
     },
     async fill() {
+      const wasActive = isActive;
+      isActive = false;
+      isDozing = false;
       let hasMoved = false;
       for (const source of SOURCE_STREAMS) hasMoved = (await step(source)) || hasMoved;
       if (signal.aborted) return;
       const dueInMs = await bookmark.storeIfDue();
       if (!SOURCE_STREAMS.some(isBehind)) return { pauseMs: dueInMs };
-      return hasMoved ? 'more' : { pauseMs: RETRY_MS };
+      isActive ||= hasMoved;
+      if (hasMoved) return 'more';
+      isDozing = !wasActive && !isActive;
+      return { pauseMs: Math.max(RETRY_MS, isDozing ? inboxCapacity.getRecheckInMs() : 0) };
     },
     async store() {
       bookmark.markDue();

@@ -1,8 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Inbox, InboxEvent } from '@colonnade/bus';
+import { type Inbox, type InboxEvent, parseReceiptSeq } from '@colonnade/bus';
 import { ColonnadeError, LIMITS, toColonnadeError } from '@colonnade/contracts';
 import type { NextRound } from '@colonnade/service-kit/jobs';
 import type { DeliveryTelemetry } from '../delivery-telemetry.ts';
+import { createDueRetries } from './due-retries.ts';
 import type { Subscriber } from './subscriber.ts';
 import { inWebhookAttemptSpan } from './trace.ts';
 import { assertWebhookAllowed, postWebhookEvent } from './webhook.ts';
@@ -52,7 +53,7 @@ const CATCH_UP_MS = 45_000;
 
 /**
  * Posts an inbox's events to a webhook. Each request has its own slot, so one that hangs does not block the others. The
- * exchange redelivers any event that the webhook does not accept.
+ * exchange redelivers any event that the webhook does not accept, and retries get only some of the slots.
  */
 export async function openWebhookPush(
   { key, webhookOrigins, isRehearsal, telemetry }: WebhookPushDeps,
@@ -62,6 +63,9 @@ export async function openWebhookPush(
 ): Promise<WebhookPush> {
   const { service } = subscriber;
   const inFlight = new Map<InboxEvent, { done: Promise<void>; extendedAtMs: number }>();
+  const dueRetries = createDueRetries(inbox, EXTEND_INTERVAL_MS);
+  /** When each event that the webhook has delayed is due, so that catching up leaves it alone until then. */
+  const delays = new Map<number, number>();
   const errors: unknown[] = [];
   let state = await readWebhookState(inbox, url);
   let lastWrite = { state, atMs: Number.NEGATIVE_INFINITY };
@@ -91,15 +95,18 @@ export async function openWebhookPush(
   const post = async (event: InboxEvent, signal: AbortSignal) => {
     const secrets = listSigningSecrets(key, subscriber, Date.now());
     const failure = await postWebhookEvent(url, secrets, event.payload, signal);
+    const seq = parseReceiptSeq(event.receipt);
+    delays.delete(seq);
     if (failure === undefined) {
       updateState({ successMs: Date.now(), failingSinceMs: undefined });
       return await inbox.acknowledge([event.receipt]);
     }
     if (signal.aborted) return;
-    const { reason, pauseMs } = failure;
+    const { reason, pauseMs = 0, delayMs, rejection } = failure;
     updateState({
       error: { why: reason, atMs: Date.now() },
-      failingSinceMs: state.failingSinceMs ?? Date.now(),
+      // A webhook that rejects an event is working.
+      failingSinceMs: rejection === undefined ? (state.failingSinceMs ?? Date.now()) : state.failingSinceMs,
     });
     if (pauseMs > 0) updateState({ pausedUntilMs: Math.max(state.pausedUntilMs ?? 0, Date.now() + pauseMs) });
     telemetry.webhookFailed(
@@ -108,7 +115,17 @@ export async function openWebhookPush(
       event.attempt,
       reason,
     );
-    if (await inbox.deadLetterIfLast(event, reason)) telemetry.deadLettered(service, 1);
+    // Another extension would replace the delay.
+    const request = inFlight.get(event);
+    if (request !== undefined) request.extendedAtMs = Number.POSITIVE_INFINITY;
+    const isDead =
+      rejection === undefined
+        ? await inbox.deadLetterIfLast(event, reason)
+        : await inbox.reject(event.receipt, { reason, detail: rejection });
+    if (isDead) return telemetry.deadLettered(service, 1);
+    if (delayMs === undefined) return;
+    delays.set(seq, performance.now() + delayMs);
+    await inbox.delay([event.receipt], delayMs);
   };
 
   const successStateMs = SUCCESS_STATE_SYNC_MS * (1 - Math.random() / 2);
@@ -150,12 +167,26 @@ export async function openWebhookPush(
   };
   const findWaitingEvent = async () => {
     const { error } = state;
-    if (error === undefined || inFlight.size > 0 || getCatchUpInMs() > 0) return undefined;
+    if (error === undefined || inFlight.size + dueRetries.count() > 0 || getCatchUpInMs() > 0)
+      return undefined;
     const canStartOver = position.seq > 0 && error.atMs >= position.atMs;
     const next = await inbox.peekUnacknowledged(position.seq);
     const event = next ?? (canStartOver ? await inbox.peekUnacknowledged(0) : undefined);
     position = { seq: event?.seq ?? 0, atMs: Date.now() };
+    if (event === undefined)
+      for (const [seq, dueMs] of delays) if (dueMs < performance.now()) delays.delete(seq);
     return event;
+  };
+
+  const countFreeSlots = (): number => (isWebhookPaused(state) ? 0 : LIMITS.webhookRequests - inFlight.size);
+  const startRetries = async (signal: AbortSignal): Promise<void> => {
+    const running = inFlight
+      .keys()
+      .filter(({ attempt }) => attempt > 1)
+      .toArray().length;
+    const length = Math.min(dueRetries.count(), countFreeSlots(), LIMITS.webhookRetries - running);
+    for (const event of await Promise.all(Array.from({ length }, dueRetries.takeNext)))
+      if (event !== undefined) startRequest(event, signal, performance.now());
   };
 
   const runRound = async (signal: AbortSignal): Promise<NextRound> => {
@@ -163,22 +194,31 @@ export async function openWebhookPush(
     await syncState();
     for (const [event, request] of inFlight) {
       if (performance.now() - request.extendedAtMs < EXTEND_INTERVAL_MS) continue;
-      inbox.extendAckDeadline(event);
+      inbox.extendAckDeadline(event.receipt);
       request.extendedAtMs = performance.now();
     }
+    dueRetries.extendDeadlines();
     if (isWebhookPaused(state) && inFlight.size === 0 && state === lastWrite.state)
-      return { pauseMs: STATE_SYNC_MS };
-    const freeSlots = isWebhookPaused(state) ? 0 : LIMITS.webhookRequests - inFlight.size;
+      return { pauseMs: dueRetries.count() > 0 ? EXTEND_INTERVAL_MS : STATE_SYNC_MS };
+    await startRetries(signal);
+    const freeSlots = countFreeSlots();
     const waitingEvent = freeSlots === 0 ? undefined : await findWaitingEvent();
+    const isDelayed = waitingEvent !== undefined && (delays.get(waitingEvent.seq) ?? 0) > performance.now();
     // Extending this request's deadline would postpone the event's next regular attempt.
-    if (waitingEvent !== undefined) startRequest(waitingEvent, signal, Number.POSITIVE_INFINITY);
+    if (waitingEvent !== undefined && !isDelayed)
+      startRequest(waitingEvent, signal, Number.POSITIVE_INFINITY);
     const remainingSlots = waitingEvent === undefined ? freeSlots : freeSlots - 1;
     const waitMs = Math.ceil(
       Math.max(STATE_SYNC_MS, Math.min(TAKE_TIMEOUT_MS, getStateDueInMs(), getCatchUpInMs())),
     );
-    const events =
-      remainingSlots === 0 ? [] : await inbox.take(remainingSlots, inFlight.size === 0 ? waitMs : 0, signal);
-    for (const event of events) startRequest(event, signal, performance.now());
+    const isIdle = inFlight.size === 0 && dueRetries.count() === 0 && !isDelayed;
+    const events = remainingSlots === 0 ? [] : await inbox.take(remainingSlots, isIdle ? waitMs : 0, signal);
+    for (const event of events) {
+      if (event.attempt > 1) dueRetries.add(event);
+      else startRequest(event, signal, performance.now());
+    }
+    // New events may be right behind the retries.
+    if (events.some(({ attempt }) => attempt > 1)) return 'more';
     if (inFlight.size > 0)
       await Promise.race([sleep(BUSY_POLL_MS), ...Array.from(inFlight.values(), ({ done }) => done)]);
     return 'more';

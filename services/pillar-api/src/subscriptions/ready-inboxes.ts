@@ -17,8 +17,8 @@ const READY_TTL_MS = 10_000;
 export function createPreparedInboxRunner(): UseInbox {
   const readyInboxes = new Map<string, ReadyInbox>();
   const prepare = async (inbox: Inbox, id: string): Promise<ReadyInbox> => {
-    // If either read fails, `prepare` repairs the inbox or throws the cause.
-    const [usage] = await Promise.all([inbox.readUsage(), inbox.countUnacknowledged()]).catch(() => []);
+    // If the read fails, `prepare` repairs the inbox or throws the cause.
+    const usage = await inbox.readUsage().catch(() => undefined);
     if (usage?.subscription !== id) await inbox.prepare(id);
     const watcher = inbox.watch((notice) => notice === 'reset' && forget());
     const timer = setTimeout(forget, READY_TTL_MS * (1 - Math.random() / 2)).unref();

@@ -27,7 +27,7 @@ export const exchangeSettings = {
   }),
   inboxEvents: setting('INBOX_EVENTS', wholeNumber({ min: 1 }), {
     default: '10000',
-    help: 'Maximum number of events and dead letters in one inbox. Additional events wait in their streams',
+    help: 'Maximum number of untried events in one inbox, which also holds five times as many retrying or dead ones. Additional events wait in their streams',
   }),
   deliveryAttemptsS: setting('DELIVERY_ATTEMPTS_S', commaSeparated(seconds({ min: 1 }), { min: 1 }), {
     default: '30,60,300,1800,7200,21600,43200,60',

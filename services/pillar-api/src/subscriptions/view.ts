@@ -17,7 +17,8 @@ export async function buildSubscriptionView(
   inboxEvents: number,
 ) {
   const { wants } = subscriber;
-  const [usage, unacknowledged] = await Promise.all([inbox.readUsage(), inbox.countUnacknowledged()]);
+  const usage = await inbox.readUsage();
+  const { unacknowledged } = usage;
   return {
     ...wants,
     team: subscriber.team,

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LIMITS } from '@colonnade/contracts';
-import { getRequestedPauseMs } from './webhook.ts';
+import { getRequestedWait } from './webhook.ts';
 
 test('Retry-After is read as seconds or as a date, up to a limit', () => {
   const nowMs = Date.UTC(2026, 0, 31, 12);
@@ -14,7 +14,12 @@ test('Retry-After is read as seconds or as a date, up to a limit', () => {
     null,
   ];
   assert.deepEqual(
-    retryAfterValues.map((text) => getRequestedPauseMs(429, text, nowMs)),
+    retryAfterValues.map((text) => getRequestedWait(429, text, nowMs).pauseMs ?? 0),
     [45_000, 120_000, LIMITS.webhookPauseMs, 0, 0, 0],
+  );
+  assert.deepEqual(getRequestedWait(503, '45', nowMs), { pauseMs: 45_000 });
+  assert.deepEqual(
+    retryAfterValues.map((text) => getRequestedWait(409, text, nowMs)),
+    [...[45_000, 120_000, LIMITS.eventDelayMs, 0].map((delayMs) => ({ delayMs })), {}, {}],
   );
 });

@@ -29,20 +29,50 @@ export function isAllowedOrigin(webhook: string, origins: readonly string[] = []
   return origins.some((origin) => new URL(origin).origin === URL.parse(webhook)?.origin);
 }
 
-/** The reason a receiver rejected an event, and how long it wants requests to pause. */
-export type WebhookFailure = { reason: string; pauseMs: number };
+/** Why a receiver did not accept an event, and what it asks for. */
+export type WebhookFailure = {
+  reason: string;
+  /** How long all requests should pause. */
+  pauseMs?: number;
+  /** When this event should be posted again. */
+  delayMs?: number;
+  /** Present if the event should not be posted again. It is the beginning of the response. */
+  rejection?: string;
+};
 
-/** Returns the pause that a response asks for: `Retry-After` in seconds or as a date, or the maximum for a 410. */
-export function getRequestedPauseMs(status: number, retryAfter: string | null, nowMs: number): number {
-  if (status === 410) return LIMITS.webhookPauseMs;
+/** Returns the wait that a response asks for: `Retry-After` in seconds or as a date, or the longest pause for a 410. */
+export function getRequestedWait(
+  status: number,
+  retryAfter: string | null,
+  nowMs: number,
+): Pick<WebhookFailure, 'pauseMs' | 'delayMs'> {
+  if (status === 410) return { pauseMs: LIMITS.webhookPauseMs };
   const text = retryAfter ?? '';
-  const ms = /^\d+$/u.test(text) ? Number(text) * 1000 : Date.parse(text) - nowMs;
-  return ms > 0 ? Math.min(ms, LIMITS.webhookPauseMs) : 0;
+  const ms = Math.max(0, /^\d+$/u.test(text) ? Number(text) * 1000 : Date.parse(text) - nowMs);
+  if (Number.isNaN(ms)) return {};
+  // Only these two say something about the receiver, rather than about one event.
+  if (status === 429 || status === 503) return { pauseMs: Math.min(ms, LIMITS.webhookPauseMs) };
+  return { delayMs: Math.min(ms, LIMITS.eventDelayMs) };
+}
+
+/** Returns what has arrived if the body breaks off. */
+async function readBeginning({ body }: Response): Promise<string> {
+  const decoder = new TextDecoder();
+  let text = '';
+  try {
+    for await (const chunk of body ?? []) {
+      text += decoder.decode(chunk, { stream: true });
+      if (text.length > LIMITS.rejectionChars) break;
+    }
+    return text;
+  } catch {
+    return text;
+  }
 }
 
 /**
  * Posts one CloudEvent, signed with each secret according to Standard Webhooks. Redirects are not followed.
- * @returns the reason for a rejection, or undefined on success
+ * @returns undefined on success
  */
 export async function postWebhookEvent(
   url: string,
@@ -76,14 +106,16 @@ export async function postWebhookEvent(
     annotateSpan(response.ok ? undefined : String(response.status), {
       'http.response.status_code': response.status,
     });
+    const reason = `HTTP ${response.status}`;
+    if (response.status === 422) return { reason, rejection: await readBeginning(response) };
     await response.body?.cancel();
-    const pauseMs = getRequestedPauseMs(response.status, response.headers.get('retry-after'), Date.now());
-    return response.ok ? undefined : { reason: `HTTP ${response.status}`, pauseMs };
+    if (response.ok) return undefined;
+    return { reason, ...getRequestedWait(response.status, response.headers.get('retry-after'), Date.now()) };
   } catch (error) {
     annotateSpan(timeoutSignal.aborted ? 'timeout' : 'unavailable');
     const reason = timeoutSignal.aborted
       ? `no answer within ${LIMITS.webhookAnswerMs} ms`
       : String((error as Error).cause ?? error);
-    return { reason: clipText(reason, MAX_REASON_CHARS), pauseMs: 0 };
+    return { reason: clipText(reason, MAX_REASON_CHARS) };
   }
 }

@@ -108,6 +108,8 @@ const VALUES: Readonly<Record<string, readonly unknown[]>> = {
     ...TARGETS.map((target) => [{ op: 'set', ...target, name: 'port', value: GUESS }]),
     ...OUTLINES.map((outline) => [{ op: 'set', ...inCollection('web-app'), name: 'probe', outline }]),
   ],
+  'POST /services/:id/dead-letters/discard type': ['web-shop:note', 'db-sync:note'],
+  'POST /services/:id/dead-letters/replay type': ['web-shop:note', 'db-sync:note'],
   check: ['true'],
   collection: COLLECTIONS,
   collections: MEMBERSHIPS,
@@ -171,7 +173,7 @@ export const TARGET_FIELDS = [
 /** The fields that name no record, or that the request's builder fills in. They keep the example's value, if any. */
 const NEUTRAL_FIELDS = new Set(
   `algorithm audience confirm created_by cursor digest drop_previous emergency except expires_in_s field file from
-  gone gone_s hidden identity is_secret layers number once order owner rekeyed required safeguards
+  gone gone_s hidden identity is_secret layers number once order owner rekeyed required retrying safeguards
   save_as_defaults seen state tick to unseen_s until updated_by user_sub values webhook with_rules`.split(
     /\s+/u,
   ),

@@ -45,6 +45,8 @@ export const EXCEPTIONS: Record<string, string[]> = {
     'POST /events',
     'POST /events/next',
     'POST /events/ack',
+    'POST /events/reject',
+    'POST /events/delay',
     'POST /shared-files',
     'PUT /shared-files/:id/pieces/:index',
     'POST /shared-files/:id/finish',
