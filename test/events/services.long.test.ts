@@ -1,12 +1,16 @@
 import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
+import { execFile, spawn } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, test } from 'node:test';
 import { promisify } from 'node:util';
 import { serviceEventSubject } from '@colonnade/contracts';
+import { loadSample } from '@colonnade/embedded';
+import { createBundledCli, getStackEnv } from '@colonnade/test-support/cli/harness';
+import { openShell } from '@colonnade/test-support/cli/shell';
 import { eventually } from '@colonnade/test-support/eventually';
 import { createExchangeTestClient } from '@colonnade/test-support/exchange-client';
+import { findFreePort } from '@colonnade/test-support/free-port';
 import { buildGo, skipWithoutGo } from '@colonnade/test-support/go';
 import { ensureVenv } from '@colonnade/test-support/python';
 import { startTestStack } from '@colonnade/test-support/stack';
@@ -20,10 +24,12 @@ const python = await ensureVenv('services', [
   'requests==2.34.2',
   'standardwebhooks==1.4.2',
 ]);
-const world = await startTestStack({ exchangePort: 0, env: { EVENTS_PER_MINUTE: '100000' } });
+const webhookPort = await findFreePort();
+const webhookOrigin = `http://127.0.0.1:${webhookPort}`;
+const world = await startTestStack({ exchangePort: 0, env: { WEBHOOK_ORIGINS: webhookOrigin } });
 after(() => world[Symbol.asyncDispose]());
 const { stack } = world;
-const { admin, register, withStreams } = createExchangeTestClient(stack);
+const { admin, register, withStreams, withToken } = createExchangeTestClient(stack);
 const types = [{ type: 'order.placed' }, { type: 'order.cancelled' }];
 
 async function listStoredIds(service: string): Promise<string[]> {
@@ -175,8 +181,89 @@ test("the token endpoint answers in OAuth's terms, and keeps keys out of the aud
   assert.match(String(revoked.headers.get('www-authenticate')), /^Basic /u);
   const log = await eventually('the records', async () => {
     const text = await readFile(stack.auditLog, 'utf8');
-    return text.includes(String(revoked.headers.get('audit-id'))) && text;
+    return text.includes(String(revoked.headers.get('audit-id'))) ? text : undefined;
   });
   assert.ok(log.includes(String(responseHeaders.get('audit-id'))));
   for (const secret of [key, body.access_token]) assert.ok(!log.includes(secret));
+});
+
+test('the programs in docs/automation/services.md outlast a rotation, 5,000 bad events and a restart', async (t) => {
+  const page = await readFile(resolveLocal('../../docs/automation/services.md'), 'utf8');
+  const extractBlocks = (language: string) =>
+    Array.from(
+      page.matchAll(new RegExp(`^\`{3}${language}\n(.*?)^\`{3}$`, 'gmsu')),
+      ([, block = '']) => block,
+    );
+  const [registration = '', experiment = '', subscription = ''] = extractBlocks('sh');
+  const [service = '', receiver = ''] = extractBlocks('python');
+  await loadSample(world.api, stack.redis, `${stack.dir}/secrets/masters`);
+  await using cli = await createBundledCli(getStackEnv(world));
+  await openShell(cli);
+  const options = { cwd: cli.dir, env: { ...cli.env, PORT: String(webhookPort) } };
+  const runCommands = (script: string) => run('bash', ['-euo', 'pipefail', '-c', script], options);
+  const readSaved = (name: string) => readFile(path.join(cli.dir, name), 'utf8');
+  const output = { stdout: '', stderr: '' };
+  const start = (program: string) => {
+    const env = { COLONNADE_URL: stack.api.url, PORT: String(webhookPort) };
+    const child = spawn(python, ['-c', program], { cwd: cli.dir, env });
+    for (const name of ['stdout', 'stderr'] as const)
+      child[name].on('data', (chunk) => {
+        output[name] += chunk;
+      });
+    t.after(() => void child.kill('SIGKILL'));
+  };
+  const waitForOutput = (line: string) =>
+    eventually(line, () => {
+      assert.ok(output.stdout.includes(line), output.stderr);
+      return true;
+    });
+  const waitForPassword = (password: string) =>
+    eventually(`the password ${password}`, async () => {
+      assert.equal(await readSaved('pgpass'), `*:5432:*:shop:${password}\n`, output.stderr);
+      return true;
+    });
+
+  await runCommands(registration + subscription);
+  start(receiver);
+  const forged = {
+    'webhook-id': 'a',
+    'webhook-timestamp': `${Math.floor(Date.now() / 1000)}`,
+    'webhook-signature': 'v1,AAAA',
+  };
+  const body = JSON.stringify({ type: 'order.shipped', data: { order: 666 } });
+  const refusal = await eventually('the receiver', () =>
+    fetch(webhookOrigin, { method: 'POST', headers: forged, body }),
+  );
+  assert.equal(refusal.status, 401);
+  start(service);
+  await waitForPassword('sample-shop-db-password');
+  await runCommands(experiment);
+  await waitForPassword('n3w-password');
+  await waitForOutput('mailed the buyer of order 7\n');
+
+  const billing = withToken(
+    (await withToken((await readSaved('billing/key')).trim())('POST /identity/token')).token,
+  );
+  const pay = async (payments: readonly object[]) => {
+    const events = payments.map((data) => ({ id: crypto.randomUUID(), type: 'payment.received', data }));
+    await eventually('the payments', async () => (await billing('POST /events', events)).status < 300);
+  };
+  for (let batch = 0; batch < 50; batch += 1) await pay(Array(100).fill({}));
+  await pay([{ order: 8 }]);
+  await waitForOutput('mailed the buyer of order 8\n');
+  await eventually(
+    'the dead letters',
+    async () => (await admin('GET /services/shop/subscription')).dead_letters === 5001,
+  );
+
+  const services = [stack.sink, stack.kms, stack.hooks, ...stack.mergers, stack.api];
+  const servers = [stack.nats, stack.exchange ?? assert.fail()];
+  for (const parts of [services, servers]) await Promise.all(parts.map((part) => part.kill('SIGTERM')));
+  for (const parts of [servers, services]) await Promise.all(parts.map((part) => part.restart()));
+  await pay([{ order: 9 }]);
+  await runCommands(String(experiment.split('\n')[0]).replace('n3w', 'n3w3r'));
+  await waitForPassword('n3w3r-password');
+  await waitForOutput('mailed the buyer of order 9\n');
+  assert.equal((await admin('GET /services/shop/subscription')).dead_letters, 5001);
+  assert.doesNotMatch(output.stdout + output.stderr, /666|-password|Traceback/u);
 });

@@ -3,7 +3,7 @@ import type { TourStep } from '../run-steps.ts';
 import { extractMatch } from '../shell.ts';
 
 export const eventsStep: TourStep<TourInstallation> = {
-  title: 'Events between your services (pillar-api)',
+  title: 'Secrets and events for your services (pillar-api)',
   async run({ narrator, shell, list }) {
     const publish = async (data: string) =>
       extractMatch(
@@ -15,6 +15,10 @@ export const eventsStep: TourStep<TourInstallation> = {
     await shell.run('colonnade service create shop --type order.placed --save shop', 'Created service shop');
     await shell.run('colonnade service create billing --save billing');
     await shell.run("colonnade subscription set billing 'shop:order.*'");
+
+    narrator.say('Give shop a collection, and its key also gets it the password of its database.');
+    await shell.run('colonnade service set shop --collection web-shop');
+    await shell.run('node read-secret.mjs shop/key', 'as shop with the password sample-shop-db-password');
 
     narrator.say('One program publishes an event, and another receives it. Copy them to start your own.');
     const order = await publish('{"total": 42}');
