@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { type HealthReport, LIMITS } from '@colonnade/contracts';
 import { PREVIOUS_RELEASE, UPGRADE_ORDER } from '@colonnade/contracts/handover';
+import type { ApiClient } from '@colonnade/embedded';
 import { skipWithoutGo } from '@colonnade/test-support/go';
 import { skipWithoutMongod } from '@colonnade/test-support/mongo';
 import { installRelease } from '@colonnade/test-support/releases';
@@ -93,6 +94,9 @@ async function upgrade(commit: string, store: StoreKind): Promise<void> {
       unfit: true,
     });
     await delay(PAST_QUIET_PERIOD_MS);
+    // The previous release would merge a service with `base`, so nobody can give it collections yet.
+    await apis[1].call('POST', '/services', { id: 'late-reader', types: [] });
+    assert.deepEqual(await Promise.all(apis.map(giveCollections)), [503, 400]);
     await Promise.all([exerciseApis(apis[1], apis[1]), waitForLoad(history)]);
   });
 
@@ -110,11 +114,17 @@ async function upgrade(commit: string, store: StoreKind): Promise<void> {
   for (const kind of history.refusals.keys()) if (PAUSE.test(kind)) history.refusals.delete(kind);
 
   await exerciseBothApis();
+  assert.equal(await giveCollections(apis[0]), 200);
   assert.equal(await waitForInstallationId(fetchHealth), installationId);
   await exerciseServices();
   await clients.stop();
   await checkRun(system, history, { canary, report: () => {} });
   assertNoFailure(history);
+}
+
+async function giveCollections(api: ApiClient): Promise<number> {
+  const body = { types: [], collections: [] };
+  return (await api.send('PUT', '/services/late-reader', body, { 'if-match': '*' })).status;
 }
 
 /** Waits until a pillar-api refuses requests as temporary failures, with these words. */

@@ -1,5 +1,7 @@
 // A service is merged like a minion, but without `base`, and only someone who may reveal a scope can give it one.
 import assert from 'node:assert/strict';
+import { readdir, readFile, writeFile } from 'node:fs/promises';
+import path from 'node:path';
 import { after, before, test } from 'node:test';
 import { stripVTControlCharacters } from 'node:util';
 import { EVENTS_STREAM } from '@colonnade/contracts';
@@ -186,7 +188,7 @@ export function defineServiceMemberTests(prepareEnv?: () => Promise<Record<strin
     assert.deepEqual(await listRows(inCollection('web'), 'colonnade_secret/key', lookup), [['m1/web-1']]);
     const joined = await findEffects(give(admin, 'shop', ['web-shop', 'db'], '?propose=true'));
     assert.deepEqual(
-      joined.changes.map(({ path }) => path),
+      joined.changes.map((row) => row.path),
       ['port'],
     );
     const banner = { ...inCollection('web'), name: 'banner', outline: { '!ref': 'motd' } };
@@ -281,6 +283,17 @@ export function defineServiceMemberTests(prepareEnv?: () => Promise<Record<strin
     assert.equal((items as unknown[]).length, 3);
   });
 
+  test('pull writes a service, a plan names it, and render omits it', async () => {
+    const folder = path.join(teams.world.dir, 'pulled');
+    await runCli(`pull ${folder}`);
+    assert.match(await readFile(path.join(folder, 'minions/_services/shop.yaml'), 'utf8'), /web-shop/u);
+    await runCli(`render ${folder} --out rendered`);
+    assert.deepEqual(await readdir(path.join(teams.world.dir, 'rendered/minions')), ['web-1.sls']);
+    const file = path.join(folder, 'collections/web.yaml');
+    await writeFile(file, (await readFile(file, 'utf8')).replace('workers: 4', 'workers: 3'));
+    assert.match(await runCli(`plan ${folder}`), /nginx:workers .*service shop, m1\/web-1/u);
+  });
+
   test("a repository's files hold the memberships, and an editor cannot add to them", async () => {
     await sendOk(admin, 'POST /repositories', { id: 'main', owns: [{ kind: 'all' }] });
     const { text } = await sendText(admin, '/estate-files?repository=main');
@@ -298,6 +311,8 @@ export function defineServiceMemberTests(prepareEnv?: () => Promise<Record<strin
       repository: 'main',
       commit: '5d41402a'.repeat(5),
     };
+    const plan = await sendText(editor, '/estate-files/plan', toLines([head, ...files]));
+    assert.match(plan.text, /Giving a service a scope needs [^"]*someone else must apply/u);
     const refused = await sendText(editor, '/estate-files/apply', toLines([head, ...files]));
     assertRefused(
       { status: refused.status, detail: refused.text },

@@ -9,6 +9,7 @@ import { toRecordChange } from '../bulk/planned-record.ts';
 import { filterChangesByKind } from '../estate/pipeline-types.ts';
 import { authorizeRecordChange } from '../pipeline/checks/permissions.ts';
 import type { SecretPlacementDeps } from '../pipeline/checks/secret-placement.ts';
+import { authorizeServiceScopes, findServiceScopeChanges } from '../pipeline/checks/service-scopes.ts';
 import type { ComparisonContext, FileDifference } from './comparison.ts';
 import { canMoveSecrets } from './move-rights.ts';
 import {
@@ -50,6 +51,20 @@ export async function findRequiredPermissions(
   if (moves.length > 0) needs.push(await buildMoveRequirement(deps, applier, repository, moves));
 
   const editor = toEditorPrincipal(applier);
+  const memberships = differences.flatMap(({ planned }) =>
+    planned.change && (planned.kind === 'minion' || planned.kind === 'collection')
+      ? toRecordChange(planned)
+      : [],
+  );
+  const serviceChanges = await findServiceScopeChanges(deps.store, memberships);
+  const findServiceDenial = (principal: Principal) =>
+    catchForbiddenError(async () => authorizeServiceScopes(principal, serviceChanges));
+  if ((await findServiceDenial(editor)) !== undefined)
+    add(
+      'secret:reveal',
+      (await findServiceDenial(applier)) !== undefined,
+      'Giving a service a scope needs the permission secret:reveal there',
+    );
   for (const { scope, pillar, planned, assembly } of differences) {
     if (pillar === undefined || needs.length >= MAX_LISTED_PERMISSIONS) continue;
     const record = { ...toRecordChange(planned), isRestored: false, deferred: assembly?.move?.step };

@@ -2,6 +2,7 @@
 import {
   ColonnadeError,
   formatQuantity,
+  isServiceMember,
   minionTarget,
   rootTarget,
   type SchemaTarget,
@@ -45,6 +46,7 @@ export async function authorizeSchemaChange(
   const unreadable = new Set<string>();
   const withForeignMembers = new Set<string>();
   let foreignCount = 0;
+  let areAllServices = true;
   await forEachRow(
     (page) => store.listMinions({ collections, withServices: true }, page),
     (minion) => {
@@ -53,6 +55,7 @@ export async function authorizeSchemaChange(
         return;
       }
       foreignCount += 1;
+      areAllServices &&= isServiceMember(minion);
       for (const id of minion.collections) if (reached.has(id)) withForeignMembers.add(id);
     },
   );
@@ -60,7 +63,7 @@ export async function authorizeSchemaChange(
   if (foreignCount > 0)
     throw new ColonnadeError(
       'forbidden',
-      `${reason} ${formatQuantity(foreignCount, 'minion is', 'minions are')} not your team's. Ask an editor of the whole estate. ${describeHowToListForeignMembers(withForeignMembers)}`,
+      `${reason} ${formatQuantity(foreignCount, 'minion is', 'minions are')} not your team's. Ask an editor of the whole estate. ${describeHowToListForeignMembers(withForeignMembers, areAllServices)}`,
       { reason: 'needs_right', details: { permission: 'estate:read', place: 'target' } },
     );
   if (unreadable.size > 0) throw createUnreadableMergeError(`${reason} at least one`, [...unreadable]);

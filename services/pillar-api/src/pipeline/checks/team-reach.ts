@@ -3,6 +3,7 @@
 import {
   ColonnadeError,
   createBranchLookup,
+  isServiceMember,
   listTeamGrantsWith,
   may,
   minionTarget,
@@ -68,7 +69,10 @@ export async function findTeamReachRefusal(
       const constraint = constraints.get(id);
       if (isForeign && constraint !== undefined) {
         const directIds = after.collections.filter((directId) => getBranch(directId).includes(id));
-        const help = describeHowToListForeignMembers(new Set(directIds.filter(isOwn)));
+        const help = describeHowToListForeignMembers(
+          new Set(directIds.filter(isOwn)),
+          isServiceMember(after),
+        );
         return createRefusal(
           `${constraint} of the collection ${id} would apply to a minion that is not your team's`,
           directIds.some(isOwn) ? `. ${help}` : '',
