@@ -487,4 +487,35 @@ describe('collections, memberships and tokens in the console', { skip: browserSk
     assert.equal((await get('/collections/web-shop')).parent_id, 'web');
     assert.match(JSON.stringify(await get('/proposals')), /Shops are databases/u);
   });
+
+  test("a service is shown as a service among a collection's members, in a plan and on its own pillar", async () => {
+    const post = (url: string, body: object) => callAsAdmin(world, 'POST', url, body);
+    await post('/collections', { id: 'mailers', name: 'mailers' });
+    await post('/services', { id: 'mail', types: [] });
+    await world.api.call('PUT', '/services/mail', { collections: ['mailers'] }, { 'if-match': '*' });
+    await tab.goTo('collections/mailers');
+    await tab.waitForText('Also read by the service mail');
+    await activate('Delete…');
+    await tab.waitForText('It still has services: mail');
+    await press('Escape');
+
+    const pillar = { name: 'relay', value: 'smtp' };
+    const proposal = await world.api.call(
+      'POST',
+      '/pillars?propose=true',
+      { ...pillar, tgt_type: 'collection', collection_id: 'mailers' },
+      { 'colonnade-reason': 'Testing' },
+    );
+    await tab.goTo(`proposals/${(proposal.value as { id: string }).id}`);
+    await tab.waitForText('1 minion: service mail');
+    const { pid } = await post('/pillars', {
+      ...pillar,
+      tgt_type: 'minion',
+      master: '_services',
+      minion_id: 'mail',
+    });
+    await tab.goTo(`pillars/${pid}`);
+    await tab.page.getByRole('link', { name: 'service mail' }).first().click();
+    await tab.page.waitForURL(/system\/events\/mail/u);
+  });
 });

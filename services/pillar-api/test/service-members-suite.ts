@@ -288,7 +288,10 @@ export function defineServiceMemberTests(prepareEnv?: () => Promise<Record<strin
     await runCli(`pull ${folder}`);
     assert.match(await readFile(path.join(folder, 'minions/_services/shop.yaml'), 'utf8'), /web-shop/u);
     await runCli(`render ${folder} --out rendered`);
-    assert.deepEqual(await readdir(path.join(teams.world.dir, 'rendered/minions')), ['web-1.sls']);
+    assert.deepEqual(await readdir(path.join(teams.world.dir, 'rendered/minions')), [
+      '.rendered',
+      'web-1.sls',
+    ]);
     const file = path.join(folder, 'collections/web.yaml');
     await writeFile(file, (await readFile(file, 'utf8')).replace('workers: 4', 'workers: 3'));
     assert.match(await runCli(`plan ${folder}`), /nginx:workers .*service shop, m1\/web-1/u);
