@@ -44,6 +44,7 @@ import { rewrapFigure } from './figures/rewrap.ts';
 import { rotationFigure } from './figures/rotation.ts';
 import { saltExportFigure } from './figures/salt-export.ts';
 import { scaleFigure } from './figures/scale.ts';
+import { servicePillarsFigure } from './figures/service-pillars.ts';
 import { sizeFigure } from './figures/size.ts';
 import { startFigure } from './figures/start.ts';
 import { stormFigure } from './figures/storm.ts';
@@ -66,6 +67,7 @@ const figures: readonly BenchFigure[] = [
   peersFigure,
   lookupsFigure,
   rotationFigure,
+  servicePillarsFigure,
   teamsFigure,
   saltExportFigure,
   openFigure,

@@ -27,6 +27,8 @@ const zCollectionEntry = z.strictObject({
   collection: z.string(),
 });
 
+const MAX_CACHED_KEYS = 50_000;
+
 type ContextFilter = (context: DecryptContext) => boolean;
 
 export type ServiceReaderRegistry = {
@@ -65,6 +67,19 @@ export function openServiceReaderRegistry(state: KmsStateStore, teams: Teams = {
     }
     return keys;
   };
+  /** An entry never changes, and the caller has already checked that the enrollment isn't revoked. */
+  const usedKeys = new Map<string, ReadingKey>();
+  const findUsedKey = async (sid: string) => {
+    const key = usedKeys.get(sid) ?? (await findKeys([sid]))[0];
+    if (usedKeys.size >= MAX_CACHED_KEYS) usedKeys.clear();
+    if (key !== undefined) usedKeys.set(sid, key);
+    return key;
+  };
+  /** Only a miss needs the latest state, because entries are never removed. */
+  const hasCollection = async (service: string, collection: string) => {
+    const name = getCollectionPath(service, collection);
+    return (await state.has(name)) || (await state.refresh().then(() => state.has(name)));
+  };
   return {
     findKeys,
     async addKey(key) {
@@ -88,12 +103,11 @@ export function openServiceReaderRegistry(state: KmsStateStore, teams: Teams = {
       );
     },
     async createFilter(service, sid, contexts) {
-      const [key] = await findKeys(sid === undefined ? [] : [sid]);
+      const key = await findUsedKey(sid ?? '');
       if (key?.service !== service) throw new ColonnadeError('forbidden', 'this key handles only events');
       const given = new Set<string | undefined>();
       for (const collection of new Set(contexts.map(findCollection)))
-        if (collection !== undefined && (await state.has(getCollectionPath(service, collection))))
-          given.add(collection);
+        if (collection !== undefined && (await hasCollection(service, collection))) given.add(collection);
       const canReveal = canRevealWith(key.rights, teams);
       return (context) =>
         (isOwnScope(service, context) || given.has(findCollection(context))) && canReveal(context);

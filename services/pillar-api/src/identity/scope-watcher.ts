@@ -22,6 +22,17 @@ export type ScopeWatcher = Disposable & {
 
 type Waiter = { service: WatchedService; finish(hasChanged: boolean): void };
 
+function listChangeKeys({ id, scopes }: WatchedService): ChangeKey[] {
+  return [`minion:${SERVICES_MASTER}/${id}`, ...scopes.map((scope) => `scope:${scope}` as const)];
+}
+
+export function mayAffect(changed: FeedUpdate['changed'], service: WatchedService): boolean {
+  return (
+    changed === 'all' ||
+    ['collections' as const, ...listChangeKeys(service)].some((key) => changed.includes(key))
+  );
+}
+
 export function createScopeWatcher(
   store: Pick<EstateStore, 'listCollections'>,
   feed: Pick<ChangeFeed, 'listen'>,
@@ -52,7 +63,8 @@ export function createScopeWatcher(
     const candidates = [...waiters];
     wakeMoved(candidates).catch(() => wake(candidates));
   };
-  const wait = (service: WatchedService, keys: readonly ChangeKey[], signal: AbortSignal) => {
+  const wait = (service: WatchedService, signal: AbortSignal) => {
+    const keys = listChangeKeys(service);
     const { promise, resolve } = Promise.withResolvers<boolean>();
     const onAbort = () => waiter.finish(false);
     const waiter: Waiter = {
@@ -98,13 +110,8 @@ export function createScopeWatcher(
         async wait(service, signal) {
           backlogs.delete(backlog);
           if (isClosed || signal.aborted) return false;
-          const keys: ChangeKey[] = [
-            `minion:${SERVICES_MASTER}/${service.id}`,
-            ...service.scopes.map((scope) => `scope:${scope}` as const),
-          ];
-          const isRelevant = (key: ChangeKey) => key === 'collections' || keys.includes(key);
-          if (backlog.some(({ changed }) => changed === 'all' || changed.some(isRelevant))) return true;
-          return await wait(service, keys, signal);
+          if (backlog.some(({ changed }) => mayAffect(changed, service))) return true;
+          return await wait(service, signal);
         },
         [Symbol.dispose]: close,
       };

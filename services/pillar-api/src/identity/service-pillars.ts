@@ -14,18 +14,17 @@ import {
   type LayeredPillarKey,
   listReadableReferences,
   needsDecryption,
-  withAncestors,
 } from '@colonnade/merge';
 import { GENERATED_PILLAR_PREFIX } from '@colonnade/value/outline';
 import type { z } from 'zod';
 import type { Principal } from '../auth/authenticate.ts';
-import { canKeyRead } from '../auth/reading-keys.ts';
+import { canKeyRead, type ServiceCollections } from '../auth/reading-keys.ts';
 import { recordWorkloadRead } from '../estate/audit-changes.ts';
 import type { Estate } from '../estate/estate.ts';
 import type { ChangeFeed } from '../estate/live-feed/feed.ts';
 import type { KmsClient } from '../kms/kms.ts';
 import { createScopeWatcher } from './scope-watcher.ts';
-import { buildPillarsEtag, listDeliveredKeys, readServicePlan, type ServicePlan } from './service-plan.ts';
+import { createServicePlanner } from './service-plan.ts';
 import { checkSize, decryptAll } from './workload-pillars.ts';
 
 const MAX_CACHED_KEYS = 50_000;
@@ -67,6 +66,7 @@ export type ServicePillarReader = Disposable & {
 
 export function createServicePillarReader(deps: Deps): ServicePillarReader {
   const { estate, kms, teams } = deps;
+  const planService = createServicePlanner(estate.store);
   const watcher = createScopeWatcher(estate.store, deps.changes);
   /** A key's rights never change, and authentication has already checked that it isn't revoked. */
   const readingKeys = new Map<string, ReadingKey>();
@@ -77,31 +77,23 @@ export function createServicePillarReader(deps: Deps): ServicePillarReader {
     if (key !== undefined) readingKeys.set(sid, key);
     return key;
   };
-  const readPlan = async ({ service, sid }: ServiceRead, call: CallContext) => {
+  const readPlan = async ({ service, sid, knownEtags }: ServiceRead, call: CallContext) => {
     const key = await findKey(sid, call);
     if (key?.service !== service) throw createEventsOnlyError(service, 'it was not created to read pillars');
-    const plan = await readServicePlan(estate.store, service);
-    const collections = withAncestors(plan.service.collections, plan.tree);
-    if (!canKeyRead(key, { collections, getBranch: plan.tree.branch }, teams))
-      throw createEventsOnlyError(
-        service,
-        "its creator could not reveal all of the service's current scopes",
-      );
-    const keys = listDeliveredKeys(plan);
-    return { ...plan, keys, etag: buildPillarsEtag(plan.clock, keys) };
+    const authorize = (access: ServiceCollections) => {
+      if (!canKeyRead(key, access, teams))
+        throw createEventsOnlyError(
+          service,
+          "its creator could not reveal all of the service's current scopes",
+        );
+    };
+    return await planService({ service, knownEtags, authorize });
   };
-  const answer = async (
-    request: ServiceRead,
-    firstPlan: Awaited<ReturnType<typeof readPlan>>,
-    call: CallContext,
-  ) => {
-    let plan = firstPlan;
-    if (lacksGeneratedValues(plan, plan.keys)) {
-      await deps.generateValues(request.service, request.principal.sub, call);
-      plan = await readPlan(request, call);
-    }
-    const items = await buildItems(kms, request, plan.keys, call);
-    return { etag: plan.etag, body: { items, clock: plan.clock.tick, etag: plan.etag } };
+  const readGeneratedPlan = async (request: ServiceRead, call: CallContext) => {
+    const plan = await readPlan(request, call);
+    if (plan.keys === undefined || !lacksGeneratedValues(plan.keys)) return plan;
+    await deps.generateValues(request.service, request.principal.sub, call);
+    return await readPlan(request, call);
   };
 
   return {
@@ -115,9 +107,12 @@ export function createServicePillarReader(deps: Deps): ServicePillarReader {
       const signal = canWait ? AbortSignal.any([request.signal, timeout.signal]) : timeout.signal;
       for (let { call } = request; ; call = withNewDeadline(deps.requestBudgetMs, call)) {
         using watch = canWait ? await watcher.open() : undefined;
-        const plan = await readPlan(request, call);
-        const { etag, service } = plan;
-        if (!knownEtags.includes(etag)) return await answer(request, plan, call);
+        const { etag, service, keys, clock } = await readGeneratedPlan(request, call);
+        if (keys !== undefined)
+          return {
+            etag,
+            body: { items: await buildItems(kms, request, keys, call), clock: clock.tick, etag },
+          };
         if (watch === undefined) return { etag };
         const hasChanged = await watch.wait(service, signal);
         // The key may have been revoked during the wait.
@@ -137,10 +132,11 @@ function createEventsOnlyError(service: string, cause: string): ColonnadeError {
   );
 }
 
-function lacksGeneratedValues({ merged }: ServicePlan, keys: readonly LayeredPillarKey[]): boolean {
+function lacksGeneratedValues(keys: readonly LayeredPillarKey[]): boolean {
+  const names = new Set(keys.map(({ name }) => name));
   return keys
     .flatMap(({ layers }) => layers.filter(({ isSecret }) => isSecret).flatMap(listReadableReferences))
-    .some((name) => name.startsWith(GENERATED_PILLAR_PREFIX) && !merged.has(name));
+    .some((name) => name.startsWith(GENERATED_PILLAR_PREFIX) && !names.has(name));
 }
 
 async function buildItems(

@@ -4,35 +4,63 @@ import { ColonnadeError, SERVICES_MASTER } from '@colonnade/contracts';
 import type { Clock, EstateStore } from '@colonnade/estate-store';
 import {
   AUTO_ENV,
-  type CollectionTree,
   dropUnreferencedHiddenKeys,
   type LayeredPillarKey,
   listServiceScopes,
-  type MergedRecords,
   planMerge,
   toLayeredPillarKeys,
+  withAncestors,
 } from '@colonnade/merge';
+import type { ServiceCollections } from '../auth/reading-keys.ts';
 import { indexCollections } from '../estate/collection-index.ts';
-import { readPartialSnapshot } from '../estate/read-snapshot.ts';
-import type { WatchedService } from './scope-watcher.ts';
+import { readClockAndChangedKeys, readPartialSnapshot } from '../estate/read-snapshot.ts';
+import { mayAffect, type WatchedService } from './scope-watcher.ts';
 
 const MAX_ATTEMPTS = 10;
+const MAX_CACHED_PLANS = 20_000;
 
-export type ServicePlan = {
-  clock: Clock;
-  service: WatchedService;
-  tree: CollectionTree;
-  merged: MergedRecords;
+type Store = Pick<EstateStore, 'snapshot' | 'listCollections'>;
+type Keys = readonly LayeredPillarKey[];
+type Summary = { clock: Clock; service: WatchedService; access: ServiceCollections; etag: string };
+
+/** `keys` is undefined if the caller already has this ETag. */
+export type ServicePlan = Summary & { keys: Keys | undefined };
+
+type PlanRequest = {
+  service: string;
+  knownEtags: readonly string[];
+  /** Runs before the merge, whose errors name pillars. */
+  authorize(access: ServiceCollections): void;
 };
 
 /**
- * Reads a service's memberships and pillars as they were at one moment.
- * @throws ColonnadeError `unavailable`
+ * Returns a function that reads a service's memberships and pillars as they are at one moment. It remembers the last
+ * ETag, so a caller who has it costs only a look at the store's list of changes. The pillars aren't kept, because a
+ * rewrap replaces their ciphertexts without appearing in that list.
+ * @throws ColonnadeError `unavailable`, `value_invalid` if the merge options are malformed, or what `authorize` throws
  */
-export async function readServicePlan(
-  store: Pick<EstateStore, 'snapshot' | 'listCollections'>,
-  id: string,
-): Promise<ServicePlan> {
+export function createServicePlanner(store: Store): (request: PlanRequest) => Promise<ServicePlan> {
+  const summaries = new Map<string, Summary>();
+  const confirmUnchanged = async ({ service, knownEtags, authorize }: PlanRequest) => {
+    const summary = summaries.get(service);
+    if (summary === undefined || !knownEtags.includes(summary.etag)) return undefined;
+    const { clock, changed } = await readClockAndChangedKeys(store, summary.clock);
+    if (mayAffect(changed, summary.service)) return undefined;
+    authorize(summary.access);
+    return { ...summary, clock, keys: undefined };
+  };
+  return async (request) => {
+    const { keys, ...summary } = (await confirmUnchanged(request)) ?? (await readPlan(store, request));
+    if (summaries.size >= MAX_CACHED_PLANS) summaries.clear();
+    summaries.set(request.service, summary);
+    return { ...summary, keys: request.knownEtags.includes(summary.etag) ? undefined : keys };
+  };
+}
+
+async function readPlan(
+  store: Store,
+  { service: id, authorize }: PlanRequest,
+): Promise<Summary & { keys: Keys }> {
   const key = `${SERVICES_MASTER}/${id}` as const;
   for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt += 1) {
     const first = await readPartialSnapshot(store, { minions: [{ master: SERVICES_MASTER, id }] });
@@ -48,6 +76,8 @@ export async function readServicePlan(
       scopes: pillars,
     } = await readPartialSnapshot(store, { since: first.clock, scopes });
     if (changed === 'all' || changed.includes('collections') || changed.includes(`minion:${key}`)) continue;
+    const access = toServiceCollections(withAncestors(collections, tree).map(tree.branch));
+    authorize(access);
     const plan = planMerge(
       {
         master: () => undefined,
@@ -60,19 +90,20 @@ export async function readServicePlan(
       { master: SERVICES_MASTER, minionId: id, pillarenv: AUTO_ENV, tokenId: undefined },
       'entitled',
     );
-    const merged = plan.kind === 'merged' ? plan.merged : new Map();
-    return { clock, service: { id, collections, scopes }, tree, merged };
+    const keys = plan.kind === 'merged' ? dropUnreferencedHiddenKeys(toLayeredPillarKeys(plan.merged)) : [];
+    return { clock, service: { id, collections, scopes }, access, keys, etag: buildPillarsEtag(clock, keys) };
   }
   throw new ColonnadeError('unavailable', "the service's collections keep changing: try again");
 }
 
-/** @throws ColonnadeError `value_invalid` if the merge options are malformed */
-export function listDeliveredKeys({ merged }: ServicePlan): readonly LayeredPillarKey[] {
-  return dropUnreferencedHiddenKeys(toLayeredPillarKeys(merged));
+/** Keeps only these branches, so that a cached plan doesn't keep the whole tree in memory. */
+function toServiceCollections(branches: readonly (readonly string[])[]): ServiceCollections {
+  const byId = new Map(branches.map((branch) => [branch.at(-1) ?? '', branch]));
+  return { collections: [...byId.keys()], getBranch: (id) => byId.get(id) ?? [id] };
 }
 
 /** Covers the versions that make up the answer, and no values, so it can't confirm a guess of a secret. */
-export function buildPillarsEtag({ incarnation }: Clock, keys: readonly LayeredPillarKey[]): string {
+function buildPillarsEtag({ incarnation }: Clock, keys: Keys): string {
   const versions = keys.map(({ name, strategy, layers }) => [
     name,
     strategy,

@@ -78,8 +78,15 @@ function isSelfContained({ value }: PillarRecord): boolean {
   return outline === undefined || (!outline.hidden && outline.refersTo.size === 0);
 }
 
+/** Stored records are immutable, so the result can be cached. */
+const bytesByRecord = new WeakMap<PillarRecord, number>();
+
+function measureBytes(row: PillarRecord): number {
+  return bytesByRecord.getOrInsertComputed(row, () => toCanonicalBytes(row.value).length);
+}
+
 export function checkSize(rows: readonly PillarRecord[]): void {
-  const bytes = rows.reduce((sum, { value }) => sum + toCanonicalBytes(value).length, 0);
+  const bytes = rows.reduce((sum, row) => sum + measureBytes(row), 0);
   if (bytes <= LIMITS.ownPillarsBytes) return;
   throw new ColonnadeError('too_large', `the pillars add up to more than ${LIMITS.ownPillarsBytes} bytes`);
 }
@@ -132,7 +139,7 @@ function splitIntoBatches(rows: readonly PillarRecord[]): PillarRecord[][] {
   const batches: PillarRecord[][] = [];
   let bytes = Number.POSITIVE_INFINITY;
   for (const row of rows) {
-    const size = toCanonicalBytes(row.value).length;
+    const size = measureBytes(row);
     if (bytes + size > LIMITS.kmsBatchBytes / 2 || (batches.at(-1)?.length ?? 0) >= LIMITS.kmsBatchItems) {
       batches.push([]);
       bytes = 0;

@@ -112,6 +112,11 @@ const OUTCOME_ONLY_RESPONSE = {
   content: { 'application/json': { schema: { type: 'object', properties: OUTCOME_FIELD } } },
 };
 
+const UNCHANGED_RESPONSE = {
+  description: 'Unchanged, and not recorded in the audit log',
+  headers: headerRefs('ETag', 'Audit-ID', 'RateLimit-Remaining'),
+};
+
 function buildOperation(operation: Operation): Json {
   const { name, path, summary, status, otherStatus, accepts } = operation;
   const parameters = buildParameters(operation);
@@ -125,7 +130,12 @@ function buildOperation(operation: Operation): Json {
     ...(accepts === undefined ? buildRequestBody(operation) : buildStreamBody(accepts)),
     responses: {
       [String(status)]: buildResponse(operation, status === 201 ? 'Created' : 'Done'),
-      ...(otherStatus === undefined ? {} : { [String(otherStatus)]: buildResponse(operation, 'Done') }),
+      ...(otherStatus === undefined
+        ? {}
+        : {
+            [String(otherStatus)]:
+              otherStatus === 304 ? UNCHANGED_RESPONSE : buildResponse(operation, 'Done'),
+          }),
       ...(status === 204 && hasWriteOutcome(operation) && { 200: OUTCOME_ONLY_RESPONSE }),
       ...(operation.reviewable && { 202: PROPOSAL_RESPONSE }),
       default: {
