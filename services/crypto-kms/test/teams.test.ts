@@ -269,3 +269,13 @@ test("a service's key decrypts nothing unless its creator could reveal secrets",
   assert.deepEqual(await listReading(), []);
   assert.equal(await readers.decrypt(inCollection('web')), 'unauthorized');
 });
+
+test("a trusted platform's hosts read with the rights of the admin who trusted it", async () => {
+  const sid = randomUUID();
+  const trust = { issuer: 'https://127.0.0.1', audience: 'colonnade', subject: 'shop' };
+  const workload = { kind: 'service', service: 'shop' } as const;
+  assert.equal(await attempt(admin, kmsCreateEnrollment, { workload, sid, lifetime_s: 60, trust }), 'ok');
+  assert.partialDeepStrictEqual(await api.request(kmsJwks, { sids: [sid] }, call()), {
+    reading_keys: [{ sid, service: 'shop', creator: admin.sub, rights: { everywhere: true } }],
+  });
+});

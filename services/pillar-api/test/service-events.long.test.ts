@@ -270,6 +270,7 @@ describe('outside services', () => {
     const { token } = await createIdentity();
     const serviceRoutes = new Set([
       'GET /identity',
+      'GET /identity/pillars',
       'POST /identity/renew',
       'POST /events',
       'POST /events/next',
