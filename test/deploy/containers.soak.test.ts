@@ -76,7 +76,10 @@ printf first | colonnade pillar create password --root --secret`);
     await runJob('backup');
     const manifest = await host.sh('cat /var/lib/colonnade/backup/colonnade-*/backup.json');
     assert.equal(typeof JSON.parse(manifest).created_at, 'string');
-    assert.match(await host.sh('journalctl -o cat -t colonnade-backup'), /^decrypted +[1-9]$/mu);
+    assert.match(
+      await host.sh('journalctl -o cat -t colonnade-backup'),
+      /^checking the secrets$.*^state +local$/msu,
+    );
     assert.match(await host.sh(`${CLI} doctor 2>&1 || true`), /^0 of \d+ checks failed/mu);
   });
 
