@@ -26,7 +26,8 @@ export const failingEventsFigure: BenchFigure = {
     const { stack } = resources.use(await startEventStack(env));
     const register = (id: string) =>
       createExchangeTestClient(stack).register(id, { types: TYPES, subscription: { events: [`${id}:*`] } });
-    const [failing, healthy] = [await register('failing'), await register('healthy')];
+    const failing = await register('failing');
+    const healthy = await register('healthy');
     await leaveUnacknowledged(failing);
     const runTrial = async (send: SendEvent): Promise<LoadResult> => {
       const { failures, ...result } = await runPacedLoad({ perSecond: PER_SECOND, ms }, send);
