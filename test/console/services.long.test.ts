@@ -10,6 +10,7 @@ import {
   waitUntilLoaded,
 } from './browser.ts';
 import { addUser } from './estate.ts';
+import { testFindingAndReading } from './finding-suite.ts';
 import { createKeyboard } from './keyboard.ts';
 import { startTestSystem, type TestSystem } from './test-system.ts';
 
@@ -104,6 +105,8 @@ describe("a service's page", { skip: browserSkipReason, timeout: 900_000 }, () =
     assert.deepEqual(await waitForDeliveries(4), [MARKUP, 'fifth', 'fourth', 'second']);
     await waitForRegionText('Dead letters', 'None.');
   });
+
+  testFindingAndReading(() => ({ system, tab }));
 
   test('warnings have links too, even those of a check that the console does not know', async () => {
     const findings = [

@@ -64,6 +64,8 @@ export async function startTestSystem() {
   return {
     world,
     admin,
+    register,
+    webhook: `${origin}/events`,
     receiver,
     /** Adds three tasks for the minion `shop-1.example`. */
     async addTasks() {

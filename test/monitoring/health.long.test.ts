@@ -172,7 +172,10 @@ test('an event whose hook fails, and a hook that loses its execute bit', async (
   await writeFile(hook, '#!/bin/sh\nexit 1\n', { mode: 0o755 });
   await publish(1, 'small');
   await waitForFinding('failed_events', /hook-runner is retrying the failed hooks of \d+ event/u);
-  await waitForFinding('hook', /The hook 10-fails failed.*"colonnade hooks run external-event" clears this/u);
+  await waitForFinding(
+    'hook',
+    /The hook 10-fails failed.*"colonnade hooks run external-event --retry event:\w+" clears this/u,
+  );
   await chmod(hook, 0o644);
   await waitForFinding(
     'skipped_hook',

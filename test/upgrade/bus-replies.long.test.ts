@@ -121,6 +121,7 @@ const NEW_FIELDS = new Map([
   [current.auditSearch.subject, ['.items.secrets', '.coverage.lookups_since']],
   [current.auditSearchLogCopy.subject, ['.items.secrets', '.coverage.lookups_since']],
   // Only a new pillar-api asks for these.
+  [current.hooksHistory.subject, ['.runs.results.stdout', '.runs.can_retry']],
   [current.kmsJwks.subject, ['.revoked', '.reading_keys']],
   [current.hooksRequestGeneration.subject, ['.stranded']],
   [current.hooksGetMinionPolicyStatus.subject, ['.sources']],

@@ -6,7 +6,9 @@ import {
   type Lookup,
   MINION_ANNOTATION,
   PARENT_REQUEST_ANNOTATION,
+  PROPOSAL_AUTHOR_ANNOTATION,
   parseLookupPillarName,
+  RESULT_ANNOTATION,
   SIGN_IN_ID_ANNOTATION,
   SUMMARY_ANNOTATION,
   TOKEN_ID_ANNOTATION,
@@ -21,7 +23,7 @@ import { getCreatedId, listEventSecrets } from './summarize.ts';
 export type AuditLogQuery = {
   /** May begin with `urn:uuid:`, as it does in an error response. */
   auditID?: string;
-  /** The user who sent the request, or the user that it impersonated. */
+  /** The user who sent the request, the user that it impersonated, or the author of the proposal that it applied. */
   user?: string;
   /** The ID of the request's API token or sign-in. */
   tokenId?: string;
@@ -86,7 +88,10 @@ export function createEventMatcher(
       (auditID === undefined ||
         auditIDs.includes(event.auditID) ||
         auditIDs.includes(annotations[PARENT_REQUEST_ANNOTATION])) &&
-      (user === undefined || users.some((candidate) => isSame(candidate?.username, user))) &&
+      (user === undefined ||
+        users.some((candidate) => isSame(candidate?.username, user)) ||
+        (annotations[RESULT_ANNOTATION] === 'applied' &&
+          isSame(annotations[PROPOSAL_AUTHOR_ANNOTATION], user))) &&
       (tokenId === undefined || hasTokenId(event, tokenId)) &&
       (resource === undefined ||
         resources.includes(object.resource) ||

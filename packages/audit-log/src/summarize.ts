@@ -26,6 +26,7 @@ import {
   SUMMARY_ANNOTATION,
   UNCHANGED_INVENTORY_ANNOTATION,
 } from '@colonnade/contracts';
+import { CONSOLE_COOKIE_PATH } from '@colonnade/contracts/audit-sentences';
 import type { ParsedEvent } from './parse-message.ts';
 
 const COMMIT_CHARS = 12;
@@ -182,6 +183,8 @@ function classifyEvent(event: ParsedEvent): AuditEntry['kind'] {
   if (!getStringField(event, 'requestURI').startsWith('/')) return 'read';
   const resource = getResource(event);
   if (REVEAL_RESOURCES.has(resource)) return 'reveal';
+  // The console's cookie only carries a sign-in, whose end has a record of its own.
+  if (event.verb === 'delete' && event.requestURI === CONSOLE_COOKIE_PATH) return 'read';
   // A device asks for a code and then polls, and nobody has signed in until the last poll.
   if (resource === 'sign-in/device' || (resource === 'sign-in' && status === 202)) return 'read';
   return isWrite && !getStringField(event.annotations, DRY_RUN_ANNOTATION) ? 'change' : 'read';

@@ -83,6 +83,8 @@ export type PillarSearchFilter = {
   pillarenvs?: readonly string[];
   name?: string;
   namePrefix?: string;
+  /** ASCII letters match in either case. */
+  nameContains?: string;
   /** A substring of the canonical text of a plain value or an outline. Whole secrets never match. */
   value?: string;
   createdBy?: string;

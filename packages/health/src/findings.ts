@@ -19,7 +19,7 @@ export type HealthFinding = {
   usedShare?: number;
   /** The expiration time, in epoch milliseconds. */
   expiresAtMs?: number;
-  problem?: Omit<HealthProblem, 'kind' | 'check' | 'unknown'> | undefined;
+  problem?: Omit<HealthProblem, 'kind' | 'check' | 'about' | 'part' | 'unknown'> | undefined;
   /** Something worth knowing while all work succeeds. It stays out of `problems`, which scripts expect to be empty. */
   warning?: string;
   /** The warning keeps its series of `health_problem`, so it still raises its alert. */

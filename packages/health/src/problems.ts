@@ -74,12 +74,23 @@ export function getCheckKind(check: string): ProblemDefinition['kind'] {
 
 /** Lists the findings' problems, urgent ones first. Each names the checks whose results it makes unknown. */
 export function listHealthProblems(findings: readonly HealthFinding[]): HealthProblem[] {
-  const problems = findings.flatMap(({ check, problem, missingEvidence = [] }): HealthProblem[] => {
-    if (problem === undefined) return [];
-    const unknown = listProblemDefinitions()
-      .filter(({ needs }) => needs.some((source) => missingEvidence.includes(source)))
-      .map(({ name }) => name);
-    return [{ kind: getCheckKind(check), check, ...problem, ...(unknown.length > 0 && { unknown }) }];
-  });
+  const problems = findings.flatMap(
+    ({ check, about, part, problem, missingEvidence = [] }): HealthProblem[] => {
+      if (problem === undefined) return [];
+      const unknown = listProblemDefinitions()
+        .filter(({ needs }) => needs.some((source) => missingEvidence.includes(source)))
+        .map(({ name }) => name);
+      return [
+        {
+          kind: getCheckKind(check),
+          check,
+          about,
+          ...(part && { part }),
+          ...problem,
+          ...(unknown.length > 0 && { unknown }),
+        },
+      ];
+    },
+  );
   return problems.sort((a, b) => a.urgency.localeCompare(b.urgency));
 }

@@ -150,6 +150,9 @@ export async function searchLog(
     const hasUid = uid === undefined || uid === entry.uid || entry.secrets?.some(({ pid }) => pid === uid);
     if (!isWanted || !hasUid) return undefined;
     if (omitsRecurring && isRecurringWrite(event)) return undefined;
+    // Being told that a change needs approval is the usual first step of a proposal.
+    if (omitsRecurring && kind === 'failed' && getEventOutcome(event).outcome?.result === 'held')
+      return undefined;
     return {
       ...entry,
       ...getEventCluster(event),

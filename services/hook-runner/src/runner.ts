@@ -53,6 +53,46 @@ export function createRunner(
   dispatcher?: HookDispatcher,
 ): Runner {
   const { store, telemetry, auditor, env } = deps;
+  /** Two retries of one run share a result, so that no hook runs twice at once. */
+  const retriesInFlight = new Map<string, Promise<RunResult>>();
+  const execute: ExecuteRun = async (planned, unknownStops, signal) => {
+    const { id, event, subject, eventId } = planned;
+    const recorded = { id, event, subject, eventId };
+    const inventory = await writeRejectedInventory(config, planned);
+    using listener = telemetry.createRunListener(event, id);
+    const result = await runHooks(
+      {
+        folder: path.join(config.hooksDir, event),
+        timeouts: HOOK_EVENTS[event].timeouts,
+        parameters: { ...planned.parameters, ...inventory, ...buildFolderParameters(config, planned) },
+        runnerEnv: env,
+        allowedEnv: config.allowedEnv,
+        ignoredSuffixes: config.ignoredSuffixes,
+        graceMs: config.graceMs,
+        captureBytes: config.outputBytes,
+        unknownStops,
+        isRetry: planned.isRetry === true,
+        substitute: config.isRehearsal ? buildRehearsalOutcome(event) : undefined,
+        reserveSlot: dispatcher && ((hook) => dispatcher.reserveSlot(id, hook)),
+      },
+      listener,
+      store.ledger(recorded),
+      signal,
+    );
+    if (signal.aborted && result.status === 'error') {
+      throw new ColonnadeError('unavailable', 'hook-runner is stopping');
+    }
+    if (result.fault?.retryable) throw result.fault;
+    await auditHookRun(auditor, planned, result);
+    const { status, notRun, fault } = result;
+    // Removing the hook that failed is one way to fix a run.
+    const isRecorded =
+      result.results.length > 0 || fault !== undefined || (planned.isRetry && store.findPlan(id));
+    if (isRecorded)
+      store.end(recorded, { status, notRun, fault: fault?.message }, toRepeatablePlan(planned, inventory));
+    telemetry.runEnded(event, id, subject, result);
+    return result;
+  };
   return {
     findFinished: store.findFinished,
     waitUntilCopied: store.waitUntilCopied,
@@ -68,42 +108,26 @@ export function createRunner(
             hooks.some(({ declared }) => wantsEvent(declared, parseEventSubject(subject))),
         () => () => true,
       ),
-    async run(planned, unknownStops, signal) {
-      const { id, event, subject, eventId } = planned;
-      const recorded = { id, event, subject, eventId };
-      const inventory = await writeRejectedInventory(config, planned);
-      using listener = telemetry.createRunListener(event, id);
-      const result = await runHooks(
-        {
-          folder: path.join(config.hooksDir, event),
-          timeouts: HOOK_EVENTS[event].timeouts,
-          parameters: { ...planned.parameters, ...inventory, ...buildFolderParameters(config, planned) },
-          runnerEnv: env,
-          allowedEnv: config.allowedEnv,
-          ignoredSuffixes: config.ignoredSuffixes,
-          graceMs: config.graceMs,
-          captureBytes: config.outputBytes,
-          unknownStops,
-          isRetry: planned.isRetry === true,
-          substitute: config.isRehearsal ? buildRehearsalOutcome(event) : undefined,
-          reserveSlot: dispatcher && ((hook) => dispatcher.reserveSlot(id, hook)),
-        },
-        listener,
-        store.ledger(recorded),
-        signal,
+    run(planned, unknownStops, signal) {
+      if (!planned.isRetry) return execute(planned, unknownStops, signal);
+      return retriesInFlight.getOrInsertComputed(planned.id, () =>
+        execute(planned, unknownStops, signal).finally(() => retriesInFlight.delete(planned.id)),
       );
-      if (signal.aborted && result.status === 'error') {
-        throw new ColonnadeError('unavailable', 'hook-runner is stopping');
-      }
-      if (result.fault?.retryable) throw result.fault;
-      await auditHookRun(auditor, planned, result);
-      const { status, notRun, fault } = result;
-      const isEmpty = result.results.length === 0 && fault === undefined;
-      if (!isEmpty) store.end(recorded, { status, notRun, fault: fault?.message });
-      telemetry.runEnded(event, id, subject, result);
-      return result;
     },
   };
+}
+
+/**
+ * Returns what to keep of a run's plan. Only an event's run can be repeated, because the others belong to a deletion or
+ * a generation that is over. An inventory stays in its file, and a service's event in the retry queue.
+ */
+function toRepeatablePlan(
+  planned: PlannedRun,
+  inventoryPath: Record<string, string>,
+): PlannedRun | undefined {
+  const { inventory: _, parameters, ...plan } = planned;
+  if (!plan.id.startsWith('event:')) return undefined;
+  return { ...plan, parameters: plan.event === 'external-event' ? {} : { ...parameters, ...inventoryPath } };
 }
 
 /** A rehearsal may become production, so it must not delete a minion or release policies without the hook's consent. */

@@ -1,7 +1,13 @@
 import assert from 'node:assert/strict';
 import { rm, writeFile } from 'node:fs/promises';
 import { after, beforeEach, test } from 'node:test';
-import { hooksList, hooksRunVetoEvent, startCall } from '@colonnade/contracts';
+import {
+  hooksHistory,
+  hooksList,
+  hooksRunManually,
+  hooksRunVetoEvent,
+  startCall,
+} from '@colonnade/contracts';
 import { prepareRunner } from '@colonnade/test-support/hook-runner/harness';
 import { waitFor } from '@colonnade/test-support/wait-for';
 
@@ -30,6 +36,30 @@ test('a hook runs only for the events that it names, unless it names them wrongl
   const listed = await world.api.request(hooksList, { event: 'external-event' }, startCall(30_000));
   assert.match(JSON.stringify(listed), /HOOK_EVENTS is ignored.*SERVICE:TYPE/u);
   assert.match(JSON.stringify(listed), /shop:last/u);
+});
+
+test("a retry repeats a service's event once, however often it is asked for", async () => {
+  await world.addHook('external-event', 'a', 'echo first >> $OUT');
+  await world.addHook('external-event', 'b', '[ -e $OUT.fixed ] && echo "$COLONNADE_EVENT_DATA" >> $OUT');
+  await world.publishServiceEvent('shop', 'paid', { card: '4111' }, '/retried');
+  const filter = { status: 'error', search: 'RETRIED', limit: 1, with_details: true } as const;
+  const failed = await waitFor(
+    'the failure',
+    async () => (await world.api.request(hooksHistory, filter, startCall(30_000))).runs[0],
+  );
+  assert.equal(failed.can_retry, true);
+  const retry = (event = 'external-event') =>
+    world.api.request(hooksRunManually, { event, retry: failed.run, by: 'ann' }, startCall(30_000));
+  assert.equal((await retry()).status, 'error');
+  await assert.rejects(retry('pillar-changed'), { code: 'not_found' });
+  await writeFile(`${world.dir}/out.fixed`, '');
+  const replies = [...(await Promise.all([retry(), retry()])), await retry()];
+  assert.deepEqual(
+    replies.map(({ status }) => status),
+    ['ok', 'ok', 'ok'],
+  );
+  assert.doesNotMatch(JSON.stringify(replies), /4111/u);
+  assert.deepEqual(await world.readOutput(), ['first', '{"card":"4111"}']);
 });
 
 test('a rehearsal runs no hook, and allows nothing that one might have vetoed', async () => {

@@ -32,7 +32,7 @@ import {
 
 /** Record filters, named after the fields of an audit.k8s.io/v1 Event. */
 export const QUERY_OPTIONS = {
-  user: { value: 'NAME', help: 'only requests by this user' },
+  user: { value: 'NAME', help: 'only requests by this user, or that applied their proposal' },
   'token-id': { value: 'ID', help: 'only requests with this token, as "token list" shows its ID' },
   verb: { value: 'VERB', help: 'only this verb, such as create or reveal' },
   resource: { value: 'NAME', help: 'only this kind of object, such as pillars or pillars/reveal' },

@@ -88,9 +88,9 @@ export const HOOK_COMMANDS = [
     path: 'hooks run',
     summary: 'run the hooks of an event by hand',
     details:
-      'The hooks run on the hook-runner host and appear in the history and the audit log. The event itself does not occur: no minion is deleted, and no generation starts. The built-in hook for policy-generation-finished and -failed refreshes the minions of the last generation. Hooks that take more than a minute continue in the background; see "hooks history".',
+      'The hooks run on the hook-runner host and appear in the history and the audit log. The event itself does not occur: no minion is deleted, and no generation starts. The built-in hook for policy-generation-finished and -failed refreshes the minions of the last generation. Hooks that take more than a minute continue in the background; see "hooks history". With --retry, the hooks that failed or were skipped in that run get its variables again. Its ID is in "colonnade health" and "hooks history --json".',
     args,
-    options,
+    options: { ...options, retry: { value: 'RUN', help: 'repeat this failed run, with its own variables' } },
     examples: [
       [
         'hooks run node-post-acceptance --master salt-east --minion shop-1.example',
@@ -103,7 +103,12 @@ export const HOOK_COMMANDS = [
     ],
     calls: ['POST /hooks/:event/run'],
     async run(session, input) {
-      const run = await requestRun(session, input, {});
+      const { retry, set, minion } = input.options;
+      if (retry !== undefined && (set.length > 0 || minion !== undefined))
+        throw usageError('--retry uses the variables of the failed run, so leave out --set and --minion');
+      const run = await (retry === undefined
+        ? requestRun(session, input, {})
+        : session.api().call('POST /hooks/:event/run', { params: input.args, body: { retry } }));
       await showResult(session, run, getRunFields);
       return run.status === 'error' ? EXIT.differs : EXIT.ok;
     },

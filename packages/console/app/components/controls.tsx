@@ -104,10 +104,10 @@ export function ScopeLink({ pillarenv }: { pillarenv: string }) {
   );
 }
 
-/** Links to the list of generations if the user may read it. */
-export function GenerationsLink({ children }: { children: ComponentChildren }) {
+/** Links to a generation, or to the list of them, if the user may read it. */
+export function GenerationsLink({ id, children }: { id?: string; children: ComponentChildren }) {
   return canCall('GET /generations') ? (
-    <a href={linkTo(['activity'], { show: 'generations' })}>{children}</a>
+    <a href={linkTo(['activity'], { show: 'generations', generation: id })}>{children}</a>
   ) : (
     children
   );

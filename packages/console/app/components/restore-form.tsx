@@ -60,6 +60,15 @@ export function RestoreForm({
         before={from === 'deleted' ? inherited : current}
         after={to === 'deleted' ? inherited : desired}
       />
+      {desired &&
+        to !== 'deleted' &&
+        (desired.name !== current.name || desired.pillarenv !== current.pillarenv) && (
+          <p>
+            In that version, it was {formatPillarName(desired.name)} in{' '}
+            {describeScope(desired.pillarenv).name}. Only the value is put back, so it stays {name} in {scope}
+            .
+          </p>
+        )}
       {restoresOldSecrets(current, desired) && (
         <p class="alarm">
           This restores an earlier secret, which may have been exposed or be overdue for rotation.

@@ -1,5 +1,8 @@
 import type { ComponentChildren } from 'preact';
-import { formatNumber } from '../lib/format.ts';
+import type { LoadState } from '../api/load.ts';
+import { formatCount, formatNumber } from '../lib/format.ts';
+import { Button } from './controls.tsx';
+import { Await } from './states.tsx';
 
 type TableProps<T> = {
   title: string;
@@ -33,6 +36,38 @@ export function Panel({ title, count = 0, tools, children }: PanelProps) {
       </header>
       {children}
     </section>
+  );
+}
+
+type PagedTableProps<T> = Omit<TableProps<T>, 'rows'> & {
+  /** The pages that have been loaded, newest first. */
+  pages: LoadState<T[]> & { loadMore?: () => void };
+  /** What one row is, such as `task`. */
+  noun: string;
+  isFiltered: boolean;
+  empty: ComponentChildren;
+};
+
+/** A table that starts with the newest rows, says when there are older ones, and loads them on request. */
+export function PagedTable<T>({ pages, noun, isFiltered, empty, ...table }: PagedTableProps<T>) {
+  const { loadMore } = pages;
+  const nothingFound = loadMore ? `No ${noun} matches so far.` : isFiltered ? `No ${noun} matches.` : empty;
+  return (
+    <Await loaded={pages} subject={`the ${noun}s`}>
+      {(rows) => (
+        <>
+          {rows.length > 0 ? <Table {...table} rows={rows} /> : <p class="faint">{nothingFound}</p>}
+          {loadMore && (
+            <div class="row cut">
+              <Button onClick={loadMore}>Look further back</Button>
+              {rows.length > 0 && (
+                <span class="faint">This shows only the newest {formatCount(rows.length, noun)}.</span>
+              )}
+            </div>
+          )}
+        </>
+      )}
+    </Await>
   );
 }
 

@@ -19,6 +19,13 @@ export const formatDateTime = createTimeFormatter({ dateStyle: 'medium', timeSty
 const formatMonth = createTimeFormatter({ month: 'short', year: 'numeric' });
 export const formatNumber = new Intl.NumberFormat('en-GB').format;
 
+/** Shows the times in a message in the browser's time zone, except within a quoted command. */
+export function withLocalTimes(text: string): string {
+  return text.replaceAll(/"[^"]*"|\d{4}-\d\d-\d\dT[\d:.]+Z/gu, (match) =>
+    match.startsWith('"') ? match : formatDateTime(match),
+  );
+}
+
 /** Formats a time in the shortest unambiguous form: `02:41`, `3 Mar` or `Aug 2025`. */
 export function formatShortTime(time: Time): string {
   const distanceMs = Math.abs(Date.now() - new Date(time).getTime());

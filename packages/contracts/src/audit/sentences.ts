@@ -185,12 +185,18 @@ export function formatAuditAction(record: AuditAction): string {
   return `${action}${object && ` ${formatName(object)}`}${where}${rest}${emergency}${id}${source}${cluster}`;
 }
 
+export const CONSOLE_COOKIE_PATH = '/console/cookie';
+
 /** Describes a record, except for its proposal and a successful emergency, which the console shows as links. */
 export function describeAuditAction(rawRecord: AuditAction): AuditSentence {
   const record = withoutProposalId(rawRecord);
   const { name, uri, resource, notes, facts } = record;
   const report = LOG_REPORT_PHRASES.get(record.verb);
   if (report !== undefined) return { action: report, object: '', where: '', rest: name && ` (${name})` };
+  if (uri === CONSOLE_COOKIE_PATH && record.verb !== 'get' && record.status === 204) {
+    const action = record.verb === 'delete' ? "cleared the console's cookie" : 'signed in to the console';
+    return { action, object: '', where: '', rest: '' };
+  }
   const phrase = buildActionPhrase(record);
   const [verb = '', ...words] = phrase.split(' ').filter((word) => word !== '*');
   const action = [conjugateVerb(verb, record), ...words].join(' ');

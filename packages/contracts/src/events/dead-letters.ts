@@ -39,6 +39,11 @@ export const zDeadLetter = z.strictObject({
 });
 export type DeadLetter = z.infer<typeof zDeadLetter>;
 
+export const EVENTS_DEAD_PER_SERVICE = 50;
+
+/** The IDs of the events in the batch that a refusal rejected as a whole, percent-encoded and separated by commas. */
+export const HEADER_BATCH_IDS = 'Colonnade-Batch-Ids';
+
 /**
  * Marks a dead letter as a success notice: the hooks have now succeeded for the earlier `hook_failed` letter with the
  * same `seq`.

@@ -70,6 +70,7 @@ export const zManualRunRequest = z.strictObject({
     .optional(),
   /** Only report which hooks would run, and with which environment. */
   dry_run: z.boolean('must be true or false').optional(),
+  retry: z.string().min(1, 'is empty').max(256, 'is not the ID of a run').optional(),
 });
 
 export const zManualRunResult = z.strictObject({
@@ -77,7 +78,7 @@ export const zManualRunResult = z.strictObject({
   /** The run's name in the history, or null for a dry run. */
   run: z.string().nullable(),
   status: z.enum(['ok', 'warning', 'error']).nullable(),
-  /** The complete environment passed to the hooks. */
+  /** The complete environment passed to the hooks. Empty for a retry. */
   environment: z.record(z.string(), z.string()),
   /** The folder the hooks run in. */
   folder: z.string(),
@@ -89,7 +90,7 @@ export const zManualRunResult = z.strictObject({
 
 /**
  * Runs an event's hooks manually. The event itself does not happen: no minion is deleted, and no generation starts.
- * Errors: bad_request (unknown event, missing or unexpected parameter), unavailable.
+ * Errors: bad_request (unknown event, missing or unexpected parameter), not_found and conflict (for a retry), unavailable.
  */
 export const hooksRunManually = defineEndpoint({
   subject: buildSubject('hooks', 'try'),
@@ -115,19 +116,36 @@ export const zHookRunView = z.strictObject({
     zHookResult.extend({
       /** The hook exceeded its warning threshold. */
       slow: z.boolean(),
+      /** The end of the standard output, unless `message` already is. Only admins get it. */
+      stdout: secretField(z.string()).optional(),
     }),
   ),
   /** Hooks that were skipped because an earlier one stopped the run. */
   not_run: z.array(z.string()),
+  /** The run failed, and `retry` can repeat it. */
+  can_retry: z.literal(true).optional(),
 });
-export const zHookRunPage = pageSchema(zHookRunView);
+export const zHookRunPage = pageSchema(
+  zHookRunView.extend({
+    /** The pillar that the subject names, as it is now, or was when it was deleted. */
+    pillar: z.strictObject({ pid: z.string(), name: z.string(), pillarenv: z.string() }).optional(),
+  }),
+);
+
+export const HOOK_RUN_FILTERS = {
+  event: zHookEventName.optional(),
+  status: z.enum(['ok', 'warning', 'error'], 'must be ok, warning or error').optional(),
+  search: z.string().max(256).optional(),
+};
 
 export const hooksHistory = defineEndpoint({
   subject: buildSubject('hooks', 'history'),
   server: 'hook-runner',
   callers: ['pillar-api'],
   request: z.strictObject({
-    event: zHookEventName.optional(),
+    ...HOOK_RUN_FILTERS,
+    /** Asks for `stdout` and `can_retry`. */
+    with_details: z.literal(true).optional(),
     /** Asks only for the event's latest failure that no success has cleared. */
     unresolved: z.literal(true).optional(),
     ...pageFields,

@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import {
+  HOOK_RUN_FILTERS,
   zGenerationDetail,
   zGenerationPage,
   zGenerationProgress,
@@ -24,7 +25,7 @@ export const zGenerationPathParams = z.strictObject({ id: zTime });
 export const zMinionPoliciesPathParams = z.strictObject({ master: zMasterId, id: zMinionId });
 
 export const zHookRunsQuery = z.strictObject({
-  event: zHookEventName.optional(),
+  ...HOOK_RUN_FILTERS,
   limit: zPageLimitText.optional(),
   cursor: zCursor.optional(),
 });
@@ -95,24 +96,33 @@ export const HOOK_OPERATIONS = [
     answer: zHookFolderPage,
   }),
   defineOperation('GET /hooks/runs', {
-    summary: 'Lists hook runs, newest first',
+    summary:
+      'Lists hook runs, newest first. With `status` or `search`, an empty page can still have a `next_cursor`',
     permission: 'estate:read',
     scope: 'estate',
     team: 'never',
     query: zHookRunsQuery,
     answer: zHookRunPage,
-    fields: { event: 'Only hooks of this event.' },
+    fields: {
+      event: 'Only hooks of this event.',
+      status: 'Only runs that ended this way.',
+      search: "Only runs whose subject, event ID or hook's name contains this string, ignoring ASCII case.",
+    },
     example: { query: { event: 'policy-generation-finished' } },
   }),
   defineOperation('POST /hooks/:event/run', {
-    summary: "Runs an event's hooks manually",
+    summary: "Runs an event's hooks manually, or repeats a run that failed",
     permission: 'hook:run',
     scope: 'estate',
     team: 'never',
     params: zHookEventPathParams,
     body: zManualRunRequest,
     answer: zManualRunResult,
-    fields: { parameters: "The event's variables." },
+    fields: {
+      parameters: "The event's variables.",
+      retry:
+        'The `run` to repeat, with its own variables. Hooks that succeeded are not run again. Send no other field.',
+    },
     example: {
       params: { event: 'policy-generation-started' },
       body: { parameters: { RUDDER_GENERATION_DATETIME: '2026-01-31T12:00:00.000Z' }, dry_run: true },

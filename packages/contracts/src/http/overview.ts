@@ -27,10 +27,13 @@ const zHealthProblem = z.strictObject({
   detail: secretField(z.string()),
   /** The check that found the problem. */
   check: z.string().optional(),
+  /** The check's subject, such as a master, and the part of the installation that it concerns. */
+  about: z.string().optional(),
+  part: z.string().optional(),
   /** The checks that lack their evidence because of this problem, so that their silence proves nothing. */
   unknown: z.array(z.string()).optional(),
-  /** For a hook: its event, and the subject of the failed run. */
-  run: z.strictObject({ event: z.string(), subject: z.string() }).optional(),
+  /** For a hook: its event, the subject of the failed run, and the ID with which to repeat it, if that is possible. */
+  run: z.strictObject({ event: z.string(), subject: z.string(), retry: z.string().optional() }).optional(),
   /** For an emergency change: the ID of its proposal. */
   proposal: z.string().optional(),
 });
@@ -130,7 +133,7 @@ export const OVERVIEW_OPERATIONS = [
       filter_note: secretField(z.string()).optional(),
     }),
     fields: {
-      user: 'Only requests by this user.',
+      user: 'Only requests by this user, or that applied their proposal.',
       token_id: 'Only requests with this API token or sign-in, by its ID, including those that were refused.',
       verb: 'Only this verb, such as `update`.',
       resource: 'Only this kind of object, such as `pillars` or `pillars/reveal`.',

@@ -30,6 +30,7 @@ export const zPillarSearch = z.strictObject({
   scopes: z.array(z.string().min(1).max(1024)).min(1, 'is empty').max(100, 'more than 100 scopes').optional(),
   name: secretField(zPillarName).optional(),
   name_prefix: secretField(zSearchText).optional(),
+  name_contains: secretField(zSearchText).optional(),
   /**
    * A substring of a plain value's canonical JSON (no whitespace, sorted keys, double-quoted strings). It is treated as
    * secret because a user may be searching for a leaked one.
@@ -151,6 +152,7 @@ export const SEARCH_OPERATIONS = [
       updated_by: 'Only pillars last changed by this user.',
       scopes: 'Only pillars in these environments.',
       name_prefix: 'Only pillars whose names have this prefix.',
+      name_contains: 'Only pillars whose names contain this string, ignoring ASCII case.',
       tgt_type: 'Only pillars with this type of target.',
       name: 'Only pillars with this name.',
       value:

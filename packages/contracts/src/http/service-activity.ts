@@ -16,6 +16,8 @@ const zRefusedEvent = z.strictObject({
   /** Present if the event was stored, but its hooks failed. */
   number: int().optional(),
   audit_id: z.string().optional(),
+  /** The IDs of all events in the batch, none of which was stored. */
+  batch_ids: secretField(z.array(z.string())).optional(),
 });
 
 const example = { after: ['POST /events'], params: { id: 'shop' } } as const;
@@ -38,7 +40,11 @@ export const SERVICE_ACTIVITY_OPERATIONS = [
     permission: 'service:write',
     scope: 'estate',
     team: 'own',
-    answer: z.strictObject({ items: z.array(zRefusedEvent) }),
+    answer: z.strictObject({
+      items: z.array(zRefusedEvent),
+      /** Whether older refusals may have been dropped to make room. */
+      is_cut: z.boolean(),
+    }),
     example,
   }),
   defineOperation('GET /services/:id/enrolments', {

@@ -60,6 +60,7 @@ const EXAMPLE_RECEIPTS = ['1.1.1.1769860800000000000.0'];
 const zDeadLetterSelection = z
   .strictObject({
     number: int({ min: 1 }).optional(),
+    up_to: int({ min: 1 }).optional(),
     type: z
       .string()
       .max(256)
@@ -77,6 +78,7 @@ const deadLetterOperation = {
   example: { params, body: {} },
 } as const;
 const SELECTION_FIELDS = {
+  up_to: 'Spares the dead letters with a higher number, which have arrived since you looked.',
   number: 'The number of a single dead letter. Default: all dead letters.',
   type: "Only events with this `type`. Write `SERVICE:TYPE` for one service's.",
 };
@@ -134,8 +136,19 @@ export const SUBSCRIPTION_OPERATIONS = [
     summary: 'Lists the events that a subscriber rejected, or failed to acknowledge after all attempts',
     ...ownerAccess,
     service: 'own',
-    query: zPageQuery,
-    answer: pageSchema(zInboxDeadLetter),
+    query: zPageQuery.extend({
+      order: z.enum(['oldest', 'newest'], 'must be "oldest" or "newest"').optional(),
+      search: z.string().max(256).optional(),
+    }),
+    answer: pageSchema(zInboxDeadLetter).extend({
+      /** How many dead letters the subscriber has. */
+      total: int(),
+    }),
+    fields: {
+      order: 'Which dead letters come first. Default: `oldest`.',
+      search:
+        'With `order=newest`: only events whose ID, type or subject contains this string, ignoring case. An empty page can still have a `next_cursor`.',
+    },
     example: { params },
   }),
   defineOperation('POST /services/:id/dead-letters/replay', {

@@ -78,6 +78,9 @@ export const zTaskPage = pageSchema(zTaskView);
 export const zTaskQuery = z.strictObject({
   state: zTaskState.optional(),
   tpl_id: zTemplateId.optional(),
+  expired: z.enum(['true', 'false'], 'must be "true" or "false"').optional(),
+  search: z.string().max(256).optional(),
+  order: z.enum(['oldest', 'newest'], 'must be "oldest" or "newest"').optional(),
   limit: zPageLimitText.optional(),
   cursor: zCursor.optional(),
 });
@@ -116,7 +119,7 @@ export const TASK_OPERATIONS = [
     },
   }),
   defineOperation('GET /tasks', {
-    summary: 'Lists tasks, oldest first',
+    summary: 'Lists tasks. A short or empty page can still have a `next_cursor`',
     permission: 'estate:read',
     scope: 'target',
     team: 'own',
@@ -125,6 +128,10 @@ export const TASK_OPERATIONS = [
     fields: {
       tpl_id: 'Only tasks created from this template.',
       state: 'Only tasks in this state.',
+      expired: 'Only tasks that expired before they ended, or only the others.',
+      search:
+        'Only tasks whose ID, template, creator, or one of whose minions or collections contains this string, ignoring case.',
+      order: 'Which tasks come first. Default: `oldest`.',
     },
     example: { query: { state: 'created', tpl_id: 'deploy' } },
   }),

@@ -129,6 +129,9 @@ export function buildFilter(table: Table, where: Where): Document {
         return [[OPERATORS[operator as keyof RangeCondition], operand]];
       });
       if (bounds.length > 0) filter[field] = Object.fromEntries(bounds);
+      // A field takes only one `$regex`.
+      if ('begins' in condition && condition.begins !== undefined && condition.like !== undefined)
+        filter.$and = bounds.map((bound) => ({ [field]: Object.fromEntries([bound]) }));
     }
   }
   return filter;

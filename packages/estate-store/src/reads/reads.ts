@@ -134,7 +134,7 @@ async function searchPillars(
     pillarenv: pillarenvs,
     createdBy,
     updatedBy,
-    name: { from: name, upTo: name, begins: namePrefix },
+    name: { from: name, upTo: name, begins: namePrefix, like: search.nameContains },
     updatedAtMs: { from: sinceMs, below: untilMs },
     value: { contains: value },
     ...(value === undefined ? {} : { isSecret: false }),

@@ -82,6 +82,12 @@ export function createRecordReads(read: ReadRunner) {
     listTemplates: (pageRequest: StorePageRequest) => listPage('templates', {}, pageRequest),
     getTask: (id: string) => read((rows) => rows.get('tasks', id)),
     listTasks: (filter: TaskFilter, pageRequest: StorePageRequest) => listPage('tasks', filter, pageRequest),
+    listNewestTasks: (filter: TaskFilter, { after: below, limit }: StorePageRequest) =>
+      read(async (rows) => {
+        checkPageLimit(limit);
+        const query = { where: { ...filter, id: { below } }, order: 'last', limit: limit + 1 } as const;
+        return toPage(await rows.find('tasks', query), limit, ({ id }) => id);
+      }),
     getService: (id: string) => read((rows) => rows.get('services', id)),
     listServices: (pageRequest: StorePageRequest) => listPage('services', {}, pageRequest),
     getSchema: (id: string) => read((rows) => rows.get('schemas', id)),

@@ -303,6 +303,8 @@ export function testImports(create: h.CreateHarness): void {
       assert.deepEqual(await find({ namePrefix: 'n44' }, 3), ['p044', ...range(10).map((i) => `p44${i}`)]);
       assert.deepEqual(await find({ namePrefix: 'N.' }), ['q']);
       assert.deepEqual(await find({ namePrefix: 'N%' }), []);
+      assert.deepEqual(await find({ nameContains: 'n.' }), ['q']);
+      assert.deepEqual(await find({ namePrefix: 'n44', nameContains: '49' }), ['p449']);
       assert.deepEqual(await find({ value: '"port":8449' }), ['p449']);
       assert.deepEqual(await find({ value: '.org","port":8007' }), ['p007'], 'its keys are sorted');
       assert.deepEqual(await find({ value: '8007,"host"' }), []);

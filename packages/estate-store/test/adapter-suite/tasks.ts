@@ -224,6 +224,12 @@ export function testTasks(create: h.CreateHarness): void {
       assert.deepEqual([second.rows[0]?.id, second.next], ['k4', undefined]);
       const templates = await store.listTemplates({ after: 't0', limit: 1 });
       assert.deepEqual([templates.rows.map(({ id }) => id), templates.next], [['t1'], 't1']);
+      const newest = await store.listNewestTasks({}, { after: undefined, limit: 2 });
+      const older = await store.listNewestTasks({}, { ...FULL_PAGE, after: newest.next });
+      assert.deepEqual(
+        [...newest.rows, ...older.rows].map(({ id }) => id),
+        (await list({})).toReversed(),
+      );
       await h.assertRefused(store.listTasks({}, { after: undefined, limit: 0 }), 'bad_request');
       await h.assertRefused(store.listTemplates({ after: undefined, limit: 501 }), 'bad_request');
     });

@@ -59,7 +59,7 @@ export const HOOK_PROBLEM = {
   alert: 'HookFails',
   summary: 'A hook of @ failed.',
   remedy:
-    'Find the failed run with `colonnade hooks history --event EVENT`, and fix the hook. Its next successful run clears the problem. [Troubleshooting](../operate/troubleshooting.md#hook-runner) covers errors in hook-runner itself.',
+    'Find the failed run with `colonnade hooks history --event EVENT`, and fix the hook. Then repeat that run with the command that the problem names. A later success for the same subject also clears the problem. [Troubleshooting](../operate/troubleshooting.md#hook-runner) covers errors in hook-runner itself.',
   rule: {
     expr: buildIncreaseExpr('colonnade_hooks_total{status=~"error|killed|unknown"}'),
     label: 'event',
@@ -204,31 +204,35 @@ function checkRuns(runs: readonly HookRun[]): HealthFinding[] {
   if (failed === undefined) return [];
   const { event, subject, results, fault } = failed;
   const result = results.find(({ status }) => status !== 'ok' && status !== 'warning');
+  const retry = failed.can_retry && failed.run;
   const title = result === undefined ? `The hooks of ${event} did not run` : `The hook ${result.hook} failed`;
   const about = subject.replace(/^\/masters\/([^/]+)\/minions\/([^/]+)$/u, '$2 on $1');
   const summary = [`${event} for ${about}`, result?.reason ?? fault, result?.message]
     .filter(Boolean)
     .join(': ');
-  const detail = `${clipText(summary, MAX_DETAIL_CHARS).replace(/\.$/u, '')}. ${adviseRerun(event)}`;
+  const detail = `${clipText(summary, MAX_DETAIL_CHARS).replace(/\.$/u, '')}. ${adviseRerun(event, retry)}`;
   return [
     {
       check: HOOK_PROBLEM.name,
       about: event,
-      problem: { urgency: 'now', title, detail, run: { event, subject } },
+      problem: { urgency: 'now', title, detail, run: { event, subject, ...(retry && { retry }) } },
     },
   ];
 }
 
-function adviseRerun(event: string): string {
+function adviseRerun(event: string, retry: string | undefined): string {
   const advise = (command: string) => `Once it is fixed, a successful "colonnade ${command}" clears this.`;
   if (event.startsWith('policy-generation-')) return advise('generation run --all');
+  if (retry !== undefined) return advise(`hooks run ${event} --retry ${retry}`);
   return `${advise(`hooks run ${event}`)} Pass the event's variables with --set or --minion.`;
 }
 
-/** A success clears a failure with the same subject. A manual run or a later generation clears any failure. */
+/** A success clears a failure with the same subject. A later generation clears any failure, and a manual run those that can't be repeated. */
 function clearsFailure({ status, subject, event }: HookRun, failed: HookRun): boolean {
   if (status === null || status === 'error') return false;
   return (
-    subject === failed.subject || subject.startsWith('/hooks/') || event.startsWith('policy-generation-')
+    subject === failed.subject ||
+    (subject.startsWith('/hooks/') && !failed.can_retry) ||
+    event.startsWith('policy-generation-')
   );
 }

@@ -40,6 +40,7 @@ export type EventRetryQueue = {
   giveUp(run: string): void;
   /** Finds an event by its stream sequence, whether it is still queued or was abandoned. */
   find(seq: number): FailedEvent | undefined;
+  findByRun(run: string): FailedEvent | undefined;
   count(): { waiting: number; given_up: number };
   /** Removes abandoned events that first failed before this time. */
   pruneBefore(ms: number): void;
@@ -130,6 +131,8 @@ export function createEventRetryQueue(
         'SELECT run, subject, seq, payload FROM retries WHERE seq = ? ORDER BY rowid DESC',
         seq,
       ),
+    findByRun: (run) =>
+      db.get<FailedEvent>('SELECT run, subject, seq, payload FROM retries WHERE run = ?', run),
     count: () => ({ waiting: countDue('<'), given_up: countDue('=') }),
     pruneBefore: (ms) =>
       write(() => db.run('DELETE FROM retries WHERE due_ms = ? AND since_ms < ?', NEVER, ms)),

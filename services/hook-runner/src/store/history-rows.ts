@@ -21,7 +21,7 @@ const COLUMNS: Readonly<Record<string, string>> = {
  * those that it doesn't know. Add any new column here.
  */
 const NAMED_COLUMNS: Readonly<Record<string, readonly string[]>> = {
-  runs: ['event_id'],
+  runs: ['event_id', 'plan'],
   retries: ['is_asked', 'trace'],
 };
 export const COPIED_TABLES: readonly string[] = Object.keys(COLUMNS);
@@ -155,7 +155,7 @@ export function createHistoryReplicationStore(db: Database, write: FencedWrite) 
  */
 const OLDEST_HISTORY_SQL = `
   SELECT * FROM (SELECT 'runs' AS name, rowid AS place, begun_ms AS ms,
-      100 + (SELECT total(length(result)) FROM results WHERE run = runs.id) AS bytes
+      100 + ifnull(length(plan), 0) + (SELECT total(length(result)) FROM results WHERE run = runs.id) AS bytes
     FROM runs WHERE ended_ms IS NOT NULL ORDER BY begun_ms LIMIT 100)
   UNION ALL
   SELECT * FROM (SELECT 'generations', rowid, unixepoch(id) * 1000, length(record)

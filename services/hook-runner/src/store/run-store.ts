@@ -1,6 +1,7 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import { HOOK_PROBLEM } from '@colonnade/health';
 import type { DateGuard } from '@colonnade/service-kit/date-guard';
+import type { PlannedRun } from '../plan-run.ts';
 import { type ProcessIdentity, readProcessStartTime } from '../run/process.ts';
 import {
   getOutputTail,
@@ -29,12 +30,18 @@ export type RunRecord = RunIdentity & {
   results: readonly HookResultSummary[];
   /** Hooks that were skipped because an earlier hook stopped the run. */
   notRun: readonly string[];
+  /** Whether the run failed, and its plan was kept. */
+  canRetry: boolean;
 };
+/** `search` is a substring of the subject, the event's ID or a hook's name. */
+export type RunFilter = Partial<Record<'event' | 'status' | 'search', string | undefined>>;
 /** `said` is the end of the hook's output, and is empty if the hook succeeded. */
 export type HookResultSummary = Pick<HookResult, 'hook' | 'status' | 'reason' | 'durationMs' | 'slow'> & {
   said: string;
+  /** The end of the standard output, unless `said` is the same. */
+  stdout?: string;
 };
-type SummaryRow = Omit<HookResultSummary, 'said' | 'slow'> & { slow: number | null } & Pick<
+type SummaryRow = Omit<HookResultSummary, 'said' | 'slow' | 'stdout'> & { slow: number | null } & Pick<
     HookResult,
     'stdout' | 'stderr'
   >;
@@ -52,6 +59,22 @@ const DECISIVE_RUN_SQL = `
     AND (clears_all OR subject IN (SELECT subject FROM runs WHERE event = ?1 AND begun_ms > ?2 AND status = 'error'))
   GROUP BY subject HAVING status = 'error' OR clears_all ORDER BY place DESC LIMIT 1`;
 
+/** Finds the newest failure that can be repeated and is its subject's last run. A manual run doesn't clear these. */
+const RETRYABLE_RUN_SQL = `
+  SELECT max(rowid) AS place, * FROM runs
+  WHERE event = ?1 AND begun_ms > ?2 AND status IS NOT NULL
+    AND subject IN (SELECT subject FROM runs WHERE event = ?1 AND begun_ms > ?2 AND plan IS NOT NULL)
+  GROUP BY subject HAVING plan IS NOT NULL ORDER BY place DESC LIMIT 1`;
+
+/** A search blocks the runner's thread, so one request examines only this many runs. */
+const SEARCH_SLICE_RUNS = 20_000;
+const SEARCH_SQL = `
+  SELECT rowid AS place, * FROM runs
+  WHERE rowid < ?1 AND rowid >= ?2 AND (?3 IS NULL OR event = ?3) AND (?4 IS NULL OR status = ?4)
+    AND (?5 IS NULL OR instr(lower(subject), lower(?5)) OR instr(lower(event_id), lower(?5))
+      OR EXISTS (SELECT 1 FROM results WHERE run = runs.id AND instr(lower(hook), lower(?5))))
+  ORDER BY rowid DESC LIMIT ?6`;
+
 /** Stores past and current runs. Only the leader can write: once another runner takes over, every write is rejected. */
 export type RunStore = Disposable & {
   generations: GenerationStore;
@@ -67,8 +90,19 @@ export type RunStore = Disposable & {
   waitUntilCopied(): Promise<void>;
   /** Returns the ledger for a run's hooks. Nothing is stored until a hook runs. */
   ledger(run: RunIdentity): RunLedger;
-  /** @throws ColonnadeError `conflict` if another runner is now the leader */
-  end(run: RunIdentity, result: Pick<RunResult, 'status' | 'notRun'> & { fault: string | undefined }): void;
+  /**
+   * @param plan kept if the run failed, so that it can be repeated
+   * @throws ColonnadeError `conflict` if another runner is now the leader
+   */
+  end(
+    run: RunIdentity,
+    result: Pick<RunResult, 'status' | 'notRun'> & { fault: string | undefined },
+    plan?: PlannedRun,
+  ): void;
+  /** Returns the plan of a run that can be repeated. */
+  findPlan(id: string): PlannedRun | undefined;
+  /** Like `history`, but examines only a slice of the runs. `rest` is the `before` of the next slice. */
+  search(filter: RunFilter, limit: number, before?: number): { rows: readonly RunRecord[]; rest?: number };
   findFinished(id: string): RunRecord | undefined;
   /** Returns runs newest first, optionally only those whose `place` is less than `before`. */
   history(limit: number, event?: string, before?: number): readonly RunRecord[];
@@ -90,6 +124,7 @@ type RunRow = {
   status: RunResult['status'] | null;
   fault: string | null;
   not_run: string;
+  plan: string | null;
 };
 type ResultRow = { hook: string; result: string | null };
 
@@ -161,7 +196,14 @@ export function openRunStore(file: string, options: RunStoreOptions = {}): RunSt
       .map(({ stdout, stderr, slow, ...outcome }): HookResultSummary => {
         const outputTail =
           outcome.status === 'ok' ? '' : getOutputTail({ stdout, stderr }, OUTPUT_TAIL_CHARS);
-        return { ...outcome, slow: slow === 1, said: outputTail };
+        const stdoutTail = getOutputTail({ stdout, stderr: '' }, OUTPUT_TAIL_CHARS);
+        const hasOtherOutput = stdoutTail !== '' && stdoutTail !== outputTail;
+        return {
+          ...outcome,
+          slow: slow === 1,
+          said: outputTail,
+          ...(hasOtherOutput && { stdout: stdoutTail }),
+        };
       });
   const toRunRecord = (row: RunRow): RunRecord => ({
     place: row.place,
@@ -175,6 +217,7 @@ export function openRunStore(file: string, options: RunStoreOptions = {}): RunSt
     fault: row.fault ?? undefined,
     results: readSummaries(row.id),
     notRun: JSON.parse(row.not_run) as string[],
+    canRetry: row.plan !== null,
   });
   return {
     generations: createGenerationStore(db, write, nowMs, shared, dateGuard),
@@ -210,19 +253,31 @@ export function openRunStore(file: string, options: RunStoreOptions = {}): RunSt
         recordResult: (result) => write(() => saveResult(run, result.hook, result)),
       };
     },
-    end: (run, { status, notRun, fault }) =>
+    end: (run, { status, notRun, fault }, plan) =>
       write(() => {
         if (status === 'error') healthyEvents.delete(run.event);
         insertRun(run);
         db.run(
-          'UPDATE runs SET ended_ms = ?, status = ?, fault = ?, not_run = ? WHERE id = ?',
+          'UPDATE runs SET ended_ms = ?, status = ?, fault = ?, not_run = ?, plan = ? WHERE id = ?',
           nowMs(),
           status,
           fault ?? null,
           JSON.stringify(notRun),
+          plan && status === 'error' ? JSON.stringify(plan) : null,
           run.id,
         );
       }),
+    findPlan(id) {
+      const plan = db.get<Pick<RunRow, 'plan'>>('SELECT plan FROM runs WHERE id = ?', id)?.plan;
+      return plan ? JSON.parse(plan) : undefined;
+    },
+    search({ event = null, status = null, search = null }, limit, before = Number.MAX_SAFE_INTEGER) {
+      const sliceEndSql =
+        'SELECT rowid AS place FROM runs WHERE rowid < ? ORDER BY rowid DESC LIMIT 1 OFFSET ?';
+      const rest = db.get<{ place: number }>(sliceEndSql, before, SEARCH_SLICE_RUNS)?.place;
+      const rows = db.all<RunRow>(SEARCH_SQL, before, rest ?? 0, event, status, search, limit);
+      return { rows: rows.map(toRunRecord), ...(rest !== undefined && { rest }) };
+    },
     findFinished(id) {
       const row = db.get<RunRow>(
         'SELECT rowid AS place, * FROM runs WHERE id = ? AND ended_ms IS NOT NULL',
@@ -242,7 +297,9 @@ export function openRunStore(file: string, options: RunStoreOptions = {}): RunSt
         .map(toRunRecord),
     findUnresolved(event) {
       if (healthyEvents.has(event)) return [];
-      const row = db.get<RunRow>(DECISIVE_RUN_SQL, event, nowMs() - HOOK_PROBLEM.limits.pastMs);
+      const sinceMs = nowMs() - HOOK_PROBLEM.limits.pastMs;
+      const row =
+        db.get<RunRow>(RETRYABLE_RUN_SQL, event, sinceMs) ?? db.get<RunRow>(DECISIVE_RUN_SQL, event, sinceMs);
       if (row?.status === 'error') return [toRunRecord(row)];
       healthyEvents.add(event);
       return [];

@@ -18,19 +18,24 @@ const MAX_REASON_CHARS = 600;
 
 /** @throws ColonnadeError `bad_request`, `unavailable` */
 export function viewRuns(
-  { event, limit, after, unresolved }: z.output<typeof hooksHistory.request>,
-  store: Pick<RunStore, 'history' | 'findUnresolved'>,
+  { event, limit, after, unresolved, status, search, with_details }: z.output<typeof hooksHistory.request>,
+  store: Pick<RunStore, 'history' | 'findUnresolved' | 'search'>,
 ): z.output<typeof hooksHistory.response> {
   const hookEvent = event === undefined ? undefined : parseHookEventName(event);
-  const rows =
-    unresolved && hookEvent
-      ? store.findUnresolved(hookEvent)
-      : store.history(limit + 1, hookEvent, parseCursor(after));
+  const read = (): ReturnType<RunStore['search']> => {
+    if (unresolved && hookEvent) return { rows: store.findUnresolved(hookEvent) };
+    if (status || search)
+      return store.search({ event: hookEvent, status, search }, limit + 1, parseCursor(after));
+    return { rows: store.history(limit + 1, hookEvent, parseCursor(after)) };
+  };
+  const { rows, rest } = read();
   // Always include at least one run, or a paging caller could never get past an oversized one.
-  const runs = takeWithinLimit(rows.slice(0, limit).map(viewRun), 1);
-  const last = rows[runs.length - 1];
-  const next = rows.length > runs.length && last !== undefined ? { next: String(last.place) } : {};
-  return { runs, ...next };
+  const runs = takeWithinLimit(
+    rows.slice(0, limit).map((row) => viewRun(row, with_details)),
+    1,
+  );
+  const next = rows.length > runs.length ? rows[runs.length - 1]?.place : rest;
+  return { runs, ...(next !== undefined && { next: String(next) }) };
 }
 
 function parseCursor(after: string | undefined): number | undefined {
@@ -41,18 +46,10 @@ function parseCursor(after: string | undefined): number | undefined {
   });
 }
 
-function viewRun({
-  id,
-  event,
-  subject,
-  eventId,
-  begunMs,
-  endedMs,
-  status,
-  fault,
-  results,
-  notRun,
-}: RunRecord) {
+function viewRun(
+  { id, event, subject, eventId, begunMs, endedMs, status, fault, results, notRun, canRetry }: RunRecord,
+  withDetails = false,
+) {
   return {
     run: id,
     event,
@@ -62,10 +59,19 @@ function viewRun({
     ended_at: endedMs === undefined ? null : new Date(endedMs).toISOString(),
     status: status ?? null,
     ...(fault === undefined ? {} : { fault }),
-    results: results.map(({ hook, status: hookStatus, reason, durationMs, slow, said }) => {
-      return { hook, status: hookStatus, reason, duration_ms: Math.round(durationMs), message: said, slow };
+    results: results.map(({ hook, status: hookStatus, reason, durationMs, slow, said, stdout }) => {
+      const result = {
+        hook,
+        status: hookStatus,
+        reason,
+        duration_ms: Math.round(durationMs),
+        message: said,
+        slow,
+      };
+      return { ...result, ...(withDetails && stdout !== undefined && { stdout }) };
     }),
     not_run: [...notRun],
+    ...(withDetails && canRetry && { can_retry: true as const }),
   };
 }
 

@@ -14,6 +14,7 @@ import type { RunStore } from '../store/run-store.ts';
 import { diffPolicies } from './diff-policies.ts';
 import { viewGenerationDetail, viewGenerations, viewRuns } from './history.ts';
 import { listHookFolders } from './list-folders.ts';
+import { retryRun } from './retry-run.ts';
 import { runHooksManually } from './try-hooks.ts';
 
 /** Routes for inspecting hooks and generations, and for running hooks manually. */
@@ -28,7 +29,9 @@ export function hookInspectionBusRoutes(
       events: await listHookFolders(config, event),
     })),
     createBusRoute(hooksRunManually, (request) =>
-      runHooksManually(request, config, { runner, env, nextId: randomUUID }, signal),
+      request.retry === undefined
+        ? runHooksManually(request, config, { runner, env, nextId: randomUUID }, signal)
+        : retryRun({ event: request.event, id: request.retry }, config.hooksDir, deps, signal),
     ),
     createBusRoute(hooksHistory, async (request) => viewRuns(request, store)),
     createBusRoute(hooksListGenerations, async (request) => viewGenerations(request, store.generations)),

@@ -25,7 +25,7 @@ export async function fetchHookHealthEvidence(
       const latest = { event, limit: LIMITS.healthHookRuns };
       if (VETO_EVENTS.some((veto) => veto === event))
         return { runs: findBrokenVetoes(hooks, (await bus.request(hooksHistory, latest, call)).runs) };
-      return bus.request(hooksHistory, { ...latest, unresolved: true }, call);
+      return bus.request(hooksHistory, { ...latest, unresolved: true, with_details: true }, call);
     }),
   );
   const [last] = (await bus.request(hooksListGenerations, { limit: 1 }, call)).generations;

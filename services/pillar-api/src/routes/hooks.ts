@@ -1,4 +1,5 @@
 import {
+  ColonnadeError,
   hooksGenerationProgress,
   hooksGetGeneration,
   hooksGetMinionPolicyStatus,
@@ -9,14 +10,14 @@ import {
   hooksRequestGeneration,
   hooksRunManually,
 } from '@colonnade/contracts';
-import { redactFailure, redactHookOutput } from '../auth/hook-output.ts';
+import { maySeeHookOutput, redactFailure, redactHookOutput } from '../auth/hook-output.ts';
 import { waitForHooks } from '../estate/wait-for-hooks.ts';
 import { encodeCursor, parsePageOptions, slicePage } from '../http/pagination.ts';
 import { implement, type Route } from '../http/route.ts';
 import type { RouteDeps } from './deps.ts';
 
 /** Routes that list hooks and generations, show their results, and run them manually. hook-runner does the work. */
-export function hookRoutes({ bus }: RouteDeps): readonly Route[] {
+export function hookRoutes({ bus, estate }: RouteDeps): readonly Route[] {
   return [
     // Responds as soon as the request is stored, without waiting for the generation to run.
     implement('POST /generations', async ({ body, call }) => {
@@ -52,20 +53,31 @@ export function hookRoutes({ bus }: RouteDeps): readonly Route[] {
       const { rows, next } = slicePage(events, parsePageOptions(query), ({ event }) => event);
       return { body: { items: [...rows], next_cursor: encodeCursor(next) } };
     }),
-    implement('GET /hooks/runs', async ({ principal: { access }, query: { event, ...page }, call }) => {
-      const request = { ...toPageRequest(page), ...(event === undefined ? {} : { event }) };
-      const { runs, next } = await bus.request(hooksHistory, request, call);
-      const items = runs.map((run) => ({
-        ...run,
-        results: run.results.map((result) => ({
-          ...result,
-          message: redactHookOutput(access, result.message),
-        })),
-      }));
-      return { body: { items, next_cursor: encodeCursor(next) } };
-    }),
+    implement(
+      'GET /hooks/runs',
+      async ({ principal: { access }, query: { limit, cursor, ...filter }, call }) => {
+        const request = { ...filter, ...toPageRequest({ limit, cursor }), with_details: true } as const;
+        const { runs, next } = await bus.request(hooksHistory, request, call);
+        const items = await Promise.all(
+          runs.map(async (run) => ({
+            ...run,
+            ...(await findSubjectPillar(estate.store, run.subject)),
+            results: run.results.map(({ stdout, ...result }) => ({
+              ...result,
+              message: redactHookOutput(access, result.message),
+              ...(stdout !== undefined && maySeeHookOutput(access) && { stdout }),
+            })),
+          })),
+        );
+        return { body: { items, next_cursor: encodeCursor(next) } };
+      },
+    ),
     // The caller controls the hooks' input, so running them needs a separate permission.
     implement('POST /hooks/:event/run', async ({ principal, params: { event }, body, call }) => {
+      if (body.retry !== undefined && (body.parameters !== undefined || body.dry_run)) {
+        const reason = 'retry: repeats a run with its own variables, so send neither parameters nor dry_run';
+        throw new ColonnadeError('unprocessable', reason, { field: 'retry' });
+      }
       const request = { ...body, event, by: principal.sub };
       const advice = 'see "colonnade hooks history"';
       return {
@@ -75,6 +87,16 @@ export function hookRoutes({ bus }: RouteDeps): readonly Route[] {
       };
     }),
   ];
+}
+
+/** The history of runs still helps while the store is down, so a failed read only omits the name. */
+async function findSubjectPillar(store: RouteDeps['estate']['store'], subject: string) {
+  const pid = /^\/pillars\/([^/]+)$/u.exec(subject)?.[1];
+  if (pid === undefined) return undefined;
+  const read = async () =>
+    (await store.getPillar(pid)) ?? (await store.getVersionBefore(pid, Number.MAX_SAFE_INTEGER));
+  const pillar = await read().catch(() => undefined);
+  return pillar && { pillar: { pid, name: pillar.name, pillarenv: pillar.pillarenv } };
 }
 
 function toPageRequest(query: Parameters<typeof parsePageOptions>[0]): { limit: number; after?: string } {

@@ -131,6 +131,7 @@ function toPillarSearch(body: PillarSearchBody): PillarSearchFilter {
     pillarenvs: body.scopes,
     name: body.name,
     namePrefix: body.name_prefix,
+    nameContains: body.name_contains,
     value: body.value,
     createdBy: body.created_by,
     updatedBy: body.updated_by,

@@ -26,7 +26,7 @@ export function serviceActivityRoutes({ estate, bus }: RouteDeps): readonly Rout
       };
     }),
     implement('GET /services/:id/refusals', async (input) => ({
-      body: { items: await listRefusedEvents(bus, await services.find(input), input.principal.access) },
+      body: await listRefusedEvents(bus, await services.find(input), input.principal.access),
     })),
     implement('GET /services/:id/enrolments', async (input) => {
       const { enrolmentIds } = await services.find(input);

@@ -4,7 +4,8 @@ import type { OutsideServiceRecord } from '@colonnade/estate-store';
 import { getCallingService } from '../auth/calling-service.ts';
 import { createPermissionFilter } from '../auth/rights.ts';
 import { type HandlerInput, implement, type Route } from '../http/route.ts';
-import { buildEventViews, parseSeqCursor } from '../service-events/event-views.ts';
+import { buildEventViews } from '../service-events/event-views.ts';
+import { readDeadLetterPage } from '../subscriptions/dead-letter-page.ts';
 import { readFailedEvents } from '../subscriptions/failed-events.ts';
 import { type Subscriber, serializeSubscriber, toSubscriber } from '../subscriptions/subscriber.ts';
 import { requireSubscriptionTeam } from '../subscriptions/team-rights.ts';
@@ -16,6 +17,7 @@ import type { RouteDeps } from './deps.ts';
 import { createServiceHandlers } from './services.ts';
 
 type DeadLetterSelection = {
+  up_to?: number | undefined;
   number?: number | undefined;
   type?: string | undefined;
   retrying?: boolean | undefined;
@@ -108,10 +110,10 @@ export function deadLetterRoutes({ estate, subscriptions }: RouteDeps): readonly
     (action: 'replay' | 'discard') =>
     async (input: HandlerInput<{ id: string }, unknown, DeadLetterSelection | undefined>) =>
       subscriptions.withInbox(requireSubscriber(await services.find(input)), async (inbox) => {
-        const { number, type, retrying } = input.body ?? {};
+        const { number, type, retrying, up_to: upTo } = input.body ?? {};
         const letters =
           number === undefined
-            ? readFailedEvents(inbox, 'dead', type)
+            ? readFailedEvents(inbox, 'dead', type, upTo)
             : [await readDeadLetter(inbox, number)];
         // These go first, because they may become dead letters meanwhile.
         const retryingCount = retrying
@@ -122,18 +124,14 @@ export function deadLetterRoutes({ estate, subscriptions }: RouteDeps): readonly
   return [
     implement('GET /services/:id/dead-letters', async (input) =>
       subscriptions.withInbox(requireSubscriber(await services.find(input)), async (inbox) => {
-        const page = await inbox.readDeadLetters(
-          parseSeqCursor(input.query.cursor),
-          Number(input.query.limit ?? 100),
-        );
-        const last = page.at(-1);
-        const hasMore = last !== undefined && (await inbox.readDeadLetters(last.seq, 1)).length > 0;
+        const { messages, nextSeq } = await readDeadLetterPage(inbox, input.query);
+        const isRecipient = getCallingService(input.principal) !== undefined;
         return {
           body: {
-            items: await buildEventViews(estate.store, page, {
-              isRecipient: getCallingService(input.principal) !== undefined,
-            }),
-            next_cursor: hasMore ? String(last.seq) : null,
+            items: await buildEventViews(estate.store, messages, { isRecipient }),
+            next_cursor: nextSeq?.toString() ?? null,
+            // Counted last, so that it covers every letter up to the newest one in `items`.
+            total: (await inbox.readUsage()).dead,
           },
         };
       }),

@@ -1,5 +1,5 @@
 import { ColonnadeError, type ScopeTarget } from '@colonnade/contracts';
-import { isEndState } from '@colonnade/estate-store';
+import { isEndState, isLiveTask, type TaskRecord } from '@colonnade/estate-store';
 import { fromPlain, toPlain } from '@colonnade/value';
 import { formatReference } from '@colonnade/value/outline';
 import {
@@ -11,7 +11,7 @@ import { locateStoredTask } from '../auth/task-places.ts';
 import { buildTaskEvent } from '../estate/estate-events.ts';
 import { buildEtag, checkIfMatch } from '../http/etag.ts';
 import { createRecordHandlers } from '../http/record-handlers.ts';
-import { implement, type Route } from '../http/route.ts';
+import { type DecodedOperationPart, implement, type Route } from '../http/route.ts';
 import { draftTaskCreation } from '../tasks/create-task.ts';
 import { draftTaskDeletion, readTaskPillars } from '../tasks/delete-task.ts';
 import { issueTaskToken } from '../tasks/task-identities.ts';
@@ -87,12 +87,19 @@ export function taskRoutes({ estate, kms, schemas, idempotency, identities }: Ro
       return { body: createdTask, location: `/tasks/${encodeURIComponent(view.id)}`, replayed };
     }),
     implement('GET /tasks', async (input) => {
-      const { tpl_id: templateId, state } = input.query;
+      const { tpl_id: templateId, state, order } = input.query;
       const filter = {
         ...(templateId === undefined ? {} : { templateId }),
         ...(state === undefined ? {} : { state }),
       };
-      return tasks.page(input, input.query, (page) => estate.store.listTasks(filter, page));
+      const nowMs = Date.now();
+      return tasks.page(input, input.query, async (page) => {
+        const { rows, next } = await estate.store[order === 'newest' ? 'listNewestTasks' : 'listTasks'](
+          filter,
+          page,
+        );
+        return { rows: rows.filter((task) => matchesTaskQuery(task, input.query, nowMs)), next };
+      });
     }),
     implement('GET /tasks/:task_id', async (input) => {
       const task = await tasks.find(input);
@@ -143,6 +150,20 @@ export function taskRoutes({ estate, kms, schemas, idempotency, identities }: Ro
       return { body: await issueTaskToken(kms, principal, task, call) };
     }),
   ];
+}
+
+function matchesTaskQuery(
+  task: TaskRecord,
+  { expired, search }: DecodedOperationPart<'GET /tasks', 'query'>,
+  nowMs: number,
+): boolean {
+  const isExpired = !isEndState(task.state) && !isLiveTask(task, nowMs);
+  if (expired !== undefined && String(isExpired) !== expired) return false;
+  if (!search) return true;
+  const { id, templateId, createdBy, collections, minions } = task;
+  return [id, templateId, createdBy, ...collections, ...minions.map((minion) => minion.id)].some((text) =>
+    text.toLowerCase().includes(search.toLowerCase()),
+  );
 }
 
 function toScopeTarget(id: string): ScopeTarget {

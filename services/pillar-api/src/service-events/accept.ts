@@ -64,6 +64,7 @@ export async function validateOrDeadLetterEvent(
   body: Value,
   call: CallContext,
   natsHeaders: Readonly<Record<string, string>> = {},
+  batch?: readonly Value[],
 ): Promise<IncomingEvent> {
   await deps.pace(service.id);
   try {
@@ -75,7 +76,7 @@ export async function validateOrDeadLetterEvent(
     await checkServiceEvent(deps.eventSchemas, rateKey, service, incoming);
     return incoming;
   } catch (error) {
-    await recordIfPermanent(deps, service, body, error, call);
+    await recordIfPermanent(deps, service, body, error, call, batch);
     throw error;
   }
 }
@@ -86,10 +87,11 @@ async function recordIfPermanent(
   body: Value,
   error: unknown,
   call: CallContext,
+  batch?: readonly Value[],
 ): Promise<void> {
   const reason = getDeadLetterReason(error);
   if (reason === undefined) return;
-  await deadLetterServiceEvent(bus, service, body, { reason, error: toColonnadeError(error) }, call);
+  await deadLetterServiceEvent(bus, service, body, { reason, error: toColonnadeError(error), batch }, call);
   telemetry.serviceEvent(reason);
 }
 

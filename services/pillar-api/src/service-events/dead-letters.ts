@@ -7,6 +7,7 @@ import {
   type DeadLetterReason,
   encode,
   eventsDeadSubject,
+  HEADER_BATCH_IDS,
   LIMITS,
   serviceEventSubject,
   zDeadLetter,
@@ -19,6 +20,7 @@ import { hasSecretEventFields } from './event-types.ts';
 /** The fields that are kept even when an event's data is dropped. */
 const ENVELOPE_FIELDS = ['id', 'type', 'subject', 'time'] as const;
 const MAX_DETAIL_CHARS = 512;
+const MAX_BATCH_IDS_CHARS = 32_768;
 /** An oversized event is shortened by this many characters at a time until it fits. */
 const TRUNCATION_STEP_CHARS = 256;
 
@@ -32,7 +34,11 @@ export async function deadLetterServiceEvent(
   bus: Pick<Bus, 'publishDurable'>,
   service: OutsideServiceRecord,
   body: Value,
-  { reason, error }: { reason: DeadLetterReason; error: ColonnadeError },
+  {
+    reason,
+    error,
+    batch = [],
+  }: { reason: DeadLetterReason; error: ColonnadeError; batch?: readonly Value[] | undefined },
   call: CallContext,
 ): Promise<void> {
   const payloadText = hasSecretEventFields(service)
@@ -46,13 +52,17 @@ export async function deadLetterServiceEvent(
     payload_b64: Buffer.from(payloadText).subarray(0, LIMITS.serviceEventDeadBytes).toString('base64'),
     ...(call.auditID === undefined ? {} : { audit_id: call.auditID }),
   };
-  const digest = createHash('sha256').update(`${service.id}\n${reason}\n`).update(stringifyCanonical(body));
+  const batchIds = formatBatchIds(batch);
+  const digest = createHash('sha256')
+    .update(`${service.id}\n${reason}\n${batchIds}`)
+    .update(stringifyCanonical(body));
   await bus.publishDurable(
     {
       subject: eventsDeadSubject(service.id),
       msgId: `dead:${digest.digest('hex')}`,
       payload: encode(zDeadLetter, deadLetter),
       allowDuplicate: true,
+      ...(batchIds !== '' && { headers: { [HEADER_BATCH_IDS]: batchIds } }),
     },
     call,
   );
@@ -69,6 +79,12 @@ function serializeTruncated(body: Value): string {
   for (let chars = LIMITS.serviceEventDeadBytes; !fits(text) && chars > 0; chars -= TRUNCATION_STEP_CHARS)
     text = stringifyCanonical({ ...stripEventData(body), beginning: clipText(fullText, chars) });
   return text;
+}
+
+function formatBatchIds(batch: readonly Value[]): string {
+  const ids = batch.slice(0, LIMITS.eventsPerRequest).flatMap((body) => stripEventData(body).id || []);
+  const text = ids.map((id) => encodeURIComponent(id.toWellFormed())).join();
+  return text.length > MAX_BATCH_IDS_CHARS ? text.slice(0, text.lastIndexOf(',', MAX_BATCH_IDS_CHARS)) : text;
 }
 
 function getFields(body: Value): Readonly<Record<string, Value>> {

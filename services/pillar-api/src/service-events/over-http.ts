@@ -3,6 +3,7 @@ import {
   ColonnadeError,
   formatShortList,
   LIMITS,
+  startCall,
   toColonnadeError,
 } from '@colonnade/contracts';
 import type { RateLimiter } from '@colonnade/service-kit/rate-limiter';
@@ -18,11 +19,14 @@ import {
   storeEvent,
   validateOrDeadLetterEvent,
 } from './accept.ts';
+import { deadLetterServiceEvent } from './dead-letters.ts';
 import { parseEventRequest } from './http-binding.ts';
 import type { IncomingEvent } from './publish.ts';
 import { inPublishSpan } from './trace.ts';
 
 const MAX_LISTED_EVENTS = 10;
+
+const REFUSAL_BUDGET_MS = 5000;
 
 export type PublishRouteDeps = AcceptEventDeps & {
   estate: Pick<Estate, 'store'>;
@@ -40,6 +44,22 @@ export function createPublishRoute(deps: PublishRouteDeps): Route {
     rates: deps.eventRates,
     sizeHint: `an event's data is limited to ${LIMITS.serviceEventBytes} bytes`,
     parse: parseEventRequest,
+    onRefused({ principal, error, body }) {
+      const isUnread = error.code === 'too_large' && body === '';
+      const workload =
+        principal.workload?.kind === 'identity' ? principal.workload.identity.workload : undefined;
+      if (!isUnread || workload?.kind !== 'service') return undefined;
+      return async () => {
+        const { service } = await identifySendingService(deps.estate, principal);
+        await deadLetterServiceEvent(
+          deps.bus,
+          service,
+          {},
+          { reason: 'too_large', error },
+          startCall(REFUSAL_BUDGET_MS),
+        );
+      };
+    },
     async run({ body: parsed, headers, query: rawQuery }, reply, principal, call) {
       decodeInput(query, rawQuery);
       const body = (parsed as ParsedBody | undefined)?.tree ?? parseEventRequest(headers, Buffer.alloc(0));
@@ -55,8 +75,17 @@ export function createPublishRoute(deps: PublishRouteDeps): Route {
         return writeResponse(reply, answer, { status: stored.duplicate ? 200 : 201, body: stored });
       }
       const maxEvents = Math.min(LIMITS.eventsPerRequest, deps.config.eventsPerMinute);
-      if (body.length > maxEvents)
-        throw new ColonnadeError('too_large', `a batch may have at most ${maxEvents} events`);
+      if (body.length > maxEvents) {
+        const error = new ColonnadeError('too_large', `a batch may have at most ${maxEvents} events`);
+        await deadLetterServiceEvent(
+          deps.bus,
+          sender.service,
+          {},
+          { reason: 'too_large', error, batch: body },
+          call,
+        );
+        throw error;
+      }
       // The request itself already counted as one event.
       if (body.length > 1) enforceRateLimit(deps.eventRates, sender.rateKey, reply, body.length - 1);
       const items = await waitForBatch((await acceptBatch(deps, sender, body, call)).map(store));
@@ -100,7 +129,8 @@ async function acceptBatch(
 ): Promise<IncomingEvent[]> {
   const events: IncomingEvent[] = [];
   try {
-    for (const body of batch) events.push(await validateOrDeadLetterEvent(deps, sender, body, call));
+    for (const body of batch)
+      events.push(await validateOrDeadLetterEvent(deps, sender, body, call, {}, batch));
     return events;
   } catch (cause) {
     const { code, message, field } = toColonnadeError(cause);

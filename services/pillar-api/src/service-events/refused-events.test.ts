@@ -12,7 +12,7 @@ test("only an admin sees a failed hook's output", async () => {
   const service = { id: 'web-shop', types: [], enrolmentIds: [], tick: 1 };
   const readDetail = async (roles: Role[]) => {
     const rights = { estateWide: getRolePermissions(roles), scoped: [], teams: [] };
-    return (await listRefusedEvents(bus, service, rights))[0]?.detail;
+    return (await listRefusedEvents(bus, service, rights)).items[0]?.detail;
   };
   assert.equal(await readDetail(['admin']), 'output');
   assert.match(String(await readDetail(['viewer'])), /^ask an admin/u);

@@ -2,8 +2,10 @@ import { type Bus, isNotPermitted } from '@colonnade/bus';
 import {
   ColonnadeError,
   decode,
+  EVENTS_DEAD_PER_SERVICE,
   EVENTS_DEAD_STREAM,
   eventsDeadSubject,
+  HEADER_BATCH_IDS,
   HEADER_HOOKS_SUCCEEDED,
   LIMITS,
   parseMessage,
@@ -33,7 +35,7 @@ export async function listRefusedEvents(
   // The schema may have marked a secret only after the event was refused.
   const hidesData = hasSecretEventFields(service);
   const sinceMs = getVisibleSinceMs(rights, service);
-  return deadLetters.reverse().flatMap(({ payload, headers, storedAtMs }) => {
+  const items = deadLetters.toReversed().flatMap(({ payload, headers, storedAtMs }) => {
     const { reason, detail, seq, payload_b64, audit_id } = decode(zDeadLetter, payload);
     if (headers?.get(HEADER_HOOKS_SUCCEEDED)) succeededSeqs.add(seq);
     if (succeededSeqs.has(seq) || storedAtMs < sinceMs) return [];
@@ -47,8 +49,11 @@ export async function listRefusedEvents(
       event,
       number: seq || undefined,
       audit_id,
+      batch_ids: headers?.get(HEADER_BATCH_IDS)?.split(',').filter(Boolean).map(decodeURIComponent),
     };
   });
+  const isFull = deadLetters.length >= EVENTS_DEAD_PER_SERVICE;
+  return { items, is_cut: isFull && deadLetters.every(({ storedAtMs }) => storedAtMs >= sinceMs) };
 }
 
 /** Returns null for a body that was cut in the middle of its JSON. */

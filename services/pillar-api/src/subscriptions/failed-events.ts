@@ -19,12 +19,13 @@ export async function* readFailedEvents(
   inbox: Inbox,
   kind: FailedEventKind,
   type: string | undefined,
+  upToSeq = Number.POSITIVE_INFINITY,
 ): AsyncGenerator<StoredMessage[]> {
   const { read } = await inbox.openFailed(kind);
   const isSelected = (message: StoredMessage): boolean =>
     type === undefined || `:${readQualifiedType(message)}`.endsWith(`:${type}`);
   for (let afterSeq = 0; ;) {
-    const page = await read(afterSeq, LIMITS.eventsPerRequest);
+    const page = (await read(afterSeq, LIMITS.eventsPerRequest)).filter(({ seq }) => seq <= upToSeq);
     const last = page.at(-1);
     if (last === undefined) return;
     yield page.filter(isSelected);

@@ -116,6 +116,7 @@ const VALUES: Readonly<Record<string, readonly unknown[]>> = {
   env: ENVS,
   erase: ['true'],
   events: PATTERNS,
+  expired: ['false'],
   force: ['true'],
   from_defaults: [[], ['version']],
   inherited: ['true'],
@@ -131,6 +132,7 @@ const VALUES: Readonly<Record<string, readonly unknown[]>> = {
     { collection_id: 'web', parent_id: id },
   ]),
   name: NAMES,
+  name_contains: ['P', 'db/'],
   name_prefix: ['p', 'db/', 'colonnade_secret/'],
   other_values: [['$db-secret'], ['$lookup']],
   outline: OUTLINES,
@@ -174,7 +176,7 @@ export const TARGET_FIELDS = [
 const NEUTRAL_FIELDS = new Set(
   `algorithm audience confirm created_by cursor digest drop_previous emergency except expires_in_s field file from
   gone gone_s hidden identity is_secret layers number once order owner rekeyed required retrying safeguards
-  save_as_defaults seen state tick to unseen_s until updated_by user_sub values webhook with_rules`.split(
+  save_as_defaults seen state tick to unseen_s until up_to updated_by user_sub values webhook with_rules`.split(
     /\s+/u,
   ),
 );

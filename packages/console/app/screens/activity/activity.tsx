@@ -1,10 +1,11 @@
-import { useEffect, useState } from 'preact/hooks';
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { canReadEstate } from '../../api/client.ts';
 import { refreshScreen, useLoad } from '../../api/load.ts';
 import { hasGlobalPermission } from '../../api/permissions.ts';
 import { Button, ShowUpdatesButton, ViewFilterChip } from '../../components/controls.tsx';
 import { Await } from '../../components/states.tsx';
 import { Tabs } from '../../components/tabs.tsx';
+import { useDebounced } from '../../lib/debounced.ts';
 import {
   formatDate,
   formatDateTime,
@@ -15,6 +16,7 @@ import { route, setQuery } from '../../lib/router.ts';
 import { type EntryFilter, readActivityEntries } from './entries.ts';
 import type { ActivityEntry } from './entry.ts';
 import { EntryLine } from './entry-line.tsx';
+import { HookFilters } from './hook-filters.tsx';
 import { useActivitySearch } from './search.ts';
 
 /** Reveals and denied requests are not in the change stream, so they are found by polling. */
@@ -32,12 +34,16 @@ const AUDIT_VIEWS = {
 
 /** The Activity screen. New entries appear only when the user asks for them. */
 export function ActivityScreen() {
-  const { show, user, token_id, name, cluster, since, until } = route.value.query;
-  const filter = { show, user, token_id, name, cluster, since, until };
+  const { show, user, token_id, name, cluster, since, until, event, status, q, generation } =
+    route.value.query;
+  const search = useDebounced(q?.trim()) || undefined;
+  const filter = { show, user, token_id, name, cluster, since, until, event, status, search, generation };
   const { loaded, progress, stop, coverageNote, filterNote } = useActivitySearch(filter);
   const newCount = useNewEntryCount(filter, loaded.isStale ? undefined : loaded.data);
-  const hasFilters = show !== 'hooks' && show !== 'generations';
-  const isFiltered = Boolean(user || token_id || name || cluster || since || until);
+  const hasFilters = show !== 'generations';
+  const isFiltered = Boolean(
+    show === 'hooks' ? event || status || search : user || token_id || name || cluster || since || until,
+  );
   // Only a phone folds the filters away.
   const [isExpanded, setExpanded] = useState(isFiltered);
   useEffect(() => void document.querySelector('.feed')?.scrollTo(0, 0), [isExpanded]);
@@ -72,7 +78,12 @@ export function ActivityScreen() {
       </div>
       <div class="stream">
         <div class="feed">
-          {hasFilters && <Filters {...filter} />}
+          {show === 'hooks' ? <HookFilters /> : hasFilters && <Filters {...filter} />}
+          {show === 'generations' && generation && (
+            <Button class="link" onClick={() => setQuery({ generation: undefined })}>
+              Show all generations
+            </Button>
+          )}
           {/* While a new search takes its time, the previous one's entries would look like its results. */}
           {!(progress && loaded.isStale) && (
             <Await loaded={loaded} subject="the activity">
@@ -97,7 +108,7 @@ export function ActivityScreen() {
           {progress && (
             <>
               <p class="none" role="status">
-                Searching the audit log
+                Searching the {show === 'hooks' ? 'history' : 'audit log'}
                 {progress.searchedBackTo && `, now back to ${formatDateTime(progress.searchedBackTo)}`}…
               </p>
               <Button class="older" onClick={stop}>
@@ -137,6 +148,28 @@ function withoutTokenSecret(text: string): string {
   return text.replace(/^col_([A-Za-z0-9]+)_[\w-]{43}$/u, '$1');
 }
 
+type TimeFilterProps = { label: string; value: string | undefined; onChange: (time?: string) => void };
+
+/** Follows `value`, but keeps a time that is only partly typed, which the browser reports as empty. */
+function TimeFilter({ label, value, onChange }: TimeFilterProps) {
+  const input = useRef<HTMLInputElement>(null);
+  useLayoutEffect(() => {
+    const field = input.current as HTMLInputElement;
+    if (fromDateTimeLocalInput(field.value) !== value) field.value = toDateTimeLocalInput(value);
+  }, [value]);
+  return (
+    <label>
+      {label}
+      <input
+        ref={input}
+        type="datetime-local"
+        class={value ? undefined : 'blank'}
+        onChange={({ currentTarget }) => onChange(fromDateTimeLocalInput(currentTarget.value))}
+      />
+    </label>
+  );
+}
+
 function Filters(filter: EntryFilter) {
   const renderTextFilter = (field: 'user' | 'token_id' | 'name' | 'cluster', label: string) => (
     <label>
@@ -153,15 +186,7 @@ function Filters(filter: EntryFilter) {
     </label>
   );
   const renderTimeFilter = (field: 'since' | 'until', label: string) => (
-    <label>
-      {label}
-      <input
-        type="datetime-local"
-        class={filter[field] ? undefined : 'blank'}
-        defaultValue={toDateTimeLocalInput(filter[field])}
-        onChange={({ currentTarget }) => setQuery({ [field]: fromDateTimeLocalInput(currentTarget.value) })}
-      />
-    </label>
+    <TimeFilter label={label} value={filter[field]} onChange={(time) => setQuery({ [field]: time })} />
   );
   const isAuditSearch = hasGlobalPermission('audit:read') && filter.show !== 'pillars';
   if (filter.show === 'deleted') {

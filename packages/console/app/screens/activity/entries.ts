@@ -14,6 +14,7 @@ import { describeScope } from '../../lib/scopes.ts';
 import { linkToView } from '../system/views.ts';
 import type { ActivityEntry } from './entry.ts';
 import { collapseGeneratedValueEntries } from './generated.ts';
+import { fromHookRun, HOOK_RUN_STATUSES } from './hook-runs.ts';
 import { getLastWriteVerb } from './wording.ts';
 
 const ENTRY_PAGE_SIZE = '50';
@@ -22,15 +23,21 @@ const MAX_PILLARS = 500;
 const MAX_PILLARS_WITH_GENERATED = 5000;
 const KINDS = ['change', 'reveal', 'refused', 'failed'] as const;
 
-const HOOK_RUN_LABELS = {
-  running: { kind: 'run', verb: 'is running' },
-  ok: { kind: 'run', verb: 'ran' },
-  warning: { kind: 'soon', verb: 'got a warning from' },
-  error: { kind: 'failed', verb: 'failed in' },
-} as const;
-
 export type EntryFilter = Partial<
-  Record<'show' | 'user' | 'token_id' | 'name' | 'cluster' | 'since' | 'until', string>
+  Record<
+    | 'show'
+    | 'user'
+    | 'token_id'
+    | 'name'
+    | 'cluster'
+    | 'since'
+    | 'until'
+    | 'event'
+    | 'status'
+    | 'search'
+    | 'generation',
+    string
+  >
 >;
 export type ActivityPage = {
   items: ActivityEntry[];
@@ -50,13 +57,23 @@ export type ActivityPage = {
  * @throws ApiError
  */
 export async function readActivityEntries(
-  { show, ...filter }: EntryFilter,
+  { show, event, status, search, generation, ...filter }: EntryFilter,
   cursor?: string,
   signal?: AbortSignal,
   isPoll = false,
 ): Promise<ActivityPage> {
   const query = { cursor, limit: ENTRY_PAGE_SIZE };
-  if (show === 'hooks') return mapPage(await callApi('GET /hooks/runs', { query, signal }), fromHookRun);
+  if (show === 'hooks') {
+    const runFilter = { event, search, status: HOOK_RUN_STATUSES.find((candidate) => candidate === status) };
+    return mapPage(
+      await callApi('GET /hooks/runs', { query: { ...query, ...runFilter }, signal }),
+      fromHookRun,
+    );
+  }
+  if (show === 'generations' && generation !== undefined) {
+    const item = await callApi('GET /generations/:id', { params: { id: generation }, signal });
+    return { items: [fromGeneration(item)], next_cursor: null };
+  }
   if (show === 'generations')
     return mapPage(await callApi('GET /generations', { query, signal }), fromGeneration);
   if (show === 'deleted') return await readDeletedPillarEntries(filter.name, signal);
@@ -260,7 +277,8 @@ function fromAudit(auditEntry: AuditEntry): ActivityEntry {
   return {
     id: `${id} ${at} ${uri}`,
     at,
-    kind,
+    // A change that needs approval hasn't gone wrong.
+    kind: outcome?.result === 'held' ? 'proposals' : kind,
     // A host has no name until it has exchanged its enrollment or its key for a token.
     user: user === 'enrolment' && resource === 'identity' ? 'A host' : user,
     cluster,
@@ -297,34 +315,6 @@ function getResourceLink(resource: string, { uid, name, namespace }: AuditEntry)
   return (resource === 'collections' || resource === 'proposals') && name
     ? linkTo([resource, name])
     : undefined;
-}
-
-function fromHookRun({
-  run: id,
-  event,
-  subject,
-  begun_at: at,
-  status,
-  results,
-  fault = '',
-  event_id: eventId = '',
-}: ListItem<'GET /hooks/runs'>): ActivityEntry {
-  const hooks = results.map(({ hook, reason, duration_ms, message }) => [
-    hook,
-    `${reason}, ${duration_ms} ms\n${message}`,
-  ]);
-  const { kind, verb } = HOOK_RUN_LABELS[status ?? 'running'];
-  const details = { Run: id, 'Event ID': eventId, Fault: fault, ...Object.fromEntries(hooks) };
-  return {
-    id,
-    at,
-    kind,
-    user: 'hook-runner',
-    action: `${verb} the hooks of`,
-    object: event,
-    place: subject,
-    details,
-  };
 }
 
 function fromGeneration({

@@ -1,9 +1,10 @@
 import { parseEnv } from '@colonnade/contracts/pillarenv';
-import { formatName } from '@colonnade/value/json';
+import { escapeInvisible, formatName } from '@colonnade/value/json';
 import { useState } from 'preact/hooks';
 import { useLoad } from '../../api/load.ts';
+import { hasGlobalPermission } from '../../api/permissions.ts';
 import { type PillarVersionView, readVersions } from '../../api/pillars.ts';
-import { Time } from '../../components/controls.tsx';
+import { Button, GenerationsLink, Time } from '../../components/controls.tsx';
 import { EmergencyLabel } from '../../components/emergency-label.tsx';
 import { Icon } from '../../components/icon.tsx';
 import { describeRelativeToShownValue } from '../../lib/changes.ts';
@@ -11,6 +12,7 @@ import { formatDateTime, formatTimeOfDay } from '../../lib/format.ts';
 import { linkTo } from '../../lib/router.ts';
 import { describeScope } from '../../lib/scopes.ts';
 import { formatShortValue } from '../../lib/values.ts';
+import { RetryHooksForm } from '../health/run-hooks.tsx';
 import type { ActivityEntry } from './entry.ts';
 import { GenerationMinions } from './generation-minions.tsx';
 import { describeEntry, maskSealedFieldIds } from './wording.ts';
@@ -52,6 +54,20 @@ export function EntryLine({ entry, hasValues }: { entry: ActivityEntry; hasValue
           <span class="mono">{formatName(object)}</span>
         )}
         {where && <EntryScope text={where} pillarenv={version?.pillarenv} />}
+        {entry.subject && (
+          <>
+            {' for '}
+            <a href={entry.subject.link}>{escapeInvisible(entry.subject.text)}</a>
+          </>
+        )}
+        {entry.generationOfRun && (
+          <>
+            {' in '}
+            <GenerationsLink id={entry.generationOfRun}>
+              the generation of {formatTimeOfDay(entry.generationOfRun)}
+            </GenerationsLink>
+          </>
+        )}
         {rest}
         {emergency !== undefined && <EmergencyLabel proposal={emergency} />}
         {proposal && proposal !== link && (
@@ -94,7 +110,21 @@ export function EntryLine({ entry, hasValues }: { entry: ActivityEntry; hasValue
           {entry.generation && <GenerationMinions id={entry.generation} />}
         </dl>
       )}
+      {isOpen && entry.retry && hasGlobalPermission('hook:run') && <RetryRun {...entry.retry} />}
     </li>
+  );
+}
+
+function RetryRun(run: NonNullable<ActivityEntry['retry']>) {
+  const [isConfirming, setConfirming] = useState(false);
+  return (
+    <div class="retry">
+      {isConfirming ? (
+        <RetryHooksForm {...run} onClose={() => setConfirming(false)} />
+      ) : (
+        <Button onClick={() => setConfirming(true)}>Run the hooks again</Button>
+      )}
+    </div>
   );
 }
 

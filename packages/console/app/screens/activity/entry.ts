@@ -4,7 +4,7 @@ import type { AuditEntry } from '@colonnade/contracts';
 export type ActivityEntry = {
   id: string;
   at: string;
-  kind: AuditEntry['kind'] | 'run' | 'soon';
+  kind: AuditEntry['kind'] | 'run' | 'soon' | 'proposals';
   /** Set if the entry is not a result, but says what the results lack. */
   isWarning?: boolean;
   user: string;
@@ -12,6 +12,10 @@ export type ActivityEntry = {
   cluster?: string;
   /** Set if the entry is a generation. */
   generation?: string;
+  /** For a hook run: what it was about, its generation, and how to repeat it if it failed. */
+  subject?: { text: string; link?: string };
+  generationOfRun?: string;
+  retry?: { event: string; retry: string };
   action: string;
   object: string;
   link?: string;

@@ -10,7 +10,7 @@ import { linkTo, route } from '../../lib/router.ts';
 import { startGeneration } from '../system/generations.tsx';
 import { linkToView } from '../system/views.ts';
 import { type DisplayedFinding, type RemedyPage, toSystemViewRemedyPage } from './findings.ts';
-import { RunHooksForm } from './run-hooks.tsx';
+import { RetryHooksForm } from './run-hooks.tsx';
 
 type ProblemsProps = {
   findings: readonly DisplayedFinding[];
@@ -29,7 +29,7 @@ export function Problems({ findings, children }: ProblemsProps) {
     <ul class="needs">
       {findings.map(({ text, problem, remedy }) =>
         problem ? (
-          <ProblemItem key={`${text} ${problem.run?.event}`} {...problem} remedy={remedy} />
+          <ProblemItem key={`${text} ${problem.check} ${problem.about}`} {...problem} remedy={remedy} />
         ) : (
           <li key={text} class="soon">
             <Icon name="soon" />
@@ -83,12 +83,17 @@ function ProblemItem({
       {isGenerationProblem && hasGlobalPermission('pillar:write') && (
         <Button onClick={() => action.run(() => startGeneration(true))}>Generate all policies again</Button>
       )}
-      {!isGenerationProblem && run && hasGlobalPermission('hook:run') && (
+      {run?.retry && hasGlobalPermission('hook:run') && (
         <Button onClick={() => setConfirming(true)}>Run the hooks again</Button>
       )}
       <RemedyLink remedy={remedy} />
-      {isConfirming && run && (
-        <RunHooksForm key={run.subject} {...run} onClose={() => setConfirming(false)} />
+      {isConfirming && run?.retry && (
+        <RetryHooksForm
+          key={run.retry}
+          event={run.event}
+          retry={run.retry}
+          onClose={() => setConfirming(false)}
+        />
       )}
       <ActionError error={action.error} />
     </li>

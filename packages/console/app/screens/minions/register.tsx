@@ -1,13 +1,15 @@
 import { formatName } from '@colonnade/value/json';
 import { useState } from 'preact/hooks';
+import { callApi } from '../../api/client.ts';
 import { saveMemberships } from '../../api/fleet.ts';
+import { useLoad } from '../../api/load.ts';
 import { hasMinionPermission, listTeamMinionPatterns } from '../../api/permissions.ts';
 import { ConfirmForm } from '../../components/confirm.tsx';
 import { SelectField, TextField } from '../../components/form-fields.tsx';
 import { Modal } from '../../components/modal.tsx';
 import { showToast } from '../../components/toast.tsx';
 import { useDebounced } from '../../lib/debounced.ts';
-import { route } from '../../lib/router.ts';
+import { linkTo, route } from '../../lib/router.ts';
 import { OrderedCollectionsEditor } from './collection-order.tsx';
 import { MembershipPreviewList, useMembershipPreview } from './membership-preview.tsx';
 
@@ -23,13 +25,23 @@ export function RegisterMinion({ masters, onClose }: { masters?: readonly string
   const preview = useMembershipPreview(
     debouncedId && master ? { master, id: debouncedId, collections, isNew: true } : undefined,
   );
+  const isCovered = hasMinionPermission('minion:write', { master, id });
+  const existing = useLoad(
+    (signal) =>
+      debouncedId && master && hasMinionPermission('estate:read', { master, id: debouncedId })
+        ? callApi('GET /masters/:master/minions/:id', { params: { master, id: debouncedId }, signal })
+        : undefined,
+    [master, debouncedId],
+    { follows: false },
+  );
+  const isTaken = !existing.isStale && existing.data !== undefined;
   const save = async (reason: string) => {
     await saveMemberships({ master, id }, collections, reason);
     showToast(`${formatName(id)} was registered on ${master}.`);
     onClose();
   };
-  const isCovered = hasMinionPermission('minion:write', { master, id });
-  const isReady = id !== '' && master !== '' && isCovered && id === debouncedId && preview.isSettled;
+  const isReady =
+    id !== '' && master !== '' && isCovered && id === debouncedId && preview.isSettled && !isTaken;
   return (
     <Modal label={TITLE} onClose={onClose}>
       <ConfirmForm title={TITLE} action="Register" onConfirm={isReady ? save : undefined} onCancel={onClose}>
@@ -47,7 +59,13 @@ export function RegisterMinion({ masters, onClose }: { masters?: readonly string
           )}
         </div>
         <OrderedCollectionsEditor ids={collections} onChange={setCollections} />
-        {debouncedId && isCovered && <MembershipPreviewList preview={preview} />}
+        {isTaken && (
+          <p class="alarm" role="alert">
+            <a href={linkTo(['minions', master, debouncedId])}>{formatName(debouncedId)}</a> is already
+            registered on {master}. Change its collections on its own screen.
+          </p>
+        )}
+        {debouncedId && isCovered && !isTaken && <MembershipPreviewList preview={preview} />}
         {debouncedId && !isCovered && (
           <p class="alarm" role="alert">
             Your team can register only minions that match {listTeamMinionPatterns('minion:write').join(', ')}

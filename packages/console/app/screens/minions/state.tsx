@@ -36,7 +36,7 @@ type FilterSelectProps = {
   choices: Record<string, { label: string }>;
 };
 
-function FilterSelect({ name, label, allLabel, choices }: FilterSelectProps) {
+export function FilterSelect({ name, label, allLabel, choices }: FilterSelectProps) {
   return (
     <select
       aria-label={label}
@@ -101,9 +101,9 @@ export function PillarDeliveryStatusLine({ master, id }: { master: string; id: s
       </b>{' '}
       {error && `Cause: ${error.message.replace(/\.$/u, '')}. `}
       {lastRequestAt &&
-        `Last request: ${formatDateTime(lastRequestAt)}${pillarenv ? `, for ${pillarenv}` : ''}. `}
+        `Last request: ${formatDateTime(lastRequestAt)}${pillarenv && pillarenv !== 'auto' ? `, with the pillarenv ${pillarenv}` : ''}. `}
       {generation && (
-        <GenerationsLink>
+        <GenerationsLink id={generation}>
           {rejectingGeneration ? 'Rejected' : 'Changed'} on {formatDateTime(generation)}
         </GenerationsLink>
       )}

@@ -116,7 +116,9 @@ function Versions({
             {version.by}, <Time at={version.at} />
             {version.emergency && ', in an emergency'}
           </span>
-          <small class="mono">{summarizeVersion(versions, index)}</small>
+          <small class="mono">
+            {describeRelocation(version, versions[index + 1]) ?? summarizeVersion(versions, index)}
+          </small>
         </button>
       ))}
       {loadMore && (
@@ -126,6 +128,17 @@ function Versions({
       )}
     </section>
   );
+}
+
+function describeRelocation(version: PillarVersionView, before: PillarVersionView | undefined) {
+  if (version.op !== 'move') return undefined;
+  if (before === undefined) return OPERATION_LABELS.move;
+  return [
+    before.name !== version.name && `renamed from ${formatPillarName(before.name)}`,
+    before.pillarenv !== version.pillarenv && `moved from ${describeScope(before.pillarenv).name}`,
+  ]
+    .filter(Boolean)
+    .join(', ');
 }
 
 function VersionDetail({

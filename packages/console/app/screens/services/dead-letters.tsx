@@ -1,20 +1,23 @@
-import { useState } from 'preact/hooks';
+import { useEffect, useRef, useState } from 'preact/hooks';
 import { callApi, type ListItem, withReasonHeader } from '../../api/client.ts';
 import { refreshScreen, useAction, usePages } from '../../api/load.ts';
 import { hasServicePermission } from '../../api/permissions.ts';
 import { ConfirmForm } from '../../components/confirm.tsx';
-import { Button, Time } from '../../components/controls.tsx';
+import { Button, FilterInput, Time } from '../../components/controls.tsx';
 import { Modal } from '../../components/modal.tsx';
-import { ActionError, Await } from '../../components/states.tsx';
-import { Panel, Table } from '../../components/table.tsx';
+import { ActionError } from '../../components/states.tsx';
+import { PagedTable, Panel } from '../../components/table.tsx';
 import { showToast } from '../../components/toast.tsx';
+import { useDebounced } from '../../lib/debounced.ts';
 import { formatAgo, formatCount, formatDateTime } from '../../lib/format.ts';
 import { focusOn } from '../../lib/keyboard.ts';
+import { route } from '../../lib/router.ts';
 import { EventDialog, formatEventAttribute, OpenEventButton } from './event.tsx';
 import { describeServiceManagers } from './inboxes.ts';
 
 type DeadLetter = ListItem<'GET /services/:id/dead-letters'>;
-type LetterSelection = DeadLetter | 'all';
+/** One letter, or all that were counted when the newest had the number `upTo`. */
+type LetterSelection = DeadLetter | { upTo: number; count: number };
 type Props = { service: string; count: number };
 
 const LETTER_PAGE_SIZE = '20';
@@ -35,15 +38,27 @@ export function DeadLetters({ service, count }: Props) {
 }
 
 function Letters({ service: id, count }: Props) {
+  const search = useDebounced(route.value.query.q?.trim()) || undefined;
+  const query = { search, order: 'newest', limit: LETTER_PAGE_SIZE } as const;
   const letters = usePages(
-    (cursor, signal) =>
-      callApi('GET /services/:id/dead-letters', {
+    async (cursor, signal) => {
+      const page = await callApi('GET /services/:id/dead-letters', {
         params: { id },
-        query: { cursor, limit: LETTER_PAGE_SIZE },
+        query: { ...query, cursor },
         signal,
-      }),
-    [id, count],
+      });
+      return { ...page, items: page.items.map((letter) => ({ ...letter, total: page.total })) };
+    },
+    [id, search],
   );
+  // A new count means new letters. Unlike a new query, this keeps the pages that have been loaded.
+  const shownCount = useRef(count);
+  useEffect(() => {
+    if (shownCount.current !== count) letters.retry();
+    shownCount.current = count;
+  }, [count]);
+  const newest = search === undefined && !letters.isStale ? letters.data?.[0] : undefined;
+  const all = newest && { upTo: newest.number, count: newest.total };
   const action = useAction();
   const [{ openLetter, discarded }, setDialog] = useState<{
     openLetter?: DeadLetter;
@@ -57,37 +72,41 @@ function Letters({ service: id, count }: Props) {
   const renderButtons = (choice: LetterSelection, name?: string) => (
     <div class="row verdicts">
       <Button label={name && `Redeliver ${name}`} onClick={() => redeliver(choice)}>
-        Redeliver{choice === 'all' && ' all'}
+        Redeliver{'upTo' in choice && ' all'}
       </Button>
       <Button label={name && `Discard ${name}`} onClick={() => setDialog({ discarded: choice })}>
-        Discard{choice === 'all' && ' all'}…
+        Discard{'upTo' in choice && ' all'}…
       </Button>
     </div>
   );
+  const tools = (
+    <>
+      <FilterInput label="Find a dead letter" />
+      {all && all.count > 1 && renderButtons(all)}
+    </>
+  );
   return (
-    <Panel title="Dead letters" count={count} tools={count > 1 && renderButtons('all')}>
+    <Panel title="Dead letters" count={count} tools={tools}>
       <p class="faint">
         Every attempt to deliver these events failed. Fix the subscriber, and then redeliver them.
       </p>
       <ActionError error={action.error} />
-      <Await loaded={letters} subject="the dead letters">
-        {(rows) => (
-          <Table
-            title="Dead letters"
-            rows={rows}
-            columns={{
-              Event: (letter) => (
-                <OpenEventButton event={letter.event} onOpen={() => setDialog({ openLetter: letter })} />
-              ),
-              Reason: (letter) => <span class="urgent">{letter.reason}</span>,
-              Attempts: (letter) => letter.attempts,
-              Failed: (letter) => <Time at={letter.stored_at} format={formatAgo} />,
-              Actions: (letter) => renderButtons(letter, formatEventAttribute(letter.event, 'id')),
-            }}
-          />
-        )}
-      </Await>
-      {letters.loadMore && <Button onClick={letters.loadMore}>Show more</Button>}
+      <PagedTable
+        title="Dead letters"
+        noun="dead letter"
+        pages={letters}
+        isFiltered={search !== undefined}
+        empty="None."
+        columns={{
+          Event: (letter) => (
+            <OpenEventButton event={letter.event} onOpen={() => setDialog({ openLetter: letter })} />
+          ),
+          Reason: (letter) => <span class="urgent">{letter.reason}</span>,
+          Attempts: (letter) => letter.attempts,
+          Failed: (letter) => <Time at={letter.stored_at} format={formatAgo} />,
+          Actions: (letter) => renderButtons(letter, formatEventAttribute(letter.event, 'id')),
+        }}
+      />
       {openLetter && (
         <EventDialog
           event={openLetter.event}
@@ -110,7 +129,7 @@ function Discard({
   choice: LetterSelection;
   onClose: () => void;
 }) {
-  const title = `Discard ${choice === 'all' ? 'all dead letters' : formatEventAttribute(choice.event, 'id')}?`;
+  const title = `Discard ${'upTo' in choice ? formatCount(choice.count, 'dead letter') : formatEventAttribute(choice.event, 'id')}?`;
   return (
     <Modal label={title} onClose={onClose}>
       <ConfirmForm
@@ -120,7 +139,7 @@ function Discard({
         onCancel={onClose}
       >
         <p>
-          <b>{service}</b> will never receive {choice === 'all' ? 'these events' : 'this event'}. You can’t
+          <b>{service}</b> will never receive {'upTo' in choice ? 'these events' : 'this event'}. You can’t
           undo this.
         </p>
       </ConfirmForm>
@@ -135,7 +154,7 @@ async function resolveDeadLetters(
   choice: LetterSelection,
   reason = '',
 ): Promise<void> {
-  const body = choice === 'all' ? {} : { number: BigInt(choice.number) };
+  const body = 'upTo' in choice ? { up_to: BigInt(choice.upTo) } : { number: BigInt(choice.number) };
   const request = { params: { id }, body, headers: withReasonHeader(reason) };
   const { count } = await callApi(`POST /services/:id/dead-letters/${action}`, request).finally(
     refreshScreen,

@@ -65,6 +65,7 @@ export function EventDialog({ event, facts, buttons, onClose }: DialogProps) {
 
 function explainNoData(attributes: ValueObject): string {
   if ('data_base64' in attributes) return 'Its data is binary, and is shown below in Base64.';
+  if (Object.keys(attributes).length === 0) return 'Nothing of it was kept.';
   if ('beginning' in attributes) return 'It was too large to keep, so only its beginning is shown below.';
   return 'It has no data to show. Data is not kept with a failed hook, and is withheld if the publisher has a secret in a schema or was deleted.';
 }

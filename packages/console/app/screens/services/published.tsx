@@ -1,10 +1,12 @@
+import { formatShortList } from '@colonnade/contracts/short-list';
+import { formatName } from '@colonnade/value/json';
 import { useState } from 'preact/hooks';
 import { callApi, type ListItem } from '../../api/client.ts';
 import { useLoad, usePages } from '../../api/load.ts';
 import { hasServicePermission } from '../../api/permissions.ts';
 import { Button, FilterInput, Time } from '../../components/controls.tsx';
 import { Await } from '../../components/states.tsx';
-import { Panel, Table } from '../../components/table.tsx';
+import { PagedTable, Panel, Table } from '../../components/table.tsx';
 import { useDebounced } from '../../lib/debounced.ts';
 import { formatAgo, formatDateTime } from '../../lib/format.ts';
 import { route } from '../../lib/router.ts';
@@ -15,6 +17,7 @@ type RefusedEvent = ListItem<'GET /services/:id/refusals'>;
 type Props = { service: string; search: string };
 
 const POLL_INTERVAL_MS = 10_000;
+const SEARCH_LABEL = 'Find by ID, type or subject';
 const INITIAL_REFUSAL_LIMIT = 5;
 const REASON_LABELS: Partial<Record<RefusedEvent['reason'], string>> = {
   not_an_event: 'Not a valid event',
@@ -61,29 +64,20 @@ function RecentEvents({ service: id, search }: Props) {
     search ? undefined : POLL_INTERVAL_MS,
   );
   const [selected, setSelected] = useState<ListItem<'GET /services/:id/events'>>();
-  const emptyText = search
-    ? `No stored event matches${loaded.loadMore ? ' so far' : ''}.`
-    : 'None are stored.';
   return (
-    <Panel title="Recent events" tools={<FilterInput label="Find by ID, type or subject" />}>
-      <Await loaded={loaded} subject="the events">
-        {(rows) =>
-          rows.length === 0 ? (
-            <p class="faint">{emptyText}</p>
-          ) : (
-            <Table
-              title="Recent events"
-              rows={rows}
-              columns={{
-                Event: (row) => <OpenEventButton event={row.event} onOpen={() => setSelected(row)} />,
-                Subject: (row) => formatEventAttribute(row.event, 'subject'),
-                Stored: (row) => <Time at={row.stored_at} format={formatAgo} />,
-              }}
-            />
-          )
-        }
-      </Await>
-      {loaded.loadMore && <Button onClick={loaded.loadMore}>Look further back</Button>}
+    <Panel title="Recent events" tools={<FilterInput label={SEARCH_LABEL} />}>
+      <PagedTable
+        title="Recent events"
+        noun="stored event"
+        pages={loaded}
+        isFiltered={search !== ''}
+        empty="None are stored."
+        columns={{
+          Event: (row) => <OpenEventButton event={row.event} onOpen={() => setSelected(row)} />,
+          Subject: (row) => formatEventAttribute(row.event, 'subject'),
+          Stored: (row) => <Time at={row.stored_at} format={formatAgo} />,
+        }}
+      />
       {selected && (
         <EventDialog
           event={selected.event}
@@ -103,9 +97,9 @@ function RefusedEvents({ service: id, search, isOptional }: Props & { isOptional
   );
   const [selected, setSelected] = useState<RefusedEvent>();
   const [limit, setLimit] = useState(INITIAL_REFUSAL_LIMIT);
-  const rows = (loaded.data?.items ?? []).filter(({ event }) =>
-    ['id', 'type', 'subject'].some((name) =>
-      formatEventAttribute(event, name).toLowerCase().includes(search.toLowerCase()),
+  const rows = (loaded.data?.items ?? []).filter(({ event, batch_ids: batchIds = [] }) =>
+    [...['id', 'type', 'subject'].map((name) => formatEventAttribute(event, name)), ...batchIds].some(
+      (text) => text.toLowerCase().includes(search.toLowerCase()),
     ),
   );
   if (isOptional && rows.length === 0) return null;
@@ -132,6 +126,7 @@ function RefusedEvents({ service: id, search, isOptional }: Props & { isOptional
           )
         }
       </Await>
+      {loaded.data?.is_cut && <p class="faint">Only the latest 50 are kept, so older ones are missing.</p>}
       {rows.length > limit && <Button onClick={() => setLimit(Number.POSITIVE_INFINITY)}>Show all</Button>}
       {selected && (
         <EventDialog
@@ -139,6 +134,7 @@ function RefusedEvents({ service: id, search, isOptional }: Props & { isOptional
           facts={{
             When: formatDateTime(selected.at),
             Reason: selected.detail,
+            'Its batch': selected.batch_ids?.join(', '),
             'Audit-ID': selected.audit_id,
           }}
           onClose={() => setSelected(undefined)}
@@ -148,11 +144,16 @@ function RefusedEvents({ service: id, search, isOptional }: Props & { isOptional
   );
 }
 
-function Reason({ reason, detail, number }: RefusedEvent) {
+function Reason({ reason, detail, number, batch_ids: batchIds }: RefusedEvent) {
   return (
     <div>
       <b class="urgent">{REASON_LABELS[reason] ?? reason}</b>
       <span class="below">{detail}</span>
+      {batchIds && (
+        <span class="below">
+          Its whole batch was refused: {formatShortList(batchIds.map(formatName), 5)}.
+        </span>
+      )}
       {number !== undefined && <code class="below">colonnade events retry-hooks {number}</code>}
     </div>
   );

@@ -1,6 +1,6 @@
 import type { HealthPart, HealthReport, PartName } from '@colonnade/contracts';
 import { Icon } from '../../components/icon.tsx';
-import { formatAgo, formatCount } from '../../lib/format.ts';
+import { formatAgo, formatCount, withLocalTimes } from '../../lib/format.ts';
 import { listFindings, toSystemViewRemedyPage } from '../health/findings.ts';
 import { Problems, RemedyLink } from '../health/problems.tsx';
 import { getPartHealth, PART_DESCRIPTIONS } from './parts.ts';
@@ -37,7 +37,7 @@ export function EarlyWarnings({ report: { parts = [] } }: { report: HealthReport
         <Icon name="soon" />
         <div>
           <h2>{PART_DESCRIPTIONS[name].title} needs attention</h2>
-          <p>{note}</p>
+          <p>{note && withLocalTimes(note)}</p>
         </div>
         <RemedyLink remedy={toSystemViewRemedyPage(PART_DESCRIPTIONS[name].view)} />
       </li>
@@ -61,7 +61,7 @@ function PartCard({
       <p class="faint">
         {role}. {unit && count !== undefined && `${formatCount(count, unit)} so far.`}
       </p>
-      {note && <p>{note}</p>}
+      {note && <p>{withLocalTimes(note)}</p>}
       {state === 'absent' && setup && (
         <>
           <p>{setup.instructions}</p>

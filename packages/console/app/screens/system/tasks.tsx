@@ -1,10 +1,10 @@
 import { formatShortList } from '@colonnade/contracts/short-list';
 import { formatName } from '@colonnade/value/json';
 import { callApi, type ListItem } from '../../api/client.ts';
-import { PAGE_SIZE, useLoad } from '../../api/load.ts';
-import { Time, ViewFilterChip } from '../../components/controls.tsx';
-import { Await } from '../../components/states.tsx';
-import { TableCard } from '../../components/table.tsx';
+import { usePages } from '../../api/load.ts';
+import { FilterInput, Time, ViewFilterChip } from '../../components/controls.tsx';
+import { PagedTable } from '../../components/table.tsx';
+import { useDebounced } from '../../lib/debounced.ts';
 import { formatCount } from '../../lib/format.ts';
 import { route } from '../../lib/router.ts';
 import { StatusBadge } from './status-badge.tsx';
@@ -14,6 +14,7 @@ import { linkToView } from './views.ts';
 type Task = ListItem<'GET /tasks'>;
 
 export const TASK_POLL_INTERVAL_MS = 15_000;
+const TASK_PAGE_SIZE = '50';
 const STATES: Record<Task['state'], BadgeStatus> = {
   created: { tone: 'idle', text: 'Created' },
   running: { tone: 'busy', text: 'Running' },
@@ -23,12 +24,14 @@ const STATES: Record<Task['state'], BadgeStatus> = {
 };
 
 export function Tasks() {
-  const state = (Object.keys(STATES) as Task['state'][]).find(
-    (candidate) => candidate === route.value.query.show,
-  );
-  const tasks = useLoad(
-    (signal) => callApi('GET /tasks', { query: { state, limit: PAGE_SIZE }, signal }),
-    [state],
+  const { show, q = '' } = route.value.query;
+  const search = useDebounced(q.trim()) || undefined;
+  const state = (Object.keys(STATES) as Task['state'][]).find((candidate) => candidate === show);
+  const expired = show === 'expired' ? 'true' : state && 'false';
+  const filter = { state, expired, search, order: 'newest', limit: TASK_PAGE_SIZE } as const;
+  const tasks = usePages(
+    (cursor, signal) => callApi('GET /tasks', { query: { ...filter, cursor }, signal }),
+    [show, search],
     TASK_POLL_INTERVAL_MS,
   );
   const emptyMessage = (
@@ -44,33 +47,30 @@ export function Tasks() {
         {Object.entries(STATES).map(([id, { text }]) => (
           <ViewFilterChip key={id} id={id} label={text} />
         ))}
+        <ViewFilterChip id="expired" label="Expired" />
+        <FilterInput label="Find by ID, template, user or target" />
       </div>
-      <Await loaded={tasks} subject="the tasks">
-        {({ items, next_cursor }) => (
-          <div class="sheets single">
-            {next_cursor && (
-              <p class="alarm">
-                Only the oldest {PAGE_SIZE} tasks are listed. Choose a state, or run{' '}
-                <code>colonnade task list</code>.
-              </p>
-            )}
-            <TableCard
-              title={formatCount(items.length, 'task')}
-              rows={items.toReversed()}
-              empty={state ? 'No task is in this state.' : emptyMessage}
-              columns={{
-                Template: (task) => <a href={linkToView('tasks', task.id)}>{formatName(task.tpl_id)}</a>,
-                ID: (task) => <code>{task.id}</code>,
-                State: (task) => <TaskStateBadge {...task} />,
-                For: describeTargets,
-                'Created by': (task) => formatName(task.created_by),
-                Created: (task) => <Time at={task.created_at} />,
-                Expires: ({ live, expires_at: expiresAt }) => live && expiresAt && <Time at={expiresAt} />,
-              }}
-            />
-          </div>
-        )}
-      </Await>
+      <div class="sheets single">
+        <section class="sheet">
+          <h2>{tasks.data && !tasks.loadMore ? formatCount(tasks.data.length, 'task') : 'Newest tasks'}</h2>
+          <PagedTable
+            title="Tasks"
+            noun="task"
+            pages={tasks}
+            isFiltered={search !== undefined}
+            empty={expired ? 'No task is in this state.' : emptyMessage}
+            columns={{
+              Template: (task) => <a href={linkToView('tasks', task.id)}>{formatName(task.tpl_id)}</a>,
+              ID: (task) => <code>{task.id}</code>,
+              State: (task) => <TaskStateBadge {...task} />,
+              For: describeTargets,
+              'Created by': (task) => formatName(task.created_by),
+              Created: (task) => <Time at={task.created_at} />,
+              Expires: ({ live, expires_at: expiresAt }) => live && expiresAt && <Time at={expiresAt} />,
+            }}
+          />
+        </section>
+      </div>
     </>
   );
 }
