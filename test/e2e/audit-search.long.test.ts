@@ -226,7 +226,11 @@ test("a key that has outlived its enrollment is named, and so is a webhook's sec
     const { stderr } = await colonnade(...command.split(' '), '--user', 'gone');
     assert.deepEqual(
       stderr.match(/(?<=run: colonnade )(?:subscription|service) .*/gu),
-      ['subscription get rotated', 'subscription get read', `service unenrol ledger ${key.id}`],
+      [
+        'subscription rotate-secret rotated',
+        'subscription rotate-secret read',
+        `service unenrol ledger ${key.id}`,
+      ],
       stderr,
     );
     assert.match(stderr, /has expired, but a key that was enrolled with it still works/u);

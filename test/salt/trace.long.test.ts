@@ -1,24 +1,26 @@
 import assert from 'node:assert/strict';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import { type Salt, startSalt } from '@colonnade/test-support/salt';
 import { soakTest } from '@colonnade/test-support/soak-test';
 import { startSpanCollector } from '@colonnade/test-support/span-collector';
 import { createEstateWriter, startTestStack } from '@colonnade/test-support/stack';
 import { waitFor } from '@colonnade/test-support/wait-for';
+import { browserSkipReason } from '../console/browser.ts';
+import { checkLookupInConsole, LOOKUP_TREE, prepareLookup } from '../console/salt-lookups.ts';
 import { findSaltSkipReason } from './full-stack.ts';
 import { checkSync, checkSyncWithoutMaster } from './sync.ts';
 
 const skip = await findSaltSkipReason();
 
-test('a Salt compile and its audit record belong to the same trace', { skip }, () =>
-  checkTrace((salt) => salt.restartMaster({ library: true }).then(() => checkPassword(salt))),
+test('a Salt compile and its audit record belong to the same trace', { skip }, (t) =>
+  checkTrace(t, (salt) => salt.restartMaster({ library: true }).then(() => checkPassword(salt))),
 );
 
 soakTest('modules in module_dirs survive a sync', async (t) => {
   if (skip) return t.skip(skip);
-  await checkTrace(async (salt) => {
+  await checkTrace(t, async (salt) => {
     await checkSync(salt, () => checkPassword(salt));
     await checkSyncWithoutMaster(salt);
   });
@@ -29,17 +31,19 @@ async function checkPassword(salt: Salt): Promise<void> {
 }
 
 /** @param restartAndCompile restarts the master, which turns tracing on, and then asks for a pillar */
-async function checkTrace(restartAndCompile: (salt: Salt) => Promise<void>): Promise<void> {
+async function checkTrace(t: TestContext, restartAndCompile: (salt: Salt) => Promise<void>): Promise<void> {
   using collector = await startSpanCollector();
   await using world = await startTestStack({ env: collector.env });
   const { redis, auditLog } = world.stack;
   const { redisUser, redisPassword, token } = await world.addMaster('m1');
   await createEstateWriter(world.api).pillar({ tgt_type: 'root' }, 'password', 's3cret', true);
+  const lookupPid = await prepareLookup(world, 'm1');
   await using salt = await startSalt({
     version: '3008',
     install: 'folder',
     minion: 'web',
     states: {},
+    pillars: LOOKUP_TREE,
     secrets: { token, password: redisPassword },
     colonnade: (file) => ({
       master: 'm1',
@@ -48,6 +52,7 @@ async function checkTrace(restartAndCompile: (salt: Salt) => Promise<void>): Pro
       username: redisUser,
       password_file: file('password'),
       token_file: file('token'),
+      bridge_key: world.stack.secrets.bridgeKey?.publicKey,
     }),
   });
   const folder = path.join(salt.dir, 'etc', 'master.d');
@@ -69,4 +74,9 @@ async function checkTrace(restartAndCompile: (salt: Salt) => Promise<void>): Pro
   );
   await collector.waitForSpan(traceId, /^pillar-merger: merge > .*crypto-kms: audit record$/u);
   await waitFor('its record', async () => (await readFile(auditLog, 'utf8')).includes(traceId));
+
+  // This is here because starting another master would take far longer than the check.
+  await t.test("a secret's page shows the master's lookups", { skip: browserSkipReason }, () =>
+    checkLookupInConsole(world, salt, lookupPid),
+  );
 }

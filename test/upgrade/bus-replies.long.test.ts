@@ -62,7 +62,7 @@ test('the previous pillar-api gets the audit fields that it asks for, and can re
 });
 
 test('the previous pillar-api gets neither the secrets of a lookup nor the start of the kept lookups', async () => {
-  const entry = { audit_id: 'a', secrets: [{ name: 'db' }] };
+  const entry = { audit_id: 'a', secrets: [{ name: 'db' }], merge: { clock: 1 }, token_id: 't' };
   const reply = { items: [entry], coverage: { kept_since: 'then', lookups_since: 'later' } };
   assert.deepEqual(
     await handleWithRetiredFlags(current.auditSearch.subject, { with_position: true }, async () => reply),
@@ -118,8 +118,14 @@ const NEW_FIELDS = new Map([
     ['.uses', '.seen_use_count', '.uses_lost_ms_ago', '.status.setup.redis'],
   ],
   // The handover removes these from its replies to the previous pillar-api.
-  [current.auditSearch.subject, ['.items.secrets', '.coverage.lookups_since']],
-  [current.auditSearchLogCopy.subject, ['.items.secrets', '.coverage.lookups_since']],
+  [
+    current.auditSearch.subject,
+    ['.items.secrets', '.items.merge', '.items.token_id', '.coverage.lookups_since'],
+  ],
+  [
+    current.auditSearchLogCopy.subject,
+    ['.items.secrets', '.items.merge', '.items.token_id', '.coverage.lookups_since'],
+  ],
   // Only a new pillar-api asks for these.
   [current.hooksHistory.subject, ['.runs.results.stdout', '.runs.can_retry']],
   [current.kmsJwks.subject, ['.revoked', '.reading_keys']],

@@ -76,6 +76,8 @@ export {
   getEventNotes,
   getEventOutcome,
   getEventPillarenv,
+  getEventTokenId,
+  getMergeDetails,
   getRevealDetails,
   isFinalEvent,
   isRoutineEvent,

@@ -25,7 +25,7 @@ export type AuditLogQuery = {
   auditID?: string;
   /** The user who sent the request, the user that it impersonated, or the author of the proposal that it applied. */
   user?: string;
-  /** The ID of the request's API token or sign-in. */
+  /** The ID of the request's token, sign-in or enrollment. */
   tokenId?: string;
   verb?: string;
   /** The resource, optionally with its subresource, as in `pillars/reveal`. */
@@ -167,7 +167,8 @@ function hasTokenId({ annotations, user }: ParsedEvent, id: string): boolean {
   return (
     tokenId === id ||
     signInId === id ||
-    (Array.isArray(groups) && groups.includes(`colonnade:api-token:${id}`))
+    (Array.isArray(groups) &&
+      (groups.includes(`colonnade:api-token:${id}`) || groups.includes(`colonnade:enrollment:${id}`)))
   );
 }
 

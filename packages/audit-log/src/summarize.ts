@@ -24,6 +24,7 @@ import {
   REVEALED_FIELDS_ANNOTATION,
   type SentSecret,
   SUMMARY_ANNOTATION,
+  TOKEN_ID_ANNOTATION,
   UNCHANGED_INVENTORY_ANNOTATION,
 } from '@colonnade/contracts';
 import { CONSOLE_COOKIE_PATH } from '@colonnade/contracts/audit-sentences';
@@ -164,6 +165,21 @@ export function getEventPillarenv({ annotations }: ParsedEvent): string {
   return typeof pillarenv === 'string' ? clipText(pillarenv, MAX_PILLARENV_CHARS) : '';
 }
 
+/** Returns what the record of a merge or a lookup says about the estate that answered it. */
+export function getMergeDetails({ annotations }: ParsedEvent): {
+  merge?: { clock: number; generation?: string };
+} {
+  const clock = Number(getStringField(annotations, 'colonnade/clock'));
+  if (!Number.isSafeInteger(clock) || clock < 1) return {};
+  const generation = getStringField(annotations, 'colonnade/generation');
+  return { merge: { clock, ...(generation !== '' && { generation }) } };
+}
+
+export function getEventTokenId({ annotations }: ParsedEvent): { token_id?: string } {
+  const id = getStringField(annotations, TOKEN_ID_ANNOTATION);
+  return id === '' ? {} : { token_id: id };
+}
+
 /** Returns the version and fields that a reveal showed, if its record has them. */
 export function getRevealDetails({ annotations }: ParsedEvent): {
   revealed?: { clock: number; fields?: string[] };
@@ -176,13 +192,16 @@ export function getRevealDetails({ annotations }: ParsedEvent): {
 
 function classifyEvent(event: ParsedEvent): AuditEntry['kind'] {
   const status = getStatusCode(event);
-  const isWrite = WRITE_VERBS.has(getStringField(event, 'verb'));
+  const verb = getStringField(event, 'verb');
+  const resource = getResource(event);
+  // A rotation shows the new secret too, but is a change.
+  const isWebhookReveal = resource === 'services/webhook-secret' && verb !== 'update';
+  const isWrite = WRITE_VERBS.has(verb) || isWebhookReveal;
   if (status === 401 || status === 403) return 'refused';
   if (status >= 500 || (status >= 400 && isWrite)) return 'failed';
   // A call between services over the bus is part of a request that has its own record.
   if (!getStringField(event, 'requestURI').startsWith('/')) return 'read';
-  const resource = getResource(event);
-  if (REVEAL_RESOURCES.has(resource)) return 'reveal';
+  if (REVEAL_RESOURCES.has(resource) || isWebhookReveal) return 'reveal';
   // The console's cookie only carries a sign-in, whose end has a record of its own.
   if (event.verb === 'delete' && event.requestURI === CONSOLE_COOKIE_PATH) return 'read';
   // A device asks for a code and then polls, and nobody has signed in until the last poll.

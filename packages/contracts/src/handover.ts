@@ -75,7 +75,7 @@ export async function handleWithRetiredFlags(
   return {
     ...page,
     ...(coverage && { coverage: omitFields(coverage, ['lookups_since']) }),
-    items: items.map((entry) => omitFields(entry, [...unasked, 'secrets'])),
+    items: items.map((entry) => omitFields(entry, [...unasked, 'secrets', 'merge', 'token_id'])),
   };
 }
 

@@ -50,6 +50,8 @@ export interface HistoryStore {
   ): Promise<readonly VersionMetadata[]>;
   /** Returns those of the pillars that ever had an outline that a user wrote, unless it was purged or trimmed. */
   filterEverOutlined(pids: readonly string[]): Promise<readonly string[]>;
+  /** Lists all versions of those pillars, oldest first. A page has `limit` pillars. */
+  listOutlinedVersions(page: StorePageRequest): Promise<Page<PillarVersion>>;
   /** Lists every pillar that was in a scope at this tick or later, in order, and possibly some that left earlier. */
   listScopePids(pillarenv: string, since: number): Promise<readonly string[]>;
   /** Returns at most `limit` of the pillars that were ever in a scope, restricted to `pids` if given. */
@@ -69,6 +71,11 @@ export interface HistoryStore {
   readStates<T extends keyof RecordsWithHistory>(
     table: T,
     key: string,
+  ): Promise<readonly RecordState<RecordsWithHistory[T]>[]>;
+  /** Returns the current states of a whole table, and those that ended after a tick. Each record's come oldest first. */
+  listStatesSince<T extends keyof RecordsWithHistory>(
+    table: T,
+    since: number,
   ): Promise<readonly RecordState<RecordsWithHistory[T]>[]>;
   /**
    * Returns the names that a minion was moved or renamed from or to, one step away.

@@ -68,9 +68,9 @@ async function releaseKeys(
   const release = async (merge: Merge): Promise<ItemResult<null>> => {
     const { minion_id, pillarenv, clock } = merge;
     const { master } = requireItem(request.askers, merge.asker);
+    const check = requireItem(verified, merge.asker);
     let secrets = 0;
     try {
-      const check = requireItem(verified, merge.asker);
       if (check.status === 'rejected') throw check.reason;
       for (const position of merge.bundles) {
         const label = requireItem(request.bundles, position);
@@ -87,7 +87,12 @@ async function releaseKeys(
       );
       return { ok: false, error: { code, message } };
     }
-    await beginMergeAuditSpan(deps.auditor, { master, minionId: minion_id, pillarenv }).store({
+    await beginMergeAuditSpan(deps.auditor, {
+      master,
+      minionId: minion_id,
+      pillarenv,
+      tokenId: check.value.jti,
+    }).store({
       clock,
       secrets,
     });

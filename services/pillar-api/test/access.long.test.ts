@@ -91,6 +91,7 @@ const EXCEPTIONS: Readonly<Record<string, readonly Role[]>> = {
   'GET /identity/minions/:id/pillars': [],
   'GET /audit': ['auditor', 'admin'],
   'GET /pillars/:pid/access': ['auditor', 'admin'],
+  'GET /pillars/:pid/exposure': ['auditor', 'admin'],
   'GET /exposure': ['auditor', 'admin'],
   'POST /explain/preview': ROLES,
   'POST /pillars/preview': ROLES,

@@ -34,6 +34,7 @@ const READS_WITH_FLOOR = [
   'GET /estate-files',
   'GET /audit',
   'GET /exposure',
+  'GET /pillars/:pid/exposure',
   'GET /pillars/:pid/access',
   'GET /identity/pillars',
   'GET /identity/minions/:id/pillars',

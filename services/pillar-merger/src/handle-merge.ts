@@ -90,7 +90,7 @@ export type MergeDeps = {
   registerMinion: (request: NewMinion, call: CallContext) => Promise<RegistrationReply>;
   policy: PillarenvPolicy;
   beginRecord: (
-    request: MergeRequest & { pid?: string | undefined; sentAhead: readonly SentSecret[] },
+    request: MergeRequest & { tokenId: string; pid?: string | undefined; sentAhead: readonly SentSecret[] },
   ) => MergeAuditSpan;
   /** Runs within the read of the estate, with the scopes of the request. */
   onPlanned?: (scopes: readonly string[]) => void;
@@ -159,7 +159,7 @@ export async function handleMerge(
     if (bundled !== undefined) return bundled;
     const decrypting = decryptSecrets(secrets, request, deps.requestDecryption, call);
     const recorded = deps
-      .beginRecord({ ...request, pid: plan.winner?.pid, sentAhead })
+      .beginRecord({ ...request, tokenId, pid: plan.winner?.pid, sentAhead })
       .store({ clock, secrets: secrets.length, ...served });
     // Avoid an unhandled rejection if `decrypting` fails first.
     recorded.catch(() => {});

@@ -1,5 +1,5 @@
 // pillar-merger records merges without secrets, and crypto-kms records those with secrets. Both write the same record.
-import { buildLookupAnnotations, type SentSecret } from '@colonnade/contracts';
+import { buildLookupAnnotations, type SentSecret, TOKEN_ID_ANNOTATION } from '@colonnade/contracts';
 import type { Auditor } from './auditor.ts';
 import { type AuditRequest, buildMergedPillarObjectRef } from './request.ts';
 
@@ -41,6 +41,8 @@ export function beginMergeAuditSpan(
   auditor: Auditor,
   request: Merge & {
     minionId: string;
+    /** The ID of the master's token. */
+    tokenId: string;
     pillarenv: string;
     saltenv?: string | undefined;
     sentAhead?: readonly SentSecret[] | undefined;
@@ -54,6 +56,7 @@ export function beginMergeAuditSpan(
         code: 200,
         annotations: {
           'colonnade/pillarenv': request.pillarenv.slice(0, MAX_PILLARENV_CHARS).toWellFormed(),
+          [TOKEN_ID_ANNOTATION]: request.tokenId,
           'colonnade/clock': String(clock),
           'colonnade/secrets': String(secrets),
           ...(name === undefined ? {} : buildLookupAnnotations({ name, env }, sentAhead)),

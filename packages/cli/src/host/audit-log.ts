@@ -33,7 +33,7 @@ import {
 /** Record filters, named after the fields of an audit.k8s.io/v1 Event. */
 export const QUERY_OPTIONS = {
   user: { value: 'NAME', help: 'only requests by this user, or that applied their proposal' },
-  'token-id': { value: 'ID', help: 'only requests with this token, as "token list" shows its ID' },
+  'token-id': { value: 'ID', help: 'only requests with the token or enrollment that has this ID' },
   verb: { value: 'VERB', help: 'only this verb, such as create or reveal' },
   resource: { value: 'NAME', help: 'only this kind of object, such as pillars or pillars/reveal' },
   namespace: { value: 'NAME', help: 'only this namespace: base, a collection, a master or a target type' },
@@ -217,18 +217,20 @@ export function parseAuditQuery(options: QueryOptions, nowMs: number): AuditLogQ
   return Object.fromEntries(Object.entries(query).filter(([, text]) => text !== undefined));
 }
 
+const ENROLLMENT_ID_PATTERN = /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/u;
+
 /**
  * Refuses anything but an ID, because it would match nothing, and "audit list" would send a token in a URL. The text is
  * never quoted, since it may be part of a token.
  * @throws ColonnadeError `misconfigured`
  */
 export function parseTokenIdOption(text: string | undefined): string | undefined {
-  if (text === undefined || isApiTokenId(text)) return text;
+  if (text === undefined || isApiTokenId(text) || ENROLLMENT_ID_PATTERN.test(text)) return text;
   const id = parseApiTokenId(text);
   if (id !== undefined)
     throw usageError(`--token-id takes a token's ID, not the token: use --token-id ${id}`);
   throw usageError(
-    '--token-id takes a whole ID of 8 to 32 letters and digits: copy it from "colonnade token list", or from the token, which has the form col_ID_…',
+    '--token-id takes a whole ID of 8 to 32 letters and digits, or the UUID of an enrollment or a master’s token: copy it from "colonnade token list", or from the token, which has the form col_ID_…',
   );
 }
 

@@ -5,34 +5,54 @@ import { usageError } from '../errors.ts';
 import { resolveMinion } from '../find-master.ts';
 import type { Session } from '../session.ts';
 import { formatTarget, showTableIfAny } from '../terminal/results.ts';
+import { type ExposureOptions, showSecretRecipients } from './secret-recipients.ts';
 
 type Row = ListResponseItem<'GET /exposure'>;
 
 export const secretExposureCommand = defineCommand({
   path: 'exposure',
-  summary: 'list the secrets that a user or a minion may know',
+  summary: 'list who got a secret, or the secrets that a user, a minion or a service may know',
   details:
-    'Lists current and proposed values, each with the command that rotates or replaces it. Anything the list cannot account for is noted on standard error. Requires the admin role.',
+    'With --secret, lists the people, minions, services and tasks that got it or could have. Otherwise, lists current and proposed values, each with the command that rotates or replaces it. Anything the list cannot account for is noted on standard error. Requires the auditor or admin role.',
   options: {
+    secret: {
+      value: 'NAME',
+      help: 'who got this secret, even if it was deleted: a pid, a name with its target, or the name that a pillar tree looks up',
+    },
     user: {
       value: 'USER',
       help: 'secrets that this user or their tokens wrote or revealed, or that were once plain',
     },
     minion: {
       value: 'ID',
-      help: 'secrets that this minion may have got, including through former collections and names; use MASTER/ID if it was deleted or several masters have it',
+      help: 'secrets that this minion may have got, including through former collections and names; use MASTER/ID if it was deleted or several masters have it; with --secret, its target',
+    },
+    service: {
+      value: 'ID',
+      help: 'secrets that this service read or could have read; with --secret, its target',
     },
     collection: {
       value: 'ID',
       repeat: true,
-      help: 'a former collection that is missing from the minion’s history; repeatable',
+      help: 'with --secret, its target; otherwise a former collection that is missing from the history, and repeatable',
+    },
+    base: { help: 'with --secret: it is in base' },
+    env: {
+      value: 'NAME',
+      help: 'with --secret: it is in this Salt environment, or is a lookup secret’s value for it',
+    },
+    master: {
+      value: 'ID',
+      help: 'with --secret: the master of --minion, or the one whose lookup secret it is',
     },
   },
   examples: [
     ['exposure --minion salt-east/shop-1.example', 'after a minion is compromised'],
     ['exposure --user ada', 'after someone leaves'],
+    ['exposure --secret tls_key_passphrase --collection web', 'after a secret has leaked'],
   ],
   async run(session, { options }) {
+    if (options.secret !== undefined) return await showSecretRecipients(session, options.secret, options);
     const query = await buildQuery(session, options);
     const report = await readExposure(session.api(), query, session.out.note);
     if (session.json) return await session.out.json(report);
@@ -70,21 +90,21 @@ function countUnsentSecrets({
 /** @throws ColonnadeError `misconfigured` */
 async function buildQuery(
   session: Session,
-  options: {
-    user?: string;
-    minion?: string;
-    collection: readonly string[];
-  },
+  options: ExposureOptions,
 ): Promise<OperationQuery<'GET /exposure'>> {
-  const { user, minion, collection } = options;
-  if ((user === undefined) === (minion === undefined))
-    throw usageError('specify either --user USER or --minion ID');
-  if (minion === undefined && collection.length > 0) throw usageError('--collection requires --minion');
-  if (minion === undefined) return { user };
+  const { user, minion, service, collection, base, env } = options;
+  if ([user, minion, service].filter((value) => value !== undefined).length !== 1)
+    throw usageError('specify one of --secret NAME, --user USER, --minion ID or --service ID');
+  if (base || (env ?? options.master) !== undefined)
+    throw usageError('--base, --env and --master require --secret; for a minion, use --minion MASTER/ID');
+  if (user !== undefined && collection.length > 0)
+    throw usageError('--collection requires --minion, --service or --secret');
+  const collections = collection.join(',') || undefined;
+  if (minion === undefined) return { user, service, collections };
   const { master, minion_id } = await resolveMinion(session, minion);
   // The user may mean a deleted minion of another master, so say which one was found.
   if (minion === minion_id) session.out.note(`This list is for ${master}/${minion_id}.`);
-  return { master, minion_id, collections: collection.join(',') || undefined };
+  return { master, minion_id, collections };
 }
 
 /** Reads and merges all pages, because two pages may list the same secret for different reasons. */

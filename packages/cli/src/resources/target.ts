@@ -173,7 +173,7 @@ export function getPillarTarget({ tgt_type, tgt_id, pillarenv }: PillarTargetFie
 }
 
 /** Matches the pids that Colonnade generates. Adopted pillars may use other formats. */
-const PID_PATTERN = /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/iu;
+export const PID_PATTERN = /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/iu;
 const MAX_MATCHES_LISTED = 10;
 
 /**

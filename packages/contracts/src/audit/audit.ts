@@ -38,8 +38,8 @@ export const ON_BEHALF_OF_ANNOTATION = 'colonnade/on-behalf-of';
  */
 export const ALWAYS_RECORDED_ANNOTATION = 'colonnade/floor';
 /**
- * The ID of the request's API token or sign-in, also if it was refused. A sign-in that was obtained with an API token
- * acts as that token, so its own ID is in the second annotation.
+ * The ID of the request's API token or sign-in, also if it was refused, or else of a master's token or a workload's
+ * enrollment. A sign-in that was obtained with an API token acts as that token, so its own ID is in the second annotation.
  */
 export const TOKEN_ID_ANNOTATION = 'colonnade/token-id';
 export const SIGN_IN_ID_ANNOTATION = 'colonnade/sign-in-id';

@@ -102,6 +102,10 @@ export const auditSearch = defineEndpoint({
         revealed: z.strictObject({ clock: int(), fields: z.array(z.string()).optional() }).optional(),
         /** The environments that a merge was asked for. */
         pillarenv: z.string().optional(),
+        /** The clock at which a merge or a lookup was answered, and the generation that accepted its pillar. */
+        merge: z.strictObject({ clock: int(), generation: z.string().optional() }).optional(),
+        /** The ID of the request's token or enrollment. */
+        token_id: z.string().optional(),
       }),
     ),
     /** The time of the oldest record that was examined. */

@@ -118,6 +118,7 @@ export const SUBSCRIPTION_OPERATIONS = [
   defineOperation('POST /services/:id/webhook-secret', {
     summary: "Shows the secret that signs the requests to a service's webhook",
     ...ownerAccess,
+    audited: { verb: 'reveal' },
     idempotency: 'refused',
     answer: z.strictObject({ secret: secretField(z.string()) }),
     example: { params },

@@ -87,6 +87,13 @@ export function createVersionQueries({ versions, pillars }: Tables, queryOptions
     },
     filterEverInScopes: (pids, pillarenvs) =>
       filterPids(pids, INDEX.versionEnv, { pillarenv: { $in: pillarenvs } }),
+    findEverOutlined: ({ after, limit }) =>
+      readDistinctPids(
+        INDEX.versionOutline,
+        { has_outline: true, pid: { $gt: after } },
+        { $sort: { _id: 1 } },
+        { $limit: limit },
+      ),
     filterEverOutlined: (pids) => filterPids(pids, INDEX.versionOutline, { has_outline: true }),
   };
 }

@@ -17,15 +17,35 @@ export async function readStates<T extends keyof RecordsWithHistory>(
 ): Promise<RecordState<RecordsWithHistory[T]>[]> {
   const prefix = previousStatePrefix(table, key);
   // ":" sorts right after the digits.
-  const previousRows = await rows.find('former', { where: { id: { above: prefix, below: `${prefix}:` } } });
-  const states = previousRows.map(
-    ({ was, tick, endedBy: by, endedAtMs: atMs, isDeleted }): RecordState<RecordsWithHistory[T]> => {
+  const states = await readPreviousStates<T>(rows, { id: { above: prefix, below: `${prefix}:` } });
+  const record = (await rows.get(table, key)) as RecordsWithHistory[T] | undefined;
+  return record === undefined ? states : [...states, { record, end: undefined }];
+}
+
+/** Returns the current states of a whole table, and those that ended after a tick. */
+export async function listStatesSince<T extends keyof RecordsWithHistory>(
+  rows: RowStore,
+  table: T,
+  since: number,
+): Promise<RecordState<RecordsWithHistory[T]>[]> {
+  const where = { id: { above: `${table}:`, below: `${table};` }, tick: { above: since } };
+  const records = (await rows.find(table)) as readonly RecordsWithHistory[T][];
+  return [
+    ...(await readPreviousStates<T>(rows, where)),
+    ...records.map((record) => ({ record, end: undefined })),
+  ];
+}
+
+async function readPreviousStates<T extends keyof RecordsWithHistory>(
+  rows: RowStore,
+  where: Where,
+): Promise<RecordState<RecordsWithHistory[T]>[]> {
+  return (await rows.find('former', { where })).map(
+    ({ was, tick, endedBy: by, endedAtMs: atMs, isDeleted }) => {
       const { holders, ...record } = JSON.parse(was);
       return { record, end: { tick, by, atMs, isDeleted }, ...(holders && { holders }) };
     },
   );
-  const record = (await rows.get(table, key)) as RecordsWithHistory[T] | undefined;
-  return record === undefined ? states : [...states, { record, end: undefined }];
 }
 
 /** The keys of all minions' previous states. ";" sorts right after ":". */

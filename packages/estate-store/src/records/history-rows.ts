@@ -51,4 +51,6 @@ export type VersionQueries = {
   filterEverInScopes(pids: readonly string[], pillarenvs: readonly string[]): Awaitable<string[]>;
   /** Returns those of the pillars that ever had an outline that a user wrote. */
   filterEverOutlined(pids: readonly string[]): Awaitable<string[]>;
+  /** Returns the next such pillars, in order. */
+  findEverOutlined(page: { after: string; limit: number }): Awaitable<string[]>;
 };

@@ -74,6 +74,13 @@ export function createVersionQueries(db: Db): VersionQueries {
         `INDEXED BY pillar_versions_by_env WHERE pillarenv ${IN_JSON_LIST}`,
         JSON.stringify(pillarenvs),
       ),
+    findEverOutlined: ({ after, limit }) =>
+      readPids(
+        `SELECT DISTINCT pid FROM pillar_versions INDEXED BY outline_versions
+         WHERE ${IS_OUTLINE} AND pid > ? ORDER BY pid LIMIT +?`,
+        after,
+        limit,
+      ),
     filterEverOutlined: (pids) => filterPids(pids, `INDEXED BY outline_versions WHERE ${IS_OUTLINE}`),
   };
 }

@@ -60,8 +60,9 @@ const GROUP_BY_KIND: Readonly<Record<Workload['kind'], string>> = {
 };
 
 /** Describes a workload as the user in an audit record. */
-export function toAuditUser({ sub, workload }: Pick<WorkloadIdentity, 'sub' | 'workload'>) {
-  return { username: sub, groups: [GROUP_BY_KIND[workload.kind]] };
+export function toAuditUser({ sub, workload, sid }: Pick<WorkloadIdentity, 'sub' | 'workload' | 'sid'>) {
+  const enrollment = sid === undefined ? [] : [`colonnade:enrollment:${sid}`];
+  return { username: sub, groups: [GROUP_BY_KIND[workload.kind], ...enrollment] };
 }
 
 export function workloadRoutes(deps: WorkloadRouteDeps): BusRoute[] {
@@ -184,7 +185,7 @@ function hostRoutes({ tokens, enrollments, hostKeys, revocations, trail }: Workl
         throw new ColonnadeError('unauthorized', 'the enrollment was revoked');
       return host;
     });
-    const span = begin(toAuditUser({ sub: workloadTokenSubject(workload), workload }));
+    const span = begin(toAuditUser({ sub: workloadTokenSubject(workload), workload, sid }));
     return runAudited(span, async () => ({ ...(await tokens.issue(workload, { sid })), workload }));
   };
   return [

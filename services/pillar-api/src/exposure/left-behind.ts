@@ -20,7 +20,7 @@ export type LeftBehindStore = Parameters<typeof readCredentialMetadata>[0] &
 
 const RESOURCES = ['services', 'masters', 'repositories'] as const;
 /** The search for one of those resources. */
-export const LEFT_BEHIND_FILTER = { kind: 'change', omit_routine: true } as const;
+export const LEFT_BEHIND_FILTER = { kind: 'notable', omit_routine: true } as const;
 const MAX_SEARCH_MS = 5000;
 
 /** Describes what these users set up and what still works. Says so if part of the audit log wasn't searched. */
@@ -59,6 +59,7 @@ export async function describeLeftBehind(
   for (const entry of entries) {
     // A Kubernetes cluster has services and users of its own.
     if (!names.has(entry.user) || entry.cluster !== undefined || entry.verb === 'delete') continue;
+    if (entry.kind !== 'change' && entry.kind !== 'reveal') continue;
     const sentence = await describeEntry(store, entry);
     if (sentence !== undefined) sentences.push(sentence);
   }
@@ -83,13 +84,14 @@ async function describeEntry(
     }
     case 'services':
     case 'services/subscription':
-    case 'services/webhook-secret':
-    case 'services/webhook-secret/rotate': {
+    case 'services/webhook-secret': {
       if (resource === 'services' && verb !== 'create') return undefined;
       const service = await store.getService(name);
       if (service === undefined || (service.createdAtMs ?? 0) > Date.parse(at)) return undefined;
       if (toSubscriber(service)?.wants.webhook === undefined) return undefined;
-      return `The webhook of the service ${name} still gets events, and ${user} set it up or saw its secret. To check its URL, run: colonnade subscription get ${name}`;
+      if (resource === 'services/webhook-secret')
+        return `${user} revealed the webhook secret of the service ${name}. Unless someone else has replaced it since, run: colonnade subscription rotate-secret ${name}`;
+      return `The webhook of the service ${name} still gets events, and ${user} set it up. To check its URL, run: colonnade subscription get ${name}`;
     }
     case 'masters/tokens':
     case 'masters/enrolments':

@@ -3,6 +3,7 @@ import {
   type CallContext,
   ColonnadeError,
   collectionEnv,
+  isServiceMember,
   type Lookup,
   minionEnv,
   missingRecordErrorOptions,
@@ -59,6 +60,15 @@ type TickRange = { from: number; until: number };
 /** Maps each scope that the minion ever had to whether it still has it. */
 type ReachedScopes = Map<string, boolean>;
 
+/** A service gets no environments or tasks, and looks nothing up. */
+const NO_REQUESTS: MinionRequests = {
+  envs: new Set(),
+  lookups: new Map(),
+  gapUntilMs: Number.NEGATIVE_INFINITY,
+  limits: [],
+  next: undefined,
+};
+
 /**
  * Finds the secrets in every scope that a minion has or had under any of its names, including overridden secrets and
  * those that have since moved. Of the lookup secrets, it finds those that were sent or may have been. Further pages add
@@ -72,11 +82,12 @@ export async function findMinionExposure(
 ): Promise<ExposureResults> {
   const { store } = deps;
   const masters = await store.readStates('masters', query.master);
-  if (masters.length === 0)
+  const isService = isServiceMember(query);
+  if (masters.length === 0 && !isService)
     throw new ColonnadeError('not_found', 'there is no such master', missingRecordErrorOptions('master'));
   const histories = await readMinionHistories(store, query);
   const isUnknown = histories.every(({ states }) => states.length === 0);
-  if (isUnknown && query.collections.length === 0) {
+  if (isUnknown && query.collections.length === 0 && !isService) {
     const hint = 'if it was deleted before history was recorded, specify its former collections';
     throw new ColonnadeError('not_found', `there is no such minion, and no history of one: ${hint}`);
   }
@@ -100,11 +111,11 @@ export async function findMinionExposure(
   }
   if (isUnknown) for (const env of masters.flatMap(({ record }) => record.envs)) envs.set(env, false);
   const exists = histories.some(({ states }) => isRegistered(states));
-  envs.set(BASE_ENV, exists);
+  if (!isService) envs.set(BASE_ENV, exists);
 
   const tasks: ReachedScopes = new Map();
-  const requested = await readMinionRequests(deps, histories, cursor);
-  for await (const task of iterateRows((page) => store.listTasks({}, page))) {
+  const requested = isService ? NO_REQUESTS : await readMinionRequests(deps, histories, cursor);
+  for await (const task of isService ? [] : iterateRows((page) => store.listTasks({}, page))) {
     const isNamed = task.minions.some((target) =>
       histories.some((history) => formatMinionKey(history) === formatMinionKey(target)),
     );
@@ -239,7 +250,8 @@ async function readMinionHistories(store: Store, { master, id }: MinionKey): Pro
   // The loop also visits the entries that it adds.
   for (const [key, minion] of keys) {
     histories.push({ ...minion, states: await store.readStates('minions', key) });
-    for (const other of await store.findMoves(key)) keys.set(other, splitMinionKey(other));
+    for (const other of isServiceMember(minion) ? [] : await store.findMoves(key))
+      keys.set(other, splitMinionKey(other));
   }
   return histories;
 }

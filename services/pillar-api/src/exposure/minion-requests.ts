@@ -30,7 +30,7 @@ export type MinionRequests = {
 };
 
 /** Gaps count as failures, so this search skips routine records. */
-const GAP_FILTER = { resource: 'auditevents', verb: 'gap', kind: 'failed' } as const;
+export const GAP_FILTER = { resource: 'auditevents', verb: 'gap', kind: 'failed' } as const;
 
 /**
  * Reads one page of a minion's merges and lookups from the audit log, followed by the log's gaps. If the log cannot be
@@ -101,10 +101,12 @@ function addRequests(result: MinionRequests, page: AuditPage, minionId: string):
 }
 
 /** A gap is recorded after the loss. The removal of old files is not one, because the page's coverage accounts for it. */
+export function isRecordedLoss({ uri, reason, cluster }: AuditPage['items'][number]): boolean {
+  return uri === 'audit-sink:file' && reason !== 'removed_by_rotation' && cluster === undefined;
+}
+
 function addRecordedGaps(result: MinionRequests, { items }: AuditPage): void {
-  for (const { uri, reason, at, cluster } of items)
-    if (uri === 'audit-sink:file' && reason !== 'removed_by_rotation' && cluster === undefined)
-      extendGap(result, at);
+  for (const { at } of items.filter(isRecordedLoss)) extendGap(result, at);
 }
 
 function addMissingParts(result: MinionRequests, page: AuditPage): void {

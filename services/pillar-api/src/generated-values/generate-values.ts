@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import type { Auditor } from '@colonnade/audit';
+import { type Auditor, buildPillarObjectRef } from '@colonnade/audit';
 import {
   type CallContext,
   ColonnadeError,
@@ -7,6 +7,7 @@ import {
   getSealedPart,
   joinOutline,
   type Outline,
+  PARENT_REQUEST_ANNOTATION,
   readOutline,
   toColonnadeError,
 } from '@colonnade/contracts';
@@ -19,6 +20,7 @@ import {
   listSealedFields,
   mapMarkers,
 } from '@colonnade/value/outline';
+import { buildScopeAnnotations } from '../estate/audit-changes.ts';
 import type { Estate } from '../estate/estate.ts';
 import { createRequestlessActor, GENERATOR_AUTHOR } from '../estate/pipeline-types.ts';
 import { HTTP_PROBLEMS } from '../http/problem.ts';
@@ -66,12 +68,14 @@ type Draft = { slots: readonly GeneratedSlot[]; mutation: Mutation };
  * Generates a new value for each slot in one transaction. The store rejects a pillar that another writer has created or
  * changed since it was read, so exactly one value survives a race.
  * @param slots must span at most LIMITS.batchPillars pillars
+ * @param written receives the stored changes, even if a later one fails
  * @throws ColonnadeError if crypto-kms or the store does not respond
  */
 async function generateValues(
   deps: GenerateDeps,
   slots: readonly GeneratedSlot[],
   call: CallContext,
+  written: Draft[],
 ): Promise<FailuresBySlot> {
   const failures: FailuresBySlot = await findCertificateRefusals(deps.estate.store, slots);
   const allowed = slots.filter((slot) => !failures.has(slot));
@@ -110,6 +114,7 @@ async function generateValues(
         mutations,
         known: preloaded,
       });
+      written.push(...batch);
     } catch (error) {
       if (!(error instanceof ColonnadeError) || error.retryable) throw error;
       if (batch.length === 1) fail(batch[0]?.slots ?? [], error);
@@ -149,18 +154,34 @@ export async function generateValuesWithAudit(
   call: CallContext,
   user = GENERATOR_AUTHOR,
 ): Promise<FailuresBySlot> {
-  const span = deps.auditor.begin({
+  const request = {
     verb: 'generate',
     requestURI: '/pillars',
     user: { username: user, groups: [GENERATOR_AUTHOR] },
+  };
+  const span = deps.auditor.begin({
+    ...request,
     objectRef: { resource: 'pillars', subresource: 'generated' },
   });
   await span.received();
-  const failures = await generateValues(deps, slots, call).catch(async (error) => {
-    const { code } = toColonnadeError(error);
-    await span.complete({ code: HTTP_PROBLEMS[code].status, reason: code });
-    throw error;
-  });
+  const recordPillar = ({ slots: [slot], mutation }: Draft) => {
+    const pid = mutation.kind === 'pillar.create' ? mutation.record.pid : slot?.stored?.pid;
+    // A minion's own value has a name that nobody knows, so its record names the recipe's pillar.
+    const objectRef = buildPillarObjectRef({ ...slot?.address, name: slot?.source.pillar.name, pid });
+    const annotations = {
+      ...buildScopeAnnotations(slot?.address.pillarenv).annotations,
+      [PARENT_REQUEST_ANNOTATION]: span.auditID,
+    };
+    return deps.auditor.begin({ ...request, objectRef, annotations }).completeBatched({ code: 200 });
+  };
+  const written: Draft[] = [];
+  const failures = await generateValues(deps, slots, call, written)
+    .finally(() => Promise.all(written.map(recordPillar)))
+    .catch(async (error) => {
+      const { code } = toColonnadeError(error);
+      await span.complete({ code: HTTP_PROBLEMS[code].status, reason: code });
+      throw error;
+    });
   const annotations = {
     'colonnade/generated': String(slots.length - failures.size),
     'colonnade/failed': String(failures.size),

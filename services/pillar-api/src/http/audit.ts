@@ -87,10 +87,11 @@ export function createApiAuditPlugin(deps: {
 }
 
 function buildTokenAnnotations({ principal, denial }: FastifyRequest): Record<string, string> {
+  const enrollment = principal?.workload?.kind === 'identity' ? principal.workload.identity.sid : undefined;
   const { tokenId, signInId } =
     denial instanceof TokenRefusal
       ? denial
-      : { tokenId: principal?.tokenId, signInId: principal?.signIn?.id };
+      : { tokenId: principal?.tokenId ?? enrollment, signInId: principal?.signIn?.id };
   return {
     ...(tokenId !== undefined && { [TOKEN_ID_ANNOTATION]: tokenId }),
     ...(signInId !== undefined && signInId !== tokenId && { [SIGN_IN_ID_ANNOTATION]: signInId }),
@@ -154,7 +155,8 @@ async function locatePillar(
   // Ignore store errors here: the handler makes the same query and reports them to the client.
   let pillar = await store.getPillar(ref.uid).catch(() => undefined);
   // A deleted minion's generated values can still be revealed.
-  if (ref.subresource === 'reveal') pillar ??= await store.getVersion(ref.uid).catch(() => undefined);
+  if (ref.subresource === 'reveal' || ref.subresource === 'exposure')
+    pillar ??= await store.getVersion(ref.uid).catch(() => undefined);
   if (pillar === undefined) return undefined;
   pillarenvs.set(request, pillar.pillarenv);
   return buildPillarObjectRef(pillar, ref.subresource);

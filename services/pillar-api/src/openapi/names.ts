@@ -37,6 +37,7 @@ export const SCHEMA_NAMES: Readonly<Record<string, string>> = {
   ReachedMinion: 'GET /pillars/:pid/reach > items',
   Referrer: 'GET /references > items',
   ExposedSecret: 'GET /exposure > items',
+  SecretRecipient: 'GET /pillars/:pid/exposure > items',
   PillarSchema: 'GET /schemas > items',
   PillarSchemaUpdate: 'PUT /schemas/:id body',
 

@@ -3,7 +3,9 @@ import type { ApiTokenRecord } from '@colonnade/estate-store';
 import { isTokenLive } from '../auth/api-token.ts';
 import { findPersonCredentials } from '../auth/person.ts';
 import { findMinionExposure } from '../exposure/minion-exposure.ts';
+import { findSecretRecipients } from '../exposure/secret-exposure.ts';
 import { type ExposureResults, toExposedSecrets } from '../exposure/secrets.ts';
+import { findServiceExposure } from '../exposure/service-exposure.ts';
 import { findUserExposure } from '../exposure/user-exposure.ts';
 import { decodeCursor, encodeCursor } from '../http/pagination.ts';
 import { implement, type OperationInput, type Route } from '../http/route.ts';
@@ -11,33 +13,49 @@ import type { RouteDeps } from './deps.ts';
 
 const INDIRECT_ACCESS_NOTE = 'An editor may also have read other secrets through a minion.';
 const DELETE_FIRST_NOTE = 'Delete a compromised minion and its Salt key before you rotate.';
+const REVOKE_FIRST_NOTE = 'Revoke the enrollments of a compromised service before you rotate.';
 
-/** Lists the secrets to replace after a user leaves or a minion is compromised. Nothing is decrypted. */
+/** Lists the secrets to replace after a user leaves or a host is compromised, and who got one. Nothing is decrypted. */
 export function exposureRoutes({ estate, bus, retention }: RouteDeps): readonly Route[] {
   const find = async ({ query, call }: OperationInput<'GET /exposure'>): Promise<ExposureResults> => {
-    const { user, master, minion_id: id, collections, cursor } = query;
+    const { user, master, minion_id: id, service, collections, cursor } = query;
     const deps = { store: estate.store, bus, call };
-    if (user !== undefined && (master ?? id ?? collections) === undefined)
+    if (user !== undefined && (master ?? id ?? service ?? collections) === undefined)
       return await findUserExposure(deps, user, decodeCursor(cursor));
-    if (user === undefined && master !== undefined && id !== undefined)
-      return await findMinionExposure(
+    const formerCollections = collections?.split(',') ?? [];
+    if (service !== undefined && (user ?? master ?? id) === undefined)
+      return await findServiceExposure(
         deps,
-        { master, id, collections: collections?.split(',') ?? [] },
+        { id: service, collections: formerCollections },
         decodeCursor(cursor),
       );
-    throw new ColonnadeError('unprocessable', 'user: specify either user, or master and minion_id', {
-      field: 'user',
-    });
+    if ((user ?? service) === undefined && master !== undefined && id !== undefined)
+      return await findMinionExposure(
+        deps,
+        { master, id, collections: formerCollections },
+        decodeCursor(cursor),
+      );
+    throw new ColonnadeError(
+      'unprocessable',
+      'user: specify either user, or master and minion_id, or service',
+      {
+        field: 'user',
+      },
+    );
   };
   return [
+    implement('GET /pillars/:pid/exposure', async ({ params, query, call }) => {
+      const deps = { store: estate.store, bus, call, retention: retention.settings };
+      const { next, ...page } = await findSecretRecipients(deps, params.pid, decodeCursor(query.cursor));
+      return { body: { ...page, next_cursor: encodeCursor(next) } };
+    }),
     implement('GET /exposure', async (input) => {
       const { findings, limits, lookupSecrets, next } = await find(input);
       const { keepDays } = retention.settings;
       if (keepDays !== undefined) limits.push(`The history is kept for ${keepDays} days.`);
       if (next === undefined && input.query.user !== undefined)
         limits.push(...describeLiveTokens(input.query.user, await estate.store.listTokens()));
-      if (next === undefined)
-        limits.push(input.query.user === undefined ? DELETE_FIRST_NOTE : INDIRECT_ACCESS_NOTE);
+      if (next === undefined) limits.push(getFinalNote(input.query));
       return {
         body: {
           items: await toExposedSecrets(estate.store, findings),
@@ -48,6 +66,11 @@ export function exposureRoutes({ estate, bus, retention }: RouteDeps): readonly 
       };
     }),
   ];
+}
+
+function getFinalNote({ user, service }: OperationInput<'GET /exposure'>['query']): string {
+  if (user !== undefined) return INDIRECT_ACCESS_NOTE;
+  return service === undefined ? DELETE_FIRST_NOTE : REVOKE_FIRST_NOTE;
 }
 
 /** Rotating a secret is no use while the user has a token that can reveal it again. */

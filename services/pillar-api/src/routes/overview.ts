@@ -98,6 +98,8 @@ function toAuditEntry(
   {
     revealed: _revealed,
     pillarenv: _pillarenv,
+    merge: _merge,
+    token_id: _tokenId,
     ...entry
   }: Awaited<ReturnType<typeof searchAuditWithNote>>['items'][number],
   showsNotes: boolean,

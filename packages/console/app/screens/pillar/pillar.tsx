@@ -22,6 +22,7 @@ import { AccessPanel } from './access.tsx';
 import { Actions } from './actions.tsx';
 import { LookupDetails } from './lookups.tsx';
 import { ReachedMinionList } from './reached-minions.tsx';
+import { RecipientsPanel } from './recipients.tsx';
 
 const OPERATION_LABELS = {
   create: 'created it',
@@ -187,6 +188,7 @@ function VersionDetail({
       )}
       {isInForce && isLookupPillar(current) && <LookupDetails key={pid} pid={pid} pillar={current} />}
       {isInForce && current.is_secret && <AccessPanel pid={pid} pillarenv={current.pillarenv} />}
+      {selected.is_secret && <RecipientsPanel key={pid} pid={pid} />}
     </section>
   );
 }

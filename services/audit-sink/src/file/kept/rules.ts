@@ -2,6 +2,7 @@
 import { hash } from 'node:crypto';
 import {
   getEventCluster,
+  getEventTokenId,
   isFinalEvent,
   isRecurringWrite,
   isWorkloadRead,
@@ -38,7 +39,8 @@ export function findKeepRule(event: ParsedEvent): KeepRule | undefined {
   if (cluster === undefined && resource === 'minions/secret')
     return status === 200 ? keepLatestLookup(entry) : undefined;
   if ((status >= 400 && status < 500) || annotations[DRY_RUN_ANNOTATION]) return undefined;
-  if (cluster === undefined && isWorkloadRead(event)) return keepLatest(resource, user, entry.uid);
+  if (cluster === undefined && isWorkloadRead(event))
+    return keepLatest(resource, user, entry.uid, ...Object.values(getEventTokenId(event)));
   if (!isChangeOrReveal(event, entry, cluster !== undefined)) return undefined;
   if (isFinalEvent(event) && status > 0 && status < 400) return {};
   // A request that failed or never finished may still have taken effect, but clients repeat those during an outage.
