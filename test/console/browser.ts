@@ -74,7 +74,13 @@ export async function openTab(browser: Browser, url: string) {
       await page.context().clearCookies();
       await page.goto(`${url}/console/#/${screen}`);
       await page.getByLabel('API token').fill(token);
+      const hasDrafts = (await page.getByText(/unsaved drafts? in this tab/u).count()) > 0;
       await button('Sign in').click();
+      if (!hasDrafts) return;
+      // The drafts that an earlier test left behind may be another user's.
+      const discard = button(/^Discard .*, and continue$/u);
+      await discard.or(button(/^Account/u)).waitFor();
+      if (await discard.isVisible()) await discard.click();
     },
   };
 }

@@ -12,6 +12,7 @@ import {
   PHONE,
   waitUntilLoaded,
 } from './browser.ts';
+import { testDraftsAndConsequences } from './drafts-suite.ts';
 import { getEditorField, readEditorText } from './editor.ts';
 import { addUser, MASTER, SHOP_SCREEN } from './estate.ts';
 
@@ -593,6 +594,7 @@ describe("the console's editor", { skip: browserSkipReason, timeout: 600_000 }, 
 
     await tab.button(/^Account/u).click();
     await tab.button('Sign out').click();
+    await tab.button('Discard and sign out').click();
     await enter((await addUser(world, { sub: 'ben', roles: ['editor'] })).token);
     await open('ntp');
     assert.equal(await readEditorText(page), 'new');
@@ -626,4 +628,6 @@ describe("the console's editor", { skip: browserSkipReason, timeout: 600_000 }, 
     await tab.page.locator('.strata').waitFor();
     assert.equal(await tab.page.locator('.strata button').count(), 0);
   });
+
+  testDraftsAndConsequences(() => ({ world, tab }));
 });

@@ -149,7 +149,7 @@ describe('the console of a team member', { skip: browserSkipReason, timeout: 900
     await tab.button('New token…').click();
     await tab.page.getByLabel('User', { exact: true }).fill('token/db-ci');
     await tab.button('Add roles in a team').click();
-    await tab.page.getByLabel('Team', { exact: true }).fill('db');
+    await tab.page.getByLabel('Team', { exact: true }).selectOption('db');
     await tab.page.getByRole('group', { name: 'Roles in the team' }).getByLabel('secret-reader').check();
     await submit();
     await tab.waitForText('Copy it now.');

@@ -96,6 +96,15 @@ export async function restorePillar(
   return (await restored.catch(explainNameConflict(pillar)).catch(explainDeletedScope(pillar))).clock;
 }
 
+/**
+ * Deletes a pillar, and in the same change stops merging its name in its scope.
+ * @throws the errors of `restorePillar`
+ */
+export async function deleteAndUnmerge(pillar: PillarSnapshot, reason: string): Promise<void> {
+  const request = { params: { pid: pillar.pid }, headers: await readIfMatchHeader(pillar.pid, pillar.clock) };
+  await submitWrite('DELETE /pillars/:pid', { ...request, query: { unmerge: 'true' } }, pillar, reason);
+}
+
 /** Returns a `catch` handler that names the deleted scope, because the API's error names only the `tgt_id` field. */
 function explainDeletedScope({ pillarenv }: WriteTarget): (error: unknown) => never {
   return (error) => {
@@ -104,7 +113,7 @@ function explainDeletedScope({ pillarenv }: WriteTarget): (error: unknown) => ne
   };
 }
 
-type PillarSnapshot = Pick<PillarView, 'pid' | 'clock' | 'pillarenv' | 'name'>;
+export type PillarSnapshot = Pick<PillarView, 'pid' | 'clock' | 'pillarenv' | 'name'>;
 
 /**
  * Renames or moves a pillar, provided that it has not changed since the user saw it.

@@ -5,10 +5,11 @@ import { hasOfferedUpdates } from '../api/follow.ts';
 import { isTransient, refreshScreen, useAction, useHeldUpdates } from '../api/load.ts';
 import { usePillarMinionCounts } from '../api/pillars.ts';
 import { catchProposed } from '../api/write.ts';
+import { dropFormDraft, useFormField, useFormId } from '../editor/form-drafts.ts';
 import { formatCount } from '../lib/format.ts';
 import { onEscape } from '../lib/keyboard.ts';
 import { Button } from './controls.tsx';
-import { useReasonField } from './reason.tsx';
+import { buildReasonField, type ReasonState, submitWithReason } from './reason.tsx';
 import { ActionError } from './states.tsx';
 import { showProposedToast } from './toast.tsx';
 
@@ -26,6 +27,8 @@ type ConfirmFormProps = {
   onProposed?: () => void;
   /** Whether the form's content is kept as a draft, so that closing the form cancels nothing. */
   hasDraft?: boolean;
+  /** For a form that keeps the reason in a draft of its own. */
+  reasonState?: ReasonState;
   otherButton?: ComponentChildren;
   children: ComponentChildren;
 };
@@ -40,13 +43,17 @@ export function ConfirmForm({
   onCancel,
   onProposed,
   hasDraft = false,
+  reasonState: ownReasonState,
   otherButton,
   children,
 }: ConfirmFormProps) {
   const form = useRef<HTMLFormElement>(null);
   const { run, error, isBusy } = useAction();
   useHeldUpdates();
-  const { reason, field } = useReasonField(isHeld ? 'Reason' : 'Reason (optional)');
+  const formId = useFormId(title);
+  const keptReasonState = useFormField(title, 'reason', '');
+  const reasonState = ownReasonState ?? keptReasonState;
+  const { reason, field } = buildReasonField(isHeld ? 'Reason' : 'Reason (optional)', reasonState);
   const isReady = onConfirm !== undefined && reason !== undefined;
   useLayoutEffect(() => {
     // A child may already have taken the focus.
@@ -58,9 +65,18 @@ export function ConfirmForm({
     onProposed?.();
     onCancel();
   });
+  const confirm = async (send: () => Promise<unknown>) => {
+    await (asksReason ? submitWithReason(reasonState, send) : send()).catch(closeProposed);
+    dropFormDraft(formId);
+  };
+  // Escape and leaving the screen keep what was typed, because they are easy to do by accident.
+  const cancel = () => {
+    dropFormDraft(formId);
+    onCancel();
+  };
   const onSubmit = (event: Event) => {
     event.preventDefault();
-    if (isReady) run(() => onConfirm(reason).catch(closeProposed), title);
+    if (isReady) run(() => confirm(() => onConfirm(reason)), title);
   };
   const onKeyDown = (event: KeyboardEvent) => {
     // Holding down the Enter key that opened the form must not also confirm it.
@@ -87,7 +103,7 @@ export function ConfirmForm({
           {isHeld ? `${/^Save/u.test(action) ? action.replace('Save', 'Propose') : 'Propose'}…` : action}
         </button>
         {otherButton}
-        <Button onClick={onCancel}>{hasDraft ? 'Close' : 'Cancel'}</Button>
+        <Button onClick={cancel}>{hasDraft ? 'Close' : 'Cancel'}</Button>
         {hasOfferedUpdates.value && !isBusy && (
           <Button class="link" onClick={refreshScreen}>
             Something changed. Show it

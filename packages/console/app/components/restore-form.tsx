@@ -1,7 +1,9 @@
 import { formatPillarName } from '@colonnade/api-client/lookups';
 import { listSealedFields } from '@colonnade/value/outline';
 import { useState } from 'preact/hooks';
+import { useLoad } from '../api/load.ts';
 import { type PillarVersionView, restorePillar, toVersionClockOrDeleted } from '../api/pillars.ts';
+import { needsMergingAgain, restoreDeleted, usePillarRemoval } from '../editor/removal.tsx';
 import { describeScope } from '../lib/scopes.ts';
 import { isWholeSecret, type ValueHolder } from '../lib/values.ts';
 import { ConfirmForm, useMinionCountSaveLabel } from './confirm.tsx';
@@ -45,17 +47,24 @@ export function RestoreForm({
   const name = formatPillarName(current.name);
   const scope = describeScope(current.pillarenv).name;
   const action = useMinionCountSaveLabel(from === 'deleted' ? undefined : pid);
-  const save = async (reason: string) => {
-    const pillar = { pid, name: current.name, pillarenv: current.pillarenv };
+  const pillar = { pid, name: current.name, pillarenv: current.pillarenv, clock: current.clock };
+  const removal = usePillarRemoval(pillar, to === 'deleted');
+  const merging = useLoad(async () => from === 'deleted' && (await needsMergingAgain(pillar)), []);
+  const write = async (reason: string) => {
+    if (to === 'deleted') return await removal.remove(reason);
+    if (from === 'deleted') return await restoreDeleted(pillar, to, merging.data === true, reason);
     const newState = await restorePillar(pillar, from, to, reason);
-    showToast(`${name} was ${to === 'deleted' ? 'removed from' : 'put back for'} ${scope}.`, () =>
-      restorePillar(pillar, newState, from),
-    );
+    return () => restorePillar(pillar, newState, from);
+  };
+  const isKnown = removal.isKnown && !(from === 'deleted' && merging.isStale);
+  const save = async (reason: string) => {
+    const undo = await write(reason);
+    showToast(`${name} was ${to === 'deleted' ? 'removed from' : 'put back for'} ${scope}.`, undo);
     onClose(true);
   };
   const title = to === 'deleted' ? `Remove ${name} from ${scope}` : `Put ${name} back for ${scope}`;
   return (
-    <ConfirmForm title={title} action={action} onConfirm={save} onCancel={onClose}>
+    <ConfirmForm title={title} action={action} onConfirm={isKnown ? save : undefined} onCancel={onClose}>
       <ValueDiff
         before={from === 'deleted' ? inherited : current}
         after={to === 'deleted' ? inherited : desired}
@@ -69,6 +78,9 @@ export function RestoreForm({
             .
           </p>
         )}
+      {removal.consequences}
+      {merging.data && <p>It is merged with the inherited value again, as it was before its deletion.</p>}
+      {merging.error && <p class="alarm">Could not read how it was merged: {merging.error.message}.</p>}
       {restoresOldSecrets(current, desired) && (
         <p class="alarm">
           This restores an earlier secret, which may have been exposed or be overdue for rotation.

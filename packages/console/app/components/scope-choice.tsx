@@ -1,7 +1,8 @@
 import { collectionEnv, minionEnv } from '@colonnade/contracts/pillarenv';
-import { useId, useState } from 'preact/hooks';
+import { useId } from 'preact/hooks';
 import { callApi, canReadEstate } from '../api/client.ts';
 import { PAGE_SIZE, readPages, useLoad } from '../api/load.ts';
+import { useFormField } from '../editor/form-drafts.ts';
 import { ActionError } from './states.tsx';
 
 const MAX_SUGGESTIONS = 20;
@@ -10,10 +11,11 @@ type Scope = { text: string; kind: string; pillarenv: string };
 
 /**
  * A field for choosing `base`, a collection or a minion by name. `pillarenv` is undefined until the text matches one.
+ * @param title that of the form
  */
-export function useScopeChoice(label: string) {
+export function useScopeChoice(title: string, label: string) {
   const id = useId();
-  const [input, setInput] = useState('');
+  const [input, setInput] = useFormField(title, 'scope', '');
   const text = input.trim();
   const sharedScopes = useLoad(readSharedScopes, []);
   const minions = useLoad((signal) => findMinions(text, signal), [text]);

@@ -4,7 +4,6 @@ import { describeValueShape, formatName, type Value } from '@colonnade/value/jso
 import {
   createMarker,
   describeFieldPath,
-  getMarkerContent,
   listMarkers,
   mapMarkers,
   outlineToValue,
@@ -16,7 +15,7 @@ import { canReadMerge } from '../api/merge-access.ts';
 import { hasPermissionOn } from '../api/permissions.ts';
 import { showToast } from '../components/toast.tsx';
 import { formatCount } from '../lib/format.ts';
-import { describeScope } from '../lib/scopes.ts';
+import { describeScope, toApiTarget } from '../lib/scopes.ts';
 import { formatFullValue } from '../lib/values.ts';
 import { RadioGroup } from './choices.tsx';
 import {
@@ -27,7 +26,12 @@ import {
   toEditorContent,
 } from './content.ts';
 import { createPillar, type NewPillarBody, type PillarCreation } from './create-pillar.ts';
-import { findSecretsBecomingPlain, getTextDiagnostics, hasSecretFields } from './diagnostics.ts';
+import {
+  findMissingSecrets,
+  findSecretsBecomingPlain,
+  getTextDiagnostics,
+  hasSecretFields,
+} from './diagnostics.ts';
 import {
   DraftForm,
   dropDraftAndCloseEditor,
@@ -40,11 +44,12 @@ import {
 } from './draft-form.tsx';
 import type { Draft } from './drafts.ts';
 import { describeDraft } from './drafts-menu.tsx';
+import { ChangeEffects, type PreviewChange, redactSecrets } from './effects.tsx';
 import { findRemovalsIgnoredByMerge, findReorderedLists, pickChangedFields } from './field-merge.ts';
 import { MergedValuePreview } from './merged-value-preview.tsx';
 import { usePartialOverrideChoice } from './partial-override-choice.tsx';
 import { GeneratedValueRecipeFields, toGenerateMarker } from './recipe.tsx';
-import { countMinions, getScopeMinion } from './scope.ts';
+import { countMinions, getScopeMinion, MERGE_OPTIONS_PILLAR } from './scope.ts';
 import { useSecretTypeConfirmation } from './secret-type.tsx';
 import type { CreatePillarTask, EditorRequest } from './task.ts';
 import { ValueField } from './value-field.tsx';
@@ -102,6 +107,8 @@ export function CreatePillarForm({
     (signal) => minion && canReadMerge({ master: minion.master, id: minion.minion_id }, signal),
     [minion?.master, minion?.minion_id],
   );
+  const exposedPaths = findSecretsBecomingPlain(isSecret ? null : (initialValue ?? null), value ?? null);
+  const hasEffects = creation && isReady && exposedPaths.length === 0;
   const save = async (newPillar: PillarCreation, reason: string) => {
     const undo = await createPillar(newPillar, reason);
     const valueSuffix = isSecret ? `: ${describeValueShape(value ?? null)}` : '';
@@ -114,6 +121,7 @@ export function CreatePillarForm({
   return (
     <DraftForm
       draft={draft}
+      update={update}
       title={describeTitle(draft, task)}
       action={useCreateLabel(pillarenv, task.name !== undefined)}
       onSave={creation && isReady ? (reason) => save(creation, reason) : undefined}
@@ -136,6 +144,9 @@ export function CreatePillarForm({
               <h4>To be saved</h4>
               <p class="big mono block">{formatFullValue(toDiffSide({ outline: value, hidden }))}</p>
             </>
+          )}
+          {hasEffects && (
+            <ChangeEffects pillarenv={pillarenv} changes={toPreviewChanges(creation, merge.options)} />
           )}
           {choices.sort === 'plain' && <MarkerHint draft={draft} />}
           {isLookup ? (
@@ -164,11 +175,7 @@ export function CreatePillarForm({
             ...reorderedPaths.map((path) => ({
               text: `A merge appends, so ${describeFieldPath([name, ...path])} keeps its order, and new items come last`,
             })),
-            ...findSecretsBecomingPlain(isSecret ? null : (initialValue ?? null), value ?? null).map(
-              (path) => ({
-                text: `${path} would not be secret here`,
-              }),
-            ),
+            ...exposedPaths.map((path) => ({ text: `${path} would not be secret here` })),
           ]}
           initialValue={initialValue}
           pillarenv={pillarenv}
@@ -179,6 +186,13 @@ export function CreatePillarForm({
       )}
     </DraftForm>
   );
+}
+
+/** @param options a new `colonnade_merge` */
+function toPreviewChanges({ pillarenv, name, body }: PillarCreation, options?: Value): PreviewChange[] {
+  const change = { op: 'set', ...toApiTarget(pillarenv) } as const;
+  const merging = options === undefined ? [] : [{ ...change, name: MERGE_OPTIONS_PILLAR, value: options }];
+  return [{ ...change, name, ...redactSecrets(body) }, ...merging];
 }
 
 function describeTitle(draft: Draft, { name, lookup }: CreatePillarTask): string {
@@ -336,12 +350,6 @@ function checkHiddenSecret(value: Value | undefined, hidden: boolean): EditorDia
   const text =
     'A hidden secret must be a single string, number or boolean. Uncheck “Hidden”, or choose “Plain” and mark each field with !secret';
   return hidden && typeof value === 'object' ? [{ text }] : [];
-}
-
-function findMissingSecrets(outline: Value): EditorDiagnostic[] {
-  return listMarkers(outline)
-    .filter(({ tag, marker }) => tag === '!secret' && getMarkerContent(marker) === null)
-    .map(({ path }) => ({ text: `Type the secret for ${describeFieldPath(path)} after its !secret` }));
 }
 
 function findNameProblem({ name, pillarenv }: Draft, task: CreatePillarTask): string | undefined {

@@ -47,9 +47,25 @@ export async function createPillar(
   { pillarenv, name, body, merges }: PillarCreation,
   reason: string,
 ): Promise<Undo> {
+  return await writeWithMerging({ pillarenv, name, merges }, reason, async () => {
+    const pillar = await postPillar(pillarenv, name, body, reason);
+    return () => restorePillar(pillar, pillar.clock, 'deleted');
+  });
+}
+
+/**
+ * Runs a write that adds a pillar to a scope. If `merges` is set, the scope merges that name afterward.
+ * @returns a function that undoes both
+ * @throws the errors of `submitWrite`
+ */
+export async function writeWithMerging(
+  { pillarenv, name, merges }: Omit<PillarCreation, 'body'>,
+  reason: string,
+  write: () => Promise<Undo>,
+): Promise<Undo> {
   // Turn on merging first, or minions would briefly get only the changed fields.
   const undoMerging = merges ? await enableMerging(pillarenv, name, reason) : undefined;
-  const pillar = await postPillar(pillarenv, name, body, reason).catch(async (error) => {
+  const undoWrite = await write().catch(async (error) => {
     if (undoMerging === undefined) throw error;
     const savedNote = `${MERGE_OPTIONS_PILLAR} of ${describeScope(pillarenv).name} now merges ${formatName(name)}`;
     if (error instanceof Proposed) throw new Proposed(error.id, `${savedNote}.`);
@@ -64,7 +80,7 @@ export async function createPillar(
     throw error;
   });
   return async () => {
-    await restorePillar(pillar, pillar.clock, 'deleted');
+    await undoWrite();
     await undoMerging?.();
   };
 }

@@ -47,6 +47,12 @@ export function getLostSecretWarnings(before: Value, after: Value): EditorDiagno
   ].map((text) => ({ text }));
 }
 
+export function findMissingSecrets(outline: Value): EditorDiagnostic[] {
+  return listMarkers(outline)
+    .filter(({ tag, marker }) => tag === '!secret' && getMarkerContent(marker) === null)
+    .map(({ path }) => ({ text: `Type the secret for ${describeFieldPath(path)} after its !secret` }));
+}
+
 export function hasNewSecret(outline: Value): boolean {
   return listMarkers(outline).some(
     ({ tag, marker }) => tag === '!secret' && getMarkerContent(marker) !== null,

@@ -31,8 +31,8 @@ export function useDraft(task: EditorTask, createDraft: () => Draft): [Draft, Up
   return [draft, update];
 }
 
-function serializeContent({ name, entry, hidden, choices }: Draft): string {
-  return JSON.stringify([name, entry.text, entry.isCrlf, hidden, choices]);
+function serializeContent({ name, entry, hidden, choices, reason = '' }: Draft): string {
+  return JSON.stringify([name, entry.text, entry.isCrlf, hidden, choices, reason]);
 }
 
 /** Drops a draft that was saved, proposed or discarded, and closes its editor. */
@@ -50,6 +50,7 @@ export function toDiffSide({ outline, hidden }: { outline: Value; hidden: boolea
 
 type FormProps = {
   draft: Draft;
+  update: UpdateDraft;
   title: string;
   action: string;
   /** Undefined if the draft cannot be saved. */
@@ -63,7 +64,17 @@ type FormProps = {
 };
 
 /** Lays out the field and its outcome side by side, above the buttons. */
-export function DraftForm({ draft, title, action, onSave, otherButton, head, outcome, children }: FormProps) {
+export function DraftForm({
+  draft,
+  update,
+  title,
+  action,
+  onSave,
+  otherButton,
+  head,
+  outcome,
+  children,
+}: FormProps) {
   const hasDraft = findDraft(draft.task) !== undefined;
   const finish = () => dropDraftAndCloseEditor(draft.task);
   const safeguards = useSafeguards(draft.pillarenv);
@@ -83,6 +94,7 @@ export function DraftForm({ draft, title, action, onSave, otherButton, head, out
       onCancel={closeEditor}
       onProposed={finish}
       hasDraft={hasDraft}
+      reasonState={[draft.reason ?? '', (reason) => update({ reason, preview: draft.preview })]}
       otherButton={buttons}
     >
       {head}

@@ -3,22 +3,20 @@ import { Button } from '../components/controls.tsx';
 import { Icon } from '../components/icon.tsx';
 import { formatCount } from '../lib/format.ts';
 import { describeScope } from '../lib/scopes.ts';
-import { type Draft, dropDraft, listDrafts, mightContainSecret } from './drafts.ts';
+import { type Draft, dropDraft, listDrafts, listFormDrafts, mightContainSecret } from './drafts.ts';
+import { dropFormDraft } from './form-drafts.ts';
 import { getDraftKey, openEditor } from './task.ts';
 
 /** Shows the number of unsaved drafts on every screen, with a link to each. */
 export function DraftsMenu() {
   const drafts = listDrafts();
-  if (drafts.length === 0) return null;
+  const forms = listFormDrafts();
+  const count = drafts.length + forms.length;
+  if (count === 0) return null;
   return (
     <>
-      <button
-        type="button"
-        class="drafts"
-        popovertarget="drafts"
-        aria-label={formatCount(drafts.length, 'draft')}
-      >
-        {drafts.length} <span>{drafts.length === 1 ? 'draft' : 'drafts'}</span>
+      <button type="button" class="drafts" popovertarget="drafts" aria-label={formatCount(count, 'draft')}>
+        {count} <span>{count === 1 ? 'draft' : 'drafts'}</span>
         <Icon name="change" />
       </button>
       <ul id="drafts" popover="auto" aria-label="Drafts">
@@ -39,9 +37,24 @@ export function DraftsMenu() {
             )}
           </li>
         ))}
+        {forms.map((form) => (
+          <li key={`${form.screen} ${form.title}`}>
+            <a class="link" href={form.screen} onClick={closeMenu}>
+              {form.title}
+            </a>
+            <Button class="bare" label={`Discard ${form.title}`} onClick={() => dropFormDraft(form)}>
+              <Icon name="close" />
+            </Button>
+            <small class="faint">Open the form again to continue.</small>
+          </li>
+        ))}
       </ul>
     </>
   );
+}
+
+function closeMenu(): void {
+  document.getElementById('drafts')?.hidePopover();
 }
 
 /** Returns a label such as `nginx for shops`. */

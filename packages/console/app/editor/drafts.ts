@@ -1,7 +1,7 @@
 // Unsaved edits. They live in memory, and are written to sessionStorage only between page loads.
 import type { PillarView } from '@colonnade/contracts';
 import { parseValue, stringifyOrdered } from '@colonnade/value/json';
-import { effect, signal } from '@preact/signals';
+import { effect, signal, untracked } from '@preact/signals';
 import { user } from '../api/client.ts';
 import type { EditorContent } from './content.ts';
 import type { UnsavedPillarChange } from './save.ts';
@@ -28,17 +28,25 @@ export type Draft = {
     /** The text that was typed before the user switched to Secret. */
     plain?: EditorContent;
   };
+  reason?: string;
+  /** Set for a closed proposal's value, in which an empty `!secret` must not keep the stored secret. */
+  asksForSecrets?: boolean;
   /** If set, this minion's screen shows the draft as if it were saved. */
   preview?: { minion: MasterAndMinionId; change: UnsavedPillarChange };
 };
 
-type DraftStore = { owner: string | undefined; all: readonly Draft[] };
+/** What was typed into any other form: each field's name and encoded value. `screen` is a link. */
+export type FormDraft = { screen: string; title: string; fields: readonly (readonly [string, string])[] };
+export type FormId = Pick<FormDraft, 'screen' | 'title'>;
+
+type DraftStore = { owner: string | undefined; all: readonly Draft[]; forms: readonly FormDraft[] };
 
 const STORAGE_KEY = 'colonnade-drafts';
 /** Fields that hold user data, whose integers, floats and key order must be preserved exactly. */
 const USER_DATA_FIELDS = new Set(['value', 'outline', 'start']);
 
-const draftStore = signal<DraftStore>({ owner: undefined, all: [] });
+const draftStore = signal<DraftStore>({ owner: undefined, all: [], forms: [] });
+let isComingBack = false;
 
 /** Returns the signed-in user's drafts, oldest first. */
 export function listDrafts(): readonly Draft[] {
@@ -61,6 +69,36 @@ function listDraftsExcept(task: EditorTask): Draft[] {
   return draftStore.value.all.filter((draft) => getDraftKey(draft.task) !== getDraftKey(task));
 }
 
+export function listFormDrafts(): readonly FormDraft[] {
+  return draftStore.value.owner === user.value?.sub ? draftStore.value.forms : [];
+}
+
+/** A form without fields has no draft. */
+export function putFormDraft(form: FormDraft): void {
+  const others = draftStore.value.forms.filter((other) => !isSameForm(other, form));
+  draftStore.value = { ...draftStore.value, forms: form.fields.length > 0 ? [...others, form] : others };
+}
+
+export function isSameForm(a: FormId, b: FormId): boolean {
+  return a.screen === b.screen && a.title === b.title;
+}
+
+/** Says whose drafts this tab holds, whether or not that user is signed in. Undefined if there are none. */
+export function summarizeDrafts(): { owner: string | undefined; count: number } | undefined {
+  const { owner, all, forms } = draftStore.value;
+  const count = all.length + forms.length;
+  return count > 0 ? { owner, count } : undefined;
+}
+
+export function discardAllDrafts(): void {
+  draftStore.value = { owner: user.peek()?.sub, all: [], forms: [] };
+}
+
+/** Announces that the next unload is a redirect to the issuer, which loses only the drafts that stay in memory. */
+export function setComingBack(value: boolean): void {
+  isComingBack = value;
+}
+
 /**
  * Keeps drafts with this name out of sessionStorage. After a pillar is sealed, its drafts and those of its overrides
  * still contain the old value.
@@ -78,8 +116,8 @@ export function mightContainSecret({ isSecret, entry }: Draft): boolean {
 }
 
 /**
- * Restores drafts from the previous page load and stores them for the next. They are discarded when a different user
- * signs in.
+ * Restores drafts from the previous page load and stores them for the next. A different user never sees them, and has to
+ * discard them before using the console.
  */
 export function setUpDraftPersistence(): void {
   try {
@@ -90,15 +128,16 @@ export function setUpDraftPersistence(): void {
   }
   effect(() => {
     const owner = user.value?.sub;
-    if (owner !== undefined && owner !== draftStore.peek().owner) draftStore.value = { owner, all: [] };
+    const isNewUser = owner !== undefined && owner !== draftStore.peek().owner;
+    if (isNewUser && untracked(summarizeDrafts) === undefined) discardAllDrafts();
   });
   // Store drafts only when the page unloads, because people often type a password before adding its tag.
   addEventListener('pagehide', storeDrafts);
   addEventListener('pageshow', ({ persisted }) => persisted && sessionStorage.removeItem(STORAGE_KEY));
   addEventListener('beforeunload', (event) => {
-    // Closing the tab loses all drafts, but the redirect to the issuer loses only those that are kept in memory.
-    if (draftStore.value.all.some((draft) => user.value !== undefined || mightContainSecret(draft)))
-      event.preventDefault();
+    const losesDrafts = isComingBack ? draftStore.value.all.some(mightContainSecret) : summarizeDrafts();
+    isComingBack = false;
+    if (losesDrafts) event.preventDefault();
   });
 }
 
@@ -106,14 +145,13 @@ function restoreDrafts(): void {
   const text = sessionStorage.getItem(STORAGE_KEY);
   if (text === null) return;
   sessionStorage.removeItem(STORAGE_KEY);
-  draftStore.value = JSON.parse(text, (key, field) =>
-    USER_DATA_FIELDS.has(key) ? parseValue(field) : field,
-  );
+  const stored = JSON.parse(text, (key, field) => (USER_DATA_FIELDS.has(key) ? parseValue(field) : field));
+  draftStore.value = { ...draftStore.value, ...stored };
 }
 
 function storeDrafts(): void {
   const drafts = draftStore.value.all.filter((draft) => !mightContainSecret(draft));
-  if (drafts.length === 0) return;
+  if (drafts.length + draftStore.value.forms.length === 0) return;
   const text = JSON.stringify({ ...draftStore.value, all: drafts }, (key, field) =>
     USER_DATA_FIELDS.has(key) && field !== undefined ? stringifyOrdered(field) : field,
   );

@@ -22,7 +22,14 @@ import { Checkbox } from './choices.tsx';
 import { describeMove, MovedPillarImpactNote, useDeletedNotice } from './concurrent-changes.tsx';
 import { describeMergeConflicts } from './conflicts.ts';
 import { parseEditorContent, toEditorContent } from './content.ts';
-import { getLostSecretWarnings, getTextDiagnostics, hasNewSecret, hasSecretFields } from './diagnostics.ts';
+import {
+  findMissingSecrets,
+  findSecretsBecomingPlain,
+  getLostSecretWarnings,
+  getTextDiagnostics,
+  hasNewSecret,
+  hasSecretFields,
+} from './diagnostics.ts';
 import {
   DraftForm,
   dropDraftAndCloseEditor,
@@ -34,6 +41,7 @@ import {
 } from './draft-form.tsx';
 import { type Draft, findDraft, markDraftsAsSecret } from './drafts.ts';
 import { describeDraft } from './drafts-menu.tsx';
+import { ChangeEffects, toPreviewChange } from './effects.tsx';
 import { mergeThreeWay, type ThreeWayMergeResult } from './field-merge.ts';
 import { saveChange, type UnsavedPillarChange } from './save.ts';
 import { useSecretTypeConfirmation } from './secret-type.tsx';
@@ -99,10 +107,15 @@ function Form({
     deletion.notice === undefined &&
     !hasSecrecyChanged &&
     (isSecret || !isSameContent(desired, stored));
-  const change = isChanged ? toChange(pillar, desired) : undefined;
+  const missingSecrets = draft.asksForSecrets && !isSecret ? findMissingSecrets(parsed.value ?? null) : [];
+  const change = isChanged && missingSecrets.length === 0 ? toChange(pillar, desired) : undefined;
   const sealsField = change?.asOutline !== undefined && hasNewSecret(change.value);
   const typeWarning = useSecretTypeConfirmation({ ...pillar, is_secret: isSecret }, change?.value);
   const plaintextWarning = usePlaintextSecretWarning(entry, !isSecret, stored.outline);
+  // Text that replaces a secret may be the next secret, whose tag is still to come.
+  const mayShowSecret =
+    !plaintextWarning.isSettled ||
+    (!isLookup && findSecretsBecomingPlain(stored.outline, desired?.outline ?? null).length > 0);
   const label = useMinionCountSaveLabel(pillar.pid);
   const save = async (submittedChange: UnsavedPillarChange, reason: string) => {
     try {
@@ -129,6 +142,7 @@ function Form({
   return (
     <DraftForm
       draft={draft}
+      update={update}
       title={`Change ${describeDraft(pillar)}`}
       action={hasTheirValue ? conflictAction : move ? `Save ${describeDraft(pillar)}` : label}
       onSave={
@@ -138,7 +152,7 @@ function Form({
       }
       otherButton={
         offersPreview && (
-          <Button disabled={!isChanged || sealsField || !plaintextWarning.isSettled} onClick={showPreview}>
+          <Button disabled={!change || sealsField || !plaintextWarning.isSettled} onClick={showPreview}>
             Preview
           </Button>
         )
@@ -172,6 +186,9 @@ function Form({
           {plaintextWarning.notice}
           {isChanged && !isSecret && <h4>{hasTheirValue ? 'Changes to their value' : 'Changes'}</h4>}
           {isChanged && !isSecret && <ValueDiff before={toDiffSide(stored)} after={toDiffSide(desired)} />}
+          {change && !mayShowSecret && (
+            <ChangeEffects pillarenv={pillar.pillarenv} changes={[toPreviewChange(change)]} />
+          )}
           {offersPreview && sealsField && <p class="faint">A draft with a new secret has no preview.</p>}
           {!isSecret && <MarkerHint draft={draft} />}
           {isLookup && <p>This is a lookup secret, so every value that you type is encrypted.</p>}
@@ -184,6 +201,7 @@ function Form({
         isSecret={isSecret}
         diagnostics={[
           ...getTextDiagnostics(entry, parsed, isSecret),
+          ...missingSecrets,
           ...(isChanged && !isSecret
             ? getLostSecretWarnings(
                 stored.outline,

@@ -5,6 +5,8 @@ import { EditPillarForm } from './edit-pillar-form.tsx';
 import { ReplaceSecretFieldForm } from './secret-field-form.tsx';
 import type { EditorRequest } from './task.ts';
 
+export { draftProposedPillar } from './propose-again.ts';
+
 export function Form({ task, minion }: EditorRequest) {
   if (task.kind === 'create') return <CreatePillarForm task={task} minion={minion} />;
   return task.kind === 'change' ? (

@@ -2,21 +2,15 @@ import { describeWithheldKeys, mayBeWithheld } from '@colonnade/api-client/looku
 import type { ExplainResponse } from '@colonnade/contracts';
 import { parseLookupPillarName, toLookupPillarName } from '@colonnade/contracts/lookup-names';
 import { stringifyOrdered, toOrderedObject, type Value } from '@colonnade/value/json';
-import {
-  createMarker,
-  describeFieldPath,
-  getMarkerTag,
-  mapMarkers,
-  parsePath,
-  setField,
-} from '@colonnade/value/outline';
+import { createMarker, describeFieldPath, getMarkerTag, parsePath, setField } from '@colonnade/value/outline';
 import { callApi } from '../api/client.ts';
 import { useLoad } from '../api/load.ts';
 import { ValueDiff } from '../components/value-diff.tsx';
 import { getShortHostname, toApiTarget } from '../lib/scopes.ts';
 import { formatFullValue, type ValueHolder } from '../lib/values.ts';
-import type { NewPillarBody, PillarCreation } from './create-pillar.ts';
+import type { PillarCreation } from './create-pillar.ts';
 import { toDiffSide } from './draft-form.tsx';
+import { redactSecrets } from './effects.tsx';
 import { MERGE_OPTIONS_PILLAR } from './scope.ts';
 import type { MasterAndMinionId } from './task.ts';
 
@@ -52,7 +46,7 @@ export function MergedValuePreview({
       await new Promise((resolve) => setTimeout(resolve, DEBOUNCE_MS));
       return await callApi('POST /explain/preview', { body: { ...query, changes }, signal });
     },
-    [stringifyOrdered([redactSecrets(body), options ?? null])],
+    [stringifyOrdered(changes as unknown as Value)],
   );
   const error = current.error ?? preview.error;
   if (error !== undefined) return <p class="alarm">Could not preview the result: {error.message}.</p>;
@@ -89,15 +83,6 @@ export function MergedValuePreview({
       )}
     </div>
   );
-}
-
-/** A secret leaves the browser only when it is saved. */
-function redactSecrets(body: NewPillarBody): NewPillarBody {
-  if ('value' in body) return body;
-  const outline = mapMarkers(body.outline, ({ tag, marker }) =>
-    tag === '!secret' ? createMarker(tag, 'x') : marker,
-  );
-  return { ...body, outline };
 }
 
 function toKeyHolder({ fields, value, is_secret, hidden = false }: Key): ValueHolder {

@@ -19,6 +19,7 @@ import { getTextDiagnostics } from './diagnostics.ts';
 import { DraftForm, dropDraftAndCloseEditor, useDraft } from './draft-form.tsx';
 import { findDraft } from './drafts.ts';
 import { describeDraft } from './drafts-menu.tsx';
+import { ChangeEffects, toPreviewChange } from './effects.tsx';
 import { useSecretTypeConfirmation } from './secret-type.tsx';
 import type { ReplaceSecretFieldTask } from './task.ts';
 import { ValueField } from './value-field.tsx';
@@ -42,6 +43,16 @@ export function ReplaceSecretFieldForm({ task }: { task: ReplaceSecretFieldTask 
 
 function getFieldLocation({ name, pillarenv }: PillarNameAndScope, field: string): PillarNameAndScope {
   return { name: field === '' ? name : `${name}:${field}`, pillarenv };
+}
+
+function ReplacementEffects({ task: { pid, field, marker } }: { task: ReplaceSecretFieldTask }) {
+  const { data: pillar } = useLoad((signal) => callApi('GET /pillars/:pid', { params: { pid }, signal }), []);
+  const keys = parsePath(field);
+  if (pillar?.outline === undefined || !isSameValue(findField(pillar.outline, keys)?.value, marker))
+    return null;
+  const value = setField(pillar.outline, keys, createMarker('!secret', 'x'));
+  const change = toPreviewChange({ pillar, value, asOutline: { hidden: pillar.hidden ?? false } });
+  return <ChangeEffects pillarenv={pillar.pillarenv} changes={[change]} />;
 }
 
 function Form({ task, ...initialLocation }: PillarNameAndScope & { task: ReplaceSecretFieldTask }) {
@@ -80,6 +91,7 @@ function Form({ task, ...initialLocation }: PillarNameAndScope & { task: Replace
   return (
     <DraftForm
       draft={draft}
+      update={update}
       title={`Replace ${describeDraft(fieldLocation)}`}
       action={move ? `Save ${describeDraft(fieldLocation)}` : label}
       onSave={
@@ -96,7 +108,12 @@ function Form({ task, ...initialLocation }: PillarNameAndScope & { task: Replace
           </div>
         ))
       }
-      outcome={typeWarning.notice}
+      outcome={
+        <>
+          {typeWarning.notice}
+          {value !== undefined && <ReplacementEffects task={task} />}
+        </>
+      }
     >
       <ValueField
         entry={draft.entry}

@@ -24,6 +24,7 @@ import { ProposalsScreen } from '../screens/proposals/proposals.tsx';
 import { SystemScreen } from '../screens/system/system.tsx';
 import { isSystemView } from '../screens/system/views.ts';
 import { TokensScreen } from '../screens/tokens/tokens.tsx';
+import { hasOtherUsersDrafts, OtherUsersDraftsQuestion } from './leaving.tsx';
 import { Notices } from './notices.tsx';
 import { findRoute } from './routes.ts';
 import { canOpenView, getScreenShortcuts } from './screens.ts';
@@ -36,7 +37,8 @@ const SYSTEM_POLL_MS = 5000;
 const BADGE_POLL_MS = 60_000;
 
 export function App() {
-  return user.value === undefined ? <SignIn /> : <Console />;
+  if (user.value === undefined) return <SignIn />;
+  return hasOtherUsersDrafts() ? <OtherUsersDraftsQuestion /> : <Console />;
 }
 
 function Console() {

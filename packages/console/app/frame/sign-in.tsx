@@ -1,13 +1,15 @@
 import { useEffect, useState } from 'preact/hooks';
 import { callApi, isApiErrorWithStatus, sendRequest, signInNote, user } from '../api/client.ts';
-import { completeIssuerSignIn, redirectToIssuer } from '../api/issuer.ts';
+import { completeIssuerSignIn } from '../api/issuer.ts';
 import { resumeSession, signIn } from '../api/session.ts';
 import { showToast } from '../components/toast.tsx';
 import { useFocusOnMount } from '../lib/keyboard.ts';
 import { route, setQuery } from '../lib/router.ts';
+import { leaveForIssuer, leavePreviousUsersPage, WaitingDraftsNote } from './leaving.tsx';
 
 /** Signs in with the issuer's response, the cookie, or the link that `npm start` prints. */
 export async function signInAtStart(): Promise<void> {
+  leavePreviousUsersPage();
   try {
     const token = await completeIssuerSignIn();
     await (token === undefined ? resumeSession() : signInWith(token));
@@ -76,8 +78,9 @@ export function SignIn() {
         </div>
         <h1>Colonnade</h1>
         <p class="faint">See why a minion has a value, find out who changed it, and put it back.</p>
+        <WaitingDraftsNote />
         {hasIssuer && (
-          <button type="button" class="main" onClick={() => redirectToIssuer().catch(showFailure)}>
+          <button type="button" class="main" onClick={() => leaveForIssuer().catch(showFailure)}>
             Sign in
           </button>
         )}

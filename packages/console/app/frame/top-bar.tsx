@@ -2,7 +2,6 @@ import { disconnectedSince, isConnected } from '../api/change-stream.ts';
 import { user } from '../api/client.ts';
 import { slowRequestCount, unansweredSince } from '../api/connection.ts';
 import { hasOfferedUpdates, outdatedSince } from '../api/follow.ts';
-import { signOut } from '../api/session.ts';
 import { Button } from '../components/controls.tsx';
 import { Icon } from '../components/icon.tsx';
 import { describeCurrentUserRoles } from '../components/states.tsx';
@@ -10,6 +9,7 @@ import { DraftsMenu } from '../editor/drafts-menu.tsx';
 import { formatTimeOfDay } from '../lib/format.ts';
 import { focusOn } from '../lib/keyboard.ts';
 import { linkTo } from '../lib/router.ts';
+import { SignOutButton } from './leaving.tsx';
 import { getScreenShortcuts, listAvailableScreens } from './screens.ts';
 import { Search } from './search.tsx';
 
@@ -97,7 +97,7 @@ function Account() {
         <a href="licences.txt" target="_blank" rel="noopener">
           Licenses
         </a>
-        <Button onClick={signOut}>Sign out</Button>
+        <SignOutButton />
       </div>
     </>
   );

@@ -12,7 +12,7 @@ import {
 } from '../api/write.ts';
 import { ConfirmForm } from '../components/confirm.tsx';
 import { Button } from '../components/controls.tsx';
-import { useReasonField } from '../components/reason.tsx';
+import { buildReasonField, useDialogReason } from '../components/reason.tsx';
 import { describeScope } from '../lib/scopes.ts';
 
 /**
@@ -102,7 +102,7 @@ function OverrideDialog({ prompt, title, claim, action, children }: OverrideProp
 function Dialog({ prompt }: { prompt: WritePrompt }) {
   const { target, repository, held, schemaViolation } = prompt;
   const dialog = useRef<HTMLDialogElement>(null);
-  const { reason, field } = useReasonField('Reason', prompt.reason);
+  const { reason, field } = buildReasonField('Reason', useDialogReason(prompt.reason));
   useLayoutEffect(() => dialog.current?.showModal(), []);
   const finish = (mode?: WritePromptAnswer['mode']) => {
     // Closing the dialog restores the focus.

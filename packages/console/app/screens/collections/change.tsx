@@ -1,5 +1,5 @@
 import { formatName } from '@colonnade/value/json';
-import { useMemo, useState } from 'preact/hooks';
+import { useMemo } from 'preact/hooks';
 import { canReadEstate } from '../../api/client.ts';
 import { type Collection, type EditableCollectionFields, updateCollection } from '../../api/fleet.ts';
 import { useLoad } from '../../api/load.ts';
@@ -9,6 +9,7 @@ import { ConfirmForm } from '../../components/confirm.tsx';
 import { TextField } from '../../components/form-fields.tsx';
 import { Modal } from '../../components/modal.tsx';
 import { showToast } from '../../components/toast.tsx';
+import { useFormField } from '../../editor/form-drafts.ts';
 import { findInvisibleCharacterProblem } from './create.tsx';
 import { listAllowedParents, ParentChoice } from './parent-choice.tsx';
 import { BrokenReferenceCheckNotice, checkMoveForBrokenReferences } from './references.tsx';
@@ -18,8 +19,11 @@ type Props = { tree: CollectionsById; collection: Collection; onClose: () => voi
 
 /** Changes a collection's display name or parent. */
 export function EditCollectionDialog({ tree, collection, onClose }: Props) {
+  const displayId = formatName(collection.id);
+  const canMove = canPlaceCollection(collection.id);
+  const title = `${canMove ? 'Rename or move' : 'Rename'} ${displayId}`;
   // Track only the fields that the user edited, so that the others follow a newer version.
-  const [draft, setDraft] = useState<Partial<EditableCollectionFields>>({});
+  const [draft, setDraft] = useFormField<Partial<EditableCollectionFields>>(title, 'fields', {});
   const { name, parent_id: parent } = { ...collection, ...draft };
   const parents = useMemo(() => listPossibleParents(tree, collection), [tree, collection]);
   const isMoved = parent !== collection.parent_id;
@@ -34,7 +38,6 @@ export function EditCollectionDialog({ tree, collection, onClose }: Props) {
   const isRenamed = name !== collection.name;
   const problem = isRenamed ? findInvisibleCharacterProblem(name) : undefined;
   const isReady = name.trim() !== '' && problem === undefined && (isMoved ? !dryRun.isStale : isRenamed);
-  const displayId = formatName(collection.id);
   const save = async (reason: string) => {
     // Send the parent only if it changed, because sending it at all requires permission on the parent.
     const pickFields = (source: EditableCollectionFields) => ({
@@ -51,8 +54,6 @@ export function EditCollectionDialog({ tree, collection, onClose }: Props) {
     );
     onClose();
   };
-  const canMove = canPlaceCollection(collection.id);
-  const title = `${canMove ? 'Rename or move' : 'Rename'} ${displayId}`;
   return (
     <Modal label={title} onClose={onClose}>
       <ConfirmForm

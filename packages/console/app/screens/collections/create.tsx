@@ -1,11 +1,12 @@
 import { formatName } from '@colonnade/value/json';
-import { useMemo, useState } from 'preact/hooks';
+import { useMemo } from 'preact/hooks';
 import { createCollection, deleteCollection } from '../../api/fleet.ts';
 import { canPlaceCollection, hasCollectionPermission, listRoleCollections } from '../../api/permissions.ts';
 import { ConfirmForm } from '../../components/confirm.tsx';
 import { TextField } from '../../components/form-fields.tsx';
 import { Modal } from '../../components/modal.tsx';
 import { showToast } from '../../components/toast.tsx';
+import { useFormField } from '../../editor/form-drafts.ts';
 import { linkTo, navigate } from '../../lib/router.ts';
 import { listAllowedParents, ParentChoice } from './parent-choice.tsx';
 import type { CollectionsById } from './tree.ts';
@@ -30,9 +31,11 @@ export function CreateCollectionDialog({ tree, initialParent, onClose }: Props) 
     () => [...(canCreateAtTopLevel(tree) ? [null] : []), ...listAllowedParents(tree)],
     [tree],
   );
-  const [idInput, setIdInput] = useState('');
-  const [name, setName] = useState('');
-  const [parent, setParent] = useState(
+  const [idInput, setIdInput] = useFormField(TITLE, 'id', '');
+  const [name, setName] = useFormField(TITLE, 'name', '');
+  const [parent, setParent] = useFormField(
+    TITLE,
+    'parent',
     parents.find((candidate) => candidate === initialParent) ?? parents[0] ?? null,
   );
   const id = idInput.trim();

@@ -1,6 +1,6 @@
 import type { CollectionRule, RulePreview } from '@colonnade/contracts';
 import { formatName, type Value } from '@colonnade/value/json';
-import { useMemo, useState } from 'preact/hooks';
+import { useMemo } from 'preact/hooks';
 import { callApi } from '../../api/client.ts';
 import { type Collection, saveMembershipRule } from '../../api/fleet.ts';
 import { useLoad } from '../../api/load.ts';
@@ -9,6 +9,7 @@ import { ConfirmForm } from '../../components/confirm.tsx';
 import { Button } from '../../components/controls.tsx';
 import { Modal } from '../../components/modal.tsx';
 import { showToast } from '../../components/toast.tsx';
+import { useFormField } from '../../editor/form-drafts.ts';
 import { useDebounced } from '../../lib/debounced.ts';
 import { formatCount, formatNumber } from '../../lib/format.ts';
 import { isSameValue } from '../../lib/values.ts';
@@ -28,7 +29,8 @@ export function MembershipRuleDialog({
 }) {
   const { id } = collection;
   const stored = collection.rule as CollectionRule | undefined;
-  const [draft, setDraft] = useState(() => toRuleDraft(stored));
+  const title = `Membership rule for ${formatName(id)}`;
+  const [draft, setDraft] = useFormField(title, 'rule', toRuleDraft(stored));
   const parsed = useMemo(() => parseRuleDraft(draft), [draft]);
   const { rule, problem } = parsed;
   const debounced = useDebounced(parsed);
@@ -52,7 +54,6 @@ export function MembershipRuleDialog({
     );
     onClose();
   };
-  const title = `Membership rule for ${formatName(id)}`;
   const clearButton = stored && draft.parts.length > 0 && (
     <Button onClick={() => setDraft({ ...draft, parts: [] })}>Remove all conditions</Button>
   );

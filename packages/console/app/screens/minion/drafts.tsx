@@ -6,11 +6,12 @@ import { refreshScreen, useAction } from '../../api/load.ts';
 import { restorePillar } from '../../api/pillars.ts';
 import { catchProposed, runWritesCollectingProposals } from '../../api/write.ts';
 import { Button } from '../../components/controls.tsx';
-import { useReasonField } from '../../components/reason.tsx';
+import { buildReasonField, type ReasonState, submitWithReason } from '../../components/reason.tsx';
 import { ActionError } from '../../components/states.tsx';
 import { showProposedToast, showToast } from '../../components/toast.tsx';
-import { dropDraft, listDrafts } from '../../editor/drafts.ts';
+import { type Draft, dropDraft, listDrafts, putDraft } from '../../editor/drafts.ts';
 import { describeDraft } from '../../editor/drafts-menu.tsx';
+import { ChangeEffects, toPreviewChange } from '../../editor/effects.tsx';
 import { saveChange, type UnsavedPillarChange } from '../../editor/save.ts';
 import type { MasterAndMinionId } from '../../editor/task.ts';
 import { formatCount } from '../../lib/format.ts';
@@ -29,10 +30,23 @@ export function usePreviewedDrafts(minion: MasterAndMinionId): PreviewedDrafts {
   return useMemo(() => ({ minion, changes: listPreviewedChanges(minion) }), [previewKey.value]);
 }
 
-function listPreviewedChanges({ master, minion_id }: MasterAndMinionId): UnsavedPillarChange[] {
-  return listDrafts().flatMap(({ preview }) =>
-    preview?.minion.master === master && preview.minion.minion_id === minion_id ? [preview.change] : [],
+function listPreviewedDrafts({ master, minion_id }: MasterAndMinionId): Draft[] {
+  return listDrafts().filter(
+    ({ preview }) => preview?.minion.master === master && preview.minion.minion_id === minion_id,
   );
+}
+
+function listPreviewedChanges(minion: MasterAndMinionId): UnsavedPillarChange[] {
+  return listPreviewedDrafts(minion).flatMap(({ preview }) => preview?.change ?? []);
+}
+
+/** The drafts are saved with one reason, which starts as all of theirs. */
+function getSharedReason(minion: MasterAndMinionId): ReasonState {
+  const reasons = new Set(listPreviewedDrafts(minion).flatMap(({ reason }) => reason || []));
+  const update = (reason: string) => {
+    for (const draft of listPreviewedDrafts(minion)) putDraft({ ...draft, reason });
+  };
+  return [[...reasons].join('; '), update];
 }
 
 function discardChange({ pillar }: UnsavedPillarChange): void {
@@ -42,7 +56,8 @@ function discardChange({ pillar }: UnsavedPillarChange): void {
 /** Lists unsaved changes and saves them one at a time. Any that are not saved remain as drafts. */
 export function DraftTray({ drafts }: { drafts: PreviewedDrafts }) {
   const { run, error } = useAction();
-  const { reason, field } = useReasonField('Reason (optional)');
+  const reasonState = getSharedReason(drafts.minion);
+  const { reason, field } = buildReasonField('Reason (optional)', reasonState);
   const [proposed, setProposed] = useState<{ id: string; change: UnsavedPillarChange }[]>([]);
   const saveAll = async () => {
     const undos: (() => Promise<unknown>)[] = [];
@@ -74,12 +89,20 @@ export function DraftTray({ drafts }: { drafts: PreviewedDrafts }) {
   };
   return (
     <div class="tray">
+      {/* biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard must be able to scroll it */}
+      <section class="consequences" aria-label="Outcome of saving all" tabIndex={0}>
+        <ChangeEffects pillarenv="base" changes={drafts.changes.map(toPreviewChange)} />
+      </section>
       <i class="draft" />
       <b>{formatCount(drafts.changes.length, 'change')} not saved</b>
       <span class="faint">{drafts.changes.map(({ pillar }) => describeDraft(pillar)).join(', ')}</span>
       <div class="row">
         {field}
-        <Button class="main" disabled={reason === undefined} onClick={() => run(saveAll)}>
+        <Button
+          class="main"
+          disabled={reason === undefined}
+          onClick={() => run(() => submitWithReason(reasonState, saveAll))}
+        >
           Save all
         </Button>
         <Button onClick={() => drafts.changes.forEach(discardChange)}>Discard</Button>

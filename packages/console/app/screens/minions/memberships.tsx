@@ -9,6 +9,7 @@ import { Button } from '../../components/controls.tsx';
 import { Modal } from '../../components/modal.tsx';
 import { ActionError } from '../../components/states.tsx';
 import { showToast } from '../../components/toast.tsx';
+import { useFormField } from '../../editor/form-drafts.ts';
 import { OrderedCollectionsEditor } from './collection-order.tsx';
 import { MembershipPreviewList, useMembershipPreview } from './membership-preview.tsx';
 
@@ -47,7 +48,11 @@ function Dialog({ opened, onClose }: { opened: Minion; onClose: () => void }) {
   // After a conflict, this reloads to show the other user's version.
   const minion = useLoad((signal) => readMinion(opened, signal), []).data ?? opened;
   const { master, id } = minion;
-  const [draft, setDraft] = useState<Draft>({ original: opened.collections, desired: opened.collections });
+  const title = `Collections of ${formatName(id)}`;
+  const [draft, setDraft] = useFormField<Draft>(title, 'collections', {
+    original: opened.collections,
+    desired: opened.collections,
+  });
   const collections = rebase(draft, minion.collections);
   const isChanged = collections.join() !== minion.collections.join();
   const preview = useMembershipPreview(isChanged ? { master, id, collections } : undefined);
@@ -65,7 +70,6 @@ function Dialog({ opened, onClose }: { opened: Minion; onClose: () => void }) {
     );
     onClose();
   };
-  const title = `Collections of ${formatName(id)}`;
   const byRule = minion.rule_collections?.map(formatName).join(', ');
   return (
     <Modal label={title} onClose={onClose}>

@@ -6,6 +6,7 @@ import { ConfirmForm } from '../../components/confirm.tsx';
 import { Button } from '../../components/controls.tsx';
 import { Modal, ReadOnlyDialogBody, RecordFieldList } from '../../components/modal.tsx';
 import { showToast } from '../../components/toast.tsx';
+import { useFormField } from '../../editor/form-drafts.ts';
 import { formatDateTime } from '../../lib/format.ts';
 import { formatShortValue } from '../../lib/values.ts';
 import { OrderedCollectionsEditor } from './collection-order.tsx';
@@ -35,7 +36,8 @@ export function PendingMinionDialog({ inventory, onClose }: Props) {
 
 function Accept({ inventory, onClose, onRefuse }: Props & { onRefuse: () => void }) {
   const { master, minion_id: id } = inventory;
-  const [collections, setCollections] = useState<string[]>([]);
+  const title = `Accept ${formatName(id)}`;
+  const [collections, setCollections] = useFormField<string[]>(title, 'collections', []);
   const preview = useMembershipPreview({ master, id, collections, isNew: true });
   const accept = async (reason: string) => {
     await saveMemberships({ master, id }, collections, reason);
@@ -44,7 +46,7 @@ function Accept({ inventory, onClose, onRefuse }: Props & { onRefuse: () => void
   };
   return (
     <ConfirmForm
-      title={`Accept ${formatName(id)}`}
+      title={title}
       action="Accept"
       onConfirm={preview.isSettled ? accept : undefined}
       onCancel={onClose}

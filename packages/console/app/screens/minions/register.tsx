@@ -1,5 +1,4 @@
 import { formatName } from '@colonnade/value/json';
-import { useState } from 'preact/hooks';
 import { callApi } from '../../api/client.ts';
 import { saveMemberships } from '../../api/fleet.ts';
 import { useLoad } from '../../api/load.ts';
@@ -8,6 +7,7 @@ import { ConfirmForm } from '../../components/confirm.tsx';
 import { SelectField, TextField } from '../../components/form-fields.tsx';
 import { Modal } from '../../components/modal.tsx';
 import { showToast } from '../../components/toast.tsx';
+import { useFormField } from '../../editor/form-drafts.ts';
 import { useDebounced } from '../../lib/debounced.ts';
 import { linkTo, route } from '../../lib/router.ts';
 import { OrderedCollectionsEditor } from './collection-order.tsx';
@@ -17,9 +17,13 @@ const TITLE = 'Register a minion';
 
 /** Registers a minion before its first request. A user who may not list `masters` types the master's ID instead. */
 export function RegisterMinion({ masters, onClose }: { masters?: readonly string[]; onClose: () => void }) {
-  const [idInput, setIdInput] = useState('');
-  const [master, setMaster] = useState(route.value.query.master ?? masters?.[0] ?? findTeamMaster() ?? '');
-  const [collections, setCollections] = useState<string[]>([]);
+  const [idInput, setIdInput] = useFormField(TITLE, 'id', '');
+  const [master, setMaster] = useFormField(
+    TITLE,
+    'master',
+    route.value.query.master ?? masters?.[0] ?? findTeamMaster() ?? '',
+  );
+  const [collections, setCollections] = useFormField<string[]>(TITLE, 'collections', []);
   const id = idInput.trim();
   const debouncedId = useDebounced(id);
   const preview = useMembershipPreview(

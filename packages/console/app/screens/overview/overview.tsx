@@ -200,22 +200,24 @@ async function readChanges(signal: AbortSignal): Promise<ActivityEntry[]> {
   );
 }
 
-/** The health report identifies tokens by ID, so this looks up each token's user if the viewer may list tokens. */
+/** The health report leaves out short-lived tokens and the names of users, so this prefers the list of tokens. */
 function useExpirations(health: LoadState<HealthReport>) {
-  const upcoming = health.data?.ends.filter(
-    ({ at }) => Date.parse(at) < Date.now() + LOOKAHEAD_DAYS * DAY_MS,
-  );
-  const hasTokens = hasGlobalPermission('token:read') && upcoming?.some(({ kind }) => kind === 'token');
-  const tokens = useLoad(
+  const { data: tokens } = useLoad(
     (signal) =>
-      hasTokens
+      hasGlobalPermission('token:read')
         ? readPages((cursor) => callApi('GET /tokens', { query: { cursor, limit: PAGE_SIZE }, signal }))
         : undefined,
-    [hasTokens],
+    [],
   );
-  const data = upcoming?.map(({ kind, name, at }) => {
-    const holder = kind === 'token' && tokens.data?.find(({ id }) => id === name)?.sub;
-    return { at, text: holder ? `The token for ${holder}` : `The ${kind} ${name}` };
-  });
+  const listedIds = new Set(tokens?.map(({ id }) => id));
+  const tokenEnds = (tokens ?? []).flatMap(({ sub, identity, expires_at: at }) =>
+    at && !identity && Date.parse(at) > Date.now() ? [{ at, text: `The token for ${sub}` }] : [],
+  );
+  const data = health.data?.ends
+    .filter(({ kind, name }) => kind !== 'token' || !listedIds.has(name))
+    .map(({ kind, name, at }) => ({ at, text: `The ${kind} ${name}` }))
+    .concat(tokenEnds)
+    .filter(({ at }) => Date.parse(at) < Date.now() + LOOKAHEAD_DAYS * DAY_MS)
+    .sort((a, b) => Date.parse(a.at) - Date.parse(b.at));
   return canReadEstate() ? { ...health, data } : undefined;
 }

@@ -1,4 +1,5 @@
 // Forms for renaming, moving, sealing and deleting a pillar.
+
 import { formatPillarName, isLookupPillar, toLookup } from '@colonnade/api-client/lookups';
 import { toLookupPillarName } from '@colonnade/contracts/lookup-names';
 import { parseEnv } from '@colonnade/contracts/pillarenv';
@@ -8,7 +9,6 @@ import { hasPermissionOn } from '../../api/permissions.ts';
 import {
   type PillarVersionView,
   relocatePillar,
-  restorePillar,
   sealPillar,
   usePillarMinionCounts,
 } from '../../api/pillars.ts';
@@ -17,6 +17,8 @@ import { ConfirmForm } from '../../components/confirm.tsx';
 import { useScopeChoice } from '../../components/scope-choice.tsx';
 import { showToast } from '../../components/toast.tsx';
 import { markDraftsAsSecret } from '../../editor/drafts.ts';
+import { useFormField } from '../../editor/form-drafts.ts';
+import { usePillarRemoval } from '../../editor/removal.tsx';
 import { formatCount } from '../../lib/format.ts';
 import { linkTo } from '../../lib/router.ts';
 import { describeScope } from '../../lib/scopes.ts';
@@ -29,7 +31,8 @@ type Destination = Pick<PillarVersionView, 'pillarenv' | 'name'>;
 export function Rename({ pillar: opened, onClose }: FormProps) {
   const [pillar] = useState(opened);
   const lookup = toLookup(pillar);
-  const [text, setText] = useState(lookup?.name ?? pillar.name);
+  const title = `Rename ${formatPillarName(pillar.name)}`;
+  const [text, setText] = useFormField(title, 'name', lookup?.name ?? pillar.name);
   const name = lookup && text ? toLookupPillarName({ ...lookup, name: text }) : text;
   const others = useValuesBeside(pillar);
   const destination = { pillarenv: pillar.pillarenv, name };
@@ -39,7 +42,7 @@ export function Rename({ pillar: opened, onClose }: FormProps) {
   const successMessage = `${formatPillarName(pillar.name)} was renamed to ${formatPillarName(name)}.`;
   return (
     <ConfirmForm
-      title={`Rename ${formatPillarName(pillar.name)}`}
+      title={title}
       action="Rename"
       onConfirm={
         isNew && isCovered && others
@@ -69,7 +72,8 @@ export function Rename({ pillar: opened, onClose }: FormProps) {
 
 export function Move({ pillar: opened, onClose }: FormProps) {
   const [pillar] = useState(opened);
-  const { pillarenv, field } = useScopeChoice('Move it to');
+  const title = `Move ${formatPillarName(pillar.name)} from ${describeScope(pillar.pillarenv).name}`;
+  const { pillarenv, field } = useScopeChoice(title, 'Move it to');
   const others = useValuesBeside(pillar);
   const [movesOthers, setMovesOthers] = useState(true);
   const destination =
@@ -78,7 +82,7 @@ export function Move({ pillar: opened, onClose }: FormProps) {
   const successMessage = `${formatPillarName(pillar.name)} was moved to ${describeScope(pillarenv ?? '').name}.`;
   return (
     <ConfirmForm
-      title={`Move ${formatPillarName(pillar.name)} from ${describeScope(pillar.pillarenv).name}`}
+      title={title}
       action="Move"
       onConfirm={
         isCovered && others
@@ -164,21 +168,21 @@ export function Seal({ pillar: opened, onClose }: FormProps) {
 export function Delete({ pillar: opened, onClose }: FormProps) {
   const [pillar] = useState(opened);
   const scope = describeScope(pillar.pillarenv).name;
+  const removal = usePillarRemoval(pillar);
   const save = async (reason: string) => {
-    await restorePillar(pillar, pillar.clock, 'deleted', reason);
-    showToast(`${formatPillarName(pillar.name)} was deleted from ${scope}.`, () =>
-      restorePillar(pillar, 'deleted', pillar.clock),
-    );
+    const undo = await removal.remove(reason);
+    showToast(`${formatPillarName(pillar.name)} was deleted from ${scope}.`, undo);
     onClose();
   };
   return (
     <ConfirmForm
       title={`Delete ${formatPillarName(pillar.name)} from ${scope}`}
       action="Delete"
-      onConfirm={save}
+      onConfirm={removal.isKnown ? save : undefined}
       onCancel={onClose}
     >
       <ImpactSummary pillar={pillar} text="They will get the value from a broader scope, if there is one." />
+      {removal.consequences}
       <p>Its history is kept, so you can restore it.</p>
     </ConfirmForm>
   );

@@ -7,6 +7,7 @@ import { ConfirmForm } from '../../components/confirm.tsx';
 import { Button } from '../../components/controls.tsx';
 import { ActionError } from '../../components/states.tsx';
 import { showToast } from '../../components/toast.tsx';
+import { Checkbox } from '../../editor/choices.tsx';
 import { formatCount } from '../../lib/format.ts';
 import { focusOn } from '../../lib/keyboard.ts';
 import { hasUnlistedEffects } from './plan.tsx';
@@ -35,19 +36,22 @@ export function ProposalDecisionButtons({ proposal, plan, isStale }: Props) {
   const [isOnlyApproved, setOnlyApproved] = useState(false);
   // A confirmation is only good for the plan that was on the screen when it was opened.
   useLayoutEffect(() => setPendingStep(undefined), [plan?.digest]);
+  const sendDecision = async (pastTense: string, send: () => Promise<unknown>) => {
+    await send().catch((error) => {
+      // A refusal usually means that the plan or the proposal has changed.
+      refreshScreen();
+      throw error;
+    });
+    showToast(`You ${pastTense} it.`);
+    // This component disappears once the proposal has ended.
+    if (pastTense !== 'approved') focusOn('main');
+  };
   const decide = (pastTense: string, send: () => Promise<unknown>) =>
     run(async () => {
       setPendingStep(undefined);
       setOnlyApproved(false);
       focusOn('.decisions');
-      await send().catch((error) => {
-        // A refusal usually means that the plan or the proposal has changed.
-        refreshScreen();
-        throw error;
-      });
-      showToast(`You ${pastTense} it.`);
-      // This component disappears once the proposal has ended.
-      if (pastTense !== 'approved') focusOn('main');
+      await sendDecision(pastTense, send);
     });
   const params = { id };
   const approve = () =>
@@ -63,10 +67,17 @@ export function ProposalDecisionButtons({ proposal, plan, isStale }: Props) {
       throw error;
     });
   };
-  const runStep = (step: Step, reason: string) => {
+  const runStep = async (step: Step, reason: string, erases: boolean) => {
     const { route, done } = STEPS[step];
-    const send = () => callApi(`POST /proposals/:id/${route}`, { params, headers: withReasonHeader(reason) });
-    decide(done, step === 'Approve and apply' ? approveAndApply : send);
+    const request = { params, headers: withReasonHeader(reason) };
+    const send = () =>
+      erases
+        ? callApi('POST /proposals/:id/close', { ...request, query: { erase: 'true' } })
+        : callApi(`POST /proposals/:id/${route}`, request);
+    if (route === 'apply') return decide(done, step === 'Approve and apply' ? approveAndApply : send);
+    // A form with a reason stays open until it has worked.
+    await sendDecision(done, send);
+    setPendingStep(undefined);
   };
   const isLastApproval = plan?.may.approve && lacksOnlyOwnApproval(plan);
   // It must be possible to close a proposal even if its plan fails.
@@ -142,22 +153,31 @@ function lacksOnlyOwnApproval({ needs, approver_groups: groups }: ProposalPlan):
 type ConfirmStepProps = {
   step: Step;
   plan: ProposalPlan | undefined;
-  onConfirm: (step: Step, reason: string) => void;
+  onConfirm: (step: Step, reason: string, erases: boolean) => Promise<void>;
   onCancel: () => void;
 };
 
 function ConfirmStep({ step, plan, onConfirm, onCancel }: ConfirmStepProps) {
   const isApply = STEPS[step].route === 'apply';
+  const [erases, setErases] = useState(false);
   const affected = plan && !hasUnlistedEffects(plan) && !plan.withheld ? plan.effects?.affected : undefined;
   return (
     <ConfirmForm
       title={`${step} this ${step === 'Acknowledge' ? 'emergency' : 'proposal'}`}
       action={isApply && affected !== undefined ? `${step} for ${formatCount(affected, 'minion')}` : step}
-      onConfirm={async (reason) => onConfirm(step, reason)}
+      onConfirm={(reason) => onConfirm(step, reason, erases)}
       asksReason={!isApply}
       onCancel={onCancel}
+      otherButton={
+        STEPS[step].route === 'close' && (
+          <Checkbox isChecked={erases} onChange={setErases}>
+            Erase its values now
+          </Checkbox>
+        )
+      }
     >
       {isApply && <p>This saves the changes shown below.</p>}
+      {STEPS[step].route === 'close' && <p>It keeps its plain values for 30 days, but not its secrets.</p>}
     </ConfirmForm>
   );
 }

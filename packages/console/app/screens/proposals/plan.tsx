@@ -46,7 +46,7 @@ export function PlanReviewSections({
         <ul>
           {rows.map((row) => (
             <li key={row.kind === 'secret' ? row.secret.pid : undefined}>
-              <Row row={row} proposal={proposal} />
+              <ReviewRowView row={row} proposal={proposal} />
             </li>
           ))}
         </ul>
@@ -56,7 +56,7 @@ export function PlanReviewSections({
   ));
 }
 
-function Row({ row, proposal }: { row: ReviewRow; proposal: string }) {
+export function ReviewRowView({ row, proposal }: { row: ReviewRow; proposal?: string }) {
   if (row.kind === 'remark') return <p>{escapeInvisible(row.text)}</p>;
   if (row.kind === 'record') return <ChangedRecord {...row} />;
   if (row.kind === 'effect') return <Effect {...row} />;
@@ -127,7 +127,7 @@ export function hasUnlistedEffects(plan: ProposalPlan): boolean {
   return (plan.notes.length > 0 || plan.withheld !== undefined) && hasNoEffects(plan);
 }
 
-export function hasNoEffects({ effects }: ProposalPlan): boolean {
+export function hasNoEffects({ effects }: Pick<ProposalPlan, 'effects'>): boolean {
   if (effects === undefined || effects.more) return false;
   const { affected, changes, broken, misfits = [] } = effects;
   return affected + changes.length + broken.length + misfits.length === 0;

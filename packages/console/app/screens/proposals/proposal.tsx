@@ -12,6 +12,7 @@ import { formatCount, formatDateTime } from '../../lib/format.ts';
 import { linkTo } from '../../lib/router.ts';
 import { ProposalDecisionButtons } from './decisions.tsx';
 import { describeProposalState } from './descriptions.ts';
+import { ProposalPillars } from './pillars.tsx';
 import { hasNoEffects, hasUnlistedEffects, PlanReviewSections } from './plan.tsx';
 
 const END_STATE_LABELS = { open: '', applied: 'Applied', closed: 'Closed', overridden: 'Acknowledged' };
@@ -106,6 +107,7 @@ function OpenProposal({ proposal, loaded }: { proposal: ProposalView; loaded: Lo
               {!plan.effects && plan.problems.length === 0 && (
                 <p class="faint">You need a role for the whole estate to see the effects on minions.</p>
               )}
+              <ProposalPillars proposal={proposal} />
             </div>
             <Approvals proposal={proposal} plan={plan} />
           </>
@@ -116,7 +118,8 @@ function OpenProposal({ proposal, loaded }: { proposal: ProposalView; loaded: Lo
 }
 
 function PastProposal({ proposal }: { proposal: ProposalView }) {
-  const { id, state, ended, written, approvals, changes, changes_more } = proposal;
+  const { id, state, ended, written, approvals } = proposal;
+  const { changes, changes_more } = proposal.kept ?? proposal;
   const sections = written
     ? buildAppliedReviewSections(written)
     : buildReviewSections({ changes, changes_more });
@@ -137,6 +140,7 @@ function PastProposal({ proposal }: { proposal: ProposalView }) {
           </p>
         )}
         <PlanReviewSections sections={sections} proposal={id} />
+        <ProposalPillars proposal={proposal} />
       </div>
       {approvals.length > 0 && <Approvals proposal={proposal} />}
     </div>
@@ -196,6 +200,7 @@ function Approvals({ proposal, plan }: { proposal: ProposalView; plan?: Proposal
             <p class="faint">{escapeInvisible(describeApprovers(plan, protection, approvers))}</p>
           </li>
         ))}
+        {plan?.approval_refusal && <li>You can’t approve it: {escapeInvisible(plan.approval_refusal)}.</li>}
         {plan?.needs.length === 0 && plan.problems.length === 0 && <li>No protection applies to it now.</li>}
         {proposal.approvals.map(({ by, at, digest, reason }) => (
           <li key={by}>

@@ -11,6 +11,7 @@ import { Button } from '../../components/controls.tsx';
 import { CopyButton } from '../../components/copy.tsx';
 import { CheckboxGroup, TextField } from '../../components/form-fields.tsx';
 import { Modal, ReadOnlyDialogBody, RecordFieldList } from '../../components/modal.tsx';
+import { useFormField } from '../../editor/form-drafts.ts';
 import { formatDateTime } from '../../lib/format.ts';
 import { focusOn } from '../../lib/keyboard.ts';
 import { formatRoles } from '../../lib/roles.ts';
@@ -44,11 +45,11 @@ export function CreateToken({ onClose }: { onClose: () => void }) {
 }
 
 function Form({ onCreated, onClose }: { onCreated: (created: CreatedToken) => void; onClose: () => void }) {
-  const [sub, setSub] = useState('');
-  const [roles, setRoles] = useState<Role[]>([]);
-  const [scopes, setScopes] = useState<ScopedRoleDraft[]>([]);
-  const [teams, setTeams] = useState<TeamRolesDraft[]>([]);
-  const [days, setDays] = useState('30');
+  const [sub, setSub] = useFormField(TITLE, 'sub', '');
+  const [roles, setRoles] = useFormField<Role[]>(TITLE, 'roles', []);
+  const [scopes, setScopes] = useFormField<ScopedRoleDraft[]>(TITLE, 'scopes', []);
+  const [teams, setTeams] = useFormField<TeamRolesDraft[]>(TITLE, 'teams', []);
+  const [days, setDays] = useFormField(TITLE, 'days', '30');
   const grantedRoles = {
     roles,
     scoped_roles: scopes.map(toScopedRole),

@@ -1,6 +1,8 @@
 import type { TeamRole } from '@colonnade/contracts';
+import { callApi } from '../../api/client.ts';
+import { useLoad } from '../../api/load.ts';
 import { Button } from '../../components/controls.tsx';
-import { CheckboxGroup, TextField } from '../../components/form-fields.tsx';
+import { CheckboxGroup, SelectField } from '../../components/form-fields.tsx';
 import { focusOn } from '../../lib/keyboard.ts';
 
 const ROLES = (['editor', 'viewer', 'secret-reader'] as const).map((role) => [role, role] as const);
@@ -8,20 +10,22 @@ const ROLES = (['editor', 'viewer', 'secret-reader'] as const).map((role) => [ro
 export type TeamRolesDraft = { team: string; roles: TeamRole['role'][] };
 
 export function toTeamRoles({ team, roles }: TeamRolesDraft): TeamRole[] {
-  return roles.map((role) => ({ role, team: team.trim() }));
+  return roles.map((role) => ({ role, team }));
 }
 
 export function isCompleteTeamDraft({ team, roles }: TeamRolesDraft): boolean {
-  return team.trim() !== '' && roles.length > 0;
+  return team !== '' && roles.length > 0;
 }
 
 type Props = { drafts: TeamRolesDraft[]; onChange: (drafts: TeamRolesDraft[]) => void };
 
-/** Edits a token's roles in teams. The API refuses a team that isn't declared. */
+/** Edits a token's roles in the declared teams. */
 export function TeamRolesEditor({ drafts, onChange }: Props) {
+  const teams = useLoad((signal) => callApi('GET /tokens', { query: { limit: '1' }, signal }), []).data
+    ?.teams;
   const add = () => {
     onChange([...drafts, { team: '', roles: ['editor'] }]);
-    requestAnimationFrame(() => focusOn('.team-roles:last-of-type input'));
+    requestAnimationFrame(() => focusOn('.team-roles:last-of-type select'));
   };
   const remove = (index: number) => {
     focusOn('.another-team');
@@ -31,11 +35,11 @@ export function TeamRolesEditor({ drafts, onChange }: Props) {
     <>
       {drafts.map((draft, index) => (
         <fieldset class="group team-roles" aria-label="Roles in a team">
-          <TextField
+          <SelectField
             label="Team"
             value={draft.team}
             onChange={(team) => onChange(drafts.with(index, { ...draft, team }))}
-            hint="Its name under sign_in.teams."
+            options={[['', 'Choose a team'], ...(teams ?? []).map((team) => [team, team] as const)]}
           />
           <CheckboxGroup
             label="Roles in the team"
@@ -50,9 +54,11 @@ export function TeamRolesEditor({ drafts, onChange }: Props) {
           </div>
         </fieldset>
       ))}
-      <Button class="link another-team" onClick={add}>
-        Add roles in a team
-      </Button>
+      {teams && (
+        <Button class="link another-team" onClick={add}>
+          Add roles in a team
+        </Button>
+      )}
     </>
   );
 }

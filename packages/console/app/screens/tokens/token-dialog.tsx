@@ -6,8 +6,9 @@ import { ConfirmForm } from '../../components/confirm.tsx';
 import { Button } from '../../components/controls.tsx';
 import { Modal, ReadOnlyDialogBody, RecordFieldList } from '../../components/modal.tsx';
 import { showToast } from '../../components/toast.tsx';
-import { formatDateTime } from '../../lib/format.ts';
+import { formatCount, formatDateTime } from '../../lib/format.ts';
 import { formatRoles } from '../../lib/roles.ts';
+import { linkTo } from '../../lib/router.ts';
 
 export type Token = ListItem<'GET /tokens'>;
 
@@ -35,6 +36,9 @@ export function TokenDialog({ token, onClose }: { token: Token; onClose: () => v
         <ConfirmForm title={`Delete the ${name}`} action="Delete" onConfirm={remove} onCancel={onClose}>
           <Facts token={token} />
           <p>It stops working immediately. This cannot be undone.</p>
+          {token.identity === undefined && <p>Anyone who signed in with it is signed out.</p>}
+          <ProposalLinks ids={token.open_proposals} lead="This closes" />
+          <ProposalLinks ids={token.approved_proposals} lead="This drops its approval of" />
           {isCurrentToken(token) && <p class="alarm">You are using it here. Deleting it signs you out.</p>}
         </ConfirmForm>
       ) : (
@@ -49,6 +53,20 @@ export function TokenDialog({ token, onClose }: { token: Token; onClose: () => v
         </ReadOnlyDialogBody>
       )}
     </Modal>
+  );
+}
+
+function ProposalLinks({ ids, lead }: { ids: readonly string[] | undefined; lead: string }) {
+  if (ids === undefined) return null;
+  return (
+    <p class="alarm">
+      {lead} {formatCount(ids.length, 'open proposal')}:{' '}
+      {ids.map((id) => (
+        <>
+          <a href={linkTo(['proposals', id])}>{id}</a>{' '}
+        </>
+      ))}
+    </p>
   );
 }
 
