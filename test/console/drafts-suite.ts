@@ -162,7 +162,7 @@ export function testDraftsAndConsequences(getContext: () => { world: TestStack; 
       await tab.button('Propose again').click();
       await tab.waitForText('Type the secret for pin');
       await field().fill((await readEditorText(tab.page)).replace(/!secret.*/u, '!secret two'));
-      
+
       await tab.button('Keep both').click();
       await tab.waitForText('till was saved');
       const { port, zone } = (await callApi('GET', `/pillars/${pid}`)).outline as Row;

@@ -161,6 +161,17 @@ export function defineProposalTests(getStoreEnv: () => Promise<Record<string, st
       effects?.changes.map(({ path, after, minions }) => [path, after, minions]).sort(),
       ['probe', 'web:port'].map((path) => [path, 81, ['east/seen-1', 'east/seen-2']]),
     );
+
+    await addPillar('seen', 'whole', { value: 'one', is_secret: true });
+    const secrets = [
+      { ...changes[0], outline: { port: 80, key: { '!secret': 'x' } } },
+      { op: 'set', tgt_type: 'collection', collection_id: 'seen', name: 'whole', is_secret: true },
+    ];
+    const plan = (await sendOk('POST /pillars/preview', { changes: secrets })) as ProposalPlan;
+    assert.deepEqual(plan.effects?.changes.map(({ path, secret }) => `${path} ${secret}`).sort(), [
+      'web:key changed',
+      'whole changed',
+    ]);
   });
 
   test('an approval ends when a secret that it covers is swapped', async () => {

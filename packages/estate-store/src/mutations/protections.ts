@@ -1,8 +1,7 @@
 import { ColonnadeError, missingRecordErrorOptions } from '@colonnade/contracts/basics';
-import { parseProposedWrite } from '../records/proposed-write.ts';
 import type { ProposalRecord, ProtectionRecord } from '../records/records.ts';
 import { checkExpectedTick } from '../rules/expect.ts';
-import type { ExpectedTick, MutationHandlers, Tx } from './tx.ts';
+import type { ExpectedTick, MutationHandlers, PillarDraft, Tx } from './tx.ts';
 
 export type ProtectionDraft = Omit<ProtectionRecord, 'createdTick' | 'tick'>;
 
@@ -92,11 +91,12 @@ export async function closePillarProposals({ rows, tick }: Tx, pid: string): Pro
   const versions = await rows.find('versions', { where: { pid } });
   for (const [name, places] of Map.groupBy(versions, (version) => version.name))
     for (const { id, content } of await findMentions(name)) {
-      const isCreated = parseProposedWrite(content).mutations.some(
-        (mutation) =>
-          mutation.kind === 'pillar.create' &&
-          mutation.record.name === name &&
-          places.some(({ pillarenv }) => pillarenv === mutation.record.pillarenv),
+      const mutations: { kind: string; record?: PillarDraft }[] = JSON.parse(content).mutations;
+      const isCreated = mutations.some(
+        ({ kind, record }) =>
+          kind === 'pillar.create' &&
+          record?.name === name &&
+          places.some(({ pillarenv }) => pillarenv === record.pillarenv),
       );
       if (isCreated) await eraseIfClosed(rows, id);
     }

@@ -14,9 +14,9 @@ const TIMEOUT_MS = 5000;
 
 /** The route that shows the effects of unsaved changes on all minions. */
 export function pillarPreviewRoutes({ estate, references }: RouteDeps): readonly Route[] {
-  const { store } = estate;
   return [
     implement('POST /pillars/preview', async ({ principal, body }) => {
+      const { store } = estate;
       const viewer = isTeamViewer(principal.access) ? principal.access : undefined;
       // A team may learn how a change reaches other teams' minions only if it could make that change.
       for (const change of viewer ? body.changes : []) {
