@@ -124,6 +124,7 @@ function KeyLine({ row, scopes }: { row: MinionPillarRow; scopes: string[] }) {
   const { name, shown, layers, tone = '', note, change } = row;
   const { by, at } = change ?? layers[0] ?? {};
   const definition = toPolicyDefinitionSummary(name, shown);
+  const isLookup = shown?.hidden === true && getLookupName(name) !== undefined;
   const origin = layers.map(({ pillarenv }) => describeScope(pillarenv).name).join(' over ');
   return (
     <div class={`key ${tone}`}>
@@ -132,21 +133,20 @@ function KeyLine({ row, scopes }: { row: MinionPillarRow; scopes: string[] }) {
           <PillarNameLabel name={name} definition={definition} />
         </span>
         {shown?.is_secret && <Icon name="lock" />}
-        {shown?.hidden && (
-          <small>{getLookupName(row.name) === undefined ? 'hidden' : 'may be looked up'}</small>
-        )}
-        {row.lookupEnvs && <small>other values for {row.lookupEnvs.join(', ')}</small>}
+        {shown?.hidden && !isLookup && <small>hidden</small>}
         {row.isWaiting && <small>waiting</small>}
       </span>
       <span class="layers" role="img" aria-label={`from ${origin || 'no scope'}`}>
         <Marks roles={scopes.map((scope) => getLayerMergeStatus(row, scope)).join()} />
       </span>
-      <span class={`value ${definition ? '' : 'mono'} ${note ? '' : 'alone'}`}>
+      <span class={`value ${definition ? '' : 'mono'} ${note || isLookup || row.lookupEnvs ? '' : 'alone'}`}>
         {shown ? (
           <span>{definition?.summary ?? formatShortValue(shown)}</span>
         ) : (
           <span class="unset">not set</span>
         )}
+        {isLookup && <small class="faint">may be looked up</small>}
+        {row.lookupEnvs && <small class="faint">other values for {row.lookupEnvs.join(', ')}</small>}
         {note && <small class={tone === 'fresh' ? 'was' : 'is'}>{note}</small>}
       </span>
       <span class="last">{by}</span>
