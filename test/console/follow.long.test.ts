@@ -53,11 +53,6 @@ describe('the console stays current', { skip: browserSkipReason, timeout: 900_00
     author = await createToken(admin, 'author', 'editor');
     lead = await createToken(admin, 'lead', 'viewer');
     await sendOk(admin, 'PUT /protections/prod', { collection: 'prod', approvers: ['lead'] }, IF_ABSENT);
-    await sendOk(admin, 'POST /tasks/templates', {
-      id: 'deploy',
-      name: 'Deploy',
-      schema: { type: 'object' },
-    });
     tab = await openTab(resources.use(await launchBrowser()), api.url);
     await tab.page.clock.install();
     await signIn(admin);
@@ -92,10 +87,12 @@ describe('the console stays current', { skip: browserSkipReason, timeout: 900_00
       (await sendOk(author, 'POST /pillars?propose=true', body, { 'colonnade-reason': name })).id,
     );
   }
-  const addTask = async () =>
+  const addTemplate = (id: string) =>
+    sendOk(admin, 'POST /tasks/templates', { id, name: id, schema: { type: 'object' } });
+  const addTask = async (tpl_id: string) =>
     (
       await sendOk(admin, 'POST /tasks', {
-        tpl_id: 'deploy',
+        tpl_id,
         pillars: [],
         minions: [{ master: MASTER, minion_id: 'shop-1.example' }],
       })
@@ -193,9 +190,13 @@ describe('the console stays current', { skip: browserSkipReason, timeout: 900_00
     }),
     system: servePillar,
     'system/diagram': servePillar,
-    'system/tasks': () => ({ change: addTask, shows: /^deploy$/u }),
+    async 'system/tasks'() {
+      await addTemplate('backup');
+      return { change: () => addTask('backup'), shows: /^backup$/u };
+    },
     async 'system/tasks/*'() {
-      const id = await addTask();
+      await addTemplate('deploy');
+      const id = await addTask('deploy');
       const change = () => sendOk(admin, `POST /tasks/${id}/state`, { state: 'failed' });
       return { screen: `system/tasks/${id}`, change, shows: /^Failed$/u };
     },

@@ -136,6 +136,7 @@ test('each /changes event has a schema', () => {
   assert.deepEqual(Object.fromEntries(fields), {
     ready: undefined,
     changed: ['clock', 'changed'],
+    clock: ['clock'],
     reset: ['clock'],
     end: ['code'],
   });
