@@ -271,6 +271,7 @@ describe('the console stays current', { skip: browserSkipReason, timeout: 900_00
     assert.equal(await tab.page.locator('.versions', { hasText: 'theirs' }).count(), 0);
     await tab.button('Something changed. Show it').click();
     await tab.page.locator('.versions', { hasText: 'theirs' }).waitFor();
+    await tab.button('Overwrite with mine').waitFor();
     assert.equal(await readEditorText(tab.page), 'mine');
     await tab.button('Discard draft').click();
   });

@@ -35,6 +35,7 @@ const CLOCKED_OPERATIONS: ReadonlySet<OperationName> = new Set([
   'GET /whoami',
   'POST /collections/:id/rule/preview',
   'POST /explain/preview',
+  'POST /pillars/preview',
   'POST /pillars/search',
 ]);
 

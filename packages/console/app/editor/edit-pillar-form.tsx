@@ -7,7 +7,7 @@ import {
   stripGeneratedState,
   valueToOutline,
 } from '@colonnade/value/outline';
-import { useMemo, useState } from 'preact/hooks';
+import { useEffect, useMemo, useState } from 'preact/hooks';
 import { callApi, isApiErrorWithStatus } from '../api/client.ts';
 import { useLoad } from '../api/load.ts';
 import { restorePillar } from '../api/pillars.ts';
@@ -82,6 +82,12 @@ function Form({
   const [pillar, setPillar] = useState(initialPillar);
   const [draft, update] = useDraft(task, () => createDraft(task, initialPillar));
   const [overwrites, setOverwrites] = useState(false);
+  // The user asked to see a change that was made while they typed.
+  useEffect(() => {
+    if (initialPillar.clock <= pillar.clock) return;
+    setPillar(initialPillar);
+    setOverwrites(false);
+  }, [initialPillar]);
   const deletion = useDeletedNotice(task.pid, isDeleted);
   const { entry, base = initialPillar } = draft;
   const isSecret = isWholeSecret(base);
