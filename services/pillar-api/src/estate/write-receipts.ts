@@ -4,7 +4,7 @@ import { ColonnadeError, type ErrorDetails, LIMITS } from '@colonnade/contracts'
 import type { Mutation, WriteBatch, WriteBatchResult } from '@colonnade/estate-store';
 import { fromPlain, type Value } from '@colonnade/value';
 
-type Receipt = ErrorDetails<'already_done'>;
+type Receipt = Partial<ErrorDetails<'already_done'>>;
 /** `scope` identifies the receipt. It is unset once the request has written, or has ended. */
 export type ReceiptRequest = { scope: string | undefined };
 
@@ -39,7 +39,7 @@ export async function writeWithReceipt(
 }
 
 export function createAlreadyDoneError(stored: Value): ColonnadeError {
-  const details = stored as Receipt;
+  const details = stored as ErrorDetails<'already_done'>;
   const advice = details.location?.startsWith('/tokens/')
     ? ". Its token can't be shown again, so delete that token and create another"
     : '';
