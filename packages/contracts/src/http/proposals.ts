@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { int, zValue } from '../bus/codec.ts';
-import { pageSchema, zPageQuery, zTime } from './common.ts';
+import { pageSchema, secretField, zPageQuery, zTime } from './common.ts';
 import { zEffects, zPlanOutcome } from './effects.ts';
 import { zChangeRow, zPlanDigest, zPlannedMove } from './estate-files.ts';
 import { defineOperation } from './operation.ts';
@@ -17,7 +17,7 @@ const zProposalChangeRow = zChangeRow.extend({
 export type ProposalChangeRow = z.output<typeof zProposalChangeRow>;
 
 /** A pillar's value, with markers. */
-const zPillarContent = z.strictObject({ outline: zValue, hidden: z.boolean() });
+const zPillarContent = z.strictObject({ outline: secretField(zValue), hidden: z.boolean() });
 
 /** A pillar that a proposal writes. */
 const zProposedPillar = z.strictObject({
