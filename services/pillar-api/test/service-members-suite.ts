@@ -281,6 +281,11 @@ export function defineServiceMemberTests(prepareEnv?: () => Promise<Record<strin
     assert.deepEqual((await sendOk(admin, 'GET /services/mail')).collections, ['monitoring']);
     const { items } = await sendOk(admin, 'GET /masters/_services/minions/mail/history');
     assert.equal((items as unknown[]).length, 3);
+    const reversed = [
+      { kind: 'minion', master: '_services', id: 'mail', collections: [] },
+      { kind: 'service', id: 'mail', types: [{ type: 'sent' }] },
+    ];
+    assert.match((await sendText(admin, '/import', toLines(reversed))).text, /must come before/u);
   });
 
   test('pull writes a service, a plan names it, and render omits it', async () => {

@@ -1,4 +1,10 @@
-import { encodeTree, type InventoryFacts, isServiceMember, zInventoryFacts } from '@colonnade/contracts';
+import {
+  encodeTree,
+  type InventoryFacts,
+  isServiceMember,
+  SERVICES_MASTER,
+  zInventoryFacts,
+} from '@colonnade/contracts';
 import { getExplicitCollections, requireAllFields } from '@colonnade/estate-store';
 import { fromPlain, parseValue, type Value, type ValueObject } from '@colonnade/value';
 import { requirePermission } from '../auth/rights.ts';
@@ -14,6 +20,7 @@ import {
   createUnknownMasterError,
   type ImportRecord,
   isUnchanged,
+  PLANNED_TICK,
   type PlannedRecord,
   type PlanningContext,
   toDiffValues,
@@ -167,6 +174,9 @@ export async function planService(
       : { before: toServiceValue(existing.types, subscriber?.wants, subscriber?.team) };
   const planned = { kind: 'service', key: id, stored: existing, ...before, after } as const;
   if (isUnchanged(planned)) return { ...planned, change: undefined };
+  // Writing its collections changes the service's tick.
+  if ((await lookup.getMinion(SERVICES_MASTER, id))?.tick === PLANNED_TICK)
+    throw createFieldError('id', 'a service must come before its collections in the file');
   // Check early, because planning a subscription uses other services.
   requirePermission(principal.access.estateWide, 'service:write');
   await checkEventTypeSchemas(schemas, principal.rateKey, types);

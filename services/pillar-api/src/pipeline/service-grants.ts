@@ -1,6 +1,6 @@
 // crypto-kms keeps its own record of what a service may do, which must change before the store does.
 
-import { ColonnadeError, may } from '@colonnade/contracts';
+import { ColonnadeError, may, withNewDeadline } from '@colonnade/contracts';
 import { requirePermissionOn } from '../auth/rights.ts';
 import { type ChangeEvaluation, type ChangeRequest, filterChangesByKind } from '../estate/pipeline-types.ts';
 import type { KmsClient } from '../kms/kms.ts';
@@ -9,6 +9,8 @@ import {
   findServiceScopeChanges,
   type ServiceScopeStore,
 } from './checks/service-scopes.ts';
+
+const GIVE_TIMEOUT_MS = 5000;
 
 export type ServiceGrantDeps = {
   store: ServiceScopeStore;
@@ -43,7 +45,12 @@ export async function updateServiceGrants(
     const collections = after.collections.filter((tgtId) =>
       may(principal.access, 'secret:reveal', { tgtType: 'collection', tgtId }, before.getBranch),
     );
-    await kms.giveServiceCollections(principal, { service, collections }, call);
+    // An import may have used up the request's time.
+    await kms.giveServiceCollections(
+      principal,
+      { service, collections },
+      withNewDeadline(GIVE_TIMEOUT_MS, call),
+    );
   }
   for (const { id, before } of deleted) {
     await requirePermissionOn(

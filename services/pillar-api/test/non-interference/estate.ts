@@ -179,6 +179,8 @@ export async function startTwinEstate(hiddenPart: HiddenPart, storeEnv: Record<s
     const types =
       id === 'web-shop' ? SERVICE_TYPES : [...SERVICE_TYPES, { type: `${HIDDEN}.${hiddenPart.word}` }];
     await sendOk(admin, 'POST /services', { id, types });
+    const collections = [id === 'web-shop' ? 'web' : 'db'];
+    await sendOk(admin, `PUT /services/${id}?emergency=true`, { collections }, IF_MATCH_ANY);
     handles.set(`${id}-enrollment`, (await sendOk(admin, `POST /services/${id}/enrolments`, {})).id);
   }
 

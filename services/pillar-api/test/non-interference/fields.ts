@@ -99,6 +99,7 @@ const VALUES: Readonly<Record<string, readonly unknown[]>> = {
   'services/:id': ['web-shop', 'db-sync', 'web-absent', 'db-absent'],
   'POST /pillars/list tgt_type': ['root', 'minion'],
   'GET /services/:id/dead-letters services/:id': ['web-listener', 'db-sync'],
+  'GET /services/:id/subscription services/:id': ['web-listener', 'db-sync'],
   'POST /collections id': ['web-child-#', 'db-gone', 'db', 'monitoring'],
   'POST /services id': ['web-cart-#', 'db-cart', 'db-sync'],
   'POST /masters/:master/minions/:id/move minions/:id': ['web-movable', 'web-shared', 'db-1'],
