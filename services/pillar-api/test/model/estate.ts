@@ -13,7 +13,9 @@ export type Estate = {
   /** By address, which is the scope, a space and the name. */
   pillars: Record<string, Pillar>;
   collections: Record<string, { parent?: string | undefined; rule?: Rule | undefined }>;
+  /** A service that has been given collections is here too, as `_services/ID`. */
   minions: Record<string, { collections: string[] }>;
+  services: Record<string, true>;
   /** Each inventory's only grain. */
   sites: Record<string, string>;
   masters: Record<string, { envs: string[] }>;
@@ -39,6 +41,7 @@ export const EMPTY_ESTATE: Estate = {
   pillars: {},
   collections: {},
   minions: {},
+  services: {},
   sites: {},
   masters: { m1: { envs: ENVS }, m2: { envs: [] } },
   tasks: {},
@@ -54,6 +57,11 @@ export function copyEstate(estate: Estate): Estate {
 
 export const getAddress = ({ scope, name }: Pick<Pillar, 'scope' | 'name'>) => `${scope} ${name}`;
 export const isLookupName = (name: string) => name.startsWith(LOOKUP_PREFIX);
+
+export const toServiceKey = (id: string) => `_services/${id}`;
+export const isService = (key: string) => key.startsWith(toServiceKey(''));
+/** Lists the minions that aren't services. */
+export const listHosts = ({ minions }: Estate) => Object.keys(minions).filter((key) => !isService(key));
 
 export const toEnvName = (name: string, env: string) => `${name};env=${env}`;
 

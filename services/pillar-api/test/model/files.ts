@@ -1,11 +1,12 @@
 // Translates between a repository's files and the model.
-import { type Estate, parseScope, SECRETS_COLLECTION } from './estate.ts';
+import { type Estate, isService, parseScope, SECRETS_COLLECTION } from './estate.ts';
 import type { FileRecord } from './run.ts';
 import { findOwner } from './users.ts';
 
-/** Each team has a repository with its name. `shared` owns `base` and the master's secrets. */
+/** Each team has a repository with its name. `shared` owns `base` and the master's secrets, and none has a service. */
 export function isInRepository(estate: Estate, repository: string, scope: string): boolean {
   if (repository === 'shared') return scope === 'base' || scope === `collection ${SECRETS_COLLECTION}`;
+  if (isService(parseScope(scope).id)) return false;
   return !scope.startsWith('task') && findOwner(estate, scope) === repository;
 }
 

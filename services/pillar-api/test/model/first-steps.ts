@@ -1,5 +1,6 @@
 // Every run starts from two teams and a master that has moved its tree's secrets.
 import type { Draft } from './operations/operation.ts';
+import { SERVICES } from './operations/services.ts';
 import type { Step } from './run.ts';
 
 const collection = (id: string, parent?: string) => ({ kind: 'createCollection', args: { id, parent } });
@@ -48,6 +49,13 @@ const DRAFTS: Draft[] = [
   ...minion('m1/web-2', 'south', 'web-prod'),
   ...minion('m1/db-1', 'north', 'pay', 'shop'),
   ...minion('m1/db-2', 'south'),
+  ...SERVICES.map((id) => ({ kind: 'createService', args: { id } })),
+  ...SERVICES.map((id) => ({ kind: 'createServiceKey', args: { id } })),
+  { kind: 'giveCollections', args: { id: 'web-app', collections: ['shop'] } },
+  { kind: 'giveCollections', args: { id: 'db-app', collections: [] } },
+  // A service doesn't get the `port` of `base`, to which `db` refers.
+  pillar('minion _services/db-app port', 8),
+  { kind: 'giveCollections', args: { id: 'db-app', collections: ['cache'] } },
   lookUp('m1/web-1', ['dsn', 'stage']),
   lookUp('m1/web-2', ['web/password', 'prod']),
   lookUp('m1/db-1', ['db/password', 'base']),

@@ -60,7 +60,9 @@ export function createStepGenerator(run: Run, seed: number): (n: number) => Step
       operation.users?.(draft.args, run) ??
       USER_NAMES.filter((user) => mayChange(user, before, after, isCareful));
     const members = likely.filter((user) => listTeamsOf(user).length > 0);
-    const user = chance(0.06) ? pick(USER_NAMES) : one(members.length > 0 && chance(0.3) ? members : likely);
+    // The first step is never left to chance, because it may be the run's only protection.
+    const user =
+      chance(0.06) && n > 1 ? pick(USER_NAMES) : one(members.length > 0 && chance(0.3) ? members : likely);
     const isReviewable = REVIEWABLE.has(String(operation.routes[0]));
     const isHeld =
       operation.change !== undefined && draft.kind !== 'applyProposal' && isProbablyHeld(before, after);

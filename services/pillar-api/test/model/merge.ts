@@ -5,6 +5,7 @@ import {
   getField,
   isLookupName,
   isMapping,
+  isService,
   listMarkers,
   type Marker,
   MERGE_OPTIONS,
@@ -55,10 +56,19 @@ const cache = new WeakMap<Estate, Record<string, MinionView>>();
 export function viewMinions(estate: Estate): Record<string, MinionView> {
   const views =
     cache.get(estate) ??
-    Object.fromEntries(Object.keys(estate.minions).map((key) => [key, viewMinion(estate, key)]));
+    Object.fromEntries(
+      Object.keys(estate.minions).map((key) => [
+        key,
+        (isService(key) ? viewService : viewMinion)(estate, key),
+      ]),
+    );
   cache.set(estate, views);
   return views;
 }
+
+/** Leaves out the services, which have no master, lookups or generations. */
+export const viewHosts = (estate: Estate) =>
+  Object.fromEntries(Object.entries(viewMinions(estate)).filter(([key]) => !isService(key)));
 
 /** Returns everything that a minion can obtain, in a form that can be compared. */
 export function listDeliveries(view: MinionView | undefined): Record<string, unknown> | undefined {
@@ -107,6 +117,15 @@ function viewMinion(estate: Estate, key: string): MinionView {
   const mergeFor = (env: string) =>
     byEnv.getOrInsertComputed(env, () => merge(estate, auto.scopes, site, env));
   return { collections, auto, extras, envs: ['base', ...envs], mergeFor, envValues };
+}
+
+/** A service gets only its collections, their ancestors and its own scope, and it makes no lookups. */
+function viewService(estate: Estate, key: string): MinionView {
+  const collections = [...new Set(estate.minions[key]?.collections.flatMap((id) => getBranch(estate, id)))];
+  const merged = merge(estate, [...collections.map((id) => `collection ${id}`), `minion ${key}`], undefined);
+  const values = Object.entries(merged.values).filter(([name]) => !isLookupName(name));
+  const auto = { ...merged, values: Object.fromEntries(values) };
+  return { collections, auto, extras: {}, envs: ['base'], mergeFor: () => auto, envValues: [] };
 }
 
 const includes = (value: Value, test: (text: string) => boolean): boolean =>

@@ -33,6 +33,8 @@ export type Commit = {
 /** The lookups that a minion has made. Until the record is complete, it may have made any other too. */
 export type Use = { lookups: readonly Lookup[]; isComplete: boolean };
 
+export type ServiceKey = { service: string; creator: User; key: string };
+
 export type Run = ReturnType<typeof createRun>;
 
 export function createRun(world: World) {
@@ -50,6 +52,7 @@ export function createRun(world: World) {
     commits: new Map<string, Commit>(),
     /** The server's ID for each task's label. */
     taskIds: new Map<string, string>(),
+    serviceKeys: [] as ServiceKey[],
     /** The generated values that have been seen, by label. */
     generated: new Map<string, string>(),
     /** By minion. One that has none is too new to have used anything. */

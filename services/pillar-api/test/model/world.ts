@@ -116,6 +116,7 @@ export async function startWorld(storeEnv: Record<string, string>) {
   const resources = stack.move();
   return {
     send: (user: User, request: Request) => client.send(String(tokens[user]), request),
+    sendWithToken: client.send,
     bridges,
     /** Returns the pillars as hooks see them. */
     compile: (minions: { master: string; minion_id: string }[]) =>
@@ -134,6 +135,7 @@ function describeTeam(team: string) {
   return {
     collections: [team],
     minions,
+    services: [`${team}-*`],
     uses: ENVS.map((env) => `env:${env}`),
     secret_refs: listSecretRefs(team),
   };

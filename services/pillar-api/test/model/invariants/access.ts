@@ -1,7 +1,16 @@
 import assert from 'node:assert/strict';
 import type { PillarAccess } from '@colonnade/contracts';
 import { waitFor } from '@colonnade/test-support/wait-for';
-import { type Estate, getAddress, isLookupName, listSecrets, type Pillar, parseScope } from '../estate.ts';
+import {
+  type Estate,
+  getAddress,
+  isLookupName,
+  isService,
+  listSecrets,
+  type Pillar,
+  parseScope,
+  toServiceKey,
+} from '../estate.ts';
 import { listContainedSecrets, viewMinions } from '../merge.ts';
 import { splitKey } from '../operations/minions.ts';
 import { recordObtained } from '../run.ts';
@@ -18,10 +27,11 @@ export const accessIsComplete: Invariant =
       const params = { pid: String(run.stored.get(address)?.pid) };
       const { status, body } = await run.world.send('admin', { route: 'GET /pillars/:pid/access', params });
       assert.equal(status, 200, body.detail);
-      const { readers, minions, editors }: PillarAccess = body;
+      const { readers, minions, services, editors }: PillarAccess = body;
       const listed = [
         ...readers.entries,
         ...minions.entries,
+        ...services.entries,
         ...editors.entries.filter(({ kind }) => kind === 'pillar_tree'),
       ];
       const expected = [
@@ -32,6 +42,11 @@ export const accessIsComplete: Invariant =
         new Set(listed.map(({ kind, name }) => `${kind} ${name}`)),
       );
       assert.deepEqual([...missing], [], `pillar access of ${address} omits ${[...missing]}`);
+      for (const { name } of services.entries)
+        assert.ok(
+          viewMinions(after)[toServiceKey(name)]?.auto.scopes.includes(pillar.scope),
+          `pillar access of ${address} names the service ${name}, which lacks its scope`,
+        );
       count('access lists');
     };
     await Promise.all(
@@ -52,11 +67,18 @@ function listRecipients(estate: Estate, pillar: Pillar): string[] {
           .filter(([, value]) => listContainedSecrets(value).some((text) => secrets.includes(text)))
           .map(([name]) => name);
         return [
-          ...(names.length > 0 || !pillar.hidden ? [`minion ${key}`] : []),
+          ...(names.length > 0 || !pillar.hidden
+            ? [isService(key) ? `service ${splitKey(key).id}` : `minion ${key}`]
+            : []),
           ...(names.some(isLookupName) ? [`pillar_tree ${splitKey(key).master}`] : []),
         ];
       }),
   );
+}
+
+function toSubjectQuery(key: string): Record<string, string> {
+  const { master, id } = splitKey(key);
+  return isService(key) ? { service: id } : { master, minion_id: id };
 }
 
 /** Whoever was given a secret, or wrote it, must have it in `exposure` for as long as a pillar holds it. */
@@ -76,8 +98,7 @@ export const exposureIsComplete: Invariant = (run) => {
     );
     for (const [holder, obtained] of sample(holders, 1)) {
       const { kind, id } = parseScope(holder);
-      const query: Record<string, string> =
-        kind === 'user' ? { user: id } : { master: splitKey(id).master, minion_id: splitKey(id).id };
+      const query: Record<string, string> = kind === 'user' ? { user: id } : toSubjectQuery(id);
       const expected = secrets
         .filter(({ text }) => obtained.has(text))
         .map(({ pillar }) => getAddress(pillar));

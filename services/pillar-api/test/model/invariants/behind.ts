@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { isDeepStrictEqual } from 'node:util';
 import { isLookupName } from '../estate.ts';
 import { listChangedLookups } from '../lookups.ts';
-import { mapSecrets, viewMinions } from '../merge.ts';
+import { mapSecrets, viewHosts } from '../merge.ts';
 import { splitKey } from '../operations/minions.ts';
 import { type Invariant, PATIENCE_MS } from './invariant.ts';
 
@@ -13,7 +13,7 @@ export const changedMinionsAreBehind: Invariant = (run) => {
   /** Each minion's values when its pillar last compiled. */
   const compiled = new Map<string, unknown>();
   return async ({ before, after, previous, sample, count }) => {
-    const views = viewMinions(after);
+    const views = viewHosts(after);
     for (const key of compiled.keys()) if (!(key in views)) compiled.delete(key);
     const changed = Object.entries(views).flatMap(([key, { auto, collections }]) => {
       const pillar = Object.fromEntries(Object.entries(auto.values).filter(([name]) => !isLookupName(name)));

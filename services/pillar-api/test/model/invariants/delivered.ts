@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { askMerger, checkLookups, compareReply } from '../bridge.ts';
 import { isLookupName, parseEnvName, parseScope, type Value } from '../estate.ts';
 import { type Lookup, lookUp } from '../lookups.ts';
-import { type MinionView, viewMinions } from '../merge.ts';
+import { type MinionView, viewHosts } from '../merge.ts';
 import { LOOKUPS } from '../operations/contents.ts';
 import { need, type Run } from '../run.ts';
 import type { CheckContext, Invariant } from './invariant.ts';
@@ -13,8 +13,8 @@ export const deliveredValues: Invariant = (run) => async (context) => {
 };
 
 async function checkPillars(run: Run, { before, after, sample, count }: CheckContext): Promise<void> {
-  const requests = Object.entries(viewMinions(after)).flatMap(([minion, view]) => {
-    const previous = viewMinions(before)[minion];
+  const requests = Object.entries(viewHosts(after)).flatMap(([minion, view]) => {
+    const previous = viewHosts(before)[minion];
     return ['auto', ...Object.keys({ ...previous?.extras, ...view.extras })].map((source) => {
       const expected = expectPillar(view, source);
       const isChanged = !isDeepStrictEqual(expected, previous && expectPillar(previous, source));
@@ -61,10 +61,10 @@ function expectPillar({ auto, extras, collections }: MinionView, source: string)
 
 /** A minion's changed lookups share one request, from which those that fail must be left out. */
 async function checkChangedLookups(run: Run, { before, after, sample, count }: CheckContext): Promise<void> {
-  const views = viewMinions(after);
+  const views = viewHosts(after);
   const answer = (minion: string, lookup: Lookup) => lookUp(need(views[minion]), lookup);
   const batches = Object.keys(views).map((minion) => {
-    const previous = viewMinions(before)[minion];
+    const previous = viewHosts(before)[minion];
     const fails = (lookup: Lookup) => Number(answer(minion, lookup).value === undefined);
     const lookups = LOOKUPS.filter(
       (lookup) =>

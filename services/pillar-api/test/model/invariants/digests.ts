@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { isDeepStrictEqual } from 'node:util';
 import { LOOKUP_DIGEST_KEY } from '@colonnade/contracts';
-import { type Estate, getAddress, isLookupName, listChangedKeys, listMarkers } from '../estate.ts';
+import { type Estate, getAddress, isLookupName, listChangedKeys, listHosts, listMarkers } from '../estate.ts';
 import { describeLookup, type Lookup, listChangedLookups, lookUp } from '../lookups.ts';
-import { viewMinions } from '../merge.ts';
+import { viewHosts } from '../merge.ts';
 import { LOOKUPS } from '../operations/contents.ts';
 import { splitKey } from '../operations/minions.ts';
 import { need, type Run } from '../run.ts';
@@ -44,7 +44,7 @@ export const digestsFollowUse: Invariant = (run) => {
 
 /** Leaves out the minions whose pillars don't compile. */
 async function readDigests({ world, estate }: Run): Promise<Map<string, unknown>> {
-  const keys = Object.keys(estate.minions);
+  const keys = listHosts(estate);
   const { items } = await world.compile(
     keys.map(splitKey).map(({ master, id }) => ({ master, minion_id: id })),
   );
@@ -58,7 +58,7 @@ async function readDigests({ world, estate }: Run): Promise<Map<string, unknown>
 
 /** Describes the versions and grains that some lookups draw on, or would if the master listed their environments. */
 function listInputs(estate: Estate, stored: Run['stored'], key: string, lookups: readonly Lookup[]) {
-  const view = need(viewMinions(estate)[key]);
+  const view = need(viewHosts(estate)[key]);
   return lookups.map((lookup) => {
     const { sources } = lookUp({ ...view, envs: [lookup.env ?? 'base'] }, lookup);
     const readsGrain = sources

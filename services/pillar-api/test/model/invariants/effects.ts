@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { isDeepStrictEqual } from 'node:util';
 import { COLLECTIONS_PILLAR_PATH, type Effects, SECRET_MASK } from '@colonnade/contracts';
-import { ENVS, isMapping, parseEnvName, toEnvName, type Value } from '../estate.ts';
+import { ENVS, isMapping, isService, parseEnvName, toEnvName, type Value } from '../estate.ts';
 import { lookUp } from '../lookups.ts';
 import { BROKEN, type Merge, type MinionView, mapSecrets, viewMinions } from '../merge.ts';
 import { LOOKUP_NAMES } from '../operations/contents.ts';
@@ -43,8 +43,8 @@ function listUntoldMinions({ user, source, body, before, after }: Report) {
   return Object.entries(current).flatMap(([newKey, view]) => {
     // A moved minion is listed under its old name.
     const key = newKey in previous ? newKey : (formerKey ?? newKey);
-    const from = previous[key] && withEnvLookups(previous[key]);
-    const to = withEnvLookups(view);
+    const from = previous[key] && toMerge(key, previous[key]);
+    const to = toMerge(key, view);
     const isListed = (row: { env?: string | undefined; minions: string[] }) =>
       !row.env && row.minions.includes(key);
     const broken =
@@ -99,6 +99,8 @@ function listUntoldMinions({ user, source, body, before, after }: Report) {
     return expected.size > 0 ? { key, paths: [...expected.keys()] } : [];
   });
 }
+
+const toMerge = (key: string, view: MinionView) => (isService(key) ? view.auto : withEnvLookups(view));
 
 /** Adds what each environment's lookups get, under the names that effects use. */
 function withEnvLookups(view: MinionView): Merge {

@@ -6,6 +6,7 @@ import {
   getAddress,
   getField,
   isLookupName,
+  isService,
   listChangedKeys,
   listPillarsIn,
   MERGE_OPTIONS,
@@ -187,6 +188,7 @@ function measureImpact(estate: Estate, address: string) {
   const { scope } = parseAddress(address);
   const { name, env = 'base' } = parseEnvName(parseAddress(address).name);
   const winners = Object.entries(viewMinions(estate)).flatMap(([key, { extras, envs, mergeFor }]) => {
+    if (isService(key) && scope !== `minion ${key}`) return [];
     if (!envs.includes(env)) return [];
     const merge = extras[scope] ?? mergeFor(env);
     const winner = [...merge.deepNames, MERGE_OPTIONS].includes(name)

@@ -9,6 +9,7 @@ import type { Invariant } from './invariant.ts';
 import { eventsAreExact, writesAreExact } from './pipeline.ts';
 import { protectedMinionsNeedApproval, teamsConstrainNoOthers } from './protection.ts';
 import { secretsGainNoReaders } from './readers.ts';
+import { servicesGainOnlyRevealableScopes, servicesReadTheirPillars } from './services.ts';
 import { usersAreNotCutOff, usersAreTrue } from './use.ts';
 
 /** In the order in which they are checked. The later ones trust the model, because the first have compared it. */
@@ -17,6 +18,8 @@ const INVARIANTS: Record<string, Invariant> = {
   'a minion whose value changed is behind': changedMinionsAreBehind,
   'a digest changes with the secrets that its minion uses': digestsFollowUse,
   "the delivered values are the model's": deliveredValues,
+  "a service reads the model's values, if its key's creator may reveal them": servicesReadTheirPillars,
+  'a service gains a scope only through someone who may reveal it': servicesGainOnlyRevealableScopes,
   'a change is refused if, and only if, it cuts off a user': usersAreNotCutOff,
   "a secret's users are the model's": usersAreTrue,
   'events announce exactly the changes': eventsAreExact,
@@ -34,6 +37,8 @@ const INVARIANTS: Record<string, Invariant> = {
 export function selectInvariants(only: string | undefined): [string, Invariant][] {
   const needsDeliveries = only !== undefined && INVARIANTS[only] === exposureIsComplete;
   return Object.entries(INVARIANTS).filter(
-    ([name, invariant]) => (only ?? name) === name || (needsDeliveries && invariant === deliveredValues),
+    ([name, invariant]) =>
+      (only ?? name) === name ||
+      (needsDeliveries && [deliveredValues, servicesReadTheirPillars].includes(invariant)),
   );
 }

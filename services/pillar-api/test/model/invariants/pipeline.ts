@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { ESTATE_EVENT_SOURCE } from '@colonnade/contracts';
-import { listChangedKeys } from '../estate.ts';
+import { isService, listChangedKeys, listHosts } from '../estate.ts';
 import { listNewlyBroken } from '../merge.ts';
 import { MODEL_OPERATIONS } from '../operations/index.ts';
 import { splitKey } from '../operations/minions.ts';
@@ -22,10 +22,8 @@ export const writesAreExact: Invariant = (run) => async (context) => {
   if (MODEL_OPERATIONS[step.kind]?.checksReferences && !isWaived)
     assert.deepEqual(listNewlyBroken(before, after), [], 'a checked change has broken a pillar');
   // A minion that moves to another master under the same ID is not deleted.
-  const movedIds = Object.keys(after.minions).flatMap((key) =>
-    key in before.minions ? [] : splitKey(key).id,
-  );
-  const deletions = Object.keys(before.minions).filter(
+  const movedIds = listHosts(after).flatMap((key) => (key in before.minions ? [] : splitKey(key).id));
+  const deletions = listHosts(before).filter(
     (key) => !(key in after.minions) && !movedIds.includes(splitKey(key).id),
   );
   if (deletions.length > 0 || step.kind.endsWith('Minion')) await run.world.flushBus();
@@ -45,7 +43,7 @@ export const eventsAreExact: Invariant =
         version.replace(/ .*/u, ''),
       ),
     );
-    const hasMinionChange = listChangedKeys(before.minions, after.minions).length > 0;
+    const hasMinionChange = listChangedKeys(before.minions, after.minions).some((key) => !isService(key));
     const isBulk = MODEL_OPERATIONS[cause.kind]?.routes.some((route) =>
       /\/(?:import|estate-files|tasks)/u.test(route),
     );

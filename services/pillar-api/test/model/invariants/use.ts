@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { findCutOff } from '../cut-off.ts';
 import { getAddress, isLookupName, listChangedKeys, type Pillar, parseEnvName } from '../estate.ts';
 import { FILE_ENVS, type Lookup, lookUp } from '../lookups.ts';
-import { viewMinions } from '../merge.ts';
+import { viewHosts } from '../merge.ts';
 import type { Run } from '../run.ts';
 import { isScoped, listTeamsOf } from '../users.ts';
 import type { Invariant } from './invariant.ts';
@@ -74,7 +74,7 @@ function findAudience({ estate, uses: records }: Run, pillar: Pillar) {
   const { name } = parseEnvName(pillar.name);
   const uses: Record<string, string> = {};
   const envs = new Set<string | undefined>();
-  for (const [key, view] of Object.entries(viewMinions(estate))) {
+  for (const [key, view] of Object.entries(viewHosts(estate))) {
     const getsIt = (lookup: Lookup) => {
       const { winner, sources } = lookUp(view, lookup);
       return winner !== undefined && sources.includes(pillar);

@@ -1,4 +1,4 @@
-import { type Estate, getAddress, getBranch, listPillarsIn, type Rule } from '../estate.ts';
+import { type Estate, getAddress, getBranch, isService, listPillarsIn, type Rule } from '../estate.ts';
 import { need } from '../run.ts';
 import { TEAMS } from '../users.ts';
 import { type Chooser, defineOperation, IF_MATCH } from './operation.ts';
@@ -86,10 +86,12 @@ export const COLLECTION_OPERATIONS = {
     prepare: ({ id }, { estate }) => [
       ...Object.entries(estate.minions)
         .filter(([, { collections }]) => collections.includes(id))
-        .map(([minion, { collections }]) => ({
-          kind: 'setMemberships',
-          args: { minion, collections: collections.filter((other) => other !== id) },
-        })),
+        .map(([minion, membership]) => {
+          const collections = membership.collections.filter((other) => other !== id);
+          return isService(minion)
+            ? { kind: 'giveCollections', args: { id: minion.split('/')[1], collections } }
+            : { kind: 'setMemberships', args: { minion, collections } };
+        }),
       { kind: 'deleteRule', args: { id } },
       { kind: 'deleteSchema', args: { id } },
       ...listPillarsIn(estate, `collection ${id}`).map((pillar) => ({

@@ -19,6 +19,8 @@ export const EXCEPTIONS: Record<string, string[]> = {
     'POST /masters/:id/tokens',
     'DELETE /masters/:id/tokens/:jti',
     'POST /masters/:id/enrolments',
+    'POST /services/:id/trusts',
+    'DELETE /services/:id/enrolments/:sid',
     'POST /identity/renew',
     'POST /identity/enrol',
     'POST /identity/token',
@@ -29,13 +31,7 @@ export const EXCEPTIONS: Record<string, string[]> = {
     'DELETE /sign-in',
     'POST /sign-in/device',
   ],
-  'services, their events and shared files are not part of any pillar': [
-    'POST /services',
-    'PUT /services/:id',
-    'DELETE /services/:id',
-    'POST /services/:id/enrolments',
-    'POST /services/:id/trusts',
-    'DELETE /services/:id/enrolments/:sid',
+  'events and shared files are not part of any pillar': [
     'PUT /services/:id/subscription',
     'DELETE /services/:id/subscription',
     'POST /services/:id/webhook-secret',

@@ -23,7 +23,9 @@ export const IMPORT_OPERATIONS = {
       const pillar = chooser.chance(0.5) ? choosePillar(chooser) : chooseNewAddress(chooser);
       return {
         write: { pillar, ...chooseContent(chooser, pillar) },
-        ...(chooser.chance(0.3) && { join: chooseMemberships(chooser) }),
+        ...(chooser.chance(0.3) && {
+          join: chooseMemberships(chooser, chooser.one(Object.keys(chooser.estate.minions))),
+        }),
         ...(chooser.chance(0.3) && { move: chooseMove(chooser) }),
       };
     },

@@ -8,6 +8,7 @@ import type { Operation } from './operation.ts';
 import { PILLAR_OPERATIONS } from './pillars.ts';
 import { REVIEW_OPERATIONS } from './reviews.ts';
 import { SCHEMA_OPERATIONS } from './schemas.ts';
+import { SERVICE_OPERATIONS } from './services.ts';
 import { TASK_OPERATIONS } from './tasks.ts';
 
 /** Every kind of step. */
@@ -16,6 +17,7 @@ export const MODEL_OPERATIONS: Record<string, Operation> = {
   ...HISTORY_OPERATIONS,
   ...COLLECTION_OPERATIONS,
   ...MINION_OPERATIONS,
+  ...SERVICE_OPERATIONS,
   ...LOOKUP_OPERATIONS,
   ...TASK_OPERATIONS,
   ...SCHEMA_OPERATIONS,

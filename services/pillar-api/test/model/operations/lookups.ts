@@ -3,9 +3,10 @@ import assert from 'node:assert/strict';
 import { voidSecretUses } from '@colonnade/estate-store';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import { checkLookups, toTreeLookup } from '../bridge.ts';
+import { listHosts } from '../estate.ts';
 import { PATIENCE_MS } from '../invariants/invariant.ts';
 import { describeLookup, type Lookup, lookUp } from '../lookups.ts';
-import { viewMinions } from '../merge.ts';
+import { viewHosts } from '../merge.ts';
 import type { Run } from '../run.ts';
 import { LOOKUPS } from './contents.ts';
 import { splitKey } from './minions.ts';
@@ -21,7 +22,7 @@ export const LOOKUP_OPERATIONS = {
     weight: 6,
     choose({ run, estate, one, chance }) {
       const [minion, view] = one(
-        Object.entries(viewMinions(estate)).filter(([key]) => {
+        Object.entries(viewHosts(estate)).filter(([key]) => {
           const use = run.uses.get(key);
           return !use?.isComplete || use.lookups.length < MAX_LOOKUPS;
         }),
@@ -53,7 +54,7 @@ export const LOOKUP_OPERATIONS = {
     users: ADMIN_ONLY,
     async perform(_, { run }) {
       await voidSecretUses(run.world.store, run.clock);
-      run.doubted = Object.keys(run.estate.minions);
+      run.doubted = listHosts(run.estate);
       for (const key of run.doubted)
         run.uses.set(key, { lookups: run.uses.get(key)?.lookups ?? [], isComplete: false });
       return DONE;
@@ -62,7 +63,7 @@ export const LOOKUP_OPERATIONS = {
 };
 
 async function compareRecords({ world, estate, uses }: Run): Promise<true> {
-  const keys = Object.keys(estate.minions);
+  const keys = listHosts(estate);
   const describe = (lookups: readonly Lookup[], isComplete: boolean) =>
     `${isComplete ? 'only' : 'at least'} [${lookups.map(describeLookup).sort()}]`;
   for (const [index, record] of (await world.store.getSecretUses(keys.map(splitKey))).entries()) {

@@ -1,4 +1,4 @@
-import { ENVS, type Estate, getAddress, listPillarsIn, putPillar } from '../estate.ts';
+import { ENVS, type Estate, getAddress, listHosts, listPillarsIn, putPillar } from '../estate.ts';
 import { need } from '../run.ts';
 import { chooseCollection, SITES } from './collections.ts';
 import { ADMIN_ONLY, type Chooser, defineOperation, IF_MATCH, ifExists } from './operation.ts';
@@ -26,7 +26,7 @@ export function splitKey(key: string): { master: string; id: string } {
   return { master, id };
 }
 
-const chooseMinion = ({ estate, one }: Chooser) => one(Object.keys(estate.minions));
+const chooseMinion = ({ estate, one }: Chooser) => one(listHosts(estate));
 const chooseFreeKey = ({ estate, one }: Chooser) => one(KEYS.filter((key) => !(key in estate.minions)));
 const prepareGrains = ({ minion }: AtMinion, { estate, pick }: Chooser) =>
   minion in estate.sites ? [] : [{ kind: 'sendGrains', args: { minion, site: pick(SITES) } }];
@@ -48,7 +48,7 @@ export const MINION_OPERATIONS = {
     routes: [`PUT ${MINION}`],
     weight: 6,
     choose(chooser) {
-      const isNew = Object.keys(chooser.estate.minions).length < MAX_MINIONS && chooser.chance(0.3);
+      const isNew = listHosts(chooser.estate).length < MAX_MINIONS && chooser.chance(0.3);
       return chooseMemberships(chooser, isNew ? chooseFreeKey(chooser) : undefined);
     },
     prepare: prepareGrains,
@@ -88,7 +88,7 @@ export const MINION_OPERATIONS = {
     routes: [`DELETE ${MINION}`],
     weight: 1.5,
     choose: ({ estate, one }) => ({
-      minion: one(Object.keys(estate.minions).filter((_, __, keys) => keys.length >= MIN_MINIONS)),
+      minion: one(listHosts(estate).filter((_, __, keys) => keys.length >= MIN_MINIONS)),
     }),
     // Sometimes a pillar stays, so that the store is the one to refuse.
     prepare: ({ minion }, { estate, chance }) =>

@@ -1,4 +1,4 @@
-import { getAddress, listPillarsIn, putPillar } from '../estate.ts';
+import { getAddress, listHosts, listPillarsIn, putPillar } from '../estate.ts';
 import { need } from '../run.ts';
 import { chooseCollection } from './collections.ts';
 import { splitKey } from './minions.ts';
@@ -27,7 +27,7 @@ export const TASK_OPERATIONS = {
       const { estate, chance, one, unique } = chooser;
       need(Object.keys(estate.tasks).length < MAX_TASKS);
       const targets = chance(0.3)
-        ? { minions: [one(Object.keys(estate.minions))], collections: [] }
+        ? { minions: [one(listHosts(estate))], collections: [] }
         : { minions: [], collections: [chooseCollection(chooser)] };
       return { ...targets, host: unique('h'), key: unique('s') };
     },
