@@ -1,7 +1,7 @@
 import { formatName } from '@colonnade/value/json';
 import { callApi } from '../../api/client.ts';
 import { saveMemberships } from '../../api/fleet.ts';
-import { useLoad } from '../../api/load.ts';
+import { PAGE_SIZE, useLoad } from '../../api/load.ts';
 import { hasMinionPermission, listTeamMinionPatterns } from '../../api/permissions.ts';
 import { ConfirmForm } from '../../components/confirm.tsx';
 import { SelectField, TextField } from '../../components/form-fields.tsx';
@@ -33,12 +33,12 @@ export function RegisterMinion({ masters, onClose }: { masters?: readonly string
   const existing = useLoad(
     (signal) =>
       debouncedId && master && hasMinionPermission('estate:read', { master, id: debouncedId })
-        ? callApi('GET /masters/:master/minions/:id', { params: { master, id: debouncedId }, signal })
+        ? callApi('GET /minions', { query: { master, search: debouncedId, limit: PAGE_SIZE }, signal })
         : undefined,
     [master, debouncedId],
     { follows: false },
   );
-  const isTaken = !existing.isStale && existing.data !== undefined;
+  const isTaken = !existing.isStale && existing.data?.items.some((minion) => minion.id === debouncedId);
   const save = async (reason: string) => {
     await saveMemberships({ master, id }, collections, reason);
     showToast(`${formatName(id)} was registered on ${master}.`);
