@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { LIMITS } from './limits.ts';
-import { SERVICES_MASTER } from './pillars/service-members.ts';
+import { SERVICES_MASTER } from './pillars/services-master.ts';
 
 const CONTROL_CHARS = /[\u0000-\u001f\u007f-\u009f\u2028\u2029]/u;
 const SEPARATORS = /[:;,]/u;

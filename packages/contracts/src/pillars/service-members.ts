@@ -1,9 +1,9 @@
 // A service that reads pillars is stored and merged as a minion of a reserved master. This file also runs in the
 // browser, so it imports no schemas.
 import { minionEnv, minionTarget, type ResolvedTarget } from './pillarenv.ts';
+import { SERVICES_MASTER } from './services-master.ts';
 
-/** A real master's ID begins with a letter or digit, so no stored master can have this one. */
-export const SERVICES_MASTER = '_services';
+export { SERVICES_MASTER };
 
 export const NO_SERVICE_PILLAR_MESSAGE =
   'there is no such service, or it has no collections yet; give it some with "colonnade service set NAME --collection ID"';

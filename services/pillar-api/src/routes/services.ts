@@ -21,17 +21,17 @@ import { createRecordHandlers } from '../http/record-handlers.ts';
 import { implement, type Route } from '../http/route.ts';
 import { recordCredentialMetadata, revokeExpiredCredentials } from '../identity/credentials.ts';
 import { toPartialDeleteError } from '../identity/master-tokens.ts';
-import {
-  buildServiceMemberDeletion,
-  buildServiceMemberPut,
-  withServiceCollections,
-} from '../minions/service-members.ts';
 import { checkEventTypeSchemas, toStoredEventTypes } from '../service-events/event-types.ts';
 import { readServices, toSubscriber } from '../subscriptions/subscriber.ts';
 import { requireSubscriptionTeam } from '../subscriptions/team-rights.ts';
 import { checkRemovedTypes, checkUnmatchedPatterns, toWarningsField } from '../subscriptions/warnings.ts';
 import type { RouteDeps } from './deps.ts';
 import { createEnrollment } from './masters.ts';
+import {
+  buildServiceMemberDeletion,
+  buildServiceMemberPut,
+  withServiceCollections,
+} from './service-members.ts';
 import { readSubscribedView } from './subscribed-view.ts';
 import { toServiceView } from './views.ts';
 

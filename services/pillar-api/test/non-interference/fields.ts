@@ -97,6 +97,8 @@ const VALUES: Readonly<Record<string, readonly unknown[]>> = {
   'repositories/:id': ['web', 'db', 'nowhere'],
   'schemas/:id': [...COLLECTIONS.map((id) => `collection:${id}:port`), 'root:port'],
   'services/:id': ['web-shop', 'db-sync', 'web-absent', 'db-absent'],
+  // A task's random ID can contain "db".
+  'GET /tasks search': ['web', 'deploy'],
   'POST /pillars/list tgt_type': ['root', 'minion'],
   'GET /services/:id/dead-letters services/:id': ['web-listener', 'db-sync'],
   'GET /services/:id/subscription services/:id': ['web-listener', 'db-sync'],

@@ -3,7 +3,7 @@ import { ColonnadeError, formatQuantity, SERVICES_MASTER } from '@colonnade/cont
 import { type EstateStore, type Mutation, requireAllFields } from '@colonnade/estate-store';
 import { readMinionScopePillars } from '../generated-values/find-slots.ts';
 import { isMinionGeneratedPillar } from '../generated-values/slots.ts';
-import { formatMinionKey } from './reach.ts';
+import { formatMinionKey } from '../minions/reach.ts';
 
 /** Adds their collections to the views of services. */
 export async function withServiceCollections<V extends { id: string }>(
