@@ -182,10 +182,15 @@ describe('the console stays current', { skip: browserSkipReason, timeout: 900_00
     'system/health': () => failHook('20-health'),
     'system/generations': () => ({
       async change() {
-        await writeHook(system.world, 'exit 1');
-        await write.minion(MASTER, 'unbalanced', []);
+        // A write would also start a generation.
+        await writeHook(system.world, 'exit 1', 'policy-generation-started/10-late');
+        const parameters = { RUDDER_GENERATION_DATETIME: new Date().toISOString() };
+        await sendOk(admin, 'POST /hooks/policy-generation-started/run', { parameters });
+        await writeHook(system.world, 'exit 0', 'policy-generation-started/10-late');
       },
-      shows: tab.page.getByRole('region', { name: 'Latest hook runs' }).getByText(/unbalanced/u),
+      shows: tab.page
+        .getByRole('region', { name: 'Latest hook runs' })
+        .getByText(/policy-generation-started/u),
       isPolled: true,
     }),
     system: servePillar,
@@ -256,8 +261,10 @@ describe('the console stays current', { skip: browserSkipReason, timeout: 900_00
     await signIn(admin);
     await tab.page.clock.setSystemTime(Date.now());
     await open(`system/masters/${MASTER}`);
+    const hosts = tab.page.getByRole('table', { name: `Hosts of ${MASTER}` });
+    await hosts.getByText(/just now|min ago/u).waitFor();
     await tab.page.clock.fastForward(7_200_000);
-    await text('2 h ago').first().waitFor();
+    await hosts.getByText('2 h ago').waitFor();
     await tab.page.clock.setSystemTime(Date.now());
   });
 
