@@ -79,7 +79,11 @@ export async function openTab(browser: Browser, url: string) {
       if (!hasDrafts) return;
       // The drafts that an earlier test left behind may be another user's.
       const discard = button(/^Discard .*, and continue$/u);
-      await discard.or(button(/^Account/u)).waitFor();
+      await discard
+        .or(button(/^Account/u))
+        .or(page.locator('.signin .alarm'))
+        .first()
+        .waitFor();
       if (await discard.isVisible()) await discard.click();
     },
   };

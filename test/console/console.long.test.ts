@@ -213,7 +213,7 @@ describe('the console in Chromium', { skip: browserSkipReason, timeout: 600_000 
     await write.update(pid, 'GBP');
     await tab.button(/^Save/u).click();
     await tab.waitForText('saved a different value');
-    assert.deepEqual(await tab.page.locator('.diff > *').allInnerTexts(), ['GBP', 'CHF']);
+    assert.deepEqual(await tab.page.locator('.diff:not(.effects *) > *').allInnerTexts(), ['GBP', 'CHF']);
     assert.deepEqual([await fetchValue('currency'), await readEditorText(tab.page)], ['"GBP"', 'CHF']);
     await tab.button('Overwrite with mine').click();
     await waitForValue('currency', '"CHF"');

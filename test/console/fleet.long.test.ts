@@ -232,8 +232,7 @@ describe('collections, memberships and tokens in the console', { skip: browserSk
     await tab.goTo('minions?show=pending');
     await activate('Register a minion…');
     await type('db-1');
-    await activate('Register');
-    await tab.waitForText('the minion db-1 is already registered');
+    await tab.waitForText('is already registered');
     await field('Minion ID').fill('db-3');
     await activate('Register');
     await tab.waitForText(`db-3 was registered on ${MASTER}`);

@@ -47,6 +47,9 @@ export function createScenes({ page, goTo, button, waitForText }: ConsoleTab, pi
     async 'sign-in'() {
       await button(/^Account/u).click();
       await button('Sign out').click();
+      const discard = button('Discard and sign out');
+      await discard.or(page.getByLabel('API token')).waitFor();
+      if (await discard.isVisible()) await discard.click();
       await waitForText('API token');
     },
   };
