@@ -18,8 +18,12 @@ export const auditStep: TourStep<TourInstallation> = {
       const hasArrived = async () => (await readFile(path.join(dir, file), 'utf8')).includes(LAST_RECORD);
       await shell.waitUntil(`the record in ${file}`, hasArrived);
     }
-    const output = await shell.run('colonnade audit find --verb reveal', 'revealed tls_key_passphrase');
-    const id = extractMatch(output, / ([0-9a-f-]{36}) /u);
+    const output = await shell.run(
+      'colonnade audit find --verb reveal',
+      'revealed tls_key_passphrase',
+      'service:shop',
+    );
+    const id = extractMatch(output, /^(?!.*service:shop).* ([0-9a-f-]{36}) /mu);
 
     narrator.say('The webhook received this record, in the format that Kubernetes uses.');
     await shell.run(`grep ${id} ${WEBHOOK} | tail -n 1 | tee record.json`, LAST_RECORD);
