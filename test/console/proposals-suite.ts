@@ -499,6 +499,7 @@ export function testProposals(getContext: () => { world: TestStack; tab: Console
       assert.deepEqual(await page.locator('main h2').allTextContents(), [
         'Changes',
         'Effects on 12 minions',
+        'Pillars',
         'Approvals',
       ]);
       await keyboard.activate('Skip to content');
