@@ -96,7 +96,7 @@ async function upgrade(commit: string, store: StoreKind): Promise<void> {
     await delay(PAST_QUIET_PERIOD_MS);
     // The previous release would merge a service with `base`, so nobody can give it collections yet.
     await apis[1].call('POST', '/services', { id: 'late-reader', types: [] });
-    assert.deepEqual(await Promise.all(apis.map(giveCollections)), [503, 400]);
+    assert.deepEqual(await Promise.all(apis.map(giveCollections)), [503, 422]);
     await Promise.all([exerciseApis(apis[1], apis[1]), waitForLoad(history)]);
   });
 
