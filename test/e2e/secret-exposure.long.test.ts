@@ -34,7 +34,15 @@ async function checkExposure(t: TestContext, storeEnv: Record<string, string>): 
   });
   const { api, secrets, dir, nats } = world.stack;
   const env = { COLONNADE_URL: api.url, COLONNADE_TOKEN: secrets.adminToken, XDG_CONFIG_HOME: dir };
-  const colonnade = (command: string) => runInProcess(command.split(' '), { cwd: dir, env });
+  const colonnade = (command: string) =>
+    waitFor(
+      'the audit log to catch up',
+      async () => {
+        const result = await runInProcess(command.split(' '), { cwd: dir, env });
+        return /is behind|complete_until/u.test(result.stdout + result.stderr) ? undefined : result;
+      },
+      PATIENT,
+    );
   const run = async (command: string) => {
     const { code, stdout, stderr } = await colonnade(`${command} --json`);
     assert.equal(code, 0, stderr);
@@ -83,7 +91,8 @@ async function checkExposure(t: TestContext, storeEnv: Record<string, string>): 
   await t.test('a minion that merged it, one that never asked, and a service that read it', async () => {
     await run('service set shop --collection web-shop');
     assert.ok((await listRecipients('password --collection web')).includes('service shop scope'));
-    const [used, unused] = [await enroll(), await enroll()];
+    const used = await enroll();
+    const unused = await enroll();
     await used.client.call('GET', '/identity/pillars');
     await unused.client.call('POST', '/identity/renew');
     assert.deepEqual(await listRecipients('password --collection web'), [
@@ -101,6 +110,14 @@ async function checkExposure(t: TestContext, storeEnv: Record<string, string>): 
     const listSecrets = async () =>
       (await run('exposure --service shop')).items.map(({ name, why }: SecretRecipient) => `${name} ${why}`);
     assert.deepEqual(await listSecrets(), ['password scope,revealed']);
+    const own = await write.pillar(
+      { tgt_type: 'minion', master: '_services', minion_id: 'shop' },
+      'own',
+      'x',
+      true,
+    );
+    assert.deepEqual(await listRecipients('own --service shop'), [AUTHOR, 'service shop scope']);
+    await write.remove(own.pid);
     assert.match((await colonnade('exposure --service shpo')).stderr, /no such service/u);
   });
 

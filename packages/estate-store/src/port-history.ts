@@ -94,5 +94,5 @@ export interface HistoryStore {
   trimHistory(
     retention: RetentionPolicy,
     page: { after: string | undefined },
-  ): Promise<{ removed: number; next: string | undefined }>;
+  ): Promise<{ removed: number; pids: string[]; next: string | undefined }>;
 }

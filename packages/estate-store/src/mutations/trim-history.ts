@@ -10,7 +10,7 @@ import {
 /**
  * Trims one batch of history. This needs no transaction, because it removes only old versions, and nothing but a purge
  * modifies those. The history floor is raised before a deleted pillar's versions are removed.
- * @returns the number of versions removed, and the pid to continue after (undefined when done)
+ * @returns the number of versions removed, the pillars that lost any, and the pid to continue after (undefined when done)
  */
 export async function trimHistory(
   rows: RowStore,
@@ -18,19 +18,22 @@ export async function trimHistory(
 ): ReturnType<HistoryStore['trimHistory']> {
   checkRetentionPolicy(retention);
   let removed = 0;
+  const pids: string[] = [];
   let lastPid = after;
   for (let scanned = 0; scanned < MAX_TRIM_PILLARS; scanned++) {
     const [next] = await rows.find('marks', { where: { pid: { above: lastPid ?? '' } }, limit: 1 });
     if (next === undefined) {
       removed += await trimPreviousStates(rows, retention, MAX_TRIM_VERSIONS - removed);
-      return { removed, next: removed === MAX_TRIM_VERSIONS ? (lastPid ?? '') : undefined };
+      return { removed, pids, next: removed === MAX_TRIM_VERSIONS ? (lastPid ?? '') : undefined };
     }
-    removed += await trimPillar(rows, next.pid, retention, MAX_TRIM_VERSIONS - removed);
+    const count = await trimPillar(rows, next.pid, retention, MAX_TRIM_VERSIONS - removed);
+    removed += count;
+    if (count > 0) pids.push(next.pid);
     // This pillar may have more versions to remove, so the next batch starts with it.
-    if (removed === MAX_TRIM_VERSIONS) return { removed, next: lastPid ?? '' };
+    if (removed === MAX_TRIM_VERSIONS) return { removed, pids, next: lastPid ?? '' };
     lastPid = next.pid;
   }
-  return { removed, next: lastPid };
+  return { removed, pids, next: lastPid };
 }
 
 /**

@@ -23,7 +23,7 @@ export type WriterJobs = {
   acquireLease: { ask: { name: string; holder: string; ttlMs: number }; answer: StoredLease | undefined };
   trimHistory: {
     ask: { retention: RetentionPolicy; after: string | undefined };
-    answer: { removed: number; next: string | undefined };
+    answer: { removed: number; pids: string[]; next: string | undefined };
   };
   releaseLease: { ask: { name: string; holder: string }; answer: undefined };
   noteTokenUse: { ask: { id: string; atMs: number }; answer: undefined };

@@ -68,8 +68,8 @@ export function testRecordHistory(create: h.CreateHarness): void {
       const [first] = await store.readStates('masters', 'm');
       assert.deepEqual(first?.record, { id: 'm', envs: ['prod'], onUnknownMinion: 'register', tick: 1 });
       const trim = (beforeMs?: number) => store.trimHistory({ keep: 1, beforeMs }, { after: undefined });
-      assert.deepEqual(await trim(), { removed: 0, next: undefined });
-      assert.deepEqual(await trim(h.NOW_MS + 1), { removed: 4, next: undefined });
+      assert.deepEqual(await trim(), { removed: 0, pids: [], next: undefined });
+      assert.deepEqual(await trim(h.NOW_MS + 1), { removed: 4, pids: [], next: undefined });
       assert.deepEqual(await summarizeStates(store, 'masters', 'm', 'envs'), [[2, 4, []]]);
     });
   });

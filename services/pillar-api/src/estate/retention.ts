@@ -1,5 +1,5 @@
 import type { Auditor } from '@colonnade/audit';
-import { CLOCK_JUMP_LIMITS, ColonnadeError, DAY_MS } from '@colonnade/contracts';
+import { CLOCK_JUMP_LIMITS, ColonnadeError, DAY_MS, shortenList } from '@colonnade/contracts';
 import type { EstateStore, RetentionPolicy } from '@colonnade/estate-store';
 import { pause } from '@colonnade/service-kit';
 import type { ExtendedDateGuard } from '@colonnade/service-kit/date-guard';
@@ -45,6 +45,7 @@ export type HistoryRetention = {
 const SCHEDULED_BUDGET_MS = 10 * 60_000;
 /** The pause between batches, which lets other writes go first. */
 const PAUSE_MS = 20;
+const MAX_AUDITED_PILLARS = 10_000;
 
 type Deps = {
   store: Pick<EstateStore, 'trimHistory'>;
@@ -61,12 +62,18 @@ export function createHistoryRetention(settings: RetentionSettings, deps: Deps):
   let after: string | undefined;
   let isRunning = false;
 
-  const trim = async (budgetMs: number, clock: AgeClock, signal: AbortSignal): Promise<RetentionRun> => {
+  const trim = async (
+    budgetMs: number,
+    clock: AgeClock,
+    signal: AbortSignal,
+    pids: Set<string>,
+  ): Promise<RetentionRun> => {
     const deadline = performance.now() + budgetMs;
     let removed = 0;
     for (; !signal.aborted; await pause(PAUSE_MS, signal)) {
       const batch = await deps.store.trimHistory(computeRetention(settings, clock()), { after });
       removed += batch.removed;
+      for (const pid of batch.pids) pids.add(pid);
       after = batch.next;
       if (after === undefined) return { removed, finished: true };
       if (performance.now() + PAUSE_MS > deadline) break;
@@ -82,11 +89,15 @@ export function createHistoryRetention(settings: RetentionSettings, deps: Deps):
     const span = deps.auditor.begin(buildAuditRequest(by));
     isRunning = true;
     try {
-      const result = await trim(budgetMs, clock, signal);
+      const pids = new Set<string>();
+      const result = await trim(budgetMs, clock, signal, pids);
       const { beforeMs } = computeRetention(settings, clock());
       if (result.finished && beforeMs !== undefined) await deps.removeProposals(beforeMs, signal);
       deps.telemetry.historyTrimmed(result);
-      const annotations = { 'colonnade/removed': String(result.removed) };
+      const annotations = {
+        'colonnade/removed': String(result.removed),
+        'colonnade/pillars': shortenList([...pids], MAX_AUDITED_PILLARS).join(' '),
+      };
       if (result.removed > 0) await span.complete({ code: 200, annotations });
       return result;
     } finally {

@@ -1,5 +1,5 @@
 // Says what the history of a secret can't show about its recipients.
-import { formatQuantity, readOutline, shortenList } from '@colonnade/contracts';
+import { DAY_MS, formatQuantity, readOutline, shortenList } from '@colonnade/contracts';
 import type { EstateStore, PillarVersion } from '@colonnade/estate-store';
 import { listSecretSourceNames } from '@colonnade/merge';
 import { isGeneratedPillarName } from '@colonnade/value/outline';
@@ -11,7 +11,6 @@ export type Caveats = { gaps: string[]; notes: string[] };
 export type RetentionSettings = { keepDays?: number | undefined };
 
 const MAX_LISTED_NAMES = 10;
-const DAY_MS = 86_400_000;
 
 export async function describeSecretHistory(
   store: Pick<EstateStore, 'listDeleted'>,
@@ -19,7 +18,8 @@ export async function describeSecretHistory(
   { keepDays }: RetentionSettings,
 ): Promise<Caveats> {
   const { versions, referrers, fieldHolders } = history;
-  const [first, last] = [versions[0], versions.at(-1)] as [PillarVersion, PillarVersion];
+  const first = versions[0] as PillarVersion;
+  const last = versions.at(-1) as PillarVersion;
   const toTime = ({ updatedAtMs }: PillarVersion) => new Date(updatedAtMs).toISOString();
   const lastPlain = versions.findLastIndex(({ isSecret }) => !isSecret);
   const sealed = versions[lastPlain + 1];
