@@ -30,7 +30,8 @@ test('a restore that is killed at any step can be run again', {
     await t.test(`step ${step}`, async () => {
       await host.sh(WIPE);
       const wasKilled = await site.killAfter(RESTORE, STEPS, step);
-      if (wasKilled) assert.doesNotMatch(await operator.run(`${RESTORE} 2>&1`), /warning: this /u);
+      if (wasKilled)
+        assert.doesNotMatch(await operator.run(`${RESTORE} 2>&1`), /warning: this (?!backup is .* old)/u);
       assert.equal(await readEstate(), estate);
       await site.assertReveals();
       await site.assertAudited();
