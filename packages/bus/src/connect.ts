@@ -152,6 +152,7 @@ function isOnThisHost(server: string): boolean {
 }
 
 type ConnectionWatch = {
+  hasStayedConnectedSince(timeMs: number): boolean;
   isConnected(): boolean;
   /** Marks the upcoming close as intentional. */
   expectClose(): void;
@@ -163,6 +164,7 @@ export function watchConnection(
   { logger, onClosed }: Pick<BusOptions, 'logger' | 'onClosed'>,
 ): ConnectionWatch {
   let connected = true;
+  let connectedAtMs = Date.now();
   let isCloseExpected = false;
   void connection.closed().then((cause) => {
     if (isCloseExpected) return;
@@ -180,7 +182,10 @@ export function watchConnection(
   void (async () => {
     for await (const status of connection.status()) {
       if (status.type === 'disconnect') connected = false;
-      if (status.type === 'reconnect') connected = true;
+      if (status.type === 'reconnect') {
+        connected = true;
+        connectedAtMs = Date.now();
+      }
       if (status.type === 'disconnect' || status.type === 'error')
         logger.warn(
           { status: status.type, error: 'error' in status ? String(status.error) : undefined },
@@ -192,6 +197,7 @@ export function watchConnection(
   })();
   return {
     isConnected: () => connected && !connection.isClosed(),
+    hasStayedConnectedSince: (timeMs) => connected && connectedAtMs < timeMs,
     expectClose() {
       isCloseExpected = true;
     },

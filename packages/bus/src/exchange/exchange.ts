@@ -84,7 +84,7 @@ export async function connectExchange(options: ExchangeOptions) {
   const watchInbox = watchInboxes(connection);
   const getInbox = (service: string) => {
     const context = buildInboxContext(connection, manager, service);
-    const reader = createInboxReader(context, options);
+    const reader = createInboxReader(context, options, watch.hasStayedConnectedSince);
     return {
       ...createInboxWriter(context),
       ...reader,

@@ -194,7 +194,7 @@ export function createInboxWriter({ connection, manager, client, stream, service
   };
 }
 
-/** A receipt is the end of a reply subject: `attempt.event.delivery.time.pending`. */
+/** A receipt is the end of a reply subject: `attempt.event.delivery.time.pending`. The time is the event's. */
 export const parseReceiptSeq = (receipt: string): number => Number(receipt.split('.')[1]);
 
 /** The server finds an event by the second number of its receipt, and ignores a delay without the third. */
@@ -211,6 +211,7 @@ function drainBriefly(replies: Subscription): Promise<void> {
 export function createInboxReader(
   { connection, manager, stream, service, subjects }: InboxContext,
   { attemptsS }: InboxSettings,
+  hasStayedConnectedSince: (timeMs: number) => boolean,
 ) {
   const { next, ack } = getServiceSubjects(service);
   /** The inbox is known to have delivered its events up to this one. */
@@ -245,15 +246,27 @@ export function createInboxReader(
     if (signal?.aborted) requeue(events.splice(0));
     return events;
   };
+  /**
+   * If the exchange's folder was rolled back, a receipt's number may now be another event's. That takes a restart, so
+   * only the receipts of events from before this connection are compared with the inbox.
+   */
+  const matchesItsEvent = async (receipt: string): Promise<boolean> => {
+    const storedAtMs = Number(receipt.split('.')[3]?.slice(0, -6));
+    if (storedAtMs === 0 || hasStayedConnectedSince(storedAtMs)) return true;
+    const message = await manager.streams.getMessage(stream, { seq: parseReceiptSeq(receipt) });
+    return message?.time.getTime() === storedAtMs;
+  };
   /** The server never confirms a receipt for an event that this inbox has not delivered. */
   const keepDelivered = async (receipts: readonly string[]): Promise<string[]> => {
     if (receipts.some((receipt) => parseReceiptSeq(receipt) > deliveredSeq)) {
-      const { delivered } = await manager.consumers.info(stream, service);
-      deliveredSeq = Math.max(deliveredSeq, delivered.stream_seq);
+      const consumer = await manager.consumers.info(stream, service);
+      deliveredSeq = Math.max(deliveredSeq, consumer.delivered.stream_seq);
     }
-    return receipts.filter(
+    const delivered = receipts.filter(
       (receipt) => parseReceiptSeq(receipt) >= 1 && parseReceiptSeq(receipt) <= deliveredSeq,
     );
+    const matches = await Promise.all(delivered.map(matchesItsEvent));
+    return delivered.filter((_, index) => matches[index]);
   };
   const answer = async (
     receipts: readonly string[],
