@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Inbox, type InboxEvent, parseReceiptSeq } from '@colonnade/bus';
-import { ColonnadeError, LIMITS, toColonnadeError } from '@colonnade/contracts';
+import { ColonnadeError, isFromFuture, LIMITS, toColonnadeError } from '@colonnade/contracts';
 import type { NextRound } from '@colonnade/service-kit/jobs';
 import type { DeliveryTelemetry } from '../delivery-telemetry.ts';
 import { createDueRetries } from './due-retries.ts';
@@ -68,6 +68,10 @@ export async function openWebhookPush(
   const delays = new Map<number, number>();
   const errors: unknown[] = [];
   let state = await readWebhookState(inbox, url);
+  // This job doesn't know which events an earlier one delayed, so it catches up only once they are all due.
+  const { delayedUntilMs = 0 } = state;
+  const catchUpFromMs = isFromFuture(delayedUntilMs - LIMITS.eventDelayMs) ? 0 : delayedUntilMs;
+  let latestDelayMs = catchUpFromMs;
   let lastWrite = { state, atMs: Number.NEGATIVE_INFINITY };
   const updateState = (changes: Partial<WebhookState>) => {
     state = { ...state, ...changes };
@@ -109,6 +113,10 @@ export async function openWebhookPush(
       failingSinceMs: rejection === undefined ? (state.failingSinceMs ?? Date.now()) : state.failingSinceMs,
     });
     if (pauseMs > 0) updateState({ pausedUntilMs: Math.max(state.pausedUntilMs ?? 0, Date.now() + pauseMs) });
+    if (delayMs !== undefined) {
+      latestDelayMs = Math.max(latestDelayMs, Date.now() + delayMs);
+      updateState({ delayedUntilMs: latestDelayMs });
+    }
     telemetry.webhookFailed(
       service,
       JSON.parse(Buffer.from(event.payload).toString()).id,
@@ -163,7 +171,7 @@ export async function openWebhookPush(
     const { error, pausedUntilMs = 0 } = state;
     const times = [error.atMs, pausedUntilMs, position.seq === 0 ? position.atMs : 0];
     const quietSinceMs = Math.max(...times.filter((ms) => !isBeyondMaxPause(ms)));
-    return quietSinceMs + CATCH_UP_MS - Date.now();
+    return Math.max(quietSinceMs + CATCH_UP_MS, catchUpFromMs) - Date.now();
   };
   const findWaitingEvent = async () => {
     const { error } = state;

@@ -12,6 +12,8 @@ export type WebhookState = {
   /** The first failure since the last success. */
   failingSinceMs?: number | undefined;
   pausedUntilMs?: number;
+  /** The latest time to which the webhook has delayed an event. */
+  delayedUntilMs?: number;
 };
 
 /** State recorded for a different URL is ignored. */
