@@ -85,7 +85,7 @@ export async function closePillarProposals({ rows, tick }: Tx, pid: string): Pro
     await rows.delete('proposed', id);
   }
   const findMentions = (text: string) =>
-    rows.find('proposed', { where: { content: { contains: JSON.stringify(text) } } });
+    rows.find('proposed', { where: { content: { like: JSON.stringify(text) } } });
   for (const { id } of await findMentions(pid)) await eraseIfClosed(rows, id);
   // A proposal to create the pillar gave it another pid.
   const versions = await rows.find('versions', { where: { pid } });

@@ -1,8 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { collectionEnv, formatSchemaId } from '@colonnade/contracts';
-import type { Mutation, ProtectionClearance, RepositoryDraft } from '@colonnade/estate-store';
+import {
+  type Mutation,
+  type ProtectionClearance,
+  type RepositoryDraft,
+  serializeProposedWrite,
+} from '@colonnade/estate-store';
 import * as h from '@colonnade/test-support/estate-store/harness';
+import { fakeSealedValue } from './key-use.ts';
 
 const MAIN: RepositoryDraft = { id: 'main', owner: 'admin', owns: [{ kind: 'root' }], trusts: [] };
 
@@ -100,6 +106,39 @@ export function testReviews(create: h.CreateHarness): void {
       await h.writeTick(store, { kind: 'proposal.put', expect, record: { ...open, state: 'closed' } });
       await h.writeTick(store, { kind: 'proposal.delete', id: 'a' });
       assert.deepEqual(await listIds(), ['b']);
+    });
+  });
+
+  test('sealing or purging a pillar erases only its own closed proposals, under any of its names', async () => {
+    await h.withStore(create, async (store) => {
+      const putClosed = (id: string, mutation: Mutation): Mutation => ({
+        kind: 'proposal.put',
+        expect: 'absent',
+        record: { id, state: 'closed', pids: [], about: '{}' },
+        content: serializeProposedWrite({ mutations: [mutation], events: [] }),
+      });
+      const proposals = {
+        edit: h.updatePillar('p1', 'typed'),
+        creation: h.createPillar('new1', { name: 'pin' }),
+        elsewhere: h.createPillar('new2', { name: 'pin', pillarenv: 'dev' }),
+        other: h.updatePillar('p2', 'typed'),
+      };
+      const listKept = async () => (await store.listProposalIdsWithContent('z')).join(' ');
+      const expectTick = await h.writeTick(
+        store,
+        h.createPillar('p1', { name: 'pin' }),
+        h.createPillar('p2'),
+      );
+      await h.writeTick(store, ...Object.entries(proposals).map(([id, mutation]) => putClosed(id, mutation)));
+      const place = { tgtType: 'root', tgtId: 'root', pillarenv: 'qa', name: 'renamed' } as const;
+      await h.writeTick(store, { kind: 'pillar.move', pid: 'p1', expectTick, place, value: 'typed' });
+      const sealing = { pid: 'p1', expectTick: undefined, value: fakeSealedValue('k1', 'w'), isSecret: true };
+      await h.writeTick(store, { kind: 'pillar.update', ...sealing });
+      assert.equal(await listKept(), 'elsewhere other');
+      await h.writeTick(store, { kind: 'pillar.purge', pid: 'p2', expectTick: undefined });
+      assert.equal(await listKept(), 'elsewhere');
+      await h.writeTick(store, { kind: 'proposal.erase', id: 'elsewhere' });
+      assert.equal(await listKept(), '');
     });
   });
 
