@@ -132,6 +132,21 @@ export function defineProposalTests(getStoreEnv: () => Promise<Record<string, st
     assert.equal(await readKept(otherEdit), undefined);
   });
 
+  test('a closed proposal shows no plain value where the estate has since got a secret', async () => {
+    await addCollection('later');
+    const creation = await close(await addPillar('later', 'pin', { value: 'typed' }, '?propose=true'));
+    const db = await addPillar('later', 'db', { value: { port: 1 } });
+    const field = await close(await proposeEdit(db, { port: 1, key: 'typed' }));
+    const port = await close(await proposeEdit(db, { port: 5432 }));
+    const pin = { kind: 'pillar', tgt_type: 'collection', collection_id: 'later', name: 'pin' };
+    await sendLines('/import', [{ ...pin, value: 'typed', is_secret: true }]);
+    const outline = { port: 1, key: { '!secret': 'typed' } };
+    await sendOk(`PUT /pillars/${db.pid}/outline`, { outline }, IF_MATCH_ANY);
+    for (const proposal of [creation, field])
+      assert.doesNotMatch(JSON.stringify(await read(proposal)), /typed/u);
+    assert.match(await readKept(port), /5432/u);
+  });
+
   test('a token lists what ends with it, and a newer token is told why it cannot approve', async () => {
     await addProtected('ending', ['ending-1']);
     const author = await world.createClient(['editor'], 'leaver');

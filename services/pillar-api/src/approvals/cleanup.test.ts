@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type ProposalState, rootTarget } from '@colonnade/contracts';
-import { type EstateStore, openSqliteStore } from '@colonnade/estate-store';
+import { type EstateStore, openSqliteStore, serializeProposedWrite } from '@colonnade/estate-store';
 import type { DateGuard } from '@colonnade/service-kit/date-guard';
+import { createPillar, writeTick } from '@colonnade/test-support/estate-store/harness';
 import { tempDir } from '@colonnade/test-support/temp';
 import { fromPlain } from '@colonnade/value';
 import type { Estate } from '../estate/estate.ts';
@@ -83,6 +84,20 @@ test('a closed proposal loses its values after 30 days, and an expired one keeps
   const { rows } = await store.listProposals('closed', { after: undefined, limit: 10 });
   const kept = await Promise.all(rows.map(({ id }) => store.getKeptProposalContent(id)));
   assert.deepEqual(kept, [content, content, undefined]);
+});
+
+test('a closed proposal loses a plain value once the estate has a secret in its place', async () => {
+  await using stack = new AsyncDisposableStack();
+  const { store, write, add } = await openEstate(stack);
+  const toContent = (name: string) =>
+    serializeProposedWrite({ mutations: [createPillar(`new-${name}`, { name })], events: [] });
+  await add('became a secret', 'closed', 3, 1, {}, toContent('pin'));
+  await add('stayed plain', 'closed', 2, 1, {}, toContent('motd'));
+  await writeTick(store, createPillar('pin', { value: 'sealed', isSecret: true }), createPillar('motd'));
+  await closeExpiredProposals({ store, write }, { trustedNowMs: Date.now } as DateGuard);
+  const { rows } = await store.listProposals('closed', { after: undefined, limit: 10 });
+  const kept = await Promise.all(rows.map(({ id }) => store.getKeptProposalContent(id)));
+  assert.deepEqual(kept, [toContent('motd'), undefined]);
 });
 
 test('the health check does not read acknowledged emergencies again, and misses no other', async () => {

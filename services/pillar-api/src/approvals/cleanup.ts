@@ -1,11 +1,10 @@
 // Closes the proposals that can no longer be applied, and removes those that ended long ago.
-import { LIMITS } from '@colonnade/contracts';
 import type { DateGuard } from '@colonnade/service-kit/date-guard';
 import type { Estate } from '../estate/estate.ts';
 import { type ProposalCloseKind, parseProposal, readOpenProposals } from '../estate/stored-proposals.ts';
 import { listSealedIds } from '../secrets/sealed-ids.ts';
 import type { Telemetry } from '../telemetry.ts';
-import { buildKeptContent, computeKeptUntilMs } from './kept-values.ts';
+import { buildKeptContent, computeKeptUntilMs, keepsSecret } from './kept-values.ts';
 import {
   buildProposalWrite,
   endProposal,
@@ -33,7 +32,7 @@ export async function closeProposal(
 }
 
 /**
- * Closes expired proposals, and erases the values that closed ones have kept long enough.
+ * Closes expired proposals, and erases the values that closed ones have kept long enough, or that have become secrets.
  * @throws ColonnadeError if the store fails
  */
 export async function closeExpiredProposals(deps: Deps, dateGuard: DateGuard): Promise<void> {
@@ -41,10 +40,11 @@ export async function closeExpiredProposals(deps: Deps, dateGuard: DateGuard): P
   if (nowMs === undefined) return;
   for (const proposal of await readOpenProposals(deps.store))
     if (proposal.expiresAtMs <= nowMs) await closeProposal(deps, proposal, SYSTEM_ACTOR, 'it expired');
-  const below = toProposalIdPrefix(nowMs - LIMITS.closedProposalMs);
-  for (const id of await deps.store.listProposalIdsWithContent(below)) {
+  for (const id of await deps.store.listProposalIdsWithContent(toProposalIdPrefix(nowMs))) {
     const record = await deps.store.getProposal(id);
-    if (record === undefined || computeKeptUntilMs(parseProposal(record)) <= nowMs)
+    const kept = await deps.store.getKeptProposalContent(id);
+    const isDue = record === undefined || computeKeptUntilMs(parseProposal(record)) <= nowMs;
+    if (isDue || (kept !== undefined && (await keepsSecret(deps.store, kept))))
       await deps.write({ by: SYSTEM_ACTOR, mutations: [{ kind: 'proposal.erase', id }] });
   }
 }

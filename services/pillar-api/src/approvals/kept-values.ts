@@ -66,16 +66,36 @@ export async function buildKeptContent(
 
 /** Whether the mutation has a plain value where the estate has a secret. Closing it must end that exposure. */
 async function showsSecret(store: Pick<Store, 'getVersion' | 'findPillar'>, mutation: Mutation) {
-  const created = mutation.kind === 'pillar.create' ? mutation.record : undefined;
-  const pid = created
-    ? (await store.findPillar(created.tgtType, created.tgtId, created.name, created.pillarenv))?.pid
-    : getExistingPid(mutation);
-  const current = pid === undefined ? undefined : await store.getVersion(pid);
-  const after = current && computePillarAfter(mutation, current);
-  if (current === undefined || after === undefined) return false;
-  return isWholeSecret(current)
-    ? !isWholeSecret(after)
-    : listUnsealedFieldIds(current, { ...current, ...after }).length > 0;
+  const pid = getExistingPid(mutation);
+  const own = pid === undefined ? undefined : await store.getVersion(pid);
+  const after = computePillarAfter(mutation, own);
+  if (after === undefined) return false;
+  // Another pillar may have taken the place.
+  const rival = await store.findPillar(after.tgtType, after.tgtId, after.name, after.pillarenv);
+  const versions = [
+    own,
+    rival?.isSecret && rival.pid !== pid ? await store.getVersion(rival.pid) : undefined,
+  ];
+  return versions.some(
+    (current) =>
+      current !== undefined &&
+      (isWholeSecret(current)
+        ? !isWholeSecret(after)
+        : listUnsealedFieldIds(current, { ...current, ...after }).length > 0),
+  );
+}
+
+/**
+ * Whether kept content has a plain value where the estate now has a secret. Sealing erases such content, but a new
+ * secret is written without any sealing, often with the very value that was rejected for being plain.
+ */
+export async function keepsSecret(
+  store: Pick<Store, 'getVersion' | 'findPillar'>,
+  text: string,
+): Promise<boolean> {
+  for (const mutation of parseProposedWrite(text).mutations)
+    if (await showsSecret(store, mutation)) return true;
+  return false;
 }
 
 function withoutCiphertext(mutation: Mutation): Mutation {
@@ -103,7 +123,7 @@ export async function readProposedValues(
   const untilMs = computeKeptUntilMs(proposal);
   const isKept = state === 'closed' && untilMs > Date.now();
   const text = await (isKept ? store.getKeptProposalContent(id) : store.getProposalContent(id));
-  if (text === undefined) return {};
+  if (text === undefined || (isKept && (await keepsSecret(store, text)))) return {};
   const canReadEstate = principal.access.estateWide.has('estate:read');
   const canReadAll = isShared || canReadEstate;
   const canRead = await createPermissionFilter(principal, 'estate:read');
