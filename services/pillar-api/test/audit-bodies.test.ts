@@ -86,3 +86,10 @@ test('the length of an imported secret is masked in the report', () => {
   collectFields(zImportReport, '', fields);
   assert.ok(fields.secret.includes('holds'));
 });
+
+test('the unsaved text that the editor previews is masked as a whole', () => {
+  const route = allRoutes({} as never).find(({ operation }) => operation.name === 'POST /pillars/preview');
+  const fields: FieldNames = { open: [], secret: [] };
+  collectFields(route?.audit.request ?? assert.fail(), '', fields);
+  assert.deepEqual(fields, { open: [], secret: ['changes'] });
+});

@@ -190,9 +190,10 @@ export const EXPLAIN_OPERATIONS = [
     audited: { verb: 'get', resource: 'pillars', subresource: 'preview' },
     floor: false,
     body: z.strictObject({
-      changes: z
-        .array(zPreviewChange)
-        .max(LIMITS.previewChanges, `more than ${LIMITS.previewChanges} changes`),
+      // The console sends these while someone types, and a password is often typed before its tag.
+      changes: secretField(
+        z.array(zPreviewChange).max(LIMITS.previewChanges, `more than ${LIMITS.previewChanges} changes`),
+      ),
     }),
     answer: z.strictObject({ effects: zEffects, outcome: zPlanOutcome.optional() }),
     fields: { changes: 'As in `POST /explain/preview`.' },
