@@ -91,6 +91,23 @@ describe("an operator's daily work", () => {
     ]);
   });
 
+  test('deleting an override shows the values that result if its scope keeps merging', async () => {
+    const minion = '--minion web-2 --master east';
+    await run('pillar create app --base --value {"debug":true,"port":1}');
+    await run('pillar create app --env dev --value {"port":2}');
+    await run(`pillar create colonnade_merge ${minion} --value {"app":"deep"}`);
+    await run(`pillar create app ${minion} --value {"port":8080}`);
+    const remove = async (target: string) =>
+      (await cli.pipe(`pillar delete app ${target} --yes`.split(' '))).stderr;
+    const warning = await remove(minion);
+    assert.match(warning, /colonnade_merge .* still has app: deep/u);
+    assert.match(warning, /app:port +8080 \S+ 1 .*web-2/u);
+    assert.match(warning, /web-2 then gets: \{"debug": ?true, ?"port": ?1\}/u);
+    assert.doesNotMatch(await remove('--env dev'), /deep/u);
+    await run('pillar delete app --base --yes');
+    await run(`pillar delete colonnade_merge ${minion} --yes`);
+  });
+
   test('undo reverts a creation, a deletion, a value, a rename and a move', async () => {
     const originalPattern = /name +motd\ntgt_type +collection\n[\s\S]*value +\{"z":"ü","a":1\}/u;
     assert.match(await run('pillar undo motd --collection shop', 2), /delete motd: add --yes/u);

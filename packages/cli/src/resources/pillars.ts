@@ -19,6 +19,7 @@ import {
   showTable,
   TARGET_COLUMN,
 } from '../terminal/results.ts';
+import { warnOfRemainingMerge } from './remaining-merge.ts';
 import {
   DESTINATION_OPTION_NAMES,
   DESTINATION_OPTIONS,
@@ -44,6 +45,7 @@ export const PILLAR_COMMANDS = [
       const target = parseTargetOptions(options);
       return `delete pillar ${pillar}${target === undefined ? '' : ` from ${describeTarget(target)}`}`;
     },
+    warning: warnOfRemainingMerge,
     calls: 'DELETE /pillars/:pid',
   }),
   defineApiCommand('pillar for-target', {
