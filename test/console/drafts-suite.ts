@@ -101,6 +101,59 @@ export function testDraftsAndConsequences(getContext: () => { world: TestStack; 
       assert.deepEqual((await fetchTill()).value, inherited);
     });
 
+    test("deleting a collection's override stops its merging, unless a later override relies on it", async () => {
+      await write.collection('lobby');
+      await write.minion(MASTER, 'lobby-1', ['kiosks', 'lobby']);
+      const lobby = { tgt_type: 'collection', collection_id: 'lobby' };
+      const fetchValue = async () => {
+        const { keys } = await callApi('GET', `/explain?master=${MASTER}&minion_id=lobby-1`);
+        return (keys as Row[]).find(({ name }) => name === 'till')?.value as Row;
+      };
+      const inherited = await fetchValue();
+      await write.pillar(lobby, 'colonnade_merge', fromPlain({ till: 'deep' }));
+      const override = await write.pillar(lobby, 'till', fromPlain({ port: 8080 }));
+      const merged = await fetchValue();
+      const remove = async () => {
+        await signInAsAdmin(`pillars/${override.pid}`);
+        await tab.button('Delete').click();
+        await tab.page.getByLabel(/^Also remove/u).waitFor();
+        await tab.button('Delete').click();
+        await tab.waitForText('was deleted');
+      };
+      await remove();
+      assert.deepEqual(await fetchValue(), inherited);
+      await tab.button('Restore').click();
+      await tab.button(/^Save/u).click();
+      await tab.waitForText('was put back');
+      assert.deepEqual(await fetchValue(), merged);
+
+      const minion = { tgt_type: 'minion', master: MASTER, minion_id: 'lobby-1' };
+      await write.pillar(minion, 'till', fromPlain({ port: 9 }));
+      await remove();
+      assert.deepEqual(await fetchValue(), { ...merged, port: 9 });
+      await callApi('PUT', `/masters/${MASTER}/minions/lobby-1`, { collections: ['lobby'] }, IF_MATCH_ANY);
+    });
+
+    test('a picked member and the time of a scope restore survive a reload', async () => {
+      await signInAsAdmin('collections/lobby');
+      await tab.button('Add a minion').click();
+      await tab.page.getByRole('combobox', { name: 'Minion' }).fill('kiosk-2');
+      await tab.page.getByRole('option', { name: /kiosk-2/u }).click();
+      await tab.page.reload();
+      await tab.button('Add a minion').click();
+      await tab.waitForText(/kiosk-2.*will be in/u);
+      await tab.button('Cancel').click();
+
+      const time = () => tab.page.getByLabel('As they were at');
+      await tab.button('Put all pillars back…').click();
+      await time().fill('2026-01-31T12:00');
+      await tab.page.reload();
+      await tab.button('Put all pillars back…').click();
+      assert.equal(await time().inputValue(), '2026-01-31T12:00');
+      await tab.button('Cancel').click();
+      assert.equal(await asksBeforeUnload(), false);
+    });
+
     test('a form outlasts a revoked token, and is discarded only after a question', async () => {
       const cleo = { sub: 'cleo', roles: ['admin'] };
       const first = await addUser(world, cleo);

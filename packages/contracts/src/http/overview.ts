@@ -192,6 +192,8 @@ export const OVERVIEW_OPERATIONS = [
       overridden: zCount,
       /** For a team: the reached minions whose merge it may not read, which `overridden` leaves out. Omitted if none. */
       withheld: zCount.optional(),
+      /** The minions for which a later scope's value is merged with it. Omitted if none, and for lookup secrets. */
+      merged: zCount.optional(),
       /** The first 500 minions for which the pillar is overridden, each with the scope that overrides it. */
       overrides: z.array(
         z.strictObject({ master: z.string(), minion_id: z.string(), pillarenv: z.string() }),

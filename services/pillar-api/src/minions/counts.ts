@@ -115,6 +115,7 @@ export async function measurePillarImpact(
   const overrides: { master: string; minion_id: string; pillarenv: string }[] = [];
   const impact = { reached: 0, overridden: 0, overrides };
   let withheld = 0;
+  let merged = 0;
   await forEachRow(await createPillarRecipientReader(store, pillar), ({ minion }) => {
     if (unserved.has(minion.master)) return;
     impact.reached += 1;
@@ -130,7 +131,10 @@ export async function measurePillarImpact(
     const mergeOption = createMergeStrategyLookup(scopes.flatMap((scope) => options.get(scope) ?? []))(
       sharedName,
     );
-    if (resolveMergeStrategy(sharedName, mergeOption) !== 'whole') return;
+    if (resolveMergeStrategy(sharedName, mergeOption) !== 'whole') {
+      merged += 1;
+      return;
+    }
     if (isUnreadable(pillarenv)) {
       withheld += 1;
       return;
@@ -139,7 +143,11 @@ export async function measurePillarImpact(
     if (overrides.length < LIMITS.pageRows)
       overrides.push({ master: minion.master, minion_id: minion.id, pillarenv });
   });
-  return { ...impact, ...(withheld > 0 && { withheld }) };
+  return {
+    ...impact,
+    ...(withheld > 0 && { withheld }),
+    ...(merged > 0 && lookup === undefined && { merged }),
+  };
 }
 
 /** Maps each scope that has a pillar with this name to the result of `pick`. */

@@ -1,5 +1,4 @@
 import { formatName } from '@colonnade/value/json';
-import { useState } from 'preact/hooks';
 import { callApi } from '../../api/client.ts';
 import type { Minion } from '../../api/fleet.ts';
 import { readMinion } from '../../api/fleet.ts';
@@ -10,6 +9,7 @@ import { ConfirmForm } from '../../components/confirm.tsx';
 import { Modal } from '../../components/modal.tsx';
 import { SearchPicker } from '../../components/picker.tsx';
 import { ActionError } from '../../components/states.tsx';
+import { useFormField } from '../../editor/form-drafts.ts';
 import { MembershipPreviewList, useMembershipPreview } from '../minions/membership-preview.tsx';
 import { saveMembershipsWithUndo } from '../minions/memberships.tsx';
 
@@ -37,11 +37,12 @@ type Props = { collection: string; action: MemberAction; onClose: () => void };
 /** Adds a minion to a collection or removes it, after previewing the effect on that minion. */
 export function AddOrRemoveMemberDialog({ collection, action, onClose }: Props) {
   const labels = LABELS[action];
-  const [text, setText] = useState('');
-  const [picked, setPicked] = useState<Minion>();
+  const title = `${labels.title} ${formatName(collection)}`;
+  const [text, setText] = useFormField(title, 'text', '');
+  const [picked, setPicked] = useFormField<Pick<Minion, 'master' | 'id'> | null>(title, 'picked', null);
   const matches = useMatches(text.trim(), action === 'remove' ? collection : undefined);
   // After a conflict, this reloads to show the other user's version.
-  const current = useLoad((signal) => picked && readMinion(picked, signal), [picked]);
+  const current = useLoad((signal) => (picked ? readMinion(picked, signal) : undefined), [picked]);
   const minion = current.isStale ? undefined : current.data;
   const problem = minion && findProblem(minion, collection, action);
   const others = minion?.collections.filter((id) => id !== collection) ?? [];
@@ -61,10 +62,9 @@ export function AddOrRemoveMemberDialog({ collection, action, onClose }: Props) 
     onClose();
   };
   const choose = (choice: Minion | undefined, name: string) => {
-    setPicked(choice);
+    setPicked(choice ? { master: choice.master, id: choice.id } : null);
     setText(name);
   };
-  const title = `${labels.title} ${formatName(collection)}`;
   return (
     <Modal label={title} onClose={onClose}>
       <ConfirmForm
@@ -76,7 +76,7 @@ export function AddOrRemoveMemberDialog({ collection, action, onClose }: Props) 
       >
         <SearchPicker
           label="Minion"
-          isInitiallyOpen
+          isInitiallyOpen={picked === null}
           text={text}
           onTextChange={(input) => choose(undefined, input)}
           options={matches.isStale ? undefined : matches.data}

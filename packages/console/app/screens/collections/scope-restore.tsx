@@ -1,5 +1,4 @@
 import { formatName } from '@colonnade/value/json';
-import { useState } from 'preact/hooks';
 import { callApi } from '../../api/client.ts';
 import { useLoad } from '../../api/load.ts';
 import { submitWrite } from '../../api/write.ts';
@@ -7,6 +6,7 @@ import { ConfirmForm } from '../../components/confirm.tsx';
 import { useSafeguards } from '../../components/safeguards.tsx';
 import { ActionError } from '../../components/states.tsx';
 import { showToast } from '../../components/toast.tsx';
+import { useFormField } from '../../editor/form-drafts.ts';
 import { formatCount, fromDateTimeLocalInput, toDateTimeLocalInput } from '../../lib/format.ts';
 import { describeScope } from '../../lib/scopes.ts';
 
@@ -19,7 +19,9 @@ const GROUPS = [
 
 /** Restores all pillars of a scope to a point in time, after showing which ones would change. */
 export function ScopeRestore({ pillarenv, onClose }: { pillarenv: string; onClose: () => void }) {
-  const [restoreTime, setRestoreTime] = useState<string>();
+  const title = `Put all pillars of ${formatName(describeScope(pillarenv).name)} back`;
+  const [timeText, setTimeText] = useFormField(title, 'time', '');
+  const restoreTime = fromDateTimeLocalInput(timeText);
   const { data, error, isStale } = useLoad(
     (signal) =>
       restoreTime
@@ -41,7 +43,7 @@ export function ScopeRestore({ pillarenv, onClose }: { pillarenv: string; onClos
     });
   return (
     <ConfirmForm
-      title={`Put all pillars of ${formatName(describeScope(pillarenv).name)} back`}
+      title={title}
       action={`Save ${formatCount(count, 'change')}`}
       isHeld={isHeld}
       onConfirm={count > 0 && !isBlocked && plan?.refusal === undefined ? save : undefined}
@@ -52,7 +54,8 @@ export function ScopeRestore({ pillarenv, onClose }: { pillarenv: string; onClos
         <input
           type="datetime-local"
           max={toDateTimeLocalInput(Date.now())}
-          onChange={({ currentTarget }) => setRestoreTime(fromDateTimeLocalInput(currentTarget.value))}
+          defaultValue={timeText}
+          onChange={({ currentTarget }) => setTimeText(currentTarget.value)}
         />
       </label>
       {GROUPS.filter(([group]) => plan?.[group].length).map(([group, label]) => (
