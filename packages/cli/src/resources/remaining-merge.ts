@@ -1,7 +1,14 @@
 // Deleting a partial override leaves its scope's deep merge on, so minions may not get what they had before it.
 import { stripVTControlCharacters } from 'node:util';
 import { buildReviewSections } from '@colonnade/api-client/review-sections';
-import { MERGE_OPTIONS_PILLAR, type PillarView, parseEnv } from '@colonnade/contracts';
+import {
+  decodeTree,
+  MERGE_OPTIONS_PILLAR,
+  type PillarView,
+  parseEnv,
+  toTolerantSchema,
+  zPlan,
+} from '@colonnade/contracts';
 import { isMapping, stringifyOrdered } from '@colonnade/value';
 import { escapeName } from '@colonnade/value/changes';
 import { formatReviewSections, formatSections } from '../files/plan-view.ts';
@@ -10,7 +17,7 @@ import type { Session } from '../session.ts';
 /** Prints the values that a deletion results in, if the pillar's scope has a `deep` entry for it. */
 export async function warnOfRemainingMerge(
   session: Session,
-  { pillarenv, name }: PillarView,
+  { pillarenv, name }: Pick<PillarView, 'pillarenv' | 'name'>,
 ): Promise<undefined> {
   const target = toOverrideTarget(pillarenv);
   if (target === undefined) return;
@@ -24,14 +31,15 @@ export async function warnOfRemainingMerge(
     `warning: ${MERGE_OPTIONS_PILLAR} of this scope still has ${escapeName(name)}: deep, so the other layers stay merged. If only this pillar needed that, remove the entry with "colonnade pillar edit ${options.pid}"`,
   );
   const changes = [{ op: 'delete', ...target, name } as const];
-  const plan = await api.call('POST /pillars/preview', { body: { changes } }).catch(ignore);
-  if (plan === undefined) return;
-  const review = buildReviewSections({ ...plan, withheld: plan.effects.withheld });
+  const response = await api.call('POST /pillars/preview', { body: { changes } }).catch(ignore);
+  if (response === undefined) return;
+  const plan = decodeTree(toTolerantSchema(zPlan.pick({ effects: true, outcome: true })), response);
+  const review = buildReviewSections({ ...plan, withheld: plan.effects?.withheld });
   for (const line of formatSections(formatReviewSections(review, { values: true })))
     session.out.note(stripVTControlCharacters(line));
 
   // Effects leave out the fields that stay, which are the surprising ones.
-  const minion = plan.effects.changes.find(({ env }) => env === undefined)?.minions[0];
+  const minion = plan.effects?.changes.find(({ env }) => env === undefined)?.minions[0];
   if (minion === undefined) return;
   const slash = minion.indexOf('/');
   const body = { master: minion.slice(0, slash), minion_id: minion.slice(slash + 1), changes };
