@@ -124,6 +124,30 @@ export function testFindingAndReading(getWorld: () => { system: TestSystem; tab:
       await page.getByRole('region', { name: 'Recent events' }).getByText('second').waitFor();
     });
 
+    test('Ctrl-K leads a record without a page of its own to the page that shows it', async () => {
+      const { admin, page, write, search } = use();
+      await write.collection('depot');
+      const isNew = { 'if-none-match': '*' };
+      const repository = { id: 'depot-files', owns: [{ kind: 'collection', id: 'depot' }] };
+      const protection = { collection: 'depot', approvers: ['bootstrap-admin'] };
+      assert.equal((await admin('PUT /schemas/collection:depot:shelves', {}, isNew)).status, 201);
+      assert.equal((await admin('POST /repositories', repository)).status, 201);
+      assert.equal((await admin('PUT /protections/two-eyes', protection, isNew)).status, 201);
+      const [key] = (await admin('GET /keys')).items;
+      for (const [text, hit, shown] of [
+        ['SHELV', /^shelves.*schema in depot$/u, 'Values are checked for shelves'],
+        ['collection:depot:shelves', /^shelves.*schema in depot$/u, 'Values are checked for shelves'],
+        ['two-eyes', /^two-eyes.*protection$/u, 'two-eyes requires 1 approval'],
+        ['depot-files', /^depot-files.*repository$/u, 'Managed in git by depot-files'],
+        ['deploy', /^deploy.*task template$/u, '3 tasks'],
+        [key.name, /key$/u, key.name],
+      ] as const) {
+        await search(text);
+        await page.getByRole('option').filter({ hasText: hit }).first().click();
+        await page.locator('main').getByText(shown).first().waitFor();
+      }
+    });
+
     test('Ctrl-K says when it has more hits, and shows them', async () => {
       const { page, write, search } = use();
       for (let i = 0; i < 32; i++) await write.pillar(ROOT, `leak_${i}`, 'correct-horse');

@@ -1,7 +1,9 @@
 // The sources of Ctrl-K, other than pillars.
+import type { RepositoryScope } from '@colonnade/contracts';
 import { callApi, canReadEstate, hasPermission } from '../api/client.ts';
 import { PAGE_SIZE, readPages } from '../api/load.ts';
 import { canCall, hasServicePermission } from '../api/permissions.ts';
+import { listProtections } from '../api/protections.ts';
 import { formatDateTime } from '../lib/format.ts';
 import { linkTo } from '../lib/router.ts';
 import { formatEventAttribute } from '../screens/services/event.tsx';
@@ -10,8 +12,8 @@ import { canOpenView, listAvailableScreens } from './screens.ts';
 import type { SearchHit, SearchQuery } from './search-hit.ts';
 
 export type SearchSource = (query: SearchQuery) => Promise<SearchHit[]>;
-/** `keywords` are searched along with the name and the note. */
-type Listing = SearchHit & { keywords?: string };
+/** `keywords` are searched along with the name and the note, whereas `id` matches only as a whole. */
+type Listing = SearchHit & { keywords?: string; id?: string };
 
 const PROPOSAL_ID = /^0[\da-z]{11}$/u;
 const GENERATION_ID = /^\d{4}-\d\d-\d\dT[\d:.]{12}Z$/u;
@@ -158,6 +160,61 @@ export function createListSources() {
         link: linkTo(['tokens'], { q: id }),
       }));
     }),
+    // The remaining kinds have no page of their own, so they lead to one that shows them.
+    schemas: searchIn(async () => {
+      if (!canCall('GET /schemas')) return [];
+      const schemas = await readPages((cursor) => callApi('GET /schemas', toPage(cursor)));
+      return schemas.map(({ id, name, collection_id: collection }) => ({
+        icon: 'ok',
+        kind: `schema in ${collection ?? 'base'}`,
+        name,
+        note: '',
+        id,
+        link: linkToCollection(collection),
+      }));
+    }),
+    protections: searchIn(async () =>
+      (await listProtections()).map(({ id, collection }) => ({
+        icon: 'proposals',
+        kind: 'protection',
+        name: id,
+        note: collection ?? '',
+        link: linkToCollection(collection),
+      })),
+    ),
+    repositories: searchIn(async () => {
+      if (!canCall('GET /repositories')) return [];
+      const repositories = await readPages((cursor) => callApi('GET /repositories', toPage(cursor)));
+      return repositories.map(({ id, owns }) => ({
+        icon: 'collections',
+        kind: 'repository',
+        name: id,
+        note: '',
+        link: linkToOwnedScope(owns),
+      }));
+    }),
+    'task templates': searchIn(async () => {
+      if (!canOpenView('tasks')) return [];
+      const templates = await readPages((cursor) => callApi('GET /tasks/templates', toPage(cursor)));
+      return templates.map(({ id, name }) => ({
+        icon: 'run',
+        kind: 'task template',
+        name: id,
+        note: name === id ? '' : name,
+        link: linkTo(['system', 'tasks'], { q: id }),
+      }));
+    }),
+    keys: searchIn(async () => {
+      if (!canCall('GET /keys')) return [];
+      const versions = await readPages((cursor) => callApi('GET /keys', toPage(cursor)));
+      return [...new Set(versions.map(({ name }) => name))].map((name) => ({
+        icon: 'lock',
+        kind: 'key',
+        name,
+        note: '',
+        link: linkToView('keys'),
+      }));
+    }),
   } satisfies Record<string, SearchSource>;
 
   /** Searches each publisher's newest events. `isPartial` says that some have older ones. */
@@ -189,6 +246,20 @@ export function createListSources() {
   return { sources, findEvents };
 }
 
+/** Without a collection, links to `base`. */
+function linkToCollection(id: string | null): string {
+  return linkTo(id === null ? ['collections'] : ['collections', id]);
+}
+
+/** Prefers `base` or a collection, whose pages name their repository. */
+function linkToOwnedScope(owns: readonly RepositoryScope[]): string {
+  const scope =
+    owns.find(({ kind }) => kind !== 'master' && kind !== 'env') ??
+    owns.find(({ kind }) => kind === 'master');
+  if (scope?.kind === 'master') return linkToView('masters', scope.id);
+  return linkToCollection(scope?.kind === 'collection' ? scope.id : null);
+}
+
 function toProposalHit({ id, reason, author }: Record<'id' | 'reason' | 'author', string>): Listing {
   return {
     icon: 'proposals',
@@ -203,8 +274,9 @@ function toProposalHit({ id, reason, author }: Record<'id' | 'reason' | 'author'
 function searchIn(read: () => Promise<Listing[]>): SearchSource {
   const readOnce = once(read);
   return async ({ text }) =>
-    (await readOnce()).filter(({ name, note, keywords = '' }) =>
-      `${name}\n${note}\n${keywords}`.toLowerCase().includes(text.toLowerCase()),
+    (await readOnce()).filter(
+      ({ name, note, keywords = '', id }) =>
+        id === text || `${name}\n${note}\n${keywords}`.toLowerCase().includes(text.toLowerCase()),
     );
 }
 
