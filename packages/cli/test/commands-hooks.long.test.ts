@@ -103,6 +103,39 @@ describe('commands for hooks and generations', () => {
     assert.match(refused.stderr, /hook:run/u);
   });
 
+  test("a failed run is found by its pillar's name, and an admin can repeat it", async () => {
+    const file = path.join(stack.stack.hooksDir, 'pillar-changed', '20-notify');
+    await writeFile(file, '#!/bin/sh\necho "sending"; echo "no route" >&2; exit 1\n', { mode: 0o755 });
+    const estate = createEstateWriter(stack.api);
+    const { pid } = await estate.pillar({ tgt_type: 'root' }, 'Timeout_s', 5n);
+    await estate.pillar({ tgt_type: 'root' }, 'other', 5n);
+    const findFailures = async (search: string) => {
+      const { value = null } = await stack.api.call('GET', `/hooks/runs?status=error&search=${search}`);
+      return (toPlain(value) as { items: { run: string; subject: string }[] }).items;
+    };
+    const failed = await waitFor('the failure', async () => (await findFailures(pid))[0]);
+    const retry = ['hooks', 'run', 'pillar-changed', '--retry', failed.run];
+    const env = { COLONNADE_TOKEN_FILE: path.join(cli.dir, 'viewer') };
+    assert.equal((await cli.pipe(retry, { env })).code, 4);
+    for (const command of [['hooks', 'history'], ['health']]) {
+      const { stdout } = await cli.pipe([...command, '--json'], { env });
+      assert.match(stdout, /20-notify/u);
+      assert.doesNotMatch(stdout, /sending|no route/u);
+    }
+    assert.match((await cli.pipe([...retry, '--set', 'A=b'])).stderr, /leave out --set/u);
+    assert.equal((await cli.pipe(retry)).code, 8);
+    assert.deepEqual(
+      (await findFailures('timeOUT')).map(({ subject }) => subject),
+      [`/pillars/${pid}`],
+    );
+
+    await writeFile(file, '#!/bin/sh\necho "got $COLONNADE_EVENT_SUBJECT"\n');
+    const repeated = await cli.pipe(retry);
+    assert.equal(repeated.code, 0, repeated.stderr);
+    assert.match(repeated.stdout, new RegExp(`got /pillars/${pid}`, 'u'));
+    assert.deepEqual(await findFailures(pid), []);
+  });
+
   test('hooks list shows the events that a hook names, but leaves piped text as it was', async () => {
     const file = path.join(stack.stack.hooksDir, 'external-event', '20-orders');
     await writeFile(file, '#!/bin/sh\n# HOOK_EVENTS = shop:order.*\n', { mode: 0o755 });

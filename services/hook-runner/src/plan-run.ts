@@ -26,6 +26,8 @@ export type PlannedRun = {
   subject: string;
   /** The ID that an outside service gave the event. */
   eventId?: string;
+  /** The name that the event's pillar had at the time, by which the history can be searched. */
+  pillarName?: string;
   /** The minion that the event is about. Some hook parameters are derived from it. */
   minion?: { master: string; id: string };
   parameters: Readonly<Record<string, string>>;
@@ -38,6 +40,7 @@ export type PlannedRun = {
 /** The data that hooks get from minion and inventory events. Only inventory events always include a state and facts. */
 const zMinionData = EVENT_DATA_SCHEMAS['minion.inventory-received'].partial({ state: true, facts: true });
 type MinionData = z.infer<typeof zMinionData>;
+const zPillarData = EVENT_DATA_SCHEMAS['pillar.updated'].pick({ name: true });
 
 /**
  * Returns the hook run for an event from the stream, or undefined if no hooks apply.
@@ -58,9 +61,10 @@ export function planRun(event: CloudEvent): PlannedRun | undefined {
     return { id, event: name, subject, minion: { master: minion.master, id: minion.id }, parameters };
   }
   const nativeEvent = NATIVE_HOOK_EVENTS[type.split('.', 1)[0] ?? ''];
-  return nativeEvent === undefined
-    ? undefined
-    : { id, event: nativeEvent, subject, parameters: buildEventParameters(event) };
+  if (nativeEvent === undefined) return undefined;
+  const pillar = type.startsWith('pillar.') ? zPillarData.safeParse(data).data : undefined;
+  const parameters = buildEventParameters(event);
+  return { id, event: nativeEvent, subject, parameters, ...(pillar && { pillarName: pillar.name }) };
 }
 
 const PILLAR_SUBJECTS = buildSubject('events', 'pillar.');

@@ -56,8 +56,8 @@ export function createRunner(
   /** Two retries of one run share a result, so that no hook runs twice at once. */
   const retriesInFlight = new Map<string, Promise<RunResult>>();
   const execute: ExecuteRun = async (planned, unknownStops, signal) => {
-    const { id, event, subject, eventId } = planned;
-    const recorded = { id, event, subject, eventId };
+    const { id, event, subject, eventId, pillarName } = planned;
+    const recorded = { id, event, subject, eventId, pillarName };
     const inventory = await writeRejectedInventory(config, planned);
     using listener = telemetry.createRunListener(event, id);
     const result = await runHooks(

@@ -106,7 +106,8 @@ export const HOOK_OPERATIONS = [
     fields: {
       event: 'Only hooks of this event.',
       status: 'Only runs that ended this way.',
-      search: "Only runs whose subject, event ID or hook's name contains this string, ignoring ASCII case.",
+      search:
+        "Only runs whose subject, event ID, hook's name or pillar's name at the time contains this string, ignoring ASCII case.",
     },
     example: { query: { event: 'policy-generation-finished' } },
   }),

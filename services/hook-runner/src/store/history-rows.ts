@@ -21,7 +21,7 @@ const COLUMNS: Readonly<Record<string, string>> = {
  * those that it doesn't know. Add any new column here.
  */
 const NAMED_COLUMNS: Readonly<Record<string, readonly string[]>> = {
-  runs: ['event_id', 'plan'],
+  runs: ['event_id', 'plan', 'pillar_name'],
   retries: ['is_asked', 'trace'],
 };
 export const COPIED_TABLES: readonly string[] = Object.keys(COLUMNS);

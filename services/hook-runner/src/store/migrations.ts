@@ -103,8 +103,11 @@ export const MIGRATIONS: readonly string[] = [
   ALTER TABLE touches ADD COLUMN is_volatile INTEGER NOT NULL DEFAULT 0;
   UPDATE touches SET is_volatile = 1, due_ms = 0 WHERE due_ms = 1;
   `,
-  // plan: what a failed run needs to be repeated, as JSON.
-  'ALTER TABLE runs ADD COLUMN plan TEXT;',
+  // plan: what a failed run needs to be repeated, as JSON. pillar_name: see PlannedRun.
+  `
+  ALTER TABLE runs ADD COLUMN plan TEXT;
+  ALTER TABLE runs ADD COLUMN pillar_name TEXT;
+  `,
 ];
 
 /**

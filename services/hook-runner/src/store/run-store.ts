@@ -17,7 +17,13 @@ import { createGenerationStore, type GenerationStore } from './generation-store.
 import { createHistoryReplicationStore, type HistoryReplicationStore } from './history-rows.ts';
 import { createReplicaLineageStore, type ReplicaLineageStore } from './lineage.ts';
 
-export type RunIdentity = { id: string; event: string; subject: string; eventId?: string | undefined };
+export type RunIdentity = {
+  id: string;
+  event: string;
+  subject: string;
+  eventId?: string | undefined;
+  pillarName?: string | undefined;
+};
 
 /** A run as it appears in the history. It has no status while it is in progress. */
 export type RunRecord = RunIdentity & {
@@ -33,7 +39,7 @@ export type RunRecord = RunIdentity & {
   /** Whether the run failed, and its plan was kept. */
   canRetry: boolean;
 };
-/** `search` is a substring of the subject, the event's ID or a hook's name. */
+/** `search` is a substring of the subject, the event's ID, the pillar's name or a hook's name. */
 export type RunFilter = Partial<Record<'event' | 'status' | 'search', string | undefined>>;
 /** `said` is the end of the hook's output, and is empty if the hook succeeded. */
 export type HookResultSummary = Pick<HookResult, 'hook' | 'status' | 'reason' | 'durationMs' | 'slow'> & {
@@ -72,6 +78,7 @@ const SEARCH_SQL = `
   SELECT rowid AS place, * FROM runs
   WHERE rowid < ?1 AND rowid >= ?2 AND (?3 IS NULL OR event = ?3) AND (?4 IS NULL OR status = ?4)
     AND (?5 IS NULL OR instr(lower(subject), lower(?5)) OR instr(lower(event_id), lower(?5))
+      OR instr(lower(pillar_name), lower(?5))
       OR EXISTS (SELECT 1 FROM results WHERE run = runs.id AND instr(lower(hook), lower(?5))))
   ORDER BY rowid DESC LIMIT ?6`;
 
@@ -161,13 +168,14 @@ export function openRunStore(file: string, options: RunStoreOptions = {}): RunSt
   /** The events that are known to have no unresolved failure, which spares a search through a day of runs. */
   const healthyEvents = new Set<string>();
   const shared = createFailoverPolicyStore(db, write, () => link);
-  const insertRun = ({ id, event, subject, eventId }: RunIdentity) =>
+  const insertRun = ({ id, event, subject, eventId, pillarName }: RunIdentity) =>
     db.run(
-      'INSERT OR IGNORE INTO runs (id, event, subject, event_id, begun_ms) VALUES (?, ?, ?, ?, ?)',
+      'INSERT OR IGNORE INTO runs (id, event, subject, event_id, pillar_name, begun_ms) VALUES (?, ?, ?, ?, ?, ?)',
       id,
       event,
       subject,
       eventId ?? null,
+      pillarName ?? null,
       nowMs(),
     );
   const saveResult = (run: RunIdentity, hook: string, result: HookResult | undefined) => {

@@ -13,7 +13,7 @@ export function HookFilters() {
     .map(({ event }) => [event, { label: event }]);
   return (
     <div class="filters runs">
-      <FilterInput label="Find by hook, minion or event ID" />
+      <FilterInput label="Find by hook, pillar, minion or event ID" />
       <FilterSelect name="event" label="Event" allLabel="All events" choices={Object.fromEntries(events)} />
       <FilterSelect name="status" label="Result" allLabel="All results" choices={RESULTS} />
     </div>
