@@ -129,15 +129,12 @@ export function testFindingAndReading(getWorld: () => { system: TestSystem; tab:
       await write.collection('depot');
       const isNew = { 'if-none-match': '*' };
       const repository = { id: 'depot-files', owns: [{ kind: 'collection', id: 'depot' }] };
-      const protection = { collection: 'depot', approvers: ['bootstrap-admin'] };
       assert.equal((await admin('PUT /schemas/collection:depot:shelves', {}, isNew)).status, 201);
       assert.equal((await admin('POST /repositories', repository)).status, 201);
-      assert.equal((await admin('PUT /protections/two-eyes', protection, isNew)).status, 201);
       const [key] = (await admin('GET /keys')).items;
       for (const [text, hit, shown] of [
         ['SHELV', /^shelves.*schema in depot$/u, 'Values are checked for shelves'],
         ['collection:depot:shelves', /^shelves.*schema in depot$/u, 'Values are checked for shelves'],
-        ['two-eyes', /^two-eyes.*protection$/u, 'two-eyes requires 1 approval'],
         ['depot-files', /^depot-files.*repository$/u, 'Managed in git by depot-files'],
         ['deploy', /^deploy.*task template$/u, '3 tasks'],
         [key.name, /key$/u, key.name],
@@ -304,6 +301,13 @@ export function testFindingAndReading(getWorld: () => { system: TestSystem; tab:
       await tab.goTo('activity?show=failed');
       await entries('absent').waitFor();
       assert.deepEqual([...counts, await entries('needs approval').count()], [0, 0, 0]);
+    });
+
+    test('Ctrl-K leads a protection to its collection', async () => {
+      const { tab, page, search } = use();
+      await search('web');
+      await page.getByRole('option', { name: /protection$/u }).click();
+      await tab.waitForText('web requires 1 approval');
     });
 
     test('filtering by a user finds their change that someone else applied', async () => {
