@@ -494,7 +494,7 @@ describe('the console in Chromium', { skip: browserSkipReason, timeout: 600_000 
     await tab.waitForText('pillar-api does not answer');
     await world.stack.api.restart();
     await tab.row('shop-1.example').waitFor();
-    await tab.waitForText(/^Live$/u);
+    await tab.waitForText(/^(?:Live|Delayed)$/u);
   });
 
   test('a viewer has no buttons, a missing permission is named, and a revoked token signs out', async () => {

@@ -296,6 +296,7 @@ describe('the console stays current', { skip: browserSkipReason, timeout: 900_00
       await write.update(busy.pid, `value ${i}`);
       await tab.page.clock.runFor(500);
     }
+    await tab.page.locator('.live', { hasText: 'Delayed' }).waitFor();
     await tab.page.clock.resume();
     const count = (part: string) => tab.addresses.filter((address) => address.includes(part)).length;
     assert.ok(count('/versions') >= 1 && count('/versions') <= 7, `${count('/versions')} reloads`);
@@ -391,6 +392,6 @@ describe('the console stays current', { skip: browserSkipReason, timeout: 900_00
       process.kill(pid, 'SIGCONT');
     }
     await text('Working').first().waitFor();
-    await waitUntilLive();
+    await tab.waitForText(/^(?:Live|Delayed)$/u);
   });
 });

@@ -12,6 +12,7 @@ import {
   startApiWorld,
   toPlainBody,
 } from '@colonnade/test-support/pillar-api/harness';
+import { testWriteIds } from './write-ids.ts';
 
 const ROUNDS = getCaseCount(1000);
 
@@ -226,12 +227,16 @@ describe('concurrent requests', () => {
   });
 
   test(`${ONE_WINS} on SQLite`, () => raceForTargets(world, otherApiUrl));
+
+  test('a write with an ID happens once on SQLite', (t) => testWriteIds(t, world, otherApiUrl));
 });
 
-test(`${ONE_WINS} on MongoDB`, { skip }, async () => {
+test(`${ONE_WINS}, and a write with an ID happens once, on MongoDB`, { skip }, async (t) => {
   await using mongo = await startTestMongo();
   await using world = await startApiWorld({
     env: { STORE_PATH: '', ...buildStoreEnv(mongo, mongo.freshDatabase()) },
   });
-  await raceForTargets(world, (await world.startApi()).url);
+  const { url } = await world.startApi();
+  await raceForTargets(world, url);
+  await testWriteIds(t, world, url);
 });

@@ -159,6 +159,7 @@ const RECORD_PATH = /^\/(?:masters\/[^/]+\/minions|pillars|collections|proposals
  * @returns false if nothing can
  */
 async function readWrittenRecord({ method, path }: HttpRequest, location?: string): Promise<unknown> {
+  if (path === '/generations') return undefined;
   if (method === 'DELETE' && !path.split('?')[0]?.endsWith('/rule')) return undefined;
   const recordPath = RECORD_PATH.exec(path)?.[0] ?? (/^\/(?:pillars|collections)\b/u.test(path) && location);
   if (!recordPath) return false;

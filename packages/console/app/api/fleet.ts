@@ -98,8 +98,11 @@ export function saveMemberships(
 export async function rejectPendingMinion(inventory: Inventory, reason: string): Promise<void> {
   const params = { master: inventory.master, id: inventory.minion_id };
   // Accepting a minion does not change its inventory's ETag, so check the state separately.
-  const { state } = await callApi('GET /masters/:master/minions/:id/inventory', { params });
-  if (state === 'accepted')
+  // If the inventory is gone, only the deletion can tell whether an earlier try removed it.
+  const current = await callApi('GET /masters/:master/minions/:id/inventory', { params }).catch((error) =>
+    isApiErrorWithStatus(error, 404) ? undefined : Promise.reject(error),
+  );
+  if (current?.state === 'accepted')
     throw refreshAndCreateError(`someone else has already accepted ${formatName(params.id)}`);
   const headers = withReasonHeader(reason, { 'if-match': inventory.etag });
   await callApi('DELETE /masters/:master/minions/:id/inventory', { params, headers }).catch(

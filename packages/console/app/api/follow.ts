@@ -15,6 +15,8 @@ export const RETRY_SECONDS = 5;
 const PACE = { delayMs: 200, intervalMs: 20_000, pollMs: 30_000 };
 const AUDITED_PACE = { delayMs: 1500, intervalMs: 60_000, pollMs: 60_000 };
 const BURST = 5;
+/** A screen that waits longer than this to follow a change is not live. */
+const MAX_LIVE_WAIT_MS = 5000;
 /** A load that takes more requests than this is repeated less often, in proportion. */
 const ORDINARY_REQUESTS = 5;
 /** After a slow load, leave the server alone for this many times as long. */
@@ -37,6 +39,8 @@ export const openFormCount = signal(0);
 const offers = signal<ReadonlySet<object>>(new Set());
 const failures = signal<ReadonlyMap<object, number>>(new Map());
 
+/** The number of loads that know of a change, but must wait before they read it. */
+export const delayedLoadCount = signal(0);
 export const hasOfferedUpdates = computed(() => offers.value.size > 0);
 /** When some data on the screen first failed to reload, in epoch milliseconds. */
 export const outdatedSince = computed(() => failures.value.values().next().value);
@@ -71,7 +75,10 @@ export async function follow<T>(
       paidUntil = Math.max(paidUntil, now) + intervalMs;
       const waitMs = Math.max(delayMs, restUntil - now, paidUntil - BURST * intervalMs - now);
       const pause = setTimeout(() => (isDue.value = true), waitMs);
+      const delayed = Math.min(waitMs, pollMs ?? waitMs) > MAX_LIVE_WAIT_MS ? 1 : 0;
+      delayedLoadCount.value += delayed;
       await waitUntil(() => isTabVisible.value && isDue.value, stop);
+      delayedLoadCount.value -= delayed;
       clearTimeout(pause);
     }
     clearTimeout(timer);

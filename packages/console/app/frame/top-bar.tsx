@@ -1,7 +1,7 @@
 import { disconnectedSince, isConnected } from '../api/change-stream.ts';
 import { user } from '../api/client.ts';
 import { slowRequestCount, unansweredSince } from '../api/connection.ts';
-import { hasOfferedUpdates, outdatedSince } from '../api/follow.ts';
+import { delayedLoadCount, hasOfferedUpdates, outdatedSince } from '../api/follow.ts';
 import { Button } from '../components/controls.tsx';
 import { Icon } from '../components/icon.tsx';
 import { describeCurrentUserRoles } from '../components/states.tsx';
@@ -62,7 +62,8 @@ function describeWhyNotLive(): string | undefined {
   if (since !== undefined) return `Not live since ${formatTimeOfDay(since)}`;
   if (!isConnected.value) return 'Connecting…';
   if (slowRequestCount.value > 0) return 'Waiting…';
-  return hasOfferedUpdates.value ? 'Paused' : undefined;
+  if (hasOfferedUpdates.value) return 'Paused';
+  return delayedLoadCount.value > 0 ? 'Delayed' : undefined;
 }
 
 function Account() {

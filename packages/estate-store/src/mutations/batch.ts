@@ -90,8 +90,8 @@ export async function applyBatch(transaction: Transaction, batch: PackedBatch): 
 }
 
 /** @throws ColonnadeError bad_request */
-function checkShape({ mutations, events }: PackedBatch): void {
-  if (mutations.length === 0 && events.length === 0)
+function checkShape({ mutations, events, answer }: PackedBatch): void {
+  if (mutations.length === 0 && events.length === 0 && answer === undefined)
     throw new ColonnadeError('bad_request', 'the batch is empty');
   const seen = new Set<string>();
   for (const [index, mutation] of mutations.entries()) {

@@ -1,7 +1,7 @@
 import { ColonnadeError, isServiceMember, LIMITS } from '@colonnade/contracts/basics';
 import type { Value } from '@colonnade/value';
 import type { Awaitable } from '../records/awaitable.ts';
-import type { Clock, OutboxDraft } from '../records/bookkeeping.ts';
+import type { Clock, OutboxDraft, SavedResponseDraft } from '../records/bookkeeping.ts';
 import { packValueAsText } from '../records/value-text.ts';
 import { assertNoClosedKids } from '../rules/key-use.ts';
 import { packEvents } from './batch.ts';
@@ -78,19 +78,32 @@ export type ImportBatch = WriteHeader & {
    */
   last?: readonly ImportChange[];
   events: readonly OutboxDraft[];
+  /** Saved with the import. If its scope is taken, the import fails with `conflict`. */
+  idempotency?: SavedResponseDraft;
 };
 
-export function packImportBatch({ events, last = [], ...rest }: ImportBatch) {
+export type PackedImportBatch = BatchHeader & {
+  changes: number;
+  last: readonly PackedImportChange[];
+  answer: Packed<SavedResponseDraft> | undefined;
+};
+
+export function packImportBatch({ events, last = [], idempotency, ...rest }: ImportBatch): PackedImportBatch {
   const packed = last.map((change) => packMutation(change, packValueAsText) as PackedImportChange);
-  return { ...rest, events: packEvents(events), last: packed };
+  const answer = idempotency && { ...idempotency, response: packValueAsText(idempotency.response) };
+  return { ...rest, events: packEvents(events), last: packed, answer };
 }
 
 /** Applies the import. New and changed pillars come last, after their targets. */
 export async function applyImport(
   transaction: Transaction,
   staged: StagedImport,
-  batch: BatchHeader & { changes: number; last: readonly PackedImportChange[] },
+  batch: PackedImportBatch,
 ): Promise<Clock> {
+  const { answer } = batch;
+  const saved = answer && (await transaction.rows.get('answers', answer.scope));
+  if (saved !== undefined && saved.expiresAtMs > Date.now())
+    throw new ColonnadeError('conflict', 'this request was already written');
   if ((await staged.count()) !== batch.changes)
     throw new ColonnadeError('conflict', 'the import was only partly staged; nothing was imported');
   const closedKids = await transaction.readClosedKids();
@@ -111,6 +124,7 @@ export async function applyImport(
       throw toImportError(error);
     }
     await saveChangeReason(tx, batch.reason);
+    if (answer !== undefined) await transaction.rows.put('answers', { ...answer, tick: tx.tick });
     await staged.discard();
   });
 }

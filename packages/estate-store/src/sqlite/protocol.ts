@@ -1,9 +1,8 @@
 import type { MetadataName } from '../metadata.ts';
 import type { PackedBatch } from '../mutations/batch.ts';
-import type { PackedImportChange } from '../mutations/import.ts';
+import type { PackedImportBatch, PackedImportChange } from '../mutations/import.ts';
 import type { InstallationMarkSwap } from '../mutations/installation-mark.ts';
 import type { MinionEvidence } from '../mutations/record-minion-evidence.ts';
-import type { BatchHeader } from '../mutations/transaction.ts';
 import type { RetentionPolicy } from '../port-history.ts';
 import type { RewrapProgress } from '../port-keys.ts';
 import type { Clock, StoredLease } from '../records/bookkeeping.ts';
@@ -30,7 +29,7 @@ export type WriterJobs = {
   noteMinions: { ask: MinionEvidence; answer: undefined };
   stageImport: { ask: { id: string; changes: readonly PackedImportChange[] }; answer: undefined };
   applyImport: {
-    ask: { id: string; changes: number; last: readonly PackedImportChange[] } & BatchHeader;
+    ask: { id: string } & PackedImportBatch;
     answer: Clock;
   };
   dropImports: { ask: { id: string } | { idleSinceMs: number }; answer: { imports: number; more: boolean } };

@@ -1,7 +1,7 @@
 // A receipt records that a request's write was stored, in the same transaction. It holds no values.
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { ColonnadeError, type ErrorDetails, LIMITS } from '@colonnade/contracts';
-import type { Mutation, WriteBatch, WriteBatchResult } from '@colonnade/estate-store';
+import type { Mutation, WriteBatch } from '@colonnade/estate-store';
 import { fromPlain, type Value } from '@colonnade/value';
 
 type Receipt = Partial<ErrorDetails<'already_done'>>;
@@ -15,22 +15,25 @@ export function requestReceipt<T>(request: ReceiptRequest, handle: () => Promise
   return requestStorage.run(request, handle);
 }
 
+/** Whether the current request has asked for a receipt, and no write has stored it yet. */
+export function isReceiptOwed(): boolean {
+  return requestStorage.getStore()?.scope !== undefined;
+}
+
 /**
  * Writes a batch, with a receipt if the current request asked for one.
  * @throws ColonnadeError with the reason `already_done` if a concurrent request stored that receipt first
  */
-export async function writeWithReceipt(
-  batch: WriteBatch,
-  write: (batch: WriteBatch) => Promise<WriteBatchResult>,
-): Promise<WriteBatchResult> {
+export async function writeWithReceipt<R extends { replayed: false } | { replayed: true; response: Value }>(
+  batch: Pick<WriteBatch, 'mutations' | 'idempotency' | 'clearance'>,
+  write: (receipt: Pick<WriteBatch, 'idempotency'>) => Promise<R>,
+): Promise<R> {
   const request = requestStorage.getStore();
-  if (request?.scope === undefined || batch.idempotency || batch.clearance?.isTrial)
-    return await write(batch);
-  if (batch.mutations.some(isPreparatory)) return await write(batch);
+  if (request?.scope === undefined || batch.idempotency || batch.clearance?.isTrial) return await write({});
+  if (batch.mutations.some(isPreparatory)) return await write({});
   const response = fromPlain(Object.assign({}, ...batch.mutations.map(describeCreated).reverse()));
   const expiresAtMs = Date.now() + LIMITS.idempotencyKeepMs;
   const result = await write({
-    ...batch,
     idempotency: { scope: request.scope, fingerprint: '', response, expiresAtMs },
   });
   if (result.replayed) throw createAlreadyDoneError(result.response);

@@ -63,7 +63,10 @@ export async function commitChange(
       changes: stage.count(),
       last: finalMutations.flat() as ImportChange[],
     });
-    return { replayed: false, clock: (await store.applyImport(stage.id, batch)).clock, atMs: batch.atMs };
+    return await writeWithReceipt({ mutations: bulk ? [] : mutations, clearance }, async (receipt) => {
+      const { clock } = await store.applyImport(stage.id, { ...batch, ...receipt });
+      return { replayed: false as const, clock, atMs: batch.atMs };
+    });
   } catch (error) {
     if (ownsStage) await stage.drop();
     throw error;
@@ -79,7 +82,8 @@ export async function writeBatch(
     return await withSpan('store write', { kind: 'client' }, async () => {
       // Stamp the batch here so that its events continue the trace under this span.
       const batch = stampBatch(draft);
-      return { ...(await writeWithReceipt(batch, (final) => store.write(final))), atMs: batch.atMs };
+      const result = await writeWithReceipt(batch, (receipt) => store.write({ ...batch, ...receipt }));
+      return { ...result, atMs: batch.atMs };
     });
   } catch (error) {
     throw error instanceof HeldError ? error : toHttpError(error);

@@ -12,6 +12,7 @@ import {
 } from '@colonnade/contracts';
 import { maySeeHookOutput, redactFailure, redactHookOutput } from '../auth/hook-output.ts';
 import { waitForHooks } from '../estate/wait-for-hooks.ts';
+import { isReceiptOwed } from '../estate/write-receipts.ts';
 import { encodeCursor, parsePageOptions, slicePage } from '../http/pagination.ts';
 import { implement, type Route } from '../http/route.ts';
 import type { RouteDeps } from './deps.ts';
@@ -20,8 +21,10 @@ import type { RouteDeps } from './deps.ts';
 export function hookRoutes({ bus, estate }: RouteDeps): readonly Route[] {
   return [
     // Responds as soon as the request is stored, without waiting for the generation to run.
-    implement('POST /generations', async ({ body, call }) => {
+    implement('POST /generations', async ({ principal, body, call }) => {
       await bus.request(hooksRequestGeneration, { all: body?.all ?? false }, call);
+      // The generation will run either way. Without a receipt, a second try only asks for another.
+      if (isReceiptOwed()) await estate.write({ by: principal.sub, mutations: [] }).catch(() => undefined);
       return {};
     }),
     implement('GET /generations', async ({ principal, query, call }) => {

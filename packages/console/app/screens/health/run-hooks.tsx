@@ -24,7 +24,7 @@ export function RetryHooksForm({
         fault ?? `${lastResult?.hook} failed again, ${lastResult?.reason} ${lastResult?.message}`,
       );
     onClose();
-    showToast(`The hooks of ${event} ran.`);
+    showToast(`The hooks of ${event} ${lastResult ? 'ran' : 'had nothing left to run'}.`);
     refreshScreen();
   };
   return (
