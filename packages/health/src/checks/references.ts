@@ -1,4 +1,4 @@
-import { clipText, formatQuantity } from '@colonnade/contracts';
+import { clipText, formatQuantity, isServiceMember, parseEnv } from '@colonnade/contracts';
 import type { HealthCheck, ProblemDefinition } from '../check.ts';
 import type { HealthFinding } from '../findings.ts';
 
@@ -22,14 +22,17 @@ export const brokenReferencesCheck: HealthCheck = {
 
 const MAX_DETAIL_CHARS = 1500;
 
-/** @param scopes the affected minions' own scopes */
+/** @param scopes the own scopes of the affected minions and services */
 export function buildBrokenReferencesFinding(
   affected: number,
   description: string,
   scopes: readonly string[],
 ): HealthFinding {
-  const affectedText = affected === 0 ? 'new minions' : formatQuantity(affected, 'minion');
-  const advice = 'Affected minions get no pillar. Fix the reference, or restore what it refers to.';
+  const services = scopes.map(parseEnv).filter((env) => env.kind === 'minion' && isServiceMember(env)).length;
+  const groups = Object.entries({ minion: affected - services, service: services }).filter(([, n]) => n > 0);
+  const affectedText = groups.map(([noun, n]) => formatQuantity(n, noun)).join(' and ') || 'new minions';
+  const nouns = groups.map(([noun]) => `${noun}s`).join(' and ') || 'minions';
+  const advice = `Affected ${nouns} get no pillar. Fix the reference, or restore what it refers to.`;
   const problem = {
     urgency: affected === 0 ? 'soon' : 'now',
     title: `References are broken for ${affectedText}`,

@@ -86,4 +86,15 @@ test('a change to one minion is checked without reading the others, and every br
   assert.equal(await getTitleAfter(collectionReference), 'References are broken for 1 minion');
   assert.equal(await getTitleAfter(remove('used')), undefined);
   assert.equal(await getTitleAfter(remove('db')), 'References are broken for 2 minions');
+
+  const service = { master: '_services', id: 'shop', collections: [], registeredBy: 'ann' };
+  assert.equal(
+    await getTitleAfter(
+      { kind: 'service.put', expect: 'absent', record: { id: 'shop', types: [], enrolmentIds: [] } },
+      { kind: 'minion.put', expect: 'absent', record: service },
+      createReference(minionTarget('shop', '_services'), 'dsn', 'gone'),
+    ),
+    'References are broken for 2 minions and 1 service',
+  );
+  assert.equal(await getTitleAfter(remove('app'), remove('own')), 'References are broken for 1 service');
 });
