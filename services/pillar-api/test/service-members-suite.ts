@@ -164,6 +164,26 @@ export function defineServiceMemberTests(prepareEnv?: () => Promise<Record<strin
     assertRefused(await explain('web-app'), 422, /has no collections yet/u);
   });
 
+  test("a team's secret reference cannot follow a link that only its service receives", async () => {
+    await sendOk(admin, 'POST /collections', { id: 'vault', name: 'vault' });
+    const vault = { ...inCollection('vault'), hidden: true };
+    await sendOk(admin, 'POST /pillars', { ...vault, name: 'root_key', outline: { '!secret': 'hunter2' } });
+    await sendOk(admin, 'POST /pillars', {
+      ...vault,
+      name: 'web/link',
+      outline: { '!secret-ref': 'root_key' },
+    });
+    await createService('web-sync');
+    assert.equal((await give(admin, 'web-sync', ['vault'])).status, 200);
+    const copy = { ...inService('web-sync'), name: 'copy', outline: { '!secret-ref': 'web/link' } };
+    assertRefused(
+      await sendAs(await teams.createMember('web'), 'POST /pillars', copy),
+      403,
+      /end of the chain/u,
+    );
+    await sendOk(admin, 'DELETE /services/web-sync', undefined, IF_MATCH_ANY);
+  });
+
   test('a change first names the keys that would stop reading', async () => {
     await sendOk(admin, 'POST /collections', { id: 'solo', name: 'solo' });
     await createService('solo');
@@ -172,6 +192,16 @@ export function defineServiceMemberTests(prepareEnv?: () => Promise<Record<strin
     const request = { master: '_services', minion_id: 'solo', collections: ['solo', 'monitoring'] };
     const { stopped_keys } = await sendOk(admin, 'POST /explain/preview', request);
     assert.ok(String(stopped_keys).includes(String(id)), String(stopped_keys));
+    const declined = await runAsOnTerminal(
+      'service set solo --collection solo --collection monitoring'.split(' '),
+      {
+        env: { COLONNADE_URL: admin.url, COLONNADE_TOKEN: String(admin.token), HOME: teams.world.dir },
+        cwd: teams.world.dir,
+        typed: 'no\n',
+      },
+    );
+    assert.match(declined.output, new RegExp(`this stops 1 key .*${id}.*nothing was done`, 'su'));
+    assert.deepEqual((await sendOk(admin, 'GET /services/solo')).collections, ['solo']);
     assert.deepEqual((await give(admin, 'solo', request.collections)).warnings, [stopped_keys]);
     await sendOk(admin, 'DELETE /services/solo', undefined, IF_MATCH_ANY);
   });

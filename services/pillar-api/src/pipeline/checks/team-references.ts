@@ -1,11 +1,12 @@
 // Which secret references a team may write. secret-placement.ts follows their chains.
 
-import { listTeamGrantsWith } from '@colonnade/contracts';
+import { listTeamGrantsWith, SERVICES_MASTER } from '@colonnade/contracts';
 import type { EstateStore, PillarDraft } from '@colonnade/estate-store';
 import { withAncestors } from '@colonnade/merge';
 import type { Principal } from '../../auth/authenticate.ts';
 import { catchForbiddenError, createPermissionFilter, requirePermissionOn } from '../../auth/rights.ts';
 import { indexCollections } from '../../estate/collection-index.ts';
+import { iterateRows } from '../../estate/estate.ts';
 import { listOwnMinions } from '../../minions/own-pages.ts';
 
 /** Returns the `secret_refs` of the team that owns a pillar, if the caller is its secret-reader. */
@@ -19,7 +20,7 @@ export async function listReferencePrefixes(principal: Principal, referrer: Pill
   return prefixes;
 }
 
-/** Another team's pillar can extend a chain only on a shared host. Elsewhere, it must not affect the answer. */
+/** Another team's pillar can extend a chain only on a shared host or service. Elsewhere, it must not affect the answer. */
 export async function createLinkFilter(
   store: Pick<EstateStore, 'listCollections' | 'listMasters' | 'listMinions'>,
   principal: Principal,
@@ -28,13 +29,15 @@ export async function createLinkFilter(
   let joinedIds: Promise<ReadonlySet<string>> | undefined;
   const readJoinedIds = async () => {
     const minions = await Array.fromAsync(listOwnMinions(store, principal.access));
+    for await (const member of iterateRows((page) => store.listMinions({ master: SERVICES_MASTER }, page)))
+      if (canRead({ service: member.id })) minions.push(member);
     const { tree } = indexCollections(await store.listCollections());
     const ids = [...new Set(minions.flatMap(({ collections }) => collections))];
     return new Set([...ids, ...withAncestors(ids, tree)]);
   };
   return {
     canRead,
-    /** Whether one of the team's minions can receive this pillar. */
+    /** Whether one of the team's minions or services can receive this pillar. */
     async canMeet(link: PillarDraft): Promise<boolean> {
       if (canRead(link)) return true;
       if (link.tgtType !== 'collection') return link.tgtType !== 'minion';
