@@ -61,7 +61,7 @@ async function findBlockers(
   const [{ pillars }, members, services, protections] = await Promise.all([
     callApi('GET /collections/:id', { params: { id }, signal }),
     callApi('GET /minions', { query: { collection: id, limit: String(MAX_NAMES_SHOWN + 1) }, signal }),
-    readMemberServices(id, signal),
+    readMemberServices([id], signal),
     listProtections(signal),
   ]);
   const toIds = (records: readonly { id: string }[]) => records.map((record) => record.id);

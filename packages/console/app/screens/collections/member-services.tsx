@@ -6,21 +6,23 @@ import { linkToService } from '../../lib/scopes.ts';
 const MAX_SERVICES = 10_000;
 
 /**
- * Lists the services that are direct members of a collection, among those that the user may see.
+ * Lists the services that are direct members of any of these collections, among those that the user may see.
  * @throws ApiError
  */
-export async function readMemberServices(collection: string, signal: AbortSignal): Promise<string[]> {
+export async function readMemberServices(ids: readonly string[], signal: AbortSignal): Promise<string[]> {
   if (!canCall('GET /services')) return [];
   const services = await readPages(
     (cursor) => callApi('GET /services', { query: { cursor, limit: PAGE_SIZE }, signal }),
     MAX_SERVICES,
   );
-  return services.filter(({ collections }) => collections?.includes(collection)).map(({ id }) => id);
+  return services
+    .filter(({ collections }) => collections?.some((id) => ids.includes(id)))
+    .map(({ id }) => id);
 }
 
 /** Names the services that read a collection's pillars, which no list of minions includes. */
 export function MemberServices({ collection }: { collection: string }) {
-  const { data: services = [] } = useLoad((signal) => readMemberServices(collection, signal), [collection]);
+  const { data: services = [] } = useLoad((signal) => readMemberServices([collection], signal), [collection]);
   if (services.length === 0) return null;
   return (
     <p class="faint">

@@ -2,6 +2,7 @@
 // changes.
 import type { OperationRequest } from '@colonnade/api-client/operations';
 import type { RulePreview } from '@colonnade/contracts';
+import { describeMinionKey, SERVICES_MASTER } from '@colonnade/contracts/service-members';
 import { formatShortList } from '@colonnade/contracts/short-list';
 import { formatName } from '@colonnade/value/json';
 import { callApi, canReadEstate } from '../../api/client.ts';
@@ -10,6 +11,7 @@ import { readMinion } from '../../api/fleet.ts';
 import type { LoadState } from '../../api/load.ts';
 import { formatCount, formatNumber } from '../../lib/format.ts';
 import { findBrokenReferences } from '../minions/compare.ts';
+import { readMemberServices } from './member-services.tsx';
 import { type CollectionsById, getPathFromRoot } from './tree.ts';
 
 /** The sample is small because each minion requires a merge. */
@@ -52,7 +54,8 @@ export async function checkRuleForBrokenReferences(
 }
 
 /**
- * Checks the minions in and below a collection as if it had a different parent.
+ * Checks the minions and services in and below a collection as if it had a different parent. As in a plan, a service
+ * counts as a minion.
  * @throws ApiError
  */
 export async function checkMoveForBrokenReferences(
@@ -71,13 +74,19 @@ export async function checkMoveForBrokenReferences(
       callApi('GET /minions', { query: { collection: count.id, limit: String(SAMPLE_SIZE) }, signal }),
     );
   const members = (await Promise.all(requests)).map(({ items }) => items);
+  const subtreeIds = [...tree.keys()].filter((other) => getPathFromRoot(tree, other).includes(id));
+  const services = (await readMemberServices(subtreeIds, signal)).map((name) => ({
+    master: SERVICES_MASTER,
+    id: name,
+  }));
   const moved = { collection_id: id, parent_id: parent };
-  const sample = interleave(members, getMinionKey).map((minion) => ({
+  const sample = [...interleave(members, getMinionKey), ...services.slice(0, SAMPLE_SIZE)].map((minion) => ({
     master: minion.master,
     minion_id: minion.id,
     moved,
   }));
-  return await previewSample(sample, subtree.find((count) => count.id === id)?.minions ?? 0, signal);
+  const minions = subtree.find((count) => count.id === id)?.minions ?? 0;
+  return await previewSample(sample, minions + services.length, signal);
 }
 
 function getMinionKey({ master, id }: Pick<Minion, 'master' | 'id'>): string {
@@ -136,7 +145,7 @@ export function BrokenReferenceCheckNotice({
       {broken.length > 0 && (
         <p class="alarm" role="alert">
           <b>{formatCount(broken.length, 'minion')} would get no pillar:</b>{' '}
-          {broken.map(({ minion }) => formatName(minion)).join(', ')}. Broken references:{' '}
+          {broken.map(({ minion }) => formatName(describeMinionKey(minion))).join(', ')}. Broken references:{' '}
           {formatShortList(paths.map(formatName), MAX_PATHS_SHOWN)}.
         </p>
       )}

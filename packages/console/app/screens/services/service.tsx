@@ -6,6 +6,7 @@ import { RecordFieldList } from '../../components/modal.tsx';
 import { Await } from '../../components/states.tsx';
 import { Panel, Table } from '../../components/table.tsx';
 import { formatAgo, formatDateTime, formatNumber } from '../../lib/format.ts';
+import { linkTo } from '../../lib/router.ts';
 import { listFindings } from '../health/findings.ts';
 import { Problems } from '../health/problems.tsx';
 import { linkToView } from '../system/views.ts';
@@ -49,6 +50,7 @@ export function ServiceDetail({ id, report }: { id: string; report: HealthReport
               {service.subscription && <Subscription {...service} />}
               {service.types.length > 0 && <Subscribers {...service} />}
               {service.types.length > 0 && <Types {...service} />}
+              <Collections {...service} />
               <EnrolledHostsPanel service={id} />
             </div>
           </div>
@@ -119,6 +121,21 @@ function Subscribers({ id, types, etag }: ServiceWithInbox) {
           )
         }
       </Await>
+    </Panel>
+  );
+}
+
+function Collections({ collections = [] }: ServiceWithInbox) {
+  if (collections.length === 0) return null;
+  return (
+    <Panel title="Reads the pillars of" count={collections.length}>
+      <ul class="lines">
+        {collections.map((id) => (
+          <li key={id}>
+            <a href={linkTo(['collections', id])}>{id}</a>
+          </li>
+        ))}
+      </ul>
     </Panel>
   );
 }
