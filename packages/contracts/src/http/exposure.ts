@@ -62,7 +62,7 @@ export const EXPOSURE_OPERATIONS = [
     floor: true,
     query: z.strictObject({ cursor: zCursor.optional() }),
     answer: zSecretExposure,
-    example: { params: { pid: '$task_pillar' } },
+    example: { params: { pid: '$mail' } },
   }),
   defineOperation('GET /exposure', {
     summary:
