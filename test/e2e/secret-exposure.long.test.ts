@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
+import { readFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { type TestContext, test } from 'node:test';
@@ -32,7 +33,7 @@ async function checkExposure(t: TestContext, storeEnv: Record<string, string>): 
     exchangePort: 0,
     env: { ...storeEnv, REQUEST_BUDGET_MS: '30000', WEBHOOK_ORIGINS: webhook },
   });
-  const { api, secrets, dir, nats } = world.stack;
+  const { api, secrets, dir, nats, auditLog } = world.stack;
   const env = { COLONNADE_URL: api.url, COLONNADE_TOKEN: secrets.adminToken, XDG_CONFIG_HOME: dir };
   const colonnade = (command: string) =>
     waitFor(
@@ -69,8 +70,8 @@ async function checkExposure(t: TestContext, storeEnv: Record<string, string>): 
       async () => (await bridge.requestPillar({ minionId, pillarenv: 'auto', ...fields })).ok,
       PATIENT,
     );
-  const enroll = async () => {
-    const { id = '', token = '' } = await post('/services/shop/enrolments', { expires_in_s: 600 });
+  const enroll = async (service = 'shop') => {
+    const { id = '', token = '' } = await post(`/services/${service}/enrolments`, { expires_in_s: 600 });
     const identity = await post('/identity/enrol', undefined, createApiClient(api.url, token));
     return { id, client: createApiClient(api.url, identity.token ?? '') };
   };
@@ -146,6 +147,15 @@ async function checkExposure(t: TestContext, storeEnv: Record<string, string>): 
     }
   });
 
+  await t.test('the record of a batch names its events', async () => {
+    await post('/services', { id: 'till', types: [{ type: 'paid' }] });
+    const { client } = await enroll('till');
+    const batch = ['a', 'b'].map((id) => ({ id, type: 'paid', data: {} }));
+    await post('/events', batch, client);
+    await waitFor('its record', async () => (await listAudit('--user service:till --resource events'))[0]);
+    assert.ok((await readFile(auditLog, 'utf8')).includes('"colonnade/events":"paid a\\npaid b"'));
+  });
+
   await t.test('reading a webhook secret is a reveal', async () => {
     await post('/services', { id: 'hooked', types: [], subscription: { events: ['task.*'], webhook } });
     await post('/services/hooked/webhook-secret');
@@ -196,6 +206,9 @@ async function checkExposure(t: TestContext, storeEnv: Record<string, string>): 
     await request('asks');
     await write.remove(referrer.pid ?? '');
     assert.deepEqual(await listRecipients('key --base'), [AUTHOR, 'minion salt/other merged']);
+    assert.deepEqual((await run('exposure --secret key --base')).gaps, []);
+    await world.api.call('POST', `/pillars/${referrer.pid}/purge`, undefined, ANY);
+    assert.match((await run('exposure --secret key --base')).gaps.join(), /referred to it/u);
   });
 
   await t.test("an environment's secret reached only those that merged the environment", async () => {

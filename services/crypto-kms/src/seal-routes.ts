@@ -3,6 +3,7 @@ import { type BusRoute, createBusRoute } from '@colonnade/bus';
 import {
   type CallContext,
   ColonnadeError,
+  clipText,
   type DecryptContext,
   type Enc,
   type Endpoint,
@@ -31,6 +32,8 @@ import type { Telemetry } from './telemetry.ts';
  * longest kid.
  */
 const ITEM_OVERHEAD_BYTES = 512;
+/** Keeps the names of a full batch well within the size of an audit record. */
+const MAX_RECORDED_CONTEXT_CHARS = 512;
 
 /** Routes that pillar-api uses to maintain its stored values. They don't act on behalf of a user. */
 export function secretMaintenanceRoutes(
@@ -39,11 +42,15 @@ export function secretMaintenanceRoutes(
   telemetry: Telemetry,
   createGenerator: () => RecipeValueGenerator,
 ): BusRoute[] {
-  /** Writes one audit record for the whole batch. Each failed item carries its own error. */
+  /**
+   * Writes one audit record for the whole batch. Each failed item carries its own error.
+   * @param named the items for the record to name. pillar-api's own records name the secrets that it encrypts
+   */
   const handleBatch = async <R>(
     verb: string,
     endpoint: Endpoint,
     call: CallContext,
+    named: readonly { context: DecryptContext }[],
     work: () => Promise<ItemResult<R>[]>,
   ) => {
     const span = trail.begin({
@@ -56,15 +63,22 @@ export function secretMaintenanceRoutes(
     });
     const items = await work();
     telemetry.itemsProcessed(verb, items);
-    await trail.completeLater(span, { code: 200, annotations: buildOutcomeAnnotations(items) }, call);
+    const contexts = named.map(({ context }) =>
+      clipText(buildAad(context), MAX_RECORDED_CONTEXT_CHARS).toWellFormed(),
+    );
+    const annotations = {
+      ...buildOutcomeAnnotations(items),
+      ...(contexts.length > 0 && { 'colonnade/contexts': JSON.stringify(contexts) }),
+    };
+    await trail.completeLater(span, { code: 200, annotations }, call);
     return { items };
   };
   return [
     createBusRoute(kmsSeal, ({ items }, call) =>
-      handleBatch('seal', kmsSeal, call, () => sealBatch(keys, items, call)),
+      handleBatch('seal', kmsSeal, call, [], () => sealBatch(keys, items, call)),
     ),
     createBusRoute(kmsChangeSecretFields, ({ items }, call) =>
-      handleBatch('seal', kmsChangeSecretFields, call, async () => {
+      handleBatch('seal', kmsChangeSecretFields, call, [], async () => {
         checkBatchBytes(items.flatMap(({ keep, also }) => [keep ?? [], also ?? []].flat()));
         await keys.prepare(items.length);
         const generate = createGenerator();
@@ -77,7 +91,7 @@ export function secretMaintenanceRoutes(
     ),
     // Checks that stored values still decrypt in their contexts, without returning the plaintext.
     createBusRoute(kmsCheckDecryptable, ({ items }, call) =>
-      handleBatch('check', kmsCheckDecryptable, call, async () => {
+      handleBatch('check', kmsCheckDecryptable, call, items, async () => {
         checkBatchBytes(items);
         return processEachItem(items, call, ({ context, enc }): Record<string, never> => {
           checkOpenContext(context);
@@ -87,7 +101,7 @@ export function secretMaintenanceRoutes(
       }),
     ),
     createBusRoute(kmsGetSecretValueTypes, ({ items }, call) =>
-      handleBatch('check', kmsGetSecretValueTypes, call, async () => {
+      handleBatch('check', kmsGetSecretValueTypes, call, items, async () => {
         checkBatchBytes(items);
         return processEachItem(items, call, ({ context, enc, field }) => {
           checkOpenContext(context);
@@ -100,7 +114,7 @@ export function secretMaintenanceRoutes(
     ),
     // Moves stored values to the active key. Only their wrapping changes.
     createBusRoute(kmsRewrap, ({ items }, call) =>
-      handleBatch('rewrap', kmsRewrap, call, async () => {
+      handleBatch('rewrap', kmsRewrap, call, items, async () => {
         await keys.prepare(items.length);
         return processEachItem(items, call, ({ context, ...wrapping }) => {
           checkOpenContext(context);

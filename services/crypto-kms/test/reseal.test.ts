@@ -7,12 +7,14 @@ import {
   computeGrantRequestDigest,
   type DecryptContext,
   deriveGrantKey,
+  type Enc,
   encodeText,
   encodeTree,
   kmsCheckDecryptable,
   kmsRegisterGrantKey,
   kmsResealMovedSecrets,
   kmsRevealSecret,
+  kmsRewrap,
   kmsSeal,
   minionTarget,
   pillarAad,
@@ -21,6 +23,7 @@ import {
   zAuditEvent,
   zEnc,
 } from '@colonnade/contracts';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { fromPlain, type Value, valuesEqual } from '@colonnade/value';
 import {
   assertRejectsWithCode,
@@ -174,6 +177,20 @@ test('a check reports whether each stored value decrypts in its context, without
     reply.items.map((item) => (item.ok ? { ...item.result } : item.error.code)),
     [{}, 'decrypt_failed', 'kid_unknown', 'value_invalid'],
   );
+});
+
+test('the records of a check and a rewrap name the secrets of their batch', async () => {
+  const enc = await seal(shared, SECRET);
+  const { kid, dek_wrap_nonce_b64, dek_wrapped_b64 } = (enc as Enc).$enc;
+  const contexts = [shared, base];
+  const wrappings = contexts.map((context) => ({ context, kid, dek_wrap_nonce_b64, dek_wrapped_b64 }));
+  await api.request(kmsCheckDecryptable, { items: contexts.map((context) => ({ context, enc })) }, call());
+  await api.request(kmsRewrap, { items: wrappings }, call());
+  const expected = JSON.stringify(contexts.map(buildAad));
+  for (const verb of ['check', 'rewrap'])
+    await waitFor(`the names in the ${verb}`, async () =>
+      (await listRecords(verb)).find(({ annotations }) => annotations?.['colonnade/contexts'] === expected),
+    );
 });
 
 test('the plaintext appears in neither logs nor audit records', async () => {

@@ -1,23 +1,27 @@
 // Says what the history of a secret can't show about its recipients.
-import { DAY_MS, formatQuantity, readOutline, shortenList } from '@colonnade/contracts';
-import type { EstateStore, PillarVersion } from '@colonnade/estate-store';
+import { DAY_MS, formatQuantity, shortenList } from '@colonnade/contracts';
+import { type EstateStore, isFromEarlierIncarnation, type PillarVersion } from '@colonnade/estate-store';
 import { listSecretSourceNames } from '@colonnade/merge';
 import { isGeneratedPillarName } from '@colonnade/value/outline';
 import { iterateRows } from '../estate/estate.ts';
 import { toScope } from './past-deliveries.ts';
-import type { SecretHistory } from './secret-history.ts';
+import { type SecretHistory, wasEverHidden } from './secret-history.ts';
 
 export type Caveats = { gaps: string[]; notes: string[] };
 export type RetentionSettings = { keepDays?: number | undefined };
 
+export const LOST_REFERENCE_GAP =
+  'Other pillars have lost history to a purge or to retention. If one of them referred to it, those who got it that way are missing.';
+
 const MAX_LISTED_NAMES = 10;
+const CLOCK_QUERY = { since: undefined, scopes: [], collections: false, masters: [], minions: [] };
 
 export async function describeSecretHistory(
-  store: Pick<EstateStore, 'listDeleted'>,
+  store: Pick<EstateStore, 'listDeleted' | 'snapshot'>,
   history: SecretHistory,
   { keepDays }: RetentionSettings,
 ): Promise<Caveats> {
-  const { versions, referrers, fieldHolders } = history;
+  const { versions, referrers, fieldHolders, hasLostOutlines } = history;
   const first = versions[0] as PillarVersion;
   const last = versions.at(-1) as PillarVersion;
   const toTime = ({ updatedAtMs }: PillarVersion) => new Date(updatedAtMs).toISOString();
@@ -25,10 +29,13 @@ export async function describeSecretHistory(
   const sealed = versions[lastPlain + 1];
   const sources = versions.flatMap(listSecretSourceNames);
   const otherNames = versions.map(({ name }) => name).filter((name) => name !== last.name);
-  const wasHidden = versions.some(({ value }) => readOutline(value)?.hidden);
+  const wasHidden = wasEverHidden(versions);
+  const { clock } = await store.snapshot(CLOCK_QUERY);
   const gaps = [
     first.op !== 'create' &&
       `Its history begins at ${toTime(first)}, so its earlier authors, names and scopes are unknown.`,
+    isFromEarlierIncarnation(first, clock) &&
+      'The estate has been restored or copied to another store. Whoever got the secret between a backup and its restore may be missing.',
     keepDays !== undefined &&
       first.createdAtMs < Date.now() - keepDays * DAY_MS &&
       `The history is kept for ${formatQuantity(keepDays, 'day')}, so earlier memberships and references are unknown.`,
@@ -38,6 +45,7 @@ export async function describeSecretHistory(
       'Some of its versions were purged, so it may have been visible in more pillars than the list assumes.',
     referrers.some((other) => other[0]?.op !== 'create' || other.some(({ purged }) => purged)) &&
       'A pillar that refers to it has lost part of its history, so earlier references may be missing.',
+    wasHidden && hasLostOutlines && LOST_REFERENCE_GAP,
     last.tgtType === 'task_tpl' &&
       'Each task gets its own copy of this default, which has its own recipients.',
     sources.some(isGeneratedPillarName) &&
@@ -58,7 +66,7 @@ export async function describeSecretHistory(
       `The list includes those who got it through a reference in ${formatNames(referrers.flatMap((other) => other.at(-1)?.name ?? []))}.`,
     sources.some((name) => !isGeneratedPillarName(name)) &&
       `It refers to ${formatNames(sources.filter((name) => !isGeneratedPillarName(name)))}, which others may have got too.`,
-    wasHidden && 'A reference that was removed and then purged from the history is not taken into account.',
+    wasHidden && 'A reference leaves no trace if its pillar became plain and was then sealed as a whole.',
     'Masters see what their minions get, and anyone who controls a listed host may have read it there. Copies in other pillars are not followed.',
   ];
   const isText = (sentence: string | false) => sentence !== false;

@@ -5,20 +5,37 @@ import type { Bus } from '@colonnade/bus';
 import { ColonnadeError, collectionTarget, startCall } from '@colonnade/contracts';
 import { type Mutation, openSqliteStore } from '@colonnade/estate-store';
 import { tempDir } from '@colonnade/test-support/temp';
+import type { Value } from '@colonnade/value';
 import { findSecretRecipients } from './secret-exposure.ts';
 
 const CREATED_AT_MS = Date.parse('2026-01-10T00:00:00Z');
 const BEFORE = '2026-01-01T00:00:00.000Z';
 const AFTER = '2026-01-20T00:00:00.000Z';
 const seal = (ct_b64: string) => ({ $enc: { kid: 'k', ct_b64 } });
+const sealOutline = (hidden: boolean, id: string) => ({
+  ...seal(id),
+  $outline: JSON.stringify({ hidden, value: { '!sealed': id.repeat(12) } }),
+});
 
-type Log = { merges?: object[]; page?: object; error?: Error; keepDays?: number };
+type Log = {
+  merges?: object[];
+  changes?: { resource: string; status: number; at: string; uid?: string }[];
+  page?: object;
+  error?: Error;
+  keepDays?: number;
+  /** Returns one record at a time, and uses up the request's time with each. */
+  isSlow?: boolean;
+};
 
 /** The secret is in `web`. The minion `one` is in `shop`, which has no parent at first. */
-async function openEstate() {
+async function openEstate(value: Value = seal('a')) {
   const resources = new AsyncDisposableStack();
   const dir = resources.use(await tempDir('exposure'));
-  const store = resources.use(await openSqliteStore({ path: path.join(dir.path, 'estate.sqlite') }));
+  const file = path.join(dir.path, 'estate.sqlite');
+  let store = resources.use(await openSqliteStore({ path: file }));
+  const restore = async () => {
+    store = resources.use(await openSqliteStore({ path: file, newIncarnation: true }));
+  };
   const write = async (by: string, ...mutations: Mutation[]) =>
     (await store.write({ by, atMs: CREATED_AT_MS, events: [], mutations })).clock.tick;
   const clock = await write(
@@ -42,24 +59,27 @@ async function openEstate() {
     },
     {
       kind: 'pillar.create',
-      record: { ...collectionTarget('web', 'ann'), pid: 'p', name: 'key', value: seal('a'), isSecret: true },
+      record: { ...collectionTarget('web', 'ann'), pid: 'p', name: 'key', value, isSecret: true },
     },
   );
-  const find = async ({ merges = [], page, error, keepDays }: Log = {}) => {
-    const request = async (_: unknown, { resource }: { resource?: string }) => {
+  const find = async ({ merges = [], changes = [], page, error, keepDays, isSlow }: Log = {}) => {
+    const call = startCall(600_000);
+    const request = async (_: unknown, { resource, after }: { resource?: string; after?: string }) => {
       if (error) throw error;
-      return { items: resource === 'minions/pillar' ? merges : [], unverified: 0, oldest: BEFORE, ...page };
+      const items =
+        resource === 'minions/pillar' ? merges : changes.filter((entry) => entry.resource === resource);
+      if (!isSlow) return { items, unverified: 0, oldest: BEFORE, ...page };
+      Object.assign(call, startCall(60_000));
+      const index = Number(after ?? 0);
+      const next = index + 1 < items.length && { next: String(index + 1) };
+      return { items: items.slice(index, index + 1), unverified: 0, oldest: BEFORE, ...next };
     };
-    const deps = {
-      store,
-      bus: { request } as unknown as Bus,
-      call: startCall(600_000),
-      retention: { keepDays },
-    };
+    const deps = { store, bus: { request } as unknown as Bus, call, retention: { keepDays } };
     const rows: string[] = [];
     let gaps = '';
     let cursor: string | undefined;
     do {
+      Object.assign(call, startCall(600_000));
       const results = await findSecretRecipients(deps, 'p', cursor);
       rows.push(...results.items.map(({ name, why }) => `${name} ${why}`));
       gaps += results.gaps.join('\n');
@@ -75,7 +95,8 @@ async function openEstate() {
       record: { id: 'shop', name: 'shop', owner: 'ann', parentId },
     });
   };
-  return { store, clock, write, find, setParent, [Symbol.asyncDispose]: () => resources.disposeAsync() };
+  const dispose = () => resources.disposeAsync();
+  return { store, clock, write, find, setParent, restore, [Symbol.asyncDispose]: dispose };
 }
 
 const buildMerge = (clock: number, generation?: string) => ({
@@ -138,4 +159,52 @@ test('the oldest remaining version stands in for those that retention has remove
   assert.deepEqual(rows.slice(0, 2), ['ann wrote', 'bob wrote']);
   assert.ok(rows.includes('m/one merged'));
   assert.match(gaps, /Its history begins at/u);
+});
+
+test('a search over several pages reads each record once, and only the first page has the history', async () => {
+  await using estate = await openEstate();
+  const during = await estate.setParent('web');
+  const merges = ['two', 'one', 'three'].map((name) => ({
+    ...buildMerge(during),
+    name,
+    pillarenv: 'collection:web',
+  }));
+  assert.deepEqual(await estate.find({ merges, isSlow: true }), {
+    rows: ['ann wrote', 'm/one scope', 'm/two merged', 'm/one merged', 'm/three merged'],
+    gaps: '',
+  });
+});
+
+test('a restore is a gap, even if the audit log has lost nothing', async () => {
+  await using estate = await openEstate();
+  await estate.restore();
+  assert.match((await estate.find()).gaps, /restored/u);
+});
+
+test('lost history is a gap for a hidden secret, because it may have had a reference', async () => {
+  await using hidden = await openEstate(sealOutline(true, 'a'));
+  await using visible = await openEstate();
+  const lastDay = '2026-01-09T00:00:00.000Z';
+  const cases: [NonNullable<Log['changes']>[number], boolean][] = [
+    [{ resource: 'pillars/purge', status: 204, at: AFTER }, true],
+    [{ resource: 'pillars/purge-history', status: 204, at: AFTER }, true],
+    [{ resource: 'versions', status: 200, at: AFTER }, true],
+    [{ resource: 'pillars/purge', status: 202, at: lastDay }, true],
+    [{ resource: 'pillars/purge', status: 204, at: lastDay }, false],
+    [{ resource: 'pillars/purge', status: 202, at: BEFORE }, false],
+  ];
+  for (const [change, isGap] of cases) {
+    assert.match((await hidden.find({ changes: [change] })).gaps, isGap ? /referred to it/u : /^$/u);
+    assert.equal((await visible.find({ changes: [change] })).gaps, '');
+  }
+  const record = { ...collectionTarget('shop', 'ann'), pid: 'q', name: 'other', isSecret: true };
+  const expectTick = await hidden.write('ann', {
+    kind: 'pillar.create',
+    record: { ...record, value: sealOutline(false, 'b') },
+  });
+  assert.equal((await hidden.find()).gaps, '');
+  const value = sealOutline(false, 'c');
+  const update = { pid: 'q', expectTick, value, isSecret: true, purgesHistory: true };
+  await hidden.write('ann', { kind: 'pillar.update', ...update });
+  assert.match((await hidden.find()).gaps, /referred to it/u);
 });

@@ -22,8 +22,13 @@ import {
 } from './minion-recipients.ts';
 import { GAP_FILTER, isRecordedLoss } from './minion-requests.ts';
 import { listSecretAuthors } from './secret-authors.ts';
-import { type Caveats, describeSecretHistory, type RetentionSettings } from './secret-caveats.ts';
-import { readSecretHistory, readSecretVersions } from './secret-history.ts';
+import {
+  type Caveats,
+  describeSecretHistory,
+  LOST_REFERENCE_GAP,
+  type RetentionSettings,
+} from './secret-caveats.ts';
+import { readSecretHistory, readSecretVersions, wasEverHidden } from './secret-history.ts';
 import { describeAuditGaps } from './secrets.ts';
 
 type Deps = {
@@ -37,7 +42,7 @@ type AuditFilter = Partial<Parameters<typeof searchAudit>[1]>;
 type Results = Caveats & { items: SecretRecipient[] };
 
 /** One request's share of the search. */
-type Search = { estate: PastEstate; createdAtMs: number; results: Results };
+type Search = { estate: PastEstate; createdAtMs: number; wasHidden: boolean; results: Results };
 
 type Stage = {
   /** Returns undefined if the log can have nothing of interest. */
@@ -52,10 +57,20 @@ const MAX_PAGE_MS = 5000;
 const GENERATION_GAP =
   'Some minions may have been served their last accepted pillar after they had lost the secret, and those merges are not listed.';
 
+/** Requests that can erase a reference without leaving a trace in the history. The last one is retention. */
+const ERASING_RESOURCES = ['pillars/purge', 'pillars/purge-history', 'versions'];
+
 /** The merges come last, because they make up most of the log. */
 const STAGES: readonly Stage[] = [
   { buildFilter: () => GAP_FILTER, read: addLogCoverage },
   { buildFilter: ({ estate }) => ({ kind: 'reveal', uid: estate.pid }), read: addReveals },
+  ...ERASING_RESOURCES.map(
+    (resource): Stage => ({
+      buildFilter: ({ wasHidden, createdAtMs }) =>
+        wasHidden ? { kind: 'change', resource, since: toSince(createdAtMs - LIMITS.proposalMs) } : undefined,
+      read: addErasures,
+    }),
+  ),
   {
     buildFilter(search) {
       const [name, ...others] = search.estate.deliveries.lookupNames;
@@ -94,7 +109,8 @@ export async function findSecretRecipients(
       ...(await listEntitledRecipients(estate)),
     ];
   }
-  const search = { estate, results, createdAtMs: (versions[0] as PillarVersion).createdAtMs };
+  const { createdAtMs } = versions[0] as PillarVersion;
+  const search = { estate, results, createdAtMs, wasHidden: wasEverHidden(versions) };
   // A later page always takes a step, or the search might never end.
   let isStepDue = cursor !== undefined;
   for (let stage = STAGES[index]; stage !== undefined; stage = STAGES[index]) {
@@ -132,7 +148,19 @@ function parseCursor(cursor = '0:'): { index: number; after: string | undefined 
 }
 
 function buildRequestFilter({ createdAtMs }: Search, resource: string): AuditFilter {
-  return { resource, verb: 'get', since: new Date(Math.max(0, createdAtMs - CLOCK_SKEW_MS)).toISOString() };
+  return { resource, verb: 'get', since: toSince(createdAtMs) };
+}
+
+function toSince(timeMs: number): string {
+  return new Date(Math.max(0, timeMs - CLOCK_SKEW_MS)).toISOString();
+}
+
+function addErasures({ results, createdAtMs }: Search, { items }: AuditPage): void {
+  for (const { at, status, cluster } of items) {
+    // A purge that was proposed can be applied until its proposal expires.
+    const latestMs = Date.parse(at) + (status === 202 ? LIMITS.proposalMs : 0);
+    if (cluster === undefined && latestMs >= createdAtMs) results.gaps.push(LOST_REFERENCE_GAP);
+  }
 }
 
 function addLogCoverage({ results, createdAtMs }: Search, page: AuditPage): void {

@@ -4,6 +4,7 @@ import {
   ColonnadeError,
   getLookupName,
   missingRecordErrorOptions,
+  readOutline,
   toLookupPillarName,
 } from '@colonnade/contracts';
 import type { EstateStore, PillarVersion } from '@colonnade/estate-store';
@@ -20,6 +21,8 @@ export type SecretHistory = {
   namesakes: readonly (readonly PillarVersion[])[];
   /** The newest version of each other pillar that ever had one of its secret fields. */
   fieldHolders: readonly PillarVersion[];
+  /** Whether a pillar with an outline has lost a version that it had in the secret's lifetime. */
+  hasLostOutlines: boolean;
 };
 
 type Store = Pick<EstateStore, 'listVersions' | 'listOutlinedVersions'>;
@@ -79,7 +82,21 @@ export async function readSecretHistory(
     referrers: Array.from(referrerPids, (pid) => histories.get(pid) ?? []),
     namesakes: [...histories.values()].filter((history) => history.some(isNamesake)),
     fieldHolders: [...fieldHolderPids].flatMap((pid) => histories.get(pid)?.at(-1) ?? []),
+    hasLostOutlines: histories.values().some((history) => hasLostVersion(history, versions[0]?.tick ?? 0)),
   };
+}
+
+/** Whether a secret version that was still current after this tick may have been purged or trimmed. */
+function hasLostVersion(history: readonly PillarVersion[], since: number): boolean {
+  return history.some(({ op, tick }, i) => {
+    const before = history[i - 1];
+    return tick > since && (before === undefined ? op !== 'create' : before.purged && before.isSecret);
+  });
+}
+
+/** A hidden secret reaches a minion only through a reference or a lookup. */
+export function wasEverHidden(versions: readonly PillarVersion[]): boolean {
+  return versions.some(({ value }) => readOutline(value)?.hidden);
 }
 
 /** Within a lookup, a reference to the shared value can mean an environment's own. */

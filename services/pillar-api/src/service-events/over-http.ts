@@ -8,6 +8,7 @@ import {
 } from '@colonnade/contracts';
 import type { RateLimiter } from '@colonnade/service-kit/rate-limiter';
 import type { Value } from '@colonnade/value';
+import { annotateAudit } from '../estate/audit-annotations.ts';
 import type { Estate } from '../estate/estate.ts';
 import { decodeInput, type ParsedBody } from '../http/body.ts';
 import { enforceRateLimit } from '../http/rate-limit.ts';
@@ -88,7 +89,11 @@ export function createPublishRoute(deps: PublishRouteDeps): Route {
       }
       // The request itself already counted as one event.
       if (body.length > 1) enforceRateLimit(deps.eventRates, sender.rateKey, reply, body.length - 1);
-      const items = await waitForBatch((await acceptBatch(deps, sender, body, call)).map(store));
+      const events = await acceptBatch(deps, sender, body, call);
+      annotateAudit({
+        'colonnade/events': events.map(({ event }) => `${event.type} ${event.id}`).join('\n'),
+      });
+      const items = await waitForBatch(events.map(store));
       return writeResponse(reply, answer, {
         status: items.every(({ duplicate }) => duplicate) ? 200 : 201,
         body: { items },
