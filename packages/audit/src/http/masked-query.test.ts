@@ -9,6 +9,11 @@ test('a URL keeps its filters and options, but loses the text that was searched 
     ['/events?match=hunter2', '/events?match=*******'],
     ['/history/deleted?name=hunter2', '/history/deleted?name=*******'],
     ['/audit?name=hunter2&user=ann&limit=5', '/audit?name=*******&user=*******&limit=5'],
+    [
+      '/identity/token?client_id=shop&client_secret=k',
+      '/identity/token?client_id=shop&client_secret=*******',
+    ],
+    ['/events?access_token=t', '/events?access_token=*******'],
     ['/minions?search&&search=&%'],
     ['/explain?master=m1&minion_id=web-1'],
     ['/minions'],

@@ -2,6 +2,8 @@
 import { SECRET_MASK } from '@colonnade/contracts';
 
 const SEARCH_PARAMETERS: readonly string[] = ['search', 'match'];
+/** We never read these, but a misconfigured OAuth client may put its credentials in the URL. */
+const CREDENTIAL_PARAMETERS: readonly string[] = ['client_secret', 'access_token'];
 /** Every other parameter of a search of the audit log takes any text. */
 const AUDIT_SEARCH_OPTIONS: readonly string[] = [
   'kind',
@@ -22,7 +24,7 @@ export function maskSearchText(url: string): string {
     .split('&')
     .map((pair) => {
       const [[name, text] = ['', '']] = new URLSearchParams(pair);
-      return isSearchText(path, name) && text !== ''
+      return (isSearchText(path, name) || CREDENTIAL_PARAMETERS.includes(name)) && text !== ''
         ? `${pair.slice(0, pair.indexOf('='))}=${SECRET_MASK}`
         : pair;
     });
