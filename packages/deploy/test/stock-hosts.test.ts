@@ -26,6 +26,7 @@ import {
   listInstances,
   openInstallation,
 } from '../src/installation.ts';
+import { listRepairJobs } from '../src/jobs/repair.ts';
 import { requireExternalMongodbUsers } from '../src/servers/external-mongodb.ts';
 import { findReplacedNatsHost } from '../src/servers/spare.ts';
 import { assertShippedProgramsAvailable, listPendingUploads } from '../src/shipped/upload.ts';
@@ -62,6 +63,7 @@ function evaluate(site: Installation, programs: HostSurvey['programs'], override
     system,
     kernel: '6.1.0',
     hasLibatomic: true,
+    runsSystemd: true,
     programs,
     ...empty,
     ...overrides,
@@ -74,6 +76,24 @@ const listUploads = (site: Installation) =>
   listPendingUploads(site).map(({ name, arch }) => `${name} ${arch}`);
 const getStartScript = (site: Installation, part: 'nats' | 'crypto-kms' | 'pillar-api') =>
   String(buildInstanceFiles(site, { part, host: 'a' }).start);
+
+test('hosts that run containers get timers only if all of them run systemd', { skip }, async (t) => {
+  const site = await createSite(t, `${THREE_HOSTS}image: colonnade\n`);
+  const programs = { ...BASE, 'docker compose': 'Docker Compose version v2.40.0' };
+  assert.equal(listRepairJobs(site).length, 0, 'no host has been inspected');
+  const { facts } = evaluate(site, programs);
+  for (const host of ['b', 'c']) site.facts.set(host, facts);
+  assert.equal(listRepairJobs(site).length, 3);
+  for (const overrides of [
+    { programs: { ...programs, systemctl: '' } },
+    { programs: { ...programs, systemctl: 'systemd 239' } },
+    { programs: { ...programs, tar: '' } },
+    { runsSystemd: false },
+  ]) {
+    assert.deepEqual(evaluate(site, programs, overrides).problems, []);
+    assert.equal(listRepairJobs(site).length, 0, JSON.stringify(overrides));
+  }
+});
 
 test('a host with adequate programs keeps them, and its start scripts do not change', { skip }, async (t) => {
   const site = await createSite(t, ONE_HOST);

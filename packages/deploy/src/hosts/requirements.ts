@@ -82,7 +82,7 @@ export function evaluateHost(site: Installation, host: string, survey: HostSurve
       redisProgram: redis.program,
       redisVersion: survey.programs[redis.program] ?? '',
       addresses: survey.addresses,
-      canRunJobs: JOB_REQUIREMENTS.every(isMet),
+      canRunJobs: survey.runsSystemd && JOB_REQUIREMENTS.every(isMet),
       shipped,
     },
   };

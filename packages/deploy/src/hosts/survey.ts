@@ -17,6 +17,8 @@ export type HostSurvey = {
   runtimes: readonly string[];
   /** Whether the host has libatomic, which our Node.js needs and a minimal system lacks. */
   hasLibatomic: boolean;
+  /** Whether systemd is running. It may be installed but unused, as under WSL. */
+  runsSystemd: boolean;
   /** The names of the processes that `apply` has installed. */
   started: readonly string[];
   /** The TCP listeners as `ADDRESS:PORT`, in the notation of `ss`. Empty if the host has no `ss`. */
@@ -34,6 +36,7 @@ const SURVEY_COMMANDS = {
   kernel: 'uname -r',
   runtimes: `ls ${SHIPPED_PROGRAMS_ROOT} | tr '\\n' ' '`,
   libatomic: 'PATH=$PATH:/usr/sbin:/sbin ldconfig -p | grep -F libatomic.so.1',
+  systemd: 'ls -d /run/systemd/system',
   started: `ls ${STARTED_DIGESTS_DIR} | tr '\\n' ' '`,
   listeners: `ss -Hltn | while read -r state received sent address rest; do printf '%s ' "$address"; done`,
   firewall: `if LC_ALL=C ufw status | grep -q '^Status: active'; then echo ufw; fi
@@ -71,6 +74,7 @@ export async function surveyHost(
     addresses: new Map(addresses),
     runtimes: getFields('runtimes'),
     hasLibatomic: getOutput('libatomic') !== '',
+    runsSystemd: getOutput('systemd') !== '',
     started: getFields('started'),
     listeners: getFields('listeners'),
     firewall: getOutput('firewall'),
