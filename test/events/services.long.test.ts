@@ -69,9 +69,9 @@ test('an ID that is reused for other content is refused over HTTP, while a retry
   await withStreams('pillar-api', (streams) =>
     streams.purge('EVENTS_EXTERNAL', { filter: serviceEventSubject('reuser', '>') }),
   );
-  const unchecked = await call('POST /events', order);
-  assert.equal(unchecked.duplicate, true);
-  assert.match(unchecked.warnings[0], /could not be compared/u);
+  const unchecked = await call('POST /events', { ...order, data: { total: 44 } });
+  assert.deepEqual([unchecked.status, unchecked.reason], [409, 'event_id_reused']);
+  assert.match(unchecked.detail, /cannot be compared/u);
 });
 
 test('a batch names the events whose IDs were used for other content, and stores the rest', async () => {
@@ -175,6 +175,7 @@ test("the token endpoint answers in OAuth's terms, and keeps keys out of the aud
     const refusal = await post(form, authorization);
     assert.equal(`${refusal.status} ${refusal.body.error}`, expected, form.slice(0, 80));
   }
+  assert.equal((await fetch(`${url}/identity/token?${valid}`, { method: 'POST' })).status, 401);
   await admin(`DELETE /services/formal/enrolments/${enrolment}`);
   const revoked = await post(grant, basic);
   assert.equal(revoked.body.error, 'invalid_client');
@@ -184,7 +185,8 @@ test("the token endpoint answers in OAuth's terms, and keeps keys out of the aud
     return text.includes(String(revoked.headers.get('audit-id'))) ? text : undefined;
   });
   assert.ok(log.includes(String(responseHeaders.get('audit-id'))));
-  for (const secret of [key, body.access_token]) assert.ok(!log.includes(secret));
+  const apiLog = await readFile(path.join(stack.dir, 'logs/pillar-api.log'), 'utf8');
+  for (const secret of [key, basic, body.access_token]) assert.ok(!(log + apiLog).includes(secret));
 });
 
 test('the programs in docs/automation/services.md outlast a rotation, 5,000 bad events and a restart', async (t) => {

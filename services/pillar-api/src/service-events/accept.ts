@@ -127,7 +127,7 @@ export async function storeEvent(
   if (!stored.duplicate) deps.onEventStored();
   deps.telemetry.serviceEvent(stored.duplicate ? 'duplicate' : 'stored');
   if (!stored.duplicate) deps.telemetry.eventPublished(service.id);
-  const warnings = [...(stored.warnings ?? []), ...listEventWarnings(incoming.event)];
+  const warnings = listEventWarnings(incoming.event);
   return { ...stored, ...(warnings.length > 0 && { warnings }) };
 }
 

@@ -121,7 +121,7 @@ async function waitForBatch<T>(storing: readonly Promise<T>[]): Promise<T[]> {
   );
   throw new ColonnadeError(
     'conflict',
-    `the batch is stored except for ${positions}, because a different event already has the same ID. Give each event its own ID, such as a UUID`,
+    `the batch is stored except for ${positions}, because an earlier event already has the same ID. Give each event its own ID, such as a UUID`,
     { field: fields[0], reason: 'event_id_reused', details: { fields } },
   );
 }

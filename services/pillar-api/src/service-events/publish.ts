@@ -28,8 +28,8 @@ import { getEventTypes } from './event-types.ts';
 import type { StreamCapacityManager } from './stream-capacity.ts';
 
 const MAX_LISTED_TYPES = 10;
-const UNCOMPARED_WARNING =
-  'id: the earlier event with this ID has left the stream, so the two could not be compared; if this is a different event, send it with a new ID';
+const UNCOMPARED_MESSAGE =
+  'id: already belongs to an event that was stored and has since left the stream, so the two cannot be compared. If this is a retry, you are done. Otherwise, give it a new ID';
 
 /** A parsed event, and its data as JSON with the numbers exactly as sent. */
 export type IncomingEvent = {
@@ -107,7 +107,7 @@ async function findViolations(
 /**
  * Stores an event and returns once the stream has it. This bypasses the outbox, which only orders the estate's own
  * events. A repeated event is stored once.
- * @throws EventRefusal if its ID belongs to a different event | ColonnadeError `bus_unavailable`
+ * @throws EventRefusal if its ID may belong to a different event | ColonnadeError `bus_unavailable`
  */
 export async function publishServiceEvent(
   {
@@ -120,7 +120,7 @@ export async function publishServiceEvent(
   sender: { service: string; enrolment: string },
   { event: sentEvent, dataJson, trace }: IncomingEvent,
   call: CallContext,
-): Promise<{ seq: number; duplicate: boolean; warnings?: string[] }> {
+): Promise<{ seq: number; duplicate: boolean }> {
   const { subject = '', time = new Date().toISOString(), ...attributes } = sentEvent;
   const event = buildServiceEvent(sender, {
     ...attributes,
@@ -144,7 +144,8 @@ export async function publishServiceEvent(
   });
   if (!stored.duplicate) return stored;
   const differences = await compareWithOriginal(bus, stored.seq, message.payload, call);
-  if (differences === undefined) return { ...stored, warnings: [UNCOMPARED_WARNING] };
+  // Storing it again would lose it too, because hooks and subscribers skip an ID that they have seen.
+  if (differences === undefined) throw new EventRefusal('id_reused', 'conflict', UNCOMPARED_MESSAGE, 'id');
   if (differences.length === 0) return stored;
   throw new EventRefusal(
     'id_reused',
