@@ -34,7 +34,7 @@ import { runPreflight } from '../src/backup/preflight.ts';
 import { sendBackup } from '../src/backup/send.ts';
 import { findBackupDates } from '../src/backup/status.ts';
 import { CLUSTER_FILE, FOLDER_COPY_FILE } from '../src/folder-copy/names.ts';
-import { openInstallation } from '../src/installation.ts';
+import { type HostFacts, openInstallation } from '../src/installation.ts';
 import { TAKE_LOCK_SCRIPT } from '../src/jobs/lock.ts';
 import { recordProduction } from '../src/rehearsal.ts';
 import { listAllStreams, provisionStreams } from '../src/servers/nats.ts';
@@ -417,12 +417,16 @@ for (const folder of isSoakTest ? ['tmp', 'backups'] : ['tmp']) {
 
 test('provisioning records where the backups run, for the advice in health', async (t) => {
   const { open } = await prepare(t);
-  const cases: [object, object | undefined][] = [
-    [{}, { host: '127.0.0.1' }],
-    [{ image: 'colonnade' }, undefined],
+  const withoutSystemd = { redisVersion: '', addresses: new Map(), canRunJobs: false };
+  const cases: [object, HostFacts | undefined, object | undefined][] = [
+    [{}, undefined, { host: '127.0.0.1' }],
+    // `deploy provision` doesn't inspect the hosts, so it leaves what `apply` recorded.
+    [{ image: 'colonnade' }, undefined, { host: '127.0.0.1' }],
+    [{ image: 'colonnade' }, withoutSystemd, undefined],
   ];
-  for (const [settings, job] of cases) {
+  for (const [settings, facts, job] of cases) {
     const site = open({}, settings);
+    if (facts) site.facts.set('127.0.0.1', facts);
     await provisionStreams(site, false);
     const stream = (await listAllStreams(site)).find(({ config }) => config.name === AUDIT_ANCHOR_STREAM);
     assert.deepEqual(findLastBackup(stream?.config.metadata ?? {}, '')?.job, job);

@@ -18,12 +18,15 @@ export const hasRootKeyOnHost = (site: Installation, host: string): boolean =>
 
 /** Tells `health` which jobs to expect, and how often. */
 export function describeBackupSchedule(site: Installation): BackupUpdate {
-  const { backup, kubernetes } = site.config;
+  const { backup, kubernetes, image } = site.config;
   const hosts = listBackupHosts(site);
   const hostJob = hosts.length === 1 ? { host: hosts[0] } : null;
   const { intervalHours } = parseSchedule(getBackupConfig(site.config).at);
+  const intervalMs = intervalHours * 3_600_000;
+  // Only a command that has inspected hosts with containers knows whether they have timers.
+  if (image && !kubernetes && site.facts.size === 0) return backup ? { backupIntervalMs: intervalMs } : {};
   return {
-    backupIntervalMs: backup || kubernetes || hosts.length > 0 ? intervalHours * 3_600_000 : null,
+    backupIntervalMs: backup || kubernetes || hosts.length > 0 ? intervalMs : null,
     backupJob: kubernetes ? { namespace: kubernetes } : hostJob,
     backupHosts: hosts.length > 1 ? hosts : [],
   };

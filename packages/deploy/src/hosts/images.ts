@@ -1,5 +1,6 @@
 // Gives a Compose host the images that it lacks.
 import { ColonnadeError, shellQuote } from '@colonnade/contracts';
+import { listBackupHosts } from '../backup/hosts.ts';
 import { getImageOnHost, type Installation, listPartsOnHost } from '../installation.ts';
 import { isService } from '../parts.ts';
 import { parseImage } from '../server-versions.ts';
@@ -18,9 +19,10 @@ const stripPatchVersion = (image: string): string => image.replace(/(?<=:\d+\.\d
  * @throws ColonnadeError `misconfigured`
  */
 export async function pullImages(site: Installation, host: string): Promise<void> {
-  for (const [image, parts] of Map.groupBy(listPartsOnHost(site, host), (part) =>
-    String(getImageOnHost(site, part, host)),
-  )) {
+  const needed = new Set(listPartsOnHost(site, host));
+  // The backup's drill starts a server of its own.
+  if (listBackupHosts(site).includes(host)) needed.add('nats');
+  for (const [image, parts] of Map.groupBy(needed, (part) => String(getImageOnHost(site, part, host)))) {
     try {
       await runOnHost(
         site,
