@@ -167,7 +167,9 @@ export function defineTeamServiceTests(createStoreEnv: () => Promise<Record<stri
   });
 
   test("a team's subscription gets what its viewers may read, and names nothing else", async () => {
-    const host = await client.register('web-cmdb', {});
+    // An editor's key reads no pillars, but it receives events.
+    const host = await client.register('web-cmdb', {}, web);
+    assert.equal((await host.call('GET /identity/pillars')).reason, 'events_only_key');
     const events = ['pillar.*', 'minion.*', 'collection.*', 'master.*', 'task.*'];
     assert.equal((await subscribe(web, 'web-cmdb', { events })).status, 200);
     await writePillar('own', inCollection('web'));

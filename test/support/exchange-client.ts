@@ -35,10 +35,14 @@ export function createExchangeTestClient(stack: Stack, exchange: ConnectionOptio
       ...exchange,
     });
   /** Registers a service and enrolls one host with a key. */
-  const register = async (id: string, fields: { types?: object[]; subscription?: object }) => {
+  const register = async (
+    id: string,
+    fields: { types?: object[]; subscription?: object },
+    creator = admin,
+  ) => {
     const response = await admin('POST /services', { id, types: [], ...fields });
     assert.equal(response.status, 201, response.text);
-    const enrollment = await admin(`POST /services/${id}/enrolments`);
+    const enrollment = await creator(`POST /services/${id}/enrolments`);
     const { key, token } = await withToken(enrollment.token)('POST /identity/enrol', {
       secret: randomBytes(32).toString('hex'),
     });

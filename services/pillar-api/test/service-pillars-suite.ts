@@ -142,7 +142,40 @@ export function defineServicePillarTests(prepareEnv?: () => Promise<Record<strin
       const { status, body } = await read(host);
       assert.deepEqual([status, body.reason], [403, 'events_only_key']);
       await sendOk(host, 'POST /events', { id: host.id, type: 'order.placed' });
+      const { etag } = await read(await enroll(admin, 'web-old'));
+      assert.equal((await read(host, etag)).status, 403);
     }
+  });
+
+  test('a service gains no scope that a key would read for a creator who has lost the right', async () => {
+    const createAnn = async (role: string) => {
+      const { id, token } = await sendOk(admin, 'POST /tokens', { sub: 'token/ann', roles: [role] });
+      return { id, token: String(token), url: admin.url };
+    };
+    const assertRefused = async (route: string, body: object) => {
+      const answer = await sendAs(admin, route, body, IF_MATCH_ANY);
+      assert.equal(answer.status, 409);
+      assert.match(JSON.stringify(answer), new RegExp(`token/ann.*service unenrol till ${host.id}`, 'u'));
+    };
+    await sendOk(admin, 'POST /services', { id: 'till', types: [{ type: 'order.placed' }] });
+    for (const id of ['till-a', 'till-b']) await sendOk(admin, 'POST /collections', { id, name: id });
+    const ann = await createAnn('admin');
+    const host = await enroll(ann, 'till');
+    await give('till', 'till-a');
+    await sendOk(admin, `DELETE /tokens/${ann.id}`, undefined, IF_MATCH_ANY);
+    await assertRefused('PUT /services/till', { collections: ['till-a', 'db'] });
+    await createAnn('editor');
+    await assertRefused('PATCH /collections/till-a', { parent_id: 'db' });
+    await give('till', 'till-a');
+    const { status, pillars } = await read(host);
+    assert.deepEqual([status, pillars], [200, {}]);
+
+    const renewed = await createAnn('admin');
+    await give('till', 'till-a', 'till-b');
+    await sendOk(admin, `DELETE /tokens/${renewed.id}`, undefined, IF_MATCH_ANY);
+    await give('till', 'till-a');
+    await sendOk(admin, `DELETE /services/till/enrolments/${host.id}`);
+    await give('till', 'db');
   });
 
   test("a key reads only while its creator could reveal all of the service's scopes", async () => {

@@ -114,10 +114,9 @@ export function createServicePillarReader(deps: Deps): ServicePillarReader {
             body: { items: await buildItems(kms, request, keys, call), clock: clock.tick, etag },
           };
         if (watch === undefined) return { etag };
-        const hasChanged = await watch.wait(service, signal);
+        if (!(await watch.wait(service, signal))) return { etag };
         // The key may have been revoked during the wait.
-        if (!request.signal.aborted) await principal.renew();
-        if (!hasChanged) return { etag };
+        await principal.renew();
       }
     },
     [Symbol.dispose]: () => watcher[Symbol.dispose](),

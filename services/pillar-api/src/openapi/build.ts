@@ -158,8 +158,10 @@ const SERVICE_ACCESS = {
   subscribed: " A service's identity gets only the types that it subscribes to.",
 } as const;
 
-function describePermissions({ permission, scope, service, floor, idempotency }: Operation): string {
-  const auditNote = floor ? ' Always recorded in the audit log.' : '';
+function describePermissions(operation: Operation): string {
+  const { permission, scope, service, floor, idempotency, otherStatus } = operation;
+  const exception = otherStatus === 304 ? ', unless the status is 304' : '';
+  const auditNote = floor ? ` Always recorded in the audit log${exception}.` : '';
   const idempotencyNote = idempotency === 'kept' ? ' Accepts an Idempotency-Key.' : '';
   if (permission === 'anonymous') return `Needs no token.${auditNote}`;
   return `Needs the permission \`${permission}\`${SCOPES[scope]}.${service ? SERVICE_ACCESS[service] : ''}${auditNote}${idempotencyNote}`;

@@ -9,10 +9,11 @@ import {
   findServiceScopeChanges,
   type ServiceScopeStore,
 } from './checks/service-scopes.ts';
+import { type KeyCreatorDeps, requireCurrentKeyCreators } from './key-creators.ts';
 
 const GIVE_TIMEOUT_MS = 5000;
 
-export type ServiceGrantDeps = {
+export type ServiceGrantDeps = KeyCreatorDeps & {
   store: ServiceScopeStore;
   kms: Pick<KmsClient, 'giveServiceCollections' | 'revokeIdentity'>;
 };
@@ -23,11 +24,12 @@ export type ServiceGrantDeps = {
  * @param requireCommittable throws unless the commit would succeed, so that a held change leaves crypto-kms as it is
  */
 export async function updateServiceGrants(
-  { store, kms }: ServiceGrantDeps,
+  deps: ServiceGrantDeps,
   { actor: { request } }: ChangeRequest,
   { records }: ChangeEvaluation,
   requireCommittable: () => Promise<void>,
 ): Promise<void> {
+  const { store, kms } = deps;
   const changes = await findServiceScopeChanges(store, records);
   const deleted = filterChangesByKind(records, 'service').filter(
     ({ before, after }) => after === undefined && before?.enrolmentIds.length,
@@ -38,6 +40,7 @@ export async function updateServiceGrants(
   const { principal, call } = request;
   await requireCommittable();
   authorizeServiceScopes(principal, changes);
+  await requireCurrentKeyCreators(deps, principal, changes, () => withNewDeadline(GIVE_TIMEOUT_MS, call));
   for (const { service, before, after, gained } of changes) {
     // Removing a collection must work without crypto-kms.
     if (gained.length === 0 && after.collections.length < before.collections.length) continue;

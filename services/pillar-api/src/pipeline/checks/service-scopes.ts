@@ -1,10 +1,12 @@
 // Whoever may enroll a service could read its secrets, so giving it a scope is as good as revealing that scope.
 
 import {
+  type CallContext,
   ColonnadeError,
   createBranchLookup,
   isServiceMember,
   may,
+  type ReadingKey,
   SERVICES_MASTER,
   serviceTarget,
   startCall,
@@ -14,12 +16,13 @@ import type { Principal } from '../../auth/authenticate.ts';
 import { describeStoppedKeys, type ServiceCollections } from '../../auth/reading-keys.ts';
 import { iterateRows } from '../../estate/estate.ts';
 import { filterChangesByKind, type RecordChange } from '../../estate/pipeline-types.ts';
+import type { KmsClient } from '../../kms/kms.ts';
 import type { ChangeCheck, ChangeCheckDeps } from './check.ts';
 import { listMovedCollectionIds, readParentChange } from './tree-change.ts';
 
 export type ServiceScopeStore = Pick<EstateStore, 'listCollections' | 'listMinions'>;
 
-type ServiceScopeChange = {
+export type ServiceScopeChange = {
   service: string;
   before: ServiceCollections;
   after: ServiceCollections;
@@ -30,6 +33,8 @@ type ServiceScopeChange = {
 };
 
 const KEYS_TIMEOUT_MS = 2000;
+const HIDDEN_KEYS_WARNING =
+  "this stops keys of services that you can't see from reading pillars. Ask an admin to preview the change, which names them";
 
 /** It runs with the checks of minions, because only they see all the moves of an import or an apply together. */
 export const serviceScopeCheck: ChangeCheck = {
@@ -44,26 +49,41 @@ export const serviceScopeCheck: ChangeCheck = {
     if (giver !== undefined) authorizeServiceScopes(giver, changes);
     const rights = viewer ?? giver?.access;
     const hasMoves = listMovedCollectionIds(records).length > 0;
+    const isVisible = ({ service, before }: ServiceScopeChange) =>
+      !rights || may(rights, 'estate:read', { service }, before.getBranch);
+    // As with minions, a team learns that it breaks something of others' only if it could make the change.
     const riskyChanges = changes.filter(
-      ({ service, gained, before }) =>
-        (hasMoves || gained.length > 0) &&
-        (!rights || may(rights, 'estate:read', { service }, before.getBranch)),
+      (change) => (hasMoves || change.gained.length > 0) && (principal !== undefined || isVisible(change)),
     );
-    return (await listStoppedKeyWarnings(deps, riskyChanges)).map((detail) => ({ detail }));
+    const warnings = await listStoppedKeyWarnings(deps, riskyChanges, isVisible);
+    return warnings.map((detail) => ({ detail }));
   },
 };
 
 export async function listStoppedKeyWarnings(
   deps: Pick<ChangeCheckDeps, 'store' | 'kms' | 'teams'>,
   changes: readonly ServiceScopeChange[],
+  isVisible: (change: ServiceScopeChange) => boolean = () => true,
 ): Promise<string[]> {
-  const warnings: string[] = [];
+  const keys = await findKeysByService(deps, changes, () => startCall(KEYS_TIMEOUT_MS));
+  const warnings = new Set<string>();
   for (const change of changes) {
-    const service = await deps.store.getService(change.service);
-    const warning = service && (await describeStoppedKeys(deps, service, change, startCall(KEYS_TIMEOUT_MS)));
-    if (warning !== undefined) warnings.push(warning);
+    const warning = describeStoppedKeys(keys.get(change.service) ?? [], change, deps.teams);
+    if (warning !== undefined) warnings.add(isVisible(change) ? warning : HIDDEN_KEYS_WARNING);
   }
-  return warnings;
+  return [...warnings];
+}
+
+/** @param startLookup runs after the store has been read, so that crypto-kms gets all of the call's time */
+export async function findKeysByService(
+  { store, kms }: { store: Pick<EstateStore, 'getService'>; kms: Pick<KmsClient, 'findReadingKeys'> },
+  changes: readonly ServiceScopeChange[],
+  startLookup: () => CallContext,
+): Promise<Map<string, ReadingKey[]>> {
+  const sids: string[] = [];
+  for (const { service } of changes) sids.push(...((await store.getService(service))?.enrolmentIds ?? []));
+  const keys = sids.length === 0 ? [] : await kms.findReadingKeys(sids, startLookup());
+  return Map.groupBy(keys, ({ service }) => service);
 }
 
 /** @throws ColonnadeError `forbidden` */
