@@ -1,10 +1,11 @@
 // Says what the history of a secret can't show about its recipients.
 import { DAY_MS, formatQuantity, shortenList } from '@colonnade/contracts';
-import { type EstateStore, isFromEarlierIncarnation, type PillarVersion } from '@colonnade/estate-store';
+import type { EstateStore, PillarVersion } from '@colonnade/estate-store';
 import { listSecretSourceNames } from '@colonnade/merge';
 import { isGeneratedPillarName } from '@colonnade/value/outline';
 import { iterateRows } from '../estate/estate.ts';
 import { toScope } from './past-deliveries.ts';
+import { describeRestores } from './restores.ts';
 import { type SecretHistory, wasEverHidden } from './secret-history.ts';
 
 export type Caveats = { gaps: string[]; notes: string[] };
@@ -14,7 +15,6 @@ export const LOST_REFERENCE_GAP =
   'Other pillars have lost history to a purge or to retention. If one of them referred to it, those who got it that way are missing.';
 
 const MAX_LISTED_NAMES = 10;
-const CLOCK_QUERY = { since: undefined, scopes: [], collections: false, masters: [], minions: [] };
 
 export async function describeSecretHistory(
   store: Pick<EstateStore, 'listDeleted' | 'snapshot'>,
@@ -30,12 +30,10 @@ export async function describeSecretHistory(
   const sources = versions.flatMap(listSecretSourceNames);
   const otherNames = versions.map(({ name }) => name).filter((name) => name !== last.name);
   const wasHidden = wasEverHidden(versions);
-  const { clock } = await store.snapshot(CLOCK_QUERY);
   const gaps = [
     first.op !== 'create' &&
       `Its history begins at ${toTime(first)}, so its earlier authors, names and scopes are unknown.`,
-    isFromEarlierIncarnation(first, clock) &&
-      'The estate has been restored or copied to another store. Whoever got the secret between a backup and its restore may be missing.',
+    ...(await describeRestores(store, first)),
     keepDays !== undefined &&
       first.createdAtMs < Date.now() - keepDays * DAY_MS &&
       `The history is kept for ${formatQuantity(keepDays, 'day')}, so earlier memberships and references are unknown.`,

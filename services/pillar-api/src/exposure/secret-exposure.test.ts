@@ -6,6 +6,7 @@ import { ColonnadeError, collectionTarget, startCall } from '@colonnade/contract
 import { type Mutation, openSqliteStore } from '@colonnade/estate-store';
 import { tempDir } from '@colonnade/test-support/temp';
 import type { Value } from '@colonnade/value';
+import { findExposure } from '../routes/exposure.ts';
 import { findSecretRecipients } from './secret-exposure.ts';
 
 const CREATED_AT_MS = Date.parse('2026-01-10T00:00:00Z');
@@ -95,8 +96,12 @@ async function openEstate(value: Value = seal('a')) {
       record: { id: 'shop', name: 'shop', owner: 'ann', parentId },
     });
   };
+  const findLimits = async (query: Parameters<typeof findExposure>[1]) => {
+    const bus = { request: async () => ({ items: [], unverified: 0, oldest: BEFORE }) } as unknown as Bus;
+    return String((await findExposure({ store, bus, call: startCall(600_000) }, query)).limits);
+  };
   const dispose = () => resources.disposeAsync();
-  return { store, clock, write, find, setParent, restore, [Symbol.asyncDispose]: dispose };
+  return { store, clock, write, find, findLimits, setParent, restore, [Symbol.asyncDispose]: dispose };
 }
 
 const buildMerge = (clock: number, generation?: string) => ({
@@ -179,6 +184,18 @@ test('a restore is a gap, even if the audit log has lost nothing', async () => {
   await using estate = await openEstate();
   await estate.restore();
   assert.match((await estate.find()).gaps, /restored/u);
+});
+
+test('a restore is a gap for a minion, a service and a user too', async () => {
+  await using estate = await openEstate();
+  const queries = [
+    { master: 'm', minion_id: 'one' },
+    { service: 'shop', collections: 'web' },
+    { user: 'ann' },
+  ];
+  for (const query of queries) assert.doesNotMatch(await estate.findLimits(query), /restored/u);
+  await estate.restore();
+  for (const query of queries) assert.match(await estate.findLimits(query), /Warning: .* restored/u);
 });
 
 test('lost history is a gap for a hidden secret, because it may have had a reference', async () => {

@@ -3,6 +3,7 @@ import type { ApiTokenRecord } from '@colonnade/estate-store';
 import { isTokenLive } from '../auth/api-token.ts';
 import { findPersonCredentials } from '../auth/person.ts';
 import { findMinionExposure } from '../exposure/minion-exposure.ts';
+import { describeRestores } from '../exposure/restores.ts';
 import { findSecretRecipients } from '../exposure/secret-exposure.ts';
 import { type ExposureResults, toExposedSecrets } from '../exposure/secrets.ts';
 import { findServiceExposure } from '../exposure/service-exposure.ts';
@@ -17,32 +18,6 @@ const REVOKE_FIRST_NOTE = 'Revoke the enrollments of a compromised service befor
 
 /** Lists the secrets to replace after a user leaves or a host is compromised, and who got one. Nothing is decrypted. */
 export function exposureRoutes({ estate, bus, retention }: RouteDeps): readonly Route[] {
-  const find = async ({ query, call }: OperationInput<'GET /exposure'>): Promise<ExposureResults> => {
-    const { user, master, minion_id: id, service, collections, cursor } = query;
-    const deps = { store: estate.store, bus, call };
-    if (user !== undefined && (master ?? id ?? service ?? collections) === undefined)
-      return await findUserExposure(deps, user, decodeCursor(cursor));
-    const formerCollections = collections?.split(',') ?? [];
-    if (service !== undefined && (user ?? master ?? id) === undefined)
-      return await findServiceExposure(
-        deps,
-        { id: service, collections: formerCollections },
-        decodeCursor(cursor),
-      );
-    if ((user ?? service) === undefined && master !== undefined && id !== undefined)
-      return await findMinionExposure(
-        deps,
-        { master, id, collections: formerCollections },
-        decodeCursor(cursor),
-      );
-    throw new ColonnadeError(
-      'unprocessable',
-      'user: specify either user, or master and minion_id, or service',
-      {
-        field: 'user',
-      },
-    );
-  };
   return [
     implement('GET /pillars/:pid/exposure', async ({ params, query, call }) => {
       const deps = { store: estate.store, bus, call, retention: retention.settings };
@@ -50,7 +25,10 @@ export function exposureRoutes({ estate, bus, retention }: RouteDeps): readonly 
       return { body: { ...page, next_cursor: encodeCursor(next) } };
     }),
     implement('GET /exposure', async (input) => {
-      const { findings, limits, lookupSecrets, next } = await find(input);
+      const { findings, limits, lookupSecrets, next } = await findExposure(
+        { store: estate.store, bus, call: input.call },
+        input.query,
+      );
       const { keepDays } = retention.settings;
       if (keepDays !== undefined) limits.push(`The history is kept for ${keepDays} days.`);
       if (next === undefined && input.query.user !== undefined)
@@ -68,7 +46,44 @@ export function exposureRoutes({ estate, bus, retention }: RouteDeps): readonly 
   ];
 }
 
-function getFinalNote({ user, service }: OperationInput<'GET /exposure'>['query']): string {
+type Deps = Parameters<typeof findServiceExposure>[0];
+type Query = OperationInput<'GET /exposure'>['query'];
+
+/** Returns one page of the secrets that a user, a service or a minion may know. */
+export async function findExposure(deps: Deps, query: Query): Promise<ExposureResults> {
+  const results = await findForSubject(deps, query);
+  if (query.cursor === undefined)
+    for (const gap of await describeRestores(deps.store)) results.limits.push(`Warning: ${gap}`);
+  return results;
+}
+
+async function findForSubject(deps: Deps, query: Query): Promise<ExposureResults> {
+  const { user, master, minion_id: id, service, collections, cursor } = query;
+  if (user !== undefined && (master ?? id ?? service ?? collections) === undefined)
+    return await findUserExposure(deps, user, decodeCursor(cursor));
+  const formerCollections = collections?.split(',') ?? [];
+  if (service !== undefined && (user ?? master ?? id) === undefined)
+    return await findServiceExposure(
+      deps,
+      { id: service, collections: formerCollections },
+      decodeCursor(cursor),
+    );
+  if ((user ?? service) === undefined && master !== undefined && id !== undefined)
+    return await findMinionExposure(
+      deps,
+      { master, id, collections: formerCollections },
+      decodeCursor(cursor),
+    );
+  throw new ColonnadeError(
+    'unprocessable',
+    'user: specify either user, or master and minion_id, or service',
+    {
+      field: 'user',
+    },
+  );
+}
+
+function getFinalNote({ user, service }: Query): string {
   if (user !== undefined) return INDIRECT_ACCESS_NOTE;
   return service === undefined ? DELETE_FIRST_NOTE : REVOKE_FIRST_NOTE;
 }
