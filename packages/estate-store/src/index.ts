@@ -31,6 +31,7 @@ export { buildApiRole, buildMergerRole, type CreateRoleCommand } from './mongo/r
 export type { MongoStoreOptions } from './mongo/store.ts';
 export type { WriteBatch, WriteBatchResult } from './mutations/batch.ts';
 export type { ImportChange } from './mutations/import.ts';
+export { isPlainWhereSecret } from './mutations/kept-proposals.ts';
 export type { Mutation } from './mutations/mutations.ts';
 export type { DeferredSecretMove, DeferredSecretStep, DeferredUnseal } from './mutations/pillars.ts';
 export type { ProtectionDraft } from './mutations/protections.ts';

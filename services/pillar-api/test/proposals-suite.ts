@@ -140,9 +140,22 @@ export function defineProposalTests(getStoreEnv: () => Promise<Record<string, st
     const port = await close(await proposeEdit(db, { port: 5432 }));
     const pin = { kind: 'pillar', tgt_type: 'collection', collection_id: 'later', name: 'pin' };
     await sendLines('/import', [{ ...pin, value: 'typed', is_secret: true }]);
+    const { items } = await sendOk(
+      'GET /pillars/for-target?tgt_type=collection&tgt_id=later&user_sub=editor',
+    );
+    const imported = (items as Row[]).find(({ name }) => name === 'pin');
+    await sendOk(`DELETE /pillars/${imported?.pid}`, undefined, IF_MATCH_ANY);
     const outline = { port: 1, key: { '!secret': 'typed' } };
     await sendOk(`PUT /pillars/${db.pid}/outline`, { outline }, IF_MATCH_ANY);
-    for (const proposal of [creation, field])
+    // The values must not come back once the secrets are gone.
+    await sendOk(`PUT /pillars/${db.pid}/outline`, { outline: { port: 1 } }, IF_MATCH_ANY);
+    const plain = await addPillar('later', 'pass', { value: 'old' });
+    const edit = await close(await proposeEdit(plain, 'typed'));
+    await sendOk(`DELETE /pillars/${plain.pid}`, undefined, IF_MATCH_ANY);
+    assert.match(await readKept(edit), /typed/u);
+    const successor = await addPillar('later', 'pass', { outline: { '!secret': 'typed' } });
+    await sendOk(`DELETE /pillars/${successor.pid}`, undefined, IF_MATCH_ANY);
+    for (const proposal of [creation, field, edit])
       assert.doesNotMatch(JSON.stringify(await read(proposal)), /typed/u);
     assert.match(await readKept(port), /5432/u);
   });

@@ -5,6 +5,7 @@ import type { Clock, OutboxDraft, SavedResponseDraft } from '../records/bookkeep
 import { packValueAsText } from '../records/value-text.ts';
 import { assertNoClosedKids } from '../rules/key-use.ts';
 import { packEvents } from './batch.ts';
+import { eraseKeptSecrets } from './kept-proposals.ts';
 import { applyMutation, type Mutation, type PackedMutation, packMutation } from './mutations.ts';
 import { writeTickWithProtectionCheck } from './protection-guard.ts';
 import { saveChangeReason } from './record-history.ts';
@@ -123,6 +124,7 @@ export async function applyImport(
     } catch (error) {
       throw toImportError(error);
     }
+    await eraseKeptSecrets(tx);
     await saveChangeReason(tx, batch.reason);
     if (answer !== undefined) await transaction.rows.put('answers', { ...answer, tick: tx.tick });
     await staged.discard();

@@ -1,7 +1,8 @@
-import { ColonnadeError, missingRecordErrorOptions } from '@colonnade/contracts/basics';
+import { ColonnadeError, isWholeSecret, missingRecordErrorOptions } from '@colonnade/contracts/basics';
+import { parseProposedWrite } from '../records/proposed-write.ts';
 import type { ProposalRecord, ProtectionRecord } from '../records/records.ts';
 import { checkExpectedTick } from '../rules/expect.ts';
-import type { ExpectedTick, MutationHandlers, PillarDraft, Tx } from './tx.ts';
+import type { ExpectedTick, MutationHandlers, Tx } from './tx.ts';
 
 export type ProtectionDraft = Omit<ProtectionRecord, 'createdTick' | 'tick'>;
 
@@ -74,16 +75,17 @@ export const protectionMutations: MutationHandlers<ProtectionMutation> = {
 };
 
 /**
- * Closes the open proposals for a pillar that is being encrypted or purged, and erases the closed ones, because they may
+ * Closes and erases the proposals that change or create a pillar that is being encrypted or purged, because they may
  * contain its plain value. It needs the pillar's history.
  */
 export async function closePillarProposals({ rows, tick }: Tx, pid: string): Promise<void> {
   if (!(await rows.has('proposed', {}))) return;
-  for (const { id, pids } of await rows.find('proposals', { where: { state: 'open' } })) {
-    if (!pids.includes(pid)) continue;
+  const open = await rows.find('proposals', { where: { state: 'open' } });
+  const close = async (id: string) => {
     await rows.set('proposals', id, { state: 'closed', tick });
     await rows.delete('proposed', id);
-  }
+  };
+  for (const { id, pids } of open) if (pids.includes(pid)) await close(id);
   const findMentions = (text: string) =>
     rows.find('proposed', { where: { content: { like: JSON.stringify(text) } } });
   for (const { id } of await findMentions(pid)) await eraseIfClosed(rows, id);
@@ -91,14 +93,14 @@ export async function closePillarProposals({ rows, tick }: Tx, pid: string): Pro
   const versions = await rows.find('versions', { where: { pid } });
   for (const [name, places] of Map.groupBy(versions, (version) => version.name))
     for (const { id, content } of await findMentions(name)) {
-      const mutations: { kind: string; record?: PillarDraft }[] = JSON.parse(content).mutations;
-      const isCreated = mutations.some(
-        ({ kind, record }) =>
-          kind === 'pillar.create' &&
-          record?.name === name &&
-          places.some(({ pillarenv }) => pillarenv === record.pillarenv),
-      );
-      if (isCreated) await eraseIfClosed(rows, id);
+      const creations = parseProposedWrite(content)
+        .mutations.flatMap((mutation) => (mutation.kind === 'pillar.create' ? mutation.record : []))
+        .filter(
+          (record) => record.name === name && places.some(({ pillarenv }) => pillarenv === record.pillarenv),
+        );
+      if (creations.length === 0) continue;
+      if (!open.some((proposal) => proposal.id === id)) await rows.delete('proposed', id);
+      else if (!creations.every(isWholeSecret)) await close(id);
     }
 }
 

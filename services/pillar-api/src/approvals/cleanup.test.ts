@@ -88,17 +88,40 @@ test('a closed proposal loses its values after 30 days, and an expired one keeps
 
 test('a closed proposal loses a plain value once the estate has a secret in its place', async () => {
   await using stack = new AsyncDisposableStack();
-  const { store, write, add } = await openEstate(stack);
+  const { store, add } = await openEstate(stack);
   const toContent = (name: string) =>
     serializeProposedWrite({ mutations: [createPillar(`new-${name}`, { name })], events: [] });
   await add('became a secret', 'closed', 3, 1, {}, toContent('pin'));
   await add('stayed plain', 'closed', 2, 1, {}, toContent('motd'));
   await writeTick(store, createPillar('pin', { value: 'sealed', isSecret: true }), createPillar('motd'));
-  await closeExpiredProposals({ store, write }, { trustedNowMs: Date.now } as DateGuard);
   const { rows } = await store.listProposals('closed', { after: undefined, limit: 10 });
   const kept = await Promise.all(rows.map(({ id }) => store.getKeptProposalContent(id)));
   assert.deepEqual(kept, [toContent('motd'), undefined]);
 });
+
+for (const [action, mutation] of [
+  ['sealing', { kind: 'pillar.update', pid: 'pin', expectTick: undefined, value: 'sealed', isSecret: true }],
+  ['purging', { kind: 'pillar.purge', pid: 'pin', expectTick: undefined }],
+] as const)
+  test(`${action} a pillar closes and erases an open proposal to create it with a plain value`, async () => {
+    await using stack = new AsyncDisposableStack();
+    const { store, add } = await openEstate(stack);
+    const propose = (reason: string, days: number, record: Parameters<typeof createPillar>[1]) => {
+      const content = serializeProposedWrite({ mutations: [createPillar('new', record)], events: [] });
+      return add(reason, 'open', days, undefined, {}, content);
+    };
+    await propose('plain', 3, { name: 'pin' });
+    await propose('secret', 2, { name: 'pin', value: 'sealed', isSecret: true });
+    await propose('other', 1, { name: 'motd' });
+    await writeTick(store, createPillar('pin', { name: 'pin' }));
+    await writeTick(store, mutation);
+    const { rows } = await store.listProposals(undefined, { after: undefined, limit: 10 });
+    assert.deepEqual(
+      rows.map(({ state }) => state),
+      ['open', 'open', 'closed'],
+    );
+    assert.equal(await store.getKeptProposalContent(rows[2]?.id ?? ''), undefined);
+  });
 
 test('the health check does not read acknowledged emergencies again, and misses no other', async () => {
   await using stack = new AsyncDisposableStack();

@@ -12,6 +12,7 @@ import {
   zChangeRow,
 } from '@colonnade/contracts';
 import {
+  isPlainWhereSecret,
   type Mutation,
   type PillarDraft,
   type PillarVersion,
@@ -36,7 +37,6 @@ import {
   getWrittenPid,
 } from '../effects/simulate-mutations.ts';
 import type { Estate } from '../estate/estate.ts';
-import { listUnsealedFieldIds } from '../exposure/trace.ts';
 import { limitChangeRows } from '../git/change-rows.ts';
 import { describeChangesFromBase } from './outdated.ts';
 import type { Proposal } from './proposal.ts';
@@ -76,18 +76,12 @@ async function showsSecret(store: Pick<Store, 'getVersion' | 'findPillar'>, muta
     own,
     rival?.isSecret && rival.pid !== pid ? await store.getVersion(rival.pid) : undefined,
   ];
-  return versions.some(
-    (current) =>
-      current !== undefined &&
-      (isWholeSecret(current)
-        ? !isWholeSecret(after)
-        : listUnsealedFieldIds(current, { ...current, ...after }).length > 0),
-  );
+  return versions.some((current) => current !== undefined && isPlainWhereSecret(after, current));
 }
 
 /**
- * Whether kept content has a plain value where the estate now has a secret. Sealing erases such content, but a new
- * secret is written without any sealing, often with the very value that was rejected for being plain.
+ * Whether kept content has a plain value where the estate now has a secret. The store erases such content with
+ * the write, unless the process that wrote the secret has yet to be upgraded.
  */
 export async function keepsSecret(
   store: Pick<Store, 'getVersion' | 'findPillar'>,
