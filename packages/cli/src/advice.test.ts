@@ -72,3 +72,15 @@ test('every command mentioned in advice exists', () => {
   for (const [, commandName = ''] of advice.matchAll(/colonnade ([a-z ]+)/gu))
     assert.ok(hasCommand(commandName), commandName);
 });
+
+test('advice about a service names commands that show services', () => {
+  const error = new ColonnadeError('unknown_minion', 'reworded');
+  const context = { command: 'explain', isFromApi: true, hasCommand };
+  assert.match(getErrorAdvice(error, { ...context, namesService: true }) ?? '', /service list/u);
+  assert.match(getErrorAdvice(error, context) ?? '', /minion list/u);
+  const details = { kind: 'service', obstacle: 'pillars', summary: '' };
+  assert.match(
+    getApiAdvice('service delete', 'conflict', { reason: 'in_use', details }) ?? '',
+    /pillar list --minion ID --master _services/u,
+  );
+});

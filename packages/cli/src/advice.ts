@@ -1,5 +1,11 @@
 import { NoAnswer, RefusedRequest } from '@colonnade/api-client';
-import { type ColonnadeError, type ErrorCode, type ErrorReason, getErrorDetails } from '@colonnade/contracts';
+import {
+  type ColonnadeError,
+  type ErrorCode,
+  type ErrorReason,
+  getErrorDetails,
+  SERVICES_MASTER,
+} from '@colonnade/contracts';
 import { Refusal } from './errors.ts';
 
 export type ErrorContext = {
@@ -11,6 +17,8 @@ export type ErrorContext = {
   isFromApi: boolean;
   /** Whether the command takes `--propose`. */
   canPropose?: boolean;
+  /** Whether the command names a service in place of a minion. */
+  namesService?: boolean;
   /** Whether the caller has a role in a team. It is looked up only after a refusal. */
   isMember?: boolean;
   hasCommand(commandName: string): boolean;
@@ -69,7 +77,10 @@ const ADVICE_BY_CODE: Readonly<Record<ErrorCode, Advice>> = {
       : 'ask for a token whose role allows this; "colonnade whoami" shows yours';
   },
   not_found: suggestListCommand,
-  unknown_minion: '"colonnade minion list" shows all minions',
+  unknown_minion: (_, { namesService }) =>
+    namesService
+      ? '"colonnade service list" shows all services'
+      : '"colonnade minion list" shows all minions',
   unknown_master: '"colonnade master list" shows all masters',
   already_exists: ifFromApi('change the existing one, or choose another name'),
   conflict: undefined,
@@ -123,6 +134,7 @@ const ADVICE_BY_REASON: Readonly<Partial<Record<ErrorReason, Advice>>> = {
   in_use(error, { command, id = 'ID' }) {
     const adviceByObstacle: Record<string, string> = {
       'minion delete: pillars': `delete or move them; "colonnade pillar list --minion ${id} --master MASTER" lists them`,
+      'service delete: pillars': `"colonnade pillar list --minion ${id} --master ${SERVICES_MASTER}" lists them`,
       'collection delete: pillars': `delete or move them; "colonnade collection get ${id}" lists them`,
       'collection delete: members': `remove them; "colonnade minion list --collection ${id}" lists them`,
       'collection delete: services':

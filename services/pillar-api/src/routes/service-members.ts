@@ -40,10 +40,12 @@ export async function buildServiceMemberDeletion(
   const pillars = (await readMinionScopePillars(store, member)).filter(
     (pillar) => !isMinionGeneratedPillar(pillar),
   );
-  if (pillars.length > 0)
-    throw new ColonnadeError(
-      'conflict',
-      `the service has ${formatQuantity(pillars.length, 'pillar')} of its own: delete or move them first`,
-    );
+  if (pillars.length > 0) {
+    const summary = `the service has ${formatQuantity(pillars.length, 'pillar')} of its own`;
+    throw new ColonnadeError('conflict', `${summary}: delete or move them first`, {
+      reason: 'in_use',
+      details: { kind: 'service', obstacle: 'pillars', summary },
+    });
+  }
   return [{ kind: 'minion.delete', master: SERVICES_MASTER, id, expect: member.tick }];
 }
