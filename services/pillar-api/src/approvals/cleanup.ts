@@ -4,7 +4,7 @@ import type { Estate } from '../estate/estate.ts';
 import { type ProposalCloseKind, parseProposal, readOpenProposals } from '../estate/stored-proposals.ts';
 import { listSealedIds } from '../secrets/sealed-ids.ts';
 import type { Telemetry } from '../telemetry.ts';
-import { buildKeptContent, computeKeptUntilMs, keepsSecret } from './kept-values.ts';
+import { buildKeptContent, computeKeptUntilMs } from './kept-values.ts';
 import {
   buildProposalWrite,
   endProposal,
@@ -32,7 +32,7 @@ export async function closeProposal(
 }
 
 /**
- * Closes expired proposals, and erases the values that closed ones have kept long enough, or that have become secrets.
+ * Closes expired proposals, and erases the values that closed ones have kept long enough.
  * @throws ColonnadeError if the store fails
  */
 export async function closeExpiredProposals(deps: Deps, dateGuard: DateGuard): Promise<void> {
@@ -42,9 +42,7 @@ export async function closeExpiredProposals(deps: Deps, dateGuard: DateGuard): P
     if (proposal.expiresAtMs <= nowMs) await closeProposal(deps, proposal, SYSTEM_ACTOR, 'it expired');
   for (const id of await deps.store.listProposalIdsWithContent(toProposalIdPrefix(nowMs))) {
     const record = await deps.store.getProposal(id);
-    const kept = await deps.store.getKeptProposalContent(id);
-    const isDue = record === undefined || computeKeptUntilMs(parseProposal(record)) <= nowMs;
-    if (isDue || (kept !== undefined && (await keepsSecret(deps.store, kept))))
+    if (record === undefined || computeKeptUntilMs(parseProposal(record)) <= nowMs)
       await deps.write({ by: SYSTEM_ACTOR, mutations: [{ kind: 'proposal.erase', id }] });
   }
 }

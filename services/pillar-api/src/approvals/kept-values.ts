@@ -79,19 +79,6 @@ async function showsSecret(store: Pick<Store, 'getVersion' | 'findPillar'>, muta
   return versions.some((current) => current !== undefined && isPlainWhereSecret(after, current));
 }
 
-/**
- * Whether kept content has a plain value where the estate now has a secret. The store erases such content with
- * the write, unless the process that wrote the secret has yet to be upgraded.
- */
-export async function keepsSecret(
-  store: Pick<Store, 'getVersion' | 'findPillar'>,
-  text: string,
-): Promise<boolean> {
-  for (const mutation of parseProposedWrite(text).mutations)
-    if (await showsSecret(store, mutation)) return true;
-  return false;
-}
-
 function withoutCiphertext(mutation: Mutation): Mutation {
   const stored = getNewValue(mutation);
   const outline = readOutline(stored);
@@ -117,7 +104,7 @@ export async function readProposedValues(
   const untilMs = computeKeptUntilMs(proposal);
   const isKept = state === 'closed' && untilMs > Date.now();
   const text = await (isKept ? store.getKeptProposalContent(id) : store.getProposalContent(id));
-  if (text === undefined || (isKept && (await keepsSecret(store, text)))) return {};
+  if (text === undefined) return {};
   const canReadEstate = principal.access.estateWide.has('estate:read');
   const canReadAll = isShared || canReadEstate;
   const canRead = await createPermissionFilter(principal, 'estate:read');
