@@ -12,6 +12,7 @@ const sources = globSync('{services,packages}/*/src/**/*.ts', { cwd: root })
 const LOSS = /drop|lost|discard|gaps?\b|unstorable/iu;
 /** Counters that sound like a loss, and why `health` has no reason to report them. */
 const HARMLESS: Readonly<Record<string, string>> = {
+  api_events_terminated_total: 'the subscriber asked for it, as with an acknowledgment',
   flow_dropped_total: 'it is fed by the flows',
   hook_output_dropped_bytes_total: "a hook's output is cut at a documented limit",
   merger_estate_cleared_total: 'a cache is refilled from the store',

@@ -131,8 +131,9 @@ describe('the command table', () => {
         const looksSecret =
           /token|password|secret|key/u.test(name) &&
           'value' in spec &&
-          // An option that takes a file, a glob of names, an id or a fixed choice holds no secret.
+          // An option that takes a file, a name, a glob of names, an id or a fixed choice holds no secret.
           spec.value !== 'FILE' &&
+          spec.value !== 'NAME' &&
           spec.value !== 'GLOB' &&
           spec.value !== 'ID' &&
           spec.choices === undefined;
