@@ -211,6 +211,7 @@ export function testDraftsAndConsequences(getContext: () => { world: TestStack; 
       await tab.page.unrouteAll({ behavior: 'wait' });
       assert.equal(await reasonField().inputValue(), 'Later');
       await tab.button('Withdraw').click();
+      await tab.waitForText('You withdrew it.');
       await tab.page.locator('.diff ins', { hasText: '90' }).first().waitFor();
       await tab.button('Propose again').click();
       await tab.waitForText('Type the secret for pin');

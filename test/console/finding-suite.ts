@@ -67,11 +67,18 @@ export function testFindingAndReading(getWorld: () => { system: TestSystem; tab:
       await page.setViewportSize({ width: 1280, height: 800 });
       await tab.goTo(`minions/${MASTER}/${MINION}?key=nginx`);
       await tab.row('mail/password').waitFor();
-      const cutTexts = await page
-        .locator('.name > span, .strata a > *')
-        .evaluateAll((all) =>
-          all.filter((node) => node.scrollWidth > node.clientWidth).map((node) => node.textContent),
-        );
+      const findCutTexts = (selector: string) =>
+        page
+          .locator(selector)
+          .evaluateAll((all) =>
+            all.filter((node) => node.scrollWidth > node.clientWidth).map((node) => node.textContent),
+          );
+      const cutTexts = await findCutTexts('.name > span, .strata a > *');
+      const name = 'colonnade_secret/relay/frankfurt/passphrase';
+      assert.equal((await admin('POST /pillars', { ...WEB, ...secret, name })).status, 201);
+      await tab.goTo('collections/web');
+      await tab.row('relay/frankfurt').waitFor();
+      cutTexts.push(...(await findCutTexts('.pair > b')));
       await page.setViewportSize(DESKTOP);
       assert.deepEqual(cutTexts, []);
     });

@@ -144,6 +144,15 @@ describe('the console of a team member', { skip: browserSkipReason, timeout: 900
     await tab.waitForText('You approved it.');
   });
 
+  test("each of base's minions fits on one line", async () => {
+    await signIn(estate.editor.token, 'collections');
+    const cells = tab.row('web-1').locator('.machine > :visible');
+    assert.deepEqual(await cells.allInnerTexts().then((texts) => texts.map((text) => text.trim())), [
+      'web-1',
+      'm1',
+    ]);
+  });
+
   test('an admin creates and lists a token for a team', async () => {
     await signIn(estate.admin.token, 'tokens');
     await tab.button('New token…').click();

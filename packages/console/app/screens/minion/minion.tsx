@@ -43,7 +43,7 @@ export function MinionScreen({ master, id }: { master: string; id: string }) {
       <BrokenReferences rows={rows.data ?? []} />
       <PillarDeliveryStatusLine master={master} id={id} />
       {generation && <GenerationLagNotice generation={generation} />}
-      {minion.withheld && <p class="faint">{describeWithheldKeys(minion.withheld)}</p>}
+      {minion.withheld && <p class="notice">{describeWithheldKeys(minion.withheld)}</p>}
       <LookupNotes minion={minion} />
       <MinionTimeline changes={changes} span={span} isPreview={drafts.changes.length > 0} />
       <div class="split" aria-busy={rows.isStale}>
@@ -66,13 +66,13 @@ function LookupNotes({ minion }: { minion: ReturnType<typeof useMinionPillars> }
   return (
     <>
       {failing.length > 0 && (
-        <p class="faint">
+        <p class="notice">
           Lookups in base fail for {formatShortList(failing, MAX_BROKEN_SHOWN)}, because only environments
           have values.
         </p>
       )}
       {omitted && (
-        <p class="faint">
+        <p class="notice">
           {omitted}{' '}
           <Button class="link" onClick={showAllLookups}>
             Show them

@@ -17,7 +17,7 @@ const STEPS = {
   'Approve and apply': { route: 'apply', done: 'approved and applied' },
   Apply: { route: 'apply', done: 'applied' },
   Reject: { route: 'close', done: 'rejected' },
-  Withdraw: { route: 'close', done: 'withdrawn' },
+  Withdraw: { route: 'close', done: 'withdrew' },
   Acknowledge: { route: 'acknowledge', done: 'acknowledged' },
 } as const;
 type Step = keyof typeof STEPS;
