@@ -12,6 +12,7 @@ import type {
 } from '@colonnade/contracts';
 import { LOOKUP_EFFECT_PREFIX, LOOKUP_PILLAR_PREFIX } from '@colonnade/contracts/lookup-names';
 import { formatQuantity } from '@colonnade/contracts/plural';
+import { parseServiceKey } from '@colonnade/contracts/service-members';
 import {
   type BeforeAfterOutlines,
   effectValueToOutline,
@@ -291,7 +292,7 @@ function buildValueSections(id: 'effects' | 'entering', effects: Effects | undef
     );
   const title =
     id === 'effects'
-      ? `Effects on ${formatQuantity(affected, 'minion')}`
+      ? `Effects on ${describeAffected(effects)}`
       : `Pillars of ${formatQuantity(affected, 'newly protected minion')}`;
   const truncatedCount = outcome?.effects_more;
   const count =
@@ -299,6 +300,16 @@ function buildValueSections(id: 'effects' | 'entering', effects: Effects | undef
       ? ''
       : ` (${formatQuantity(truncatedCount, 'pillar has', 'pillars have')} more changes)`;
   return [buildSection(id, more ? `${title}, not all shown${count}` : title, rows)];
+}
+
+/** `affected` includes services, and a row names only ten, so they can be told apart only if the rows name all. */
+function describeAffected({ affected, changes, broken }: Effects): string {
+  const named = [...new Set([...changes, ...broken].flatMap(({ minions }) => minions))];
+  const serviceCount = named.filter((key) => parseServiceKey(key) !== undefined).length;
+  if (serviceCount === 0 || named.length !== affected) return formatQuantity(affected, 'minion');
+  const services = formatQuantity(serviceCount, 'service');
+  if (serviceCount === affected) return services;
+  return `${formatQuantity(affected - serviceCount, 'minion')} and ${services}`;
 }
 
 function describeSecret(secret: string, after: Value = null): string {

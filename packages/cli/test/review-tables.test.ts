@@ -5,6 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
 import { stripVTControlCharacters } from 'node:util';
 import { runAsOnTerminal, runInProcess } from '@colonnade/test-support/cli/in-process';
+import { runWithStub } from './stub-api.ts';
 
 const AT = '2026-01-05T02:07:24.925Z';
 
@@ -239,4 +240,47 @@ test('the dry run of a restore that would be refused shows its changes, warns an
     await runWithResponse('scope restore base --at 1 --dry-run', { ...preview, items: [] }),
     /update +link.*warning: this restore would be refused: it breaks a reference/su,
   );
+});
+
+test('the heading of effects counts services separately, if all that are affected are named', async () => {
+  const readHeading = async (affected: number, ...rows: string[][]) => {
+    const changes = rows.map((minions, i) => {
+      return { path: `p${i}`, after: 1, count: minions.length, minions, new_minion: false };
+    });
+    const output = await runWithResponse('proposal get p1', {
+      ...PROPOSAL,
+      state: 'open',
+      expires_at: '2999-01-01T00:00:00.000Z',
+      digest: 'a'.repeat(64),
+      may: { approve: false, apply: false, close: false },
+      problems: [],
+      notes: [],
+      needs: [],
+      effects: { affected, changes, broken: [], more: false },
+    });
+    return /Effects on [^\r\n]*/u.exec(output)?.[0];
+  };
+  const billing = '_services/billing';
+  assert.equal(await readHeading(1, [billing]), 'Effects on 1 service');
+  assert.equal(await readHeading(3, ['m/a', billing], ['m/a', 'm/b']), 'Effects on 2 minions and 1 service');
+  assert.equal(await readHeading(1, ['m/a']), 'Effects on 1 minion');
+  assert.equal(await readHeading(12, [billing]), 'Effects on 12 minions');
+});
+
+test('a type that no dead letter has is named, with the command that lists them', async () => {
+  for (const verb of ['replay', 'discard --yes']) {
+    const command = `events ${verb} billing --type order.plced`;
+    assert.match(
+      await runWithResponse(command, { count: 0 }),
+      /Found no dead letters of billing with the type order\.plced.*colonnade events dead --subscriber billing/su,
+    );
+    const run = (count: number) =>
+      runWithStub(command.split(' '), {
+        [`POST /services/billing/dead-letters/${verb.split(' ')[0]}`]: { body: { count } },
+      });
+    const { code, text, notes } = await run(0);
+    assert.deepEqual([code, text], [0, 'count  0\n']);
+    assert.match(notes, /with the type order\.plced.*colonnade events dead --subscriber billing/u);
+    assert.equal((await run(1)).notes, '');
+  }
 });

@@ -184,6 +184,20 @@ export function defineServiceMemberTests(prepareEnv?: () => Promise<Record<strin
     await sendOk(admin, 'DELETE /services/web-sync', undefined, IF_MATCH_ANY);
   });
 
+  test('a misspelled collection is reported before any question', async () => {
+    const { code, output } = await runAsOnTerminal(
+      'service set shop --collection web --collection web-shp'.split(' '),
+      {
+        env: { COLONNADE_URL: admin.url, COLONNADE_TOKEN: String(admin.token), HOME: teams.world.dir },
+        cwd: teams.world.dir,
+        typed: 'no\n',
+      },
+    );
+    assert.notEqual(code, 0);
+    assert.match(output, /there is no collection web-shp.*colonnade collection list/su);
+    assert.doesNotMatch(output, /loses/u);
+  });
+
   test('a change first names the keys that would stop reading', async () => {
     await sendOk(admin, 'POST /collections', { id: 'solo', name: 'solo' });
     await createService('solo');

@@ -38,6 +38,21 @@ const buildDeadLetterBody = ({
   type,
 });
 
+/** A misspelled type is not an error, because a script can't know whether any such event has failed. */
+async function printDeadLetterCount(
+  session: Session,
+  response: { count: bigint },
+  {
+    args: { service },
+    options: { type },
+  }: { args: { service: string }; options: { type: string | undefined } },
+): Promise<void> {
+  await showResult(session, response, getAllFields);
+  if (type === undefined || response.count > 0) return;
+  const problem = session.isHumanReadable ? '' : `found no dead letters with the type ${type}; `;
+  session.out.note(`${problem}check the spelling with "colonnade events dead --subscriber ${service}"`);
+}
+
 function printSecret(session: Session, response: { secret: string }): Promise<void> {
   return session.out.isTerminal || session.json || session.csv
     ? showResult(session, response, getAllFields)
@@ -92,6 +107,7 @@ export const EVENT_COMMANDS = [
     ],
     calls: 'POST /services/:id/dead-letters/replay',
     body: buildDeadLetterBody,
+    print: printDeadLetterCount,
   }),
   defineApiCommand('events retry-hooks', {
     summary: "rerun the failed hooks for a service's event",
@@ -121,6 +137,7 @@ export const EVENT_COMMANDS = [
       `delete dead letters${retrying ? ' and retrying events' : ''} of ${service}`,
     calls: 'POST /services/:id/dead-letters/discard',
     body: (input) => ({ ...buildDeadLetterBody(input), retrying: input.options.retrying || undefined }),
+    print: printDeadLetterCount,
   }),
   defineApiCommand('subscription set', {
     group: 'choose which events one of your services receives',

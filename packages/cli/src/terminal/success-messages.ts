@@ -23,10 +23,10 @@ const describeMemberships: ConfirmationFormatter = (
 
 const describeDeadLetters =
   (verb: string): ConfirmationFormatter =>
-  ({ service }, { count }, { retrying }) => {
+  ({ service }, { count }, { retrying, type }) => {
     const noun = retrying ? 'failed event' : 'dead letter';
     return Number(count) === 0
-      ? `Found no ${noun}s of ${service}`
+      ? `Found no ${noun}s of ${service}${type === undefined ? '' : ` with the type ${type}`}`
       : `${verb} ${formatQuantity(Number(count), noun)} of ${service}`;
   };
 
