@@ -348,12 +348,17 @@ describe('the console stays current', { skip: browserSkipReason, timeout: 900_00
     const id = await propose('too_late');
     await signIn(lead, `proposals/${id}`);
     await tab.button('Reject').click();
+    await tab.page.getByLabel('Reason (optional)').fill('Not before Monday');
     await approve(lead, id);
     await apply(author, id);
     await tab.page.locator('.confirm .main').click();
     await tab.waitForText('Applied by author');
     await tab.page.locator('.notices [role=alert]', { hasText: /Not done:.*applied/u }).waitFor();
     await tab.button('Dismiss').click();
+    await tab.button('1 draft').click();
+    await tab.page.getByRole('list', { name: 'Drafts' }).getByText('Not before Monday').waitFor();
+    await tab.button('Discard Reject this proposal').click();
+    await tab.button('1 draft').waitFor({ state: 'detached' });
   });
 
   test('the overview ignores a lapsed approval, and tells an author of an outdated proposal', async () => {

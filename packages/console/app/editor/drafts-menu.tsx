@@ -4,7 +4,7 @@ import { Icon } from '../components/icon.tsx';
 import { formatCount } from '../lib/format.ts';
 import { describeScope } from '../lib/scopes.ts';
 import { type Draft, dropDraft, listDrafts, listFormDrafts, mightContainSecret } from './drafts.ts';
-import { dropFormDraft } from './form-drafts.ts';
+import { dropFormDraft, findDraftReason } from './form-drafts.ts';
 import { getDraftKey, openEditor } from './task.ts';
 
 /** Shows the number of unsaved drafts on every screen, with a link to each. */
@@ -45,7 +45,10 @@ export function DraftsMenu() {
             <Button class="bare" label={`Discard ${form.title}`} onClick={() => dropFormDraft(form)}>
               <Icon name="close" />
             </Button>
-            <small class="faint">Open the form again to continue.</small>
+            {findDraftReason(form) && <q>{findDraftReason(form)}</q>}
+            <small class="faint">
+              Open the form again to continue, or discard this if it no longer applies.
+            </small>
           </li>
         ))}
       </ul>

@@ -32,6 +32,12 @@ export function dropFormDraft(form: FormId): void {
   putFormDraft({ ...form, fields: [] });
 }
 
+/** Returns the reason that was typed into a `ConfirmForm`, if any. */
+export function findDraftReason(form: FormId): string | undefined {
+  const kept = readFields(form).find(([field]) => field === 'reason');
+  return kept && decode(kept[1]);
+}
+
 function readFields(form: FormId) {
   return listFormDrafts().find((draft) => isSameForm(draft, form))?.fields ?? [];
 }
