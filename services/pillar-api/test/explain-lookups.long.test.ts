@@ -200,3 +200,30 @@ test("the secrets that a minion doesn't use take one line", async () => {
   assert.match(await runCli('explain web-1 --name colonnade_secret/bulk/7'), /bulk\/7 .*may be looked up/u);
   assert.equal((await explain('lookups=all')).keys.length, 27);
 });
+
+test("a minion's changes can leave out the secrets that it neither looks up nor refers to", async () => {
+  const web = { tgt_type: 'collection', collection_id: 'web' };
+  const outline = { '!secret-ref': 'colonnade_secret/bulk/3' };
+  await sendOk(teams.admin, 'POST /pillars', { ...web, name: 'dsn', outline });
+  await sendOk(teams.admin, 'POST /pillars', { ...web, name: 'port', value: 80 });
+  for (let i = 0; i < 3; i++) await create(`later/${i}`);
+  const listNames = async (query: string) => {
+    const names: string[] = [];
+    let cursor = '';
+    do {
+      const page = await sendOk(teams.admin, `GET /masters/m1/minions/web-1/changes?${query}${cursor}`);
+      names.push(...(page.items as { name: string }[]).map(({ name }) => name));
+      cursor = page.next_cursor ? `&cursor=${page.next_cursor}` : '';
+    } while (cursor);
+    return names;
+  };
+  const all = await listNames('limit=500');
+  assert.equal(all[0], 'colonnade_secret/later/2');
+  // `open` is not hidden, so it is part of the minion's pillar.
+  const used = all.filter((name) =>
+    /^(?!colonnade_secret\/)|\/(?:pay\/key|url|open|bulk\/3)(?:;|$)/u.test(name),
+  );
+  assert.deepEqual(used.slice(0, 3), ['port', 'dsn', 'colonnade_secret/bulk/3']);
+  assert.ok(used.includes(`${PAY};env=stage`));
+  for (const limit of [1, 2, 500]) assert.deepEqual(await listNames(`lookups=used&limit=${limit}`), used);
+});

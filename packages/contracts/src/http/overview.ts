@@ -210,8 +210,16 @@ export const OVERVIEW_OPERATIONS = [
     scope: 'estate',
     team: 'own',
     params: z.strictObject({ master: zMasterId, id: zMinionId }),
-    query: zPageQuery.extend({ since: zTimeInput.optional(), until: zTimeInput.optional() }),
+    query: zPageQuery.extend({
+      since: zTimeInput.optional(),
+      until: zTimeInput.optional(),
+      lookups: z.enum(['used', 'all'], 'must be "used" or "all"').optional(),
+    }),
     answer: pageSchema(zPillarVersion.extend({ pid: z.string(), previous: zPillarVersion.optional() })),
+    fields: {
+      lookups:
+        "`used`: leave out a lookup secret unless the minion is known to look it up, or one of the minion's pillars refers to it. Default: `all`.",
+    },
     example: { params: { master: 'salt-west', id: 'web-1.example' }, query: { limit: '10' } },
   }),
 ] as const;

@@ -69,6 +69,16 @@ export async function explainCurrentPillar(
 }
 
 /**
+ * Lists a minion's current scopes, without the cost of reading and resolving their pillars.
+ * @throws ColonnadeError see explainCurrentPillar
+ */
+export async function listCurrentScopes(deps: Deps, request: ExplainRequest): Promise<readonly string[]> {
+  const merge = await fetchExplanation(deps, { ...request, omit_values: true });
+  await deps.guard?.requireMerge(merge);
+  return merge.scopes;
+}
+
+/**
  * Like explainCurrentPillar, but uses the pillars, memberships and collections from an earlier clock or time, and sends the
  * merger those scopes. Tasks have no history.
  * @throws ColonnadeError see explainCurrentPillar and openPastView

@@ -55,7 +55,10 @@ export async function addLayerDetails(
  * Returns a function that finds a pillar's version at the explanation's clock. Unchanged pillars come from one
  * snapshot, and the rest are read individually.
  */
-export async function createVersionFinder(store: Store, { scopes, clock, at = clock }: ExplainResponse) {
+export async function createVersionFinder(store: Store, { keys, clock, at = clock }: ExplainResponse) {
+  // A scope that supplies no key may hold thousands of unused lookup secrets.
+  const origins = keys.flatMap(({ winner, overrode }) => [winner, ...overrode]);
+  const scopes = [...new Set(origins.map(({ pillarenv }) => pillarenv))];
   const snapshot = await readPartialSnapshot(store, { scopes });
   const pillars = new Map([...snapshot.scopes.values()].flat().map((pillar) => [pillar.pid, pillar]));
   return async (pid: string): Promise<(PillarRecord & { purged?: boolean }) | undefined> => {

@@ -5,10 +5,14 @@ import { fillPage, slicePage } from '../http/pagination.ts';
 
 type Store = Pick<EstateStore, 'listNewestChanges' | 'listVersions'>;
 
+/** After `select` has dropped a version, scan this many at once, because one import can write thousands. */
+const WIDE_SCAN_ROWS = 2000;
+
 /**
  * Returns one page of the versions that entered, changed in or left these scopes, newest first, each with its
  * predecessor.
  * @param span in epoch milliseconds, excluding `untilMs`
+ * @param select drops versions before their values are read
  * @throws ColonnadeError `unprocessable` for the cursor of another list
  */
 export async function listRecentChanges(
@@ -17,6 +21,7 @@ export async function listRecentChanges(
   span: { sinceMs: number; untilMs: number },
   page: { after: string | undefined; limit: number; hidesSkipped?: boolean },
   isVisible: (version: VersionMetadata) => Promise<boolean> = async () => true,
+  select = async (versions: readonly VersionMetadata[]) => versions,
 ) {
   const period = { ...span, untilMs: span.untilMs === Infinity ? undefined : span.untilMs };
   const readChange = async ({ pid, tick }: VersionMetadata) => {
@@ -28,16 +33,24 @@ export async function listRecentChanges(
     if (version?.tick !== tick) return [];
     return [{ version, previous: previous && (await isVisible(previous)) ? previous : undefined }];
   };
+  let isSparse = false;
   return await fillPage(
     page,
     async ({ after, limit }) => {
+      const scanLimit = isSparse ? WIDE_SCAN_ROWS : limit + 1;
       const marks = await store.listNewestChanges(scopes, {
         ...period,
         after: parseSortKey(after),
-        limit: limit + 1,
+        limit: scanLimit,
       });
-      const { rows, next } = slicePage(marks, { after, limit }, toSortKey);
-      return { rows: (await Promise.all(rows.map(readChange))).flat(), next };
+      const selected = await select(marks);
+      isSparse ||= selected.length < marks.length;
+      const { rows, next } = slicePage(selected, { after, limit }, toSortKey);
+      const scanEnd = marks[scanLimit - 1];
+      return {
+        rows: (await Promise.all(rows.map(readChange))).flat(),
+        next: next ?? (scanEnd && toSortKey(scanEnd)),
+      };
     },
     ({ version }) => isVisible(version),
     ({ version }) => toSortKey(version),

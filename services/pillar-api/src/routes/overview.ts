@@ -2,11 +2,12 @@ import { type AuditEntry, ColonnadeError, LIMITS, zTime } from '@colonnade/contr
 import { searchAuditWithNote } from '../audit/explained-search.ts';
 import { createPermissionFilter, withoutScopes } from '../auth/rights.ts';
 import { listReferrers } from '../effects/referrers.ts';
-import { explainCurrentPillar } from '../explain/explain.ts';
+import { listCurrentScopes } from '../explain/explain.ts';
 import { createExplainGuard } from '../explain/team-guard.ts';
 import { forgetService } from '../health/optional-services.ts';
 import { buildHealthReport } from '../health/report.ts';
 import { listRecentChanges } from '../history/recent-changes.ts';
+import { createUsedLookupFilter } from '../history/used-lookups.ts';
 import { encodeCursor, parseFilteredPageOptions, parsePageOptions } from '../http/pagination.ts';
 import { implement, type Route } from '../http/route.ts';
 import { createMinionCounter, measurePillarImpact } from '../minions/counts.ts';
@@ -72,17 +73,19 @@ export function overviewRoutes({ estate, bus, examine, installation }: RouteDeps
       } = input;
       checkTimeRange(query);
       const { store } = estate;
-      const request = { master, minion_id: id, pillarenv: 'auto', omit_values: true };
+      const request = { master, minion_id: id, pillarenv: 'auto' };
       const guard = await createExplainGuard(store, principal, request);
-      const { scopes } = await explainCurrentPillar({ store, bus, call, guard }, request, async () => []);
+      const allScopes = await listCurrentScopes({ store, bus, call, guard }, request);
+      const scopes = guard?.omitLookupScopes(allScopes) ?? allScopes;
       const sinceMs = query.since === undefined ? 0 : Date.parse(query.since);
       const untilMs = query.until === undefined ? Number.POSITIVE_INFINITY : Date.parse(query.until);
       const { rows, next } = await listRecentChanges(
         store,
-        guard?.omitLookupScopes(scopes) ?? scopes,
+        scopes,
         { sinceMs, untilMs },
         parseFilteredPageOptions(query, principal.access),
         guard?.canReadVersion,
+        query.lookups === 'used' ? createUsedLookupFilter(store, { master, id }, scopes) : undefined,
       );
       const items = rows.map(({ version, previous }) => ({
         pid: version.pid,
