@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, afterEach, before, describe, test } from 'node:test';
+import { eventually } from '@colonnade/test-support/eventually';
 import { IF_ABSENT, IF_MATCH_ANY, sendOk } from '@colonnade/test-support/pillar-api/review-requests';
 import { browserSkipReason, type ConsoleTab, launchBrowser, openTab, waitUntilLoaded } from './browser.ts';
 import { getEditorField } from './editor.ts';
@@ -151,6 +152,68 @@ describe('the console of a team member', { skip: browserSkipReason, timeout: 900
       'web-1',
       'm1',
     ]);
+  });
+
+  test('the tree, the pillars and the members of a collection each have their own filter', async () => {
+    await signIn(estate.admin.token, 'collections/web');
+    const { page } = tab;
+    const expectRows = (list: string, selector: string, expected: string[]) =>
+      eventually(`${list}: ${expected}`, async () => {
+        const rows = page.getByRole('listbox', { name: list, exact: true }).locator(selector);
+        return (await rows.allInnerTexts()).sort().join() === expected.join();
+      });
+    await page.getByLabel('Filter pillars').fill(' WORK');
+    await expectRows('Pillars', 'b', ['workers']);
+    await page.getByLabel('Filter pillars').press('Enter');
+    assert.equal(await page.locator(':focus').getAttribute('aria-label'), 'Pillars');
+    await page.getByLabel('Filter pillars').fill('nothing');
+    await tab.waitForText('No pillars match this filter.');
+    await tab.waitForText('web-2');
+    await page.getByRole('listbox', { name: 'Collections' }).press('/');
+    assert.equal(await page.locator(':focus').getAttribute('aria-label'), 'Filter by name');
+
+    await page.getByLabel('Filter collections').fill('prod');
+    await expectRows('Collections', '.branch span', ['base', 'linux', 'web', 'web-prod']);
+    await page.getByRole('option', { name: /web-prod/u }).click();
+    await page.getByRole('heading', { name: 'web / web-prod' }).waitFor();
+    await expectRows('Collections', '.branch span', ['base', 'linux', 'web', 'web-prod']);
+    await page.getByLabel('Filter collections').fill('nothing');
+    await tab.waitForText('No collections match this filter.');
+    assert.ok(await page.getByRole('heading', { name: 'web / web-prod' }).isVisible());
+  });
+
+  test("a minion's pillars don't wait for its changes, which unused lookup secrets don't crowd out", async () => {
+    const secrets = Array.from({ length: 210 }, (_, i) => ({
+      kind: 'pillar',
+      tgt_type: 'collection',
+      collection_id: 'm1.secrets',
+      hidden: true,
+      name: `colonnade_secret/unused/${i}`,
+      outline: { '!secret': 'text' },
+    }));
+    const imported = await fetch(`${estate.url}/import?emergency=true`, {
+      method: 'POST',
+      headers: {
+        authorization: `Bearer ${estate.admin.token}`,
+        'colonnade-reason': 'More secrets',
+        'content-type': 'application/x-ndjson',
+      },
+      body: secrets.map((secret) => `${JSON.stringify(secret)}\n`).join(''),
+    });
+    assert.ok(imported.ok, await imported.text());
+    await signIn(estate.admin.token, 'tokens');
+    const release = Promise.withResolvers<void>();
+    await tab.page.route(/\/web-2\/changes/u, (route) => release.promise.then(() => route.continue()));
+    await tab.goTo('minions/m1/web-2');
+    const pillars = tab.page.getByRole('listbox', { name: 'Pillars' });
+    await pillars.getByText('ntp.example').waitFor().finally(release.resolve);
+    await pillars.getByText('Changed in 12 hours').waitFor();
+    assert.equal(await tab.page.getByText('Only the last').count(), 0);
+    await tab.button('Show them').click();
+    await tab.waitForText('Only the latest changes to unused lookup secrets are marked.');
+    await tab.page.getByLabel('Filter pillars').fill('ntp');
+    await pillars.getByText('Changed in 12 hours').waitFor();
+    await tab.page.unrouteAll({ behavior: 'wait' });
   });
 
   test('an admin creates and lists a token for a team', async () => {

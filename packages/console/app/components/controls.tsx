@@ -20,22 +20,37 @@ export function Button({ label, onClick, ...rest }: ButtonProps) {
   return <button type="button" aria-label={label} title={label} onClick={() => onClick()} {...rest} />;
 }
 
-/** A filter input bound to `q` in the URL. Enter or the down arrow moves the focus to the list. */
-export function FilterInput({ label, isDisabled }: { label: string; isDisabled?: boolean }) {
+type FilterInputProps = {
+  label: string;
+  isDisabled?: boolean;
+  /** The field of the URL's query that holds the text. A screen's second filter needs its own. */
+  field?: string;
+  /** Selects the list that is filtered. */
+  listSelector?: string;
+};
+
+/** A filter input bound to the URL. Enter or the down arrow moves the focus to the list. */
+export function FilterInput({
+  label,
+  isDisabled,
+  field = 'q',
+  listSelector = '.list.primary',
+}: FilterInputProps) {
   return (
     <input
       type="search"
+      class={field === 'q' ? undefined : 'secondary'}
       disabled={isDisabled}
       aria-label={label}
       placeholder={label}
       autocomplete="off"
       spellcheck={false}
-      value={route.value.query.q ?? ''}
-      onInput={({ currentTarget }) => setQuery({ q: currentTarget.value })}
+      value={route.value.query[field] ?? ''}
+      onInput={({ currentTarget }) => setQuery({ [field]: currentTarget.value })}
       onKeyDown={(event) => {
         if (event.key !== 'Enter' && event.key !== 'ArrowDown') return;
         event.preventDefault();
-        focusOn('.list.primary');
+        focusOn(listSelector);
       }}
     />
   );

@@ -142,7 +142,8 @@ function useScreenShortcuts(): void {
     if (link !== undefined) navigate(link);
     if (key === '/') {
       event.preventDefault();
-      focusOn('main [type=search]');
+      // The last one that exists keeps the focus.
+      ['main [type=search]', 'main [type=search]:not(.secondary)'].forEach(focusOn);
     }
     const isIdle = (target as Element).matches('body, main');
     if (!event.defaultPrevented && (/^[jk]$/u.test(key) || (isIdle && /^Arrow(Up|Down)$/u.test(key))))

@@ -9,15 +9,15 @@ import {
   listTeams,
   readCollections,
 } from '../../api/permissions.ts';
-import { Button } from '../../components/controls.tsx';
+import { Button, FilterInput } from '../../components/controls.tsx';
 import { VirtualList } from '../../components/list.tsx';
 import { AccessDenied, Await, describeCurrentUserRoles, EmptyState } from '../../components/states.tsx';
 import { formatNumber } from '../../lib/format.ts';
-import { linkTo, navigate } from '../../lib/router.ts';
+import { linkTo, navigate, route } from '../../lib/router.ts';
 import { useMinionCounts } from '../minions/minions.tsx';
 import { CreateCollectionDialog, canCreateCollection } from './create.tsx';
 import { CollectionDetail } from './detail.tsx';
-import { type CollectionRow, type CollectionsById, flattenTree } from './tree.ts';
+import { type CollectionRow, type CollectionsById, filterTree, flattenTree } from './tree.ts';
 
 /**
  * Shows the collection tree, with the pillars and members of the selected collection. Without an ID, the first row is
@@ -42,10 +42,12 @@ export function CollectionsScreen({ id }: { id: string | undefined }) {
   const { tree, rows = [] } = loaded.data ?? {};
   const getMinionCount = ({ collection }: CollectionRow) =>
     collection ? minionCounts.get(collection.id) : counts?.minions;
-  const index = id === undefined ? 0 : rows.findIndex(({ collection }) => collection?.id === id);
-  const selectedRow = rows[index];
+  const search = route.value.query.tree ?? '';
+  const shownRows = useMemo(() => (tree ? filterTree(tree, rows, search) : []), [loaded.data, search]);
+  const selectedRow = id === undefined ? rows[0] : rows.find(({ collection }) => collection?.id === id);
+  const index = selectedRow ? shownRows.indexOf(selectedRow) : -1;
   const open = ({ collection }: CollectionRow) =>
-    navigate(linkTo(collection ? ['collections', collection.id] : ['collections']));
+    navigate(linkTo(collection ? ['collections', collection.id] : ['collections'], { tree: search }));
   return (
     <div class="page collections">
       <div class="tree">
@@ -57,18 +59,21 @@ export function CollectionsScreen({ id }: { id: string | undefined }) {
             </Button>
           )}
         </header>
+        <FilterInput label="Filter collections" field="tree" listSelector=".tree .list" />
         <Await loaded={loaded} subject="the collections">
           {() =>
-            rows.length > 0 && (
+            shownRows.length > 0 ? (
               <VirtualList
                 label="Collections"
                 phoneRowHeight="oneLine"
-                rows={rows}
+                rows={shownRows}
                 onOpen={open}
                 selection={{ index, set: open }}
               >
                 {(row) => <CollectionLine {...row} count={getMinionCount(row)} />}
               </VirtualList>
+            ) : (
+              rows.length > 0 && <p class="none">No collections match this filter.</p>
             )
           }
         </Await>

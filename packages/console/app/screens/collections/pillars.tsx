@@ -2,13 +2,13 @@ import { useMemo } from 'preact/hooks';
 import { callApi, type ListItem } from '../../api/client.ts';
 import { PAGE_SIZE, readPages, useLoad } from '../../api/load.ts';
 import { hasPermissionOn } from '../../api/permissions.ts';
-import { PillarNameLabel } from '../../components/controls.tsx';
+import { FilterInput, PillarNameLabel } from '../../components/controls.tsx';
 import { VirtualList } from '../../components/list.tsx';
 import { NewPillarButton, NewSecretButton } from '../../components/new-pillar.tsx';
 import { Await, describeCurrentUserRoles } from '../../components/states.tsx';
 import { formatNumber } from '../../lib/format.ts';
 import { toPolicyDefinitionSummary } from '../../lib/policies.ts';
-import { linkTo, navigate } from '../../lib/router.ts';
+import { linkTo, navigate, route } from '../../lib/router.ts';
 import { toScopeTarget } from '../../lib/scopes.ts';
 import { formatShortValue } from '../../lib/values.ts';
 
@@ -26,12 +26,17 @@ export function ScopePillars({ pillarenv }: { pillarenv: string }) {
     },
     [pillarenv],
   );
+  const search = route.value.query.pillar?.trim().toLowerCase() ?? '';
   const { plain = [], policies } = useMemo(
     () =>
       Object.groupBy(loaded.data ?? [], (pillar) =>
         toPolicyDefinitionSummary(pillar.name, pillar) ? 'policies' : 'plain',
       ),
     [loaded.data],
+  );
+  const matching = useMemo(
+    () => plain.filter(({ name }) => name.toLowerCase().includes(search)),
+    [plain, search],
   );
   // No name prefix matches the empty name, so this tests for a role that covers all names.
   const coversAll = hasPermissionOn('estate:read', { pillarenv, name: '' });
@@ -53,14 +58,17 @@ export function ScopePillars({ pillarenv }: { pillarenv: string }) {
         </h3>
         <NewSecretButton pillarenv={pillarenv} />
         <NewPillarButton pillarenv={pillarenv} />
+        <FilterInput label="Filter pillars" field="pillar" listSelector='.list[aria-label="Pillars"]' />
       </header>
       {!coversAll && (
         <p class="partial">Your role does not cover all pillars here. {describeCurrentUserRoles()}.</p>
       )}
       <Await loaded={loaded} subject="the pillars">
         {() =>
-          plain.length > 0 ? (
-            <PillarList label="Pillars" pillars={plain} />
+          matching.length > 0 ? (
+            <PillarList key={search} label="Pillars" pillars={matching} />
+          ) : plain.length > 0 ? (
+            <p class="none">No pillars match this filter.</p>
           ) : (
             coversAll && <p class="none">No pillars here.</p>
           )

@@ -30,3 +30,17 @@ export function flattenTree(
 export function getPathFromRoot(tree: CollectionsById, id: string | null): string[] {
   return id === null ? [] : [...getPathFromRoot(tree, tree.get(id)?.parent_id ?? null), id];
 }
+
+/** Keeps the rows whose ID or name contains the text, ignoring case, along with their ancestors. */
+export function filterTree(tree: CollectionsById, rows: CollectionRow[], text: string): CollectionRow[] {
+  const search = text.trim().toLowerCase();
+  if (search === '') return rows;
+  const matches = rows.filter(({ collection }) =>
+    (collection ? [collection.id, collection.name] : ['base']).some((name) =>
+      name.toLowerCase().includes(search),
+    ),
+  );
+  if (matches.length === 0) return [];
+  const ids = new Set(matches.flatMap(({ collection }) => getPathFromRoot(tree, collection?.id ?? null)));
+  return rows.filter(({ collection }) => collection === undefined || ids.has(collection.id));
+}

@@ -1,5 +1,4 @@
 import { getLookupName } from '@colonnade/contracts/lookup-names';
-import { formatQuantity } from '@colonnade/contracts/plural';
 import { DAY_MS } from '@colonnade/contracts/time';
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import { callApi, isApiErrorWithStatus } from '../../api/client.ts';
@@ -9,6 +8,7 @@ import { HOUR_MS } from '../../lib/format.ts';
 import { route } from '../../lib/router.ts';
 import { toApiTarget } from '../../lib/scopes.ts';
 import { useGeneration } from './generation.tsx';
+import { readRecentChanges } from './recent-changes.ts';
 import {
   buildCurrentRows,
   buildPastOrPreviewRows,
@@ -17,9 +17,8 @@ import {
   markRowsAwaitingGeneration,
 } from './rows.ts';
 
-/** With more pillars than this, names are shown before the values have loaded. */
+/** With more pillars than this, counting omitted lookup secrets, names are shown before the values have loaded. */
 const NAMES_FIRST_THRESHOLD = 1000;
-const MAX_CHANGES_SHOWN = '200';
 const MAX_PREVIEW_ATTEMPTS = 3;
 
 export const TIME_SPANS = [
@@ -50,13 +49,16 @@ export function useMinionPillars(master: string, id: string, drafts: readonly Un
           ...(await callApi('GET /explain', { query: { ...minionQuery, values: 'omit' }, signal })),
           hasValues: false,
         });
-      const [current, history] = await Promise.all([
-        fetchPillars(minionQuery, [], signal),
-        readChanges(minionQuery, span.ms, signal),
-      ]);
-      return { current, ...history };
+      return await fetchPillars(minionQuery, [], signal);
     },
-    [span, showsAllLookups],
+    [showsAllLookups],
+  );
+  const current = currentLoad.data;
+  const listed = current ?? namesOnly;
+  const shownLookups = listed && (listed.lookups?.omitted ? 'used' : 'all');
+  const history = useLoad(
+    (signal) => shownLookups && readRecentChanges({ master, id }, span.ms, shownLookups, signal),
+    [span, shownLookups],
   );
   const comparison = useLoad(
     (signal): Promise<ComparedPillars> | undefined => {
@@ -67,17 +69,19 @@ export function useMinionPillars(master: string, id: string, drafts: readonly Un
     },
     [at, drafts],
   );
-  const { current, changes = [], gap } = currentLoad.data ?? {};
+  const { changes = [], gap } = history.data ?? {};
   const isKeyOmitted =
     getLookupName(key ?? '') !== undefined && current?.keys.every(({ name }) => name !== key) === true;
   const needsOmitted = Boolean(current?.lookups?.omitted) && (Boolean(q) || isKeyOmitted || !isNow);
   useEffect(() => {
     if (needsOmitted) setShowsAllLookups(true);
   }, [needsOmitted]);
-  const { generation, waiting } = useGeneration(current ?? namesOnly);
+  const { generation, waiting } = useGeneration(listed);
   const data = useMemo(() => {
     if (current === undefined)
-      return isNow && namesOnly && namesOnly.keys.length > NAMES_FIRST_THRESHOLD
+      return isNow &&
+        namesOnly &&
+        namesOnly.keys.length + (namesOnly.lookups?.omitted ?? 0) > NAMES_FIRST_THRESHOLD
         ? buildCurrentRows(namesOnly, [])
         : undefined;
     if (isNow) return markRowsAwaitingGeneration(buildCurrentRows(current, changes), waiting);
@@ -89,7 +93,7 @@ export function useMinionPillars(master: string, id: string, drafts: readonly Un
         comparison.data.at === undefined ? 'draft' : 'past',
       )
     );
-  }, [current, namesOnly, comparison.data, isNow, waiting]);
+  }, [current, namesOnly, history.data, comparison.data, isNow, waiting]);
   const rows: LoadState<MinionPillarRow[]> = {
     ...(isNow || currentLoad.error ? currentLoad : comparison),
     data,
@@ -102,8 +106,9 @@ export function useMinionPillars(master: string, id: string, drafts: readonly Un
   const showAllLookups = () => setShowsAllLookups(true);
   return {
     rows,
-    current: current ?? namesOnly,
+    current: listed,
     changes,
+    areChangesStale: history.isStale,
     span,
     notice,
     policies,
@@ -112,21 +117,6 @@ export function useMinionPillars(master: string, id: string, drafts: readonly Un
     lookups,
     showAllLookups,
   };
-}
-
-/**
- * Reads the changes of the last `spanMs` milliseconds. `gap` explains any that are missing because of the limit or an
- * error.
- */
-function readChanges({ master, minion_id: id }: MinionQuery, spanMs: number, signal: AbortSignal) {
-  const query = { since: new Date(Date.now() - spanMs).toISOString(), limit: MAX_CHANGES_SHOWN };
-  return callApi('GET /masters/:master/minions/:id/changes', { params: { master, id }, query, signal }).then(
-    ({ items, next_cursor }) => ({
-      changes: items,
-      gap: next_cursor && `Only the last ${formatQuantity(items.length, 'change is', 'changes are')} marked.`,
-    }),
-    (error: Error) => ({ changes: [], gap: `Recent changes are not marked: ${error.message}.` }),
-  );
 }
 
 /**
