@@ -74,7 +74,7 @@ export async function testWriteIds(t: TestContext, world: ApiWorld, otherUrl: st
     assert.deepEqual([await start(admin), await start(elsewhere), requestCount], [202, 'already_done', 1]);
   });
 
-  await t.test('a token that is gone again, as after a failed creation, is created anew', async () => {
+  await t.test('a retry creates a token again if the first one is gone', async () => {
     const create = prepareWrite('POST', '/tokens', { sub: 'once', roles: ['viewer'] });
     for (let round = 0; round < 2; round++) {
       assert.deepEqual([await create(admin), await create(elsewhere)], [201, 'already_done']);

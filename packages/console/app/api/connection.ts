@@ -1,4 +1,4 @@
-// What the console knows about its connection to pillar-api.
+// Tracks the console's connection to pillar-api.
 import { signal } from '@preact/signals';
 
 const SLOW_MS = 3000;

@@ -42,7 +42,7 @@ export function Panel({ title, count = 0, tools, children }: PanelProps) {
 type PagedTableProps<T> = Omit<TableProps<T>, 'rows'> & {
   /** The pages that have been loaded, newest first. */
   pages: LoadState<T[]> & { loadMore?: () => void };
-  /** What one row is, such as `task`. */
+  /** The noun for one row, such as `task`. */
   noun: string;
   isFiltered: boolean;
   empty: ComponentChildren;

@@ -35,7 +35,7 @@ export type Draft = {
   preview?: { minion: MasterAndMinionId; change: UnsavedPillarChange };
 };
 
-/** What was typed into any other form: each field's name and encoded value. `screen` is a link. */
+/** The draft of any other form: each field's name and encoded value. `screen` is a link. */
 export type FormDraft = { screen: string; title: string; fields: readonly (readonly [string, string])[] };
 export type FormId = Pick<FormDraft, 'screen' | 'title'>;
 

@@ -13,7 +13,7 @@ import { linkTo } from '../lib/router.ts';
 
 /** In sessionStorage during the redirect to the issuer. */
 const LAST_VISIT_KEY = 'colonnade-last-visit';
-/** Who was signed in last, and on which page that ended. */
+/** The last user, and the page on which their sign-in ended. */
 let lastVisit: { sub: string; hash: string } | undefined;
 
 /** Opens the overview if a different user signs in on the page that the last one left. */

@@ -112,7 +112,7 @@ export function createRecordReads(read: ReadRunner) {
       }),
     /** The changes that an open proposal would write. */
     getProposalContent: (id: string) => read((rows) => readProposalContent(rows, id, 'open')),
-    /** What a closed proposal has kept of its changes. */
+    /** Returns the changes that a closed proposal has kept. */
     getKeptProposalContent: (id: string) => read((rows) => readProposalContent(rows, id, 'closed')),
     /** Lists the IDs below this one whose proposals have any content. */
     listProposalIdsWithContent: (below: string) =>

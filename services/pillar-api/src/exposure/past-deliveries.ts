@@ -17,7 +17,7 @@ import {
 } from '@colonnade/merge';
 import type { SecretHistory } from './secret-history.ts';
 
-/** What a set of scopes did with the secret at one clock. */
+/** The effect of a set of scopes on the secret at one clock. */
 export type PastDelivery = {
   /** Whether a merge has it, even if it is overridden. */
   isMerged: boolean;

@@ -9,7 +9,7 @@ const FORM_MEDIA_TYPE = /^application\/x-www-form-urlencoded\s*(?:;|$)/iu;
 /** Enough for a key that holds a platform's token. The form is read before the caller is known. */
 const MAX_FORM_BYTES = 16 * 1024;
 
-/** What is known so far about each OAuth request. */
+/** The client and the error of each OAuth request, once they are known. */
 const exchanges = new WeakMap<FastifyRequest, { clientId?: string; error?: string }>();
 
 export function isOAuthRequest({ method, routeOptions, headers }: FastifyRequest): boolean {

@@ -1,4 +1,4 @@
-// Whoever may enroll a service could read its secrets, so giving it a scope is as good as revealing that scope.
+// Anyone who may enroll a service could read its secrets, so giving it a scope is as good as revealing that scope.
 
 import {
   type CallContext,
@@ -51,7 +51,7 @@ export const serviceScopeCheck: ChangeCheck = {
     const hasMoves = listMovedCollectionIds(records).length > 0;
     const isVisible = ({ service, before }: ServiceScopeChange) =>
       !rights || may(rights, 'estate:read', { service }, before.getBranch);
-    // As with minions, a team learns that it breaks something of others' only if it could make the change.
+    // A team learns that it would stop another team's keys only if it could make the change.
     const riskyChanges = changes.filter(
       (change) => (hasMoves || change.gained.length > 0) && (principal !== undefined || isVisible(change)),
     );
