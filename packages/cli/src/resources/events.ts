@@ -34,7 +34,10 @@ const buildDeadLetterBody = ({
 }: {
   options: Record<'number' | 'type', string | undefined>;
 }) => ({
-  number: number === undefined ? undefined : BigInt(parseIntegerOption('number', number)),
+  number:
+    number === undefined
+      ? undefined
+      : BigInt(parseIntegerOption('number', number, 1, Number.MAX_SAFE_INTEGER)),
   type,
 });
 

@@ -69,8 +69,8 @@ export function parseTimeRange(
 
 /** @throws ColonnadeError `misconfigured` */
 export function parseIntegerOption(option: string, text: string, min = 1, max?: number): number {
-  const value = /^\d{1,9}$/u.test(text) ? Number(text) : Number.NaN;
-  if (value >= min && value <= (max ?? value)) return value;
+  const value = /^\d+$/u.test(text) ? Number(text) : Number.NaN;
+  if (value >= min && value <= (max ?? 999_999_999)) return value;
   // An uppercase name is an argument or an environment variable.
   const name = /^[A-Z]/u.test(option) ? option : `--${option}`;
   const range = max === undefined ? `of ${min} or more` : `from ${min} to ${max}`;
