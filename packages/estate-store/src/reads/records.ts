@@ -111,9 +111,9 @@ export function createRecordReads(read: ReadRunner) {
         return toPage(await rows.find('proposals', query), limit, ({ id }) => id);
       }),
     /** The changes that an open proposal would write. */
-    getProposalContent: (id: string) => read((rows) => readProposalContent(rows, id, 'open')),
+    getProposalContent: (id: string) => read((rows) => readProposalContent(rows, id, false)),
     /** Returns the changes that a closed proposal has kept. */
-    getKeptProposalContent: (id: string) => read((rows) => readProposalContent(rows, id, 'closed')),
+    getKeptProposalContent: (id: string) => read((rows) => readProposalContent(rows, id, true)),
     /** Lists the IDs below this one whose proposals have any content. */
     listProposalIdsWithContent: (below: string) =>
       read(async (rows) => (await rows.find('proposed', { where: { id: { below } } })).map(({ id }) => id)),
@@ -130,9 +130,11 @@ export async function countAllMinions(rows: RowStore): Promise<number> {
   return (await rows.count('minions', {})) - (await rows.count('minions', { master: SERVICES_MASTER }));
 }
 
-async function readProposalContent(rows: RowStore, id: string, state: ProposalState) {
+async function readProposalContent(rows: RowStore, id: string, isClosed: boolean) {
   const row = await rows.get('proposed', id);
-  return row && (await rows.get('proposals', id))?.state === state ? row.content : undefined;
+  return row && ((await rows.get('proposals', id))?.state === 'closed') === isClosed
+    ? row.content
+    : undefined;
 }
 
 /** Unlike `begins`, a range lets SQLite seek in the key's index. */
