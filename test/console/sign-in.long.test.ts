@@ -172,6 +172,8 @@ describe(`sign-in with ${isSoakTest ? 'Keycloak' : 'oidc-provider'}`, { skip, ti
     await page.getByLabel('API token').fill(world.adminToken);
     await click(page, 'Use the token');
     await page.getByRole('button', { name: 'Account of bootstrap-admin' }).waitFor();
+    assert.equal(page.url(), `${url}/console/#/overview`, "a new user doesn't start on the last one's page");
+    await page.goto(screen);
     await page.reload();
     await revealOnPage(page);
     await page.close();
