@@ -44,10 +44,10 @@ export const DEPLOY_FILES_SCENARIO: Scenario = {
       scriptStep(`configure ${folder}`, `mkdir ${folder}; echo '${config}' > ${folder}/colonnade.yaml`),
       writeFiles(folder, 'in a new folder'),
     ]),
-    // An upgrade may reissue the servers' certificates, but keeps their keys and CAs.
+    // An upgrade may reissue the servers' certificates, but keeps their keys and CAs. `.used` only lists the secrets.
     scriptStep(
       'note the secrets',
-      "find */secrets -type f '(' ! -name '*.crt' -o -name '*ca.crt' ')' -exec cksum {} + > checksums",
+      "find */secrets -type f ! -name .used '(' ! -name '*.crt' -o -name '*ca.crt' ')' -exec cksum {} + > checksums",
       { upgrades: true },
     ),
     ...Object.keys(CONFIGS).map((folder) => writeFiles(folder, 'once more')),
