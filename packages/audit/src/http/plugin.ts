@@ -154,10 +154,13 @@ export function createAuditPlugin(options: AuditPluginOptions): AuditPlugin {
           const description = reply.statusCode === 403 ? await locate(options, request) : describe(request);
           state.record = begin(request, state.dropped ?? description, isDenied(reply));
         }
-        const finalPayload = await finishRecord(options, state.record, request, reply, payload);
-        if (state.changed.length === 0) return finalPayload;
+        const finishing = finishRecord(options, state.record, request, reply, payload);
+        if (state.changed.length === 0) return await finishing;
         const batchRequest = toAuditRequest(options, request, describe(request), true);
-        await recordChangedObjects(options.auditor, backlog, batchRequest, state.changed.splice(0));
+        const [finalPayload] = await Promise.all([
+          finishing,
+          recordChangedObjects(options.auditor, backlog, batchRequest, state.changed.splice(0)),
+        ]);
         return finalPayload;
       });
     },
