@@ -1,8 +1,8 @@
 import { ColonnadeError, isWholeSecret, missingRecordErrorOptions } from '@colonnade/contracts/basics';
-import { parseProposedWrite } from '../records/proposed-write.ts';
 import type { ProposalRecord, ProtectionRecord } from '../records/records.ts';
+import { unpackFields } from '../records/value-text.ts';
 import { checkExpectedTick } from '../rules/expect.ts';
-import type { ExpectedTick, MutationHandlers, Tx } from './tx.ts';
+import type { ExpectedTick, MutationHandlers, PillarDraft, Tx } from './tx.ts';
 
 export type ProtectionDraft = Omit<ProtectionRecord, 'createdTick' | 'tick'>;
 
@@ -93,15 +93,20 @@ export async function closePillarProposals({ rows, tick }: Tx, pid: string): Pro
   const versions = await rows.find('versions', { where: { pid } });
   for (const [name, places] of Map.groupBy(versions, (version) => version.name))
     for (const { id, content } of await findMentions(name)) {
-      const creations = parseProposedWrite(content)
-        .mutations.flatMap((mutation) => (mutation.kind === 'pillar.create' ? mutation.record : []))
-        .filter(
-          (record) => record.name === name && places.some(({ pillarenv }) => pillarenv === record.pillarenv),
-        );
+      const creations = listCreatedPillars(content).filter(
+        (record) => record.name === name && places.some(({ pillarenv }) => pillarenv === record.pillarenv),
+      );
       if (creations.length === 0) continue;
       if (!open.some((proposal) => proposal.id === id)) await rows.delete('proposed', id);
       else if (!creations.every(isWholeSecret)) await close(id);
     }
+}
+
+function listCreatedPillars(content: string): PillarDraft[] {
+  const { mutations }: { mutations: { kind: string; record: object }[] } = JSON.parse(content);
+  return mutations.flatMap(({ kind, record }) =>
+    kind === 'pillar.create' ? (unpackFields(record) as PillarDraft) : [],
+  );
 }
 
 async function eraseIfClosed(rows: Tx['rows'], id: string): Promise<void> {
