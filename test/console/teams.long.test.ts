@@ -182,7 +182,7 @@ describe('the console of a team member', { skip: browserSkipReason, timeout: 900
     assert.ok(await page.getByRole('heading', { name: 'web / web-prod' }).isVisible());
   });
 
-  test("a minion's pillars don't wait for its changes, which unused lookup secrets don't crowd out", async () => {
+  test("unused lookup secrets don't crowd out a minion's changes", async () => {
     const secrets = Array.from({ length: 210 }, (_, i) => ({
       kind: 'pillar',
       tgt_type: 'collection',
@@ -202,18 +202,14 @@ describe('the console of a team member', { skip: browserSkipReason, timeout: 900
     });
     assert.ok(imported.ok, await imported.text());
     await signIn(estate.admin.token, 'tokens');
-    const release = Promise.withResolvers<void>();
-    await tab.page.route(/\/web-2\/changes/u, (route) => release.promise.then(() => route.continue()));
     await tab.goTo('minions/m1/web-2');
     const pillars = tab.page.getByRole('listbox', { name: 'Pillars' });
-    await pillars.getByText('ntp.example').waitFor().finally(release.resolve);
     await pillars.getByText('Changed in 12 hours').waitFor();
     assert.equal(await tab.page.getByText('Only the last').count(), 0);
     await tab.button('Show them').click();
     await tab.waitForText('Only the latest changes to unused lookup secrets are marked.');
     await tab.page.getByLabel('Filter pillars').fill('ntp');
     await pillars.getByText('Changed in 12 hours').waitFor();
-    await tab.page.unrouteAll({ behavior: 'wait' });
   });
 
   test('an admin creates and lists a token for a team', async () => {

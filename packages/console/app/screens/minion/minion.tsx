@@ -45,12 +45,7 @@ export function MinionScreen({ master, id }: { master: string; id: string }) {
       {generation && <GenerationLagNotice generation={generation} />}
       {minion.withheld && <p class="notice">{describeWithheldKeys(minion.withheld)}</p>}
       <LookupNotes minion={minion} />
-      <MinionTimeline
-        changes={changes}
-        isStale={minion.areChangesStale}
-        span={span}
-        isPreview={drafts.changes.length > 0}
-      />
+      <MinionTimeline changes={changes} span={span} isPreview={drafts.changes.length > 0} />
       <div class="split" aria-busy={rows.isStale}>
         {route.value.query.show === 'policies' && policies ? (
           <Policies {...policies} />

@@ -13,12 +13,11 @@ const SLIDER_STEPS = 720;
 type MinionTimelineProps = {
   changes: readonly MinionPillarChange[];
   span: (typeof TIME_SPANS)[number];
-  isStale: boolean;
   isPreview: boolean;
 };
 
 /** A minion's timeline, with a mark for each change and a slider to go back in time. */
-export function MinionTimeline({ changes, span, isStale, isPreview }: MinionTimelineProps) {
+export function MinionTimeline({ changes, span, isPreview }: MinionTimelineProps) {
   const { at } = route.value.query;
   const presentLabel = isPreview ? 'As it would be' : 'As it is now';
   const atMs = at === undefined ? Number.POSITIVE_INFINITY : Date.parse(at);
@@ -32,7 +31,7 @@ export function MinionTimeline({ changes, span, isStale, isPreview }: MinionTime
     else if (key === ']') goForward();
   });
   return (
-    <div class={at === undefined ? 'rail' : 'rail then'} aria-busy={isStale}>
+    <div class={at === undefined ? 'rail' : 'rail then'}>
       <select
         aria-label="Timeline range"
         value={span.id}

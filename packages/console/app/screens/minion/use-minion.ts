@@ -49,16 +49,15 @@ export function useMinionPillars(master: string, id: string, drafts: readonly Un
           ...(await callApi('GET /explain', { query: { ...minionQuery, values: 'omit' }, signal })),
           hasValues: false,
         });
-      return await fetchPillars(minionQuery, [], signal);
+      const pillars = await fetchPillars(minionQuery, [], signal);
+      // The changes decide the order of the rows, which must not move just as the user clicks one.
+      const shownLookups = pillars.lookups?.omitted ? 'used' : 'all';
+      return {
+        current: pillars,
+        ...(await readRecentChanges({ master, id }, span.ms, shownLookups, signal)),
+      };
     },
-    [showsAllLookups],
-  );
-  const current = currentLoad.data;
-  const listed = current ?? namesOnly;
-  const shownLookups = listed && (listed.lookups?.omitted ? 'used' : 'all');
-  const history = useLoad(
-    (signal) => shownLookups && readRecentChanges({ master, id }, span.ms, shownLookups, signal),
-    [span, shownLookups],
+    [span, showsAllLookups],
   );
   const comparison = useLoad(
     (signal): Promise<ComparedPillars> | undefined => {
@@ -69,7 +68,8 @@ export function useMinionPillars(master: string, id: string, drafts: readonly Un
     },
     [at, drafts],
   );
-  const { changes = [], gap } = history.data ?? {};
+  const { current, changes = [], gap } = currentLoad.data ?? {};
+  const listed = current ?? namesOnly;
   const isKeyOmitted =
     getLookupName(key ?? '') !== undefined && current?.keys.every(({ name }) => name !== key) === true;
   const needsOmitted = Boolean(current?.lookups?.omitted) && (Boolean(q) || isKeyOmitted || !isNow);
@@ -93,7 +93,7 @@ export function useMinionPillars(master: string, id: string, drafts: readonly Un
         comparison.data.at === undefined ? 'draft' : 'past',
       )
     );
-  }, [current, namesOnly, history.data, comparison.data, isNow, waiting]);
+  }, [current, namesOnly, comparison.data, isNow, waiting]);
   const rows: LoadState<MinionPillarRow[]> = {
     ...(isNow || currentLoad.error ? currentLoad : comparison),
     data,
@@ -108,7 +108,6 @@ export function useMinionPillars(master: string, id: string, drafts: readonly Un
     rows,
     current: listed,
     changes,
-    areChangesStale: history.isStale,
     span,
     notice,
     policies,
