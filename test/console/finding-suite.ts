@@ -139,12 +139,14 @@ export function testFindingAndReading(getWorld: () => { system: TestSystem; tab:
       assert.equal((await admin('PUT /schemas/collection:depot:shelves', {}, isNew)).status, 201);
       assert.equal((await admin('POST /repositories', repository)).status, 201);
       const [key] = (await admin('GET /keys')).items;
+      const [enrollment] = (await admin('GET /services/shop')).enrolment_ids;
       for (const [text, hit, shown] of [
         ['SHELV', /^shelves.*schema in depot$/u, 'Values are checked for shelves'],
         ['collection:depot:shelves', /^shelves.*schema in depot$/u, 'Values are checked for shelves'],
         ['depot-files', /^depot-files.*repository$/u, 'Managed in git by depot-files'],
         ['deploy', /^deploy.*task template$/u, '3 tasks'],
         [key.name, /key$/u, key.name],
+        [enrollment, /enrollment of shop$/u, enrollment],
       ] as const) {
         await search(text);
         await page.getByRole('option').filter({ hasText: hit }).first().click();

@@ -161,6 +161,16 @@ export function createListSources() {
       }));
     }),
     // The remaining kinds have no page of their own, so they lead to one that shows them.
+    async enrollments({ text }) {
+      const owners = (await readServices()).filter(({ enrolment_ids }) => enrolment_ids.includes(text));
+      return owners.map(({ id }) => ({
+        icon: 'tokens',
+        kind: `enrollment of ${id}`,
+        name: text,
+        note: '',
+        link: linkToView('events', id),
+      }));
+    },
     schemas: searchIn(async () => {
       if (!canCall('GET /schemas')) return [];
       const schemas = await readPages((cursor) => callApi('GET /schemas', toPage(cursor)));
