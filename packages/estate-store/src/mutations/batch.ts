@@ -3,7 +3,7 @@ import type { Value } from '@colonnade/value';
 import type { Clock, OutboxDraft, SavedResponseDraft } from '../records/bookkeeping.ts';
 import { packValueAsText } from '../records/value-text.ts';
 import { assertNoClosedKids, listKids } from '../rules/key-use.ts';
-import { eraseKeptSecrets, mayOutdateKeptValues } from './kept-proposals.ts';
+import { eraseKeptSecrets } from './kept-proposals.ts';
 import {
   applyMutation,
   getPillarValue,
@@ -84,7 +84,7 @@ export async function applyBatch(transaction: Transaction, batch: PackedBatch): 
   if (kids.length > 0) assertNoClosedKids(kids, await transaction.readClosedKids());
   const clock = await writeTickWithProtectionCheck(transaction, batch, async (tx) => {
     for (const mutation of mutations) await applyMutation(tx, mutation);
-    if (mutations.some(mayOutdateKeptValues)) await eraseKeptSecrets(tx);
+    await eraseKeptSecrets(tx, mutations);
     await saveChangeReason(tx, batch.reason);
     if (answer !== undefined) await rows.put('answers', { ...answer, tick: tx.tick });
   });

@@ -10,6 +10,7 @@ import {
   valueToOutline,
 } from '@colonnade/value/outline';
 import { parseProposedWrite } from '../records/proposed-write.ts';
+import type { ProposalContentRow } from '../records/records.ts';
 import type { Mutation, PackedMutation } from './mutations.ts';
 import type { PillarDraft, Tx } from './tx.ts';
 
@@ -19,6 +20,11 @@ type Place = Pick<PillarDraft, 'pillarenv' | 'name'>;
 type KeptValue = Content & { id: string; pid: string; place: Place | undefined };
 
 const VALUES_PER_QUERY = 250;
+/** A search scans the index of deletions for each pillar, so it pays off only for long content and a small write. */
+const MIN_SEARCHED_LENGTH = 64 * 1024;
+const MAX_SEARCHED_PILLARS = 16;
+const MAX_DELETIONS = 1000;
+const PID_OR_NAME = /"(?:pid|name)":("(?:[^"\\]|\\.)*")/gu;
 
 /** Whether `proposed` has a plain value where `current` has a secret. */
 export function isPlainWhereSecret(proposed: Content, current: Content): boolean {
@@ -32,27 +38,67 @@ export function isPlainWhereSecret(proposed: Content, current: Content): boolean
   });
 }
 
-/** Whether a mutation stores a secret, or closes a proposal, which may be just after a secret was stored. */
-export function mayOutdateKeptValues(mutation: PackedMutation): boolean {
-  if (mutation.kind === 'proposal.put') return mutation.record.state === 'closed';
-  if (mutation.kind === 'pillar.create' || mutation.kind === 'pillar.restore')
-    return mutation.record.isSecret && !isGeneratedPillarName(mutation.record.name);
-  return mutation.kind === 'pillar.move' || (mutation.kind === 'pillar.update' && mutation.isSecret);
-}
-
-/** Call it at the end of a write. A new secret often has the very value that was rejected for being plain. */
-export async function eraseKeptSecrets({ rows }: Tx): Promise<void> {
+/**
+ * Call it at the end of a write. A new secret often has the very value that was rejected for being plain.
+ * @param mutations omit them to check every proposal
+ */
+export async function eraseKeptSecrets({ rows }: Tx, mutations?: readonly PackedMutation[]): Promise<void> {
+  if (mutations?.every((mutation) => !getSecretPid(mutation) && !getClosedId(mutation))) return;
   const contents = await rows.find('proposed');
   if (contents.length === 0) return;
   const openIds = new Set((await rows.find('proposals', { where: { state: 'open' } })).map(({ id }) => id));
-  const values = contents
-    .filter(({ id }) => !openIds.has(id))
-    .flatMap(({ id, content }) => parseProposedWrite(content).mutations.flatMap((m) => toKeptValue(id, m)));
+  const kept = contents.filter(({ id }) => !openIds.has(id));
+  const values = (mutations ? await omitUnaffected(rows, kept, mutations) : kept).flatMap(({ id, content }) =>
+    parseProposedWrite(content).mutations.flatMap((mutation) => toKeptValue(id, mutation)),
+  );
   const ids = new Set<string>();
   for (let offset = 0; offset < values.length; offset += VALUES_PER_QUERY)
     for (const { id } of await filterSecrets(rows, values.slice(offset, offset + VALUES_PER_QUERY)))
       ids.add(id);
   for (const id of ids) await rows.delete('proposed', id);
+}
+
+/** Returns the pid of the pillar in which a mutation may store a secret. */
+function getSecretPid(mutation: PackedMutation): string | undefined {
+  if (mutation.kind === 'pillar.create' || mutation.kind === 'pillar.restore') {
+    const { pid, name, isSecret } = mutation.record;
+    return isSecret && !isGeneratedPillarName(name) ? pid : undefined;
+  }
+  if (mutation.kind === 'pillar.update') return mutation.isSecret ? mutation.pid : undefined;
+  return mutation.kind === 'pillar.move' ? mutation.pid : undefined;
+}
+
+/** A proposal may close just after a secret was stored. */
+function getClosedId(mutation: PackedMutation): string | undefined {
+  return mutation.kind === 'proposal.put' && mutation.record.state === 'closed'
+    ? mutation.record.id
+    : undefined;
+}
+
+/** Searching the text is far cheaper than parsing it and looking up each of its pillars. */
+async function omitUnaffected(
+  rows: Tx['rows'],
+  kept: readonly ProposalContentRow[],
+  mutations: readonly PackedMutation[],
+): Promise<readonly ProposalContentRow[]> {
+  const pids = mutations.flatMap((mutation) => getSecretPid(mutation) ?? []);
+  const length = kept.reduce((sum, { content }) => sum + content.length, 0);
+  if (length < MIN_SEARCHED_LENGTH || pids.length > MAX_SEARCHED_PILLARS) return kept;
+  const terms = new Set<string | undefined>();
+  for (const pid of pids) {
+    const pillar = await rows.get('pillars', pid);
+    if (pillar === undefined) continue;
+    // An update has only a pid, which may belong to a pillar that was deleted from this place.
+    const deleted = await rows.findDeletions({ name: pillar.name, after: '', limit: MAX_DELETIONS });
+    if (deleted.length === MAX_DELETIONS) return kept;
+    const predecessors = await rows.filterEverInScopes(deleted, [pillar.pillarenv]);
+    for (const term of [pillar.name, pid, ...predecessors]) terms.add(JSON.stringify(term));
+  }
+  const closedIds = new Set(mutations.map(getClosedId));
+  return kept.filter(
+    ({ id, content }) =>
+      closedIds.has(id) || content.matchAll(PID_OR_NAME).some(([, term]) => terms.has(term)),
+  );
 }
 
 function toKeptValue(id: string, mutation: Mutation): KeptValue[] {
