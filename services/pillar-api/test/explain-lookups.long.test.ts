@@ -227,3 +227,14 @@ test("a minion's changes can leave out the secrets that it neither looks up nor 
   assert.ok(used.includes(`${PAY};env=stage`));
   for (const limit of [1, 2, 500]) assert.deepEqual(await listNames(`lookups=used&limit=${limit}`), used);
 });
+
+test("a team's list of used changes doesn't depend on the lookup secrets that it may not read", async () => {
+  const web = await teams.createMember('web');
+  const listChanges = (limit: number) =>
+    sendOk(web, `GET /masters/m1/minions/web-1/changes?lookups=used&limit=${limit}`);
+  const earlier = [await listChanges(1), await listChanges(500)];
+  assert.match(JSON.stringify(earlier), /"dsn"/u);
+  assert.doesNotMatch(JSON.stringify(earlier), /m1\.secrets/u);
+  await create('pay/key;env=prod');
+  assert.deepEqual([await listChanges(1), await listChanges(500)], earlier);
+});
