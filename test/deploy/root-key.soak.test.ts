@@ -17,9 +17,10 @@ const skip = (await skipWithoutSite()) || skipWithoutPrograms('age', 'swtpm');
 const APPLY = 'colonnade deploy apply --recovery-key recovery --yes';
 const RENAME = 'cd secrets; [ -e old-root-key.id ] || for file in root-key.*; do mv $file old-$file; done';
 
-/** An ssh wrapper that kills the CLI after call number $LAST. */
+/** An ssh wrapper that kills the CLI after call number $LAST. The call that holds the lock outlasts all the work. */
 const INTERRUPTING_SSH = `#!/bin/sh
 PATH=\${PATH#*:} ssh "$@"; code=$?
+case "$*" in *colonnade-maintenance.lock*) exit $code;; esac
 echo >>calls; [ "$(wc -l <calls)" != "$LAST" ] || kill -KILL $PPID
 exit $code`;
 
