@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { Readable } from 'node:stream';
 import { after, before, beforeEach, describe, test } from 'node:test';
+import { setTimeout as delay } from 'node:timers/promises';
 import type { Bus } from '@colonnade/bus';
 import { ColonnadeError, decodeAuditMessage } from '@colonnade/contracts';
 import {
@@ -247,4 +248,37 @@ test('records in shared messages are stored only once when acknowledgements are 
     const stages = records.filter(({ auditID }) => auditID === id).map(({ stage }) => stage);
     assert.deepEqual(stages, ['RequestReceived', 'ResponseComplete']);
   }
+});
+
+test("a response waits for its objects' records, and is withheld if its own is not stored", async () => {
+  const storedResources: unknown[] = [];
+  const ownRecordFailed = Promise.withResolvers<void>();
+  let isRefusing = true;
+  const unevenBus: Pick<Bus, 'publishDurable' | 'isConnected'> = {
+    isConnected: () => true,
+    async publishDurable(message, call) {
+      const { stage, objectRef } = decodeAuditMessage(message.payload)[0] ?? assert.fail();
+      if (stage === 'RequestReceived') return await api.publishDurable(message, call);
+      if (objectRef?.resource === 'pillars') await ownRecordFailed.promise.then(() => delay(50));
+      else if (isRefusing) {
+        ownRecordFailed.resolve();
+        throw new ColonnadeError('bus_unavailable', 'the record is refused');
+      }
+      const ack = await api.publishDurable(message, call);
+      storedResources.push(objectRef?.resource);
+      return ack;
+    },
+  };
+  const routes = (app: FastifyInstance) =>
+    void app.post('/imports', { config: { audit: { floor: true } } }, async ({ audit }) => {
+      audit?.changed.push({ verb: 'create', objectRef: { resource: 'pillars', name: 'db' } });
+      return 'the answer';
+    });
+  await using app = await startTestApp({ bus: unevenBus, addRoutes: routes });
+  const response = await send(app, 'POST', '/imports');
+  const storedFirst = [...storedResources];
+  isRefusing = false;
+  assert.deepEqual([response.status, storedFirst], [500, ['pillars']]);
+  assert.doesNotMatch(await response.text(), /the answer/u);
+  await waitFor("the request's own record", async () => storedResources.length === 2);
 });
