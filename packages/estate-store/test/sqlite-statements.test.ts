@@ -39,3 +39,16 @@ test('counting policies reads only the pillars that have a slash in their name',
   const plan = (count.this as DatabaseSync).prepare(`EXPLAIN QUERY PLAN ${count.arguments[0]}`).all();
   assert.match(plan.map(({ detail }) => detail).join('\n'), /INDEX pillars_with_slash/u);
 });
+
+test("a page of a collection's members starts at the cursor, rather than at the first member", async (t) => {
+  await using dir = await tempDir('statements');
+  await using store = await openSqliteStore({ path: path.join(dir.path, 'estate.sqlite') });
+  const prepare = t.mock.method(DatabaseSync.prototype, 'prepare');
+  await store.listMinions({ collections: ['web'] }, { after: 'm1/web-1', limit: 10 });
+  const list = prepare.mock.calls.find((call) => call.arguments[0].includes('FROM minions'));
+  assert.ok(list);
+  const plan = (list.this as DatabaseSync).prepare(`EXPLAIN QUERY PLAN ${list.arguments[0]}`).all();
+  const steps = plan.map(({ detail }) => detail).join('\n');
+  assert.match(steps, /\(collection_id=\? AND \(master,minion_id\)>\(\?,\?\)\)/u);
+  assert.doesNotMatch(steps, /SCAN/u);
+});

@@ -117,6 +117,7 @@ export const EQUALS = '= +?';
 export const IN_JSON_LIST = 'IN (SELECT value FROM json_each(?))';
 export const COLLECTION_MEMBERS = `master, minion_id FROM minion_collections WHERE collection_id ${IN_JSON_LIST}`;
 const IS_MEMBER = `(master, id) IN (SELECT ${COLLECTION_MEMBERS})`;
+const MEMBER_KEYS = `SELECT master, minion_id AS id FROM minion_collections WHERE collection_id ${EQUALS}`;
 /** Tests one minion's memberships, whereas `IS_MEMBER` first lists all members. */
 export const MINION_IN_COLLECTIONS_SQL = `EXISTS (SELECT 1 FROM minion_collections c
   WHERE c.master = minions.master AND c.minion_id = minions.id AND +c.collection_id ${IN_JSON_LIST})`;
@@ -158,8 +159,10 @@ export function toKeyParams(table: Table, key: string): string[] {
 export function findRows<T extends Table>(db: Db, table: T, query: RowQuery): RowByTable[T][] {
   const { where = {}, after, order = 'first', limit = -1, skip = 0 } = query;
   const { select, key } = TABLE_SQL[table];
-  const params: SQLInputValue[] = [];
-  const conditions = buildConditions(table, where, params);
+  const collection = table === 'minions' ? findSoleCollection(where) : undefined;
+  const params: SQLInputValue[] = collection === undefined ? [] : [collection];
+  const remaining = collection === undefined ? where : { ...where, collections: undefined };
+  const conditions = buildConditions(table, remaining, params);
   if (after !== undefined) {
     const last = toKeyParams(table, after);
     conditions.push(`(${key}) > (${last.map(() => '?')})`);
@@ -168,6 +171,19 @@ export function findRows<T extends Table>(db: Db, table: T, query: RowQuery): Ro
   const orderBy = order === 'first' ? key : TABLE_SQL[table].descendingKey;
   // SQLite would rather scan all outlines than sort those of a few scopes.
   const index = where.hasOutline && where.pillarenv ? 'INDEXED BY outlines_by_env' : '';
-  const sql = `${select} ${index} ${buildWhereClause(conditions)} ORDER BY ${orderBy} LIMIT +? OFFSET ?`;
+  const page = `${buildWhereClause(conditions)} ORDER BY ${orderBy} LIMIT +? OFFSET ?`;
+  const sql =
+    collection === undefined
+      ? `${select} ${index} ${page}`
+      : `${select} WHERE (${key}) IN (SELECT ${key} FROM (${MEMBER_KEYS}) ${page}) ORDER BY ${orderBy}`;
   return db.allAsArrays(sql, ...params, limit, skip).map((values) => toRow(table, values));
+}
+
+/**
+ * Returns the collection if the filter names only one, and otherwise tests only the minions' keys. Its index can then
+ * supply a page, whereas `IS_MEMBER` lists all members again for each page.
+ */
+function findSoleCollection({ collections, ...rest }: Where): string | undefined {
+  const testsOnlyKeys = Object.keys(rest).every((name) => name === 'master' || name === 'id');
+  return testsOnlyKeys && Array.isArray(collections) && collections.length === 1 ? collections[0] : undefined;
 }

@@ -171,6 +171,10 @@ export function testFleet(create: h.CreateHarness): void {
       assert.equal(next, 'm1/b', 'who is in both is on one page only');
       const rest = await store.listMinions({ collections: ['c1', 'c2'] }, { ...page, after: next });
       assert.deepEqual([rest.rows.map(({ id }) => id), rest.next], [['a'], undefined]);
+      const firstMember = await store.listMinions({ collections: ['c2'] }, page);
+      assert.equal(firstMember.next, 'm1/b');
+      const lastMember = await store.listMinions({ collections: ['c2'] }, { ...page, after: 'm1/b' });
+      assert.deepEqual(lastMember, rest);
       assert.deepEqual(await listKeys({ master: 'm3' }), []);
       await h.writeTick(store, h.putMinion('m1', 'Web.1', ['c1']), h.putMinion('m2', 'old-web-1'));
       assert.deepEqual(await listKeys({ search: 'wEB' }), ['m1/Web.1', 'm2/old-web-1']);
