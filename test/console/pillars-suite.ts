@@ -486,6 +486,9 @@ export function testPillars(getContext: () => { world: TestStack; tab: ConsoleTa
       );
       await tab.goTo(`pillars/${pid}`);
       await tab.waitForText('used by 1 of');
+      await tab.row('mail-1').getByText('uses it').waitFor();
+      const reachRequests = new Set(tab.addresses.filter((address) => address.includes(`${pid}/reach`)));
+      assert.equal(reachRequests.size, 1, 'the summary and the list come from the same request');
       await tab.page.locator('.version').getByRole('link', { name: 'mail-1' }).waitFor();
       await tab.waitForText("!!binary {{ salt['colonnade.secret']('mail') | base64_encode }}");
       await tab.button('Delete').click();

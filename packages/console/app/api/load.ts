@@ -59,13 +59,13 @@ export function useLoad<T>(
 
 /**
  * Like `useLoad`, but for a paged list. `loadMore` loads the next page, and is undefined after the last one. A list
- * that follows changes reloads as many pages as it shows.
+ * that follows changes reloads as many pages as it shows. `summary` is that of the first page.
  */
-export function usePages<T>(
-  read: (cursor: string | undefined, signal?: AbortSignal) => Promise<Page<T>>,
+export function usePages<T, Summary = never>(
+  read: (cursor: string | undefined, signal?: AbortSignal) => Promise<Page<T> & { summary?: Summary }>,
   queryKey: readonly unknown[],
   options?: number | Omit<FollowOptions<never>, 'mustOffer'>,
-): LoadState<T[]> & { loadMore?: () => void } {
+): LoadState<T[]> & { loadMore?: () => void; summary?: Summary } {
   const keepsPages = typeof options !== 'object' || options.follows !== false;
   const wanted = useMemo(() => ({ pageCount: 1 }), queryKey);
   const loaded = useLoad(
@@ -87,7 +87,7 @@ export function usePages<T>(
     extendingPages.current = pages;
     wanted.pageCount = pages.pageCount + 1;
     read(pages.next_cursor).then(
-      (nextPage) => setAccumulated({ ...appendPage(pages, nextPage), from: loaded.data }),
+      (nextPage) => setAccumulated({ ...appendPage(pages, nextPage), error: undefined, from: loaded.data }),
       (error) => {
         setAccumulated({ ...pages, error, from: loaded.data });
         if (isTransient(error)) setTimeout(loaded.retry, RETRY_SECONDS * 1000);
@@ -97,13 +97,14 @@ export function usePages<T>(
   return {
     ...loaded,
     data: pages?.items,
+    summary: loaded.data?.summary,
     error: loaded.error ?? currentAccumulated?.error,
     loadMore: pages?.next_cursor ? loadMore : undefined,
   };
 }
 
-function appendPage<T>({ items, pageCount }: Pages<T>, page: Page<T>): Pages<T> {
-  return { ...page, items: [...items, ...page.items], pageCount: pageCount + 1 };
+function appendPage<T, P extends Pages<T>>(pages: P, { items, next_cursor }: Page<T>): P {
+  return { ...pages, items: [...pages.items, ...items], next_cursor, pageCount: pages.pageCount + 1 };
 }
 
 /** Reads pages until the list ends, or has at least `minItems` items. @throws ApiError */

@@ -3,7 +3,7 @@ import type { PillarView } from '@colonnade/contracts';
 import type { Value } from '@colonnade/value/json';
 import { describeScope, toApiTarget } from '../lib/scopes.ts';
 import { ApiError, callApi, type ListItem } from './client.ts';
-import { useLoad } from './load.ts';
+import { PAGE_SIZE, useLoad, usePages } from './load.ts';
 import { canCall } from './permissions.ts';
 import { submitWrite, type WriteTarget } from './write.ts';
 import { hasUnconfirmedWrite } from './write-ids.ts';
@@ -35,6 +35,21 @@ export function usePillarMinionCounts(pid: string | undefined) {
       pid && canCall('GET /pillars/:pid/impact')
         ? callApi('GET /pillars/:pid/impact', { params: { pid }, signal })
         : undefined,
+    [pid],
+  );
+}
+
+export type PillarReach = ReturnType<typeof usePillarReach>;
+
+/** Loads the minions that a pillar reaches, or none without a pid. A lookup secret's `summary` counts its users. */
+export function usePillarReach(pid: string | undefined) {
+  return usePages(
+    async (cursor, signal) => {
+      if (pid === undefined) return { items: [], next_cursor: null };
+      const request = { params: { pid }, query: { cursor, limit: PAGE_SIZE }, signal };
+      const { lookup, ...page } = await callApi('GET /pillars/:pid/reach', request);
+      return { ...page, summary: lookup };
+    },
     [pid],
   );
 }

@@ -9,7 +9,7 @@ import { formatName } from '@colonnade/value/json';
 import { useState } from 'preact/hooks';
 import { canOpenMinion } from '../../api/merge-access.ts';
 import { hasPermissionOn } from '../../api/permissions.ts';
-import type { PillarVersionView } from '../../api/pillars.ts';
+import type { PillarReach, PillarVersionView } from '../../api/pillars.ts';
 import { useAudience, useOtherValues } from '../../api/secrets.ts';
 import { Button } from '../../components/controls.tsx';
 import { CopyButton } from '../../components/copy.tsx';
@@ -21,7 +21,7 @@ import { describeScope } from '../../lib/scopes.ts';
 type Props = { pid: string; pillar: PillarVersionView };
 
 /** Shows how a pillar tree looks a secret up, who uses this value, and the name's other values. */
-export function LookupDetails({ pid, pillar }: Props) {
+export function LookupDetails({ pid, pillar, reach }: Props & { reach: PillarReach }) {
   const expression = formatLookupExpression(pillar.name, pillar.outline);
   const binaryExpression = formatBinaryAlternative(pillar.name, pillar.outline);
   return (
@@ -37,7 +37,7 @@ export function LookupDetails({ pid, pillar }: Props) {
         </p>
       )}
       <h3>Users</h3>
-      <SecretUsers pid={pid} />
+      <Audience audience={reach.summary} error={reach.summary ? undefined : reach.error} />
       <h3>Other values</h3>
       <OtherValues pid={pid} pillar={pillar} />
     </>
@@ -45,7 +45,11 @@ export function LookupDetails({ pid, pillar }: Props) {
 }
 
 export function SecretUsers({ pid }: { pid: string }) {
-  const { data: audience, error } = useAudience(pid);
+  const { data, error } = useAudience(pid);
+  return <Audience audience={data} error={error} />;
+}
+
+function Audience({ audience, error }: { audience: PillarReach['summary']; error: Error | undefined }) {
   if (error) return <p class="faint">Could not count its users: {error.message}.</p>;
   if (audience === undefined) return null;
   const unnamedCount = audience.users - audience.minions.length;

@@ -4,7 +4,7 @@ import { useEffect } from 'preact/hooks';
 import { callApi } from '../../api/client.ts';
 import { useLoad, usePages } from '../../api/load.ts';
 import { useTaskForPermissions } from '../../api/permissions.ts';
-import { type PillarVersionView, readVersions } from '../../api/pillars.ts';
+import { type PillarReach, type PillarVersionView, readVersions, usePillarReach } from '../../api/pillars.ts';
 import { Button, ScopeLink, Time } from '../../components/controls.tsx';
 import { EmergencyLabel } from '../../components/emergency-label.tsx';
 import { SafeguardsSummary } from '../../components/safeguards.tsx';
@@ -75,16 +75,13 @@ export function PillarScreen({ pid }: { pid: string }) {
           selected && (
             <div class="trio">
               <Versions versions={versions} selected={selected} loadMore={loadMore} />
-              <VersionDetail
-                key={index}
+              <DetailAndReach
                 pid={pid}
+                index={index}
                 current={current}
                 selected={selected}
                 before={versions[index + 1]}
               />
-              {current.op !== 'delete' && (
-                <ReachedMinionList pid={pid} name={current.name} isLookup={isLookupPillar(current)} />
-              )}
             </div>
           )
         }
@@ -142,17 +139,29 @@ function describeRelocation(version: PillarVersionView, before: PillarVersionVie
     .join(', ');
 }
 
-function VersionDetail({
-  pid,
-  current,
-  selected,
-  before,
-}: {
+type VersionProps = {
   pid: string;
   current: PillarVersionView;
   selected: PillarVersionView;
   before?: PillarVersionView;
-}) {
+};
+
+/** The two panels share one request, because counting a lookup secret's users reads every minion in its scope. */
+function DetailAndReach({ index, ...props }: VersionProps & { index: number }) {
+  const { pid, current } = props;
+  const isDeleted = current.op === 'delete';
+  const reach = usePillarReach(isDeleted ? undefined : pid);
+  return (
+    <>
+      <VersionDetail key={index} {...props} reach={reach} />
+      {!isDeleted && (
+        <ReachedMinionList pid={pid} name={current.name} isLookup={isLookupPillar(current)} loaded={reach} />
+      )}
+    </>
+  );
+}
+
+function VersionDetail({ pid, current, selected, before, reach }: VersionProps & { reach: PillarReach }) {
   const isInForce = selected === current && current.op !== 'delete';
   return (
     <section class="version" tabIndex={-1}>
@@ -186,7 +195,9 @@ function VersionDetail({
           linkTarget={(target) => <ReferenceTargets {...target} />}
         />
       )}
-      {isInForce && isLookupPillar(current) && <LookupDetails key={pid} pid={pid} pillar={current} />}
+      {isInForce && isLookupPillar(current) && (
+        <LookupDetails key={pid} pid={pid} pillar={current} reach={reach} />
+      )}
       {isInForce && current.is_secret && <AccessPanel pid={pid} pillarenv={current.pillarenv} />}
       {selected.is_secret && <RecipientsPanel key={pid} pid={pid} />}
     </section>

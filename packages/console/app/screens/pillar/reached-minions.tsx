@@ -1,22 +1,18 @@
-import { callApi, canReadEstate, isApiErrorWithStatus } from '../../api/client.ts';
-import { PAGE_SIZE, usePages } from '../../api/load.ts';
+import { canReadEstate, isApiErrorWithStatus } from '../../api/client.ts';
 import { canOpenMinion } from '../../api/merge-access.ts';
 import { seesOnlyTeamMinions } from '../../api/permissions.ts';
-import { usePillarMinionCounts } from '../../api/pillars.ts';
+import { type PillarReach, usePillarMinionCounts } from '../../api/pillars.ts';
 import { VirtualList } from '../../components/list.tsx';
 import { Await } from '../../components/states.tsx';
 import { formatCount, formatNumber } from '../../lib/format.ts';
 import { linkTo, navigate } from '../../lib/router.ts';
 import { describeScope } from '../../lib/scopes.ts';
 
+type Props = { pid: string; name: string; isLookup: boolean; loaded: PillarReach };
+
 /** Lists the minions that a pillar reaches, and marks those for which another scope wins. */
-export function ReachedMinionList({ pid, name, isLookup }: { pid: string; name: string; isLookup: boolean }) {
+export function ReachedMinionList({ pid, name, isLookup, loaded }: Props) {
   const impact = usePillarMinionCounts(pid).data;
-  const loaded = usePages(
-    (cursor, signal) =>
-      callApi('GET /pillars/:pid/reach', { params: { pid }, query: { cursor, limit: PAGE_SIZE }, signal }),
-    [pid],
-  );
   // After a deletion, this 404 may arrive before the versions that show the deletion.
   if (isApiErrorWithStatus(loaded.error, 404)) return null;
   const linkToMinion = (minion: { master: string; minion_id: string }) =>
@@ -65,7 +61,7 @@ export function ReachedMinionList({ pid, name, isLookup }: { pid: string; name: 
             : 'Your role does not cover all minions with this pillar.'}
         </p>
       )}
-      {canReadEstate() && loaded.data?.length === 0 && <p class="faint">No minions.</p>}
+      {canReadEstate() && !loaded.isStale && loaded.data?.length === 0 && <p class="faint">No minions.</p>}
       <Await loaded={loaded} subject="the minions">
         {(minions) =>
           minions.length > 0 && (
