@@ -283,6 +283,32 @@ describe('the console stays current', { skip: browserSkipReason, timeout: 900_00
     await tab.button('Discard draft').click();
   });
 
+  test('a slow screen catches a change from before the stream started, and is live meanwhile', async () => {
+    const { page } = tab;
+    const { pid } = await write.pillar(LAB, 'early', 'first');
+    const streamGate = Promise.withResolvers<void>();
+    await page.route(`${admin.url}/changes`, (route) => streamGate.promise.then(() => route.fallback()));
+    let isSlow = true;
+    await page.route(`**/${pid}/versions?*`, async (route) => {
+      if (isSlow) await page.clock.fastForward(2500);
+      isSlow = false;
+      await route.fallback();
+    });
+    await tab.signIn(String(admin.token), `pillars/${pid}`);
+    await page.locator('.versions', { hasText: 'first' }).waitFor();
+    await write.update(pid, 'missed');
+    await page.evaluate(`{
+      const status = document.querySelector('.live');
+      window.statuses = [];
+      new MutationObserver(() => statuses.push(status.textContent))
+        .observe(status, { subtree: true, childList: true, characterData: true });
+    }`);
+    streamGate.resolve();
+    await page.locator('.versions', { hasText: 'missed' }).waitFor();
+    const statuses = await page.evaluate<string[]>('statuses');
+    assert.ok(statuses.includes('Live') && !statuses.includes('Delayed'), statuses.join());
+  });
+
   test('a busy estate causes few reloads, and no second reveal', async () => {
     const { pid } = await write.pillar(LAB, 'password', 'sample-password', true);
     const busy = await write.pillar(LAB, 'busy', 'x');

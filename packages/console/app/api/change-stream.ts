@@ -10,7 +10,7 @@ const IDLE_TIMEOUT_MS = 20_000;
 export const isConnected = signal(false);
 /** The time at which the stream was disconnected, in epoch milliseconds. */
 export const disconnectedSince = signal<number | undefined>(undefined);
-/** Grows whenever something may have changed. */
+/** Grows whenever something may have changed. It is 0 until the first stream has started. */
 export const changeCount = signal(0);
 export const isTabVisible = signal(!document.hidden);
 

@@ -73,7 +73,9 @@ export async function follow<T>(
     if (intervalMs !== undefined && !isDue.peek()) {
       const now = performance.now();
       paidUntil = Math.max(paidUntil, now) + intervalMs;
-      const waitMs = Math.max(delayMs, restUntil - now, paidUntil - BURST * intervalMs - now);
+      const pacedMs = Math.max(delayMs, restUntil - now, paidUntil - BURST * intervalMs - now);
+      // The start of the first stream counts as a change, but that alone must not make a slow screen "Delayed".
+      const waitMs = seenCount === 0 ? Math.min(pacedMs, MAX_LIVE_WAIT_MS) : pacedMs;
       const pause = setTimeout(() => (isDue.value = true), waitMs);
       const delayed = Math.min(waitMs, pollMs ?? waitMs) > MAX_LIVE_WAIT_MS ? 1 : 0;
       delayedLoadCount.value += delayed;
