@@ -90,6 +90,15 @@ describe('the console of a team member', { skip: browserSkipReason, timeout: 900
     await tab.row('motd').waitFor();
   });
 
+  test("a pillar's listed minions don't have the mark of those that the team can't read", async () => {
+    await walker.open(`pillars/${estate.pids.api_key}`);
+    const legendMark = tab.page.locator('.parts dt', { hasText: 'Can’t be read by your team' }).locator('i');
+    await legendMark.waitFor({ state: 'attached' });
+    assert.ok(await legendMark.isVisible());
+    const minionMark = tab.row('web-2').locator('i');
+    assert.notEqual(await minionMark.getAttribute('class'), await legendMark.getAttribute('class'));
+  });
+
   test("a held change waits for the team's approver group, and counts the minions that it can't show", async () => {
     await walker.open(`pillars/${estate.pids.workers}`);
     await tab.waitForText(/Can’t be read by your team\s*2/u);

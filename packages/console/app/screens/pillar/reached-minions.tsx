@@ -46,7 +46,7 @@ export function ReachedMinionList({ pid, name, isLookup, loaded }: Props) {
           {impact.withheld !== undefined && (
             <>
               <dt>
-                <i class="unknown" />
+                <i class="withheld" />
                 Can’t be read by your team
               </dt>
               <dd>{formatNumber(impact.withheld)}</dd>
