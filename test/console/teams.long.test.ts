@@ -2,7 +2,14 @@ import assert from 'node:assert/strict';
 import { after, afterEach, before, describe, test } from 'node:test';
 import { eventually } from '@colonnade/test-support/eventually';
 import { IF_ABSENT, IF_MATCH_ANY, sendOk } from '@colonnade/test-support/pillar-api/review-requests';
-import { browserSkipReason, type ConsoleTab, launchBrowser, openTab, waitUntilLoaded } from './browser.ts';
+import {
+  browserSkipReason,
+  type ConsoleTab,
+  DESKTOP,
+  launchBrowser,
+  openTab,
+  waitUntilLoaded,
+} from './browser.ts';
 import { getEditorField } from './editor.ts';
 import { startTeamsEstate, type TeamsEstate } from './teams-estate.ts';
 import { createWalker } from './walk.ts';
@@ -219,6 +226,30 @@ describe('the console of a team member', { skip: browserSkipReason, timeout: 900
     await tab.waitForText('Only the latest changes to unused lookup secrets are marked.');
     await tab.page.getByLabel('Filter pillars').fill('ntp');
     await pillars.getByText('Changed in 12 hours').waitFor();
+  });
+
+  test("a narrow desktop cuts off neither a layer's name nor a version's emergency", async (t) => {
+    const { page } = tab;
+    const listCutOff = (selector: string) =>
+      page.evaluate<string[]>(`[...document.querySelectorAll('${selector}')]
+        .filter((element) => element.scrollWidth > element.clientWidth).map((element) => element.textContent)`);
+    const headers = { 'colonnade-reason': 'At once' };
+    await sendOk(
+      estate.admin,
+      'PUT /masters/m1/minions/web-frankfurt-12',
+      { collections: ['web'] },
+      IF_ABSENT,
+    );
+    const pillar = { tgt_type: 'collection', collection_id: 'web', name: 'urgent', value: 1 };
+    const { pid } = await sendOk(estate.admin, 'POST /pillars?emergency=true', pillar, headers);
+    await page.setViewportSize({ ...DESKTOP, width: 1280 });
+    t.after(() => page.setViewportSize(DESKTOP));
+    await signIn(estate.admin.token, 'minions/m1/web-frankfurt-12?key=urgent');
+    await page.locator('.strata .unset', { hasText: 'web-frankfurt-12' }).waitFor();
+    const cutNames = await listCutOff('.strata a > *');
+    await walker.open(`pillars/${pid}`);
+    await region('Versions').getByText('in an emergency').waitFor();
+    assert.deepEqual([...cutNames, ...(await listCutOff('.versions button > *'))], []);
   });
 
   test('an admin creates and lists a token for a team', async () => {
