@@ -12,6 +12,10 @@ export type CommandContext = { env: NodeJS.ProcessEnv; cwd: string; timeoutMs?: 
 
 const TIMEOUT_MS = 180_000;
 
+/** The CLI's progress line, from when it is first drawn until it is erased. Only a slow command shows it. */
+// biome-ignore lint/suspicious/noControlCharactersInRegex: it matches an escape sequence
+const ERASED_PROGRESS = /(?:\r\u001b\[K[^\r\n]* \(\d+ s\))+(?:\^C)?\r\u001b\[K/gu;
+
 /**
  * The path of the real interpreter. `python3` may be a version manager's shim, which takes longer to start than Python
  * itself.
@@ -42,10 +46,15 @@ export async function runInPipe(
 /**
  * Runs a command in a pseudo-terminal.
  * @param steps the prompts to wait for, and what to type at each
+ * @param keepsProgress leaves the erased progress lines in the output, which then depends on the machine's speed
  */
 export async function runInTerminal(
   argv: readonly [string, ...string[]],
-  options: CommandContext & { columns?: number; steps?: readonly { expect: string; send: string }[] },
+  options: CommandContext & {
+    columns?: number;
+    steps?: readonly { expect: string; send: string }[];
+    keepsProgress?: boolean;
+  },
 ): Promise<TerminalResult> {
   const { env, cwd, columns = 200, steps = [], timeoutMs = TIMEOUT_MS / 2 } = options;
   const job = { argv, env, cwd, columns, steps, timeout_s: timeoutMs / 1000 };
@@ -62,5 +71,6 @@ export async function runInTerminal(
   });
   if (stderr !== '') throw new Error(`the pseudo-terminal failed: ${stderr}`);
   const { output, ...rest } = JSON.parse(stdout) as TerminalResult;
-  return { ...rest, output: output.replaceAll('\r\n', '\n') };
+  const shown = options.keepsProgress ? output : output.replaceAll(ERASED_PROGRESS, '');
+  return { ...rest, output: shown.replaceAll('\r\n', '\n') };
 }

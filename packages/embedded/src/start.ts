@@ -13,6 +13,7 @@ import {
 import { describeRemovedSetting } from '@colonnade/contracts/handover';
 import { keepFolderOutOfGit } from '@colonnade/service-kit/git-ignore';
 import { PACKAGE_ROOT } from '@colonnade/service-kit/programs';
+import { pauseProgress } from '@colonnade/service-kit/progress';
 import { stringifyOrdered } from '@colonnade/value';
 import { connectBridge } from './bridge-client.ts';
 import { writeCliEnv } from './cli-env.ts';
@@ -146,7 +147,10 @@ export async function start(options: StartOptions): Promise<void> {
   for (const [name, server] of listParts(stack))
     void keepRunning(name, server, report, stopped.signal, options.logMib);
   void keepNatsWorking(stack, report, stopped.signal);
-  await stopRequested;
+  {
+    using _pause = pauseProgress();
+    await stopRequested;
+  }
   report('stopping');
   stopped.abort();
 }

@@ -5,6 +5,7 @@ import { once } from 'node:events';
 import type { Readable, Writable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { ColonnadeError } from '@colonnade/contracts/basics';
+import { pauseProgress } from './progress.ts';
 
 const STDERR_FD = 2;
 
@@ -50,6 +51,7 @@ export async function runProgram(
     ...options
   }: AsyncProgramOptions = {},
 ): Promise<ProgramResult> {
+  using _pause = options.attachTo && pauseProgress();
   const detached = killGroupAfterMs !== undefined;
   const child = spawn(name, args, { ...toSpawnOptions(options), detached });
   const killTimer = detached ? setTimeout(() => killGroup(child.pid), killGroupAfterMs) : undefined;
@@ -95,6 +97,8 @@ export function runProgramSync(
   args: readonly string[],
   options: ProgramOptions = {},
 ): ProgramResult {
+  // The program may ask for a PIN or a passphrase on /dev/tty.
+  using _pause = pauseProgress();
   const { status, signal, error, stdout, stderr } = spawnSync(name, args, {
     ...toSpawnOptions(options),
     input: options.input,

@@ -14,10 +14,10 @@ import {
   zPlan,
 } from '@colonnade/contracts';
 import { type EstateFolder, readEstateFolder, SETTINGS_FILE } from '@colonnade/estate-files';
+import { createProgress } from '@colonnade/service-kit/progress';
 import { parsePath } from '@colonnade/value/outline';
 import { usageErrorWithoutHelp } from '../errors.ts';
 import type { Session } from '../session.ts';
-import { createProgress } from '../terminal/output.ts';
 import type { FolderTexts } from './folder.ts';
 import { isAncestor, readHead } from './git.ts';
 import { filterRelevantNotes } from './notes.ts';

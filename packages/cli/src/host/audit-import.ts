@@ -16,12 +16,13 @@ import {
   type ReloadingWebhookClient,
 } from '@colonnade/audit-webhook';
 import { ColonnadeError, LIMITS } from '@colonnade/contracts';
+import { createProgress } from '@colonnade/service-kit/progress';
 import { poll } from '@colonnade/service-kit/retry';
 import { fromPlain } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
 import { createFileErrorHandler, EXIT, usageError } from '../errors.ts';
 import { parseOptionalSeconds, TIME_RANGE_OPTIONS } from '../terminal/option-values.ts';
-import { createProgress, type Output } from '../terminal/output.ts';
+import type { Output } from '../terminal/output.ts';
 import { type LoggedEvent, readEventFiles, readPolicyFilter, requireJsonLines } from './audit-files.ts';
 import {
   AUDIT_LOG_FILE_OPTION,
@@ -104,7 +105,6 @@ export const auditImportCommand = defineCommand({
     const missing = job.missing.size;
     const { rows, ...span } = await sendMissingEvents(job, webhookClient, options.all ? missing : MAX_SHOWN);
     if (webhookClient !== undefined) await waitForLog(job, startMs, waitMs);
-    progress[Symbol.dispose]();
     const stillMissing = job.missing.size;
     const result = {
       compared,

@@ -18,10 +18,10 @@ import {
   OTHER_CASE_NOTE,
   parseApiTokenId,
 } from '@colonnade/contracts';
+import { createProgress, pauseProgress } from '@colonnade/service-kit/progress';
 import { defineCommand, type OptionSpec } from '../command.ts';
 import { EXIT, usageError } from '../errors.ts';
 import { parseTimeRange, TIME_RANGE_OPTIONS } from '../terminal/option-values.ts';
-import { createProgress } from '../terminal/output.ts';
 import {
   isWrite,
   keepLastStages,
@@ -120,7 +120,7 @@ export const auditFindCommand = defineCommand({
         signal.throwIfAborted();
         if (options.writes && !isWrite(event)) continue;
         matchCount += 1;
-        if (!out.isTerminal) progress.update(`${matchCount} records, now in ${file}`);
+        progress.update(`${matchCount} records, now in ${file}`);
         if (!isTable) await (json ? out.line(line) : printAuditStage(out, event));
         else if (rows.push(event) === ROWS_PER_BATCH) await table.add(rows.splice(0));
       }
@@ -159,6 +159,7 @@ export const auditTailCommand = defineCommand({
       return result.ok && matches(result.event) ? result.event : undefined;
     };
     const follow = !options.once;
+    using _pause = follow ? pauseProgress() : undefined;
     const settings = {
       last: Number(last),
       follow,

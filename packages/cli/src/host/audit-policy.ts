@@ -8,10 +8,10 @@ import {
 } from '@colonnade/audit/policy';
 import { type ParsedEvent, toAuditAttributes } from '@colonnade/audit-log';
 import { AUDIT_API_GROUP, AUDIT_STAGES } from '@colonnade/contracts';
+import { createProgress } from '@colonnade/service-kit/progress';
 import { fromPlain } from '@colonnade/value';
 import { defineCommand, type ParsedOptions } from '../command.ts';
 import { EXIT, usageError } from '../errors.ts';
-import { createProgress } from '../terminal/output.ts';
 import { readAuditPolicy, readEventFiles } from './audit-files.ts';
 
 const ARGS = { file: { help: 'the audit policy, YAML or JSON' } };
@@ -63,7 +63,6 @@ const checkCommand = defineCommand({
       eventCount += 1;
       progress.update(`${eventCount} events`);
     }
-    progress[Symbol.dispose]();
     if (json) await out.json(fromPlain({ warnings, rules }));
     else {
       const counts = options.event.length === 0 ? [] : (['events', 'recorded'] as const);

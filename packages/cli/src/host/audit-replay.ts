@@ -17,11 +17,11 @@ import {
   type WebhookFormat,
 } from '@colonnade/audit-webhook';
 import { ColonnadeError, formatQuantity } from '@colonnade/contracts';
+import { createProgress } from '@colonnade/service-kit/progress';
 import { fromPlain, type ValueObject } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
 import { EXIT, usageError } from '../errors.ts';
 import { parseIntegerOption } from '../terminal/option-values.ts';
-import { createProgress } from '../terminal/output.ts';
 import { describeRecord, printRecordDescription } from '../terminal/record-description.ts';
 import { readPolicyFilter } from './audit-files.ts';
 import {
@@ -138,7 +138,6 @@ export const auditReplayCommand = defineCommand({
       result.last = last === undefined ? result.last : `${last.time} ${last.auditID}`;
       progress.update(`${result.sent} records sent`);
     }
-    progress[Symbol.dispose]();
     const { range } = selection;
     const missing =
       range === undefined ? [] : await findMissingSequences(resolveAuditLogPath(options, env), range);

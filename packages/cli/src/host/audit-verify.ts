@@ -6,11 +6,11 @@ import {
   verifyLog,
 } from '@colonnade/audit-log';
 import { type AuditAnchor, ColonnadeError } from '@colonnade/contracts';
+import { createProgress } from '@colonnade/service-kit/progress';
 import { fromPlain } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
 import { EXIT } from '../errors.ts';
 import type { Session } from '../session.ts';
-import { createProgress } from '../terminal/output.ts';
 import { AUDIT_LOG_FILE_OPTION, resolveAuditLogPath } from './audit-log.ts';
 
 export const auditVerifyCommand = defineCommand({
@@ -45,7 +45,6 @@ export const auditVerifyCommand = defineCommand({
     } = verification;
     const violation =
       verification.fault ?? findDeletion(file, verification) ?? findEarlierTampering(file, verification);
-    progress[Symbol.dispose]();
     if (violation === undefined && earlier !== undefined)
       session.out.note(
         `warning: the records up to sequence ${begins?.seq} are not in this log, so they were not verified`,

@@ -3,6 +3,7 @@ import path from 'node:path';
 import { text as readText } from 'node:stream/consumers';
 import { createTypedApiClient, type TypedApiClient } from '@colonnade/api-client';
 import { ColonnadeError, parseApiTokenId } from '@colonnade/contracts';
+import { pauseProgress } from '@colonnade/service-kit/progress';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
 import { type Session, trustCaFile } from '../session.ts';
@@ -258,6 +259,7 @@ async function endSignIn(session: Session, { url, token = '', ca_file }: Profile
 
 /** @param noInputAdvice advice for when standard input is empty */
 async function readToken(file: string | undefined, noInputAdvice: string | undefined): Promise<string> {
+  using _pause = pauseProgress();
   const token =
     file !== undefined
       ? readPrivateFile(file, 'the token file')

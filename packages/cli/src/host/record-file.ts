@@ -4,6 +4,7 @@ import { createInterface } from 'node:readline';
 import { Readable } from 'node:stream';
 import { ColonnadeError, LIMITS } from '@colonnade/contracts';
 import { decodeTextStream } from '@colonnade/contracts/text-file';
+import { pauseProgress } from '@colonnade/service-kit/progress';
 import {
   asJson,
   type ParsedInput,
@@ -103,8 +104,13 @@ async function* readAsUtf8(file: string): AsyncGenerator<Uint8Array> {
   try {
     // Callers may stop halfway, and an abandoned FileHandle would end the process when it is garbage-collected.
     const chunks = file === '-' ? process.stdin : createReadStream(file);
-    for await (const text of decodeTextStream(chunks, describeSource(file)))
+    // The program that pipes the records may first ask for a passphrase.
+    using pause = pauseProgress();
+    const isTyped = file === '-' && process.stdin.isTTY;
+    for await (const text of decodeTextStream(chunks, describeSource(file))) {
+      if (!isTyped) pause[Symbol.dispose]();
       if (text !== '') yield Buffer.from(text);
+    }
   } catch (error) {
     if (error instanceof ColonnadeError) throw error;
     createFileErrorHandler(file)(error as NodeJS.ErrnoException);

@@ -1,10 +1,12 @@
 // The CLI's side of the three sign-in flows. pillar-api handles all communication with the issuer.
+
 import { hash, randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { OperationBody, OperationResponse, TypedApiClient } from '@colonnade/api-client';
 import { ColonnadeError, describeRole, formatQuantity } from '@colonnade/contracts';
+import { pauseProgress } from '@colonnade/service-kit/progress';
 import { launchDetached } from '@colonnade/service-kit/subprocess';
 import { usageError } from '../errors.ts';
 import type { Session } from '../session.ts';
@@ -33,6 +35,7 @@ export async function signInByBrowser(
   const query = { redirect_uri, state, code_challenge: computeCodeChallenge(verifier) };
   const address = String((await api.call('GET /sign-in', { query })).authorization_url);
   using callback = await listenForCallback(port, state);
+  using _pause = pauseProgress();
   session.out.note(`Sign in at ${address}`);
   openBrowser(session, address);
   return await completeSignIn(api, { callback_url: await callback.wait(session.signal), verifier });
@@ -88,6 +91,7 @@ export async function signInByDevice({ out, signal }: Session, api: TypedApiClie
   const authorization = await api.call('POST /sign-in/device', {
     body: { code_challenge: computeCodeChallenge(verifier) },
   });
+  using _pause = pauseProgress();
   out.note(`Open ${authorization.verification_uri} and enter the code ${authorization.user_code}`);
   let pauseMs = Math.max(1, Number(authorization.interval_s)) * 1000;
   for (;;) {

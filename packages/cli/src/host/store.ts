@@ -1,6 +1,6 @@
+import { createProgress } from '@colonnade/service-kit/progress';
 import { fromPlain } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
-import { createProgress } from '../terminal/output.ts';
 import { readStoreLocation } from './store-location.ts';
 
 export const STORE_COMMANDS = [
@@ -57,7 +57,6 @@ export const STORE_COMMANDS = [
       const report = await copyStore(from, to, {
         onProgress: (table, rows) => progress.update(`${table}: ${rows} rows`),
       });
-      progress[Symbol.dispose]();
       if (json) return await out.json(fromPlain(report));
       if (isHumanReadable) await out.line('Copied the store');
       await out.fields([

@@ -2,11 +2,11 @@ import type { TypedApiClient } from '@colonnade/api-client';
 import { ColonnadeError, formatQuantity, getRolePermissions } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
 import { assertMembershipsDecided, findUndecidedMemberships, needsDecryption } from '@colonnade/merge';
+import { createProgress } from '@colonnade/service-kit/progress';
 import { fromPlain, type Value } from '@colonnade/value';
 import { EXIT, NotFoundWithHint, usageError, usageErrorWithoutHelp } from '../errors.ts';
 import { listMastersWithMinion } from '../find-master.ts';
 import type { Session } from '../session.ts';
-import { createProgress } from '../terminal/output.ts';
 import { createGpgEncryptor } from './gpg.ts';
 import { type LookupSource, renderLookups } from './lookups.ts';
 import { describeMergeFailures, formatDidYouMean, type MergeFailure } from './merge-failures.ts';
@@ -50,8 +50,6 @@ export async function renderFromServer(session: Session, options: Options): Prom
     const onWait = () => {
       if (hasWaited) return;
       hasWaited = true;
-      // Erase the progress line, so that the note gets a line of its own.
-      progress[Symbol.dispose]();
       out.note('This token has reached its rate limit, so rendering will be slower. See "colonnade limits".');
     };
     const revealOptions = { signal, onWait, onReveal: () => revealedCount++ };

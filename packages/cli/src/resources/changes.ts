@@ -1,5 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { ColonnadeError, isErrorCode, LIMITS } from '@colonnade/contracts';
+import { pauseProgress } from '@colonnade/service-kit/progress';
 import { parseValue } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
@@ -22,6 +23,7 @@ export const watchChangesCommand = defineCommand({
     ["colonnade changes --json | jq -r '.changed[]?'", 'in a script'],
   ],
   async run(session, { options }) {
+    using _pause = options.once ? undefined : pauseProgress();
     const print = createPrinter(session, options.once);
     let lastEventId = options.since === undefined ? undefined : await resolveEventId(session, options.since);
     let failures: number | undefined;

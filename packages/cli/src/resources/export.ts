@@ -1,9 +1,10 @@
 import { ColonnadeError, formatQuantity } from '@colonnade/contracts';
+import { createProgress } from '@colonnade/service-kit/progress';
 import { defineCommand } from '../command.ts';
 import { writeNewFile } from '../new-file.ts';
 import { escapeText } from '../terminal/escape.ts';
 import { inferFileFormat } from '../terminal/input.ts';
-import { createProgress, type Output } from '../terminal/output.ts';
+import type { Output } from '../terminal/output.ts';
 
 const MIB = 1024 * 1024;
 export const exportCommand = defineCommand({
@@ -35,7 +36,7 @@ export const exportCommand = defineCommand({
       for await (const chunk of response.body ?? []) {
         signal.throwIfAborted();
         bytes += chunk.length;
-        if (file !== undefined || !out.isTerminal) progress.update(`${(bytes / MIB).toFixed(1)} MiB`);
+        progress.update(`${(bytes / MIB).toFixed(1)} MiB`);
         yield chunk;
       }
     }

@@ -1,13 +1,13 @@
 import { Readable } from 'node:stream';
 import type { OperationQuery, OperationResponse } from '@colonnade/api-client';
 import { BULK_MEDIA_TYPES } from '@colonnade/contracts';
+import { createProgress } from '@colonnade/service-kit/progress';
 import { orderedEntries, stringifyOrdered, toOrderedObject, type Value } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
 import { EXIT, usageError } from '../errors.ts';
 import { openImportSource } from '../host/import-source.ts';
 import type { ImportSource } from '../host/record-file.ts';
 import type { Session } from '../session.ts';
-import { createProgress } from '../terminal/output.ts';
 import { confirm, Interrupted, YES_OPTION } from '../terminal/prompt.ts';
 import { type Columns, formatValue, showTableIfAny } from '../terminal/results.ts';
 import { showImportEffects } from './import-effects.ts';
@@ -18,7 +18,6 @@ type Row = Pick<Report['diff'][number], 'line'> &
   Partial<Report['diff'][number] & Report['problems'][number]>;
 
 const MIB = 1024 * 1024;
-const PROGRESS_INTERVAL_MS = 500;
 
 export const importCommand = defineCommand({
   path: 'import',
@@ -129,17 +128,12 @@ export async function uploadImport(
 ): Promise<Report> {
   using progress = createProgress();
   let bytes = 0;
-  const startMs = performance.now();
-  // A timer shows the progress, because pillar-api keeps working long after the last byte is sent.
-  using _progressTimer = setInterval(() => {
-    const seconds = Math.round((performance.now() - startMs) / 1000);
-    const activity = query.dry_run === undefined ? 'importing' : 'comparing';
-    progress.update(`${activity}: ${(bytes / MIB).toFixed(1)} MiB sent, ${seconds} s`);
-  }, PROGRESS_INTERVAL_MS);
+  const activity = query.dry_run === undefined ? 'importing' : 'comparing';
   const content = await source.open();
   const countBytes = async function* () {
     for await (const chunk of content) {
       bytes += chunk.length;
+      progress.update(`${activity}: ${(bytes / MIB).toFixed(1)} MiB sent`);
       yield chunk;
     }
   };

@@ -1,12 +1,12 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { OperationResponse } from '@colonnade/api-client';
+import { createProgress } from '@colonnade/service-kit/progress';
 import { defineApiCommand } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { describeRewrap } from '../descriptions/access.ts';
 import { EXIT } from '../errors.ts';
 import type { Session } from '../session.ts';
 import { parseIntegerOption } from '../terminal/option-values.ts';
-import { createProgress } from '../terminal/output.ts';
 import { getAllFields, showResult } from '../terminal/results.ts';
 
 const args = { name: { help: 'key: pillars or identity' } } as const;

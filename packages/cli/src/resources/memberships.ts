@@ -8,6 +8,7 @@ import {
   pluralize,
 } from '@colonnade/contracts';
 import { findClosestName } from '@colonnade/contracts/closest';
+import { createProgress } from '@colonnade/service-kit/progress';
 import { buildConditionalHeaders, readModifyWrite } from '../api-command.ts';
 import { defineCommand, type ParsedArguments, type ParsedOptions } from '../command.ts';
 import { NotFoundWithHint, usageError } from '../errors.ts';
@@ -15,7 +16,6 @@ import { retryIfRateLimited } from '../rate-limit-retry.ts';
 import type { Session } from '../session.ts';
 import { readTextFile } from '../terminal/input.ts';
 import { ACCEPT_LOSS_OPTION, confirmLoss, describeListChange } from '../terminal/losses.ts';
-import { createProgress } from '../terminal/output.ts';
 import { canAsk, confirmEffect } from '../terminal/prompt.ts';
 import { formatValue, showTableIfAny } from '../terminal/results.ts';
 import { planCollectionsToLiftStops } from './minion-stops.ts';

@@ -1,12 +1,12 @@
 import type { ListResponseItem } from '@colonnade/api-client';
 import { ColonnadeError, type ErrorCode, formatQuantity } from '@colonnade/contracts';
+import { createProgress } from '@colonnade/service-kit/progress';
 import { buildConditionalHeaders, IF_MATCH_OPTION } from '../api-command.ts';
 import { defineCommand, type ParsedOptions } from '../command.ts';
 import { EXIT, getExitCode, usageError } from '../errors.ts';
 import { retryIfRateLimited } from '../rate-limit-retry.ts';
 import type { Session } from '../session.ts';
 import { parseSpanSeconds } from '../terminal/option-values.ts';
-import { createProgress } from '../terminal/output.ts';
 import { canAsk, confirm, YES_OPTION } from '../terminal/prompt.ts';
 import { getAllFields, showResult, showTableIfAny } from '../terminal/results.ts';
 import { checkEmptyMinionList } from './minion-selection.ts';
@@ -166,7 +166,6 @@ async function deleteAll(
   for (const [index, step] of deletions.entries()) {
     const count = `${index} of ${formatQuantity(deletions.length, 'minion')}`;
     try {
-      // The progress line must be cleared before a refusal is printed.
       using progress = createProgress();
       progress.update(count);
       await deleteIfUnchanged(session, step, span);

@@ -1,10 +1,10 @@
 import type { OperationBody, OperationResponse } from '@colonnade/api-client';
 import { formatQuantity, pluralize } from '@colonnade/contracts';
+import { createProgress } from '@colonnade/service-kit/progress';
 import { defineCommand } from '../command.ts';
 import { EXIT } from '../errors.ts';
 import type { Session } from '../session.ts';
 import { parseClockOrTime } from '../terminal/option-values.ts';
-import { createProgress } from '../terminal/output.ts';
 import { confirm, YES_OPTION } from '../terminal/prompt.ts';
 import { showTableIfAny } from '../terminal/results.ts';
 

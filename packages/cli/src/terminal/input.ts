@@ -2,6 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { buffer } from 'node:stream/consumers';
 import { ColonnadeError, hasEncMarker, LIMITS } from '@colonnade/contracts';
 import { decodeTextFile } from '@colonnade/contracts/text-file';
+import { pauseProgress } from '@colonnade/service-kit/progress';
 import {
   asJson,
   asJsonOrText,
@@ -318,6 +319,8 @@ function toInvalidValueError(error: unknown, source: string, hint = ''): unknown
 
 /** @param file a path, or `-` for standard input */
 async function readInput(file: string): Promise<Buffer> {
+  // A person may be typing the input, or a passphrase for the program that pipes it.
+  using _pause = pauseProgress();
   if (file === '-') return await buffer(process.stdin);
   return await readFile(file).catch(createFileErrorHandler(file));
 }

@@ -1,5 +1,6 @@
 import { createInterface } from 'node:readline';
 import { Writable } from 'node:stream';
+import { pauseProgress } from '@colonnade/service-kit/progress';
 import type { OptionSpec } from '../command.ts';
 import { EXIT, usageError, usageErrorWithoutHelp } from '../errors.ts';
 import { escapeLine, toAsciiIfPosixLocale } from './escape.ts';
@@ -102,6 +103,7 @@ export async function askHiddenTwice(label: string): Promise<string> {
 
 /** @param echoStream the stream to echo input to, or undefined to hide it */
 function openReader(echoStream: NodeJS.WritableStream | undefined) {
+  const pause = pauseProgress();
   const nullStream = new Writable({ write: (_chunk, _encoding, done) => done() });
   // Creating the interface turns off the terminal's own echo, so it must happen before the prompt is shown.
   const reader = createInterface({
@@ -121,6 +123,9 @@ function openReader(echoStream: NodeJS.WritableStream | undefined) {
       if (echoStream === undefined) process.stderr.write('\n');
       return answer;
     },
-    [Symbol.dispose]: () => reader.close(),
+    [Symbol.dispose]() {
+      reader.close();
+      pause[Symbol.dispose]();
+    },
   };
 }

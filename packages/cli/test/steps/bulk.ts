@@ -12,8 +12,7 @@ export const BULK_STEPS: readonly CliStep[] = [
   {
     command: 'export',
     args: (context) => ['--output-file', getExportPath(context)],
-    // On a terminal, it shows its progress and then clears the line.
-    output: /^(?:\r[\d.]+ MiB)*\r?$/,
+    output: /^$/,
     json: 'none',
     async after(context) {
       assert.equal((await stat(getExportPath(context))).mode & 0o777, 0o600);

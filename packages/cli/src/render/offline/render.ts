@@ -7,10 +7,10 @@ import {
   LOOKUP_PILLAR_PREFIX,
 } from '@colonnade/contracts';
 import type { FileProblem } from '@colonnade/estate-files';
+import { createProgress } from '@colonnade/service-kit/progress';
 import { fromPlain } from '@colonnade/value';
 import { EXIT, usageErrorWithoutHelp } from '../../errors.ts';
 import type { Session } from '../../session.ts';
-import { createProgress } from '../../terminal/output.ts';
 import { renderLookups } from '../lookups.ts';
 import {
   describeMergeFailures,
