@@ -29,6 +29,7 @@ export function auditSinkJobs({ bus, file, webhook, backlog, alerts, anchorMs, t
     // Each run waits for `audit.log.lock`, then writes until the lock is lost.
     writeLog: backendJob(file),
     ...(webhook && { sendToWebhook: backendJob(webhook) }),
+    // Woken when the log is opened, because a new log looks forged until it has an anchor of its own.
     anchorChain: {
       everyMs: anchorMs,
       waitsFirst: true,

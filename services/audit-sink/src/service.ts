@@ -120,9 +120,10 @@ export async function createAuditSink(config: AuditSinkConfig, deps: AuditSinkDe
     );
   };
   const wakePruning = (): void => jobs.pruneLogs.wake();
+  const wakeAnchoring = (): void => jobs.anchorChain.wake();
   const file = createLogBackend(
     config,
-    { bus, telemetry, wakePruning, dateGuard },
+    { bus, telemetry, wakePruning, wakeAnchoring, dateGuard },
     openPolicyFilter(config.logPolicyFile),
     { stretchCache, keeper },
   );

@@ -116,4 +116,13 @@ describe('stream sequence numbers', () => {
     const ids = await readIds(sink.logPath);
     assert.equal(new Set(ids).size, ids.length);
   });
+
+  test('a log that replaces a lost one is anchored at once, so that it does not look forged', async () => {
+    await (await sink.start())[Symbol.asyncDispose]();
+    await rm(path.dirname(sink.logPath), { recursive: true });
+    const { length } = await sink.anchors();
+    await using _running = await sink.start({ AUDIT_ANCHOR_MS: '3600000' });
+    await waitFor('an anchor', async () => (await sink.anchors()).length > length);
+    assert.equal((await verifyLog(sink.logPath, await sink.anchors())).anchors, 1);
+  });
 });

@@ -35,7 +35,6 @@ import { assertBootstrapTokenStaysRetired, deleteRetiredAdminToken } from '../to
 import { renewReplacedAdminToken } from './admin-token.ts';
 import { recordProvenBackup, verifyByTestRestore } from './drill.ts';
 import { isEstateRestored, readBackupMasters } from './estate.ts';
-import { startAndAwaitAnchor } from './first-anchor.ts';
 import { describeMissingFolders, listFoldersToRestore } from './folders.ts';
 import { recordInOperatorSecret, restoreInCluster } from './kubernetes.ts';
 import { beginLoading, hasState, loadBackup } from './load.ts';
@@ -187,7 +186,7 @@ async function restoreOnHosts(
       site.secrets.put(LAST_BACKUP_FILE, manifest.created_at);
     await markRestoreLoaded(site, id);
   }
-  await startAndAwaitAnchor(site, manifest, () => startServices(site, rollout));
+  await startServices(site, rollout);
   await installJobs(site, await readInstalledJobs(site), release);
   for (const notice of [...(await cleanUpRootKeys(site)), ...adviseOnUnscheduledJobs(site)])
     site.print(notice);

@@ -59,7 +59,13 @@ function watchLock(lock: FileLock): LockMonitor {
 /** Writes every record to the log file exactly once, in stream order. Only one replica writes at a time. */
 export function createFileBackend(
   options: FileBackendOptions,
-  deps: { bus: Bus; telemetry: Telemetry; wakePruning(): void; dateGuard?: DateGuard | undefined },
+  deps: {
+    bus: Bus;
+    telemetry: Telemetry;
+    wakePruning(): void;
+    wakeAnchoring?(): void;
+    dateGuard?: DateGuard | undefined;
+  },
 ): LogBackend {
   const { bus, telemetry, wakePruning } = deps;
   const consumer = options.isCopy ? auditCopyConsumer : auditFileConsumer;
@@ -132,6 +138,7 @@ export function createFileBackend(
       );
       isReopened = true;
       housekeeping.onOpened(writer);
+      deps.wakeAnchoring?.();
     },
     getLostSignal: () => heldLock?.lost ?? AbortSignal.abort(),
     process(batch, signal) {
