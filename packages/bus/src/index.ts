@@ -28,7 +28,6 @@ export {
   type ConsumerLag,
   connectInspector,
   type Inspector,
-  type ServiceInstance,
   type StoredDeadLetter,
   type StreamStatus,
 } from './inspect.ts';
@@ -43,6 +42,7 @@ export {
 export { createUserNkey, deriveUserNkey, getPublicKeys, parseUserNkey, type UserNkey } from './nkey.ts';
 export { isNotFound } from './not-found.ts';
 export { EXCHANGE_PING_CONFIG, SERVER_PING_CONFIG } from './ping-settings.ts';
+export type { ServiceInstance } from './processes.ts';
 export type { StreamConfigChange } from './provision.ts';
 export type { DurableMessage } from './publish.ts';
 export type { Delivery, PullOptions } from './pull.ts';

@@ -12,36 +12,24 @@ import {
   HEADER_HOOKS_SUCCEEDED,
   POSSIBLE_CONSUMERS,
   POSSIBLE_STREAMS,
+  type Vitals,
   zAuditAnchor,
   zDeadLetter,
 } from '@colonnade/contracts';
 import { jetstreamManager, type StoredMsg } from '@nats-io/jetstream';
-import { Svcm } from '@nats-io/services';
-import type { NatsConnection, QueuedIterator } from '@nats-io/transport-node';
+import type { NatsConnection } from '@nats-io/transport-node';
 import type { z } from 'zod';
 import { findStalledStreams } from './ack-tracker.ts';
 import { type BusOptions, openConnection } from './connect.ts';
 import { findServerNames, readDeployMetadata } from './deploy-metadata.ts';
 import { isNotFound } from './not-found.ts';
 import { isColonnadeStream, requireColonnadeStream } from './ownership.ts';
+import { listServices, type Processes, type ServiceInstance, startRollCall, WAIT_MS } from './processes.ts';
 import { findUnreachableReplicas } from './replicas.ts';
 import { callEndpoint } from './request.ts';
 import { createReplyCipher } from './sealed-reply.ts';
 import { collectVitals } from './vitals.ts';
-import { fromNatsError, isNoResponders } from './wire-error.ts';
-
-/** One process of a NATS micro service, as reported by PING, INFO and STATS. */
-export type ServiceInstance = {
-  name: string;
-  id: string;
-  version: string;
-  description: string;
-  started: string;
-  /** The round-trip time of the PING that discovered the process. */
-  rttMs: number;
-  requests: number;
-  endpoints: { name: string; subject: string; requests: number; averageMs: number }[];
-};
+import { fromNatsError } from './wire-error.ts';
 
 export type StreamStatus = {
   name: string;
@@ -75,6 +63,17 @@ export type ConsumerLag = {
   /** Every message up to this one is acknowledged. */
   handledSeq: number;
 };
+
+export type BusSnapshot = Processes & {
+  /** The span within which all the vitals were read. */
+  vitalsWindowMs: number;
+  streams: StreamStatus[];
+  consumers: ConsumerLag[];
+  notes: Awaited<ReturnType<typeof readDeployMetadata>>;
+  storageFailure: string | undefined;
+};
+
+export type Surveyor = (isConclusive?: (snapshot: BusSnapshot) => boolean) => Promise<BusSnapshot>;
 
 type DeadLetterStream = typeof AUDIT_DEAD_STREAM | typeof EVENTS_DEAD_STREAM;
 
@@ -116,11 +115,8 @@ export type Inspector = AsyncDisposable & {
   readDeadLetters(stream: DeadLetterStream): AsyncIterable<StoredDeadLetter>;
 };
 
-/** A service that takes longer than this to answer is not listed. */
-export const WAIT_MS = 1000;
 const CONNECT_TIMEOUT_MS = 5000;
 const READ_CONCURRENCY = 64;
-const NS_PER_MS = 1e6;
 /**
  * The maximum number of times to check the consumers within WAIT_MS. One check is not enough, because a reader appears
  * to be absent between pulls.
@@ -156,9 +152,13 @@ export async function connectInspector(options: Omit<BusOptions, 'user'>): Promi
 /**
  * Takes a snapshot of the services, their vitals, the streams and their readers. Takes one second. If the services
  * answer but a stream does not, as during an election, `storageFailure` says why and the lists from JetStream may be empty.
+ * @param early gets a snapshot sooner, if exactly the expected processes answer and the streams are in order
  * @throws ColonnadeError `bus_unavailable`, `unavailable`
  */
-export async function takeBusSnapshot(connection: NatsConnection) {
+export async function takeBusSnapshot(
+  connection: NatsConnection,
+  early?: { expected: Processes; deliver(snapshot: BusSnapshot): void },
+): Promise<BusSnapshot> {
   const errors: ColonnadeError[] = [];
   const withFallback = <T>(promise: Promise<T>, fallback: NoInfer<T>) =>
     promise.catch((error: unknown) => {
@@ -166,9 +166,9 @@ export async function takeBusSnapshot(connection: NatsConnection) {
       errors.push(error);
       return fallback;
     });
-  const [services, firstVitals, streamsBefore, consumers, notes] = await Promise.all([
-    listServices(connection),
-    collectTimedVitals(connection),
+  const startMs = performance.now();
+  const rollCall = early && startRollCall(early.expected);
+  const storage = Promise.all([
     withFallback(listStreams(connection), []),
     withFallback(listConsumers(connection), []),
     withFallback(readDeployMetadata(connection), {
@@ -177,6 +177,21 @@ export async function takeBusSnapshot(connection: NatsConnection) {
       placement: [],
       minimums: {},
     }),
+  ]);
+  const deliverEarly = async () => {
+    const [[, consumers, notes]] = await Promise.all([storage, rollCall?.answered]);
+    const streams = await listStreams(connection);
+    const processes = rollCall?.readIfExpected();
+    if (!processes || errors.length > 0 || streams.some(({ behind }) => behind.length > 0)) return;
+    const vitalsWindowMs = performance.now() - startMs;
+    early?.deliver({ ...processes, vitalsWindowMs, streams, consumers, notes, storageFailure: undefined });
+  };
+  // The full snapshot repeats each read, and reports its failure.
+  if (early) deliverEarly().catch(() => {});
+  const [services, firstVitals, [streamsBefore, consumers, notes]] = await Promise.all([
+    listServices(connection, WAIT_MS, rollCall?.noteServices),
+    collectTimedVitals(connection, rollCall?.noteVitals),
+    storage,
   ]);
   // Vitals take longer than a ping, so give a busy process a second chance. Standbys answer no pings.
   const active = firstVitals.vitals.filter((report) => report.hook_runner?.role !== 'standby');
@@ -197,51 +212,27 @@ export async function takeBusSnapshot(connection: NatsConnection) {
   return { services, ...bestVitals, streams, consumers, notes, storageFailure: firstError?.message };
 }
 
-export type BusSnapshot = Awaited<ReturnType<typeof takeBusSnapshot>>;
+/**
+ * Returns a function that takes snapshots. If the processes of the last survey all answer and `isConclusive` accepts
+ * the result, the caller doesn't wait out the second. The survey itself always does, so the next one expects a new
+ * process even if it is slow.
+ */
+export function createSurveyor(connection: NatsConnection): Surveyor {
+  let expected: Processes | undefined;
+  return (isConclusive) =>
+    new Promise((resolve, reject) => {
+      const deliver = (snapshot: BusSnapshot) => isConclusive?.(snapshot) && resolve(snapshot);
+      takeBusSnapshot(connection, expected && isConclusive && { expected, deliver }).then((snapshot) => {
+        expected = snapshot;
+        resolve(snapshot);
+      }, reject);
+    });
+}
 
-async function collectTimedVitals(connection: NatsConnection) {
+async function collectTimedVitals(connection: NatsConnection, onProgress?: (vitals: Vitals[]) => void) {
   const startMs = performance.now();
-  const vitals = await collectVitals(connection, WAIT_MS);
+  const vitals = await collectVitals(connection, WAIT_MS, onProgress);
   return { vitals, vitalsWindowMs: performance.now() - startMs };
-}
-
-export async function listServices(connection: NatsConnection, waitMs = WAIT_MS): Promise<ServiceInstance[]> {
-  const startMs = performance.now();
-  const client = new Svcm(connection).client({ strategy: 'timer', maxWait: waitMs });
-  const rttById = new Map<string, number>();
-  const listen = async () => {
-    for await (const { id } of await client.ping()) rttById.set(id, performance.now() - startMs);
-  };
-  const [, infos, stats] = await Promise.all([
-    listen(),
-    collect(client.info()),
-    collect(client.stats()),
-  ]).catch((error: unknown) => {
-    if (isNoResponders(error)) return [undefined, [], []] as const;
-    throw fromNatsError(error, 'services');
-  });
-  const infoById = new Map(infos.map((info) => [info.id, info]));
-  return stats
-    .map(({ id, name, version, started, endpoints = [] }) => ({
-      name,
-      id,
-      version,
-      started,
-      description: infoById.get(id)?.description ?? '',
-      rttMs: rttById.get(id) ?? waitMs,
-      requests: endpoints.reduce((sum, endpoint) => sum + endpoint.num_requests, 0),
-      endpoints: endpoints.map((endpoint) => ({
-        name: endpoint.name,
-        subject: endpoint.subject,
-        requests: endpoint.num_requests,
-        averageMs: endpoint.average_processing_time / NS_PER_MS,
-      })),
-    }))
-    .sort((a, b) => (`${a.name} ${a.started}` < `${b.name} ${b.started}` ? -1 : 1));
-}
-
-async function collect<T>(replies: Promise<QueuedIterator<T>>): Promise<T[]> {
-  return await Array.fromAsync(await replies);
 }
 
 async function listStreams(

@@ -40,10 +40,19 @@ export function subscribeToVitalsRequests(
 }
 
 /** The vitals of every process that answers in time. @throws ColonnadeError `bus_unavailable` */
-export async function collectVitals(connection: NatsConnection, waitMs: number): Promise<Vitals[]> {
+export async function collectVitals(
+  connection: NatsConnection,
+  waitMs: number,
+  onProgress?: (vitals: Vitals[]) => void,
+): Promise<Vitals[]> {
   try {
     const replies = await connection.requestMany(VITALS_SUBJECT, '', { strategy: 'timer', maxWait: waitMs });
-    return await Array.fromAsync(replies, ({ data }) => decode(zVitals, data));
+    const vitals: Vitals[] = [];
+    for await (const { data } of replies) {
+      vitals.push(decode(zVitals, data));
+      onProgress?.([...vitals]);
+    }
+    return vitals;
   } catch (error) {
     if (isNoResponders(error)) return [];
     throw fromNatsError(error, 'services');

@@ -45,6 +45,50 @@ test('a survey still lists the processes when a stream cannot be read, and a sta
   });
 });
 
+test('a survey ends early only if the processes of the last one answer, and no others', async () => {
+  await using nats = await startWithout(/^ *"colonnade\.fitness\..*"\n/gmu);
+  const connect = (user: BusUser, hostName: string) => connectBus({ ...nats.login(user), user, hostName });
+  const serve = async (hostName: string) => {
+    const resources = new AsyncDisposableStack();
+    const bus = resources.use(await connect('crypto-kms', hostName));
+    resources.use(await bus.serve({ name: 'crypto-kms', version: '0.4.0', description: 'KMS' }, []));
+    await bus.ping();
+    return resources;
+  };
+  await using api = await connect('pillar-api', 'a');
+  await using _service = await api.serve({ name: 'pillar-api', version: '0.4.0', description: 'API' }, []);
+  const survey = async (isConclusive = true) => {
+    let early: object | undefined;
+    const snapshot = await api.survey((candidate) => {
+      early = candidate;
+      return isConclusive;
+    });
+    const hosts = snapshot.vitals.map(({ host }) => host).sort();
+    return `${snapshot === early ? 'early' : 'full'} ${hosts.join('')} ${snapshot.services.length}`;
+  };
+
+  await using first = await serve('b');
+  assert.equal(await survey(), 'full ab 2');
+  assert.equal(await survey(), 'early ab 2');
+  assert.equal(await survey(false), 'full ab 2');
+  await first.disposeAsync();
+  await using restarted = await serve('b');
+  assert.equal(await survey(), 'full ab 2');
+  await restarted.disposeAsync();
+  assert.equal(await survey(), 'full a 1');
+
+  // A standby answers no ping. This one is too slow for the early result, but the survey still hears it.
+  await using runner = await connect('hook-runner', 'c');
+  let gate = Promise.withResolvers<object>();
+  using _standby = runner.serveVitals('hook-runner', () => gate.promise);
+  await runner.ping();
+  assert.equal(await survey(), 'early a 1');
+  gate.resolve({});
+  await waitFor('the standby', async () => (await survey()) === 'early ac 1');
+  gate = Promise.withResolvers();
+  assert.equal(await survey(), 'full a 1');
+});
+
 test('a process that stands down leaves its queue group but is still listed, and then rejoins', async () => {
   await using nats = await startWithout(/^ *"colonnade\.fitness\..*"\n/gmu);
   await using api = await connectBus({ ...nats.login('pillar-api'), user: 'pillar-api' });

@@ -16,7 +16,7 @@ export { OWN_CERTIFICATE_PROBLEM } from './checks/own-certificates.ts';
 export { CLOCK_PROBLEM, findUnresponsiveServices } from './checks/processes.ts';
 export { buildBrokenReferencesFinding } from './checks/references.ts';
 export { INGRESS_CERTIFICATE_PROBLEM } from './checks/rotation.ts';
-export { findLostHosts } from './checks/services.ts';
+export { findLostHosts, isEveryProcessPresent } from './checks/services.ts';
 export { checkStreamUsage, checkUnreachableReplicas, STREAM_PROBLEM } from './checks/streams.ts';
 export { TOKEN_PROBLEM } from './checks/token-expiry.ts';
 export { checkWebhookDelivery, WEBHOOK_PROBLEM, type WebhookStatus } from './checks/webhook.ts';

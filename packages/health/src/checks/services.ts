@@ -1,9 +1,10 @@
-import type { ProcessPlacement } from '@colonnade/bus';
+import type { BusSnapshot, ProcessPlacement } from '@colonnade/bus';
 import { type PartName, pluralize, type Vitals } from '@colonnade/contracts';
 import type { HealthCheck, ProblemDefinition } from '../check.ts';
 import type { BusEvidence } from '../evidence.ts';
 import type { EvidenceSource } from '../evidence-sources.ts';
 import { buildUnresponsiveFinding, type HealthFinding } from '../findings.ts';
+import { checkMinimumInstances, findUnresponsiveServices } from './processes.ts';
 
 export const SERVICE_PROBLEM = {
   name: 'service',
@@ -118,6 +119,17 @@ export function findLostHosts(
   const present = [...running, ...placement.filter((instance) => !missing.includes(instance))];
   return [...new Set(missing.map(({ host }) => host))].filter(
     (host) => !present.some((instance) => instance.host === host),
+  );
+}
+
+/** A process that is missing may only be slow, so a survey without it can't end early. */
+export function isEveryProcessPresent(survey: Pick<BusSnapshot, 'services' | 'vitals' | 'notes'>): boolean {
+  const { services, vitals, notes } = survey;
+  const pinged = services.map(({ name }) => name);
+  return (
+    findUnresponsiveServices(survey, []).length === 0 &&
+    checkMinimumInstances(survey, notes.minimums).length === 0 &&
+    findMissing(vitals, notes.placement, pinged).length === 0
   );
 }
 

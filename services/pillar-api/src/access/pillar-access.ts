@@ -22,6 +22,7 @@ import type {
   PillarRecord,
   RepositoryRecord,
 } from '@colonnade/estate-store';
+import { isEveryProcessPresent } from '@colonnade/health';
 import { computeRights } from '../auth/authenticate.ts';
 import type { ReferenceCache } from '../effects/reference-cache.ts';
 import type { Estate } from '../estate/estate.ts';
@@ -48,7 +49,7 @@ import {
 
 type Deps = {
   store: Estate['store'];
-  bus: Pick<Bus, 'collectVitals' | 'request'>;
+  bus: Pick<Bus, 'survey' | 'request'>;
   kms: Pick<KmsClient, 'findReadingKeys'>;
   call: CallContext;
   references: ReferenceCache;
@@ -115,7 +116,8 @@ export async function findPillarAccess(
 /** The lists are still worth having without NATS, and say that the mergers' settings are unknown. */
 async function fetchMergerVitals(bus: Deps['bus']): Promise<Vitals[]> {
   try {
-    return (await bus.collectVitals()).filter(({ service }) => service === 'pillar-merger');
+    const { vitals } = await bus.survey(isEveryProcessPresent);
+    return vitals.filter(({ service }) => service === 'pillar-merger');
   } catch (error) {
     if (error instanceof ColonnadeError) return [];
     throw error;

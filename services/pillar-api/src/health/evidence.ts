@@ -14,6 +14,7 @@ import {
   findLostHosts,
   findUnresponsiveServices,
   type HealthFinding,
+  isEveryProcessPresent,
   STREAM_DEPENDENTS,
   type StuckProtection,
   TRY_AGAIN,
@@ -129,11 +130,11 @@ export async function collectEvidence(sources: HealthSources, getOrCreate: GetOr
 }
 
 /** A survey queries every process, so callers within three seconds share the result. */
-function createCachedSurvey({ bus }: HealthSources): Bus['survey'] {
-  let cached: { untilMs: number; survey: ReturnType<Bus['survey']> } | undefined;
+function createCachedSurvey({ bus }: HealthSources): () => Promise<BusSnapshot> {
+  let cached: { untilMs: number; survey: Promise<BusSnapshot> } | undefined;
   return () => {
     if (cached === undefined || cached.untilMs < performance.now())
-      cached = { untilMs: performance.now() + SURVEY_TTL_MS, survey: bus.survey() };
+      cached = { untilMs: performance.now() + SURVEY_TTL_MS, survey: bus.survey(isEveryProcessPresent) };
     return cached.survey;
   };
 }
