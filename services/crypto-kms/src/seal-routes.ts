@@ -7,6 +7,7 @@ import {
   type DecryptContext,
   type Enc,
   type Endpoint,
+  encodeTree,
   hasEncMarker,
   hasNestedEncMarker,
   kmsChangeSecretFields,
@@ -16,6 +17,7 @@ import {
   kmsRewrap,
   kmsSeal,
   LIMITS,
+  zEnc,
 } from '@colonnade/contracts';
 import { type KekProvider, openValue, resealValue, rewrapDek, sealValue } from '@colonnade/keyring';
 import { checkValue, getValueType, type Value, ValueError } from '@colonnade/value';
@@ -63,6 +65,8 @@ export function secretMaintenanceRoutes(
     });
     const items = await work();
     telemetry.itemsProcessed(verb, items);
+    // This neither decrypts nor issues anything, and the request's own records say more.
+    if (endpoint === kmsSeal && call.auditID !== undefined && items.every(({ ok }) => ok)) return { items };
     const contexts = named.map(({ context }) =>
       clipText(buildAad(context), MAX_RECORDED_CONTEXT_CHARS).toWellFormed(),
     );
@@ -151,7 +155,18 @@ function sealItem(keys: KekProvider, context: DecryptContext, value: Value): Enc
   const sealedBytes = (enc.$enc.ct_b64.length / 4) * 3 - 18;
   if (sealedBytes > LIMITS.valueBytes)
     throw new ColonnadeError('too_large', `the value is over ${LIMITS.valueBytes} bytes`, { field: 'value' });
+  assertDecryptable(keys, context, enc);
   return enc;
+}
+
+/** pillar-api relies on this, and may store the value without checking it. */
+function assertDecryptable(keys: KekProvider, context: DecryptContext, enc: Enc): void {
+  try {
+    openValue(keys, buildAad(context), encodeTree(zEnc, enc));
+  } catch (cause) {
+    const message = 'crypto-kms encrypted a value that it cannot decrypt again; nothing is stored';
+    throw new ColonnadeError('kms_unavailable', message, { cause });
+  }
 }
 
 /** Rejects a value that is already encrypted, and any nested `$enc`, which would be meaningless. */

@@ -133,7 +133,7 @@ describe('with a policy that records nothing', () => {
   test("crypto-kms's audit record names the user for whom it encrypted", async () => {
     const user = 'jürgen %0a';
     const client = await world.createClient(['editor'], user);
-    const body = { tgt_type: 'root', name: 'mine', value: 'x', is_secret: true };
+    const body = { tgt_type: 'root', name: 'mine', outline: { pin: { '!secret': 'x' } } };
     const created = await sendPlain(client, 'POST', '/pillars', body, { 'audit-id': 'sealed-for' });
     assert.equal(created.status, 201, JSON.stringify(toPlainBody(created)));
     const sealRecord = await waitFor('the record of the key service', async () =>

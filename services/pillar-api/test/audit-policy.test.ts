@@ -180,7 +180,6 @@ describe('with a policy that asks for every body', () => {
       kmsReveals.map(({ auditID, user, objectRef }) => [auditID, user.username, objectRef?.name]),
       [[revealRecord?.auditID, 'bootstrap-admin', 'password']],
     );
-    assert.ok(kmsRecords.some(({ verb, auditID }) => verb === 'seal' && auditID !== revealRecord?.auditID));
   });
 
   test('a repeated Audit-ID loses no KMS records either', async () => {

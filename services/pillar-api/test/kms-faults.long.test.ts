@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import {
   ColonnadeError,
+  kmsCheckDecryptable,
   kmsResealMovedSecrets,
   kmsRewrap,
   kmsSeal,
@@ -105,6 +106,34 @@ describe('a key service that returns wrong responses', () => {
         createFaultyKms(kmsResealMovedSecrets.subject, fault).reseal(buildPrincipal(), moves, newCall()),
       );
     });
+
+  test('a second request checks a value unless it is new, and has the key that the store expects', async () => {
+    const bus = await world.bus.connectAs('pillar-api');
+    const countChecks = async (expectedKid: string, use: (kms: KmsClient) => Promise<unknown>) => {
+      let checks = 0;
+      const request: typeof bus.request = (endpoint, message, call) => {
+        if (endpoint.subject === kmsCheckDecryptable.subject) checks += 1;
+        return bus.request(endpoint, message, call);
+      };
+      await use(createKmsClient({ request }, () => expectedKid));
+      return checks;
+    };
+    const context = buildContext('a');
+    const fields = { context, set: [{ id: '0123456789ab', value: 'v' }], generate: [] };
+    const seal = (kms: KmsClient) => kms.seal(context, 'v', newCall());
+    const sealFields = (kms: KmsClient) => kms.changeFields([fields], newCall());
+    for (const use of [seal, sealFields])
+      assert.deepEqual([await countChecks('core-kek-v1', use), await countChecks('other', use)], [0, 1]);
+
+    const enc = (await sealFields(healthyKms))[0]?.enc ?? null;
+    const edit = { ...fields, set: [], keep: { enc, ids: ['0123456789ab'] } };
+    assert.equal(await countChecks('core-kek-v1', (kms) => kms.changeFields([edit], newCall())), 1);
+    const move = { from: context, to: buildContext('b'), value: enc };
+    assert.equal(
+      await countChecks('core-kek-v1', (kms) => kms.reseal(buildPrincipal(), [move], newCall())),
+      1,
+    );
+  });
 
   test('a faulty rewrap leaves stored values intact, and resumes once the responses are correct', async () => {
     for (const name of ['one', 'two']) {

@@ -21,7 +21,7 @@ import type { PillarApiConfig } from '../config.ts';
 import { withWriteHealthTracking } from '../health/store-writes.ts';
 import { registerFirstAdmin, registerNewAdmin } from '../identity/bootstrap-token.ts';
 import { auditRetiredTokens, retireBootstrapTokens } from '../identity/retired-token.ts';
-import { guardBus } from '../installation/guards.ts';
+import { getExpectedKid, guardBus } from '../installation/guards.ts';
 import { createInstallationMonitor } from '../installation/monitor.ts';
 import { declineLeases, identityJobs } from '../jobs.ts';
 import { createKmsClient } from '../kms/kms.ts';
@@ -62,7 +62,7 @@ export async function openBaseContext(stack: AsyncDisposableStack, config: Pilla
   const { auditor, auditTelemetry } = stack.use(
     openAuditor({ bus: unguardedBus, service: SERVICE.name, config, logger, metrics }),
   );
-  const kms = createKmsClient(bus);
+  const kms = createKmsClient(bus, (call) => getExpectedKid(installation, call));
   const health = createReadinessTracker();
   health.addCheck('store', () => store.ping());
   health.addCheck('nats', () => bus.ping());

@@ -92,6 +92,12 @@ export function guardBus(bus: Bus, monitor: InstallationMonitor): Bus {
   };
 }
 
+/** Returns the key that `guardBus` makes crypto-kms prove it has, if any. */
+export function getExpectedKid(monitor: InstallationMonitor, call: CallContext): string | undefined {
+  const { installation, key } = monitor.getStoreMark() ?? {};
+  return installation !== undefined && call.expectedKeyring === undefined ? key?.kid : undefined;
+}
+
 /** The crypto-kms that gets the request does the comparing, because it may have restarted since the last check. */
 async function expectKeyring(monitor: InstallationMonitor, call: CallContext): Promise<CallContext> {
   if (monitor.getStoreMark()?.installation === undefined || monitor.getFault()?.place === 'store') {

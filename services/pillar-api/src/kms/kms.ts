@@ -67,7 +67,15 @@ type ResealResult = { ok: true; result: Value } | { ok: false; error: { code: Er
 /** pillar-api's client for crypto-kms. A call that times out fails with `kms_unavailable`. */
 export type KmsClient = ReturnType<typeof createKmsClient>;
 
-export function createKmsClient(bus: Pick<Bus, 'request'>) {
+/**
+ * crypto-kms decrypts what it has encrypted, which proves nothing about the other replicas. So a second request checks
+ * each value, unless it is new and has the store's own key.
+ * @param getExpectedKid names the key whose fingerprint crypto-kms must match before it serves this call
+ */
+export function createKmsClient(
+  bus: Pick<Bus, 'request'>,
+  getExpectedKid: (call: CallContext) => string | undefined = () => undefined,
+) {
   async function send<Req extends z.ZodType, Res extends z.ZodType>(
     endpoint: Endpoint<Req, Res>,
     message: z.output<Req>,
@@ -108,13 +116,16 @@ export function createKmsClient(bus: Pick<Bus, 'request'>) {
       call: CallContext,
     ): Promise<Value[]> {
       const requestItems = values.map(({ context, value }) => ({ context: toWireContext(context), value }));
+      const expectedKid = getExpectedKid(call);
       const { items } = await send(kmsSeal, { items: requestItems }, call);
       assertItemCount(items, values);
       const sealed = items.map((item, i) => {
         if (!item.ok) throw new ColonnadeError(item.error.code, item.error.message);
-        return { context: values[i]?.context as PillarContext, value: encodeTree(zEnc, item.result) };
+        const context = values[i]?.context as PillarContext;
+        return { context, value: encodeTree(zEnc, item.result), kid: item.result.$enc.kid };
       });
-      await requireDecryptable({ check }, sealed, call);
+      const unproven = sealed.filter(({ kid }) => kid !== expectedKid);
+      await requireDecryptable({ check }, unproven, call);
       return sealed.map(({ value }, i) => attachKeyOrder(value, values[i]?.value ?? null));
     },
     async open(granter: Granter, context: PillarContext, stored: Value, call: CallContext): Promise<Value> {
@@ -148,6 +159,7 @@ export function createKmsClient(bus: Pick<Bus, 'request'>) {
     /** Like `changeFields`, but returns an error for each failed change instead of throwing. */
     async tryChangeFields(changes: readonly PillarFieldsChange[], call: CallContext) {
       const requestItems = changes.map((change) => ({ ...change, context: toWireContext(change.context) }));
+      const expectedKid = getExpectedKid(call);
       const { items } = await send(kmsChangeSecretFields, { items: requestItems }, call);
       assertItemCount(items, changes);
       const results = items.map((item) =>
@@ -155,12 +167,12 @@ export function createKmsClient(bus: Pick<Bus, 'request'>) {
           ? { enc: encodeTree(zEnc, item.result.enc), made: item.result.made }
           : new ColonnadeError(item.error.code, item.error.message),
       );
-      const sealed = results.flatMap((result, i) =>
-        result instanceof ColonnadeError
-          ? []
-          : [{ context: changes[i]?.context as PillarContext, value: result.enc }],
-      );
-      await requireDecryptable({ check }, sealed, call);
+      const unproven = items.flatMap((item, i) => {
+        const { context, keep, also } = changes[i] as PillarFieldsChange;
+        if (!item.ok || (!keep && !also && item.result.enc.$enc.kid === expectedKid)) return [];
+        return [{ context, value: encodeTree(zEnc, item.result.enc) }];
+      });
+      await requireDecryptable({ check }, unproven, call);
       return results;
     },
     async verify(granter: Granter, context: PillarContext, enc: Value, call: CallContext): Promise<void> {
