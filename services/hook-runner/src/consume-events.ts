@@ -166,12 +166,13 @@ async function runEvent(planned: PlannedRun, delivery: Delivery, deps: Deps): Pr
  * Records which minions each event touches, until `signal` is aborted. It doesn't wait for the events' hooks, which can
  * be slow. Recording is idempotent, so events are acknowledged right afterward. Each batch is recorded in one write,
  * because an import touches thousands of minions.
+ * @param recordTouched may return a promise, which the acknowledgement waits for
  * @param spacingMs the minimum time between partial batches, since each batch costs an fsync
  */
 export function recordMinionsTouchedByEvents(
   bus: Pick<Bus, 'consume'>,
   check: HookEventSource['check'],
-  recordTouched: (touched: readonly TouchedTarget[]) => void,
+  recordTouched: (touched: readonly TouchedTarget[]) => unknown,
   telemetry: Pick<Telemetry, 'eventFailed'>,
   signal: AbortSignal,
   spacingMs = 0,

@@ -5,6 +5,7 @@ import type { DateGuard } from '@colonnade/service-kit/date-guard';
 import type { Job, JobTable } from '@colonnade/service-kit/jobs';
 import type { HookRunnerConfig } from './config.ts';
 import { consumeEvents, type HookEventSource, recordMinionsTouchedByEvents } from './consume-events.ts';
+import { mayTouchMinions } from './generation/compile.ts';
 import { publishGenerationEnd } from './generation/publish-generation-end.ts';
 import { INITIAL_RETRY_MS } from './generation/retry-delays.ts';
 import { type GenerationScheduler, SCHEDULER_POLL_MS } from './generation/scheduler.ts';
@@ -102,6 +103,10 @@ export function leaderJobs(deps: LeaderJobDeps) {
       consumeEvents(bus, source, executor.runner, executor.getConcurrency, telemetry, { intake, hooks }),
     );
   const catchUp = () => recordTouched([{ kind: 'all', cause: 'changes that the state folder missed' }]);
+  const recordIfMinionsTouched = async (touched: readonly TouchedTarget[]) => {
+    const targets = touched.map(({ cause, isVolatile, ...target }) => target);
+    if (await mayTouchMinions(bus, targets)) recordTouched(touched);
+  };
   return {
     runEstateHooks: hooksJob({
       consumer: hooksConsumer,
@@ -132,7 +137,7 @@ export function leaderJobs(deps: LeaderJobDeps) {
       recordMinionsTouchedByEvents(
         await watchMissedChanges(bus, config.stateDir, catchUp, signal),
         assertEventMatchesSubject,
-        recordTouched,
+        recordIfMinionsTouched,
         telemetry,
         signal,
         touchSpacingMs,

@@ -29,6 +29,9 @@ const COMPILE_BUDGET_MS = 20_000;
 /** Maximum requests in flight. The queue group spreads them across the mergers. */
 const CONCURRENCY = 4;
 const TOTALS_BUDGET_MS = 2000;
+/** Later changes wait while `mayTouchMinions` asks, and a needless generation does no harm, so it gives up early. */
+const PROBE_BUDGET_MS = 2000;
+const MAX_PROBES = 64;
 
 /** Returns the size of the estate, or undefined on failure, since only the log needs it. */
 export function fetchEstateTotals(bus: Requester) {
@@ -64,6 +67,29 @@ export async function findTouchedMinions(
     }),
   );
   return [...minionsByName.values()];
+}
+
+/**
+ * Returns false only if pillar-api confirms that `touched` has no minions. That can't go stale, because a minion that
+ * joins or leaves a scope has an event of its own.
+ */
+export async function mayTouchMinions(bus: Requester, touched: readonly AffectedTarget[]): Promise<boolean> {
+  const targets = new Map(combineTargets(touched).map((target) => [JSON.stringify(target), target]));
+  if (targets.size > MAX_PROBES || touched.some(({ kind }) => kind === 'minion')) return true;
+  const call = startCall(PROBE_BUDGET_MS);
+  try {
+    for (const target of targets.values()) {
+      let page = await bus.request(estateListAffectedMinions, { touched: target, limit: 1 }, call);
+      while (page.minions.length === 0 && page.next !== undefined) {
+        const request = { touched: target, limit: LIMITS.pageRows, after: page.next };
+        page = await bus.request(estateListAffectedMinions, request, call);
+      }
+      if (page.minions.length > 0) return true;
+    }
+    return false;
+  } catch {
+    return true;
+  }
 }
 
 /** Asks once for the users of all the secrets of a scope, or for all of its minions if very many have changed. */

@@ -153,7 +153,9 @@ export function createGenerationStore(
     readPending: touches.readPending,
     dueInMs: touches.dueInMs,
     listCauses: touches.listCauses,
-    markPublished: (id) => write(() => db.run('DELETE FROM unpublished WHERE generation = ?', id)),
+    // No need to sync. Losing this write is the same as crashing just before it: the event is published again.
+    markPublished: (id) =>
+      write(() => db.run('DELETE FROM unpublished WHERE generation = ?', id), 'unsynced'),
     ...policies,
     forget(minion) {
       policies.forget(minion);
