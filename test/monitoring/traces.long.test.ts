@@ -41,6 +41,9 @@ async function merge(traceId: string, token = credentials.token) {
 
 test('a write is one trace through store, event, generation and hook', async () => {
   const traceId = '1'.repeat(32);
+  // Only a change that affects a minion starts a generation.
+  await createEstateWriter(world.api).minion('m1', 'db', []);
+  await waitForLine(world.stack.hooks.logFile, 'Start policy generation');
   const folder = path.join(world.stack.hooksDir, 'pillar-changed');
   await mkdir(folder, { recursive: true });
   await writeFile(path.join(folder, '10-tell'), '#!/bin/sh\nenv > ../seen\nexit 32\n', { mode: 0o755 });
