@@ -34,7 +34,7 @@ export interface ImportWrites {
  */
 export type EstateViewRowByTable = Omit<
   RecordByTable,
-  'tokens' | 'former' | 'notes' | 'protections' | 'proposals' | 'proposed'
+  'tokens' | 'former' | 'notes' | 'protections' | 'proposals' | 'proposed' | 'kept_places'
 > & { pillars: PillarRecord };
 
 /** Selects pillars by pid, name or scope. */

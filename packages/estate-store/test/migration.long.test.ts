@@ -20,8 +20,10 @@ import {
   RANKED_SINCE_KEY,
   readRankInputs,
   readStoreInstallationId,
+  serializeProposedWrite,
   snapshotStore,
 } from '../src/index.ts';
+import { fakeSealedValue } from './adapter-suite/key-use.ts';
 
 // The rows below are what 0.7.0 stores.
 const MARK = '{"storeId":"s","installation":"ours"}';
@@ -103,7 +105,7 @@ async function createOldEstate<L extends EstateLocation>(location: L, hasReviews
 function fillOldFile(file: string, schema: number): void {
   using db = new DatabaseSync(file);
   db.exec(
-    `DROP TABLE metadata; DROP TABLE secret_uses; ALTER TABLE outbox DROP COLUMN trace; UPDATE meta SET schema_version = ${schema}`,
+    `DROP TABLE metadata; DROP TABLE secret_uses; DROP TABLE kept_places; ALTER TABLE outbox DROP COLUMN trace; UPDATE meta SET schema_version = ${schema}`,
   );
   db.exec('ALTER TABLE repositories DROP COLUMN hidden_pids');
   db.prepare("INSERT INTO notes VALUES ('installation', ?, 0)").run(MARK);
@@ -119,6 +121,7 @@ function fillOldFile(file: string, schema: number): void {
 async function fillOldDatabase(database: string, schema: number): Promise<void> {
   const insert = (name: string, document: object) =>
     getCollection(database, name).insertOne({ tick: Long.ONE, ...document });
+  await getCollection(database, 'kept_places').drop();
   await insert('notes', { _id: 'installation', reason: MARK });
   for (const [_id, holder, ms] of LEASES)
     await insert('leases', { _id, holder, fence: 1, expires_at: new Date(ms) });
@@ -270,6 +273,37 @@ for (const kind of ['sqlite', 'mongodb'] as const)
       const expected = fromPlain({ ...facts, ...(absent && { absent_grains: absent }) });
       assert.ok(valuesEqual((await store.getInventory(master, id))?.facts ?? null, expected), id);
     }
+  });
+
+for (const kind of ['sqlite', 'mongodb'] as const)
+  test(`in ${kind}, a new secret erases what a closed proposal has kept, after the migration and in a copy`, {
+    skip: kind === 'mongodb' && skip,
+  }, async () => {
+    const location = newLocation(kind);
+    const names = ['a', 'b', 'c', 'd'];
+    {
+      await using store = await openEstateStore(location);
+      for (const id of names) {
+        const record = { id, state: 'closed', pids: [], about: '{}' } as const;
+        const content = serializeProposedWrite({ mutations: [h.createPillar(id, { name: id })], events: [] });
+        await h.writeTick(store, { kind: 'proposal.put', expect: 'absent', record, content });
+      }
+    }
+    if (location.kind === 'sqlite') fillOldFile(location.path, 12);
+    else await fillOldDatabase(location.database, 9);
+    const assertErasesTwo = async (estate: EstateLocation) => {
+      await using store = await openEstateStore(estate);
+      for (const name of names.slice(0, 2)) {
+        const secret = { name, value: fakeSealedValue('k1', 'w'), isSecret: true };
+        await h.writeTick(store, h.createPillar(`secret-${name}`, secret));
+        names.shift();
+        assert.deepEqual(await store.listProposalIdsWithContent('x'), names);
+      }
+    };
+    await assertErasesTwo(location);
+    const copy = newLocation(kind);
+    await copyStore(location, copy);
+    await assertErasesTwo(copy);
   });
 
 test('an interrupted migration of MongoDB can be run again', { skip }, async () => {

@@ -153,7 +153,7 @@ describe('the estate file', () => {
     }
     {
       using db = new DatabaseSync(path);
-      db.exec('DROP TABLE secret_uses');
+      db.exec('DROP TABLE secret_uses; DROP TABLE kept_places');
       db.exec('ALTER TABLE repositories DROP COLUMN hidden_pids; UPDATE meta SET schema_version = 17');
     }
     await using store = await openSqliteStore({ path });

@@ -63,7 +63,7 @@ async function openEstate(t: TestContext, { isMigrated }: { isMigrated: boolean 
     using db = new DatabaseSync(path);
     db.exec('ALTER TABLE repositories DROP COLUMN hidden_pids');
     db.exec(
-      'DROP TABLE metadata; DROP TABLE secret_uses; ALTER TABLE outbox DROP COLUMN trace; UPDATE meta SET schema_version = 10',
+      'DROP TABLE metadata; DROP TABLE secret_uses; DROP TABLE kept_places; ALTER TABLE outbox DROP COLUMN trace; UPDATE meta SET schema_version = 10',
     );
   }
   const reader = resources.use(await openEstateReader(location));

@@ -3,7 +3,7 @@ import { fromPlain } from '@colonnade/value';
 import * as h from './harness.ts';
 
 type Bookkeeping =
-  'proposals' | 'proposed' | 'former' | 'notes' | 'minion_states' | 'reports' | 'secret_uses';
+  'proposals' | 'proposed' | 'kept_places' | 'former' | 'notes' | 'minion_states' | 'reports' | 'secret_uses';
 /** The ticks are left out, because they depend on the order of the writes. */
 type TickField = 'tick' | 'createdTick' | 'ownsSince' | 'scopeTicks' | 'appliedTick';
 /** A repository has either `owns` or a team. The adapter suite's tests of reviews store one with a team. */

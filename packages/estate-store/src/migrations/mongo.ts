@@ -1,9 +1,10 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import type { Db, IndexDescriptionInfo, IndexOptions, IndexSpecification } from 'mongodb';
-import type { Tables } from '../mongo/connection.ts';
+import type { RecordDocument, Tables } from '../mongo/connection.ts';
 import { INDEX_CONFLICT_MESSAGE } from '../mongo/errors.ts';
 import { BACKFILL_CHUNK, backfillKids, INDEX, type IndexKeys } from '../mongo/schema.ts';
 import { COLLECTION_NAME_BY_TABLE } from '../mongo/table-names.ts';
+import { UNINDEXED_PROPOSALS } from '../records/kept-places.ts';
 import { getPillarMaster } from '../rules/pillar-target.ts';
 import { moveHiddenData } from './mongo-12.ts';
 import { addAbsentGrains } from './mongo-absent-grains.ts';
@@ -115,6 +116,15 @@ export const MIGRATIONS: Readonly<Record<number, (db: Db) => Promise<void>>> = {
       await ensureIndex(db, { table: 'secret_uses', keys });
   },
   16: noteExtendedTokens,
+  17: async (db) => {
+    await ensureCollection(db, 'kept_places');
+    for (const keys of [INDEX.keptKey, INDEX.keptProposal])
+      await ensureIndex(db, { table: 'kept_places', keys });
+    const open = (table: keyof Tables) => db.collection<RecordDocument>(COLLECTION_NAME_BY_TABLE[table]);
+    if ((await open('proposed').findOne({}, { sort: INDEX.id, projection: INDEX.id })) === null) return;
+    const { id, proposalId, key } = UNINDEXED_PROPOSALS;
+    await open('kept_places').replaceOne({ _id: id }, { proposal_id: proposalId, key }, { upsert: true });
+  },
 };
 
 /** The schema that this release reads and writes. */

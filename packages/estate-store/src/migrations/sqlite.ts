@@ -307,6 +307,17 @@ export const MIGRATIONS: Readonly<Record<number, string | ((db: Db) => void)>> =
   CREATE INDEX unchecked_uses ON secret_uses (master, id) WHERE unchecked_at_ms IS NOT NULL;
   `,
   21: noteExtendedTokensInFile,
+  // The row is UNINDEXED_PROPOSALS.
+  22: `
+  CREATE TABLE kept_places (
+    id TEXT NOT NULL PRIMARY KEY,
+    proposal_id TEXT NOT NULL,
+    key TEXT NOT NULL
+  ) STRICT;
+  CREATE INDEX kept_places_by_key ON kept_places (key);
+  CREATE INDEX kept_places_by_proposal ON kept_places (proposal_id);
+  INSERT INTO kept_places SELECT 'unindexed', '', '' FROM proposed LIMIT 1;
+  `,
 };
 
 /** The schema that this release reads and writes. */

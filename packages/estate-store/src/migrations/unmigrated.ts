@@ -44,7 +44,7 @@ export function addTodaysTables(db: Db): void {
 /** Turns a new file that has been filled with unmigrated rows into one that 0.7.0 could have written. */
 export function removeTodaysTables(db: Db, format: UnmigratedFormat): void {
   db.exec('DROP TABLE metadata; DROP TABLE secret_uses; ALTER TABLE outbox DROP COLUMN trace');
-  db.exec('ALTER TABLE repositories DROP COLUMN hidden_pids');
+  db.exec('DROP TABLE kept_places; ALTER TABLE repositories DROP COLUMN hidden_pids');
   db.run('UPDATE meta SET schema_version = ?', toUnmigratedSchema('sqlite', format));
 }
 

@@ -52,6 +52,7 @@ const INDEXES: { readonly [T in Table]?: Readonly<Record<string, IndexKeys>> } =
   secret_uses: { epoch: INDEX.useEpoch, names: INDEX.useNames, uncheckedAtMs: INDEX.useUnchecked },
   tasks: { templateId: INDEX.taskTemplate, state: INDEX.taskState },
   proposals: { state: INDEX.proposalState },
+  kept_places: { key: INDEX.keptKey, proposalId: INDEX.keptProposal },
   pillars: {
     hasOutline: INDEX.pillarOutline,
     pillarenv: INDEX.pillarEnv,

@@ -43,6 +43,8 @@ export const INDEX = {
   taskTemplate: { template_id: 1, state: 1, _id: 1 },
   taskState: { state: 1, _id: 1 },
   proposalState: { state: 1, _id: 1 },
+  keptKey: { key: 1 },
+  keptProposal: { proposal_id: 1 },
   importRow: { import_id: 1, seq: 1 },
   importTouched: { touched_at: 1 },
   inventoryState: { accepted: 1, master: 1, id: 1 },

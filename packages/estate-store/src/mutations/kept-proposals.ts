@@ -9,22 +9,18 @@ import {
   parsePath,
   valueToOutline,
 } from '@colonnade/value/outline';
+import { UNINDEXED_PROPOSALS } from '../records/kept-places.ts';
 import { parseProposedWrite } from '../records/proposed-write.ts';
-import type { ProposalContentRow } from '../records/records.ts';
 import type { Mutation, PackedMutation } from './mutations.ts';
 import type { PillarDraft, Tx } from './tx.ts';
 
+type Rows = Tx['rows'];
 type Content = Pick<PillarDraft, 'value' | 'isSecret'>;
 type Place = Pick<PillarDraft, 'pillarenv' | 'name'>;
-/** A value that the proposal `id` has for a pillar. An update has no place of its own. */
-type KeptValue = Content & { id: string; pid: string; place: Place | undefined };
+/** A value that a proposal has for a pillar. An update has no place of its own, and follows its pillar. */
+type KeptValue = Content & { pid: string; place: Place | undefined };
 
 const VALUES_PER_QUERY = 250;
-/** A search scans the index of deletions for each pillar, so it pays off only for long content and a small write. */
-const MIN_SEARCHED_LENGTH = 64 * 1024;
-const MAX_SEARCHED_PILLARS = 16;
-const MAX_DELETIONS = 1000;
-const PID_OR_NAME = /"(?:pid|name)":("(?:[^"\\]|\\.)*")/gu;
 
 /** Whether `proposed` has a plain value where `current` has a secret. */
 export function isPlainWhereSecret(proposed: Content, current: Content): boolean {
@@ -38,81 +34,90 @@ export function isPlainWhereSecret(proposed: Content, current: Content): boolean
   });
 }
 
+export async function eraseProposalContent(rows: Rows, id: string): Promise<void> {
+  await rows.delete('proposed', id);
+  await rows.remove('kept_places', { proposalId: id });
+}
+
 /**
  * Call it at the end of a write. A new secret often has the very value that was rejected for being plain.
  * @param mutations omit them to check every proposal
  */
 export async function eraseKeptSecrets({ rows }: Tx, mutations?: readonly PackedMutation[]): Promise<void> {
-  if (mutations?.every((mutation) => !getSecretPid(mutation) && !getClosedId(mutation))) return;
-  const contents = await rows.find('proposed');
-  if (contents.length === 0) return;
-  const openIds = new Set((await rows.find('proposals', { where: { state: 'open' } })).map(({ id }) => id));
-  const kept = contents.filter(({ id }) => !openIds.has(id));
-  const values = (mutations ? await omitUnaffected(rows, kept, mutations) : kept).flatMap(({ id, content }) =>
-    parseProposedWrite(content).mutations.flatMap((mutation) => toKeptValue(id, mutation)),
-  );
-  const ids = new Set<string>();
-  for (let offset = 0; offset < values.length; offset += VALUES_PER_QUERY)
-    for (const { id } of await filterSecrets(rows, values.slice(offset, offset + VALUES_PER_QUERY)))
-      ids.add(id);
-  for (const id of ids) await rows.delete('proposed', id);
+  const affectedIds = mutations && (await findAffectedProposals(rows, mutations));
+  if (affectedIds !== undefined && !affectedIds.has(UNINDEXED_PROPOSALS.proposalId)) {
+    for (const id of affectedIds) await checkProposal(rows, id);
+    return;
+  }
+  for (const { id } of await rows.find('proposed')) await checkProposal(rows, id);
+  await rows.delete('kept_places', UNINDEXED_PROPOSALS.id);
 }
 
-/** Returns the pid of the pillar in which a mutation may store a secret. */
-function getSecretPid(mutation: PackedMutation): string | undefined {
+/** Includes the proposals that the write closes, because a secret may have been stored just before. */
+async function findAffectedProposals(rows: Rows, mutations: readonly PackedMutation[]): Promise<Set<string>> {
+  const ids = new Set(mutations.flatMap((mutation) => getClosedId(mutation) ?? []));
+  const pid = mutations.flatMap((mutation) => getPidToCheck(mutation) ?? []);
+  if (pid.length === 0 || !(await rows.has('kept_places', {}))) return ids;
+  const key = [
+    UNINDEXED_PROPOSALS.key,
+    ...pid,
+    ...(await rows.find('pillars', { where: { pid } })).map(toPlaceKey),
+  ];
+  for (const { proposalId } of await rows.find('kept_places', { where: { key } })) ids.add(proposalId);
+  return ids;
+}
+
+/** Returns the pid of the pillar that a mutation may give a secret or another place. */
+function getPidToCheck(mutation: PackedMutation): string | undefined {
   if (mutation.kind === 'pillar.create' || mutation.kind === 'pillar.restore') {
     const { pid, name, isSecret } = mutation.record;
-    return isSecret && !isGeneratedPillarName(name) ? pid : undefined;
+    return (isSecret || mutation.kind === 'pillar.restore') && !isGeneratedPillarName(name) ? pid : undefined;
   }
   if (mutation.kind === 'pillar.update') return mutation.isSecret ? mutation.pid : undefined;
   return mutation.kind === 'pillar.move' ? mutation.pid : undefined;
 }
 
-/** A proposal may close just after a secret was stored. */
 function getClosedId(mutation: PackedMutation): string | undefined {
   return mutation.kind === 'proposal.put' && mutation.record.state === 'closed'
     ? mutation.record.id
     : undefined;
 }
 
-/** Searching the text is far cheaper than parsing it and looking up each of its pillars. */
-async function omitUnaffected(
-  rows: Tx['rows'],
-  kept: readonly ProposalContentRow[],
-  mutations: readonly PackedMutation[],
-): Promise<readonly ProposalContentRow[]> {
-  const pids = mutations.flatMap((mutation) => getSecretPid(mutation) ?? []);
-  const length = kept.reduce((sum, { content }) => sum + content.length, 0);
-  if (length < MIN_SEARCHED_LENGTH || pids.length > MAX_SEARCHED_PILLARS) return kept;
-  const terms = new Set<string | undefined>();
-  for (const pid of pids) {
-    const pillar = await rows.get('pillars', pid);
-    if (pillar === undefined) continue;
-    // An update has only a pid, which may belong to a pillar that was deleted from this place.
-    const deleted = await rows.findDeletions({ name: pillar.name, after: '', limit: MAX_DELETIONS });
-    if (deleted.length === MAX_DELETIONS) return kept;
-    const predecessors = await rows.filterEverInScopes(deleted, [pillar.pillarenv]);
-    for (const term of [pillar.name, pid, ...predecessors]) terms.add(JSON.stringify(term));
+/** Erases a closed proposal's content if it shows a secret, and otherwise indexes its plain values. */
+async function checkProposal(rows: Rows, id: string): Promise<void> {
+  if ((await rows.get('proposals', id))?.state === 'open') return;
+  const row = await rows.get('proposed', id);
+  if (row === undefined) return;
+  const values = parseProposedWrite(row.content)
+    .mutations.flatMap(toKeptValue)
+    .filter((value) => !isWholeSecret(value));
+  const keys = new Set<string>();
+  for (let offset = 0; offset < values.length; offset += VALUES_PER_QUERY) {
+    const comparison = await compareWithEstate(rows, values.slice(offset, offset + VALUES_PER_QUERY));
+    if (comparison.showsSecret) return await eraseProposalContent(rows, id);
+    for (const key of comparison.keys) keys.add(key);
   }
-  const closedIds = new Set(mutations.map(getClosedId));
-  return kept.filter(
-    ({ id, content }) =>
-      closedIds.has(id) || content.matchAll(PID_OR_NAME).some(([, term]) => terms.has(term)),
-  );
+  for (const { key } of await rows.find('kept_places', { where: { proposalId: id } })) keys.delete(key);
+  const newRows = Array.from(keys, (key) => ({ id: `${id}\n${key}`, proposalId: id, key }));
+  await rows.putAll('kept_places', newRows);
 }
 
-function toKeptValue(id: string, mutation: Mutation): KeptValue[] {
+function toKeptValue(mutation: Mutation): KeptValue[] {
   if (mutation.kind === 'pillar.create' || mutation.kind === 'pillar.restore')
-    return [{ ...mutation.record, id, place: mutation.record }];
+    return [{ ...mutation.record, place: mutation.record }];
   if (mutation.kind !== 'pillar.update' && mutation.kind !== 'pillar.move') return [];
   // A move that doesn't say keeps the pillar's secrecy, and a kept whole secret is null.
   const { pid, value, isSecret = value === null } = mutation;
-  return [{ id, pid, value, isSecret, place: 'place' in mutation ? mutation.place : undefined }];
+  return [{ pid, value, isSecret, place: 'place' in mutation ? mutation.place : undefined }];
 }
 
-/** Returns the values that are plain where their own pillar, or the one that is in their place now, has a secret. */
-async function filterSecrets(rows: Tx['rows'], values: readonly KeptValue[]): Promise<KeptValue[]> {
-  const own = await rows.find('pillars', { where: { pid: values.map(({ pid }) => pid) } });
+/**
+ * Finds out whether a value is plain where its own pillar, or the one that is in its place now, has a secret. `keys`
+ * names those pillars and places.
+ */
+async function compareWithEstate(rows: Rows, values: readonly KeptValue[]) {
+  const pids = values.map(({ pid }) => pid);
+  const own = await rows.find('pillars', { where: { pid: pids } });
   const ownByPid = new Map(own.map((pillar) => [pillar.pid, pillar]));
   const places: (Place | undefined)[] = [];
   for (const { pid, place } of values)
@@ -121,15 +126,20 @@ async function filterSecrets(rows: Tx['rows'], values: readonly KeptValue[]): Pr
   const name = [...new Set(places.flatMap((place) => place?.name ?? []))];
   const rivals =
     name.length > 0 ? await rows.find('pillars', { where: { pillarenv, name, isSecret: true } }) : [];
-  const toKey = (place: Place | undefined) => `${place?.pillarenv}\0${place?.name}`;
-  const rivalsByPlace = Map.groupBy(rivals, toKey);
-  return values.filter((value, i) =>
-    [ownByPid.get(value.pid), ...(rivalsByPlace.get(toKey(places[i])) ?? [])].some(
+  const rivalsByPlace = Map.groupBy(rivals, toPlaceKey);
+  const placeKeys = places.map((place) => place && toPlaceKey(place));
+  const showsSecret = values.some((value, i) =>
+    [ownByPid.get(value.pid), ...(rivalsByPlace.get(placeKeys[i] ?? '') ?? [])].some(
       (current) => current !== undefined && isPlainWhereSecret(value, current),
     ),
   );
+  return { showsSecret, keys: [...pids, ...placeKeys.filter((key) => key !== undefined)] };
 }
 
-async function findLastPlace(rows: Tx['rows'], pid: string): Promise<Place | undefined> {
+function toPlaceKey({ pillarenv, name }: Place): string {
+  return `${pillarenv}\n${name}`;
+}
+
+async function findLastPlace(rows: Rows, pid: string): Promise<Place | undefined> {
   return (await rows.find('versions', { where: { pid }, order: 'last', limit: 1 }))[0];
 }

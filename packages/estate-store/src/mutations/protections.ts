@@ -2,6 +2,7 @@ import { ColonnadeError, isWholeSecret, missingRecordErrorOptions } from '@colon
 import type { ProposalRecord, ProtectionRecord } from '../records/records.ts';
 import { unpackFields } from '../records/value-text.ts';
 import { checkExpectedTick } from '../rules/expect.ts';
+import { eraseProposalContent } from './kept-proposals.ts';
 import type { ExpectedTick, MutationHandlers, PillarDraft, Tx } from './tx.ts';
 
 export type ProtectionDraft = Omit<ProtectionRecord, 'createdTick' | 'tick'>;
@@ -59,12 +60,12 @@ export const protectionMutations: MutationHandlers<ProtectionMutation> = {
     checkExpectedTick('proposal', await rows.getTick('proposals', id), expect);
     await rows.put('proposals', { ...record, tick });
     if (content !== undefined) await rows.put('proposed', { id, content, tick });
-    else if (state !== 'open') await rows.delete('proposed', id);
+    else if (state !== 'open') await eraseProposalContent(rows, id);
   },
 
   async 'proposal.delete'({ rows }, { id }) {
     await rows.delete('proposals', id);
-    await rows.delete('proposed', id);
+    await eraseProposalContent(rows, id);
   },
 
   async 'proposal.erase'({ rows }, { id }) {
@@ -83,7 +84,7 @@ export async function closePillarProposals({ rows, tick }: Tx, pid: string): Pro
   const open = await rows.find('proposals', { where: { state: 'open' } });
   const close = async (id: string) => {
     await rows.set('proposals', id, { state: 'closed', tick });
-    await rows.delete('proposed', id);
+    await eraseProposalContent(rows, id);
   };
   for (const { id, pids } of open) if (pids.includes(pid)) await close(id);
   const findMentions = (text: string) =>
@@ -97,7 +98,7 @@ export async function closePillarProposals({ rows, tick }: Tx, pid: string): Pro
         (record) => record.name === name && places.some(({ pillarenv }) => pillarenv === record.pillarenv),
       );
       if (creations.length === 0) continue;
-      if (!open.some((proposal) => proposal.id === id)) await rows.delete('proposed', id);
+      if (!open.some((proposal) => proposal.id === id)) await eraseProposalContent(rows, id);
       else if (!creations.every(isWholeSecret)) await close(id);
     }
 }
@@ -110,5 +111,5 @@ function listCreatedPillars(content: string): PillarDraft[] {
 }
 
 async function eraseIfClosed(rows: Tx['rows'], id: string): Promise<void> {
-  if ((await rows.get('proposals', id))?.state !== 'open') await rows.delete('proposed', id);
+  if ((await rows.get('proposals', id))?.state !== 'open') await eraseProposalContent(rows, id);
 }

@@ -15,6 +15,7 @@ import type {
 } from '@colonnade/contracts/records';
 import type { Value } from '@colonnade/value';
 import type { OutboxRow, PreviousStateRow, SavedResponse, StoredLease, TickNoteRow } from './bookkeeping.ts';
+import type { KeptPlaceRow } from './kept-places.ts';
 import type { MinionStateRow } from './minion-states.ts';
 import type { PillarRecord, PillarVersion, VersionMetadata } from './pillars.ts';
 import type { EvidenceReportRow } from './reports.ts';
@@ -196,6 +197,7 @@ export type RecordByTable = {
   protections: ProtectionRecord;
   proposals: ProposalRecord;
   proposed: ProposalContentRow;
+  kept_places: KeptPlaceRow;
   former: PreviousStateRow;
   notes: TickNoteRow;
   minion_states: MinionStateRow;
@@ -366,6 +368,7 @@ const TABLES = {
   },
   proposals: { id: 'text', state: 'text', pids: 'list', about: 'text', tick: 'number' },
   proposed: { id: 'text', content: 'text', tick: 'number' },
+  kept_places: { id: 'text', proposalId: 'text', key: 'text' },
   former: {
     id: 'text',
     was: 'text',

@@ -54,7 +54,7 @@ export type RowStore = VersionQueries & {
   count(table: Table, where: Where, max?: number): Awaitable<number>;
   /** Inserts or replaces a whole record. */
   put<T extends RecordTable | 'answers'>(table: T, record: PackedRow<RowByTable[T]>): Awaitable<void>;
-  putAll<T extends 'minion_states' | 'reports' | 'secret_uses'>(
+  putAll<T extends 'minion_states' | 'reports' | 'secret_uses' | 'kept_places'>(
     table: T,
     records: readonly RowByTable[T][],
   ): Awaitable<void>;
@@ -67,7 +67,7 @@ export type RowStore = VersionQueries & {
   ): Awaitable<void>;
   delete(table: RecordTable, key: string): Awaitable<void>;
   /** @returns the number of rows removed */
-  remove(table: 'versions' | 'former', where: Where): Awaitable<number>;
+  remove(table: 'versions' | 'former' | 'kept_places', where: Where): Awaitable<number>;
   /** Returns the pillars of each scope, sorted by name and pid. */
   readScopes(pillarenvs: readonly string[]): Awaitable<Map<string, PillarRecord[]>>;
   /** Returns the keys that changed after a tick, or undefined if there are more than `max`. */

@@ -8,8 +8,6 @@ import { fakeSealedValue } from './key-use.ts';
 const SECRET = { value: fakeSealedValue('k1', 'w'), isSecret: true };
 /** JSON escapes some of this name's characters. */
 const PIN = 'pin "é\\';
-/** The store searches the proposals' text only if there is a lot of it. */
-const LONG_TEXT = 'x'.repeat(100_000);
 
 const createSecret = (name: string) => h.createPillar(`secret-${name}`, { name, ...SECRET });
 
@@ -32,7 +30,7 @@ export function testKeptProposals(create: h.CreateHarness): void {
           putClosed('creation', h.createPillar('new1', { name: PIN })),
           putClosed('deleted', h.updatePillar('p1', 'typed')),
           putClosed('edit', h.updatePillar('p2', 'typed')),
-          putClosed('other', h.createPillar('new2', { name: PIN, pillarenv: 'dev', value: LONG_TEXT })),
+          putClosed('other', h.createPillar('new2', { name: PIN, pillarenv: 'dev' })),
         );
         const writeWithOthers = async (label: string, mutation: Mutation) => {
           const others = Array.from({ length: otherCount }, (_, i) => createSecret(`${label}-${i}`));
@@ -54,10 +52,23 @@ export function testKeptProposals(create: h.CreateHarness): void {
       });
     });
 
+  test('a kept edit follows its pillar when that is restored to another place', async () => {
+    await h.withStore(create, async (store) => {
+      const expectTick = await h.writeTick(store, h.createPillar('p1'));
+      await h.writeTick(store, putClosed('edit', h.updatePillar('p1', 'typed')));
+      const record = { ...rootTarget, pid: 'p1', name: 'earlier', value: 'old', isSecret: false };
+      await h.writeTick(store, { kind: 'pillar.restore', expectTick, record });
+      await h.writeTick(store, h.deletePillar('p1'), createSecret('p1'));
+      assert.equal(await listKept(store), 'edit');
+      await h.writeTick(store, createSecret('earlier'));
+      assert.equal(await listKept(store), '');
+    });
+  });
+
   test('a proposal that closes just after a secret took its place keeps nothing', async () => {
     await h.withStore(create, async (store) => {
       await h.writeTick(store, createSecret('pin'));
-      await h.writeTick(store, putClosed('late', h.createPillar('new', { name: 'pin', value: LONG_TEXT })));
+      await h.writeTick(store, putClosed('late', h.createPillar('new', { name: 'pin' })));
       assert.equal(await listKept(store), '');
     });
   });
@@ -66,7 +77,7 @@ export function testKeptProposals(create: h.CreateHarness): void {
     await h.withStore(create, async (store) => {
       // The content is not JSON. Closing the proposal would parse it, so it ends in another way.
       const record = { id: 'broken', state: 'applied', pids: [], about: '{}' } as const;
-      await h.writeTick(store, { kind: 'proposal.put', expect: 'absent', record, content: LONG_TEXT });
+      await h.writeTick(store, { kind: 'proposal.put', expect: 'absent', record, content: 'pin' });
       await h.writeTick(store, createSecret('pin'));
       await h.writeTick(store, putClosed('other', h.createPillar('new')));
       assert.equal(await listKept(store), 'broken other');
