@@ -23,11 +23,13 @@ export function createPurgedValueScrubber(db: Db, busyTimeoutMs: number): Purged
   let attemptedTick = 0;
   return {
     run(shouldRetry) {
+      let hasShortTimeout = false;
       try {
         const purgeTick = db.get<{ purge_tick: number }>('SELECT purge_tick FROM meta')?.purge_tick ?? 0;
         if (purgeTick === 0) return true;
         if (purgeTick === attemptedTick && !shouldRetry) return false;
         attemptedTick = purgeTick;
+        hasShortTimeout = true;
         db.exec(`PRAGMA busy_timeout = ${Math.min(READER_WAIT_MS, busyTimeoutMs)}`);
         if (vacuumedTick !== purgeTick) db.exec('PRAGMA temp_store = FILE; VACUUM');
         vacuumedTick = purgeTick;
@@ -40,7 +42,7 @@ export function createPurgedValueScrubber(db: Db, busyTimeoutMs: number): Purged
         // The file is locked, or there is no room for VACUUM's copy. The scrub stays pending and is retried.
         return false;
       } finally {
-        db.exec(`PRAGMA busy_timeout = ${busyTimeoutMs}`);
+        if (hasShortTimeout) db.exec(`PRAGMA busy_timeout = ${busyTimeoutMs}`);
       }
     },
   };

@@ -54,7 +54,7 @@ const LEASE_RETRY_MS = 1000;
 const PUBLISH_BUDGET_MS = 5000;
 const BATCH_BUDGET_MS = 2000;
 /**
- * Each round costs a synced write to the store. This rate limit batches sustained writes without delaying occasional
+ * Each round costs a sync of the stream and a write to the store. This rate limit batches sustained writes without delaying occasional
  * ones.
  */
 export const RELAY_RATE_LIMIT = { perSecond: 20, burst: 100 };
@@ -79,11 +79,13 @@ export function createOutboxRelay(options: RelayOptions): OutboxRelay {
   };
 
   const publishBatch = async (signal: AbortSignal): Promise<NextRound> => {
-    if ((await store.readOutbox(1)).length === 0) return;
+    const heldFence = leadership.getFence();
+    let rows = await store.readOutbox(heldFence === undefined ? 1 : BATCH_ROWS);
+    if (rows.length === 0) return;
     const fence = await leadership.acquire();
     if (fence === undefined) return;
-    // Read again under the lease, so as not to repeat rows that the previous holder published and dropped.
-    const rows = await store.readOutbox(BATCH_ROWS);
+    // Read again under a new lease, so as not to repeat rows that the previous holder published and dropped.
+    if (fence.fence !== heldFence) rows = await store.readOutbox(BATCH_ROWS);
     const { clock } = await readClockAndChangedKeys(store);
     let lastPublished: OutboxRow | undefined;
     try {
@@ -154,6 +156,7 @@ function createLeadership({ lease: leaseOptions, telemetry }: RelayOptions) {
       if (currentLease?.fence !== previousFence) telemetry.relayLeaseChanged({ fence: currentLease?.fence });
       return currentLease;
     },
+    getFence: (): number | undefined => currentLease?.fence,
     hasTimeToPublish: (): boolean => lease.remainingMs() > marginMs,
     async release(): Promise<void> {
       if (currentLease === undefined) return;
