@@ -96,6 +96,9 @@ catalogs:
     reflect-metadata:
       specifier: 0.2.2
       version: 0.2.2
+    socks:
+      specifier: 2.8.11
+      version: 2.8.11
     ssh2:
       specifier: 2.0.0
       version: 2.0.0
@@ -143,6 +146,9 @@ importers:
       '@colonnade/value':
         specifier: workspace:*
         version: link:../value
+      socks:
+        specifier: 'catalog:'
+        version: 2.8.11
     devDependencies:
       '@colonnade/test-support':
         specifier: workspace:*

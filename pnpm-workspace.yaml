@@ -37,6 +37,7 @@ catalog:
   pino: 10.4.0
   prom-client: 15.1.3
   reflect-metadata: 0.2.2
+  socks: 2.8.11
   ssh2: 2.0.0
   string-width: 9.0.0
   tar-stream: 3.3.0

@@ -155,7 +155,7 @@ describe('when pillars change', () => {
     ];
     const body = new Blob(records.map((record) => `${JSON.stringify(record)}\n`)).stream();
     const headers = { 'content-type': 'application/x-ndjson' };
-    await (await world.api.stream('POST', '/import', { body, headers })).arrayBuffer();
+    await (await world.api.stream('POST', '/import', { body, headers })).bytes();
     await waitForValue('web-1', 'imported', 1);
     assert.equal((await read('web-1'))?.moves, 'x');
     assert.equal(await readInode('db-1'), before);

@@ -6,6 +6,9 @@ export {
   NoAnswer,
   RefusedRequest,
 } from './api-client.ts';
+export { CutOffResponse } from './http/errors.ts';
+export type { NetworkOptions } from './http/exchange.ts';
+export { sendHttpRequest } from './http/send.ts';
 export type {
   ListResponseItem,
   OperationBody,

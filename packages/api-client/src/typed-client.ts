@@ -1,6 +1,12 @@
 import { ColonnadeError, LIMITS, type OperationName } from '@colonnade/contracts';
-import { isMapping, parseValue } from '@colonnade/value';
-import { type ApiClientOptions, type ApiClientResponse, createApiClient } from './api-client.ts';
+import { isMapping } from '@colonnade/value';
+import {
+  type ApiClientOptions,
+  type ApiClientResponse,
+  createApiClient,
+  readResponse,
+} from './api-client.ts';
+import type { HttpResponse } from './http/send.ts';
 import {
   type ListResponseItem,
   type OperationQuery,
@@ -11,7 +17,7 @@ import {
 import { REVIEWABLE } from './traits.generated.ts';
 
 type StreamedRequest<Name extends OperationName> = Omit<OperationRequest<Name>, 'body'> & {
-  body?: ReadableStream<Uint8Array>;
+  body?: AsyncIterable<Uint8Array>;
 };
 
 /**
@@ -40,7 +46,7 @@ export type TypedApiClient = {
     query: OperationQuery<Name>,
   ): Promise<ListResponseItem<Name>[]>;
   /** Calls an operation whose response is streamed. */
-  stream<Name extends OperationName>(name: Name, request?: StreamedRequest<Name>): Promise<Response>;
+  stream<Name extends OperationName>(name: Name, request?: StreamedRequest<Name>): Promise<HttpResponse>;
   /** Calls an operation whose request body is streamed. */
   upload<Name extends OperationName>(
     name: Name,
@@ -123,9 +129,7 @@ export function createTypedApiClient(
       return client.stream(method, path, { body, headers });
     },
     async upload(name, request) {
-      const response = await api.stream(name, request);
-      const value = parseValue(new Uint8Array(await response.arrayBuffer()));
-      return unwrapResponse(name, { status: response.status, value });
+      return unwrapResponse(name, await readResponse(new URL(baseUrl), await api.stream(name, request)));
     },
   };
   return api;

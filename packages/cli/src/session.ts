@@ -1,10 +1,8 @@
-import { readFileSync } from 'node:fs';
-import tls from 'node:tls';
 import { createTypedApiClient, type ProtectedWriteMode, type TypedApiClient } from '@colonnade/api-client';
 import type { Inspector } from '@colonnade/bus';
 import { readTraceFromEnv } from '@colonnade/contracts';
 import type { Value, ValueObject } from '@colonnade/value';
-import { usageError } from './errors.ts';
+import { readNetworkOptions } from './host/network.ts';
 import { type ProfileSelection, resolveApiSettings, resolveBusSettings } from './host/profiles.ts';
 import { createOutput, type Output } from './terminal/output.ts';
 
@@ -88,11 +86,11 @@ export function createSession(
     api() {
       if (api !== undefined) return api;
       const { url, token, caFile, fallbackUrls } = resolveApiSettings(env, selection);
-      trustCaFile(caFile);
       const { reason, review, notSecret } = options;
       const onEmergency = (id: string) => emergencies.push(id);
       const onOutcome = isHumanReadable ? (outcome: Value) => outcomes.push(outcome) : undefined;
       api = createTypedApiClient(url, token, {
+        ...readNetworkOptions(env, caFile),
         signal,
         timeoutMs: TIMEOUT_MS,
         fallbackUrls,
@@ -132,18 +130,4 @@ export function createSession(
       });
     },
   };
-}
-
-/**
- * Trusts a CA for the whole process, because `fetch` has no per-request CA option.
- * @throws ColonnadeError `misconfigured`
- */
-export function trustCaFile(file: string | undefined): void {
-  if (file === undefined) return;
-  try {
-    tls.setDefaultCACertificates([...tls.getCACertificates('default'), readFileSync(file, 'utf8')]);
-  } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
-    throw usageError(`the CA file ${file} cannot be used: ${reason}`);
-  }
 }

@@ -2,12 +2,17 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
+import { readFile, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
+import https from 'node:https';
 import type { AddressInfo } from 'node:net';
+import path from 'node:path';
 import { after, test } from 'node:test';
 import { promisify } from 'node:util';
 import { getCliPath } from '@colonnade/test-support/bundles';
+import { createTestAuthority } from '@colonnade/test-support/certificates';
 import { findFreePort } from '@colonnade/test-support/free-port';
+import { skipWithoutPrograms } from '@colonnade/test-support/programs';
 import { tempDir } from '@colonnade/test-support/temp';
 import { resolveApiSettings, saveProfile } from '../src/host/profiles.ts';
 
@@ -41,6 +46,38 @@ test('uses HTTPS_PROXY and mentions it in errors, but reaches localhost directly
     /ECONNREFUSED from the proxy/u,
   );
   assert.equal(await runForStderr({ COLONNADE_URL: url, HTTP_PROXY: unreachableUrl }), '');
+});
+
+test('warns about a proxy that is not a URL, without quoting it', async () => {
+  assert.equal(
+    await runForStderr({ COLONNADE_URL: url, HTTPS_PROXY: 'ftp://user:password@127.0.0.1' }),
+    'colonnade: HTTPS_PROXY or HTTP_PROXY is not the address of an HTTP proxy, and is ignored\n',
+  );
+});
+
+test('trusts COLONNADE_CA_FILE as well as the default CAs', {
+  skip: skipWithoutPrograms('openssl'),
+}, async () => {
+  await using dir = await tempDir('ca');
+  const [ours, other] = await Promise.all([
+    createTestAuthority(dir.path, 'a'),
+    createTestAuthority(dir.path, 'b'),
+  ]);
+  const { certFile, keyFile } = await ours.issue('server');
+  await using secure = https.createServer(
+    { cert: await readFile(certFile), key: await readFile(keyFile) },
+    (request, response) => server.emit('request', request, response),
+  );
+  await once(secure.listen(0, '127.0.0.1'), 'listening');
+  const COLONNADE_URL = `https://127.0.0.1:${(secure.address() as AddressInfo).port}`;
+  const runWithCa = (COLONNADE_CA_FILE: string, env = {}) =>
+    runForStderr({ COLONNADE_URL, COLONNADE_CA_FILE, ...env });
+  assert.equal(await runWithCa(ours.certFile), '');
+  assert.match(await runWithCa(other.certFile), /UNABLE_TO_VERIFY_LEAF_SIGNATURE/u);
+  assert.equal(await runWithCa(other.certFile, { NODE_EXTRA_CA_CERTS: ours.certFile }), '');
+  const damaged = path.join(dir.path, 'damaged.crt');
+  await writeFile(damaged, (await readFile(ours.certFile)).subarray(0, 200));
+  assert.match(await runWithCa(damaged), /the CA file .* cannot be used/u);
 });
 
 test('another address is tried only if it belongs to the same installation', async () => {

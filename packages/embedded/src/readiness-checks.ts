@@ -1,3 +1,4 @@
+import { sendHttpRequest } from '@colonnade/api-client';
 import type { Readiness } from '@colonnade/service-kit';
 import { poll } from '@colonnade/service-kit/retry';
 import type { ServiceProcess } from './service-process.ts';
@@ -14,7 +15,7 @@ export async function waitForReadinessChecks({
 }: Pick<ServiceProcess, 'url'>): Promise<string | undefined> {
   let reasons: string[] = [];
   const isReady = await poll({ timeoutMs: TIMEOUT_MS, pause: 50 }, async () => {
-    reasons = await fetch(`${url}/readyz`, { signal: AbortSignal.timeout(TIMEOUT_MS) })
+    reasons = await sendHttpRequest(`${url}/readyz`, { signal: AbortSignal.timeout(TIMEOUT_MS) })
       .then(async (response) =>
         ((await response.json()) as Readiness).checks.flatMap(({ reason }) => reason ?? []),
       )

@@ -1,6 +1,7 @@
 import { createReadStream } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { text as readText } from 'node:stream/consumers';
+import { sendHttpRequest } from '@colonnade/api-client';
 import type { BusUser } from '@colonnade/contracts';
 import { getProgramPath, type ProgramName } from '@colonnade/service-kit/programs';
 import { startChild } from './servers/child.ts';
@@ -64,8 +65,8 @@ function getInheritedEnv(): Record<string, string> {
 }
 
 async function probeHealth(url: string): Promise<string | undefined> {
-  const response = await fetch(`${url}/healthz`).catch(() => undefined);
-  await response?.body?.cancel();
+  const response = await sendHttpRequest(`${url}/healthz`).catch(() => undefined);
+  await response?.bytes().catch(() => undefined);
   return response?.ok ? url : undefined;
 }
 

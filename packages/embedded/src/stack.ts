@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
+import { sendHttpRequest } from '@colonnade/api-client';
 import { connectBus, getPublicKeys, renderNatsConfig } from '@colonnade/bus';
 import { buildMergerAclRules, ColonnadeError } from '@colonnade/contracts';
 import { retry } from '@colonnade/service-kit/retry';
@@ -228,9 +229,9 @@ async function waitUntilReady(service: ServiceProcess, report: ReportProgress): 
     report(`${name} is not ready after ${seconds} s: ${reason}; its log: ${logFile}`),
   );
   while (!hasExited()) {
-    const response = await fetch(`${url}/readyz`).catch(() => undefined);
-    if (response?.ok) return;
+    const response = await sendHttpRequest(`${url}/readyz`).catch(() => undefined);
     reason = (await response?.text().catch(() => undefined)) ?? 'no answer';
+    if (response?.ok) return;
     reportProgress();
     await delay(25);
   }

@@ -34,7 +34,7 @@ export async function prepareGrowthOperations(
     const { value } = await client.call(method, path, body && fromPlain(body), requestHeaders);
     return toPlain(value ?? null) as Record<string, string>;
   };
-  const download = async (path: string) => (await api.stream('GET', path)).arrayBuffer();
+  const download = async (path: string) => (await api.stream('GET', path)).bytes();
   const findPid = async (filter: object, name: string) => {
     const { items } = await callApi('POST /pillars/search', { ...filter, name });
     return (items as unknown as [{ pid: string }])[0].pid;

@@ -1,15 +1,16 @@
 import { realpathSync } from 'node:fs';
 import path from 'node:path';
 import { text as readText } from 'node:stream/consumers';
-import { createTypedApiClient, type TypedApiClient } from '@colonnade/api-client';
+import { createTypedApiClient, type NetworkOptions, type TypedApiClient } from '@colonnade/api-client';
 import { ColonnadeError, parseApiTokenId } from '@colonnade/contracts';
 import { pauseProgress } from '@colonnade/service-kit/progress';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
-import { type Session, trustCaFile } from '../session.ts';
+import type { Session } from '../session.ts';
 import { escapeLine } from '../terminal/escape.ts';
 import { parseIntegerOption } from '../terminal/option-values.ts';
 import { ask, askHidden, canAsk, confirm, YES_OPTION } from '../terminal/prompt.ts';
+import { readNetworkOptions } from './network.ts';
 import {
   chooseProfile,
   getEnvVariable,
@@ -84,14 +85,18 @@ export const PROFILE_COMMANDS = [
       const toAbsolutePath = (file: string | undefined) =>
         file === undefined ? undefined : path.resolve(file);
       const caFile = toAbsolutePath(options['ca-file']) ?? existingProfile?.ca_file;
-      trustCaFile(caFile);
-      trustCaFile(getEnvVariable(env, 'COLONNADE_CA_FILE'));
+      const network = readNetworkOptions(env, caFile, getEnvVariable(env, 'COLONNADE_CA_FILE'));
       const address = url.href.replace(/\/$/u, '');
-      const signInResult = await signIn(session, createApiForUrl(session, address, ''), options);
+      const signInResult = await signIn(
+        session,
+        createApiForUrl(session, address, '', network),
+        options,
+        network,
+      );
       const token =
         signInResult?.token ??
         (await readToken(options['token-file'], 'To sign in without a terminal, use --device'));
-      if (signInResult === undefined) await verifyToken(createApiForUrl(session, address, token));
+      if (signInResult === undefined) await verifyToken(createApiForUrl(session, address, token, network));
       const profile: Profile = {
         url: address,
         token,
@@ -205,9 +210,14 @@ async function resolveApiUrl(
 }
 
 /** Creates an API client for an address. It fails over to the others in COLONNADE_URLS unless `--url` was given. */
-function createApiForUrl({ env, selection, signal }: Session, url: string, token: string): TypedApiClient {
+function createApiForUrl(
+  { env, selection, signal }: Session,
+  url: string,
+  token: string,
+  network: NetworkOptions,
+): TypedApiClient {
   const fallbackUrls = selection.url === undefined ? getFallbackUrls(env, url) : [];
-  return createTypedApiClient(url, token, { signal, timeoutMs: TIMEOUT_MS, fallbackUrls });
+  return createTypedApiClient(url, token, { ...network, signal, timeoutMs: TIMEOUT_MS, fallbackUrls });
 }
 
 type SignInOptions = { device: boolean; token: boolean } & Record<
@@ -220,13 +230,14 @@ async function signIn(
   session: Session,
   api: TypedApiClient,
   options: SignInOptions,
+  network: NetworkOptions,
 ): Promise<SignInResult | undefined> {
   const { device, port, ci, 'token-file': file } = options;
   const hasOwnToken = options.token || file !== undefined;
   if ([device, port !== undefined, ci !== undefined || hasOwnToken].filter(Boolean).length > 1)
     throw usageError('choose one way to sign in: --device, --port, --ci, or a token');
   if (ci !== undefined) {
-    const gitHubToken = hasOwnToken ? undefined : await fetchGitHubActionsIdToken(session, api);
+    const gitHubToken = hasOwnToken ? undefined : await fetchGitHubActionsIdToken(session, api, network);
     const hint = getEnvVariable(session.env, 'GITHUB_ACTIONS') && !hasOwnToken ? NO_GITHUB_TOKEN : undefined;
     return await signInAsCiJob(api, ci, gitHubToken ?? (await readToken(file, hint)));
   }
@@ -247,8 +258,8 @@ async function signIn(
 async function endSignIn(session: Session, { url, token = '', ca_file }: Profile): Promise<void> {
   const { out, env } = session;
   if (parseApiTokenId(token)?.length !== SIGN_IN_ID_LENGTH) return;
-  trustCaFile(getEnvVariable(env, 'COLONNADE_CA_FILE') ?? ca_file);
-  await createApiForUrl(session, url, token)
+  const network = readNetworkOptions(env, getEnvVariable(env, 'COLONNADE_CA_FILE') ?? ca_file);
+  await createApiForUrl(session, url, token, network)
     .call('DELETE /sign-in')
     .catch((error: unknown) => {
       if (!(error instanceof ColonnadeError)) throw error;

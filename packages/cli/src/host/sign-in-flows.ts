@@ -4,7 +4,13 @@ import { hash, randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { OperationBody, OperationResponse, TypedApiClient } from '@colonnade/api-client';
+import {
+  type NetworkOptions,
+  type OperationBody,
+  type OperationResponse,
+  sendHttpRequest,
+  type TypedApiClient,
+} from '@colonnade/api-client';
 import { ColonnadeError, describeRole, formatQuantity } from '@colonnade/contracts';
 import { pauseProgress } from '@colonnade/service-kit/progress';
 import { launchDetached } from '@colonnade/service-kit/subprocess';
@@ -116,6 +122,7 @@ export function signInAsCiJob(api: TypedApiClient, rule: string, token: string):
 export async function fetchGitHubActionsIdToken(
   { env, signal }: Session,
   api: TypedApiClient,
+  network: NetworkOptions,
 ): Promise<string | undefined> {
   const address = getEnvVariable(env, 'ACTIONS_ID_TOKEN_REQUEST_URL');
   if (address === undefined) return undefined;
@@ -123,7 +130,8 @@ export async function fetchGitHubActionsIdToken(
   url.searchParams.set('audience', (await api.call('GET /sign-in')).audience ?? '');
   const headers = { authorization: `Bearer ${env.ACTIONS_ID_TOKEN_REQUEST_TOKEN}` };
   try {
-    const response = await fetch(url, {
+    const response = await sendHttpRequest(url, {
+      ...network,
       headers,
       signal: AbortSignal.any([signal, AbortSignal.timeout(GITHUB_TIMEOUT_MS)]),
     });

@@ -1,4 +1,4 @@
-import { type ApiClientResponse, createApiClient } from '@colonnade/api-client';
+import { type ApiClientOptions, type ApiClientResponse, createApiClient } from '@colonnade/api-client';
 import type { ConsumerLag, Inspector, ServiceInstance, StreamStatus } from '@colonnade/bus';
 import {
   ColonnadeError,
@@ -22,9 +22,10 @@ import {
 import { fromPlain } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
 import { EXIT } from '../errors.ts';
-import { type Session, trustCaFile } from '../session.ts';
+import type { Session } from '../session.ts';
 import { parseOptionalSeconds } from '../terminal/option-values.ts';
 import type { Output } from '../terminal/output.ts';
+import { readNetworkOptions } from './network.ts';
 import { getEnvVariable, resolveApiSettings } from './profiles.ts';
 import { FIRST_PROBE_TIMEOUT_MS, probeServices, type ServiceProbeResult } from './service-probe.ts';
 
@@ -103,8 +104,8 @@ export async function findHealthProblems(
   };
   try {
     const { url, fallbackUrls = [], token, caFile } = resolveApiSettings(env, selection);
-    trustCaFile(caFile);
-    const { response } = await fetchWithFailover([url, ...fallbackUrls], '/health', token, timeoutMs);
+    const options = { ...readNetworkOptions(env, caFile), timeoutMs };
+    const { response } = await fetchWithFailover([url, ...fallbackUrls], '/health', token, options);
     const { problems, warnings } = (response.value ?? {}) as Partial<HealthReport>;
     warn(warnings);
     if (Array.isArray(problems)) return problems;
@@ -155,12 +156,12 @@ const UNCHECKED_MESSAGE = 'the store and the exchange were not checked';
 async function findApiFailures({ env, selection, out }: Session, timeoutMs: number): Promise<string[]> {
   try {
     const { url: primaryUrl, fallbackUrls = [], token, caFile } = resolveApiSettings(env, selection);
-    trustCaFile(caFile);
+    const options = { ...readNetworkOptions(env, caFile), timeoutMs };
     const { url, response } = await fetchWithFailover(
       [primaryUrl, ...fallbackUrls],
       '/readyz',
       token,
-      timeoutMs,
+      options,
     );
     const { checks } = (response.value ?? {}) as { checks?: { name: string; reason?: string }[] };
     if (!Array.isArray(checks))
@@ -187,13 +188,13 @@ async function fetchWithFailover(
   [url = '', ...fallbackUrls]: readonly string[],
   path: string,
   token: string,
-  timeoutMs: number,
+  options: ApiClientOptions,
 ): Promise<{ url: string; response: ApiClientResponse }> {
   try {
-    return { url, response: await createApiClient(url, token, { timeoutMs }).send('GET', path) };
+    return { url, response: await createApiClient(url, token, options).send('GET', path) };
   } catch (error) {
     if (fallbackUrls.length === 0) throw error;
-    return await fetchWithFailover(fallbackUrls, path, token, timeoutMs);
+    return await fetchWithFailover(fallbackUrls, path, token, options);
   }
 }
 

@@ -1,7 +1,8 @@
 import { getCACertificates } from 'node:tls';
 import { createTypedApiClient } from '@colonnade/api-client';
 import type { Installation } from '@colonnade/deploy';
-import { type Session, trustCaFile } from '../session.ts';
+import { readNetworkOptions } from '../host/network.ts';
+import type { Session } from '../session.ts';
 import { fetchInstallationId } from './installation-id.ts';
 import { writeInstaller } from './installer-file.ts';
 import { addTokens } from './tokens.ts';
@@ -18,8 +19,8 @@ export async function writeDeployedInstaller(
 ): Promise<void> {
   const deploy = await import('@colonnade/deploy');
   const { secrets, config } = site;
-  trustCaFile(secrets.path('ca.crt'));
   const api = createTypedApiClient(await deploy.findApiUrl(site), deploy.getApiToken(site) ?? '', {
+    ...readNetworkOptions(session.env, secrets.path('ca.crt')),
     signal: session.signal,
   });
   const files = Object.fromEntries(
@@ -27,8 +28,8 @@ export async function writeDeployedInstaller(
       .filter((name) => secrets.has(`masters/${id}/${name}`))
       .map((name) => [name, secrets.get(`masters/${id}/${name}`)]),
   );
-  // An ingress usually has a public certificate. This list now includes the installation's own CA.
-  if (config.kubernetes) files['api-ca.crt'] = getCACertificates().join('\n');
+  // An ingress usually has a public certificate.
+  if (config.kubernetes) files['api-ca.crt'] = [...getCACertificates(), secrets.get('ca.crt')].join('\n');
   const options = {
     ...deploy.buildModuleOptions(site, id, '.'),
     api_url: deploy.getClientUrl(site),

@@ -1,4 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
+import { CutOffResponse } from '@colonnade/api-client';
 import { ColonnadeError, isErrorCode, LIMITS } from '@colonnade/contracts';
 import { pauseProgress } from '@colonnade/service-kit/progress';
 import { parseValue } from '@colonnade/value';
@@ -57,7 +58,7 @@ async function* listen({ api }: Session, lastEventId: string | undefined, once: 
     query: { once: once ? 'true' : undefined },
     headers,
   });
-  yield* readEvents(response.body ?? new ReadableStream());
+  yield* readEvents(response.body);
 }
 
 /**
@@ -97,9 +98,9 @@ function streamEndError({ data }: ServerEvent): ColonnadeError {
   return new ColonnadeError(code, `the stream of changes ended (${code})`);
 }
 
-/** Whether a retry could succeed. `fetch` throws a TypeError if the connection drops while the body is being read. */
+/** Whether a retry could succeed. */
 function isTransient(error: unknown): boolean {
-  return error instanceof ColonnadeError ? error.retryable : error instanceof TypeError;
+  return error instanceof ColonnadeError ? error.retryable : error instanceof CutOffResponse;
 }
 
 function resumeLaterError(error: unknown, lastEventId: string | undefined): ColonnadeError {

@@ -4,8 +4,9 @@ import { ColonnadeError, readTraceFromEnv } from '@colonnade/contracts';
 import { attachRawJson, joinJsonMembers, parseValue, ValueError } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
+import { readNetworkOptions } from '../host/network.ts';
 import { readPrivateFile, resolveApiSettings } from '../host/profiles.ts';
-import { type Session, trustCaFile } from '../session.ts';
+import type { Session } from '../session.ts';
 import { showResultWithWarnings } from '../terminal/results.ts';
 import { preserveNumberDigits } from './event-lists.ts';
 
@@ -66,8 +67,12 @@ async function signIn({ env, selection, signal }: Session, keyFile: string): Pro
     { ...env, COLONNADE_TOKEN_FILE: undefined, COLONNADE_TOKEN: key },
     selection,
   );
-  trustCaFile(caFile);
-  const options = { signal, timeoutMs: 2 * WAIT_S * 1000, trace: readTraceFromEnv(env) };
+  const options = {
+    ...readNetworkOptions(env, caFile),
+    signal,
+    timeoutMs: 2 * WAIT_S * 1000,
+    trace: readTraceFromEnv(env),
+  };
   const { token } = await createTypedApiClient(url, key, options).call('POST /identity/token');
   return createTypedApiClient(url, token, options);
 }
