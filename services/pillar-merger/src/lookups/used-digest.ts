@@ -69,7 +69,8 @@ function digestSources(minion: MinionScopes, lookup: ScopedLookup): string {
     listSearchedScopes(minion, lookup).map(view.scope),
     lookup.env === undefined ? [] : [lookup.env],
   );
-  if (result.kind !== 'found') return result.kind;
+  // A lookup has no default, so the minion gets the same whatever the reason for a failure.
+  if (result.kind !== 'found') return 'unknown_secret';
   const keys = toLayeredPillarKeys(result.merged).filter(({ name }) => name !== MERGE_OPTIONS_PILLAR);
   const paths = listGrainPaths(keys);
   return digestValue([
