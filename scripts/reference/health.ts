@@ -1,7 +1,6 @@
 import { formatQuantity } from '../../packages/contracts/src/index.ts';
 import {
   ALL_CHECKS,
-  EVIDENCE_SOURCES,
   listProblemDefinitions,
   type ProblemDefinition,
 } from '../../packages/health/src/index.ts';
@@ -20,7 +19,7 @@ export function renderHealthPage(): string {
   );
   return renderPage(
     'Health checks',
-    '[`colonnade health`](../operate/monitoring.md) runs these checks, and each one has an alert. If a check cannot get the evidence that it needs, a problem says so and lists the check as `unknown`.',
+    '[`colonnade health`](../operate/monitoring.md) runs these checks. Each one is listed under the name of its alert, followed by what to do. If a check cannot get the evidence that it needs, a problem says so and lists the check as `unknown`.',
     'When an alert fires, start with `colonnade health`, which names what is affected. Troubleshooting says [where the logs are](../operate/troubleshooting.md#where-the-logs-are).',
     ...listProblemDefinitions().flatMap(renderProblem),
     '## HealthWarns',
@@ -29,17 +28,11 @@ export function renderHealthPage(): string {
   );
 }
 
-function renderProblem({ name, alert, when, needs, limits, remedy }: ProblemDefinition): string[] {
+function renderProblem({ name, alert, when, limits, remedy }: ProblemDefinition): string[] {
   const condition = when.replaceAll(/\{(\w+)\}/gu, (_, limit: string) =>
     describeLimit(limit, limits?.[limit]),
   );
-  const evidence = new Intl.ListFormat('en-US').format(needs.map((source) => EVIDENCE_SOURCES[source]));
-  const check = evidence === '' ? inlineCode(name) : `${inlineCode(name)}, which needs ${evidence},`;
-  return [
-    `## ${alert}`,
-    `The check ${check} reports a problem when ${condition}.`,
-    `**What to do:** ${remedy}`,
-  ];
+  return [`## ${alert}`, `${inlineCode(name)} fails when ${condition}.`, remedy];
 }
 
 function describeLimit(name: string, value: number | undefined): string {

@@ -3,9 +3,25 @@ import { inlineCode, readDocComments, renderPage, renderTable } from './markdown
 
 const source = new URL('../../packages/contracts/src/limits.ts', import.meta.url);
 
+/** These size a batch or a wait. Nothing is refused or left out because of them. */
+const INTERNAL: readonly (keyof typeof LIMITS)[] = [
+  'auditSearchMs',
+  'auditSilenceMs',
+  'bridgeReadEntries',
+  'compileBytes',
+  'compileMinions',
+  'importStageRows',
+  'kmsBatchItems',
+  'mergerWorkBytes',
+  'refreshMinions',
+  'scopeVersions',
+  'sharedFilePieceBytes',
+];
+
 export function renderLimitsPage(): string {
   const meanings = readDocComments(source, Object.keys(LIMITS));
-  const rows = Object.entries(LIMITS).map(([name, value]) => [
+  const limits = Object.entries(LIMITS).filter(([name]) => !INTERNAL.some((internal) => internal === name));
+  const rows = limits.map(([name, value]) => [
     meanings.get(name) ?? '',
     formatLimit(name, value),
     inlineCode(name),
@@ -14,7 +30,7 @@ export function renderLimitsPage(): string {
     'Limits',
     'To see the limits and rates of a running pillar-api, use `colonnade limits` or `GET /limits`. You can adjust the rates for your installation in the [settings](settings.md).',
     renderTable(['what', 'limit', 'name'], rows),
-    'The command and the route also list four thresholds of `colonnade health`: `healthWarningMs` (before a token expires), `freeDiskBytes`, `backupAgeMs` and `healthWebhookMs`. `healthBacklog` and `failedMerges` remain for older scripts, and no longer limit anything.',
+    'The command and the route also list the sizes of internal batches, and four thresholds of `colonnade health`: `healthWarningMs` (before a token expires), `freeDiskBytes`, `backupAgeMs` and `healthWebhookMs`.',
   );
 }
 

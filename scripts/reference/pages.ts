@@ -1,5 +1,6 @@
 import { renderBusPage } from './bus.ts';
 import { renderChecksPage } from './checks.ts';
+import { renderColonnadeYamlPage } from './colonnade-yaml.ts';
 import { renderCommandsPage } from './commands.ts';
 import { renderErrorsPage } from './errors.ts';
 import { renderHealthPage } from './health.ts';
@@ -14,6 +15,7 @@ export const REFERENCE_PAGES: Readonly<Record<string, () => string>> = {
   'docs/reference/http.md': renderHttpPage,
   'docs/reference/cli.md': renderCommandsPage,
   'docs/reference/settings.md': renderSettingsPage,
+  'docs/reference/colonnade-yaml.md': renderColonnadeYamlPage,
   'docs/reference/metrics.md': renderMetricsPage,
   'docs/reference/health.md': renderHealthPage,
   'docs/reference/limits.md': renderLimitsPage,

@@ -4,17 +4,16 @@ import path from 'node:path';
 import { test } from 'node:test';
 
 const checkout = path.join(import.meta.dirname, '..', '..');
-const text = await readFile(path.join(checkout, 'docs', 'reference', 'compromise.md'), 'utf8');
+const readPage = (page: string) => readFile(path.join(checkout, 'docs', page), 'utf8');
+const text = await readPage('contributing/compromise-tests.md');
 
-const tableRows = text
-  .split('\n')
-  .filter((line) => line.startsWith('| '))
-  .map((line) =>
-    line
-      .split('|')
-      .slice(1, -1)
-      .map((cell) => cell.trim()),
-  );
+/** Returns the cells of every table's rows, without headers and links. */
+const listRows = (page: string) =>
+  page
+    .replaceAll(/\[([^\]]*)\]\([^)]*\)/gu, '$1')
+    .split('\n')
+    .filter((line) => /^\| (?!---|(?:compromised|nkey) \|)/u.test(line))
+    .map((line) => line.slice(2, -2).split(' | '));
 
 const testFiles = await Array.fromAsync(
   glob('{services,packages,test}/**/*.test.ts', {
@@ -23,13 +22,14 @@ const testFiles = await Array.fromAsync(
   }),
 );
 
-test('every stolen part lists the tests that check what it reaches', () => {
-  const rows = tableRows.filter(([, impact = '']) => !/^(?:-+|what the attacker gets)$/u.test(impact));
-  assert.ok(rows.length > 30, String(rows.length));
-  for (const [asset, ...cells] of rows) {
-    assert.equal(cells.length, 3, asset);
-    assert.match(cells[2] ?? '', /\.test\.ts`/u, asset);
-  }
+test('every stolen part lists the tests that check what it reaches', async () => {
+  const parts = listRows(await readPage('reference/compromise.md')).map(([part]) => part);
+  assert.ok(parts.length > 30, String(parts.length));
+  const tested = listRows(text).filter(([, tests = '']) => tests.includes('.test.ts`'));
+  assert.deepEqual(
+    tested.map(([part]) => part),
+    parts,
+  );
 });
 
 test('every test of a stolen part is listed', () => {

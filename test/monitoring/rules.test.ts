@@ -80,7 +80,7 @@ test('each health check has an alert that links to its own remedy', () => {
     const isAboutAlert = (text: string) => text.startsWith(`${alert}\n`);
     assert.ok(alerts.find(isAboutAlert)?.includes(`health.md#${alert.toLowerCase()}\n`), alert);
     const section = sections.find(isAboutAlert) ?? '';
-    assert.ok(section.includes(`The check \`${check}\``) && section.includes(remedy), check);
+    assert.ok(section.includes(`\`${check}\` fails when`) && section.includes(remedy), check);
   }
 });
 

@@ -13,7 +13,7 @@ export type ProblemDefinition = {
   /** The thresholds. A name's ending gives its unit: `Ms`, `Bytes`, `Share` (from 0 to 1), or else a count. */
   limits?: Readonly<Record<string, number>>;
   /**
-   * Completes "reports a problem when" in docs/reference/health.md. It is Markdown, in which `{name}` stands for one of
+   * Completes "fails when" in docs/reference/health.md. It is Markdown, in which `{name}` stands for one of
    * the limits.
    */
   when: string;

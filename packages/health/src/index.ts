@@ -38,7 +38,7 @@ export type {
   StuckProtection,
   UnknownStatesReason,
 } from './evidence.ts';
-export { EVIDENCE_SOURCES, type EvidenceSource, STREAM_DEPENDENTS } from './evidence-sources.ts';
+export { type EvidenceSource, STREAM_DEPENDENTS } from './evidence-sources.ts';
 export {
   addMissingEvidenceFindings,
   buildMissingEvidenceFinding,

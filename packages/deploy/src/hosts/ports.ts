@@ -52,6 +52,6 @@ export function adviseOnFirewall(site: Installation, host: string, survey: HostS
   );
   if (survey.firewall === '' || ports.length === 0) return [];
   return [
-    `${host}: ${survey.firewall} is active, and must let this machine and the other hosts reach TCP ports ${ports.toSorted((a, b) => a - b).join(', ')}. See docs/operate/install.md#what-runs-where for the ports that clients and Salt masters need`,
+    `${host}: ${survey.firewall} is active, and must let this machine and the other hosts reach TCP ports ${ports.toSorted((a, b) => a - b).join(', ')}. See docs/reference/colonnade-yaml.md#ports for the ports that clients and Salt masters need`,
   ];
 }

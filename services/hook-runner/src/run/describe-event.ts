@@ -6,7 +6,7 @@ const AFTER_EVERY_UPDATE = [
 ];
 
 /** Extra paragraphs for hook authors, shown after the table of variables. */
-const NOTES: Partial<Record<HookEventName, readonly string[]>> = {
+export const HOOK_EVENT_NOTES: Partial<Record<HookEventName, readonly string[]>> = {
   'node-inventory-received-failed': [
     'This includes inventories that are not valid JSON. Failures are reported only for callers that may send inventories for the whole estate, and for an inventory token if the text is JSON that names its master. Each caller is limited to 60 reports per minute. The newest 1,000 files are kept for `HOOKS_HISTORY_DAYS`.',
   ],
@@ -44,7 +44,7 @@ export function describeHookEvent(name: HookEventName): string {
   return [
     `These hooks run ${when}.`,
     ['| variable | meaning |', '| --- | --- |', ...rows].join('\n'),
-    ...(NOTES[name] ?? []),
+    ...(HOOK_EVENT_NOTES[name] ?? []),
     `Unless a hook sets its own timeouts, a warning is logged after ${timeouts.warnMs / 1000} s, and the hook is killed after ${timeouts.killMs / 1000} s.`,
   ].join('\n\n');
 }
