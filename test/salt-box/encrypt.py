@@ -1,4 +1,4 @@
-"""Encrypts values as in docs/reference/secret-format.md. Reads {key, kid, secrets: [{aad, json}]}, prints a list."""
+"""Encrypts values as in docs/security/keys.md#format-of-a-stored-secret. Reads {key, kid, secrets: [{aad, json}]}, prints a list."""
 
 import base64
 import json

@@ -19,7 +19,7 @@ const PROVIDERS = {
 } as const;
 
 test("the manual's claims give a name and a role at each provider", async () => {
-  const page = await readFile(new URL('../../../docs/reference/sign-in.md', import.meta.url), 'utf8');
+  const page = await readFile(new URL('../../../docs/security/sign-in.md', import.meta.url), 'utf8');
   await using issuer = await startOidcIssuer('colonnade');
   for (const [provider, [claims, userInfo, name]] of Object.entries(PROVIDERS)) {
     const row = page.split('\n').find((line) => line.startsWith(`| ${provider} |`)) ?? assert.fail(provider);

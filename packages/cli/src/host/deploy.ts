@@ -35,7 +35,7 @@ const BACKUP_ARGUMENT = {
   dir: { help: 'the folder of a backup, or the .tar.age file of an encrypted one' },
 } as const;
 const MANUAL_MASTER_NOTES = [
-  'Copy the folder to /etc/salt/colonnade on the master, and configure Salt with its options.yaml (docs/reference/salt-master.md).',
+  'Copy the folder to /etc/salt/colonnade on the master, and configure Salt with its options.yaml (docs/salt/salt-master.md#configure-a-salt-master-by-hand).',
   'For a script that does all of this, add --installer FILE.',
 ];
 

@@ -3,7 +3,7 @@
 
 /**
  * The missing pillar that a stop refers to. The export writes a stop where it doesn't know what Salt would give. See
- * docs/reference/export.md#stops.
+ * docs/salt/export.md#stops.
  */
 export const EXPORT_STOP_PILLAR = 'colonnade_stop';
 /** An export with stops creates an empty collection whose ID is its master's, followed by this. */

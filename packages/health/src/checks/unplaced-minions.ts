@@ -9,7 +9,7 @@ export const incompletelyExportedMinionsCheck: HealthCheck = {
   name: 'unplaced',
   skipWithout: ['store'],
   warnsWhen:
-    'the export has [stopped](export.md#stops) a minion, its grains have changed since it was placed, or an export without stops may have left it without some files',
+    'the export has [stopped](../salt/export.md#stops) a minion, its grains have changed since it was placed, or an export without stops may have left it without some files',
   async run({ findUnplacedMinions, findStoppedMinions }) {
     const { warnings = [] } = await findUnplacedMinions();
     const stopped = await findStoppedMinions();
