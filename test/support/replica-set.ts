@@ -35,6 +35,8 @@ export type ReplicaSetOptions = {
   tls?: { certFile: string; keyFile: string; caFile: string; clientFile?: string };
   /** Makes the last member an arbiter. */
   hasArbiter?: boolean;
+  /** Returns the `host:port` under which the set lists a member, such as a proxy's. Defaults to the member's own. */
+  advertise?: (port: number) => Promise<string>;
   /** More arguments for `mongod`. */
   flags?: readonly string[];
   /** The data folder. Defaults to a temporary one. */
@@ -98,8 +100,10 @@ export async function startReplicaSet(options: ReplicaSetOptions = {}): Promise<
       );
     }),
   );
-  await initiate(members, options);
-  const hosts = members.map(({ url }) => new URL(url).host);
+  const hosts = await Promise.all(
+    members.map(({ url }) => options.advertise?.(Number(new URL(url).port)) ?? new URL(url).host),
+  );
+  await initiate(members, hosts, options);
   const resources = startup.move();
   return {
     url: `mongodb://${hosts.join(',')}/?replicaSet=${NAME}${options.tls ? '&tls=true' : ''}`,
@@ -157,13 +161,17 @@ async function prepareFlags({ dir, port, tls, auth, cacheGib = 0.25 }: LaunchOpt
 }
 
 /** Initiates a replica set from fresh members, and waits until all of them are serving. */
-async function initiate(members: readonly ReplicaSetMember[], options: ReplicaSetOptions): Promise<void> {
+async function initiate(
+  members: readonly ReplicaSetMember[],
+  hosts: readonly string[],
+  options: ReplicaSetOptions,
+): Promise<void> {
   const [first] = members as [ReplicaSetMember];
   const config = {
     _id: NAME,
-    members: members.map(({ url }, _id) => ({
+    members: hosts.map((host, _id) => ({
       _id,
-      host: new URL(url).host,
+      host,
       arbiterOnly: options.hasArbiter === true && _id === members.length - 1,
     })),
     // Disable chaining: a member that replicates from one that a test has stopped would be slow to switch to the

@@ -13,6 +13,7 @@ import { formatDaysFromNow, loadTestCa } from '@colonnade/test-support/pki';
 import { startRealBus } from '@colonnade/test-support/real-bus';
 import { startReplicaSet } from '@colonnade/test-support/replica-set';
 import { mountSmallDisk, skipWithoutMount } from '@colonnade/test-support/small-disk';
+import { soakTest } from '@colonnade/test-support/soak-test';
 import { tempDir } from '@colonnade/test-support/temp';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import { MongoClient } from 'mongodb';
@@ -221,6 +222,30 @@ describe('access to the database', { skip: await skipWithoutMongod() }, () => {
     const filler = ['-l', String(bavail * bsize - 280 * 1024 ** 2), path.join(disk.path, 'filler')];
     await promisify(execFile)('fallocate', filler);
     await health.waitForFinding('disk', /The disk of MongoDB has \d+ MiB free/u);
+  });
+
+  soakTest("a merger confirms the primary's term over TLS, with no privilege beyond its role", async () => {
+    await using dir = await tempDir('certs');
+    const { tls } = await createCertificates(dir.path);
+    await using mongo = await startReplicaSet({ tls, auth: () => true });
+    const database = generateDatabaseName();
+    const auth = { username: 'root', password: 'root-password' };
+    await using anonymous = new MongoClient(mongo.url, { tlsCAFile: tls.caFile });
+    await anonymous.db('admin').command({ createUser: auth.username, pwd: auth.password, roles: ['root'] });
+    await using root = new MongoClient(mongo.url, { tlsCAFile: tls.caFile, auth });
+    await root.db(database).command(buildMergerRole(database));
+    await root.db(database).command({ createUser: 'merger', pwd: 'secret', roles: ['colonnade_merger'] });
+    const options = { url: mongo.url, database, tls: { caFile: tls.caFile } };
+    await useStore({ ...options, user: auth.username, password: auth.password });
+    let commands = 0;
+    const login = { user: 'merger', password: 'secret', authDatabase: database };
+    await using reader = await openMongoReader({ ...options, ...login, onCommand: () => void commands++ });
+    const { clock: since } = await reader.snapshot(query);
+    await waitFor('a read that needs only the replies of the members', async () => {
+      commands = 0;
+      await reader.snapshot({ since, scopes: [], collections: false, masters: [], minions: [] });
+      return commands === 0;
+    });
   });
 
   test('picks up a new CA and client certificate at runtime, and ignores an invalid file', async () => {

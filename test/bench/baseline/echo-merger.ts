@@ -33,7 +33,7 @@ for (;;) {
   for (const [, entries] of streams ?? []) for (const [id] of entries) void handleRequest(id);
 }
 
-/** Returns a linearizable read. Requests that arrive during one read share the next, as they do in a merger. */
+/** Returns a read from the primary. Requests that arrive during one read share the next, as they do in a merger. */
 async function openClock(url: string): Promise<() => Promise<unknown>> {
   const meta = (await MongoClient.connect(url)).db('floor').collection<{ _id: string }>('meta');
   await meta.replaceOne({ _id: 'clock' }, {}, { upsert: true });
@@ -42,7 +42,7 @@ async function openClock(url: string): Promise<() => Promise<unknown>> {
   return () => {
     next ??= running.then(() => {
       next = undefined;
-      running = meta.findOne({ _id: 'clock' }, { readConcern: { level: 'linearizable' } });
+      running = meta.findOne({ _id: 'clock' }, { readConcern: { level: 'majority' } });
       return running;
     });
     return next;

@@ -20,7 +20,7 @@ const SECRETS = 5;
  * Starts the baseline for a merge: two processes that do one Redis Streams echo, one NATS echo and five decryptions
  * with node:crypto. It does no authorization, validation, storage or merging.
  * @param recorded makes each request also wait for one synced publish, the minimum cost of an audit record
- * @param mongoUrl makes each request also wait for a linearizable read from this replica set
+ * @param mongoUrl makes each request also wait for one read from this replica set
  */
 export async function startMergeBaseline(
   replyBytes: number,

@@ -16,7 +16,7 @@ const ECHO_BASELINE_LABEL =
   'two processes: a Redis Streams echo, a NATS echo, and five decryptions with bare `node:crypto`';
 const BASELINE_LABELS: Readonly<Record<BenchStore, string>> = {
   sqlite: ECHO_BASELINE_LABEL,
-  mongo: `${ECHO_BASELINE_LABEL}, after a linearizable read from the same replica set`,
+  mongo: `${ECHO_BASELINE_LABEL}, after one read from the same replica set`,
 };
 const SECRET_BYTES = 200;
 const CONCURRENCY = 64;

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { ColonnadeError } from '@colonnade/contracts';
 import { MongoNetworkError } from 'mongodb';
 import { SCHEMA_VERSION } from '../migrations/mongo.ts';
+import { readNewestClock } from './clock.ts';
 import type { Connection } from './connection.ts';
 import { createSnapshotReader } from './snapshot.ts';
 import { createWriteQueue } from './write-queue.ts';
@@ -52,6 +53,9 @@ function createStaleConnection({
   } as unknown as Connection;
 }
 
+const openSnapshotReader = (connection: Connection, timeoutMs: number) =>
+  createSnapshotReader(connection, () => readNewestClock(connection), timeoutMs);
+
 const OPTIONS = { changeTicksKept: 10, writeTimeoutMs: 30_000 };
 
 const refuseAt = (tick: number) => async (group: { clock: { tick: number } }) => {
@@ -74,18 +78,18 @@ test('returns neither refusals nor snapshots when only stale data is available',
   const queue = createWriteQueue(connection, { ...OPTIONS, writeTimeoutMs: 200 });
   await assert.rejects(queue.run(refuseAt(1)), { code: 'unavailable' });
   const query = { since: undefined, scopes: [], collections: false, masters: ['m1'], minions: [] };
-  await assert.rejects(createSnapshotReader(connection, 200)(query), { code: 'unavailable' });
+  await assert.rejects(openSnapshotReader(connection, 200)(query), { code: 'unavailable' });
 });
 
 test('rereads a snapshot until it is as new as the clock that was read first', async () => {
   const connection = createStaleConnection({ newest: 5, inTransactions: [3, 4, 6] });
   const query = { since: undefined, scopes: [], collections: false, masters: ['m1'], minions: [] };
-  assert.equal((await createSnapshotReader(connection, 30_000)(query)).clock.tick, 6);
+  assert.equal((await openSnapshotReader(connection, 30_000)(query)).clock.tick, 6);
 });
 
 /** Warms up a reader until it reads rows without a transaction, and returns its next read. */
 async function warmUpReader(connection: Connection) {
-  const read = createSnapshotReader(connection, 30_000);
+  const read = openSnapshotReader(connection, 30_000);
   const query = { since: undefined, scopes: [], collections: false, masters: ['m1'], minions: [] };
   const { clock: since } = await read(query);
   await read({ ...query, since, masters: [] });

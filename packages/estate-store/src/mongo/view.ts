@@ -2,9 +2,10 @@ import type { ClientSession } from 'mongodb';
 import type { EstateView } from '../port-bulk.ts';
 import { createBatchLookups } from '../reads/batch-lookups.ts';
 import type { CollectionCache } from '../reads/collection-cache.ts';
-import { isAtLeastAsNew, readClock, readNewestClock } from './clock.ts';
+import { isAtLeastAsNew, readClock } from './clock.ts';
 import type { Connection } from './connection.ts';
 import { staleReadError } from './errors.ts';
+import type { FreshClockReader } from './fresh-clock.ts';
 import { TRANSACTION_OPTIONS } from './options.ts';
 import { createRowStore, readPages } from './rows.ts';
 import { INDEX } from './schema.ts';
@@ -16,8 +17,12 @@ const PAGE_ROWS = 100;
  * (`transactionLifetimeLimitSeconds`), after which reads fail with `unavailable`. A snapshot session would last five
  * minutes, but not every MongoDB-compatible server supports those.
  */
-export async function openView(connection: Connection, cache: CollectionCache): Promise<EstateView> {
-  const newest = await readNewestClock(connection);
+export async function openView(
+  connection: Connection,
+  readFreshClock: FreshClockReader,
+  cache: CollectionCache,
+): Promise<EstateView> {
+  const newest = await readFreshClock();
   const session = connection.client.startSession();
   try {
     session.startTransaction(TRANSACTION_OPTIONS);
