@@ -1,4 +1,27 @@
 import { once } from 'node:events';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+
+/** A write takes dozens of turns of the event loop, and may have to wait this long in each of them. */
+const SLICE_MS = 4;
+
+let sliceEndMs: number | undefined;
+
+/**
+ * Lets other requests run if the caller has kept the event loop to itself for a few milliseconds. Await it in any long
+ * loop that doesn't wait for I/O. Each callback of the event loop has a slice of its own, so a short request is never
+ * made to yield because of a long one.
+ */
+export function yieldIfBusy(): Promise<void> | undefined {
+  if (sliceEndMs !== undefined) return performance.now() < sliceEndMs ? undefined : nextTurn();
+  sliceEndMs = performance.now() + SLICE_MS;
+  // A tick that is queued by a microtask runs once no microtasks are left.
+  queueMicrotask(() => process.nextTick(endSlice));
+  return undefined;
+}
+
+function endSlice(): void {
+  sliceEndMs = undefined;
+}
 
 /** Wraps a function so that calls made while it is running share that run's result. */
 export function coalesceCalls<T>(work: () => Promise<T>): () => Promise<T> {

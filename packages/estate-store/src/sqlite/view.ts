@@ -1,4 +1,4 @@
-import { setImmediate } from 'node:timers/promises';
+import { yieldIfBusy } from '@colonnade/service-kit/scheduling';
 import type { EstateView, EstateViewRowByTable } from '../port-bulk.ts';
 import { createBatchLookups } from '../reads/batch-lookups.ts';
 import type { CollectionCache } from '../reads/collection-cache.ts';
@@ -24,7 +24,10 @@ export function openView(path: string, busyTimeoutMs: number, cache: CollectionC
   const { incarnation, tick } = clock;
   const rows = createRowStore(db);
   return {
-    ...createBatchLookups(async (run) => withStoreErrors(() => run(rows))),
+    ...createBatchLookups(async (run) => {
+      await yieldIfBusy();
+      return withStoreErrors(() => run(rows));
+    }),
     clock: { incarnation, tick },
     listCollections: () =>
       cache.read(rows, clock).then(cache.save, (error: unknown) => {
@@ -37,7 +40,7 @@ export function openView(path: string, busyTimeoutMs: number, cache: CollectionC
         if (done) return;
         yield page as EstateViewRowByTable[K][];
         // Pages are read synchronously, so yield between them to let other requests run.
-        await setImmediate();
+        await yieldIfBusy();
       }
     },
     async [Symbol.asyncDispose]() {

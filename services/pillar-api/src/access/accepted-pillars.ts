@@ -1,5 +1,4 @@
 // While the hooks hold a change back, a minion gets its last accepted pillar, which may have a secret that it has lost.
-import { setImmediate } from 'node:timers/promises';
 import type { Bus } from '@colonnade/bus';
 import {
   type CallContext,
@@ -88,10 +87,7 @@ async function listCandidates(
   const hasVetoHook = await readHasVetoHook(store);
   const minions: MinionRecord[] = [];
   for (const { id: master } of masters.filter((record) => servesGenerations(record, hasVetoHook))) {
-    const rows = iterateRows(async (page) => {
-      await setImmediate();
-      return await store.listMinions({ master }, page);
-    });
+    const rows = iterateRows((page) => store.listMinions({ master }, page));
     for await (const minion of rows) if (!listed.has(formatMinionKey(minion))) minions.push(minion);
   }
   if (minions.length === 0) return [];

@@ -1,5 +1,4 @@
 // Reads the records that could carry a pillar to a minion. The merge decides which of them do.
-import { setImmediate } from 'node:timers/promises';
 import { getLookupName, parseLookupPillarName, readOutline } from '@colonnade/contracts';
 import type { EstateStore, PillarRecord, TaskRecord } from '@colonnade/estate-store';
 import {
@@ -77,10 +76,7 @@ async function readRelatives({ store, references }: Deps, target: PillarRecord):
   const listNames = holdsSecret(target) ? listSecretSourceNames : listReferencedNames;
   const referrers = new Map<string, PillarRecord[]>();
   const relatives = new Set<PillarRecord>();
-  const outlines = iterateRows(async (page) => {
-    await setImmediate();
-    return await store.listOutlines(page);
-  });
+  const outlines = iterateRows((page) => store.listOutlines(page));
   for await (const pillar of outlines) {
     if (pillar.pid === target.pid) continue;
     if (mayJoinLookup && pillar.name === target.name) relatives.add(pillar);

@@ -1,5 +1,4 @@
 // Finds the minions that can obtain a pillar today, and those that could by changing their grains.
-import { setImmediate } from 'node:timers/promises';
 import { type CollectionRule, isServiceMember, minionEnv, parseEnv, readOutline } from '@colonnade/contracts';
 import {
   type CollectionRecord,
@@ -162,11 +161,7 @@ async function* readCandidates(
     if (minion !== undefined && !isServiceMember(minion)) yield minion;
     return;
   }
-  yield* iterateRows(async (page) => {
-    // Yield between pages so that other requests are not starved.
-    await setImmediate();
-    return await store.listMinions({}, page);
-  });
+  yield* iterateRows((page) => store.listMinions({}, page));
 }
 
 function testsId(rule: CollectionRule): boolean {

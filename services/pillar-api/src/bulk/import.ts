@@ -1,4 +1,3 @@
-import { setImmediate } from 'node:timers/promises';
 import {
   type BulkFormat,
   type CallContext,
@@ -11,6 +10,7 @@ import {
   zBulkRecord,
 } from '@colonnade/contracts';
 import type { EstateStore, ImportChange } from '@colonnade/estate-store';
+import { yieldIfBusy } from '@colonnade/service-kit/scheduling';
 import type { Principal } from '../auth/authenticate.ts';
 import { viewPlanOutcome } from '../effects/coverage.ts';
 import { withDeferredStepValue } from '../effects/simulate-mutations.ts';
@@ -134,8 +134,7 @@ export async function importEstate(
           await options.beforeWrite?.();
           await staging.add(steps);
         }
-        // Yield so that a closed connection is noticed.
-        await setImmediate();
+        await yieldIfBusy();
         signal.throwIfAborted();
       },
     );

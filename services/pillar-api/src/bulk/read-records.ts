@@ -1,4 +1,3 @@
-import { setImmediate } from 'node:timers/promises';
 import { TextDecoder } from 'node:util';
 import {
   type BulkFormat,
@@ -8,6 +7,7 @@ import {
   formatQuantity,
   LIMITS,
 } from '@colonnade/contracts';
+import { yieldIfBusy } from '@colonnade/service-kit/scheduling';
 import {
   asJson,
   asOutlineYaml,
@@ -34,9 +34,6 @@ export type RecordReadResult<R = BulkRecord> = { line: number } & (
   | { fault: ColonnadeError }
 );
 
-/** Yield after this many milliseconds of reading so that other requests are not starved. */
-const YIELD_INTERVAL_MS = 10;
-
 /**
  * Reads a stream of records: YAML documents separated by `---`, or one JSON value per line. A document may also be a
  * list of records. An invalid record yields its error, and reading continues.
@@ -57,7 +54,6 @@ export async function* readRecordGroups<R>(
   schema: z.ZodType<R>,
 ): AsyncGenerator<RecordReadResult<R>[]> {
   const group: RecordReadResult<R>[] = [];
-  let lastYieldMs = performance.now();
   let count = 0;
   let chars = 0;
   try {
@@ -75,9 +71,7 @@ export async function* readRecordGroups<R>(
         yield group.splice(0);
         chars = 0;
       }
-      if (performance.now() - lastYieldMs < YIELD_INTERVAL_MS) continue;
-      await setImmediate();
-      lastYieldMs = performance.now();
+      await yieldIfBusy();
     }
   } finally {
     // Yield the records read so far before any error propagates.

@@ -1,7 +1,7 @@
-import { setImmediate } from 'node:timers/promises';
 import { ColonnadeError, type Effects, isServiceMember, minionEnv, parseEnv } from '@colonnade/contracts';
 import type { EstateView, PillarRecord } from '@colonnade/estate-store';
 import { BASE_ENV } from '@colonnade/merge';
+import { yieldIfBusy } from '@colonnade/service-kit/scheduling';
 import type { ValueObject } from '@colonnade/value';
 import { MAX_NAMED_MINIONS } from '@colonnade/value/changes';
 import { formatMinionKey } from '../minions/reach.ts';
@@ -31,8 +31,6 @@ import { createEffectsViewer } from './viewer.ts';
 
 /** MongoDB keeps a view's snapshot for one minute. */
 const COMPARE_TIMEOUT_MS = 60_000;
-/** The comparison yields to other requests after this many milliseconds. */
-const YIELD_INTERVAL_MS = 10;
 const NO_SCOPE: ScopePillars = new Map();
 
 type PillarComparer = ReturnType<typeof createPillarComparer>;
@@ -284,13 +282,10 @@ function listCollections(members: readonly ComparedMinion[]): string[] {
 /** Returns a function that periodically yields to other requests, and throws once the time limit is reached. */
 function createPause(signal: AbortSignal | undefined): () => Promise<void> {
   const endMs = performance.now() + COMPARE_TIMEOUT_MS;
-  let nextYieldMs = 0;
   return async () => {
-    if (performance.now() < nextYieldMs) return;
-    await setImmediate();
+    await yieldIfBusy();
     signal?.throwIfAborted();
-    nextYieldMs = performance.now() + YIELD_INTERVAL_MS;
-    if (nextYieldMs < endMs) return;
+    if (performance.now() < endMs) return;
     const reason = 'comparing the pillars of all minions took more than a minute';
     const summary = `${reason}; change fewer pillars at once`;
     const advice = '--force skips the check of references, but not that of schemas';

@@ -1,4 +1,4 @@
-import { setImmediate } from 'node:timers/promises';
+import { yieldIfBusy } from '@colonnade/service-kit/scheduling';
 
 /** The maximum number of keys in one store query. */
 export const KEYS_PER_QUERY = 200;
@@ -7,7 +7,7 @@ export const KEYS_PER_QUERY = 200;
 export async function* batchKeys<T>(keys: Iterable<T>): AsyncGenerator<T[]> {
   const allKeys = [...keys];
   for (let offset = 0; offset < allKeys.length; offset += KEYS_PER_QUERY) {
-    if (offset > 0) await setImmediate();
+    await yieldIfBusy();
     yield allKeys.slice(offset, offset + KEYS_PER_QUERY);
   }
 }

@@ -1,6 +1,5 @@
 // Finds the minions whose lookups get one value of a secret, and those that use it.
 
-import { setImmediate } from 'node:timers/promises';
 import {
   getLookupName,
   isServiceMember,
@@ -150,7 +149,6 @@ export async function readLookupReach(
       if (use !== undefined && rows.length <= page.limit) rows.push({ ...row, use });
     }
     after = candidates.next;
-    await setImmediate();
   } while (after !== undefined && (isFirst || rows.length <= page.limit));
   const last = rows.length > page.limit ? rows[page.limit - 1] : undefined;
   return {

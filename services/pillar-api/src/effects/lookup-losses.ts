@@ -1,5 +1,4 @@
 // Finds the lookups that a change would make fail, or fall back to a wider value.
-import { setImmediate } from 'node:timers/promises';
 import {
   getLookupName,
   isServiceMember,
@@ -121,7 +120,6 @@ export async function findLookupLosses(
       for (const loss of isGuess ? guesses.take(1) : known)
         losses.push({ ...loss, minion: formatMinionKey(minion), isAssumed: isGuess });
     }
-    await setImmediate();
     signal?.throwIfAborted();
   }
   return losses;

@@ -1,4 +1,3 @@
-import { setImmediate } from 'node:timers/promises';
 import type { Clock, EstateStore } from '@colonnade/estate-store';
 import { iterateRows } from '../estate/estate.ts';
 import { readClockAndChangedKeys } from '../estate/read-snapshot.ts';
@@ -56,8 +55,7 @@ function shareNextRun<T>(work: () => Promise<T>): () => Promise<T> {
 async function readAll(store: Store): Promise<CachedGraph> {
   const { clock } = await readClockAndChangedKeys(store, undefined);
   const graph = createReferenceGraph();
-  const readPage: Store['listOutlines'] = (page) => setImmediate().then(() => store.listOutlines(page));
-  for await (const pillar of iterateRows(readPage)) addPillarToGraph(graph, pillar);
+  for await (const pillar of iterateRows((page) => store.listOutlines(page))) addPillarToGraph(graph, pillar);
   return { clock, graph };
 }
 

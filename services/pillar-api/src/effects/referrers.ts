@@ -1,4 +1,3 @@
-import { setImmediate } from 'node:timers/promises';
 import { type Referrer, readOutline } from '@colonnade/contracts';
 import type { EstateStore, PillarRecord } from '@colonnade/estate-store';
 import {
@@ -29,7 +28,6 @@ export async function listReferrers(
       rows.push(viewReferrer(pillar, name));
     }
     after = outlines.next;
-    await setImmediate();
   } while (after !== undefined);
   return { rows, next: undefined };
 }

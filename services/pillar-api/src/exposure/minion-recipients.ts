@@ -1,5 +1,5 @@
 // Finds the minions and services that could have got a secret, and the recorded requests that delivered it.
-import { setImmediate } from 'node:timers/promises';
+
 import { MAX_PILLARENV_CHARS } from '@colonnade/audit';
 import {
   collectionEnv,
@@ -17,6 +17,7 @@ import type {
   TaskRecord,
 } from '@colonnade/estate-store';
 import { AUTO_ENV, BASE_ENV, resolveScopes } from '@colonnade/merge';
+import { yieldIfBusy } from '@colonnade/service-kit/scheduling';
 import type { searchAudit } from '../audit/search.ts';
 import { formatMinionKey, type MinionKey } from '../minions/reach.ts';
 import { createPastDeliveries, type PastDeliveries } from './past-deliveries.ts';
@@ -28,8 +29,6 @@ type AuditItem = Awaited<ReturnType<typeof searchAudit>>['items'][number];
 type Member = Pick<MinionRecord, 'master' | 'id' | 'collections'>;
 
 export type PastEstate = { pid: string; deliveries: PastDeliveries; fleet: PastFleet; tasks: TaskRecord[] };
-
-const MINIONS_PER_TURN = 500;
 
 export async function readPastEstate(store: Store, history: SecretHistory): Promise<PastEstate> {
   const [first] = history.versions;
@@ -46,9 +45,8 @@ export async function readPastEstate(store: Store, history: SecretHistory): Prom
 /** Lists the minions and services that were ever entitled to the secret, whether or not they asked for it. */
 export async function listEntitledRecipients(estate: PastEstate): Promise<SecretRecipient[]> {
   const recipients: SecretRecipient[] = [];
-  let count = 0;
   for (const states of estate.fleet.minions.values()) {
-    if (++count % MINIONS_PER_TURN === 0) await setImmediate();
+    await yieldIfBusy();
     const entitled = findEntitledState(estate, states, Infinity);
     if (entitled !== undefined) recipients.push(toRecipient(estate, entitled.record, 'scope'));
   }

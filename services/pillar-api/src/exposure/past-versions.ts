@@ -1,4 +1,3 @@
-import { setImmediate } from 'node:timers/promises';
 import { readOutline } from '@colonnade/contracts';
 import type { EstateStore, PillarRecord, PillarVersion, VersionMetadata } from '@colonnade/estate-store';
 import { listSecretFieldIds } from './secrets.ts';
@@ -54,7 +53,7 @@ async function* readChanged(store: Store, pillarenvs: Iterable<string>): AsyncGe
       const page = { pids: undefined, at: Number.MAX_SAFE_INTEGER, after, limit: PAGE_SIZE };
       const { marks, next } = await store.readScopePage(pillarenv, page);
       yield marks.filter(({ pid }, i) => marks[i - 1]?.pid === pid);
-      after = await setImmediate(next);
+      after = next;
     } while (after !== undefined);
   }
 }
@@ -64,7 +63,7 @@ async function* readVersions(store: Store, pid: string): AsyncGenerator<PillarVe
   do {
     const versions = await store.listVersions(pid, { after, limit: PAGE_SIZE });
     yield* versions;
-    after = await setImmediate(versions[PAGE_SIZE - 1]?.tick);
+    after = versions[PAGE_SIZE - 1]?.tick;
   } while (after !== undefined);
 }
 

@@ -1,5 +1,4 @@
 // Reads the past of one secret, and of every pillar that could have carried it to a minion.
-import { setImmediate } from 'node:timers/promises';
 import {
   ColonnadeError,
   getLookupName,
@@ -55,10 +54,7 @@ export async function readSecretHistory(
   const histories = new Map<string, PillarVersion[]>();
   const referrersByName = new Map<string, Set<string>>();
   const fieldHolderPids = new Set<string>();
-  const outlined = iterateRows(async (page) => {
-    await setImmediate();
-    return await store.listOutlinedVersions(page);
-  });
+  const outlined = iterateRows((page) => store.listOutlinedVersions(page));
   for await (const version of outlined) {
     const { pid } = version;
     if (pid === versions[0]?.pid) continue;

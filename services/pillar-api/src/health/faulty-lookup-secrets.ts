@@ -1,5 +1,4 @@
 // Finds the stored lookup secrets that the pipeline would refuse today.
-import { setImmediate } from 'node:timers/promises';
 import { ColonnadeError, getLookupName, isLookupSecret } from '@colonnade/contracts';
 import type { Clock, EstateStore, PillarRecord } from '@colonnade/estate-store';
 import type { FaultyLookupSecret } from '@colonnade/health';
@@ -21,7 +20,7 @@ export function createFaultyLookupSecretFinder(store: EstateStore): () => Promis
     const faulty: FaultyLookupSecret[] = [];
     if (last === undefined || changed === 'all') {
       const readPage: EstateStore['listOutlines'] = (page) =>
-        setImmediate().then(() => store.listPillars({ tgtTypes: ['root', 'collection', 'minion'] }, page));
+        store.listPillars({ tgtTypes: ['root', 'collection', 'minion'] }, page);
       for await (const pillar of iterateRows(readPage)) faulty.push(...findFault(pillar));
     } else {
       const scopes = new Set(

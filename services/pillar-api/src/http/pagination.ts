@@ -1,4 +1,3 @@
-import { setImmediate } from 'node:timers/promises';
 import { ColonnadeError, LIMITS, type Rights } from '@colonnade/contracts';
 import { toCanonicalBytes, type Value } from '@colonnade/value';
 
@@ -81,8 +80,6 @@ export async function fillPage<T, K>(
   const { limit, hidesSkipped = false } = page;
   const isFull = () => rows.length >= limit || bytes >= MAX_PAGE_BYTES;
   for (let chunkIndex = 0; hidesSkipped || chunkIndex < MAX_CHUNKS; chunkIndex += 1) {
-    // SQLite reads on this thread, so let other requests run.
-    if (hidesSkipped && chunkIndex > 0) await setImmediate();
     const chunk = await read({ after, limit: hidesSkipped ? CHUNK_ROWS : Math.min(limit, CHUNK_ROWS) });
     for (const [index, row] of chunk.rows.entries()) {
       if (!(await shouldInclude(row))) continue;

@@ -1,4 +1,3 @@
-import { setImmediate } from 'node:timers/promises';
 import {
   createMergeStrategyLookup,
   DEFAULT_MERGE_KEY,
@@ -188,6 +187,5 @@ export async function forEachRow<T>(
     const { rows, next } = await read({ after, limit: LIMITS.pageRows });
     for (const row of rows) visit(row);
     after = next;
-    await setImmediate();
   } while (after !== undefined);
 }

@@ -1,5 +1,4 @@
 // A team's patterns are ranges of keys, so its lists cost the same however many other minions there are.
-import { setImmediate } from 'node:timers/promises';
 import { LIMITS, matchesTeamPattern, may, minionTarget, type Rights } from '@colonnade/contracts';
 import { type EstateStore, type MinionRecord, type Page, splitMinionKey } from '@colonnade/estate-store';
 import { iterateRows } from '../estate/estate.ts';
@@ -48,8 +47,6 @@ export async function readOwnPage<R extends MinionKey>(
       if (rows.length > limit)
         return { rows: rows.slice(0, limit), next: formatMinionKey(rows[limit - 1] as R) };
       next = page.next;
-      // SQLite reads on this thread, so let other requests run.
-      if (next !== undefined) await setImmediate();
     } while (next !== undefined);
   }
   return { rows, next: undefined };

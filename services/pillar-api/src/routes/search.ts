@@ -1,4 +1,3 @@
-import { setImmediate } from 'node:timers/promises';
 import {
   ColonnadeError,
   isLookupSecret,
@@ -70,11 +69,7 @@ export function searchRoutes({ estate, references }: RouteDeps): readonly Route[
         ...input.body,
         scopes: scopes && [...new Set([...scopes, ...completedScopes])],
       });
-      return pillars.page(input, input.body, async (page) => {
-        // Each slice is searched synchronously, so yield between slices to let other requests run.
-        await setImmediate();
-        return estate.store.searchPillars(search, page);
-      });
+      return pillars.page(input, input.body, (page) => estate.store.searchPillars(search, page));
     }),
   ];
 }

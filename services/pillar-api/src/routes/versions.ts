@@ -1,4 +1,3 @@
-import { setImmediate } from 'node:timers/promises';
 import {
   ColonnadeError,
   isWholeSecret,
@@ -109,8 +108,7 @@ export function versionRoutes({ estate, retention }: RouteDeps): readonly Route[
       const pastTargets = createPastTargetLocator(estate.store, principal);
       const { rows, next } = await fillPage<PillarVersion, string>(
         parseFilteredPageOptions(query, principal.access),
-        // Yield between slices of the history so that other requests can run.
-        (page) => setImmediate().then(() => estate.store.listDeleted({ name: query.name }, page)),
+        (page) => estate.store.listDeleted({ name: query.name }, page),
         async (version) => isVisible(await pastTargets.locateVersion(version)),
         ({ pid }) => pid,
         toDisplayContent,

@@ -1,4 +1,3 @@
-import { setImmediate } from 'node:timers/promises';
 import type { InventoryFacts } from '@colonnade/contracts';
 import type { Value } from '@colonnade/value';
 import { type Estate, iterateRows } from '../../estate/estate.ts';
@@ -10,9 +9,8 @@ export async function* readAllFacts(
   signal: AbortSignal | undefined,
 ): AsyncGenerator<InventoryFacts> {
   for (const facts of incomingFacts) yield facts as InventoryFacts;
-  // Yield before each page, or the signal's timer could not fire while SQLite is being read.
   const rows = iterateRows(async (page) => {
-    await setImmediate(undefined, { signal });
+    signal?.throwIfAborted();
     return await store.listInventories({}, page);
   });
   for await (const { facts } of rows) yield facts as InventoryFacts;

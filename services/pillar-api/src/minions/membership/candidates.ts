@@ -1,4 +1,3 @@
-import { setImmediate } from 'node:timers/promises';
 import { decodeTree, type InventoryFacts, LIMITS, zInventoryFacts } from '@colonnade/contracts';
 import type { Clock, CollectionRecord, MinionRecord } from '@colonnade/estate-store';
 import { compareCodePoints } from '@colonnade/value';
@@ -32,7 +31,6 @@ export async function* readMinionsWithFacts(
       const inventory = inventories.get(formatMinionKey(minion));
       return { minion, facts: inventory && decodeTree(zInventoryFacts, inventory.facts) };
     });
-    await setImmediate();
   }
 }
 

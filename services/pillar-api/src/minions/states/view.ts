@@ -1,4 +1,3 @@
-import { setImmediate } from 'node:timers/promises';
 import { LIMITS, type MinionStateName, type MinionStatus, toIsoTime } from '@colonnade/contracts';
 import {
   findUnservedGeneration,
@@ -134,8 +133,6 @@ export async function listMinionsWithStatus(
       return { rows: matches.slice(0, limit), next: `${last.master}/${last.id}` };
     next = page.next;
     if (next === undefined || last !== undefined) break;
-    // SQLite reads on this thread, so let other requests run.
-    await setImmediate();
   }
   return { rows: matches, next };
 }

@@ -1,4 +1,3 @@
-import { setImmediate } from 'node:timers/promises';
 import {
   ColonnadeError,
   getLookupName,
@@ -46,7 +45,7 @@ async function checkSecretCollections(
 
 async function isOnlyForLookups(store: Store, tgtId: string): Promise<boolean> {
   const readPage: Store['listOutlines'] = (page) =>
-    setImmediate().then(() => store.listPillars({ tgtTypes: ['collection'], tgtId }, page));
+    store.listPillars({ tgtTypes: ['collection'], tgtId }, page);
   let hasSecrets = false;
   for await (const pillar of iterateRows(readPage)) {
     if (!isHidden(pillar)) return false;
