@@ -219,6 +219,12 @@ export type ChangeEvaluation = Required<EstateWrite> & {
   held: readonly ProtectionRecord[];
 };
 
+/** What a commit has written, including rule-based memberships. */
+export type StoredChange = Pick<ChangeEvaluation, 'mutations' | 'records'> & {
+  /** Set for a bulk change, whose other fields may omit pillars or their values. */
+  bulkPids?: readonly string[] | undefined;
+};
+
 /** The changes that an open proposal would write. */
 export type ProposalContent = ProposedWrite & {
   /** If a stored proposal lacks it, `guessEntryPoint` infers it. */

@@ -69,13 +69,12 @@ export function addEstateFeature(base: BaseContext, { subscriptions }: EventsFea
     onChecksFailed: (error) => telemetry.jobFailed('checkEmergency', error),
     onInventoryWritten: (outcome) =>
       void changingGrains.record(outcome).catch((error) => telemetry.jobFailed('countGrainChanges', error)),
-    onWritten(mutations, isBulk): void {
-      if (isBulk) generator.requestFullPass();
-      generator.onMutations(mutations);
+    onWritten(change): void {
+      generator.onWritten(change);
       jobs.wake('generateValues');
       jobs.wake('relayOutbox');
       // Wake this job only for task changes, because each round ends with a heartbeat that is synced to disk.
-      if (mutations.some(({ kind }) => kind.startsWith('task.'))) jobs.wake('publishTaskStates');
+      if (change.mutations.some(({ kind }) => kind.startsWith('task.'))) jobs.wake('publishTaskStates');
       jobs.wake('streamChanges');
     },
   });

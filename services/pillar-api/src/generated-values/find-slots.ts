@@ -66,6 +66,7 @@ export async function* findMinionSlots(
   minions: readonly MinionKey[],
   neededNames?: readonly string[],
 ): AsyncGenerator<GeneratedSlot[]> {
+  if (minions.length === 0) return;
   const find = await createSlotFinder(store);
   for (let offset = 0; offset < minions.length; offset += LIMITS.batchPillars) {
     const snapshot = await readPartialSnapshot(store, {

@@ -11,6 +11,7 @@ import {
   putMasterEnvs,
   putMinion,
 } from '../../test/narrow-estate.ts';
+import { buildRecordChanges } from '../pipeline/records.ts';
 import { createGeneratedValueScheduler } from './generator.ts';
 import type { GeneratorPassDeps } from './generator-pass.ts';
 
@@ -30,8 +31,12 @@ test('after a write to a collection or minion, the generator looks only at the m
     isSetBack: () => false,
   });
   const listScannedAfter = async (...mutations: Mutation[]) => {
+    const records = await buildRecordChanges(estate.store, mutations);
     if (mutations.length > 0) await estate.write(mutations);
-    generator.onMutations(mutations);
+    generator.onWritten({ mutations, records });
+    return await listScanned();
+  };
+  const listScanned = async () => {
     snapshot.mock.resetCalls();
     t.mock.timers.tick(60_000);
     while (await generator.isDue()) await generator.run({ signal: t.signal } as JobRoundContext);
@@ -49,4 +54,25 @@ test('after a write to a collection or minion, the generator looks only at the m
   );
   assert.equal(await listScannedAfter(createPillar('idle', 'other', buildPasswordRecipe())), '');
   assert.equal(await listScannedAfter(copy('base')), 'a,b');
+
+  assert.equal(await listScannedAfter(putCollection('new', 'eu', 'absent')), '');
+  assert.equal(await listScannedAfter(putCollection('eu', undefined)), '', 'it stays where it is');
+  assert.equal(await listScannedAfter(putCollection('web', 'new')), 'a');
+  assert.equal(await listScannedAfter(putMasterEnvs([])), '');
+  assert.equal(await listScannedAfter(copy('dev')), '', 'no master lists the environment');
+  assert.equal(await listScannedAfter(putMasterEnvs(['dev'])), 'a,b');
+
+  const lookup = (scope: string, value: object) => createPillar(scope, 'colonnade_secret/db', value);
+  const override = lookup('web', { '!sealed': '0123456789abcdef' });
+  assert.equal(await listScannedAfter(override), '');
+  assert.equal(await listScannedAfter(lookup('eu', { '!secret-ref': 'word' })), 'a');
+  assert.equal(
+    await listScannedAfter({ kind: 'pillar.purge', pid: override.record.pid, expectTick: undefined }),
+    'a',
+  );
+
+  const imported = [copy('b.example'), createPillar('base', 'plain', 1)];
+  await estate.write(imported);
+  generator.onWritten({ mutations: [], records: [], bulkPids: imported.map(({ record }) => record.pid) });
+  assert.equal(await listScanned(), 'b');
 });

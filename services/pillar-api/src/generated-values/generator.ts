@@ -1,20 +1,26 @@
-import { clipText, parseEnv, readOutline, type Vitals } from '@colonnade/contracts';
-import { type Mutation, splitMinionKey } from '@colonnade/estate-store';
+import { clipText, type Vitals } from '@colonnade/contracts';
+import { splitMinionKey } from '@colonnade/estate-store';
 import { computeBackoffMs } from '@colonnade/service-kit/backoff';
 import type { ExtendedDateGuard } from '@colonnade/service-kit/date-guard';
 import type { JobRoundContext } from '@colonnade/service-kit/jobs';
-import { getRecipe, listMarkers } from '@colonnade/value/outline';
 import type { Estate } from '../estate/estate.ts';
-import { formatMinionKey, includeDescendants, type MinionKey } from '../minions/reach.ts';
+import type { StoredChange } from '../estate/pipeline-types.ts';
 import { findAllSlots, findMinionSlots } from './find-slots.ts';
 import { createFutureDatedValueSchedule, TOLERATED_CLOCK_SKEW_MS } from './future-dated-values.ts';
 import { type GeneratorPassDeps, type GeneratorPassResult, runGeneratorPass } from './generator-pass.ts';
-import { computeNextRotationMs } from './slots.ts';
+import {
+  addPendingChange,
+  countPendingChanges,
+  createPendingChanges,
+  findMinionsToCheck,
+  readWrittenOutlines,
+} from './pending-changes.ts';
+import { buildSharedSlot, listRecipeSources, type RecipeSource } from './slots.ts';
 
 /** Decides when this process looks for generated values that are missing or due. */
 export type GeneratedValueScheduler = {
   /** Call this after each write to the estate. */
-  onMutations(mutations: readonly Mutation[]): void;
+  onWritten(change: StoredChange): void;
   /** Requests a pass over the whole estate. */
   requestFullPass(): void;
   isDue(): Promise<boolean>;
@@ -35,6 +41,8 @@ const REST_FACTOR = 4;
 /** These keep the vitals within one message. */
 const MAX_OVERDUE = 200;
 const EXAMPLE_CHARS = 600;
+/** Beyond this many changes, one pass over the whole estate is cheaper than following each of them. */
+const MAX_PENDING_CHANGES = 5000;
 
 /** Returns the date at which the monotonic clock was zero, which changes only when the date is set. */
 const readOrigin = (): number => Date.now() - performance.now();
@@ -45,10 +53,8 @@ export function createGeneratedValueScheduler(
   dateWatch: Pick<ExtendedDateGuard, 'isSetBack'>,
 ): GeneratedValueScheduler {
   const getFutureDueMs = createFutureDatedValueSchedule(dateWatch);
-  /** Minions whose memberships have changed, as `master/id`. */
-  const minions = new Set<string>();
-  /** Pillars whose minions may need other values now. */
-  const pids = new Set<string>();
+  let pending = createPendingChanges();
+  let mayHaveRecipes = true;
   /** The date at which the next value is due. */
   let nextMs = 0;
   /** These two are on the monotonic clock. */
@@ -74,48 +80,19 @@ export function createGeneratedValueScheduler(
     );
   };
   const resetSchedule = (): void => {
-    minions.clear();
-    pids.clear();
+    pending = createPendingChanges();
     nextMs = Infinity;
     nextPassAtMs = performance.now() + PERIOD_MS;
     originMs = readOrigin();
   };
 
-  const scheduleForMutation = (mutation: Mutation): void => {
-    const pid = getSingleScopePid(mutation);
-    // Only a full pass can tell the health check that a failure is over.
-    if (pid === undefined || !lastPass?.hasRecipes || lastPass.isUnfinished) scheduleAt(0);
-    else pids.add(pid);
-    requestCount += 1;
-  };
-
-  const handleMutation = (mutation: Mutation): void => {
-    const fields = 'record' in mutation ? mutation.record : mutation;
-    if (mutation.kind === 'minion.put' || mutation.kind === 'minion.ruled') {
-      minions.add(formatMinionKey(fields as MinionKey));
-      requestCount += 1;
-    }
-    const outline = 'value' in fields ? readOutline(fields.value) : undefined;
-    const recipes = listMarkers(outline?.value ?? null).filter(({ tag }) => tag === '!generate');
-    for (const { marker } of recipes) {
-      const { per, every, type } = getRecipe(marker);
-      if (per === undefined && mutation.kind !== 'pillar.restore')
-        scheduleAt(computeNextRotationMs(marker, every as string));
-      // The health check learns of CAs from a full pass.
-      else if (type === 'certificate') scheduleAt(0);
-      else scheduleForMutation(mutation);
-    }
-    // A new reference, a deleted override or a moved collection can make a recipe apply to more minions.
-    const canExtendRecipe = outline
-      ? !outline.generated
-      : /^(?:pillar\.delete|collection\.(?!rule)|master\.)/u.test(mutation.kind);
-    if (canExtendRecipe && lastPass?.hasRecipes) scheduleForMutation(mutation);
-  };
-
   const runFullPass = async (round: JobRoundContext): Promise<void> => {
     resetSchedule();
     const startedMs = performance.now();
+    // A write during the pass may concern minions that it has already left behind.
+    mayHaveRecipes = true;
     lastPass = await runGeneratorPass(findAllSlots(store), deps, round, getFutureDueMs);
+    mayHaveRecipes = lastPass.hasRecipes;
     lastAtMs = performance.now();
     const searchMs = lastAtMs - startedMs - lastPass.generatingMs;
     // A search that took this long was frozen, not busy.
@@ -125,45 +102,55 @@ export function createGeneratedValueScheduler(
     if (lastPass.isUnfinished)
       nextPassAtMs = Math.min(nextPassAtMs, lastAtMs + computeBackoffMs(failedPasses, RETRY));
   };
-  const runMinionPass = async (round: JobRoundContext): Promise<void> => {
-    const changed = new Set(minions);
-    const writtenPids = [...pids];
-    minions.clear();
-    pids.clear();
-    for (const pid of writtenPids) {
-      const keys = await findReceivers(store, pid);
-      if (keys === undefined) scheduleAt(0);
-      for (const key of keys ?? []) changed.add(key);
+  /** The health check learns of recipes and their CAs from a full pass. */
+  const isUnreported = ({ recipe }: RecipeSource): boolean =>
+    !lastPass?.hasRecipes ||
+    (recipe.type === 'certificate' && !lastPass.authorities.some(({ name }) => name === recipe.ca));
+  const runPartialPass = async (round: JobRoundContext): Promise<void> => {
+    const changes = pending;
+    pending = createPendingChanges();
+    const outlines = await readWrittenOutlines(store, changes);
+    const sources = outlines.flatMap(listRecipeSources);
+    mayHaveRecipes ||= sources.length > 0;
+    const minions = await findMinionsToCheck(store, changes, mayHaveRecipes ? outlines : []);
+    // Only a full pass can tell the health check that a failure is over.
+    const mayEndFailure = lastPass?.isUnfinished && countPendingChanges(changes) > changes.minions.size;
+    if (minions === undefined || mayEndFailure || sources.some(isUnreported)) scheduleAt(0);
+    async function* findSlots() {
+      yield sources.filter(({ recipe }) => recipe.per === undefined).map(buildSharedSlot);
+      yield* findMinionSlots(store, (minions ?? [...changes.minions]).map(splitMinionKey));
     }
-    const pass = await runGeneratorPass(
-      findMinionSlots(store, Array.from(changed, splitMinionKey)),
-      deps,
-      round,
-      getFutureDueMs,
-    );
+    const pass = await runGeneratorPass(findSlots(), deps, round, getFutureDueMs);
     // Only a full pass reports to the health check, so request one after a failure.
     scheduleAt(pass.isUnfinished ? 0 : pass.nextMs);
   };
 
   return {
-    onMutations(mutations) {
-      for (const mutation of mutations) handleMutation(mutation);
+    onWritten(change) {
+      addPendingChange(pending, change, mayHaveRecipes);
+      if (countPendingChanges(pending) > 0) requestCount += 1;
+      if (countPendingChanges(pending) <= MAX_PENDING_CHANGES) return;
+      pending = createPendingChanges();
+      scheduleAt(0);
     },
     requestFullPass: () => scheduleAt(0),
     async isDue() {
-      if (minions.size + pids.size === 0 && !isPassDue()) return false;
+      if (countPendingChanges(pending) === 0 && !isPassDue()) return false;
       const countBefore = requestCount;
       const { rows } = await store.listOutlines({ after: undefined, limit: 1 });
       if (rows.length > 0) return true;
       // Don't take the lease for an estate without outlines.
-      if (countBefore === requestCount) resetSchedule();
+      if (countBefore === requestCount) {
+        resetSchedule();
+        mayHaveRecipes = false;
+      }
       lastPass = undefined;
       lastAtMs = performance.now();
       return false;
     },
     async run(round) {
       try {
-        await (isPassDue() ? runFullPass(round) : runMinionPass(round));
+        await (isPassDue() ? runFullPass(round) : runPartialPass(round));
       } catch (error) {
         scheduleAt(0);
         throw error;
@@ -186,20 +173,4 @@ function summarize(pass: GeneratorPassResult | undefined, ageMs: number): Vitals
     })),
     authorities: (pass?.authorities ?? []).map(({ name, expires_at_ms }) => ({ name, expires_at_ms })),
   };
-}
-
-/** Returns the pillar of a mutation that touches only one scope. A move or a restore may touch two. */
-function getSingleScopePid(mutation: Mutation): string | undefined {
-  if (mutation.kind === 'pillar.create') return mutation.record.pid;
-  return mutation.kind === 'pillar.update' || mutation.kind === 'pillar.delete' ? mutation.pid : undefined;
-}
-
-/** Returns the minions that have a pillar's scope, even if it is deleted, or undefined if any minion may. */
-async function findReceivers(store: Estate['store'], pid: string): Promise<readonly string[] | undefined> {
-  const env = parseEnv((await store.getVersion(pid))?.pillarenv ?? '');
-  if (env.kind === 'minion') return [formatMinionKey({ master: env.master, id: env.minionId })];
-  if (env.kind !== 'collection') return undefined;
-  return await store.pickMinionKeys({
-    collections: [...(await includeDescendants(store, [env.collectionId]))],
-  });
 }

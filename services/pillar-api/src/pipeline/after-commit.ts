@@ -1,6 +1,5 @@
 // The steps after a commit. The change is already stored, so nothing here may fail the request.
 import { PROPOSAL_ANNOTATION, PROPOSAL_AUTHOR_ANNOTATION } from '@colonnade/contracts';
-import type { Mutation } from '@colonnade/estate-store';
 import { annotateAudit, getCurrentAnnotation, recordAuditResult } from '../estate/audit-annotations.ts';
 import { recordAuditChange, toAuditChange } from '../estate/audit-changes.ts';
 import type { Estate } from '../estate/estate.ts';
@@ -9,6 +8,7 @@ import {
   type ChangeRequest,
   filterChangesByKind,
   type RecordChange,
+  type StoredChange,
 } from '../estate/pipeline-types.ts';
 import { findChangedMinions } from '../minions/membership/candidates.ts';
 import { reconcileMemberships, reconcileMinion } from '../minions/membership/reconcile.ts';
@@ -17,8 +17,8 @@ import { ENTRY_POINT_RULES } from './entry-points.ts';
 import { withRuleMemberships } from './evaluate.ts';
 
 export type AfterCommitDeps = {
-  /** Wakes the jobs. A bulk change does not list all of its mutations. */
-  onWritten(mutations: readonly Mutation[], isBulk: boolean): void;
+  /** Wakes the jobs. */
+  onWritten(change: StoredChange): void;
   onInventoryWritten?(outcome: ChangeEvaluation): void;
   /** Asks the background job to finish updating rule-based memberships. */
   onReconcileFailed(): void;
@@ -40,7 +40,10 @@ export async function runAfterCommit(
   change: ChangeRequest,
   outcome: ChangeEvaluation,
 ): Promise<void> {
-  deps.onWritten(change.bulk ? [] : withRuleMemberships(outcome).mutations, change.bulk !== undefined);
+  const bulkPids = change.bulk?.audited.flatMap(
+    ({ objectRef: { resource, uid } }) => (resource === 'pillars' && uid) || [],
+  );
+  deps.onWritten({ ...withRuleMemberships(outcome), bulkPids });
   if (!ENTRY_POINT_RULES[change.door].isAutomatic) recordWriteResult(change);
   auditChanges(change, outcome);
   if (change.door === 'inventory') deps.onInventoryWritten?.(outcome);

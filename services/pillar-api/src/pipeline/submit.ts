@@ -83,7 +83,7 @@ export function createEstate(baseDeps: Deps): Estate {
     incarnation: async () => (await deps.clock.read()).incarnation,
     async write({ by, mutations, events = [] }) {
       const result = await writeBatch(store, { by, mutations, events });
-      deps.onWritten(mutations, false);
+      deps.onWritten({ mutations, records: [] });
       return result;
     },
   };

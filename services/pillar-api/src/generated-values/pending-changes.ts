@@ -1,0 +1,122 @@
+import { isDeepStrictEqual } from 'node:util';
+import {
+  collectionEnv,
+  getLookupName,
+  hasOutline,
+  LOOKUP_PILLAR_PREFIX,
+  parseEnv,
+  readOutline,
+  toLookupPillarName,
+} from '@colonnade/contracts';
+import type { PillarAddress, PillarRecord } from '@colonnade/estate-store';
+import { BASE_ENV, unlessInvalid } from '@colonnade/merge';
+import { batchKeys } from '../effects/key-batches.ts';
+import type { Estate } from '../estate/estate.ts';
+import type { RecordChange, StoredChange } from '../estate/pipeline-types.ts';
+import { formatMinionKey, includeDescendants } from '../minions/reach.ts';
+import { listRecipeSources } from './slots.ts';
+
+type Store = Estate['store'];
+type Place = Pick<PillarAddress, 'pillarenv' | 'name'>;
+
+/** The writes that the generator has yet to look at. */
+export type PendingChanges = {
+  /** Minions whose memberships have changed, as `master/id`. */
+  minions: Set<string>;
+  /** Scopes whose minions have other scopes now. */
+  scopes: Set<string>;
+  /** Written pillars that may have an outline. */
+  pids: Set<string>;
+  /** Where pillars used to be, which may have overridden a recipe. */
+  vacated: Place[];
+};
+
+export function createPendingChanges(): PendingChanges {
+  return { minions: new Set(), scopes: new Set(), pids: new Set(), vacated: [] };
+}
+
+export function countPendingChanges({ minions, scopes, pids, vacated }: PendingChanges): number {
+  return minions.size + scopes.size + pids.size + vacated.length;
+}
+
+/** @param hasRecipes false if only a new recipe can make a value necessary */
+export function addPendingChange(
+  pending: PendingChanges,
+  { mutations, records, bulkPids }: StoredChange,
+  hasRecipes: boolean,
+): void {
+  for (const mutation of mutations) {
+    if (mutation.kind === 'minion.put') pending.minions.add(formatMinionKey(mutation.record));
+    if (mutation.kind === 'minion.ruled') pending.minions.add(formatMinionKey(mutation));
+  }
+  for (const pid of bulkPids ?? []) pending.pids.add(pid);
+  for (const record of records) {
+    if (hasRecipes) addRecord(pending, record);
+    else if (record.kind === 'pillar' && record.after && listRecipeSources(record.after as PillarRecord)[0])
+      pending.pids.add(record.id);
+  }
+}
+
+/** A new reference, a removed override, a moved collection or a new environment can bring a recipe to more minions. */
+function addRecord(
+  { scopes, pids, vacated }: PendingChanges,
+  { kind, id, before, after }: RecordChange,
+): void {
+  if (kind === 'collection' && before && after && before.parentId !== after.parentId)
+    scopes.add(collectionEnv(id));
+  if (kind === 'master' && before && after && !isDeepStrictEqual(before.envs, after.envs))
+    scopes.add(BASE_ENV);
+  if (kind !== 'pillar') return;
+  if (after && hasOutline(after.value)) pids.add(id);
+  if (before && (before.pillarenv !== after?.pillarenv || before.name !== after.name))
+    vacated.push({ pillarenv: before.pillarenv, name: before.name });
+}
+
+/** Reads the written pillars that have an outline now. */
+export async function readWrittenOutlines(store: Store, { pids }: PendingChanges): Promise<PillarRecord[]> {
+  const outlines: PillarRecord[] = [];
+  for await (const pid of batchKeys(pids))
+    outlines.push(...(await store.pickPillars({ pid })).filter(({ value }) => hasOutline(value)));
+  return outlines;
+}
+
+/** Returns the minions that may need other values now, as `master/id`, or undefined if any minion may. */
+export async function findMinionsToCheck(
+  store: Store,
+  pending: PendingChanges,
+  outlines: readonly PillarRecord[],
+): Promise<string[] | undefined> {
+  const scopes = new Set(pending.scopes);
+  for (const { pillarenv, name } of [...outlines, ...pending.vacated])
+    if (!scopes.has(pillarenv) && !(await isSelfContainedLookup(store, name))) scopes.add(pillarenv);
+  const minions = new Set(pending.minions);
+  const collections: string[] = [];
+  for (const scope of scopes) {
+    const env = parseEnv(scope);
+    if (env.kind === 'minion') minions.add(formatMinionKey({ master: env.master, id: env.minionId }));
+    if (env.kind === 'collection') collections.push(env.collectionId);
+    if (env.kind === 'plain' && (await isServed(store, scope))) return undefined;
+  }
+  const subtree = [...(await includeDescendants(store, collections))];
+  const members = subtree.length === 0 ? [] : await store.pickMinionKeys({ collections: subtree });
+  return [...minions.union(new Set(members))];
+}
+
+async function isServed(store: Store, env: string): Promise<boolean> {
+  return env === BASE_ENV || (await store.listMasters()).some(({ envs }) => envs.includes(env));
+}
+
+/**
+ * Whether a name is a lookup secret's, and none of its values leads to a recipe. Most of them are in a scope that all
+ * minions of a master have.
+ */
+async function isSelfContainedLookup(store: Store, pillarName: string): Promise<boolean> {
+  const lookupName = getLookupName(pillarName);
+  if (lookupName === undefined) return false;
+  for (const name of new Set([pillarName, toLookupPillarName({ name: lookupName })])) {
+    const range = { from: name, upTo: name, begins: LOOKUP_PILLAR_PREFIX };
+    const namesakes = await store.pickPillars({ tgtType: ['root', 'collection', 'minion'], name: range });
+    if (namesakes.some(({ value }) => unlessInvalid(() => readOutline(value))?.refersTo.size)) return false;
+  }
+  return true;
+}
