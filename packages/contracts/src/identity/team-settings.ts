@@ -1,13 +1,13 @@
 // Validates `teams` in the `sign_in` block. A mistake must stop the start, because it could give a team another's records.
 import { z } from 'zod';
 import { zCollectionId, zMasterId, zMinionId, zPillarName, zPlainEnv } from '../names.ts';
+import { createPatternIndex } from './pattern-index.ts';
 import { canPatternsOverlap, TEAM_ENV_PREFIX } from './team-ownership.ts';
 import { type Team, type Teams, zTeamName } from './teams.ts';
 import { zServiceName } from './workload.ts';
 
 const MAX_TEAMS = 200;
 const MAX_LIST_ENTRIES = 1000;
-/** Every pattern is compared with every other team's. */
 const MAX_TOTAL_ENTRIES = 5000;
 const MAX_REPORTED_OVERLAPS = 10;
 
@@ -94,13 +94,13 @@ function checkSizeAndOverlaps(teams: Teams, context: z.RefinementCtx): void {
     );
   } else {
     for (const field of ['collections', 'minions', 'services'] as const)
-      for (const overlap of [...findOverlaps(teams, field)].slice(0, MAX_REPORTED_OVERLAPS))
+      for (const overlap of findOverlaps(teams, field).take(MAX_REPORTED_OVERLAPS))
         context.addIssue({ code: 'custom', ...overlap });
   }
 }
 
 function* findOverlaps(teams: Teams, field: 'collections' | 'minions' | 'services') {
-  const earlier: { team: string; text: string; parts: string[] }[] = [];
+  const earlier = createPatternIndex<{ team: string; text: string; parts: string[] }>();
   for (const [team, { [field]: texts }] of Object.entries(teams)) {
     const entries = texts.map((text) => ({
       team,
@@ -108,13 +108,13 @@ function* findOverlaps(teams: Teams, field: 'collections' | 'minions' | 'service
       parts: field === 'minions' ? text.split('/') : [text],
     }));
     for (const [index, { text, parts }] of entries.entries()) {
-      const other = earlier.find((entry) =>
-        parts.every((part, i) => canPatternsOverlap(part, entry.parts[i] ?? '')),
-      );
+      const other = earlier
+        .listCandidates(parts.at(-1) ?? '')
+        .find((entry) => parts.every((part, i) => canPatternsOverlap(part, entry.parts[i] ?? '')));
       if (other === undefined) continue;
       const message = `${text} overlaps ${other.text} of the team ${other.team}, but two teams cannot own the same ${field}`;
       yield { path: [team, field, index], message };
     }
-    earlier.push(...entries);
+    for (const entry of entries) earlier.add(entry.parts.at(-1) ?? '', entry);
   }
 }
