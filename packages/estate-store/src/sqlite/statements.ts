@@ -117,7 +117,7 @@ export const EQUALS = '= +?';
 export const IN_JSON_LIST = 'IN (SELECT value FROM json_each(?))';
 export const COLLECTION_MEMBERS = `master, minion_id FROM minion_collections WHERE collection_id ${IN_JSON_LIST}`;
 const IS_MEMBER = `(master, id) IN (SELECT ${COLLECTION_MEMBERS})`;
-const MEMBER_KEYS = `SELECT master, minion_id AS id FROM minion_collections WHERE collection_id ${EQUALS}`;
+const MEMBER_KEYS = `SELECT master, minion_id AS id FROM minion_collections WHERE collection_id`;
 /** Tests one minion's memberships, whereas `IS_MEMBER` first lists all members. */
 export const MINION_IN_COLLECTIONS_SQL = `EXISTS (SELECT 1 FROM minion_collections c
   WHERE c.master = minions.master AND c.minion_id = minions.id AND +c.collection_id ${IN_JSON_LIST})`;
@@ -159,9 +159,9 @@ export function toKeyParams(table: Table, key: string): string[] {
 export function findRows<T extends Table>(db: Db, table: T, query: RowQuery): RowByTable[T][] {
   const { where = {}, after, order = 'first', limit = -1, skip = 0 } = query;
   const { select, key } = TABLE_SQL[table];
-  const collection = table === 'minions' ? findSoleCollection(where) : undefined;
-  const params: SQLInputValue[] = collection === undefined ? [] : [collection];
-  const remaining = collection === undefined ? where : { ...where, collections: undefined };
+  const members = table === 'minions' ? selectMemberKeys(where) : undefined;
+  const params: SQLInputValue[] = members === undefined ? [] : [members.param];
+  const remaining = members === undefined ? where : { ...where, collections: undefined };
   const conditions = buildConditions(table, remaining, params);
   if (after !== undefined) {
     const last = toKeyParams(table, after);
@@ -173,17 +173,21 @@ export function findRows<T extends Table>(db: Db, table: T, query: RowQuery): Ro
   const index = where.hasOutline && where.pillarenv ? 'INDEXED BY outlines_by_env' : '';
   const page = `${buildWhereClause(conditions)} ORDER BY ${orderBy} LIMIT +? OFFSET ?`;
   const sql =
-    collection === undefined
+    members === undefined
       ? `${select} ${index} ${page}`
-      : `${select} WHERE (${key}) IN (SELECT ${key} FROM (${MEMBER_KEYS}) ${page}) ORDER BY ${orderBy}`;
+      : `${select} WHERE (${key}) IN (SELECT DISTINCT ${key} FROM (${members.sql}) ${page}) ORDER BY ${orderBy}`;
   return db.allAsArrays(sql, ...params, limit, skip).map((values) => toRow(table, values));
 }
 
 /**
- * Returns the collection if the filter names only one, and otherwise tests only the minions' keys. Its index can then
+ * Selects the keys of the collections' members, unless the filter tests more than keys. The collections' index can then
  * supply a page, whereas `IS_MEMBER` lists all members again for each page.
  */
-function findSoleCollection({ collections, ...rest }: Where): string | undefined {
+function selectMemberKeys({ collections, ...rest }: Where): { sql: string; param: string } | undefined {
   const testsOnlyKeys = Object.keys(rest).every((name) => name === 'master' || name === 'id');
-  return testsOnlyKeys && Array.isArray(collections) && collections.length === 1 ? collections[0] : undefined;
+  if (!testsOnlyKeys || !Array.isArray(collections)) return undefined;
+  // One collection's members need no sorting.
+  return collections.length === 1
+    ? { sql: `${MEMBER_KEYS} ${EQUALS}`, param: collections[0] }
+    : { sql: `${MEMBER_KEYS} ${IN_JSON_LIST}`, param: JSON.stringify(collections) };
 }
