@@ -25,7 +25,7 @@ import {
   type MinionGroup,
   type MinionGroups,
 } from './minion-groups.ts';
-import { findReachableNames, GRAINS_TARGET, type ReferenceGraph, toSharedName } from './reference-graph.ts';
+import { findGrainUsers, findReachableNames, type ReferenceGraph, toSharedName } from './reference-graph.ts';
 import { EVERY_NAME, listAffectedNames } from './simulate-mutations.ts';
 
 // Compares the pillars that minions receive before and after a change, without reading the store.
@@ -73,7 +73,7 @@ type GroupComparison = { outcomes: OutcomesByName; grainDependentNames: readonly
 
 type ComparerState = Required<Pick<ComparerOptions, 'names' | 'graphs' | 'onlyBroken' | 'isExact'>> & {
   merge: ReturnType<typeof createMerger>;
-  usesGrainsByName: Map<string, boolean>;
+  grainUsers: ReadonlySet<string>;
   comparisonsByGroup: Map<MinionGroup, GroupComparison>;
 };
 
@@ -93,13 +93,13 @@ export function createPillarComparer({
     onlyBroken,
     isExact,
     merge: createMerger(convert),
-    usesGrainsByName: new Map(),
+    grainUsers: findGrainUsers(graphs, names),
     comparisonsByGroup: new Map(),
   };
   return {
     getGroups,
     /** Whether `compare` needs the grains of each minion. */
-    needsGrains: findReachableNames(graphs, 'targets', names).has(GRAINS_TARGET),
+    needsGrains: state.grainUsers.size > 0,
     /**
      * Returns the changes for one minion. For other environments, it lists only the changes that `auto` doesn't have.
      */
@@ -184,13 +184,8 @@ function compareShared(state: ComparerState, group: MinionGroup): GroupCompariso
   return comparison;
 }
 
-function usesGrains({ names, graphs, usesGrainsByName }: ComparerState, name: string): boolean {
-  let result = usesGrainsByName.get(name);
-  if (result === undefined) {
-    result = names.has(name) && findReachableNames(graphs, 'targets', [name]).has(GRAINS_TARGET);
-    usesGrainsByName.set(name, result);
-  }
-  return result;
+function usesGrains({ names, grainUsers }: ComparerState, name: string): boolean {
+  return names.has(name) && grainUsers.has(name);
 }
 
 function compareNames(

@@ -102,9 +102,29 @@ export function findReachableNames(
   const reachable = new Set(names);
   // Iterating over a Set also visits the items added along the way.
   for (const name of reachable)
-    for (const graph of graphs) {
-      for (const next of graph[direction].get(name) ?? []) reachable.add(next);
-      for (const alternative of listAlternativeNames(graph, name)) reachable.add(alternative);
-    }
+    for (const next of iterateNeighbors(graphs, direction, name)) reachable.add(next);
   return reachable;
+}
+
+/** Returns the names that lead to a grain, among these and those that they refer to. */
+export function findGrainUsers(graphs: readonly ReferenceGraph[], names: Iterable<string>): Set<string> {
+  const reachable = findReachableNames(graphs, 'targets', names);
+  if (!reachable.has(GRAINS_TARGET)) return new Set();
+  const sources = new Map<string, string[]>();
+  for (const name of reachable)
+    for (const next of iterateNeighbors(graphs, 'targets', name)) sources.getOrInsert(next, []).push(name);
+  const users = new Set([GRAINS_TARGET]);
+  for (const name of users) for (const source of sources.get(name) ?? []) users.add(source);
+  return users;
+}
+
+function* iterateNeighbors(
+  graphs: readonly ReferenceGraph[],
+  direction: 'targets' | 'referrers',
+  name: string,
+) {
+  for (const graph of graphs) {
+    yield* graph[direction].get(name) ?? [];
+    yield* listAlternativeNames(graph, name);
+  }
 }
