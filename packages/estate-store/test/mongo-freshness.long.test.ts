@@ -146,7 +146,7 @@ for (const build of isSoakTest ? (['mongodb7', 'mongodb8'] as const) : (['mongod
       const findPrimary = async () => {
         const replies = await Promise.all(members.map((member) => runCommand(member, { hello: 1 })));
         const views = new Set(replies.map((reply) => `${reply.primary} ${reply.lastWrite?.opTime.t}`));
-        return views.size === 1 && members[replies.findIndex((reply) => reply.isWritablePrimary)];
+        return members.find((_, i) => views.size === 1 && replies[i]?.isWritablePrimary);
       };
       primary = await waitFor('one primary', findPrimary, WAIT);
       [second, third] = members.filter((member) => member !== primary) as [
