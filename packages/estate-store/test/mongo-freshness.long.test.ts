@@ -56,7 +56,9 @@ for (const build of isSoakTest ? (['mongodb7', 'mongodb8'] as const) : (['mongod
     const database = generateDatabaseName();
     let network: MemberNetwork;
     let replicaSet: ReplicaSet;
-    let [primary, second, third] = [] as unknown as [ReplicaSetMember, ReplicaSetMember, ReplicaSetMember];
+    let primary: ReplicaSetMember;
+    let second: ReplicaSetMember;
+    let third: ReplicaSetMember;
     let linearizableReads = 0;
     let pillars = 0;
 
