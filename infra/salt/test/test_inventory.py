@@ -50,6 +50,15 @@ class Inventories(ModuleCase):
         self.assertEqual((facts["os"], facts["roles"], facts["ips"]), ({"name": "Debian"}, ["web"], ["192.0.2.7"]))
         self.assertEqual(facts["properties"], {"grains": {"os": "Debian", "roles": "web", "site": "dmz"}})
 
+    def test_no_grain_is_read_by_subscript(self):
+        """Salt 3008 would then make a deep copy of all of them."""
+
+        class Grains(dict):
+            __getitem__ = mock.Mock()
+
+        self.ask(Grains(GRAINS))
+        Grains.__getitem__.assert_not_called()
+
     def test_a_chosen_grain_that_the_minion_lacks_is_named(self):
         siteless = {name: value for name, value in GRAINS.items() if name != "site"}
         for grains, absent in (({**siteless, "site": "dmz"}, []), (siteless, ["site"])):

@@ -51,7 +51,8 @@ def facts_of(grains, options):
 
     roles = [str(role) for role in as_list(grains.get("roles"))]
     ips = [ip for ip in as_list(grains.get("ipv4")) + as_list(grains.get("ipv6")) if _is_reachable(ip)]
-    chosen = {name: grains[name] for name in sent_grains(options) if name in grains}
+    # A subscript would make Salt 3008 copy every grain.
+    chosen = {name: grains.get(name) for name in sent_grains(options) if name in grains}
     return {
         **lines(hostname="fqdn"),
         "os": lines(name="os", version="osrelease", service_pack="osservicepack", string="osfinger"),
@@ -169,22 +170,24 @@ class _Note:
     """A file in Salt's cache about what was last sent for a minion, such as both digests. It is safe to lose."""
 
     def __init__(self, cachedir: str, folder: str, master: str, minion: str) -> None:
-        self._file = pathlib.Path(cachedir, folder, _digest([master, minion]))
+        # Every compile reads a note, and pathlib and text mode take longer than the read itself.
+        self._file = os.path.join(cachedir, folder, _digest([master, minion]))
 
     def read(self) -> str | None:
-        with contextlib.suppress(OSError, ValueError):
-            return self._file.read_text()
+        with contextlib.suppress(OSError, ValueError), open(self._file, "rb", buffering=0) as file:
+            return file.read().decode()
         return None
 
     def is_recent(self) -> bool:
         with contextlib.suppress(OSError):
-            return time.time() - self._file.stat().st_mtime < RESEND_AFTER_S
+            return time.time() - os.stat(self._file).st_mtime < RESEND_AFTER_S
         return False
 
     def write(self, text: str) -> None:
+        file = pathlib.Path(self._file)
         with contextlib.suppress(OSError):
-            self._file.parent.mkdir(mode=0o700, exist_ok=True)
-            self._file.write_text(text)
+            file.parent.mkdir(mode=0o700, exist_ok=True)
+            file.write_text(text)
 
 
 def has_sent_inventories(opts: dict) -> bool:
