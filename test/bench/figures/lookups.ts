@@ -14,6 +14,7 @@ import { computeSpread, repeatConcurrently, type Spread } from '../measure.ts';
 import { requestPillar, startBenchStack } from '../support/bench-stack.ts';
 import { startWorker, timeInterleaved } from '../support/compile-workers.ts';
 import { createGpgKey } from '../support/gpg.ts';
+import { buildGrains } from '../support/grains.ts';
 import { fillLookupEstate, getSecretValue, LOOKUP_MASTER, requestSecrets } from '../support/lookup-estate.ts';
 import { setUpSaltMaster } from '../support/salt-master.ts';
 import { configureVault, SALTEXT_VAULT } from '../support/vault.ts';
@@ -28,28 +29,6 @@ const WORKERS = 32;
 /** The number of compiles per round. */
 const PASSES = 10;
 const MAX_AUDIT_BYTES = 3000;
-/** Without `saltversion`, the module takes a request for a runner's, and skips the inventory and its note of lookups. */
-const GRAINS = {
-  id: MINION,
-  saltversion: '3008.4',
-  fqdn: MINION,
-  host: 'host-0',
-  domain: 'example',
-  os: 'Debian',
-  os_family: 'Debian',
-  osrelease: '13',
-  oscodename: 'trixie',
-  osarch: 'amd64',
-  kernel: 'Linux',
-  kernelrelease: '6.12.0-1-amd64',
-  cpuarch: 'x86_64',
-  num_cpus: 4,
-  mem_total: 16_000,
-  virtual: 'kvm',
-  ipv4: ['127.0.0.1', '192.0.2.10'],
-  ipv6: ['::1', '2001:db8::10'],
-  roles: ['web'],
-};
 
 export const lookupsFigure: BenchFigure = {
   name: 'lookups',
@@ -77,7 +56,7 @@ export const lookupsFigure: BenchFigure = {
     await using bao = await startOpenBao('raft');
     for (const name of STORED)
       await bao.call(`secret/data/${name}`, { data: { value: getSecretValue(name) } });
-    const options = { dir, minions: { [MINION]: GRAINS }, grains: [], config: {} };
+    const options = { dir, minions: { [MINION]: buildGrains(MINION) }, grains: [], config: {} };
     const master = await setUpSaltMaster(bench.stack, credentials, options);
     const pip = ['-m', 'pip', 'install', '--quiet', '--no-deps', '--target', path.join(dir, 'lib')];
     await run(master.python, [...pip, SALTEXT_VAULT]);

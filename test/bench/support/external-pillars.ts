@@ -1,6 +1,6 @@
 // Measures the time that a real Salt spends in its external pillars.
 import { execFile, spawn } from 'node:child_process';
-import { cp, writeFile } from 'node:fs/promises';
+import { cp, mkdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { text } from 'node:stream/consumers';
 import { promisify } from 'node:util';
@@ -9,6 +9,7 @@ import { ensureVenv, readRequirements } from '@colonnade/test-support/python';
 import { REPO_ROOT } from '@colonnade/test-support/repo-root';
 import { computeSpread } from '../measure.ts';
 import { BENCH_MINION } from './bench-stack.ts';
+import { buildGrains } from './grains.ts';
 import type { PeerModule } from './peer-modules.ts';
 import { SALTEXT_VAULT } from './vault.ts';
 
@@ -43,7 +44,7 @@ export async function timeExternalPillars(
   const request = {
     config: path.join(dir, 'master'),
     dir,
-    minion: BENCH_MINION,
+    grains: buildGrains(BENCH_MINION),
     least: PILLARS,
     entries,
     rounds: ROUNDS,
@@ -101,6 +102,9 @@ export async function writeMasterConfig(dir: string, peers: readonly PeerModule[
     ...Object.assign({}, ...peers.map(({ config: peerConfig = {} }) => peerConfig)),
   };
   await writeFile(path.join(dir, 'master'), JSON.stringify(config));
+  // The module sends no inventory for a minion without an accepted key.
+  await mkdir(path.join(config.pki_dir, 'minions'), { recursive: true });
+  await writeFile(path.join(config.pki_dir, 'minions', BENCH_MINION), 'key');
 }
 
 /** Writes the master's credentials, and returns Colonnade's `ext_pillar` entries for the sealed bridge. */
@@ -111,6 +115,7 @@ export async function connectModule(
 ): Promise<object[]> {
   await writeSecretFile(path.join(dir, 'password'), redisPassword);
   await writeSecretFile(path.join(dir, 'token'), token);
+  await writeSecretFile(path.join(dir, 'inventory-token'), stack.secrets.adminToken);
   const { host, port } = stack.redis;
   const colonnade = {
     master,
@@ -121,6 +126,8 @@ export async function connectModule(
     allow_pillar_cache: false,
     password_file: path.join(dir, 'password'),
     token_file: path.join(dir, 'token'),
+    api_url: stack.api.url,
+    inventory_token_file: path.join(dir, 'inventory-token'),
   };
   return [{ colonnade }];
 }

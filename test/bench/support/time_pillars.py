@@ -13,8 +13,8 @@ import salt.config
 import salt.pillar
 
 
-def compile_once(opts, entries, minion):
-    pillar = salt.pillar.Pillar(dict(opts, ext_pillar=entries), {"id": minion}, minion, "base")
+def compile_once(opts, entries, grains):
+    pillar = salt.pillar.Pillar(dict(opts, ext_pillar=entries), grains, grains["id"], "base")
     started = time.perf_counter()
     data, errors = pillar.ext_pillar({}, errors=[])
     return (time.perf_counter() - started) * 1000, data, errors
@@ -25,14 +25,14 @@ def main():
     opts = salt.config.master_config(order["config"])
     opts["pillar_roots"] = {"base": [order["dir"]]}
     opts["file_client"] = "local"
-    opts["id"] = order["minion"]
+    opts["id"] = order["grains"]["id"]
     times = {name: [] for name in order["entries"]}
     first = {name: [] for name in order["entries"]}
     failed = {}
     for turn in range(order["rounds"] + 1):
         for name, entries in order["entries"].items():
             for place in range(order["row"]):
-                took, data, errors = compile_once(opts, entries, order["minion"])
+                took, data, errors = compile_once(opts, entries, order["grains"])
                 if errors or len(data) < order["least"]:
                     failed[name] = str(errors or list(data))[:300]
                 if turn > 0:
