@@ -1,10 +1,16 @@
-// What a lone compile waits for, through the real Salt module. Each added step slows down every minion's refresh.
+// What a lone reader waits for: a compile through the real Salt module, and a service.
 import assert from 'node:assert/strict';
 import { mkdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, test } from 'node:test';
-import { auditSubject, kmsDecryptForMerger, kmsReleaseBundleKeys } from '@colonnade/contracts';
+import {
+  auditSubject,
+  kmsDecryptForMerger,
+  kmsDecryptForWorkload,
+  kmsReleaseBundleKeys,
+} from '@colonnade/contracts';
 import { type CountedStack, startCountedStack } from '@colonnade/test-support/counted-stack';
+import { createExchangeTestClient } from '@colonnade/test-support/exchange-client';
 import { createEstateWriter } from '@colonnade/test-support/stack';
 import { startWorker } from '../bench/support/compile-workers.ts';
 import { setUpSaltMaster } from '../bench/support/salt-master.ts';
@@ -41,7 +47,7 @@ before(async () => {
     ['plain', 'secrets', 'lookups'].map((id) => [id, { id, saltversion: '3008.4', os: 'Debian' }]),
   );
   const stack = { ...world.stack, redis: { ...world.stack.redis, port: world.redisPort } };
-  const config = { ext_pillar: [{ colonnade: {} }] };
+  const config = { ext_pillar: [{ colonnade: { budget_ms: 10_000 } }] };
   const master = await setUpSaltMaster(stack, credentials, { dir, minions, grains: [], config });
   worker = resources.use(await startWorker(master, path.join(dir, 'worker'), {}));
 });
@@ -64,3 +70,18 @@ test("a tree's 20 lookups add one bridge request, one request to crypto-kms and 
     [...PLAIN_MERGE, ...BRIDGE_REQUEST, `nats ${kmsDecryptForMerger.subject}`, MERGER_RECORD],
     compile('lookups', Object.fromEntries(NAMES.map((name) => [name, name]))),
   ));
+
+test("a service's read stores the records of its secrets along with that of its response", async () => {
+  const { url, token } = await createExchangeTestClient(world.stack).register('shop', {});
+  await world.api.call('PUT', '/services/shop', { collections: ['web'] }, { 'if-match': '*' });
+  const apiRecord = `sync ${auditSubject('pillar-api')}`;
+  await world.assertWaitsFor(
+    [apiRecord, `nats ${kmsDecryptForWorkload.subject}`, `sync ${auditSubject('crypto-kms')}`, apiRecord],
+    async () => {
+      const response = await fetch(`${url}/identity/pillars`, {
+        headers: { authorization: `Bearer ${token}` },
+      });
+      assert.match(await response.text(), /hunter2/u);
+    },
+  );
+});

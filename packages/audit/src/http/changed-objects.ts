@@ -11,6 +11,11 @@ export type ChangedObject = {
 };
 
 const CONCURRENCY = 500;
+/**
+ * A read's records share the message, and so the sync, of the request's own record. More than this many would hold up
+ * the responses to other requests.
+ */
+const MAX_SHARED = 100;
 const SUCCESS_OUTCOME = { code: 200 };
 
 /**
@@ -23,6 +28,7 @@ export async function recordChangedObjects(
   { auditID, ...request }: AuditRequest & { auditID: string },
   changes: readonly ChangedObject[],
 ): Promise<void> {
+  const isShared = request.verb === 'get' && changes.length <= MAX_SHARED;
   let isStreamAccepting = true;
   const store = async (change: ChangedObject) => {
     const annotations = {
@@ -32,12 +38,12 @@ export async function recordChangedObjects(
     };
     const span = auditor.begin({ ...request, ...change, annotations });
     try {
-      if (isStreamAccepting) return await span.completeBatched(SUCCESS_OUTCOME);
+      if (isStreamAccepting) return await (isShared ? span.complete : span.completeBatched)(SUCCESS_OUTCOME);
     } catch {
       isStreamAccepting = false;
     }
     const event = span.encode('ResponseComplete', SUCCESS_OUTCOME);
-    if (event !== undefined) backlog.add(event);
+    if (event !== undefined) backlog.add(event, span.getAttemptedBatch('ResponseComplete'));
   };
   for (let start = 0; start < changes.length; start += CONCURRENCY)
     await Promise.all(changes.slice(start, start + CONCURRENCY).map(store));
