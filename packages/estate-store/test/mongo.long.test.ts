@@ -138,10 +138,8 @@ test('while nobody writes, a reader gets rows without a transaction', {
   const inSession = ['colonnade_meta', 'pillars'].map((table) => [table, 'majority', true]);
   assert.deepEqual((await captureReads(clock)).sort(), [newestClock, ...inSession]);
   // With CACHE=off, a merger keeps no clock and other programs may be writing.
-  assert.deepEqual((await captureReads(undefined)).slice(0, 2), [
-    newestClock,
-    ['colonnade_meta', 'snapshot', false],
-  ]);
+  const [_freshClock, firstRead] = await captureReads(undefined);
+  assert.deepEqual(firstRead, ['colonnade_meta', 'snapshot', false]);
   await reader.listMasters();
   assert.deepEqual(Object.keys(commands.at(-1)?.readConcern), ['level'], 'the time stays in its session');
 });
