@@ -155,7 +155,7 @@ export async function connectInspector(options: Omit<BusOptions, 'user'>): Promi
  * @param early gets a snapshot sooner, if exactly the expected processes answer and the streams are in order
  * @throws ColonnadeError `bus_unavailable`, `unavailable`
  */
-export async function takeBusSnapshot(
+async function takeBusSnapshot(
   connection: NatsConnection,
   early?: { expected: Processes; deliver(snapshot: BusSnapshot): void },
 ): Promise<BusSnapshot> {
