@@ -12,7 +12,7 @@ export {
 export { createScopeFilter, PILLARENV_POLICIES, type PillarenvPolicy } from './entitlement.ts';
 export { type LayeredPillarKey, resolveMergeStrategy, toLayeredPillarKeys } from './layers.ts';
 export { type LookupResolution, resolveLookup } from './lookups.ts';
-export { type MergedKey, type MergedRecords, mergeScopes } from './merge-scopes.ts';
+export { type MergedKey, type MergedRecords, mergePillarScopes, mergeScopes } from './merge-scopes.ts';
 export {
   assertMigrationKeepsValues,
   describeAmbiguousLookupNames,

@@ -18,6 +18,7 @@ import {
 import { getRecipe, listMarkers } from '@colonnade/value/outline';
 
 export type LookupEntry = {
+  name: string;
   /** `NAME` or `NAME;env=ENV`. */
   key: string;
   /** Set if the value is the same for everyone in this scope. */
@@ -49,7 +50,7 @@ export function listLookupEntries(
     const sharedScope = shared && findSharedScope(shared);
     // Most secrets are one plain value, which no environment can change.
     if (shared !== undefined && sharedScope !== undefined && values.length === 1)
-      return { key: name, sharedScope, sources: isHiddenKey(shared) ? [shared] : [] };
+      return { name, key: name, sharedScope, sources: isHiddenKey(shared) ? [shared] : [] };
     const dependsOnEnv = resolve({ name }).kind === 'unknown_env';
     const ownValues = (dependsOnEnv ? envs : [])
       .map((env) => ({ key: name + LOOKUP_ENV_SEPARATOR + env, sources: listSources({ name, env }) }))
@@ -59,7 +60,7 @@ export function listLookupEntries(
       ...ownValues,
       // Any key with the separator keeps the name from unknown environments.
       ...(dependsOnEnv && ownValues.length === 0 ? [{ key: name + LOOKUP_ENV_SEPARATOR, sources: [] }] : []),
-    ];
+    ].map((entry) => ({ name, ...entry }));
     const placed = entries.map((entry) => ({
       ...entry,
       sharedScope: entry.sources[0] && findSharedScope(entry.sources[0]),

@@ -3,11 +3,14 @@ import type { RenderedLookups } from './lookups.ts';
 
 const MAX_NAME_LENGTH = 100;
 
-/** Yields the files of a folder for Salt's `module_dirs`, in which `colonnade.secret` works without a server. */
-export async function* formatLookupFiles(
+/**
+ * Yields the files of a folder for Salt's `module_dirs`, in which `colonnade.secret` works without a server.
+ * @param isEncrypted whether the caller will encrypt the secrets
+ */
+export function* formatLookupFiles(
   { envs, scopes, minions, newMinions }: RenderedLookups,
-  encrypt?: (text: string) => Promise<string>,
-): AsyncGenerator<{ file: string; text: string }> {
+  isEncrypted: boolean,
+): Generator<{ file: string; text: string; isSecret?: true }> {
   const filesBySecret = new Map<string, string>();
   const countsByStem = new Map<string, number>();
   const filesByScope = new Map<string, object>();
@@ -22,9 +25,9 @@ export async function* formatLookupFiles(
           .slice(0, MAX_NAME_LENGTH);
         const count = (countsByStem.get(stem) ?? 0) + 1;
         countsByStem.set(stem, count);
-        const file = `secrets/${stem}.${count}.${encrypt === undefined ? 'yaml' : 'asc'}`;
+        const file = `secrets/${stem}.${count}.${isEncrypted ? 'asc' : 'yaml'}`;
         filesBySecret.set(key, file);
-        yield { file, text: encrypt === undefined ? text : await encrypt(text) };
+        yield { file, text, isSecret: true };
       }
       files.set(name, filesBySecret.get(key) ?? null);
     }

@@ -3,6 +3,7 @@ import {
   type CollectionRule,
   ColonnadeError,
   collectionEnv,
+  formatQuantity,
   getLookupName,
   LOOKUP_PILLAR_PREFIX,
   listRuleConditions,
@@ -22,9 +23,11 @@ import {
 } from '@colonnade/merge';
 import { outlineToYaml, toOrderedObject, type Value, type ValueObject } from '@colonnade/value';
 import { valueToOutline } from '@colonnade/value/outline';
-import { hasPerMinionRecipe, listLookupEntries } from './lookup-entries.ts';
+import { hasPerMinionRecipe } from './lookup-entries.ts';
+import { createNewEntryLister } from './new-lookup-entries.ts';
+import { createProgress } from '@colonnade/service-kit/progress';
 import { describeMergeFailures, type MergeFailure } from './merge-failures.ts';
-import { prepareMinionMerge } from './merge-minion.ts';
+import { listMinionScopes } from './merge-minion.ts';
 
 type Minion = {
   id: string;
@@ -82,6 +85,9 @@ export async function renderLookups(
     newMinions: [],
   };
   const failures: MergeFailure[] = [];
+  const listNewEntries = createNewEntryLister(masterEnvs);
+  using progress = createProgress();
+  let resolvedCount = 0;
   const getScope = (scope: string) => {
     const secrets = lookups.scopes.get(scope) ?? new Map<string, SecretText>();
     lookups.scopes.set(scope, secrets);
@@ -94,15 +100,14 @@ export async function renderLookups(
   };
 
   async function addMinion(minion: Minion, ownScope: string): Promise<string[]> {
-    const pillars = new Map<string, readonly PillarRecord[]>();
-    const getPillars = (scope: string) =>
-      pillars.getOrInsertComputed(scope, () => source.getScopePillars(scope, minion.id));
-    const { scopes, allKeys } = prepareMinionMerge({ ...minion, master }, envs, tree, getPillars);
-    const usedScopes = new Set<string>();
-    for (const entry of listLookupEntries(allKeys, scopes.map(getPillars), masterEnvs)) {
+    const scopes = listMinionScopes({ ...minion, master }, envs, tree);
+    const pillars = new Map(scopes.map((scope) => [scope, source.getScopePillars(scope, minion.id)]));
+    const { entries, usedScopes } = listNewEntries(scopes, (scope) => pillars.get(scope) ?? []);
+    for (const entry of entries) {
       const { key, sharedScope: scope = ownScope, sources } = entry;
       usedScopes.add(scope);
       if (getScope(scope).has(key)) continue;
+      progress.update(`Resolved ${formatQuantity(resolvedCount++, 'lookup secret')}`);
       getScope(scope).set(key, await resolveSecret(source, minion, sources).catch(recordFailure(minion.id)));
     }
     return [ownScope, ...scopes.toReversed()].filter((scope) => usedScopes.has(scope));

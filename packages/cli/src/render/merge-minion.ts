@@ -5,7 +5,7 @@ import {
   buildPillar,
   type CollectionTree,
   dropUnreferencedHiddenKeys,
-  mergeScopes,
+  mergePillarScopes,
   resolveScopes,
   toLayeredPillarKeys,
   withAncestors,
@@ -13,20 +13,24 @@ import {
 } from '@colonnade/merge';
 import type { Value, ValueObject } from '@colonnade/value';
 
+type Minion = { master: string; id: string; collections: readonly string[] };
+
+export function listMinionScopes(minion: Minion, envs: readonly string[], tree: CollectionTree): readonly string[] {
+  return resolveScopes([AUTO_ENV, ...envs].join(), minion, tree).scopes;
+}
+
 /**
  * Follows the same steps as pillar-merger does. The caller decrypts the secrets of `keys`, and then calls `build`.
  * @throws ColonnadeError `value_invalid`, and so does `build`
  */
 export function prepareMinionMerge(
-  minion: { master: string; id: string; collections: readonly string[] },
+  minion: Minion,
   envs: readonly string[],
   tree: CollectionTree,
   getScopePillars: (scope: string) => readonly PillarRecord[],
 ) {
-  const { scopes } = resolveScopes([AUTO_ENV, ...envs].join(), minion, tree);
-  const merged = mergeScopes(scopes, getScopePillars);
-  const allKeys = toLayeredPillarKeys(merged);
-  const keys = dropUnreferencedHiddenKeys(allKeys);
+  const merged = mergePillarScopes(listMinionScopes(minion, envs, tree), getScopePillars);
+  const keys = dropUnreferencedHiddenKeys(toLayeredPillarKeys(merged));
   const build = (plaintexts: ReadonlyMap<PillarRecord, Value>, grains: ValueObject | undefined) => {
     const { pillar, marked } = buildPillar(
       keys,
@@ -40,5 +44,5 @@ export function prepareMinionMerge(
       collections: withAncestors(minion.collections, tree),
     };
   };
-  return { scopes, allKeys, keys, build };
+  return { keys, build };
 }

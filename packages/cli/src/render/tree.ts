@@ -1,3 +1,4 @@
+import { createProgress } from '@colonnade/service-kit/progress';
 import { createHash } from 'node:crypto';
 import {
   existsSync,
@@ -37,9 +38,11 @@ const CHECKSUMS_FILE = `${MINIONS_DIR}/.rendered`;
 /** Starts the first line of the checksums of an encrypted tree, and is followed by the master's ID. */
 const SECRETS_HEADER_PREFIX = '# Encrypted secrets of ';
 const DRAFT_PREFIX = '.colonnade-render-';
+/** Starting gpg for a file takes much longer than merging it, so several run at once. */
+const MAX_PENDING_FILES = 8;
 
 /**
- * Writes a Salt pillar tree, holding one minion in memory at a time. The files are collected in a draft, which replaces
+ * Writes a Salt pillar tree, holding a few minions in memory at a time. The files are collected in a draft, which replaces
  * the previous tree only once it is complete. The folder itself stays, because it may be mounted or contain `.git`.
  * @returns the number of minions
  * @throws ColonnadeError `misconfigured` if the folder holds work that must not be replaced, or cannot be written
@@ -97,29 +100,43 @@ async function writeDraft(
   { signal, secrets, renderLookups }: Options,
 ): Promise<number> {
   const checksums: string[] = [];
-  const add = (file: string, text: string): Promise<void> => {
-    checksums.push(formatChecksumLine(file, text));
-    return writeFile(path.join(draft, file), text, { flag: 'wx' });
+  const pending: Promise<string>[] = [];
+  // Nothing may still be writing to the draft when the caller deletes it.
+  await using _pendingWrites = { [Symbol.asyncDispose]: async () => void (await Promise.allSettled(pending)) };
+  const write = async (file: string, content: string | Promise<string>) => {
+    const text = await content;
+    await writeFile(path.join(draft, file), text, { flag: 'wx' });
+    return formatChecksumLine(file, text);
+  };
+  const add = async (file: string, content: string | Promise<string>) => {
+    const written = write(file, content);
+    // A failure is reported when its turn comes.
+    written.catch(() => {});
+    if (pending.push(written) >= MAX_PENDING_FILES) checksums.push(await (pending.shift() ?? written));
+    signal.throwIfAborted();
   };
   const formatSls = createSlsFormatter();
   mkdirSync(path.join(draft, MINIONS_DIR));
+  let count = 0;
   for await (const minion of minions) {
     const yaml = formatSls(minion);
     // The first line replaces Salt's default renderers, so that Jinja never sees a value.
-    const text = secrets === undefined ? `#!yaml\n${yaml}` : `#!gpg|yaml\n${await secrets.encrypt(yaml)}`;
+    const text = secrets?.encrypt(yaml).then((message) => `#!gpg|yaml\n${message}`) ?? `#!yaml\n${yaml}`;
     await add(`${MINIONS_DIR}/${toSlsName(minion.id)}.sls`, text);
-    signal.throwIfAborted();
+    count += 1;
   }
-  const count = checksums.length;
   const lookups = await renderLookups?.();
   if (lookups !== undefined) {
     for (const dir of LOOKUP_DIRS) mkdirSync(path.join(draft, dir));
-    for await (const { file, text } of formatLookupFiles(lookups, secrets?.encrypt)) {
-      await add(`${LOOKUPS_DIR}/${file}`, text);
-      signal.throwIfAborted();
+    const files = [...formatLookupFiles(lookups, secrets !== undefined)];
+    using progress = createProgress();
+    for (const [index, { file, text, isSecret }] of files.entries()) {
+      progress.update(`Wrote ${index} of ${files.length} files for lookups`);
+      await add(`${LOOKUPS_DIR}/${file}`, isSecret && secrets !== undefined ? secrets.encrypt(text) : text);
     }
   }
   await add(TOP_FILE_NAME, TOP_FILE_CONTENT);
+  checksums.push(...(await Promise.all(pending)));
   if (secrets !== undefined) checksums.unshift(`${SECRETS_HEADER_PREFIX}${secrets.master}`);
   await writeFile(path.join(draft, CHECKSUMS_FILE), `${checksums.join('\n')}\n`);
   return count;

@@ -10,17 +10,12 @@ import {
 import type { PillarRecord } from '@colonnade/estate-store';
 import {
   type EstateLookup,
-  listLookupSecrets,
-  listMentionedLookupNames,
-  listOrdinaryPillars,
   type MergePlan,
   memoize,
-  mergeScopes,
+  mergePillarScopes,
   type PillarenvPolicy,
-  pickRecords,
   planMerge,
   resolveLookup,
-  withReferencedNames,
 } from '@colonnade/merge';
 
 type PlanRequest = Parameters<typeof planMerge>[1];
@@ -38,15 +33,7 @@ export class UnknownSecretError extends ColonnadeError {
 export function planPillar(view: EstateLookup, request: PlanRequest, policy: PillarenvPolicy): MergePlan {
   const plan = planScopes(view, request, policy);
   if (plan.kind !== 'merged') return plan;
-  const scopes = plan.scopes.map(view.scope);
-  if (scopes.every((scope) => listLookupSecrets(scope).length === 0))
-    return { ...plan, merged: mergeScopes(plan.scopes, view.scope) };
-  const names = withReferencedNames(scopes, scopes.flatMap(listMentionedLookupNames));
-  const listPillars = (pillarenv: string) => {
-    const scope = view.scope(pillarenv);
-    return [...listOrdinaryPillars(scope), ...pickRecords(listLookupSecrets(scope), names)];
-  };
-  return { ...plan, merged: mergeScopes(plan.scopes, listPillars) };
+  return { ...plan, merged: mergePillarScopes(plan.scopes, view.scope) };
 }
 
 /** Plans a pillar that has only the given secrets, as if they were visible, and what they refer to. */

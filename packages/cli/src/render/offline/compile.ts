@@ -34,10 +34,21 @@ export function createPillarCompiler(
   const { tree, rules, byScope } = estate;
   const guessedPaths = { wholePillars: new Set<string>(), fields: new Set<string>() };
   const cache = new Map<FilePillar, SimulatedStoredPillar>();
+  const sharedScopes = new Map<string, readonly SimulatedStoredPillar[]>();
 
   function getStoredPillar(facts: MinionNameFacts, pillar: FilePillar): SimulatedStoredPillar {
     const stored = cache.get(pillar) ?? simulateStoredPillar(pillar, facts, getTestValue);
     if (!stored.isPerMinion && pillar.scope.kind !== 'minion') cache.set(pillar, stored);
+    return stored;
+  }
+
+  /** Returns the same array for every minion where it can, because a scope's indexes are cached by identity. */
+  function getStoredScope(facts: MinionNameFacts, scope: string): readonly SimulatedStoredPillar[] {
+    const shared = sharedScopes.get(scope);
+    if (shared !== undefined) return shared;
+    const pillars = byScope.get(scope) ?? [];
+    const stored = pillars.map((pillar) => getStoredPillar(facts, pillar));
+    if (pillars.every((pillar) => cache.has(pillar))) sharedScopes.set(scope, stored);
     return stored;
   }
 
@@ -53,8 +64,9 @@ export function createPillarCompiler(
     const { master, id, grains } = minion;
     const collections = listCollections(minion);
     const facts = buildMinionNameFacts(master, id);
+    const scopes = new Map<string, readonly SimulatedStoredPillar[]>();
     const { keys, build } = prepareMinionMerge({ master, id, collections }, envs, tree, (scope) =>
-      (byScope.get(scope) ?? []).map((pillar) => getStoredPillar(facts, pillar)),
+      scopes.getOrInsertComputed(scope, () => getStoredScope(facts, scope)),
     );
     const plaintexts = new Map<PillarRecord, Value>();
     for (const key of keys) {
@@ -86,10 +98,7 @@ export function createPillarCompiler(
       masterEnvs: [...new Set([...envs, ...listRootEnvs(estate), ...listLookupEnvs(estate)])],
       tree,
       rules,
-      getScopePillars(scope, id) {
-        const facts = buildMinionNameFacts(master, id);
-        return (byScope.get(scope) ?? []).map((pillar) => getStoredPillar(facts, pillar));
-      },
+      getScopePillars: (scope, id) => getStoredScope(buildMinionNameFacts(master, id), scope),
       decrypt(record, key, keys) {
         const layer = record as SimulatedStoredPillar;
         return layer.plaintext === undefined ? fakeWholeSecret(layer, key, keys) : layer.plaintext;
